@@ -8,16 +8,17 @@ import (
 // SetBacklog bounds the memory, in bytes, that the latest changes of collections in rows are kept in, for replicas that miss some of them. 0, as
 // at the beginning: none are kept.
 func (s *Store) SetBacklog(bytes int64) {
-	s.backlogBytes.Store(bytes)
-	for _, sh := range s.shards {
-		sh.backlog.Resize(bytes / int64(len(s.shards)))
+	s.appliers.Log(bytes > 0)
+	all := s.appliers.Batches()
+	for _, b := range all {
+		b.Backlog.Resize(bytes / int64(len(all)))
 	}
 }
 
 // BacklogSize is how many bytes they take.
 func (s *Store) BacklogSize() (n int64) {
-	for _, sh := range s.shards {
-		n += sh.backlog.Size()
+	for _, b := range s.appliers.Batches() {
+		n += b.Backlog.Size()
 	}
 	return n
 }
@@ -29,13 +30,5 @@ func (s *Store) DeltasSince(key object.Key, seen causal.Context, most int) (delt
 	if err != nil || own == nil || own.Outline == nil {
 		return nil, false
 	}
-	return s.shard(key.Slot()).backlog.Since(key, seen, own.Context, most)
-}
-
-// logDeltas keeps the deltas of the batch. Only what was committed may be given to others: a store that crashed in between would
-// otherwise make another change under the same name.
-func (sh *shard) logDeltas() {
-	if len(sh.deltas) > 0 {
-		sh.backlog.Add(sh.deltas)
-	}
+	return s.appliers.Batch(key.Slot()).Backlog.Since(key, seen, own.Context, most)
 }

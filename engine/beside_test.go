@@ -48,14 +48,14 @@ func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 		on := func(key object.Key, name string) *Task {
 			return &Task{Slot: key.Slot(), Body: onKey{func(access *Access) {
 				value := payloadOf(access, key)
-				if access.failed == nil {
+				if access.Failed() == nil {
 					order = append(order, name)
 					access.Edit(key).Put(cell, []byte(value+name))
 				}
 			}, key}}
 		}
 		slow := submit(s, &Task{Slot: long.Slot(), Body: onKey{func(access *Access) {
-			if value := payloadOf(access, long); access.failed == nil {
+			if value := payloadOf(access, long); access.Failed() == nil {
 				close(begun)
 				<-goOn
 				order = append(order, "slow")
@@ -80,7 +80,7 @@ func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 			t.Errorf("the order is %s", got)
 		}
 		do(t, s, long, func(access *Access) {
-			if got := payloadOf(access, long); access.failed == nil && !strings.HasSuffix(got, "xslowsame") {
+			if got := payloadOf(access, long); access.Failed() == nil && !strings.HasSuffix(got, "xslowsame") {
 				t.Errorf("%q", got)
 			}
 		})
@@ -130,7 +130,7 @@ func TestLongRowsLoseNoChange(t *testing.T) {
 	for range 2000 {
 		key := keys[rng.IntN(len(keys))]
 		add := bodyFunc(func(access *Access) {
-			if value := payloadOf(access, key); access.failed == nil {
+			if value := payloadOf(access, key); access.Failed() == nil {
 				access.Edit(key).Put(cell, []byte(value+"x"))
 			}
 		})
@@ -149,11 +149,11 @@ func TestLongRowsLoseNoChange(t *testing.T) {
 	}
 	rows := 0
 	for _, key := range keys {
-		r, err := s.load(key)
+		r, err := s.keys.Load(key)
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, _ := s.decode(r)
+		o, _ := s.keys.Decode(r)
 		if got := len(o.Cell(cell).Newest().Value()); got != want[key] {
 			t.Errorf("%s has %d changes of %d", key.Name, got, want[key])
 		}
@@ -180,14 +180,14 @@ func TestChangesOfALongRowComeTogether(t *testing.T) {
 	var tasks []*Task
 	for i := range 50 {
 		tasks = append(tasks, &Task{Slot: long.Slot(), Body: onKey{func(access *Access) {
-			if value := payloadOf(access, long); access.failed == nil {
+			if value := payloadOf(access, long); access.Failed() == nil {
 				access.Edit(long).Put(cell, []byte(value+string(rune('A'+i))))
 			}
 		}, long}})
 	}
-	before := s.sequence.Load()
+	before := s.base.Sequence.Load()
 	<-submit(s, tasks...)
-	if batches := s.sequence.Load() - before; batches != 1 {
+	if batches := s.base.Sequence.Load() - before; batches != 1 {
 		t.Errorf("%d batches", batches)
 	}
 	var want strings.Builder
@@ -196,11 +196,11 @@ func TestChangesOfALongRowComeTogether(t *testing.T) {
 			t.Errorf("task %d: %v, %d changes", i, task.Err, len(task.Changes))
 		}
 	}
-	r, err := s.load(long)
+	r, err := s.keys.Load(long)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o, _ := s.decode(r); !strings.HasSuffix(string(o.Cell(cell).Newest().Value()), "x"+want.String()) {
+	if o, _ := s.keys.Decode(r); !strings.HasSuffix(string(o.Cell(cell).Newest().Value()), "x"+want.String()) {
 		t.Errorf("%q", o.Cell(cell).Newest().Value())
 	}
 	if err := s.Close(); err != nil {

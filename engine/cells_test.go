@@ -251,7 +251,7 @@ func closeTwin(t *rapid.T, s *Store) {
 func (w *twin) nothingIsLeftBehind() {
 	for n := 1; n > 0; {
 		var err error
-		if n, err = w.rows.drop(); err != nil {
+		if n, err = w.rows.generations.Drop(w.rows.appliers.Settle); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -363,7 +363,7 @@ func TestViewSurvivesDroppedRows(t *testing.T) {
 	err := s.View(bodyFunc(func(access *Access) {
 		o := access.Object(key)
 		write("new")
-		if _, err := s.drop(); err != nil {
+		if _, err := s.generations.Drop(s.appliers.Settle); err != nil {
 			t.Error(err)
 		}
 		s.cache.Clear() // cached cells of dropped rows are as the view found the object

@@ -83,12 +83,11 @@ func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
 		"tasks": func(s *Store, body Body) error {
 			k := object.Key{Name: "k"}
 			first, second := &Task{Slot: k.Slot(), Body: body}, &Task{Slot: k.Slot(), Body: body}
+			s.Hold() // for both to be with the applier
 			for _, task := range []*Task{first, second} {
-				g := &group{done: func() {}}
-				g.left.Store(2)
-				task.group = g
-				s.shard(k.Slot()).submit(task)
+				s.Do([]*Task{task}, func() {})
 			}
+			s.Release()
 			return errors.Join(first.Err, second.Err)
 		},
 		"a step": func(s *Store, body Body) error {

@@ -1,6 +1,5 @@
-// Package engine is the local store of one node.
+// Package engine is the local store of one node, as others see it.
 //
-// All changes of a slot are made by one applier, in the order they were submitted: it runs each task against the hot
-// cache or Pebble, commits one batch for all the tasks that were waiting, and publishes the new objects to the hot
-// cache. A task mints new dots (a command) or merges what other replicas sent; both go the same way.
+// Store opens the disk, puts the rooms of the house together (see DESIGN.md), and keeps what runs beside them. Tasks change keys: package apply has them run, one after
+// the other for each slot. What only reads runs in views: package view. Both give the body of a task an Access to keys: package txn.
 package engine

@@ -155,7 +155,7 @@ func TestPopAllInOneBatchTakesFewRuns(t *testing.T) {
 	if len(popped) != size {
 		t.Errorf("%d of %d were popped", len(popped), size)
 	}
-	if made := s.shard(key.Slot()).runs.Made; made > 2*size/(rowsOfDraws/rowsOfDraw) {
+	if made := s.appliers.Batch(key.Slot()).Runs.Made; made > 2*size/(rowsOfDraws/rowsOfDraw) {
 		t.Errorf("%d runs were made", made)
 	}
 }

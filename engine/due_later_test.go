@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/expiry"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/seeds"
 )
@@ -16,8 +17,8 @@ import (
 func dueRowsOf(t *testing.T, s *Store) map[string][]int64 {
 	t.Helper()
 	out := map[string][]int64{}
-	_, err := s.dueRows(1<<60, nil, 1<<30, func(d dueRow) (bool, error) {
-		out[d.key.Name] = append(out[d.key.Name], d.deadline)
+	_, err := expiry.Each(s.disk, 1<<60, nil, 1<<30, func(d expiry.Row) (bool, error) {
+		out[d.Key.Name] = append(out[d.Key.Name], d.Deadline)
 		return true, nil
 	})
 	if err != nil {
@@ -127,7 +128,7 @@ func TestEveryDeadlineHasOneRow(t *testing.T) {
 			rows := dueRowsOf(t, s)
 			for i := range 5 {
 				name := fmt.Sprint("k", i)
-				at := deadlineOf(raw(t, s, object.Key{Name: name}))
+				at := expiry.Deadline(raw(t, s, object.Key{Name: name}))
 				if got := rows[name]; at == object.NoDeadline && len(got) > 0 || at != object.NoDeadline && (len(got) != 1 || got[0] > at) {
 					t.Fatalf("seed %d, round %d: %s expires at %d and has rows under %d", seeds.Seed, round, name, at, got)
 				}

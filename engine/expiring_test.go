@@ -1,15 +1,14 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 	"github.com/kindredkv/kindred/engine/seeds"
 )
 
@@ -65,12 +64,14 @@ func TestExpiringFollowsDeadlines(t *testing.T) {
 				fs, o.FS = left, left
 				s = open(t, o)
 			case 4:
-				b := s.disk.NewBatch()
-				if err := errors.Join(b.Delete(row.MetaKey(metaExpiring)), s.disk.ApplyLazily(b), b.Close()); err != nil {
+				closeStore(t, s)
+				d, err := disk.Open(o.Options, func(*disk.Disk) error { return nil })
+				if err == nil {
+					err = d.Close()
+				}
+				if err != nil {
 					t.Fatal(err)
 				}
-				s.expiring.whole.Store(false) // nothing is kept
-				closeStore(t, s)
 				s = open(t, o)
 			}
 			want := expiringSeen(t, s)
@@ -111,51 +112,4 @@ func changeDeadline(t *testing.T, s *Store, rng *rand.Rand) {
 			}
 		}
 	})
-}
-
-// Many keys are counted while the store is at work. What a clear has removed meanwhile does not count.
-func TestExpiringIsCountedBeside(t *testing.T) {
-	for _, clear := range []bool{false, true} {
-		s := open(t, testOptions(t, disktest.New()))
-		const keys = 50
-		set := func(prefix string) {
-			for i := range keys {
-				key := object.Key{Name: fmt.Sprint(prefix, i)}
-				do(t, s, key, func(access *Access) {
-					e := access.Edit(key)
-					e.Put(cell, []byte("v"))
-					e.SetDeadline(1<<45 + int64(i))
-				})
-			}
-		}
-		set("old")
-		s.expiring.clear()
-		s.expiring.clears = 0
-		now, err := s.disk.Moment()
-		if err != nil {
-			t.Fatal(err)
-		}
-		count, want := expiryCount{s: s, from: now}, int64(2*keys)
-		place, err := count.run(nil, keys/2)
-		if err != nil || place == nil {
-			t.Fatal(place, err)
-		}
-		if clear {
-			want = keys
-			if err := s.Clear(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		set("new")
-		if place, err = count.run(place, keys); err != nil || place != nil {
-			t.Fatal(place, err)
-		}
-		if err := count.end(); err != nil {
-			t.Fatal(err)
-		}
-		if got := s.Expiring(wholeStore(), 0); got != want {
-			t.Errorf("clear %v: %d keys with a deadline, want %d", clear, got, want)
-		}
-		closeStore(t, s)
-	}
 }

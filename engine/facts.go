@@ -29,16 +29,17 @@ const (
 
 // Errors of the disk, as package disk explains them.
 var (
+	ErrClosed = disk.ErrClosed
 	ErrFailed = disk.ErrFailed
 	ErrLocked = disk.ErrLocked
 	ErrBroken = disk.ErrBroken
 )
 
 // Node is the number that this store's dots carry.
-func (s *Store) Node() causal.Node { return s.node }
+func (s *Store) Node() causal.Node { return s.disk.Node() }
 
 // Epoch counts the times that this store was opened, from 1.
-func (s *Store) Epoch() uint64 { return s.epoch }
+func (s *Store) Epoch() uint64 { return s.disk.Epoch() }
 
 // Now is the wall clock, as the store reads it.
 func (s *Store) Now() time.Time { return s.options.Now() }

@@ -125,13 +125,11 @@ func (f *farList) checking(want []string) func(*Access) {
 
 // together runs a task, and another in the batch in which what the first has done beside the applier is committed, if that is where it runs.
 func (f *farList) together(s *Store, first, second *Task) {
-	sh, done := s.shard(f.key.Slot()), make(chan struct{})
+	done := make(chan struct{})
 	if !s.Do([]*Task{first}, func() { close(done) }) {
 		s.Hold()
-		for back := false; !back && !isClosed(done); runtime.Gosched() {
-			sh.mu.Lock()
-			back = slices.Contains(sh.queue, first) && first.beside != nil
-			sh.mu.Unlock()
+		for s.appliers.Beside() > 0 && !isClosed(done) {
+			runtime.Gosched() // until it waits for its applier again
 		}
 		next := make(chan struct{})
 		if s.Do([]*Task{second}, func() { close(next) }) {
@@ -242,10 +240,7 @@ func TestRanksOfAListThatIsCut(t *testing.T) {
 			pushed++
 		}
 		do(t, s, key, func(access *Access) { kind.Push(access.Edit(key), kind.Right, values...) })
-		ranks := &s.shard(key.Slot()).ranks
-		ranks.mu.Lock()
-		ranks.remove(rankKey{generationOf(t, s, key), object.List})
-		ranks.mu.Unlock()
+		s.appliers.Batch(key.Slot()).Ranks.Clear()
 		var reader sync.WaitGroup
 		reader.Go(func() { middle() })
 		do(t, s, key, func(access *Access) {

@@ -342,7 +342,7 @@ func (w *hintWorld) check(t *rapid.T) {
 			}
 		}
 		stats.Keys++
-		stored, err := w.s.readHint(key)
+		stored, err := w.s.hints.Row(key)
 		if err != nil {
 			t.Fatal(err)
 		}

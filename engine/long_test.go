@@ -7,12 +7,13 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // TestLongReadsRunElsewhere reads a few fields and all of a large hash. The former is done when Read returns, the latter when
 // done is called, and is whole.
 func TestLongReadsRunElsewhere(t *testing.T) {
-	const fields = 3 * patience
+	const fields = 3 * txn.Patience
 	s := openOrdered(t)
 	key := object.Key{Name: "{k}hash"}
 	write := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
@@ -77,7 +78,7 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 
 // TestAloneSeesOneMoment writes to a hash while a body that runs by itself walks over it twice, and lets the task end before the body.
 func TestAloneSeesOneMoment(t *testing.T) {
-	const fields = 2 * patience
+	const fields = 2 * txn.Patience
 	s := openOrdered(t)
 	key := object.Key{Name: "hash"}
 	do := func(body func(access *Access)) {
@@ -145,7 +146,7 @@ func TestAbandonedWalksEnd(t *testing.T) {
 	}
 	key := object.Key{Name: "hash"}
 	write := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
-		for i := range 2 * patience {
+		for i := range 2 * txn.Patience {
 			kind.SetField(access.Edit(key), fmt.Append(nil, i), []byte("v"))
 		}
 	})}
@@ -153,7 +154,7 @@ func TestAbandonedWalksEnd(t *testing.T) {
 	waits, n := make(chan struct{}), 0
 	read := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
 		for range kind.All(access.Object(key), object.Hash) {
-			if n++; access.Alone() && n == 2*patience+patience/2 {
+			if n++; access.Alone() && n == 2*txn.Patience+txn.Patience/2 {
 				access.Answered()
 				close(waits)
 				access.Wait(func(stop <-chan struct{}) { <-stop })

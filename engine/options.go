@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // Options configure a Store.
@@ -56,7 +57,7 @@ func DefaultOptions() Options {
 		WholeCells:  2,
 		InlineBytes: 2 << 10,
 		RowBytes:    1 << 20,
-		RowsWithin:  4 * patience,
+		RowsWithin:  4 * txn.Patience,
 		MaxWhole:    16 << 20,
 		MaxTaken:    256 << 20,
 		HintBytes:   1 << 30,

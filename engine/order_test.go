@@ -282,10 +282,8 @@ func TestRanksAreOfOneMoment(t *testing.T) {
 		write(func(e *object.Edit) { e.Put(position(i), nil) })
 		write(func(e *object.Edit) { e.Remove(position(i)) })
 		if i%100 == 0 { // counts are made anew
-			for _, sh := range s.shards {
-				sh.ranks.mu.Lock()
-				clear(sh.ranks.entries)
-				sh.ranks.mu.Unlock()
+			for _, b := range s.appliers.Batches() {
+				b.Ranks.Clear()
 			}
 		}
 	}

@@ -17,7 +17,7 @@ import (
 func pieceRows(t *testing.T, s *Store) (rows, notes int) {
 	t.Helper()
 	for {
-		n, err := s.drop()
+		n, err := s.generations.Drop(s.appliers.Settle)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func TestPiecesSurviveCrashes(t *testing.T) {
 		go func() { // what is being written is noted to be dropped, and must not be
 			defer close(stopped)
 			for !isClosed(stop) {
-				if _, err := s.drop(); err != nil {
+				if _, err := s.generations.Drop(s.appliers.Settle); err != nil {
 					t.Error(err)
 				}
 			}
@@ -190,7 +190,7 @@ func (w *piecesWorld) check(t *testing.T, s *Store, i int) int {
 	if err := snap.Close(); err != nil {
 		t.Fatal(err)
 	}
-	r, err := s.read(key) // the context alone may be too long for a row
+	r, err := s.keys.Read(key, false) // the context alone may be too long for a row
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestLongRowsAreReadAside(t *testing.T) {
 	if got, atOnce := read("k"); got != want || atOnce {
 		t.Errorf("a long value has %d bytes, read at once: %v", len(got), atOnce)
 	}
-	s.shard(key.Slot()).quiesce() // takes what was read into the cache
+	s.appliers.Settle() // takes what was read into the cache
 	s.cache.Wait()
 	if got, atOnce := read("k"); got != want || !atOnce {
 		t.Errorf("the second time it has %d bytes, read at once: %v", len(got), atOnce)

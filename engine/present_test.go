@@ -34,7 +34,7 @@ func TestFilterIsBuiltWhileKeysAreAdded(t *testing.T) {
 	for i := range keys {
 		do(t, s, name(i), func(access *Access) { access.Edit(name(i)).Put(cell, []byte("v")) })
 		for _, j := range []int{i, i / 2, 0} {
-			if !s.mayHave(name(j)) {
+			if !s.keys.MayHave(name(j)) {
 				t.Fatalf("after %d keys the filter does not have key %d", i+1, j)
 			}
 		}
@@ -43,10 +43,10 @@ func TestFilterIsBuiltWhileKeysAreAdded(t *testing.T) {
 	building.Wait()
 	wrong := 0
 	for i := range keys {
-		if !s.mayHave(name(i)) {
+		if !s.keys.MayHave(name(i)) {
 			t.Fatalf("at the end the filter does not have key %d", i)
 		}
-		if s.mayHave(object.Key{DB: 9, Name: name(i).Name}) {
+		if s.keys.MayHave(object.Key{DB: 9, Name: name(i).Name}) {
 			wrong++
 		}
 	}
@@ -63,16 +63,14 @@ func TestFilterOfAnOpenedStore(t *testing.T) {
 	closeStore(t, s)
 	s = open(t, o)
 	defer closeStore(t, s)
-	if !s.buildPresent() || !s.mayHave(object.Key{Name: "k"}) {
+	if !s.buildPresent() || !s.keys.MayHave(object.Key{Name: "k"}) {
 		t.Fatal("the filter does not have a key from before")
 	}
 	if got := value(t, s, "k"); got != "1" {
 		t.Fatalf("k is %q", got)
 	}
-	s.present.turn.Lock() // the store may be about to build another, of what it has read before
 	err := s.Clear()
-	has := s.mayHave(object.Key{Name: "k"})
-	s.present.turn.Unlock()
+	has := s.keys.MayHave(object.Key{Name: "k"})
 	if err != nil || has {
 		t.Fatalf("all keys were removed, %v, and the filter has one: %v", err, has)
 	}
@@ -120,7 +118,7 @@ func TestFilterOfCells(t *testing.T) {
 			t.Fatalf("field %d is not there after the store was opened", i)
 		}
 	}
-	before := s.present.filter.Load().Added()
+	before := s.present.Added()
 	do(t, s, key, func(access *Access) {
 		for i := range fields {
 			access.Edit(key).Put(name(i), []byte("w"))
@@ -129,13 +127,13 @@ func TestFilterOfCells(t *testing.T) {
 			}
 		}
 	})
-	if f := s.present.filter.Load(); f.Added() != before {
-		t.Errorf("%d hashes were added for cells that had been there", f.Added()-before)
+	if added := s.present.Added(); added != before {
+		t.Errorf("%d hashes were added for cells that had been there", added-before)
 	}
 	passed, at := 0, row.Generation{Slot: key.Slot(), At: keptOf(t, s, key).Generation}
 	for i := range fields {
-		var room cellKeyRoom
-		if s.mayHave(cellCacheKey(at, room[:0], name(fields+i))) {
+		var room row.CacheKeyRoom
+		if s.keys.MayHave(at.CacheKey(room[:0], name(fields+i))) {
 			passed++
 		}
 	}

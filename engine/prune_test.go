@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // writtenBy is a key as actors left it that wrote it a second apart, from a time on; the first of them has a version alive.
@@ -62,7 +63,7 @@ func TestContextsArePruned(t *testing.T) {
 	if o.Cell(object.ExpiryCell) == nil || string(kind.Value(o)) != "new" {
 		t.Errorf("the cells are %+v", o.Cells)
 	}
-	if young := writtenBy(80, now); len(pruned(young).Context) != 80 {
+	if young := writtenBy(80, now); len(txn.Pruned(young).Context) != 80 {
 		t.Error("entries younger than a day were pruned")
 	}
 }

@@ -58,16 +58,13 @@ func TestRanksAreMadeBesideWrites(t *testing.T) {
 			mu.Unlock()
 		}
 	})
-	ranks := &s.shard(keys[object.ZSet].Slot()).ranks
+	ranks := &s.appliers.Batch(keys[object.ZSet].Slot()).Ranks
 	for range rounds {
 		for k, key := range keys {
-			at := rankKey{generationOf(t, s, key), k}
-			ranks.mu.Lock()
-			ranks.remove(at)
-			ranks.mu.Unlock()
+			ranks.Clear()
 			beside(t, s, key, func(access *Access) { kind.RankOf(access.Object(key), k, kind.EndSpot) })
 			mu.Lock()
-			if !ranks.have(at) {
+			if !ranks.Have(generationOf(t, s, key), k) {
 				t.Error("the counts are not in force")
 			}
 			var spots []string

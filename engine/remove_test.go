@@ -16,7 +16,7 @@ func TestRemove(t *testing.T) {
 			defer closeStore(t, s)
 			s.SetSole(sole)
 			key := func(i int) object.Key { return object.Key{Name: fmt.Sprint("{slot}", i)} }
-			const keys = 3 * removedAtOnce
+			const keys = 400 // more than are looked up together
 			var all []object.Key
 			for i := range keys {
 				put(t, s, key(i).Name, "v")

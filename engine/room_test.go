@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/quota"
 )
 
 func held(t *testing.T, s *Store) (sum int64) {
@@ -16,7 +17,7 @@ func held(t *testing.T, s *Store) (sum int64) {
 		all.Add(slot)
 	}
 	err := s.Scan(all, Place{}, func(_ Place, key object.Key, o *object.Object) bool {
-		sum += footprint(key, o)
+		sum += quota.Footprint(key, o)
 		return true
 	})
 	if err != nil {

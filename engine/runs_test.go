@@ -224,12 +224,12 @@ func beside(t testing.TB, s *Store, key object.Key, body func(*Access)) {
 
 // check compares the runs with the rows of the store, and returns how many there are, for the applier and for readers.
 func (c *ends) check() (applier, readers int) {
-	sh := c.store.shard(c.key.Slot())
-	sh.quiesce() // what readers have offered is taken
+	b := c.store.appliers.Batch(c.key.Slot())
+	c.store.appliers.Settle() // what readers have offered is taken
 	for _, in := range []struct {
 		count *int
 		each  func(func(causal.Time, *runs.Run)) int
-	}{{&applier, sh.runs.Each}, {&readers, sh.reading.Each}} {
+	}{{&applier, b.Runs.Each}, {&readers, b.Reading.Each}} {
 		total := 0
 		bytes := in.each(func(at causal.Time, r *runs.Run) {
 			*in.count++
@@ -251,7 +251,7 @@ func (c *ends) compare(at causal.Time, r *runs.Run) int {
 		return true
 	})
 	size := 0
-	rows := c.store.storedRows(row.Generation{Slot: c.key.Slot(), At: at}, func(err error) { c.t.Fatal(err) })
+	rows := c.store.keys.Rows(row.Generation{Slot: c.key.Slot(), At: at}, func(err error) { c.t.Fatal(err) })
 	rows.Each(low, func(cell *object.Cell) bool {
 		if cell.Name >= high {
 			return false
@@ -293,7 +293,7 @@ func TestWalksAreOfOneMoment(t *testing.T) {
 			}
 		})
 	}
-	s.shard(key.Slot()).quiesce() // a first run is there, whether or not later ones are made between two writes
+	s.appliers.Settle() // a first run is there, whether or not later ones are made between two writes
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
 	for range 3 {
@@ -323,7 +323,7 @@ func TestWalksAreOfOneMoment(t *testing.T) {
 	}
 	shown := 0
 	for round := 1; round <= rounds; round++ {
-		if n := s.shard(key.Slot()).reading.Find(row.Generation{At: generationOf(t, s, key)}); n != nil {
+		if n := s.appliers.Batch(key.Slot()).Reading.Find(row.Generation{At: generationOf(t, s, key)}); n != nil {
 			shown++
 		}
 		do(t, s, key, func(access *Access) {

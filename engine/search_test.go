@@ -2,11 +2,13 @@ package engine
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // TestSearchFindsWhatAWalkFinds searches lists for values that are ends of others: one with the object, one whose elements have rows, and one that
@@ -36,7 +38,7 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 			}
 		}
 	}
-	for name, elements := range map[string]int{"short": 8, "long": 2 * patience} {
+	for name, elements := range map[string]int{"short": 8, "long": 2 * txn.Patience} {
 		key := object.Key{Name: name}
 		do(t, s, key, func(access *Access) {
 			for i := range elements {
@@ -61,5 +63,76 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 			kind.Push(access.Edit(key), kind.Left, []byte("11"))
 			check(access, key)
 		})
+	}
+}
+
+// TestSearchSeesEveryChange searches a long list again and again while elements come, go and get other values at all places, and compares with a walk.
+func TestSearchSeesEveryChange(t *testing.T) {
+	s, key, random := openOrdered(t), object.Key{Name: "list"}, rand.New(rand.NewPCG(1, 2))
+	const values = 400
+	var latest []byte // value that came into the list
+	value := func() []byte {
+		latest = fmt.Append(nil, "value", random.IntN(values))
+		return latest
+	}
+	do(t, s, key, func(access *Access) {
+		for range 3 * txn.Patience {
+			kind.Push(access.Edit(key), kind.Right, value())
+		}
+	})
+	change := func(access *Access) {
+		o := access.Object(key)
+		at, _ := kind.ItemAt(o, random.Int64N(o.Count(object.List)))
+		switch random.IntN(5) {
+		case 0:
+			kind.Push(access.Edit(key), kind.Side(random.IntN(2) == 0), value())
+		case 1:
+			kind.RemoveItem(access.Edit(key), at.Spot)
+		case 2:
+			kind.SetItem(access.Edit(key), at.Spot, value())
+		case 3:
+			if gap, err := kind.GapBeside(o, at.Spot, kind.Left); err == nil {
+				kind.Insert(access.Edit(key), gap, value())
+			}
+		case 4:
+			kind.Pop(access.Edit(key), kind.Side(random.IntN(2) == 0), 1+random.Int64N(50))
+		}
+	}
+	found, remembered := 0, 0
+	for range 60 {
+		wanted, side := latest, kind.Side(random.IntN(2) == 0)
+		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+			o := access.Object(key)
+			var want, got []string
+			before := 0
+			for it := range kind.Items(o, side, "") {
+				if string(it.Value()) == string(wanted) {
+					want = append(want, fmt.Sprintf("%d %x", before, it.Spot))
+				}
+				before++
+			}
+			for n, it := range kind.Search(o, side, wanted, 0) {
+				got = append(got, fmt.Sprintf("%d %x", n, it.Spot))
+			}
+			if !access.Alone() {
+				return // it begins again
+			}
+			if found += len(want); !slices.Equal(want, got) {
+				t.Errorf("%s from the right %v: %d found, want %d", wanted, side, len(got), len(want))
+			}
+			if s.appliers.Batch(key.Slot()).Ranks.Have(o.Outline.Generation, object.List) {
+				remembered++
+			}
+		})}
+		done := make(chan struct{})
+		if !s.Read([]*Task{task}, func() { close(done) }) {
+			<-done
+		}
+		for range random.IntN(8) {
+			do(t, s, key, change)
+		}
+	}
+	if found < 60 || remembered < 50 {
+		t.Errorf("%d elements were found, and %d searches remembered others", found, remembered)
 	}
 }

@@ -1,6 +1,8 @@
 package engine
 
-import "time"
+import (
+	"time"
+)
 
 // Stats are figures of a store.
 type Stats struct {
@@ -32,15 +34,15 @@ func (s *Store) Stats() Stats {
 		DiskFree:          d.Free,
 		DiskShort:         d.Short,
 		DiskRefused:       d.Refused,
-		Batches:           s.sequence.Load(),
-		SiblingsDropped:   s.stats.siblingsDropped.Load(),
+		Batches:           s.base.Sequence.Load(),
+		SiblingsDropped:   s.base.SiblingsDropped.Load(),
 		LastSync:          d.LastSync,
 		Flushes:           d.Flushes,
 		Compactions:       d.Compactions,
 		ReadAmplification: d.ReadAmplification,
 	}
-	for _, sh := range s.shards {
-		out.CacheBytes += sh.reading.Size()
+	for _, b := range s.appliers.Batches() {
+		out.CacheBytes += b.Reading.Size()
 	}
 	return out
 }

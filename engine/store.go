@@ -4,64 +4,46 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/engine/apply"
+	"github.com/kindredkv/kindred/engine/batch"
 	"github.com/kindredkv/kindred/engine/cache"
-	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk"
-	"github.com/kindredkv/kindred/engine/mutant"
-	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/expiry"
+	"github.com/kindredkv/kindred/engine/generation"
+	"github.com/kindredkv/kindred/engine/hint"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/presence"
+	"github.com/kindredkv/kindred/engine/quota"
 	"github.com/kindredkv/kindred/engine/runs"
+	"github.com/kindredkv/kindred/engine/txn"
+	"github.com/kindredkv/kindred/engine/view"
+	"github.com/kindredkv/kindred/engine/watch"
 )
-
-// ErrClosed says that the store had been closed or had failed before anything was done.
-var ErrClosed = errors.New("the store is closed")
 
 // Store is the local store of one node. All its methods may be called from any goroutine.
 type Store struct {
-	options Options
-	disk    *disk.Disk
-	cache   *cache.Cache
-	clock   *causal.Clock
-	shards  []*shard
-	node    causal.Node
-	epoch   uint64
+	options  Options
+	disk     *disk.Disk
+	cache    *cache.Cache
+	keys     *lookup.Keys // as readers find them
+	base     txn.Base     // what all bodies have in common
+	appliers *apply.Appliers
 
-	siblings atomic.Int64  // the MaxSiblings in force
-	runBytes atomic.Int64  // the bound of runs for readers
-	behind   atomic.Int64  // by how much the wall clock is behind those of most nodes, a time.Duration
-	sequence atomic.Uint64 // the number of the last batch
-	sole     atomic.Bool   // no other store has anything of what this one holds
-	renamed  atomic.Bool   // a key has taken the rows of another, in this run
-	removals atomic.Uint64 // counts bodies that have had keys forgotten
-	removed  absences
-	held     atomic.Int32 // Hold without Release
-	// backlogBytes bounds what is kept of the latest changes of large collections.
-	backlogBytes atomic.Int64
-	waiting      heldBack[read]
-	steps        heldBack[*Step]
-	stats        counters
-	room         room
-	hints        hints
-	watched      watched
-	observer     observer
-	copies       copies
+	views    *view.Views
+	room     *quota.Account
+	hints    *hint.Ledger
+	watched  watch.Keys
+	observer watch.Observer
 
-	present  present
-	expiring expiring
-	views    sync.Pool     // of *View
-	joints   sync.Pool     // of *joint
-	long     chan struct{} // one for each long read
+	present     presence.Keys
+	expiring    expiry.Counts
+	generations *generation.Keeper
 
-	shrink chan struct{} // the hot cache has a smaller bound
-	drops  chan struct{} // a generation of cells is to be dropped
-	// beside is one for each task that runs beside an applier, besides counts those that do or are about to, and returned says that one is back.
-	beside   chan struct{}
-	besides  atomic.Int32
-	returned chan struct{}
-	stop     chan struct{}
-	running  sync.WaitGroup
+	shrink  chan struct{} // the hot cache has a smaller bound
+	stop    chan struct{}
+	running sync.WaitGroup
 }
 
 // How many bytes of rows may be in memory and in the log only. They are mostly in the hot cache, too.
@@ -71,30 +53,18 @@ const (
 	mostDirty  = 128 << 20
 )
 
-type counters struct {
-	siblingsDropped atomic.Uint64
-}
-
 // Open opens the store in o.Dir, or makes a new one there. A directory that another process uses is refused.
 func Open(o Options) (*Store, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
 	s := &Store{
-		options:  o,
-		shrink:   make(chan struct{}, 1),
-		drops:    make(chan struct{}, 1),
-		long:     make(chan struct{}, longAtOnce),
-		beside:   make(chan struct{}, besideAtOnce),
-		returned: make(chan struct{}, 1),
-		stop:     make(chan struct{}),
+		options: o,
+		room:    quota.New(),
+		shrink:  make(chan struct{}, 1),
+		stop:    make(chan struct{}),
 	}
-	s.siblings.Store(int64(o.MaxSiblings))
-	s.room.bound, s.room.pressed = boundless, make(chan struct{}, 1)
-	s.room.left.Store(boundless)
-	s.hints.bound.Store(o.HintBytes)
-	s.views.New = func() any { return &View{store: s} }
-	s.joints.New = func() any { return &joint{store: s} }
+	s.base.MaxSiblings.Store(int64(o.MaxSiblings))
 	o.DirtyBytes = min(max(o.CacheBytes/dirtyPart, leastDirty), mostDirty)
 	if _, err := disk.Open(o.Options, s.begin); err != nil {
 		if s.cache != nil {
@@ -104,34 +74,59 @@ func Open(o Options) (*Store, error) {
 	}
 	s.running.Go(s.shrinkLoop)
 	s.running.Go(s.presentLoop)
-	s.running.Go(s.dropLoop)
+	s.running.Go(func() { s.generations.Run(s.await, s.appliers.Settle) })
 	return s, nil
 }
 
 // begin makes what is above the disk, as the rows have it.
 func (s *Store) begin(d *disk.Disk) (err error) {
-	s.disk, s.clock, s.node, s.epoch = d, d.Clock(), d.Node(), d.Epoch()
+	s.disk, s.base.Base = d, &batch.Base{}
+	s.generations = generation.New(d, &s.present, s.options.RowBytes)
+	if s.hints, err = hint.Open(d, s.options.HintBytes); err != nil {
+		return err
+	}
 	if s.cache, err = cache.New(s.divideCache(s.options.CacheBytes)); err != nil {
 		return err
 	}
-	for i := range s.options.Shards {
-		s.shards = append(s.shards, newShard(s, i))
-	}
-	if err = errors.Join(s.loadSummaries(), s.loadHints()); err != nil {
+	s.beginAppliers()
+	if err = s.loadSummaries(); err != nil {
 		return err
 	}
-	return s.loadExpiring()
+	rest, err := s.expiring.Load(d)
+	if rest != nil {
+		s.running.Go(func() {
+			if err := rest.Run(s.leisure()); err != nil {
+				s.options.Logger.Error("the keys with a deadline could not be counted", "error", err)
+			}
+		})
+	}
+	return err
+}
+
+// beginAppliers makes the appliers, and shows readers what they share with them.
+func (s *Store) beginAppliers() {
+	b := s.base.Base
+	b.Disk, b.Cache, b.Present, b.Expiring, b.Generations, b.Hints = s.disk, s.cache, &s.present, &s.expiring, s.generations, s.hints
+	b.Room, b.Watched, b.Observer, b.Now = s.room, &s.watched, &s.observer, s.options.Now
+	b.InlineBytes, b.RowBytes, b.RowsWithin = s.options.InlineBytes, s.options.RowBytes, s.options.RowsWithin
+	s.base.WholeCells, s.base.MaxDrift = s.options.WholeCells, s.options.MaxDrift
+	s.base.Logger, s.base.MaxTaken = s.options.Logger, s.options.MaxTaken
+	s.appliers = apply.New(&s.base, s.options.Shards)
+	s.keys = lookup.New(s.disk, s.cache, &s.present, s.appliers.Parts())
+	b.Keys = s.keys
+	s.views = view.New(&s.base, s.appliers, s.stop)
 }
 
 // Close waits for the tasks that were submitted, syncs, and marks the store clean. Nothing may be submitted after.
 func (s *Store) Close() error {
-	s.quiesce()
+	s.appliers.Close()
 	close(s.stop)
 	s.running.Wait()
+	s.views.Close()
 	s.cache.Close()
 	var err error
 	if !s.disk.Failed() {
-		err = s.saveExpiring()
+		err = s.expiring.Save(s.disk)
 	}
 	return errors.Join(err, s.disk.Close())
 }
@@ -145,86 +140,12 @@ func (s *Store) SetCacheBytes(n int64) {
 // divideCache gives runs for readers their part of the hot cache, and returns what is left.
 func (s *Store) divideCache(n int64) int64 {
 	runs := min(n/runs.CachePart, runs.MostBytes)
-	s.runBytes.Store(runs)
+	s.base.RunBytes.Store(runs / int64(s.options.Shards))
 	return n - runs
 }
 
 // SetMaxSiblings changes the bound of the versions that a write leaves of a cell.
-func (s *Store) SetMaxSiblings(n int) { s.siblings.Store(int64(n)) }
-
-func (s *Store) shard(slot object.Slot) *shard { return s.shards[s.shardIndex(slot)] }
-
-// shardIndex gives every shard one run of slots.
-func (s *Store) shardIndex(slot object.Slot) int { return int(slot) * len(s.shards) / object.Slots }
-
-// Do runs tasks in their slots' appliers. Tasks of one slot run in the order they were submitted, and those of one Do
-// that share an applier run in their order there. It returns true when all are finished; otherwise done, which may be
-// nil when nobody waits, is called once, later, from another goroutine.
-func (s *Store) Do(tasks []*Task, done func()) bool {
-	if len(tasks) == 0 {
-		return true
-	}
-	if s.disk.Failed() {
-		for _, t := range tasks {
-			t.Err = ErrClosed
-		}
-		return true
-	}
-	g := &group{done: done}
-	g.left.Store(int32(len(tasks)) + 1)
-	for _, t := range tasks {
-		t.group = g
-	}
-	if len(s.shards) == 1 {
-		s.shards[0].submit(tasks...)
-	} else {
-		s.scatter(tasks)
-	}
-	return g.left.Add(-1) == 0
-}
-
-// Hold keeps what is submitted from now on waiting until Release: a caller that is about to submit much, task by task, has it
-// run together. The time between must be short, for the tasks of others wait too.
-func (s *Store) Hold() { s.held.Add(1) }
-
-// Release runs what waits, on this goroutine. Every Hold is followed by one Release.
-//
-// A task is queued and held looked at under the shard's lock. So a task that saw the hold is in the queue before Release
-// looks there.
-//
-// What the submitters of steps go on with waits in turn, so that it runs together, too.
-func (s *Store) Release() {
-	for s.steps.some() {
-		s.releaseTasks()
-		s.releaseSteps()
-	}
-	s.held.Add(-1)
-	s.releaseTasks()
-	s.releaseSteps()
-	s.releaseReads()
-}
-
-func (s *Store) releaseTasks() {
-	for _, sh := range s.shards {
-		sh.release()
-	}
-}
-
-// scatter submits each task to its shard, runs of the same shard together.
-func (s *Store) scatter(tasks []*Task) {
-	var buf [64]*Task
-	for i, sh := range s.shards {
-		mine := buf[:0]
-		for _, t := range tasks {
-			if s.shardIndex(t.Slot) == i {
-				mine = append(mine, t)
-			}
-		}
-		if len(mine) > 0 {
-			sh.submit(mine...)
-		}
-	}
-}
+func (s *Store) SetMaxSiblings(n int) { s.base.MaxSiblings.Store(int64(n)) }
 
 func notify(c chan struct{}) {
 	select {
@@ -259,21 +180,18 @@ func (s *Store) await(notice chan struct{}, while time.Duration) bool {
 	}
 }
 
-// mint makes the dot of a change to base: under the base's birth while it is valid, else under a new one.
-func (s *Store) mint(base *object.Object) (causal.Dot, error) {
-	now, err := s.clock.Now()
-	if err != nil {
-		s.disk.Fail(err)
-		return causal.Dot{}, err
+// SetSole says whether the store is sole. When it returns false, all that was done on the strength of it can be read.
+func (s *Store) SetSole(sole bool) {
+	if s.base.SetSole(sole) && !sole {
+		s.appliers.Settle()
 	}
-	dot := causal.Dot{Actor: causal.Actor{Node: s.node, Birth: now}, Time: now}
-	if base != nil && base.Birth != 0 {
-		dot.Birth = base.Birth
-	} else if mutant.ReusesForgottenBirths && base == nil {
-		dot.Birth = 1
-	}
-	return dot, nil
 }
+
+// Sole reports whether no other store has anything of what this one holds.
+func (s *Store) Sole() bool { return s.base.Sole() }
+
+// SetClockBehind says by how much the wall clock is behind those of most other nodes: their writes are not refused for it.
+func (s *Store) SetClockBehind(d time.Duration) { s.base.Behind.Store(int64(d)) }
 
 // OpenOrSetAside is Open for a node that others can fill again: what is broken is set aside, and a new store opened in
 // its place. aside is where the broken one is kept, empty when there was none.

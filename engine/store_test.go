@@ -215,8 +215,8 @@ func TestSummariesSurviveCrashes(t *testing.T) {
 		o.Shards = 1 + round%3
 		s := open(t, o)
 		s.SetSole(round > 2) // what is removed leaves no tombstones
-		for _, sh := range s.shards {
-			sh.summaries.TurnWorth = 100
+		for _, b := range s.appliers.Batches() {
+			b.Summaries.TurnWorth = 100
 		}
 		verifySummaries(t, s)
 		for i := range 3000 {

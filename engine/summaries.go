@@ -5,27 +5,9 @@ import (
 
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/merkle"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
 	"github.com/kindredkv/kindred/engine/summary"
 )
-
-// changeOf is what a changed key does to its slot's summary. Its record is still that from before.
-func changeOf(p *pendingKey) summary.Change {
-	c := summary.Change{Slot: p.place.Slot(), Bucket: uint8(p.place.Position().Bucket()), DB: p.key.DB}
-	c.Leaf = merkle.Leaf(p.key, p.record.Digest()) ^ merkle.Leaf(p.key, p.digest)
-	if mutant.TreesMissMerges && p.object.Birth == 0 {
-		c.Leaf = 0
-	}
-	if p.before != nil {
-		c.Count(p.before, -1)
-	}
-	if known(p.object) != nil {
-		c.Count(p.object, 1)
-	}
-	return c
-}
 
 // Verification is what Verify found in a slot.
 type Verification struct {
@@ -42,14 +24,14 @@ type Verification struct {
 // what was written meanwhile.
 func (s *Store) Verify(slot object.Slot) (Verification, error) {
 	var v Verification
-	sh := s.shard(slot)
+	b := s.appliers.Batch(slot)
 	var snapshot *disk.Moment
 	var kept summary.Slot
 	var resets int
 	var err error
-	ran := sh.control(func() {
+	ran := s.appliers.Control(slot, func() {
 		snapshot, err = s.disk.MomentOf(slot)
-		kept, resets = sh.summaries.CopyOf(slot)
+		kept, resets = b.Summaries.CopyOf(slot)
 	})
 	if !ran {
 		return v, ErrClosed
@@ -57,7 +39,7 @@ func (s *Store) Verify(slot object.Slot) (Verification, error) {
 	if err != nil {
 		return v, fmt.Errorf("verify slot %d: %w", slot, err)
 	}
-	built, err := summary.Build(snapshot, slot, s.epoch)
+	built, err := summary.Build(snapshot, slot, s.disk.Epoch())
 	if closeErr := snapshot.Close(); err == nil {
 		err = closeErr
 	}
@@ -70,32 +52,10 @@ func (s *Store) Verify(slot object.Slot) (Verification, error) {
 	if v.Buckets+v.Counts == 0 {
 		return v, nil
 	}
-	if !sh.control(func() { err = sh.mend(slot, fault, resets) }) {
+	if !s.appliers.Control(slot, func() { err = b.Mend(slot, fault, resets) }) {
 		return v, ErrClosed
 	}
 	return v, err
-}
-
-// mend adds a difference to the slot's summary, in memory and on disk, unless the store was emptied meanwhile. It runs as
-// the applier.
-func (sh *shard) mend(slot object.Slot, fault *summary.Slot, resets int) error {
-	if sh.summaries.Resets != resets {
-		return nil
-	}
-	seq := sh.store.sequence.Add(1)
-	stored := sh.summaries.Mend(slot, fault, seq)
-	b := sh.store.disk.NewBatch()
-	defer b.Close()
-	err := b.Set(row.SummaryKey(slot), stored)
-	if err == nil {
-		err = sh.store.disk.Apply(b)
-	}
-	if err != nil {
-		err = fmt.Errorf("mend slot %d: %w", slot, err)
-		sh.store.disk.Fail(err)
-		return err
-	}
-	return nil
 }
 
 // loadSummaries gives each shard the summaries of its slots.
@@ -104,11 +64,96 @@ func (s *Store) loadSummaries() error {
 	if err != nil {
 		return err
 	}
-	s.sequence.Store(last)
+	s.base.Sequence.Store(last)
 	for slot, sum := range all {
 		if sum != nil {
-			s.shard(object.Slot(slot)).summaries.Put(object.Slot(slot), sum)
+			s.appliers.Batch(object.Slot(slot)).Summaries.Put(object.Slot(slot), sum)
 		}
 	}
 	return nil
+}
+
+// Count is the number of live keys of a database in the slots of the set. Keys that have expired and are not yet
+// removed count.
+func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
+	for slot := range s.begunOf(slots).All() {
+		n += s.appliers.Batch(slot).Summaries.Count(slot, db)
+	}
+	return n
+}
+
+// SlotAt is the slot of the n-th of the keys that Count counts, in the order of slots; false when there are fewer.
+func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, bool) {
+	for slot := range s.begunOf(slots).All() {
+		if n -= s.appliers.Batch(slot).Summaries.Count(slot, db); n < 0 {
+			return slot, true
+		}
+	}
+	return 0, false
+}
+
+// Keys is the number of keys of the slots in all databases, tombstones included.
+func (s *Store) Keys(slots *object.SlotSet) (n int64) {
+	for slot := range s.begunOf(slots).All() {
+		n += s.appliers.Batch(slot).Summaries.Keys(slot)
+	}
+	return n
+}
+
+// Tree is a copy of the slot's tree.
+func (s *Store) Tree(slot object.Slot) merkle.Tree {
+	return s.appliers.Batch(slot).Summaries.Tree(slot)
+}
+
+// Holding is the slots that the store holds anything of, tombstones included.
+func (s *Store) Holding() *object.SlotSet {
+	out := &object.SlotSet{}
+	for slot := range s.begun().All() {
+		if s.Tree(slot) != (merkle.Tree{}) {
+			out.Add(slot)
+		}
+	}
+	return out
+}
+
+// Tombstones is the number of tombstones in the slots of the set.
+func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
+	for slot := range s.begunOf(slots).All() {
+		n += s.appliers.Batch(slot).Summaries.Tombstones(slot)
+	}
+	return n
+}
+
+// Buried is the slots that have tombstones.
+func (s *Store) Buried() *object.SlotSet {
+	out := &object.SlotSet{}
+	for slot := range s.begun().All() {
+		if s.appliers.Batch(slot).Summaries.Tombstones(slot) > 0 {
+			out.Add(slot)
+		}
+	}
+	return out
+}
+
+// begun is the slots that have or had anything: in a store with little in it, far fewer than there are.
+func (s *Store) begun() *object.SlotSet {
+	out := &object.SlotSet{}
+	for _, b := range s.appliers.Batches() {
+		b.Summaries.AddBegun(out)
+	}
+	return out
+}
+
+// begunOf is those of a set.
+func (s *Store) begunOf(slots *object.SlotSet) *object.SlotSet {
+	out := s.begun()
+	for i := range out {
+		out[i] &= slots[i]
+	}
+	return out
+}
+
+// Changed is the number of the last batch that changed anything in the slot, its hints included; 0 when none has.
+func (s *Store) Changed(slot object.Slot) uint64 {
+	return max(s.appliers.Batch(slot).Summaries.Changed(slot), s.hints.Changed(slot))
 }

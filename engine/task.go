@@ -1,62 +1,69 @@
 package engine
 
 import (
-	"sync/atomic"
-
+	"github.com/kindredkv/kindred/engine/apply"
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/txn"
+	"github.com/kindredkv/kindred/engine/view"
 )
 
-// Body is what a task does. It runs in the applier of the task's slot and must not wait for anything. The objects that it
-// reads through access are valid until Run returns: what is to be kept of one must be copied.
-type Body interface {
-	Run(access *Access)
+// What runs on keys: packages txn, apply and view explain it.
+type (
+	// Access is the view that one task has of keys, Body what a task does, and Keyed a Body that names its keys.
+	Access = txn.Access
+	Body   = txn.Body
+	Keyed  = txn.Keyed
+	// Change is one key that a task changed.
+	Change = txn.Change
+	// Task is one unit of work on the keys of one slot, and Step one body on the keys of several tasks.
+	Task = apply.Task
+	Step = apply.Step
+	// Copy joins an object that another store holds into this one, cell by cell.
+	Copy = apply.Copy
+	// View runs bodies that only read, beside the appliers.
+	View = view.View
+)
+
+// Errors of tasks.
+var (
+	ErrPanic  = txn.ErrPanic
+	ErrNoRoom = txn.ErrNoRoom
+)
+
+// NewChange returns the change that leaves a key as an object; the delta may be nil.
+func NewChange(key object.Key, o *object.Object, delta []byte) Change {
+	return txn.NewChange(key, o, delta)
 }
 
-// Task is one unit of work on the keys of one slot.
-type Task struct {
-	Slot object.Slot
-	Body Body
-	// StandsFor are owners that the task stands in for: it reads and edits the hints of its keys in place of the objects, and
-	// what it changes is owed to them. nil: it does not.
-	StandsFor []row.Owner
-	// Large says that the task writes megabytes: it is run on a goroutine of its own, so that its submitter does not wait.
-	Large bool
-	// Behind says that the task runs behind whatever came before it for its slot, also where that takes long and is on other keys.
-	Behind bool
-	// By is whose doing the task is, for an observer; 0 when nobody asks.
-	By uint64
+// Do runs tasks in their slots' appliers. Tasks of one slot run in the order they were submitted, and those of one Do
+// that share an applier run in their order there. It returns true when all are finished; otherwise done, which may be
+// nil when nobody waits, is called once, later, from another goroutine.
+func (s *Store) Do(tasks []*Task, done func()) bool { return s.appliers.Do(tasks, done) }
 
-	// Changes are the objects that the task made or merged, one for each key that is different now.
-	Changes []Change
-	// Err is why nothing was changed: the store was closed, or the body panicked. With ErrFailed alone that is not certain.
-	Err error
+// Together runs a step. It returns true when that is done; otherwise done is called once, later, from another goroutine.
+func (s *Store) Together(step *Step, done func()) bool { return s.appliers.Together(step, done) }
 
-	group  *group
-	room   [1]Change // for Changes
-	beside *detour   // of a task that has run beside the applier, or does
-	away   bool      // the applier is not to finish it in this batch
+// Copy begins a copy of an object with a context. It must be closed, before the store is.
+func (s *Store) Copy(key object.Key, context causal.Context) (*Copy, error) {
+	return s.appliers.Copy(key, context)
 }
 
-// group is the tasks of one Do.
-type group struct {
-	left atomic.Int32
-	done func()
+// Hold keeps what is submitted from now on waiting until Release, and reads too: a caller that is about to submit much, task by task, has it
+// run together. The time between must be short, for the tasks of others wait too.
+func (s *Store) Hold() { s.appliers.Hold() }
+
+// Release runs what waits, on this goroutine. Every Hold is followed by one Release.
+func (s *Store) Release() {
+	s.appliers.Release()
+	s.views.Release()
 }
 
-func (t *Task) finish() {
-	if g := t.group; g.left.Add(-1) == 0 && g.done != nil {
-		g.done()
-	}
-}
+// Read is Do for tasks that only read: they run in a view, and see the clock at one time.
+func (s *Store) Read(tasks []*Task, done func()) bool { return s.views.Read(tasks, done) }
 
-// refuse finishes tasks that will not run, or not to their end.
-func refuse(tasks []*Task, why error) {
-	for _, t := range tasks {
-		if b := t.beside; b != nil && !t.away {
-			refuse(b.tasks[1:], why) // they came with it
-		}
-		t.Err, t.Changes = why, nil
-		t.finish()
-	}
-}
+// View runs one body in a view, however many rows it walks over.
+func (s *Store) View(body Body) error { return s.views.Run(body) }
+
+// OpenView returns a view, to be closed after use.
+func (s *Store) OpenView() *View { return s.views.Open() }

@@ -164,7 +164,7 @@ func checkBlocks(t *testing.T, s *Store, of map[object.Key][]byte) {
 		t.Fatal(err)
 	}
 	for key := range of {
-		r, err := s.readRow(key, true)
+		r, err := s.keys.Read(key, true)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/txn"
 )
 
 // together runs a step on keys, which belong to its tasks in their order.
@@ -153,7 +154,7 @@ func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 		return step
 	}
 	s.Hold()
-	before := s.sequence.Load()
+	before := s.base.Sequence.Load()
 	var all []*Step
 	for i := range steps {
 		all = append(all, begin(i%2 == 1))
@@ -166,10 +167,10 @@ func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 		}
 	}
 	shards := uint64(1)
-	if s.shard(a.Slot()) != s.shard(b.Slot()) {
+	if s.appliers.Batch(a.Slot()) != s.appliers.Batch(b.Slot()) {
 		shards = 2
 	}
-	if wrote := s.sequence.Load() - before; wrote != shards {
+	if wrote := s.base.Sequence.Load() - before; wrote != shards {
 		t.Errorf("the steps took %d writes of %d shards", wrote, shards)
 	}
 	if value(t, s, "a") != "5" || value(t, s, "b") != "5" {
@@ -179,13 +180,13 @@ func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 
 // A step that walks far begins again by itself, and those that waited with it have their effect.
 func TestALongStepBeginsAgainByItself(t *testing.T) {
-	const fields = 3 * patience
+	const fields = 3 * txn.Patience
 	o := testOptions(t, disktest.New())
 	o.Shards = 2
 	s := open(t, o)
 	defer closeStore(t, s)
 	hash, own := object.Key{Name: "hash"}, object.Key{Name: "own"}
-	for i := 0; s.shard(own.Slot()) == s.shard(hash.Slot()); i++ {
+	for i := 0; s.appliers.Batch(own.Slot()) == s.appliers.Batch(hash.Slot()); i++ {
 		own.Name = fmt.Sprint("own", i)
 	}
 	do(t, s, hash, func(access *Access) {

@@ -23,8 +23,8 @@ func verify(t *testing.T, s *Store, slot object.Slot) Verification {
 
 // damage changes the summary of a slot between two batches, for the applier reads its summaries without the lock.
 func damage(s *Store, slot object.Slot, difference *summary.Slot) {
-	sh := s.shard(slot)
-	sh.control(func() { sh.summaries.Mend(slot, difference, sh.summaries.Changed(slot)) })
+	b := s.appliers.Batch(slot)
+	s.appliers.Control(slot, func() { b.Summaries.Mend(slot, difference, b.Summaries.Changed(slot)) })
 }
 
 func TestVerifyMendsTreesAndCounts(t *testing.T) {
@@ -103,15 +103,15 @@ func TestVerifyBesideClear(t *testing.T) {
 	defer closeStore(t, s)
 	put(t, s, "{a}1", "x")
 	slot := object.SlotOf("{a}")
-	_, resets := s.shard(slot).summaries.CopyOf(slot)
+	_, resets := s.appliers.Batch(slot).Summaries.CopyOf(slot)
 	if err := s.Clear(); err != nil {
 		t.Fatal(err)
 	}
 	fault := &summary.Slot{Tombstones: 7}
 	fault.Tree[2] = 5
-	sh := s.shard(slot)
-	if !sh.control(func() {
-		if err := sh.mend(slot, fault, resets); err != nil {
+	b := s.appliers.Batch(slot)
+	if !s.appliers.Control(slot, func() {
+		if err := b.Mend(slot, fault, resets); err != nil {
 			t.Error(err)
 		}
 	}) {

@@ -51,10 +51,23 @@ type Ref struct{ first *byte }
 // Ref is the record in one word.
 func (r Record) Ref() Ref { return Ref{&r[0]} }
 
-// Record is the record.
-func (r Ref) Record() Record { return recordAt(r.first) }
+// Record is the record, nil for none.
+func (r Ref) Record() Record {
+	if r.first == nil {
+		return nil
+	}
+	return recordAt(r.first)
+}
 
-// recordAt is the record that begins at a byte: an entry holds one word, so that it can be changed at once.
+// of is the record if it is that of a key, else nil.
+func (r Ref) of(key object.Key) Record {
+	if record := r.Record(); record != nil && record.Of(key) {
+		return record
+	}
+	return nil
+}
+
+// recordAt is the record that begins at a byte: a place holds one word, so that it can be changed at once.
 func recordAt(first *byte) Record {
 	head := unsafe.Slice(first, recordHead)
 	n := recordHead + int(binary.LittleEndian.Uint32(head[recordRowLength:])) + int(binary.LittleEndian.Uint32(head[recordNameLength:]))
@@ -83,7 +96,3 @@ func (r Record) Digest() causal.Digest { return causal.Digest(binary.LittleEndia
 func (r Record) Row() []byte {
 	return r[len(r)-int(binary.LittleEndian.Uint32(r[recordRowLength:])):]
 }
-
-// Peek reads what look-ups of the key are going to read, for it to come near the processor. The result is worthless, but
-// has to be kept somewhere for the reads to take place.
-func (r Record) Peek() byte { return r[len(r)/2] ^ r[len(r)-1] }

@@ -44,10 +44,13 @@ func NewClock(wall func() time.Time, start Time, reserve func(ceiling Time) erro
 
 // Now returns the next time: the wall clock's where it has moved on, else the last reading plus one. An error means
 // that the ceiling could not be raised; no time was issued.
-func (c *Clock) Now() (Time, error) {
+func (c *Clock) Now() (Time, error) { return c.At(c.wall().UnixMilli()) }
+
+// At is Now for a caller that has read the wall clock, once for many events.
+func (c *Clock) At(milliseconds int64) (Time, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next := max(c.last+1, TimeAt(c.wall().UnixMilli()))
+	next := max(c.last+1, TimeAt(milliseconds))
 	if next >= c.ceiling {
 		if err := c.raise(next); err != nil {
 			return 0, err

@@ -7,6 +7,7 @@ package dirty
 import (
 	"cmp"
 	"math/bits"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -115,6 +116,7 @@ func (r *Rows) Get(key object.Key) cache.Record {
 
 // Change takes rows in, and takes out those of keys that the tables have. It returns a slot that is full, if any.
 func (r *Rows) Change(kept []Row, stored []object.Key) (full object.Slot, some bool) {
+	r.approach(kept)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, key := range stored {
@@ -138,12 +140,33 @@ func (r *Rows) Change(kept []Row, stored []object.Key) (full object.Slot, some b
 	return full, some
 }
 
+// marksInLine is how many marks a line of the processor's cache holds.
+const marksInLine = 16
+
+// approach reads what taking rows in is going to read, so that the waits for memory overlap.
+func (r *Rows) approach(kept []Row) {
+	var read int
+	for i := range kept {
+		read += len(r.slots[kept[i].Place.Slot()].marks)
+	}
+	for i := range kept {
+		s := &r.slots[kept[i].Place.Slot()]
+		if n := len(s.marks); n > 0 {
+			read += int(s.marks[0] + s.marks[min(n-1, marksInLine)] + s.marks[n-1])
+			runtime.KeepAlive(s.rows[n-1])
+		}
+	}
+	runtime.KeepAlive(read) // or the compiler leaves the reads out
+}
+
 // Append appends the rows of a slot, in the order of the tables.
 func (r *Rows) Append(to []Row, of object.Slot) []Row {
 	s, first := &r.slots[of], len(to)
 	for _, ref := range s.rows {
-		record := ref.Record()
-		to = append(to, Row{row.PlaceOf(record.Key()), record})
+		to = append(to, Row{Record: ref.Record()}) // in a loop of its own the waits for memory overlap
+	}
+	for i := first; i < len(to); i++ {
+		to[i].Place = row.PlaceOf(to[i].Record.Key())
 	}
 	slices.SortFunc(to[first:], func(a, b Row) int {
 		if a.Place != b.Place {

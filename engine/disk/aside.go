@@ -72,7 +72,7 @@ func syncDir(f vfs.FS, name string) error {
 
 // ofStorage reports whether a file is one of the store's.
 func ofStorage(name string) bool {
-	for _, prefix := range []string{"MANIFEST-", "OPTIONS-", "marker.", "temporary.", "REMOTE-OBJ-CATALOG"} {
+	for _, prefix := range []string{"MANIFEST-", "OPTIONS-", "marker.", "temporary.", "REMOTE-OBJ-CATALOG", recentFiles} {
 		if strings.HasPrefix(name, prefix) {
 			return true
 		}

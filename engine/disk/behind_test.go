@@ -163,9 +163,13 @@ func (m *behindModel) check(way int) {
 	}
 }
 
-// crash loses power, and opens the store again.
+// crash loses power, or only the process, and opens the store again.
 func (m *behindModel) crash() {
-	left := m.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: m.IntN(3) * 50, RNG: m.Rand})
+	kept := m.IntN(3) * 50
+	if kept == 100 {
+		m.synced = len(m.states) - 1 // the kernel has all that was acknowledged
+	}
+	left := m.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: m.Rand})
 	closeDisk(m.T, m.disk)
 	m.fs = left
 	m.open()

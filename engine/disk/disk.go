@@ -16,6 +16,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
+// ErrClosed says that the store had been closed or had failed before anything was done.
+var ErrClosed = errors.New("the store is closed")
+
 // ErrFailed says that the store has failed while it was writing: what was written may be there when it is opened again.
 var ErrFailed = errors.New("the store has failed, the write may be kept")
 
@@ -64,6 +67,7 @@ type Disk struct {
 	space    space
 	logs     *logs
 	behind   behind
+	recent   recent
 
 	opened   atomic.Bool // the store is open, and the disk must not refuse anything any more
 	replayed atomic.Bool // Pebble has opened, with what was in its log
@@ -119,7 +123,7 @@ func (d *Disk) open(begin func(*Disk) error) error {
 		err, gaveUp = d.fill(begin), false
 		if err != nil {
 			if d.db != nil {
-				err = errors.Join(err, d.db.Close())
+				err = errors.Join(err, d.recent.close(), d.db.Close())
 			}
 			return
 		}
@@ -152,6 +156,12 @@ func (d *Disk) fill(begin func(*Disk) error) (err error) {
 		return err
 	}
 	d.behind.begin()
+	d.recent = recent{fs: d.options.FS, dir: d.options.Dir, store: uint64(d.node), run: d.epoch, full: make(chan struct{}, 1)}
+	if !d.InMemory() {
+		if err := d.recent.begin(); err != nil {
+			d.options.Logger.Warn("the latest writes are not kept apart: if the process is killed, some may be lost", "error", err)
+		}
+	}
 	if err = d.startMarks(); err != nil {
 		return err
 	}
@@ -206,8 +216,11 @@ func (d *Disk) Close() error {
 		if err = d.behind.settle(0, object.Slots); err == nil {
 			err = d.markClean()
 		}
+		if err == nil {
+			err = d.recent.remove()
+		}
 	}
-	err = errors.Join(err, d.behind.end())
+	err = errors.Join(err, d.behind.end(), d.recent.close())
 	return errors.Join(err, d.db.Close(), d.lock.Close())
 }
 
@@ -274,11 +287,12 @@ func (d *Disk) Stats() Stats {
 
 // identity is what a store knows of itself.
 type identity struct {
-	node    causal.Node
-	epoch   uint64
-	clock   *causal.Clock
-	found   causal.Time   // the ceiling of times that was on disk when the store was opened
-	ceiling atomic.Uint64 // that of now, a causal.Time
+	node      causal.Node
+	epoch     uint64
+	clock     *causal.Clock
+	recentRun uint64        // the run whose latest commits count, where the log lacks them; 0 for none
+	found     causal.Time   // the ceiling of times that was on disk when the store was opened
+	ceiling   atomic.Uint64 // that of now, a causal.Time
 }
 
 // Node is the number that the store's dots carry.

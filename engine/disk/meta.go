@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -19,6 +20,7 @@ const (
 	metaEpoch   = "epoch"   // how often the store was opened, from 1
 	metaClean   = "clean"   // present while the store is closed in good order
 	metaLogs    = "logs"    // the number of the oldest file of the log that may have rows which the tables lack
+	metaRecent  = "recent"  // see recentRuns
 	metaFormat  = "format"  // of the rows; 0 in stores that have never been opened since there are several
 )
 
@@ -119,6 +121,10 @@ func (d *Disk) identify() (clean bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	recent, err := getMetaNumber(d.db, metaRecent)
+	if err != nil {
+		return false, err
+	}
 	written, err := getMetaNumber(d.db, metaFormat)
 	if err == nil && written > format {
 		err = fmt.Errorf("%w: its format is %d, and this one knows formats up to %d", ErrLater, written, format)
@@ -132,10 +138,17 @@ func (d *Disk) identify() (clean bool, err error) {
 		node = d.options.Random.Uint64()
 	}
 	if mark == nil && epoch > 0 {
-		d.options.Logger.Warn("the store was not closed in good order the last time; writes that were not synced are lost")
+		d.options.Logger.Warn("the store was not closed in good order the last time; if the machine stopped as well, writes that were not synced are lost")
+	}
+	if recent>>32 == epoch { // else the run before was of a version that does not know
+		d.recentRun = recent & math.MaxUint32
 	}
 	epoch++
+	if recent = recentRuns(epoch, d.recentRun); mark != nil || epoch == 1 {
+		recent = recentRuns(epoch, epoch)
+	}
 	err = errors.Join(
+		setMetaNumber(b, metaRecent, recent, nil),
 		setMetaNumber(b, metaNode, node, nil),
 		setMetaNumber(b, metaEpoch, epoch, nil),
 		setMetaNumber(b, metaFormat, format, nil),
@@ -161,6 +174,9 @@ func (d *Disk) identify() (clean bool, err error) {
 	})
 	return mark != nil || epoch == 1, nil
 }
+
+// recentRuns are two runs in one number: the last that has used the store, and that whose latest commits count (see recent).
+func recentRuns(last, counts uint64) uint64 { return last<<32 | counts }
 
 // markClean records that nothing was lost: all rows are on disk.
 func (d *Disk) markClean() error {

@@ -42,22 +42,32 @@ func (d *Disk) recoverLogged(clean bool) error {
 	if d.InMemory() {
 		return nil
 	}
-	if !clean {
-		rows, err := d.readLogged()
-		if err != nil {
-			return fmt.Errorf("read the log: %w", err)
-		}
-		if err := d.writeRecovered(rows); err != nil {
-			return err
-		}
+	if clean {
+		return d.releaseLogs(d.logs.newest.Load())
 	}
-	return d.releaseLogs(d.logs.newest.Load())
+	l, err := d.readLogged()
+	if err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	missing := l.recent.missing()
+	if err := d.runAgain(missing, l); err != nil {
+		return fmt.Errorf("run the latest commits: %w", err)
+	}
+	if err := d.writeRecovered(l.rows); err != nil {
+		return err
+	}
+	if err := d.releaseLogs(d.logs.newest.Load()); err != nil {
+		return err
+	}
+	d.options.Logger.Info("the store was recovered", "commits", len(missing))
+	return d.outcome(setMetaNumber(d.db, metaRecent, recentRuns(d.epoch, d.epoch), pebble.Sync))
 }
 
 // logged are rows by their keys. Many have one piece of memory.
 type logged struct {
-	rows  map[string][]byte
-	chunk []byte
+	rows   map[string][]byte
+	chunk  []byte
+	recent *follower
 }
 
 // loggedChunk is how large such a piece is, at least.
@@ -74,7 +84,7 @@ func (l *logged) keep(key, stored []byte) {
 }
 
 // readLogged reads what the log has of rows that the tables lack.
-func (d *Disk) readLogged() (map[string][]byte, error) {
+func (d *Disk) readLogged() (*logged, error) {
 	oldest, err := getMetaNumber(d.db, metaLogs)
 	if err != nil {
 		return nil, err
@@ -83,7 +93,7 @@ func (d *Disk) readLogged() (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &logged{rows: map[string][]byte{}}
+	l := &logged{rows: map[string][]byte{}, recent: follow(readRecent(d.options.FS, d.options.Dir, uint64(d.node), d.recentRun))}
 	for _, file := range files {
 		if number := uint64(file.Num); number < oldest || number >= d.logs.newest.Load() {
 			continue
@@ -92,7 +102,7 @@ func (d *Disk) readLogged() (map[string][]byte, error) {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 	}
-	return l.rows, nil
+	return l, nil
 }
 
 // read takes in what one file says. The end of each may be torn: it was the last one of a run that crashed.
@@ -114,6 +124,7 @@ func (l *logged) read(file wal.LogicalLog) (err error) {
 		case err != nil:
 			return err
 		}
+		l.recent.pass(buf.Bytes())
 		var batch pebble.Batch
 		if err := batch.SetRepr(buf.Bytes()); err != nil {
 			return fmt.Errorf("%w: %w", ErrBroken, err)

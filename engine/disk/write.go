@@ -69,11 +69,14 @@ func (b *Batch) Close() error { return b.rows.Close() }
 
 // Apply commits a batch under the sync policy.
 func (d *Disk) Apply(b *Batch) error {
-	if SyncPolicy(d.policy.Load()) == SyncAlways {
+	if d.SyncsEach() {
 		return d.ApplySynced(b)
 	}
 	return d.ApplyLazily(b)
 }
+
+// SyncsEach reports whether Apply waits for the disk.
+func (d *Disk) SyncsEach() bool { return SyncPolicy(d.policy.Load()) == SyncAlways }
 
 // ApplySynced commits a batch, which is on disk when it returns.
 func (d *Disk) ApplySynced(b *Batch) error { return d.apply(b, d.syncOption()) }
@@ -87,6 +90,7 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 	if err := d.outcome(d.db.Apply(b.rows, o)); err != nil {
 		return err
 	}
+	d.recent.add(b.rows.Repr())
 	if err := d.behind.committed(b); err != nil {
 		return err
 	}
@@ -125,13 +129,14 @@ func (d *Disk) syncLoop() {
 		}
 		select {
 		case <-time.After(time.Second):
+		case <-d.recent.full:
 		case <-d.stop:
 			return
 		}
 		if err := d.clock.Extend(); err != nil {
 			d.Fail(err)
 		}
-		if SyncPolicy(d.policy.Load()) == SyncEverySecond {
+		if SyncPolicy(d.policy.Load()) == SyncEverySecond || d.recentFull() {
 			if err := d.Sync(); err != nil {
 				d.Fail(fmt.Errorf("sync: %w", err))
 			}
@@ -142,13 +147,27 @@ func (d *Disk) syncLoop() {
 	}
 }
 
+// recentFull reports whether it takes a sync to go on with recent.
+func (d *Disk) recentFull() bool {
+	d.commit.Lock()
+	defer d.commit.Unlock()
+	return d.recent.files[1] != nil && (d.recent.at < 0 || d.recent.at > recentBytes)
+}
+
 // Sync returns when all that was committed before the call is on disk.
 func (d *Disk) Sync() error {
 	if d.InMemory() {
 		return nil
 	}
-	through := d.applied.Load()
+	d.commit.Lock()
+	through, turned := d.applied.Load(), d.recent.beginTurn()
+	d.commit.Unlock()
 	err := d.outcome(d.db.LogData(nil, pebble.Sync))
+	if turned && err == nil {
+		d.commit.Lock()
+		d.recent.turning = false
+		d.commit.Unlock()
+	}
 	if err == nil {
 		d.noteSynced(through)
 		d.lastSync.Store(d.options.Now().UnixMilli())

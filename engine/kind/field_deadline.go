@@ -56,12 +56,15 @@ func due(o *object.Object) iter.Seq2[int64, string] {
 // NextDue is when it is time to look at the deadlines of an object's fields, object.NoDeadline for never. It is no later than
 // any of them.
 func NextDue(o *object.Object) int64 {
-	if mayHaveDeadlines(o) {
-		for at := range due(o) {
-			return at
-		}
+	if !mayHaveDeadlines(o) {
+		return object.NoDeadline
 	}
-	return object.NoDeadline
+	first := object.NoDeadline // a return from the loop would put the result on the heap, for all objects
+	for at := range due(o) {
+		first = at
+		break
+	}
+	return first
 }
 
 // mayHaveDeadlines is quick to say no.

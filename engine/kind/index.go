@@ -95,6 +95,8 @@ type LocalRows interface {
 	Remove(name object.CellName)
 	// Count keeps the ranks of a type up to date with an element that is new or, with added false, gone.
 	Count(kind object.Kind, spot string, added bool)
+	// Alter notes that an element holds something else.
+	Alter(kind object.Kind, spot string)
 }
 
 // Derive brings the local rows of an object up to date with the change of one cell, which rows and known already have. known
@@ -107,6 +109,9 @@ func Derive(rows LocalRows, known *object.KindCount, name object.CellName, befor
 	from, was := spotOf(name, before)
 	to, is := spotOf(name, after)
 	if was == is && from == to {
+		if was && kind == object.List {
+			rows.Alter(kind, string(from))
+		}
 		return
 	}
 	x := index{rows, kind}

@@ -219,13 +219,14 @@ type Room struct {
 	context  [2]causal.Entry
 	cells    [1]Cell
 	versions [1]causal.Version
+	arena    *Arena // for what does not fit
 }
 
 // Decode reads an object. Its names and payloads share memory with b, which must not change afterwards.
 func Decode(b []byte) (*Object, error) { return DecodeIn(nil, b) }
 
 // DecodeIn is Decode into room, which the object occupies for as long as anybody looks at it; into a new one when room is
-// nil. What does not fit is allocated.
+// nil.
 func DecodeIn(room *Room, b []byte) (*Object, error) {
 	if room == nil {
 		room = &Room{}
@@ -236,7 +237,7 @@ func DecodeIn(room *Room, b []byte) (*Object, error) {
 	if o.Context, b, err = causal.DecodeContext(room.context[:0], b); err != nil {
 		return nil, err
 	}
-	d := decoder{b: b, context: o.Context, versions: room.versions[:0]}
+	d := decoder{b: b, context: o.Context, versions: room.versions[:0], arena: room.arena}
 	o.Cells = d.cells(room.cells[:0], 1)
 	if d.failed || len(d.b) != 0 {
 		return nil, ErrCorrupt
@@ -253,7 +254,8 @@ func AppendDelta(b []byte, d *Delta) []byte {
 		flags |= deltaCleared
 	}
 	if d.Patch == nil {
-		return appendCells(append(b, flags), d.Touched, d.Context())
+		var room [4]causal.Entry
+		return appendCells(append(b, flags), d.Touched, d.Base.AppendWith(room[:0], d.Dot))
 	}
 	b = appendCells(append(b, flags|deltaPatched), d.withValue(causal.Version{Dot: d.value().Dot}), d.Context())
 	return d.Patch.append(b)
@@ -298,6 +300,7 @@ type decoder struct {
 	b        []byte
 	context  causal.Context
 	versions []causal.Version // spare room for versions of the cells to come
+	arena    *Arena
 	failed   bool
 }
 
@@ -341,12 +344,14 @@ const (
 	minVersion = 10 // actor, time, payload length
 )
 
-// cells reads a list of cells into dst, each with at least minVersions versions.
+// cells reads a list of cells into dst, which is empty, each with at least minVersions versions.
 func (d *decoder) cells(dst []Cell, minVersions int) []Cell {
 	n := d.count(minCell)
-	dst = slices.Grow(dst, n)
+	if n > cap(dst) {
+		dst = d.arena.forCells(n)
+	}
 	if n > cap(d.versions) {
-		d.versions = make([]causal.Version, 0, n) // most cells have one
+		d.versions = d.arena.forVersions(n) // most cells have one
 	}
 	for range n {
 		name := CellName(view(d.bytes()))
@@ -372,7 +377,7 @@ func (d *decoder) cellVersions() []causal.Version {
 	}
 	out := d.versions[:0:min(n, cap(d.versions))]
 	if n > cap(out) {
-		out = make([]causal.Version, 0, n)
+		out = d.arena.forVersions(n)
 	} else {
 		d.versions = d.versions[n:cap(d.versions)]
 	}

@@ -14,6 +14,7 @@ import (
 // rows of their own.
 type Edit struct {
 	base    *Object
+	arena   *Arena // of all that the edit makes
 	dot     causal.Dot
 	cleared bool             // nothing is left of the base but what changed says
 	changed []Cell           // the touched cells as they are now, in the order of the first touch; one without versions is gone
@@ -54,6 +55,9 @@ func (e *Edit) Reset(base *Object, dot causal.Dot) {
 	*e = Edit{base: base, dot: dot}
 	e.changed = e.changeRoom[:0]
 }
+
+// In has all that the edit makes live in an arena, until Reset.
+func (e *Edit) In(a *Arena) { e.arena = a }
 
 // Dot is the name of this change.
 func (e *Edit) Dot() causal.Dot { return e.dot }
@@ -121,7 +125,8 @@ func (e *Edit) Object() *Object {
 	case e.folded != nil:
 		return e.folded.With(e.touchedSince())
 	}
-	o := &Object{Context: e.base.Context}
+	o := e.arena.newObject()
+	o.Context = e.base.Context
 	o.Cells, o.Outline = e.cells()
 	return o
 }
@@ -131,7 +136,7 @@ func (e *Edit) Object() *Object {
 func (e *Edit) Put(name CellName, payload []byte) {
 	version := causal.Version{Dot: e.dot, Payload: payload}
 	if e.inRoom {
-		e.set(name, []causal.Version{version})
+		e.set(name, append(e.arena.forVersions(1), version))
 		return
 	}
 	e.inRoom = true
@@ -270,6 +275,9 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 		e.changed[i].Versions = versions
 		return
 	}
+	if i == cap(e.changed) && i < manyChanges {
+		e.changed = append(e.arena.forCells(manyChanges), e.changed...)
+	}
 	e.changed = append(e.changed, Cell{Name: name, Versions: versions})
 	if name.Kind() == None {
 		e.attributes |= 1 << name.Owner()
@@ -287,7 +295,7 @@ func (e *Edit) set(name CellName, versions []causal.Version) {
 
 // sorted is a copy of the touched cells in the order of their names, which shares nothing with the edit.
 func (e *Edit) sorted() []Cell {
-	return e.arranged(slices.Clone(e.changed))
+	return e.arranged(append(e.arena.forCells(len(e.changed)), e.changed...))
 }
 
 // arranged puts copies of touched cells in order, and has them share nothing with the edit.
@@ -295,7 +303,7 @@ func (e *Edit) arranged(out []Cell) []Cell {
 	slices.SortFunc(out, func(a, b Cell) int { return strings.Compare(string(a.Name), string(b.Name)) })
 	for i := range out {
 		if v := out[i].Versions; e.inRoom && len(v) == 1 && &v[0] == &e.versionRoom[0] {
-			out[i].Versions = slices.Clone(v)
+			out[i].Versions = append(e.arena.forVersions(1), v[0])
 			break
 		}
 	}
@@ -307,9 +315,11 @@ func (e *Edit) cells() ([]Cell, *Outline) {
 	changed := e.sorted()
 	switch {
 	case e.cleared:
-		return overlay(nil, changed), nil
+		return live(changed), nil
 	case e.base.Outline == nil:
-		return overlay(e.base.Cells, changed), nil
+		return live(appendMerged(e.arena.forCells(len(e.base.Cells)+len(changed)), e.base.Cells, changed)), nil
+	case !slices.ContainsFunc(changed, func(c Cell) bool { return !c.Name.InRow() }):
+		return e.base.Cells, e.base.Outline.with(changed)
 	default:
 		inline, inRows := Part(changed)
 		return overlay(e.base.Cells, inline), e.base.Outline.with(inRows)
@@ -335,7 +345,8 @@ func (e *Edit) ResultIn(room *Room) *Object {
 		room.object = Object{Context: base.AppendWith(room.context[:0], e.dot), Cells: room.cells[:], Birth: e.dot.Birth}
 		return &room.object
 	}
-	o := &Object{Context: base.With(e.dot), Birth: e.dot.Birth}
+	o := &room.object
+	*o = Object{Context: base.AppendWith(room.context[:0], e.dot), Birth: e.dot.Birth}
 	o.Cells, o.Outline = e.cells()
 	return o
 }

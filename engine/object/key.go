@@ -45,26 +45,33 @@ func hashTag(name string) string {
 	return name[open+1 : open+1+length]
 }
 
-// crc16Table holds the CRC of every single byte under the XMODEM polynomial 0x1021.
-var crc16Table = func() (table [256]uint16) {
-	for i := range table {
+// crc16Tables hold the CRC under the XMODEM polynomial 0x1021 of every single byte, and in the n-th that of the byte with n zeros behind it.
+var crc16Tables = func() (tables [4][256]uint16) {
+	for i := range 256 {
 		crc := uint16(i) << 8
-		for range 8 {
-			carry := crc&0x8000 != 0
-			crc <<= 1
-			if carry {
-				crc ^= 0x1021
+		for n := range tables {
+			for range 8 {
+				carry := crc&0x8000 != 0
+				crc <<= 1
+				if carry {
+					crc ^= 0x1021
+				}
 			}
+			tables[n][i] = crc
 		}
-		table[i] = crc
 	}
-	return table
+	return tables
 }()
 
+// crc16 takes four bytes at a time, whose look-ups do not wait for each other.
 func crc16(s string) uint16 {
 	var crc uint16
+	t := &crc16Tables
+	for ; len(s) >= 4; s = s[4:] {
+		crc = t[3][byte(crc>>8)^s[0]] ^ t[2][byte(crc)^s[1]] ^ t[1][s[2]] ^ t[0][s[3]]
+	}
 	for i := range len(s) {
-		crc = crc<<8 ^ crc16Table[byte(crc>>8)^s[i]]
+		crc = crc<<8 ^ t[0][byte(crc>>8)^s[i]]
 	}
 	return crc
 }

@@ -49,6 +49,14 @@ func (o *Object) Tombstone() bool {
 	return o.Outline == nil || o.Outline.empty()
 }
 
+// OrNone is the object, nil for the empty one, which stands for a key that was forgotten.
+func (o *Object) OrNone() *Object {
+	if o != nil && len(o.Context) == 0 {
+		return nil
+	}
+	return o
+}
+
 // Cell returns the cell of that name, nil when it has no live version.
 func (o *Object) Cell(name CellName) *Cell {
 	if o.Outline != nil && name.InRow() {
@@ -63,10 +71,21 @@ func (o *Object) Cell(name CellName) *Cell {
 
 func (o *Object) find(name CellName) (int, bool) { return findCell(o.Cells, name) }
 
+// findCell is a binary search. That of package slices has the name escape to the heap, and copies a cell for each comparison.
 func findCell(cells []Cell, name CellName) (int, bool) {
-	return slices.BinarySearchFunc(cells, name, func(c Cell, name CellName) int {
-		return strings.Compare(string(c.Name), string(name))
-	})
+	low, high := 0, len(cells)
+	for low < high {
+		middle := (low + high) / 2
+		switch order := strings.Compare(string(cells[middle].Name), string(name)); {
+		case order == 0:
+			return middle, true
+		case order < 0:
+			low = middle + 1
+		default:
+			high = middle
+		}
+	}
+	return low, false
 }
 
 // Prefixed returns the cells in the object itself whose names begin with prefix, in order.

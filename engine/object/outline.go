@@ -425,13 +425,19 @@ func Part(cells []Cell) (inline, inRows []Cell) {
 }
 
 // overlay is merged without the cells that are gone.
-func overlay(cells, changed []Cell) []Cell {
-	return slices.DeleteFunc(merged(cells, changed), func(c Cell) bool { return len(c.Versions) == 0 })
+func overlay(cells, changed []Cell) []Cell { return live(merged(cells, changed)) }
+
+// live takes the cells out that are gone.
+func live(cells []Cell) []Cell {
+	return slices.DeleteFunc(cells, func(c Cell) bool { return len(c.Versions) == 0 })
 }
 
 // merged is sorted cells with others in their place, or between them.
 func merged(cells, changed []Cell) []Cell {
-	out := make([]Cell, 0, len(cells)+len(changed))
+	return appendMerged(make([]Cell, 0, len(cells)+len(changed)), cells, changed)
+}
+
+func appendMerged(out, cells, changed []Cell) []Cell {
 	i, j := 0, 0
 	for i < len(cells) || j < len(changed) {
 		switch {

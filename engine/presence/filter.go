@@ -42,9 +42,12 @@ type table struct {
 type block [8]atomic.Uint64
 
 // New returns an empty filter.
-func New() *Filter {
+func New() *Filter { return withRoom(0) }
+
+// withRoom returns an empty filter whose first table takes so many keys. Each further table is one more wait for memory, and errs as often as the first.
+func withRoom(keys int64) *Filter {
 	f := &Filter{}
-	f.tables.Store(&[]*table{newTable(firstCapacity)})
+	f.tables.Store(&[]*table{newTable(max(keys, firstCapacity))})
 	return f
 }
 

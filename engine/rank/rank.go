@@ -4,11 +4,12 @@
 // It knows some of the elements, the landmarks, and how many elements stand from each up to the next. One element in 32 is a
 // landmark, one in 64 of these is one of the level above, and so on, chosen by a hash: a skip list with widths (Pugh, A skip
 // list cookbook, 1990) whose shape depends on the elements alone. It takes some three bytes an element, and six more where ranks
-// are asked for.
+// are asked for, or where elements are searched for by what they hold.
 package rank
 
 import (
 	"strings"
+	"sync/atomic"
 
 	"github.com/tidwall/btree"
 	"github.com/zeebo/xxh3"
@@ -24,10 +25,13 @@ const (
 type Widths struct {
 	// widths are by level and landmark the elements from it up to the next landmark of the level. The empty landmark is in
 	// each level.
-	widths  [levels]btree.Map[string, width]
-	changes uint64 // so far
-	orders  *orders
+	widths [levels]btree.Map[string, width]
+	orders *orders
+	held   *orders // what elements hold, in place of the elements
 }
+
+// changes are those of all sequences so far. Copies share what is remembered of a change, so no two may have the same number.
+var changes atomic.Uint64
 
 // width is the number of elements from a landmark up to the next, and the change that has left them so.
 type width struct {
@@ -36,8 +40,7 @@ type width struct {
 }
 
 func (w *Widths) set(level int, landmark string, n int64) {
-	w.changes++
-	w.widths[level].Set(landmark, width{n, w.changes})
+	w.widths[level].Set(landmark, width{n, changes.Add(1)})
 }
 
 // Walk visits the elements from one on, upwards, until visit returns false. What is kept of them is copied: they may be parts of
@@ -62,7 +65,7 @@ func New(walk Walk) *Widths {
 	for level := range levels {
 		w.set(level, at[level], n[level])
 	}
-	w.orders = newOrders(w.widths[0].Len())
+	w.orders, w.held = newOrders(w.widths[0].Len()), newOrders(w.widths[0].Len())
 	return w
 }
 
@@ -73,7 +76,7 @@ func isLandmark(level int, element string) bool {
 
 // Copy returns counts that change independently. It takes no time that depends on their number.
 func (w *Widths) Copy() *Widths {
-	out := &Widths{changes: w.changes, orders: w.orders}
+	out := &Widths{orders: w.orders, held: w.held}
 	for level := range levels {
 		out.widths[level] = *w.widths[level].Copy()
 	}

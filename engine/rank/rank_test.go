@@ -112,8 +112,14 @@ func TestCopies(t *testing.T) {
 		s = append(s, fmt.Sprintf("%04d", i))
 	}
 	w := New(s.walk)
-	c := w.Copy()
-	for _, e := range s[:500] {
+	c, other := w.Copy(), w.Copy()
+	c.Remove("0003")
+	other.Remove("0007")
+	c.Rank("0008", append(s[:3:3], s[4:]...).walk)
+	if n, ok := other.Known("0005"); ok && n != 5 {
+		t.Errorf("a copy takes the rank of 0005 for %d, as another has it", n)
+	}
+	for _, e := range append(s[:3:3], s[4:500]...) {
 		c.Remove(e)
 	}
 	if _, _, n := w.below("9999"); n < 900 {

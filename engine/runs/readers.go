@@ -24,6 +24,11 @@ type Readers struct {
 	mu    sync.RWMutex // guards of, which the applier alone changes
 	of    map[causal.Time]*Shown
 	bytes atomic.Int64
+
+	offering sync.Mutex // guards offers
+	offers   []offer
+	offered  atomic.Bool // there are any
+
 	// trails are where the last walks were, by generation and direction. Those that meet take turns.
 	trails [64]Trail
 }
@@ -105,8 +110,50 @@ func (s *Readers) Find(g row.Generation) *Shown {
 	return s.of[g.At]
 }
 
-// Keep shows a run, in place of those that it meets.
-func (s *Readers) Keep(g row.Generation, r *Run, most int64) {
+// offer is a run that a reader has read, with the last batch that had been committed before.
+type offer struct {
+	key  object.Key
+	of   row.Generation
+	run  *Run
+	seen uint64
+}
+
+// mostOffers bounds those that wait. More are dropped.
+const mostOffers = 16
+
+// Offer offers a run of a key's rows to the applier.
+func (s *Readers) Offer(key object.Key, of row.Generation, r *Run, seen uint64) {
+	key.Name = strings.Clone(key.Name)
+	s.offering.Lock()
+	defer s.offering.Unlock()
+	if len(s.offers) < mostOffers {
+		s.offers = append(s.offers, offer{key, of, r, seen})
+		s.offered.Store(true)
+	}
+}
+
+// Offered reports whether any wait.
+func (s *Readers) Offered() bool { return s.offered.Load() }
+
+// Take has the applier show what was offered. current reports whether a key has not been written since a batch.
+func (s *Readers) Take(current func(key object.Key, seen uint64) bool, most int64) {
+	if !s.Offered() {
+		return
+	}
+	s.offering.Lock()
+	offers := s.offers
+	s.offers = nil
+	s.offered.Store(false)
+	s.offering.Unlock()
+	for _, o := range offers {
+		if current(o.key, o.seen) {
+			s.keep(o.of, o.run, most)
+		}
+	}
+}
+
+// keep shows a run, in place of those that it meets.
+func (s *Readers) keep(g row.Generation, r *Run, most int64) {
 	n := s.of[g.At]
 	if n == nil {
 		n = &Shown{}

@@ -2,7 +2,10 @@
 package disktest
 
 import (
+	"log/slog"
 	"math/rand/v2"
+	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -15,6 +18,19 @@ type Mem = vfs.MemFS
 
 // New returns an empty disk.
 func New() *Mem { return vfs.NewMem() }
+
+// Open opens a store on a disk, with some clock. The test fails when the store does.
+func Open(t testing.TB, fs disk.FS, now func() time.Time) *disk.Disk {
+	t.Helper()
+	d, err := disk.Open(disk.Options{
+		Dir: "/store", FS: fs, Now: now, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler),
+		Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+	}, func(*disk.Disk) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
 
 // NewCrashable returns an empty disk for Crash.
 func NewCrashable() *Mem { return vfs.NewCrashableMem() }

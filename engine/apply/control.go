@@ -1,0 +1,38 @@
+package apply
+
+// wake sees to it that offers are taken: on a goroutine of its own, for a reader may hold what the tasks of others wait for.
+func (sh *shard) wake() {
+	sh.mu.Lock()
+	start := !sh.draining && !sh.dead
+	if start {
+		sh.draining = true
+	}
+	sh.mu.Unlock()
+	if start {
+		go sh.drain(-1)
+	}
+}
+
+// idle reports whether there is nothing to do. mu is held.
+func (sh *shard) idle() bool {
+	return len(sh.queue)+len(sh.controls) == 0 && !sh.batch.Offers.Some() && !sh.batch.Reading.Offered()
+}
+
+// control runs f as the applier, between two batches. It returns false when the shard is dead and f did not run.
+func (sh *shard) control(f func()) bool {
+	done := make(chan struct{})
+	sh.mu.Lock()
+	if sh.dead {
+		sh.mu.Unlock()
+		return false
+	}
+	sh.controls = append(sh.controls, func() { f(); close(done) })
+	start := !sh.draining
+	sh.draining = true
+	sh.mu.Unlock()
+	if start {
+		sh.drain(drainRounds)
+	}
+	<-done
+	return true
+}

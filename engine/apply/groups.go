@@ -1,0 +1,40 @@
+package apply
+
+import "github.com/kindredkv/kindred/engine/arena"
+
+// groups divide what a body has done among the parts of its step.
+type groups[T any] struct {
+	numbers arena.Of[int]
+	sorted  arena.Of[T]
+	parts   arena.Of[[]T]
+}
+
+// divide divides what there is among parts, in its order. What is of no part is left out. The result is valid until clear.
+func (g *groups[T]) divide(parts int, all []T, partOf func(*T) int) [][]T {
+	out := g.parts.Take(parts)
+	if len(all) == 0 {
+		return out
+	}
+	of, sizes := g.numbers.Take(len(all)), g.numbers.Take(parts)
+	for i := range all {
+		if of[i] = partOf(&all[i]); of[i] >= 0 {
+			sizes[of[i]]++
+		}
+	}
+	sorted := g.sorted.Take(len(all))
+	for i, size := range sizes {
+		out[i], sorted = sorted[:0:size], sorted[size:]
+	}
+	for i, part := range of {
+		if part >= 0 {
+			out[part] = append(out[part], all[i])
+		}
+	}
+	return out
+}
+
+func (g *groups[T]) clear() {
+	g.numbers.Clear()
+	g.sorted.Clear()
+	g.parts.Clear()
+}

@@ -1,0 +1,349 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/kindredkv/kindred/engine/backlog"
+	"github.com/kindredkv/kindred/engine/batch"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/txn"
+)
+
+// shard is one applier: it alone changes the keys of its slots.
+//
+// There is no goroutine of its own behind it. A goroutine that submits to an idle shard becomes its drainer and runs the queue
+// until it is empty, the tasks of others included; a submitter to a busy one leaves the tasks there. A lone
+// writer thus pays for no hand-over, and many writers share batches. After drainRounds the rest of the queue
+// moves to a goroutine, so that no submitter works for the others for long, and so does a queue with a large task.
+type shard struct {
+	all *Appliers
+
+	mu       sync.Mutex // guards the seven below
+	queue    []*Task
+	spare    []*Task // an empty queue for the next swap
+	controls []func()
+	draining bool
+	seizing  []chan struct{} // steps that are to have the shard next
+	heavy    bool            // a task of queue is Large
+	dead     bool            // the store failed while this shard was at work; nothing runs any more
+
+	batch *batch.Batch // what the tasks have made of their keys; readers use a part of it
+
+	// The rest belongs to the drainer.
+	run      txn.Run
+	expected func(object.Key) bool // names a key to the batch; made once
+	besides  []*detour             // tasks that run beside the applier, with those that wait for them
+	leaving  []*detour             // those that begin when the batch is committed
+	returned []*detour             // those that end with it
+	joined   []*Task               // tasks of those, but for the first of each
+}
+
+const (
+	drainRounds = 8
+	maxBatch    = 1024 // tasks in one batch
+	// nearBatch is about how many tasks a batch has whose keys and objects stay in the processor's cache from their look-up to the commit.
+	nearBatch = 96
+)
+
+// batchOf is how many of the tasks that wait are the next batch. Those that were submitted together stay together, and where each batch waits for the disk all do.
+func batchOf(tasks []*Task, synced bool) int {
+	most := min(len(tasks), maxBatch)
+	if synced {
+		return most
+	}
+	n := min(most, nearBatch)
+	for n < most && tasks[n].group == tasks[n-1].group {
+		n++
+	}
+	return n
+}
+
+func newShard(all *Appliers, b *batch.Batch) *shard {
+	sh := &shard{all: all, batch: b}
+	sh.expected = func(key object.Key) bool {
+		b.Expect(key)
+		return true
+	}
+	b.Fail = sh.run.Fail
+	b.Ranks.Control, b.Wake = sh.control, sh.wake
+	return sh
+}
+
+// submit queues tasks and, if nobody else does, runs them.
+func (sh *shard) submit(tasks ...*Task) {
+	sh.mu.Lock()
+	if sh.dead {
+		sh.mu.Unlock()
+		refuse(tasks, disk.ErrClosed)
+		return
+	}
+	sh.queue = append(sh.queue, tasks...)
+	for _, t := range tasks {
+		sh.heavy = sh.heavy || t.Large
+	}
+	if sh.draining || sh.all.held.Load() > 0 {
+		sh.mu.Unlock()
+		return
+	}
+	sh.draining = true
+	sh.mu.Unlock()
+	sh.drain(drainRounds)
+}
+
+// release runs what was queued while the store was held, unless somebody else is at it.
+func (sh *shard) release() {
+	sh.mu.Lock()
+	idle := len(sh.queue) == 0 || sh.draining || sh.dead
+	if !idle {
+		sh.draining = true
+	}
+	sh.mu.Unlock()
+	if !idle {
+		sh.drain(drainRounds)
+	}
+}
+
+// drain runs queued tasks, batch by batch, until none are left or the rounds are used up.
+func (sh *shard) drain(rounds int) {
+	returned := false
+	defer func() {
+		if !returned {
+			sh.die()
+		}
+	}()
+	for ; ; rounds-- {
+		sh.mu.Lock()
+		if sh.yield() {
+			sh.mu.Unlock()
+			returned = true
+			return
+		}
+		if sh.idle() {
+			sh.draining = false
+			sh.mu.Unlock()
+			returned = true
+			return
+		}
+		if rounds == 0 || rounds > 0 && sh.heavy {
+			sh.mu.Unlock()
+			returned = true
+			go sh.drain(-1)
+			return
+		}
+		tasks, controls := sh.queue, sh.controls
+		sh.queue, sh.spare = sh.spare[:0], nil
+		sh.controls, sh.heavy = nil, false
+		sh.mu.Unlock()
+
+		sh.batch.TakeOffers()
+		for rest := tasks; len(rest) > 0; {
+			n := batchOf(rest, sh.all.base.Disk.SyncsEach())
+			sh.runBatch(rest[:n])
+			sh.runWaiting()
+			rest = rest[n:]
+		}
+		for _, f := range controls {
+			f()
+		}
+		clear(tasks)
+		sh.mu.Lock()
+		sh.spare = tasks[:0]
+		sh.mu.Unlock()
+	}
+}
+
+// runBatch runs tasks one after the other, commits what they changed at once, and only then lets anybody see it.
+func (sh *shard) runBatch(tasks []*Task) {
+	unfinished := tasks
+	defer func() {
+		sh.batch.CloseRows()
+		for _, t := range unfinished {
+			if !t.away {
+				refuse([]*Task{t}, disk.ErrFailed) // it may have been committed
+			}
+		}
+	}()
+	now := sh.all.base.Now().UnixMilli()
+	if len(tasks) >= txn.WorthGathering {
+		sh.expect(tasks)
+	}
+	for _, t := range tasks {
+		if len(sh.besides) == 0 || !sh.waits(t) {
+			sh.runTask(t, now)
+		}
+	}
+	if len(sh.joined) > 0 {
+		tasks = slices.Concat(tasks, sh.joined)
+		unfinished = tasks
+		clear(sh.joined)
+		sh.joined = sh.joined[:0]
+	}
+	err := sh.batch.Commit()
+	if err != nil {
+		sh.all.base.Disk.Fail(fmt.Errorf("write: %w", err))
+	}
+	for _, t := range tasks {
+		if t.away {
+			continue
+		}
+		if err != nil && t.Err == nil {
+			t.Err, t.Changes = disk.ErrFailed, nil
+		}
+		for i := range t.Changes {
+			t.Changes[i].Settle()
+		}
+	}
+	sh.batch.Forget()
+	sh.batch.CloseRows()
+	sh.batch.Tell()
+	for _, t := range tasks {
+		unfinished = unfinished[1:]
+		if !t.away {
+			t.finish()
+		}
+	}
+	sh.depart()
+}
+
+// die ends the shard: storage failed in a way that does not return to the caller, and the drainer is going down.
+func (sh *shard) die() {
+	sh.mu.Lock()
+	sh.dead = true
+	for sh.yield() {
+	}
+	tasks, controls := sh.queue, sh.controls
+	sh.queue, sh.controls = nil, nil
+	sh.mu.Unlock()
+	refuse(tasks, disk.ErrClosed)
+	for _, b := range sh.besides {
+		refuse(b.waiting, disk.ErrClosed)
+	}
+	for _, b := range sh.leaving {
+		refuse(b.tasks[:1], disk.ErrClosed)
+	}
+	for _, f := range controls {
+		f()
+	}
+}
+
+func (sh *shard) runTask(t *Task, now int64) {
+	if t.beside != nil && sh.back(t) {
+		return
+	}
+	leaves := mayLeave(t)
+	if leaves && t.Large && t.beside == nil {
+		sh.leave(t)
+		return
+	}
+	base := sh.all.base
+	if t.StandsFor != nil {
+		sh.run.Begin(base, (*standIn)(sh), txn.Terms{Now: now, StandsIn: true})
+	} else {
+		sh.run.Begin(base, (*applied)(sh), txn.Terms{Now: now, In: sh.batch, Forgets: true})
+	}
+	sh.batch.Begin(leaves)
+	t.Err = sh.run.Do(t.Body)
+	sh.batch.Begin(false)
+	refused, out := sh.run.Refused(), sh.run.Outcome()
+	if leaves && (refused == batch.ErrBeside || t.Err == nil && refused == nil && sh.makesLong(out)) {
+		sh.leave(t)
+		return
+	}
+	sh.ended(t)
+	if t.Err == nil {
+		t.Err = cmp.Or(refused, base.CheckRoom(out, func(key object.Key) *object.Object { return sh.batch.Of(key).Object }))
+	} else {
+		sh.all.base.Logger.Error("a task failed", "error", t.Err)
+	}
+	if t.Err != nil {
+		base.CountRefused(t.Err)
+		return
+	}
+	sh.run.ForgetRemoved(t.By)
+	sh.take(t, out)
+}
+
+// take makes what the body of a task has done part of the batch.
+func (sh *shard) take(t *Task, out *txn.Outcome) {
+	t.Changes = t.room[:0]
+	if n := len(out.Edits) + len(out.Merged); n > len(t.room) {
+		t.Changes = slices.Grow(t.Room[:0], n)
+	}
+	if len(out.Hints) > 0 || t.StandsFor != nil {
+		if sh.takeHints(t, out); t.StandsFor != nil {
+			return
+		}
+	}
+	base, logs := sh.all.base, sh.all.logs.Load()
+	for i := range out.Edits {
+		e := &out.Edits[i]
+		o := e.Result(base, sh.batch)
+		c := e.Change(base)
+		if o.Outline != nil && logs {
+			sh.batch.Log(backlog.Entry{Key: e.Key, Dot: e.Edit.Dot(), Delta: c.Delta})
+		}
+		c.Await(e.Put(sh.batch, t.By))
+		t.Changes = append(t.Changes, c)
+	}
+	for _, m := range out.Merged {
+		if k := sh.batch.Of(m.Key); m.Rows != nil {
+			k.Adopt(m.Rows)
+		} else if m.Left {
+			k.Leave()
+		}
+		c := txn.Change{Key: m.Key, Delta: m.Delta}
+		c.Await(sh.batch.Put(m.Key, m.Object, nil, t.By))
+		t.Changes = append(t.Changes, c)
+	}
+	if logs {
+		sh.batch.Log(out.Applied...)
+	}
+}
+
+// applied is the applier as the source of its bodies.
+type applied shard
+
+// Load returns the object as the tasks before left it.
+func (a *applied) Load(key object.Key) (*object.Object, error) {
+	k, err := a.batch.Find(key)
+	if err != nil {
+		return nil, err
+	}
+	return k.Object, nil
+}
+
+// Whole is Load: the cells are not read by anybody else meanwhile.
+func (a *applied) Whole(key object.Key) (*object.Object, error) {
+	o, err := a.Load(key)
+	if err == nil && o != nil && o.Outline != nil && o.Outline.Bytes > a.all.base.MaxTaken {
+		return nil, fmt.Errorf("%w: %d bytes", lookup.ErrTooLarge, o.Outline.Bytes)
+	}
+	return o, err
+}
+
+// Hint is the hint as the tasks before left it.
+func (a *applied) Hint(key object.Key) (*row.Hint, error) { return a.batch.Hint(key) }
+
+// Batch is that of all keys.
+func (a *applied) Batch(object.Key) *batch.Batch { return a.batch }
+
+// expect looks up the keys that tasks are going to read.
+func (sh *shard) expect(tasks []*Task) {
+	for _, t := range tasks {
+		sh.expectOf(t)
+	}
+	sh.batch.LookUp()
+}
+
+// expectOf names the keys of a task.
+func (sh *shard) expectOf(t *Task) {
+	if body, ok := t.Body.(txn.Keyed); ok {
+		body.Keys(sh.expected)
+	}
+}

@@ -1,0 +1,28 @@
+package apply
+
+import "testing"
+
+func TestWhereABatchEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		submitted []int
+		synced    bool
+		want      int
+	}{
+		"few are one":                     {[]int{1, 2, 3}, false, 6},
+		"many are cut":                    {[]int{nearBatch, 5}, false, nearBatch},
+		"not within a submission":         {[]int{nearBatch - 1, 5, 5}, false, nearBatch + 4},
+		"unless that is too large":        {[]int{maxBatch + 1}, false, maxBatch},
+		"all share one wait for the disk": {[]int{nearBatch, nearBatch, 5}, true, 2*nearBatch + 5},
+	} {
+		var tasks []*Task
+		for _, n := range c.submitted {
+			g := &group{}
+			for range n {
+				tasks = append(tasks, &Task{group: g})
+			}
+		}
+		if got := batchOf(tasks, c.synced); got != c.want {
+			t.Errorf("%s: %d tasks, want %d", name, got, c.want)
+		}
+	}
+}

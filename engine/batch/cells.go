@@ -1,0 +1,70 @@
+package batch
+
+import (
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// seenCell is a cell that the batch has looked up in the store.
+type seenCell struct {
+	versions []causal.Version
+	cached   bool // the hot cache had it
+}
+
+// cell looks a cell up for the batch.
+func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err error) {
+	if row.Cacheable(name) {
+		var room row.CacheKeyRoom
+		key := g.CacheKey(room[:0], name)
+		if c.versions, c.cached, err = lookup.CellIn(b.base.Cache.Get(key)); c.cached || err != nil {
+			return c, err
+		}
+		if !b.base.Keys.MayHave(key) {
+			return c, nil
+		}
+	}
+	c.versions, err = b.readCell(g, name)
+	return c, err
+}
+
+// cacheAtOnce bounds the cells of one key that a batch brings into the cache. What brings more is no command that will
+// look at them again soon, but a whole object from elsewhere.
+const cacheAtOnce = 1024
+
+// fillCells gives the hot cache the cells that the batch has changed or had to read. seq is the batch's number.
+func (r *Rows) fillCells(seq uint64) {
+	var room row.CacheKeyRoom
+	many := 0
+	r.Changes.Scan(func(name object.CellName, _ []causal.Version) bool {
+		if row.Cacheable(name) {
+			many++
+		}
+		return many <= cacheAtOnce
+	})
+	put := func(name object.CellName, versions []causal.Version, changed bool) {
+		key := r.CacheKey(room[:0], name)
+		if changed {
+			r.batch.Offers.Write(key, seq)
+		}
+		if (len(versions) == 0 || many > cacheAtOnce) && r.batch.base.Cache.Get(key) == nil {
+			return
+		}
+		r.batch.cache.Put(lookup.CellRecord(key, versions, &r.batch.row))
+	}
+	r.Changes.Scan(func(name object.CellName, versions []causal.Version) bool {
+		if row.Cacheable(name) {
+			put(name, versions, true)
+		}
+		return true
+	})
+	for name, c := range r.seen {
+		if c.cached || !row.Cacheable(name) {
+			continue
+		}
+		if _, changed := r.Changes.Get(name); !changed {
+			put(name, c.versions, false)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package batch
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/summary"
+)
+
+// Clear empties the applier's slots, between two batches. Rows, summaries and journal go in one batch of storage.
+func (b *Batch) Clear() error {
+	out := b.base.Disk.NewBatch()
+	defer out.Close()
+	first, end := uint16(b.Summaries.First), uint16(b.Summaries.End)
+	ranges := [][2][]byte{
+		{binary.BigEndian.AppendUint16(nil, first), binary.BigEndian.AppendUint16(nil, end)},
+		{binary.BigEndian.AppendUint16(nil, object.Slots+first), binary.BigEndian.AppendUint16(nil, object.Slots+end)},
+		{row.SummaryKey(object.Slot(first)), row.SummaryKey(object.Slot(end))},
+		{row.HintsFrom(object.Slot(first), 0), row.HintsFrom(object.Slot(end), 0)},
+		{row.JournalKey(b.Summaries.Index, 0), row.JournalKey(b.Summaries.Index+1, 0)},
+	}
+	for _, r := range ranges {
+		if err := out.DeleteRange(r[0], r[1]); err != nil {
+			return err
+		}
+	}
+	out.ReplaceAll(object.Slot(first), object.Slot(end))
+	if err := b.base.Disk.Apply(out); err != nil {
+		return err
+	}
+	b.Summaries.Reset()
+	b.Reading.Clear()
+	b.Offers.Clear(b.base.Sequence.Add(1)) // a reader that read before this must not offer what it read
+	return nil
+}
+
+// Mend adds a difference to the slot's summary, in memory and on disk, unless the store was emptied meanwhile. The applier calls it.
+func (b *Batch) Mend(slot object.Slot, fault *summary.Slot, resets int) error {
+	if b.Summaries.Resets != resets {
+		return nil
+	}
+	seq := b.base.Sequence.Add(1)
+	stored := b.Summaries.Mend(slot, fault, seq)
+	out := b.base.Disk.NewBatch()
+	defer out.Close()
+	err := out.Set(row.SummaryKey(slot), stored)
+	if err == nil {
+		err = b.base.Disk.Apply(out)
+	}
+	if err != nil {
+		err = fmt.Errorf("mend slot %d: %w", slot, err)
+		b.base.Disk.Fail(err)
+		return err
+	}
+	return nil
+}

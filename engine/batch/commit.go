@@ -1,0 +1,212 @@
+package batch
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/backlog"
+	"github.com/kindredkv/kindred/engine/cache"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/summary"
+)
+
+// Commit writes what the tasks have left of their keys, all at once, and only then shows it to readers.
+func (b *Batch) Commit() error {
+	b.arrange()
+	b.changes = b.changes[:0]
+	for _, k := range b.order {
+		if k.changed {
+			k.digest = k.Object.Context.Digest()
+			b.changes = append(b.changes, changeOf(k))
+		}
+	}
+	var err error
+	if len(b.changes)+len(b.hints.changed) > 0 {
+		seq, node := b.base.Sequence.Add(1), uint64(b.base.Disk.Node())
+		mutant.Reach(mutant.BeforeCommit, node)
+		b.hideRuns()
+		if err = b.withRanks(func() error { return b.write(seq) }); err == nil {
+			mutant.Reach(mutant.AfterCommit, node)
+			b.publish(seq)
+		}
+	}
+	if len(b.changes) == 0 {
+		err = b.withRanks(func() error { return err })
+	}
+	if err == nil {
+		b.fillCache()
+		b.drop()
+	}
+	return err
+}
+
+// arrange brings what the batch has changed into the order of its rows. Neighbours in Pebble's memtable are found by way of the same
+// nodes, which are in the processor's cache then: a tenth of a write in batches of 256.
+func (b *Batch) arrange() {
+	for _, k := range b.order {
+		if k.changed {
+			k.place = row.PlaceOf(k.Key)
+		}
+	}
+	slices.SortFunc(b.order, func(a, b *Key) int { return cmp.Compare(a.place, b.place) })
+}
+
+// changeOf is what a changed key does to its slot's summary. Its record is still that from before.
+func changeOf(k *Key) summary.Change {
+	c := summary.Change{Slot: k.place.Slot(), Bucket: uint8(k.place.Position().Bucket()), DB: k.Key.DB}
+	c.Leaf = merkle.Leaf(k.Key, k.Record.Digest()) ^ merkle.Leaf(k.Key, k.digest)
+	if mutant.TreesMissMerges && k.Object.Birth == 0 {
+		c.Leaf = 0
+	}
+	if k.Before != nil {
+		c.Count(k.Before, -1)
+	}
+	if k.Object.OrNone() != nil {
+		c.Count(k.Object, 1)
+	}
+	return c
+}
+
+// write writes one batch of storage: the rows of the keys, of their cells and deadlines, of hints, and what follows of the summaries.
+func (b *Batch) write(seq uint64) error {
+	if b.stored == nil {
+		b.stored = b.base.Disk.NewBatch()
+	}
+	if b.dues == nil {
+		b.dues = b.base.Disk.NewBatch()
+	}
+	out := b.stored
+	defer b.settleFilled()
+	if b.base.Disk.Failed() {
+		return disk.ErrFailed // storage may still have the batch that it failed with
+	}
+	for _, k := range b.order {
+		if k.changed {
+			if err := b.stage(out, k, seq); err != nil {
+				return err
+			}
+		}
+	}
+	if !b.dues.Empty() { // neighbours again: see arrange
+		if err := out.Add(b.dues); err != nil {
+			return err
+		}
+		b.dues.Reset()
+	}
+	if err := b.writeHints(out); err != nil {
+		return err
+	}
+	if len(b.changes) > 0 {
+		if err := b.Summaries.Stage(out, seq, b.changes); err != nil {
+			return err
+		}
+	}
+	if err := b.Apply(out); err != nil {
+		return err
+	}
+	if out.Len() > maxKeptBatch {
+		b.stored = nil
+		return out.Close()
+	}
+	out.Reset()
+	return nil
+}
+
+// maxKeptBatch is the size above which the buffer of a batch of storage, or of a row, is given back rather than kept for the next.
+const maxKeptBatch = 1 << 20
+
+// stage adds what a changed key has in rows.
+func (b *Batch) stage(out *disk.Batch, k *Key, seq uint64) error {
+	b.name = row.AppendKeyAt(b.name[:0], k.place, k.Key)
+	b.Offers.Write(k.Key, seq)
+	old, long := row.PiecesOf(k.Record.Row())
+	if long && !keepsBlocks(k.Object, old) {
+		k.dropped = append(k.dropped, row.Generation{Slot: k.Key.Slot(), At: old.Generation})
+	}
+	if err := b.stageDue(b.dues, k); err != nil {
+		return err
+	}
+	if err := k.stageCells(out); err != nil {
+		return err
+	}
+	return b.stageObject(out, k, old)
+}
+
+// stageObject adds the row of a changed key. b.name is that of the row, old the head of the one before.
+func (b *Batch) stageObject(out *disk.Batch, k *Key, old row.Pieces) error {
+	if k.Object.OrNone() == nil {
+		k.Record = lookup.Absent(k.Key)
+		return out.PutObject(k.place, b.name, k.Record)
+	}
+	if k.Record.Digest() == 0 {
+		b.base.Present.Add(merkle.HashOf(k.Key))
+	}
+	if k.Object.Text() != nil {
+		out.Replace(k.Key)
+		return b.stageText(out, k, old)
+	}
+	if err := b.encode(k); err != nil {
+		return err
+	}
+	if _, long := row.PiecesOf(k.Record.Row()); !long && k.Object.Outline == nil {
+		return out.PutObject(k.place, b.name, k.Record)
+	}
+	out.Replace(k.Key)
+	return b.stageRow(out, b.name, k.Key.Slot(), k.Record.Row(), 0, k.Object)
+}
+
+// publish has all take note of what was written.
+func (b *Batch) publish(seq uint64) {
+	b.Summaries.Publish(seq, b.changes)
+	if len(b.hints.changed) > 0 {
+		b.publishHints(seq)
+	}
+	b.Offers.Commit(seq)
+	if len(b.deltas) > 0 {
+		b.Backlog.Add(b.deltas)
+	}
+	b.account()
+}
+
+// Log has changes kept in the backlog once they are committed. Only what was committed may be given to others: a store that crashed in between would
+// otherwise make another change under the same name.
+func (b *Batch) Log(deltas ...backlog.Entry) { b.deltas = append(b.deltas, deltas...) }
+
+// fillCache gives the hot cache what the batch changed, and what it had to read from the store.
+func (b *Batch) fillCache() {
+	for _, k := range b.order {
+		switch gone := k.changed && k.Object.OrNone() == nil; {
+		case gone && k.Emptied:
+			b.cache.Empty(k.Record)
+		case gone:
+			b.cache.Drop(k.Key)
+		case k.changed || k.loaded:
+			b.cache.Put(k.Record)
+		}
+		if k.Rows != nil {
+			k.Rows.fillCells(b.Offers.Committed())
+		}
+		if k.changesRows() {
+			c := k.changedRows()
+			b.Runs.Follow(&c)
+			b.Reading.Follow(&c, b.base.RunBytes.Load())
+		}
+	}
+}
+
+// TakeOffers takes what readers have offered, between two batches.
+func (b *Batch) TakeOffers() {
+	b.Offers.Take(b.cache, func(offered, cached cache.Record) bool { return lookup.IsShort(cached) && !lookup.IsShort(offered) })
+	b.Reading.Take(b.Offers.Current, b.base.RunBytes.Load())
+}
+
+// drop has the generations dropped that the batch has cleared.
+func (b *Batch) drop() {
+	if slices.ContainsFunc(b.order, func(k *Key) bool { return len(k.dropped) > 0 }) {
+		b.base.Generations.Notify()
+	}
+}

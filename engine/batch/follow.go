@@ -1,0 +1,59 @@
+package batch
+
+import (
+	"github.com/kindredkv/kindred/engine/ranks"
+	"github.com/kindredkv/kindred/engine/runs"
+)
+
+// Runs and counts for ranks are in memory, and follow what a batch does to the rows of cells.
+
+// changesRows reports whether the batch has changed rows of the key's cells.
+func (k *Key) changesRows() bool { return k.Rows != nil || len(k.dropped) > 0 || k.adopted != 0 }
+
+// changedRows is what the batch has done to them.
+func (k *Key) changedRows() runs.Change {
+	c := runs.Change{Dropped: k.dropped, Adopted: k.adopted}
+	if k.Rows != nil {
+		c.Of, c.Rows, c.Fresh = k.Rows.At, &k.Rows.Changes, k.Rows.fresh
+		c.Cut = len(k.Rows.cuts) > 0
+		if k.Before != nil {
+			c.Before = k.Before.Outline
+		}
+	}
+	return c
+}
+
+// hideRuns hides runs from readers that the batch is about to change.
+func (b *Batch) hideRuns() {
+	if b.Reading.None() {
+		return
+	}
+	for _, k := range b.order {
+		if k.changesRows() {
+			c := k.changedRows()
+			b.Reading.Hide(&c)
+		}
+	}
+}
+
+// withRanks commits, and has the counts for ranks follow.
+func (b *Batch) withRanks(commit func() error) error {
+	for _, k := range b.order {
+		if len(k.dropped) > 0 || k.Rows != nil && !k.Rows.ranks.None() {
+			return b.Ranks.Commit(commit, b.rankChanges)
+		}
+	}
+	return commit()
+}
+
+func (b *Batch) rankChanges(yield func(ranks.Change) bool) {
+	for _, k := range b.order {
+		c := ranks.Change{Dropped: k.dropped}
+		if k.Rows != nil {
+			c.Of, c.Rows, c.Cut, c.Counts = k.Rows.At, &k.Rows.Changes, len(k.Rows.cuts) > 0, &k.Rows.ranks
+		}
+		if !yield(c) {
+			return
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package batch
+
+import (
+	"errors"
+
+	"github.com/kindredkv/kindred/engine/bulk"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/hint"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// hints are those that the batch has loaded or changed. They are rare, so they have neither a cache nor memory that is used again.
+type hints struct {
+	keys    map[object.Key]*pendingHint
+	changed []*pendingHint
+	grown   int64 // by how many bytes the batch makes hints grow
+}
+
+// pendingHint is the state of a hint within the batch.
+type pendingHint struct {
+	state  Key        // for changes to refer to
+	before hint.Entry // as the store has it
+	after  *row.Hint  // as the batch leaves it; nil for none
+	stored []byte     // the row of after
+}
+
+// Hint is the hint of a key as the tasks before have left it, nil for none.
+func (b *Batch) Hint(key object.Key) (*row.Hint, error) {
+	if h := b.hints.keys[key]; h != nil {
+		return h.after, nil
+	}
+	stored, err := b.base.Hints.Row(key)
+	if err != nil {
+		return nil, err
+	}
+	h := &pendingHint{state: Key{Key: key}}
+	if stored != nil {
+		if h.after, err = row.DecodeHint(stored, b.base.Disk.Epoch()); err != nil {
+			b.base.Disk.Fail(err)
+			return nil, err
+		}
+		h.before = hint.Entry{Debts: h.after.Debts, Bytes: hint.Size(key, len(stored))}
+		if parts, ok := row.PiecesOf(stored[row.ObjectIn(stored):]); ok {
+			h.state.dropped = append(h.state.dropped, row.Generation{Slot: key.Slot(), At: parts.Generation})
+		}
+	}
+	if b.hints.keys == nil {
+		b.hints.keys = map[object.Key]*pendingHint{}
+	}
+	b.hints.keys[key] = h
+	return h.after, nil
+}
+
+// HintRoom is how many bytes of hints may be added.
+func (b *Batch) HintRoom() int64 {
+	if b.base.Disk.Short() {
+		return 0
+	}
+	return b.base.Hints.Room() - b.hints.grown
+}
+
+// PutHint puts a hint in the place of a key's, which was asked for before.
+func (b *Batch) PutHint(key object.Key, after *row.Hint) *Key {
+	h := b.hints.keys[key]
+	if !h.state.changed {
+		h.state.changed = true
+		b.hints.changed = append(b.hints.changed, h)
+	}
+	b.hints.grown -= int64(len(h.stored))
+	h.after, h.stored = after.OrNone(), nil
+	if h.after != nil {
+		h.stored = b.hintRow(h.after)
+	}
+	b.hints.grown += int64(len(h.stored))
+	return &h.state
+}
+
+// hintRow makes the row of a hint.
+func (b *Batch) hintRow(h *row.Hint) []byte {
+	size, most := longRow(h.Object, b.base.RowBytes), b.base.RowBytes
+	head := row.AppendDebts(nil, h.Debts)
+	if size == 0 {
+		stored := row.AppendHint(nil, b.base.Disk.Epoch(), h)
+		if size = len(stored); size <= len(head)+most {
+			return stored
+		}
+	}
+	stored, err := b.base.appendLong(append(bulk.Room(len(head)+row.PiecesHead+size), head...), h.Object, h.Object.Context.Digest())
+	if err != nil {
+		b.Unreadable(err)
+	}
+	return stored
+}
+
+// writeHints adds the rows of changed hints to a batch of storage.
+func (b *Batch) writeHints(out *disk.Batch) error {
+	for _, h := range b.hints.changed {
+		var err error
+		b.name = row.AppendHintKey(b.name[:0], h.state.Key)
+		for _, g := range h.state.dropped {
+			err = errors.Join(err, out.Set(row.DropKey(g), nil))
+		}
+		if h.after == nil {
+			err = errors.Join(err, out.Delete(b.name))
+		} else {
+			err = errors.Join(err, b.stageRow(out, b.name, h.state.Key.Slot(), h.stored, row.ObjectIn(h.stored), h.after.Object))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// publishHints counts what was committed.
+func (b *Batch) publishHints(seq uint64) {
+	var grown int64
+	for _, h := range b.hints.changed {
+		var after hint.Entry
+		if h.after != nil {
+			after = hint.Entry{Debts: h.after.Debts, Bytes: hint.Size(h.state.Key, len(h.stored))}
+		}
+		if len(h.state.dropped) > 0 {
+			b.base.Generations.Notify()
+		}
+		b.base.Hints.Replace(seq, h.state.Key.Slot(), h.before, after)
+		grown += after.Bytes - h.before.Bytes
+	}
+	if b.base.Disk.InMemory() {
+		b.base.Room.Grow(grown)
+	}
+}
+
+func (h *hints) forget() {
+	if len(h.keys) > 0 {
+		*h = hints{}
+	}
+}

@@ -1,0 +1,128 @@
+package batch
+
+import (
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// Keep decides where the cells of an object that a task has left are to be: with the object, or in rows. What is in rows
+// already stays there until the object has none left; what grows beyond Options.InlineBytes goes there. It returns the object
+// as the batch is to go on with, in room when there is one.
+func (b *Batch) Keep(k *Key, o *object.Object, room *object.OutlineRoom) *object.Object {
+	switch {
+	case o.Outline != nil:
+		return b.fold(k, o, o.Outline, o.Outline.Changed, room)
+	case k.Rows != nil:
+		k.retire()
+	}
+	if len(o.Cells) <= fewCells && b.base.InlineBytes >= 0 || !b.base.large(o) {
+		return o
+	}
+	at, err := b.base.Disk.Clock().Now()
+	if err != nil {
+		b.Unreadable(err)
+		return o
+	}
+	k.Rows = &Rows{Generation: row.Generation{Slot: k.Key.Slot(), At: at}, batch: b, fresh: true}
+	inline, inRows := object.Part(o.Cells)
+	header := &object.Object{Context: o.Context, Cells: inline, Birth: o.Birth}
+	return b.fold(k, header, &object.Outline{Generation: at}, inRows, nil)
+}
+
+// fewCells is the number of cells up to which an object is one row, however large.
+const fewCells = 2
+
+// large reports whether the cells that can be in rows are too many bytes for one.
+func (b *Base) large(o *object.Object) bool {
+	size := 0
+	for i := range o.Cells {
+		if c := &o.Cells[i]; c.Name.InRow() {
+			for j := range c.Versions {
+				size += len(c.Name) + len(c.Versions[j].Payload)
+			}
+		}
+	}
+	return size > b.InlineBytes
+}
+
+// retire lets go of the rows of a key whose cells are all with its object.
+func (k *Key) retire() {
+	if !k.Rows.fresh {
+		k.dropped = append(k.dropped, k.Rows.Generation)
+	}
+	k.Rows = nil
+}
+
+// fold takes changed cells into the rows of a key, and returns its object with new counts, without changes.
+func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []object.Cell, room *object.OutlineRoom) *object.Object {
+	if room == nil {
+		room = &object.OutlineRoom{}
+	}
+	header, out := room.Begin(o, of, k.Rows)
+	var name row.CacheKeyRoom
+	for i := range changed {
+		c := &changed[i]
+		before := object.Cell{Name: c.Name, Versions: out.Stored(c.Name)}
+		if len(before.Versions) == 0 && row.Cacheable(c.Name) {
+			b.base.Present.Add(merkle.HashOf(k.Rows.CacheKey(name[:0], c.Name)))
+		}
+		k.Rows.Changes.Set(c.Name, c.Versions)
+		out.Replace(&before, c)
+		kind.Derive(k.Rows, out.Known(c.Name.Kind()), c.Name, before.Versions, c.Versions)
+	}
+	if out.Rest() == 0 {
+		k.retire()
+		return header
+	}
+	out.Settle(!header.Tombstone())
+	header.Outline = out
+	return header
+}
+
+// stageCells adds to the batch what the key's cells need: those that changed, and notes of what is to be dropped.
+func (k *Key) stageCells(out *disk.Batch) error {
+	if k.adopted != 0 {
+		if err := out.Delete(row.DropKey(row.Generation{Slot: k.Key.Slot(), At: k.adopted})); err != nil {
+			return err
+		}
+	}
+	for _, g := range k.dropped {
+		if err := out.Set(row.DropKey(g), nil); err != nil {
+			return err
+		}
+	}
+	if k.Rows == nil {
+		return nil
+	}
+	return k.Rows.stage(out)
+}
+
+// Adopted is the state of a key that is to get an object with the rows of a generation, which nobody else has.
+func (b *Batch) Adopted(key object.Key, g row.Generation, o *object.Object) *Key {
+	k := &Key{Key: key, Rows: b.RowsOf(g), adopted: g.At, Object: o}
+	o.Outline.Rows = k.Rows
+	return k
+}
+
+// Given is the state of a key that gets the rows of another, which may be nil.
+func Given(rows *Rows) *Key {
+	if rows == nil {
+		return &Key{}
+	}
+	return &Key{Rows: rows, adopted: rows.At}
+}
+
+// Adopt gives the key the rows of such a state in place of its own.
+func (k *Key) Adopt(from *Key) {
+	if k.Rows != nil {
+		k.retire()
+	}
+	k.Rows, k.adopted = from.Rows, from.adopted
+	k.dropped = append(k.dropped, from.dropped...)
+}
+
+// Leave says that the rows that the key had are another's.
+func (k *Key) Leave() { k.Rows, k.adopted = nil, 0 }

@@ -1,0 +1,148 @@
+package batch
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/cache"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/generation"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// longRow estimates the length of a row that is long for what few cells hold, for it to be encoded where it is to be; 0 for any other.
+func longRow(o *object.Object, most int) int {
+	if len(o.Cells) > 2*fewCells {
+		return 0
+	}
+	size := 0
+	for i := range o.Cells {
+		for j := range o.Cells[i].Versions {
+			size += o.Cells[i].Versions[j].Len()
+		}
+	}
+	if size <= most {
+		return 0
+	}
+	return size + longRest
+}
+
+// longRest is more than the row of few cells takes besides their payloads, in most cases.
+const longRest = 1 << 10
+
+// IsLong reports whether an object has a row that is better written beside the applier.
+func (b *Base) IsLong(o *object.Object) bool {
+	if t := o.Text(); t != nil {
+		return t.ToWrite() > b.RowBytes
+	}
+	return longRow(o, b.RowBytes) > 0
+}
+
+// encode makes the record of a changed key. A row that is too long for one is to be written in pieces.
+func (b *Batch) encode(k *Key) (err error) {
+	if l := b.writtenBefore(k.Object); l != nil {
+		k.Record = l.record
+		return nil
+	}
+	size := longRow(k.Object, b.base.RowBytes)
+	if size == 0 {
+		b.row = row.Append(row.AppendDue(b.row[:0], k.due), b.base.Disk.Epoch(), k.Object)
+		if size = len(b.row); size <= b.base.RowBytes {
+			k.Record = cache.NewRecord(k.Key, k.digest, b.row)
+			return nil
+		}
+		b.row = nil
+	}
+	k.Record = cache.MakeRecord(k.Key, k.digest, row.PiecesHead+size, func(to []byte) []byte {
+		to, err = b.base.appendLong(to, k.Object, k.digest)
+		return to
+	})
+	return err
+}
+
+// appendLong appends the row of an object behind the head of pieces that it is to have.
+func (b *Base) appendLong(to []byte, o *object.Object, digest causal.Digest) ([]byte, error) {
+	at, err := b.Disk.Clock().Now()
+	if err != nil {
+		return to, err
+	}
+	p := row.Pieces{Generation: at, Digest: digest}
+	start := len(to)
+	to = row.Append(p.AppendHead(to), b.Disk.Epoch(), o)
+	p.Size = len(to) - start - row.PiecesHead
+	p.AppendHead(to[:start])
+	return to, nil
+}
+
+// stageRow adds a row to a batch of storage. From at on it is that of the object.
+func (b *Batch) stageRow(out *disk.Batch, name []byte, slot object.Slot, stored []byte, at int, o *object.Object) error {
+	p, ok := row.PiecesOf(stored[at:])
+	if !ok {
+		return out.Set(name, stored)
+	}
+	g := row.Generation{Slot: slot, At: p.Generation}
+	if !slices.ContainsFunc(b.filled, func(f *generation.Filling) bool { return f.Generation == g }) {
+		f, err := b.base.Generations.WritePieces(g, b.base.Generations.Pieces(stored[at+row.PiecesHead:]), nil)
+		if b.Fill(f); err != nil {
+			return err
+		}
+	}
+	if err := out.Delete(row.DropKey(g)); err != nil {
+		return err
+	}
+	most := min(row.LongPayload, b.base.RowBytes/row.PiecesOfRow)
+	return out.Set(name, row.Append(bytes.Clone(stored[:at+row.PiecesHead]), b.base.Disk.Epoch(), row.Cut(o, most)))
+}
+
+// keepsBlocks reports whether an object has the text whose blocks the store has with the row that it replaces.
+func keepsBlocks(o *object.Object, old row.Pieces) bool {
+	t := o.Text()
+	return t != nil && old.Text && t.Generation() == uint64(old.Generation)
+}
+
+// stageText adds the row of a key whose value is a text to a batch of storage, and the blocks that are not in the store. old is the head of the row before.
+func (b *Batch) stageText(out *disk.Batch, k *Key, old row.Pieces) error {
+	if l := b.writtenBefore(k.Object); l != nil {
+		k.Record = l.record
+		return errors.Join(out.Delete(row.DropKey(l.rows.Generation)), out.Set(b.name, l.stored))
+	}
+	t := k.Object.Text()
+	in := row.Pieces{Generation: old.Generation, Size: t.Len(), Digest: k.digest, Text: true}
+	fresh := !keepsBlocks(k.Object, old)
+	if fresh {
+		var err error
+		if in.Generation, err = b.base.Disk.Clock().Now(); err != nil {
+			return err
+		}
+	}
+	g := row.Generation{Slot: k.Key.Slot(), At: in.Generation}
+	for number, block := range t.Blocks(fresh) {
+		b.cellName = g.AppendPiece(b.cellName[:0], number)
+		if err := out.Set(b.cellName, block); err != nil {
+			return err
+		}
+	}
+	b.row = in.AppendText(b.row[:0], b.base.Disk.Epoch(), k.Object)
+	k.Record = cache.NewRecord(k.Key, k.digest, b.row)
+	return out.Set(b.name, b.row)
+}
+
+// Fill says that the batch makes something of a generation that is being filled.
+func (b *Batch) Fill(f *generation.Filling) { b.filled = append(b.filled, f) }
+
+// settleFilled follows the batch of storage that has made something of them.
+func (b *Batch) settleFilled() {
+	for _, f := range b.filled {
+		f.End()
+	}
+	clear(b.filled)
+	b.filled = b.filled[:0]
+	if len(b.long) > 0 {
+		b.base.Generations.Notify() // those of which nothing was made
+		clear(b.long)
+		b.long = b.long[:0]
+	}
+}

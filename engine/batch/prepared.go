@@ -1,0 +1,112 @@
+package batch
+
+import (
+	"iter"
+
+	"github.com/kindredkv/kindred/engine/cache"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/generation"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// Prepared is a key as bodies have left it that ran beside the applier. What takes long is done before the applier has it.
+type Prepared struct {
+	Key    object.Key
+	Object *object.Object
+
+	cuts []cut // of its rows
+	long *long // nil when its row is not
+}
+
+// long is a row whose pieces are written, or whose text is in blocks.
+type long struct {
+	object *object.Object
+	record cache.Record
+	stored []byte // the row, where it is not that of the record
+	rows   *generation.Filling
+}
+
+// Prepare writes the pieces of a long row, and finds out which rows of a list go together.
+func (b *Base) Prepare(p *Prepared) (err error) {
+	if p.Object.Outline != nil {
+		p.Object, p.cuts = cutRows(p.Object, max(1, b.RowsWithin/cutsWithin))
+		return nil
+	}
+	if t := p.Object.Text(); t != nil && t.ToWrite() <= b.RowBytes {
+		return nil
+	}
+	size := longRow(p.Object, b.RowBytes)
+	if size == 0 || len(p.Object.Cells) > fewCells && b.large(p.Object) {
+		return nil
+	}
+	o, digest := p.Object.WithText(), p.Object.Context.Digest()
+	if o.Text() != nil {
+		p.Object = o
+		return b.prepareText(p, digest)
+	}
+	l := &long{object: o}
+	l.record = cache.MakeRecord(p.Key, digest, row.PiecesHead+size, func(to []byte) []byte {
+		to, err = b.appendLong(to, o, digest)
+		return to
+	})
+	if err != nil {
+		return err
+	}
+	stored := l.record.Row()
+	head, _ := row.PiecesOf(stored)
+	return b.write(p, l, head.Generation, b.Generations.Pieces(stored[row.PiecesHead:]))
+}
+
+// prepareText writes all blocks of a text that is new, or has changed in very many.
+func (b *Base) prepareText(p *Prepared, digest causal.Digest) (err error) {
+	o, t, epoch := p.Object, p.Object.Text(), b.Disk.Epoch()
+	in := row.Pieces{Size: t.Len(), Digest: digest, Text: true}
+	if in.Generation, err = b.Disk.Clock().Now(); err != nil {
+		return err
+	}
+	l := &long{object: o, stored: in.AppendText(nil, epoch, o)}
+	l.record = cache.MakeRecord(p.Key, digest, row.PiecesHead+t.Len()+longRest, func(to []byte) []byte {
+		return row.Append(in.AppendHead(to), epoch, o)
+	})
+	return b.write(p, l, in.Generation, t.Blocks(true))
+}
+
+func (b *Base) write(p *Prepared, l *long, at causal.Time, pieces iter.Seq2[int, []byte]) (err error) {
+	p.long = l
+	l.rows, err = b.Generations.WritePieces(row.Generation{Slot: p.Key.Slot(), At: at}, pieces, b.Disk.AwaitFlush)
+	return err
+}
+
+// Void reports whether the store was emptied meanwhile, and with it what was written.
+func (p *Prepared) Void() bool { return p.long != nil && p.long.rows.Void() }
+
+// Drop ends what nothing comes of.
+func (b *Base) Drop(p *Prepared) {
+	if p.long != nil {
+		p.long.rows.End() // and there is a note that it is to be dropped
+		b.Generations.Notify()
+	}
+}
+
+// PutPrepared is Put for such a key.
+func (b *Batch) PutPrepared(p *Prepared, by uint64) {
+	if p.long != nil {
+		b.Fill(p.long.rows)
+		b.long = append(b.long, p.long)
+	}
+	if len(p.cuts) > 0 {
+		b.keys[p.Key].Rows.cut(p.cuts)
+	}
+	b.Put(p.Key, p.Object, nil, by)
+}
+
+// writtenBefore is the row of an object that was prepared, nil for any other.
+func (b *Batch) writtenBefore(o *object.Object) *long {
+	for _, l := range b.long {
+		if l.object == o {
+			return l
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package batch
+
+import (
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/quota"
+	"github.com/kindredkv/kindred/engine/watch"
+)
+
+// What was committed is taken into account, and those are told who want to know.
+
+// account takes note of a batch that was committed.
+func (b *Batch) account() {
+	if b.base.Watched.Any() {
+		b.woken = b.base.Watched.AppendWatched(b.woken, b.changedKeys)
+	}
+	if b.base.Observer.On() {
+		b.noteObserved()
+	}
+	if b.base.Disk.InMemory() {
+		b.weigh()
+	} else if b.base.Disk.Short() {
+		b.noteRemoved()
+	}
+}
+
+// changedKeys are those that the batch has changed, or changed the hints of.
+func (b *Batch) changedKeys(yield func(object.Key) bool) {
+	for _, k := range b.order {
+		if k.changed && !yield(k.Key) {
+			return
+		}
+	}
+	for _, h := range b.hints.changed {
+		if !yield(h.state.Key) {
+			return
+		}
+	}
+}
+
+// noteObserved remembers what the batch has changed, until it is forgotten. That a store lets go of what it knew of a removed key is no change.
+func (b *Batch) noteObserved() {
+	for _, k := range b.order {
+		if k.changed && !(nothing(k.Before) && nothing(k.Object)) {
+			b.observed = append(b.observed, watch.Change{Key: k.Key, Digest: k.digest, By: k.by})
+		}
+	}
+	for _, h := range b.hints.changed {
+		if h.after != nil {
+			b.observed = append(b.observed, watch.Change{Key: h.state.Key})
+		}
+	}
+}
+
+func nothing(o *object.Object) bool { return o.OrNone() == nil || o.Tombstone() }
+
+// weigh counts the bytes that the batch has added.
+func (b *Batch) weigh() {
+	var grown int64
+	for _, k := range b.order {
+		if k.changed {
+			grown += quota.Footprint(k.Key, k.Object) - quota.Footprint(k.Key, k.Before)
+		}
+	}
+	b.base.Room.Grow(grown)
+}
+
+// noteRemoved counts what the batch has removed while the disk is nearly full.
+func (b *Batch) noteRemoved() {
+	var gone int64
+	for _, k := range b.order {
+		if k.changed {
+			gone += max(0, quota.Content(k.Before)-quota.Content(k.Object))
+		}
+	}
+	b.base.Disk.NoteRemoved(gone)
+}
+
+// Tell tells the watcher and the observer of the batch that was forgotten: they may submit tasks.
+func (b *Batch) Tell() {
+	if len(b.woken) > 0 {
+		b.base.Watched.Tell(b.woken)
+		clear(b.woken)
+		b.woken = b.woken[:0]
+	}
+	if len(b.observed) > 0 {
+		b.base.Observer.Tell(b.observed)
+		clear(b.observed)
+		b.observed = b.observed[:0]
+	}
+}

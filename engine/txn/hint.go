@@ -1,0 +1,90 @@
+package txn
+
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// KeepHint joins another node's object into the hint of the key, and owes it to more owners. It reports false, and keeps
+// nothing of it, when hints take as much room as they may.
+func (access *Access) KeepHint(key object.Key, owners []row.Owner, o *object.Object) bool {
+	own := access.Hint(key)
+	if access.failed != nil {
+		return false
+	}
+	if access.hintRoom(key) < int64(len(key.Name)+o.Size()) {
+		return false
+	}
+	if err := access.base.Observe(o.Context.Newest()); err != nil {
+		access.fail(err)
+		return false
+	}
+	if own == nil {
+		own = &row.Hint{}
+	}
+	joined := Pruned(object.Join(own.Object, o))
+	access.setHint(key, &row.Hint{Debts: row.Owe(own.Debts, owners, access.out.Now), Object: joined})
+	return true
+}
+
+// StrikeHint strikes an owner off the hint of a key: it has confirmed an object with this digest. It reports false, and
+// changes nothing, when the hint holds something else by now, or is not owed to it. With its last owner the hint goes, and
+// its birth: the next own write of a hint of this key starts a new one.
+func (access *Access) StrikeHint(key object.Key, owner row.Owner, confirmed causal.Digest) bool {
+	h := access.Hint(key)
+	if h == nil || !h.Owes(owner) || h.Object.Context.Digest() != confirmed {
+		return false
+	}
+	access.setHint(key, &row.Hint{Debts: row.Without(h.Debts, owner), Object: h.Object})
+	return true
+}
+
+// PassHint owes the hint of a key to others in place of an owner that is none any more.
+func (access *Access) PassHint(key object.Key, from row.Owner, to []row.Owner) {
+	h := access.Hint(key)
+	if h == nil {
+		return
+	}
+	i := slices.IndexFunc(h.Debts, func(d row.Debt) bool { return d.Owner == from })
+	if i >= 0 {
+		access.setHint(key, &row.Hint{Debts: row.Owe(row.Without(h.Debts, from), to, h.Debts[i].Since), Object: h.Object})
+	}
+}
+
+// Hint is the hint of a key, nil when there is none. It must not be changed.
+func (access *Access) Hint(key object.Key) *row.Hint {
+	for i := range access.out.Hints {
+		if access.out.Hints[i].Key == key {
+			return access.out.Hints[i].Hint.OrNone()
+		}
+	}
+	h, err := access.source.Hint(key)
+	if err != nil {
+		access.fail(err)
+		return nil
+	}
+	return h.OrNone()
+}
+
+func (access *Access) hintRoom(key object.Key) int64 {
+	if b := access.source.Batch(key); b != nil {
+		return b.HintRoom()
+	}
+	return 0
+}
+
+func (access *Access) setHint(key object.Key, h *row.Hint) {
+	if access.terms.Reads {
+		panic("txn: a hint changed in a read-only task")
+	}
+	for i := range access.out.Hints {
+		if access.out.Hints[i].Key == key {
+			access.out.Hints[i].Hint = h
+			return
+		}
+	}
+	access.out.Hints = append(access.out.Hints, Hint{key, h})
+}

@@ -1,0 +1,131 @@
+package txn
+
+import (
+	"github.com/kindredkv/kindred/engine/backlog"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// Merge joins another replica's object into the key. Nothing is minted.
+func (access *Access) Merge(key object.Key, o *object.Object) {
+	own := access.Raw(key)
+	if access.failed != nil || own != nil && own.Context.CoversAll(o.Context) {
+		return
+	}
+	if err := access.base.Observe(o.Context.Newest()); err != nil {
+		access.fail(err)
+		return
+	}
+	joined := object.Join(own, o)
+	if mutant.LastArrivalWins {
+		joined = &object.Object{Context: joined.Context, Cells: o.Cells, Birth: joined.Birth}
+	}
+	access.addMerged(key, Pruned(joined))
+}
+
+// Apply applies another replica's delta to the key. It reports false, and changes nothing, when this store has not
+// seen what the delta builds on and needs the whole object. encoded is the delta's encoding.
+func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) bool {
+	if len(d.Touched) > Patience {
+		access.Far()
+	}
+	own := access.Raw(key)
+	if access.failed != nil || inRows(own) && !access.passes(len(d.Touched)) {
+		return true
+	}
+	o, ok := object.Apply(own, d)
+	if !ok && mutant.AppliesOverGaps {
+		pretended := &object.Object{Context: d.Base}
+		if own != nil {
+			pretended = &object.Object{Context: own.Context.Merge(d.Base), Cells: own.Cells, Birth: own.Birth}
+		}
+		o, ok = object.Apply(pretended, d)
+	}
+	if !ok {
+		return false
+	}
+	if own != nil && own.Context.Equal(o.Context) {
+		return true
+	}
+	if err := access.base.Observe(d.Dot.Time); err != nil {
+		access.fail(err)
+		return true
+	}
+	access.addMerged(key, Pruned(o))
+	if d.Patch != nil {
+		encoded = nil // the backlog is for collections
+	}
+	access.out.Applied = append(access.out.Applied, backlog.Entry{Key: key, Dot: d.Dot, Delta: encoded})
+	return true
+}
+
+// Forget removes the key from this store without a trace: it has been given to other replicas, or is a tombstone that
+// all of them hold. The next own write of the key starts a new birth, for from here on this store no longer knows what
+// it wrote under the old one.
+func (access *Access) Forget(key object.Key) {
+	if access.Raw(key) != nil && access.failed == nil {
+		access.addMerged(key, &object.Object{})
+	}
+}
+
+func (access *Access) addMerged(key object.Key, o *object.Object) {
+	for i := range access.out.Merged {
+		if access.out.Merged[i].Key == key {
+			access.out.Merged[i].Object = o
+			return
+		}
+	}
+	access.out.Merged = append(access.out.Merged, Merged{Key: key, Object: o})
+}
+
+// Pruned is o with a context that was pruned, by its own newest time instead of a clock: replicas prune at different moments.
+// A collection keeps its context: where its cells are in rows it would take a walk over all of them to tell which the context
+// must keep, and where they are is this store's own affair, which must not make replicas differ.
+func Pruned(o *object.Object) *object.Object {
+	if len(o.Context) <= causal.PruneAbove || o.Outline != nil {
+		return o
+	}
+	alive := map[causal.Actor]bool{}
+	for i := range o.Cells {
+		if o.Cells[i].Name.InRow() {
+			return o
+		}
+		for j := range o.Cells[i].Versions {
+			alive[o.Cells[i].Versions[j].Dot.Actor] = true
+		}
+	}
+	out := *o
+	out.Context = o.Context.Prune(o.Context.Newest(), func(a causal.Actor) bool { return alive[a] })
+	return &out
+}
+
+// Retake puts what other replicas hold of a key in the place of what this store does, which has made a change of it that no other has taken. It
+// reports false, and changes nothing, when this store has seen a change of another store that they lack.
+//
+// The next own write of the key starts a new birth, as after Forget. self is the number of this store. Own changes from after until are not given
+// up either; 0 stands for no such bound.
+func (access *Access) Retake(key object.Key, o *object.Object, self causal.Node, until causal.Time) bool {
+	own := access.Raw(key)
+	if o == nil {
+		o = &object.Object{}
+	}
+	if access.failed != nil {
+		return false
+	}
+	if own != nil {
+		for _, e := range own.Context {
+			mine := e.Node == self && (until == 0 || e.Time <= until)
+			if !mine && !o.Context.Covers(causal.Dot(e)) {
+				return false
+			}
+		}
+	}
+	if err := access.base.Observe(o.Context.Newest()); err != nil {
+		access.fail(err)
+		return false
+	}
+	access.addMerged(key, &object.Object{Context: o.Context, Cells: o.Cells})
+	access.out.Applied = append(access.out.Applied, backlog.Entry{Key: key}) // others must not be given what is taken back
+	return true
+}

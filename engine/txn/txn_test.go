@@ -1,0 +1,172 @@
+package txn
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/batch"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+)
+
+// keys are a source in memory. What bodies make of them is put back by the test.
+type keys map[object.Key]*object.Object
+
+func (k keys) Load(key object.Key) (*object.Object, error)  { return k[key], nil }
+func (k keys) Whole(key object.Key) (*object.Object, error) { return k[key], nil }
+func (k keys) Hint(object.Key) (*row.Hint, error)           { return nil, nil }
+func (k keys) Batch(object.Key) *batch.Batch                { return nil }
+
+type bodyFunc func(*Access)
+
+func (f bodyFunc) Run(access *Access) { f(access) }
+
+type world struct {
+	t    *testing.T
+	base *Base
+	keys keys
+	run  Run
+	now  int64
+}
+
+func open(t *testing.T) *world {
+	t.Helper()
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	d := disktest.Open(t, disktest.New(), func() time.Time { return now })
+	t.Cleanup(func() {
+		if err := d.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	base := &Base{Base: &batch.Base{Disk: d, RowBytes: 1000, RowsWithin: 10}, WholeCells: 2, MaxDrift: time.Second}
+	return &world{t: t, base: base, keys: keys{}, now: now.UnixMilli()}
+}
+
+// do runs a body, and keeps what it has made unless it was refused.
+func (w *world) do(body bodyFunc) error {
+	w.run.Begin(w.base, w.keys, Terms{Now: w.now})
+	if err := w.run.Do(body); err != nil {
+		return err
+	}
+	if err := w.run.Refused(); err != nil {
+		return err
+	}
+	out := w.run.Outcome()
+	for i := range out.Edits {
+		w.keys[out.Edits[i].Key] = out.Edits[i].Result(w.base, nil)
+	}
+	for _, m := range out.Merged {
+		w.keys[m.Key] = m.Object
+	}
+	return nil
+}
+
+func value(o *object.Object) string {
+	if o == nil || o.Cell(object.ValueCell) == nil {
+		return ""
+	}
+	return string(o.Cell(object.ValueCell).Newest().Value())
+}
+
+func put(access *Access, key object.Key, value string) {
+	access.Edit(key).Put(object.ValueCell, []byte(value))
+}
+
+// A body sees what it has changed. All of that takes effect, or nothing.
+func TestAllOrNothing(t *testing.T) {
+	w := open(t)
+	a, b := object.Key{Name: "a"}, object.Key{Name: "b"}
+	why := errors.New("why")
+	body := func(end func(*Access)) bodyFunc {
+		return func(access *Access) {
+			put(access, a, "1")
+			put(access, b, value(access.Object(a))+"2")
+			end(access)
+		}
+	}
+	if err := w.do(body(func(access *Access) { access.Refuse(why); access.Refuse(errors.New("another")) })); !errors.Is(err, why) {
+		t.Errorf("refused: %v", err)
+	}
+	if err := w.do(body(func(*Access) { panic("oops") })); !errors.Is(err, ErrPanic) {
+		t.Errorf("panicked: %v", err)
+	}
+	if len(w.keys) != 0 {
+		t.Errorf("what was refused is kept: %v", w.keys)
+	}
+	if err := w.do(body(func(*Access) {})); err != nil || value(w.keys[b]) != "12" {
+		t.Errorf("b is %q, %v", value(w.keys[b]), err)
+	}
+}
+
+// Each of several commands is later than those before it, and a key that one of them has let expire begins empty.
+func TestSeveralCommands(t *testing.T) {
+	w := open(t)
+	key := object.Key{Name: "k"}
+	var dots []causal.Dot
+	err := w.do(func(access *Access) {
+		put(access, key, "1")
+		dots = append(dots, access.Edit(key).Dot())
+		access.Next()
+		access.Edit(key).SetDeadline(access.Now() - 1)
+		access.Next()
+		if o := access.Object(key); o != nil {
+			t.Errorf("an expired key is %v", o)
+		}
+		put(access, key, "2")
+		dots = append(dots, access.Edit(key).Dot())
+	})
+	if err != nil || value(w.keys[key]) != "2" || dots[1].Time <= dots[0].Time || w.keys[key].Deadline() != object.NoDeadline {
+		t.Errorf("the key is %v, the dots %v, %v", w.keys[key], dots, err)
+	}
+}
+
+// A store merges what others have sent, and does not take times that cannot have been yet.
+func TestMerge(t *testing.T) {
+	w := open(t)
+	key := object.Key{Name: "k"}
+	sent := func(at int64) *object.Object {
+		e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 9, Birth: 1}, Time: causal.TimeAt(at)})
+		e.Put(object.ValueCell, []byte("theirs"))
+		return e.Result()
+	}
+	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now)) }); err != nil || value(w.keys[key]) != "theirs" {
+		t.Errorf("merged: %v, %v", w.keys[key], err)
+	}
+	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); !errors.Is(err, causal.ErrDrift) {
+		t.Errorf("a time from the future: %v", err)
+	}
+	w.base.Behind.Store(int64(2 * time.Minute))
+	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); err != nil {
+		t.Errorf("the wall clock is known to be behind: %v", err)
+	}
+	if err := w.do(func(access *Access) { access.Forget(key) }); err != nil || w.keys[key].OrNone() != nil {
+		t.Errorf("forgotten: %v, %v", w.keys[key], err)
+	}
+}
+
+// A body that reads beside the appliers is stopped when it walks far, and may walk on where it runs by itself.
+func TestPatience(t *testing.T) {
+	w := open(t)
+	walk := bodyFunc(func(access *Access) {
+		for range 5 {
+			if !(*Reader)(access).Step() {
+				return
+			}
+		}
+	})
+	w.run.Begin(w.base, w.keys, Terms{Now: w.now, Reads: true, Patience: 3})
+	if err := w.run.Read(walk); !errors.Is(err, lookup.ErrAgain) {
+		t.Errorf("a long walk ended with %v", err)
+	}
+	w.run.SetPatience(Boundless)
+	if err := w.run.Read(walk); err != nil {
+		t.Errorf("a walk with patience ended with %v", err)
+	}
+	if err := w.run.Read(bodyFunc(func(access *Access) { put(access, object.Key{}, "") })); !errors.Is(err, ErrPanic) {
+		t.Errorf("a body that only reads has made a change: %v", err)
+	}
+}

@@ -1,0 +1,139 @@
+package view_test
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/apply"
+	"github.com/kindredkv/kindred/engine/batch"
+	"github.com/kindredkv/kindred/engine/cache"
+	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/expiry"
+	"github.com/kindredkv/kindred/engine/generation"
+	"github.com/kindredkv/kindred/engine/hint"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/presence"
+	"github.com/kindredkv/kindred/engine/quota"
+	"github.com/kindredkv/kindred/engine/txn"
+	"github.com/kindredkv/kindred/engine/view"
+	"github.com/kindredkv/kindred/engine/watch"
+)
+
+type bodyFunc func(*txn.Access)
+
+func (f bodyFunc) Run(access *txn.Access) { f(access) }
+
+func open(t *testing.T) (*view.Views, *apply.Appliers) {
+	t.Helper()
+	d := disktest.Open(t, disktest.New(), time.Now)
+	var err error
+	base := &txn.Base{Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, Base: &batch.Base{
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Room: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
+		Now: time.Now, InlineBytes: 200, RowBytes: 1000, RowsWithin: 100,
+	}}
+	base.Generations = generation.New(d, base.Present, base.RowBytes)
+	if base.Hints, err = hint.Open(d, 1000); err != nil {
+		t.Fatal(err)
+	}
+	if base.Cache, err = cache.New(1 << 20); err != nil {
+		t.Fatal(err)
+	}
+	appliers, stop := apply.New(base, 2), make(chan struct{})
+	base.Keys = lookup.New(d, base.Cache, base.Present, appliers.Parts())
+	views := view.New(base, appliers, stop)
+	t.Cleanup(func() {
+		appliers.Close()
+		close(stop)
+		views.Close()
+		base.Cache.Close()
+		if err := d.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return views, appliers
+}
+
+func write(t *testing.T, appliers *apply.Appliers, key object.Key, body bodyFunc) {
+	t.Helper()
+	task, done := &apply.Task{Slot: key.Slot(), Body: body}, make(chan struct{})
+	if !appliers.Do([]*apply.Task{task}, func() { close(done) }) {
+		<-done
+	}
+	if task.Err != nil {
+		t.Fatal(task.Err)
+	}
+}
+
+// A read sees what was committed, and waits for no write.
+func TestReadsWaitForNoWrite(t *testing.T) {
+	views, appliers := open(t)
+	key := object.Key{Name: "k"}
+	write(t, appliers, key, func(access *txn.Access) { access.Edit(key).Put(object.ValueCell, []byte("v")) })
+	resume := appliers.Pause()
+	defer resume()
+	got := ""
+	task := &apply.Task{Slot: key.Slot(), Body: bodyFunc(func(access *txn.Access) {
+		got = string(access.Object(key).Cell(object.ValueCell).Newest().Value())
+	})}
+	if !views.Read([]*apply.Task{task}, nil) || task.Err != nil || got != "v" {
+		t.Errorf("read %q, %v", got, task.Err)
+	}
+}
+
+// Reads that come while the appliers are held run together when that ends.
+func TestHeldReads(t *testing.T) {
+	views, appliers := open(t)
+	ended := 0
+	appliers.Hold()
+	for i := range 3 {
+		key := object.Key{Name: fmt.Sprint(i)}
+		if views.Read([]*apply.Task{{Slot: key.Slot(), Body: bodyFunc(func(access *txn.Access) { access.Object(key) })}}, func() { ended++ }) {
+			t.Error("a read did not wait for others")
+		}
+	}
+	appliers.Release()
+	views.Release()
+	if ended != 3 {
+		t.Errorf("%d reads of 3 have ended", ended)
+	}
+}
+
+// A body that walks far goes on by itself, and sees the object as of one moment then.
+func TestLongReads(t *testing.T) {
+	views, appliers := open(t)
+	key := object.Key{Name: "hash"}
+	const fields = 2 * txn.Patience
+	fill := func(from int) {
+		write(t, appliers, key, func(access *txn.Access) {
+			e := access.Edit(key)
+			for i := range fields {
+				e.Put(object.CellName(fmt.Sprintf("%c%d", object.Hash, from+i)), []byte("v"))
+			}
+		})
+	}
+	fill(0)
+	count := func(access *txn.Access) (n int) {
+		for range access.Object(key).From("") {
+			n++
+		}
+		return n
+	}
+	alone, first, second := false, 0, 0
+	task, done := &apply.Task{Slot: key.Slot(), Body: bodyFunc(func(access *txn.Access) {
+		if first = count(access); access.Alone() {
+			alone = true
+			fill(fields)
+			second = count(access)
+		}
+	})}, make(chan struct{})
+	if views.Read([]*apply.Task{task}, func() { close(done) }) {
+		t.Fatal("a long read was not stopped")
+	}
+	<-done
+	if !alone || task.Err != nil || first != fields || second != fields {
+		t.Errorf("alone %t: %d fields, and %d of %d after a write; %v", alone, first, second, fields, task.Err)
+	}
+}
