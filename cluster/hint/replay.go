@@ -73,7 +73,9 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 			return err
 		}
 		more = place != nil
-		r.pass(id, s.moved)
+		if err := r.pass(id, s.moved); err != nil {
+			failed = err
+		}
 		if err := r.deliver(ctx, id, &s.present); err != nil {
 			if failed = err; errors.Is(err, errGone) {
 				return err
@@ -123,10 +125,16 @@ func sinceOf(h *engine.HintRow, id engine.Owner) int64 {
 // none: what it got now would go with it. Nor is a node that is being removed: it never answers, and its removal may wait for a node
 // that leaves, and cannot before it has delivered its hints.
 func isPrimary(t *ring.Table, slot object.Slot, id ring.NodeID) bool {
-	if i, ok := t.Index(id); ok && t.Nodes()[i].Gone() {
+	if isGone(t, id) {
 		return false
 	}
 	return slices.Contains(t.Lasting(slot), id) || !t.Settling() && slices.Contains(t.Next(slot), id)
+}
+
+// isGone reports whether the ring lacks a node, or does not wait for it.
+func isGone(t *ring.Table, id ring.NodeID) bool {
+	i, ok := t.Index(id)
+	return !ok || t.Nodes()[i].Gone()
 }
 
 // deliver sends hints to their owner, and strikes it off those that it confirms.
@@ -300,9 +308,9 @@ func (a adopting) Run(access *engine.Access) {
 
 // pass owes hints to the present and the coming primaries in place of an owner that is none of them. This node merges what is
 // owed to itself.
-func (r *Replayer) pass(id engine.Owner, keys []object.Key) {
+func (r *Replayer) pass(id engine.Owner, keys []object.Key) error {
 	table := r.o.Ring()
-	r.run(len(keys), func(i int) (object.Slot, engine.Body) {
+	tasks := r.run(len(keys), func(i int) (object.Slot, engine.Body) {
 		p := &passing{key: keys[i], from: id}
 		slot := p.key.Slot()
 		for _, to := range append(slices.Clone(table.Lasting(slot)), table.Next(slot)...) {
@@ -317,6 +325,12 @@ func (r *Replayer) pass(id engine.Owner, keys []object.Key) {
 		}
 		return p.key.Slot(), p
 	})
+	for _, t := range tasks {
+		if t.Err != nil {
+			return t.Err
+		}
+	}
+	return nil
 }
 
 type passing struct {

@@ -190,6 +190,24 @@ func TestAnOwnerThatLeftTheRingIsStruckOff(t *testing.T) {
 	})
 }
 
+// A coordinator may go by an older ring, so its hint comes when the holder has gone through the others.
+func TestALateHintForAnOwnerThatIsGoneReachesThePrimaries(t *testing.T) {
+	for _, state := range []ring.State{ring.Removed, ring.Removing} {
+		inWorld(t, func(w *world) {
+			keys := w.keys(2)
+			w.arrive(w.ids[1:3]...)
+			w.ring(state, ring.Member, ring.Member, ring.Member)
+			for _, key := range keys {
+				w.keep(key, "v", w.ids[0])
+				time.Sleep(2 * soon) // of the bubble's fake clock
+				if got := w.value(w.ids[1], key); w.left() != 0 || got != "v" {
+					t.Fatalf("owner %s: %d hints left, a primary holds %q of %s", state, w.left(), got, key.Name)
+				}
+			}
+		})
+	}
+}
+
 // A node that is to become a primary stands in for those that are, and so for its future self.
 func TestWhatTheHolderOwesItselfIsItsOwn(t *testing.T) {
 	inWorld(t, func(w *world) {

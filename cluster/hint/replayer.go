@@ -28,7 +28,7 @@ type Replayer struct {
 // owner is the state of the replay to one node.
 type owner struct {
 	replaying bool
-	ring      uint64 // the version of the ring when its hints were last gone through
+	ring      uint64 // the version of the ring when its hints were last gone through; 0 after a failure
 	failures  int    // in a row
 	retryAt   time.Time
 	lastError string // empty when the last way through them met none
@@ -84,7 +84,7 @@ func (r *Replayer) Returned(peer ring.NodeID) {
 
 // begin reports whether there is something to do about the hints of an owner, and notes that it is begun.
 func (r *Replayer) begin(stats *engine.OwnerStats) bool {
-	version := r.o.Ring().Version()
+	table := r.o.Ring()
 	aged := r.o.Now().Sub(stats.Oldest) >= r.o.Settings().MaxAge
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,10 +98,12 @@ func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	}
 	// A node that was a fallback owes to itself what it is to be a primary of: it is no peer, and always there.
 	itself := stats.Owner == engine.Owner(r.o.Self)
-	if !itself && !r.o.Peers.Up(string(stats.Owner)) && !aged && o.ring == version {
+	// Hints for a node that is gone may come at any time, from coordinators that go by an older ring.
+	awaited := !itself && !isGone(table, ring.NodeID(stats.Owner)) && !r.o.Peers.Up(string(stats.Owner))
+	if awaited && !aged && o.ring == table.Version() {
 		return false
 	}
-	o.replaying, o.ring = true, version
+	o.replaying, o.ring = true, table.Version()
 	return true
 }
 
@@ -118,6 +120,7 @@ func (r *Replayer) end(ctx context.Context, id engine.Owner, err error) {
 		o.failures, o.lastError = 0, ""
 		return
 	}
+	o.ring = 0 // what is owed to others in its place may be left
 	pause := retryMin
 	if !errors.Is(err, errOtherRing) { // which gossip mends
 		pause = min(retryMin<<min(o.failures, 16), retryMax)
