@@ -100,6 +100,7 @@ func (l *loop) run() {
 	l.own.Lock()
 	defer l.own.Unlock()
 	for !l.quit {
+		l.waiter.round()
 		n := l.poll(events)
 		l.now = time.Now().UnixMilli()
 		l.server.hold()

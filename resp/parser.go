@@ -147,6 +147,10 @@ func (p *parser) arguments(data []byte, b bounds) (verdict, fault) {
 // length parses the line before an argument.
 func (p *parser) length(data []byte, b bounds) (verdict, fault) {
 	start := p.pos
+	if n, size := shortLength(data[start:]); size > 0 && int64(n) <= b.maxBulk {
+		p.pos, p.scanned, p.bulk, p.inBulk = start+size, 0, n, true
+		return complete, noFault
+	}
 	line, ok := p.line(data)
 	if !ok {
 		if len(data)-start > maxLine {
@@ -166,6 +170,20 @@ func (p *parser) length(data []byte, b bounds) (verdict, fault) {
 	}
 	p.bulk, p.inBulk = int(n), true
 	return complete, noFault
+}
+
+// shortLength reads the line before an argument of 1 to 999 bytes, as nearly all are, and tells its size. That is 0 for anything else.
+func shortLength(b []byte) (n, size int) {
+	if len(b) < len("$999\r\n") || b[0] != '$' || b[1]-'1' > 8 {
+		return 0, 0
+	}
+	for size = 1; size < len("$999") && b[size]-'0' <= 9; size++ {
+		n = 10*n + int(b[size]-'0')
+	}
+	if b[size] != '\r' {
+		return 0, 0
+	}
+	return n, size + 2
 }
 
 // line takes the line at pos, without its end: a carriage return and whatever byte follows. Like Redis it is content with

@@ -16,21 +16,25 @@ import (
 // trip a fifth of its processor time. There the loop parks as any goroutine does, with the instance itself registered with the runtime's
 // poller.
 //
-// That registration costs the runtime a wake-up for each event, so it ends when nobody has helped for a while.
+// That registration costs the runtime a wake-up for each event, so it takes frequent help to begin, and ends when help has become rare.
 type waiter struct {
 	epoll int
 
 	poller *os.File // a duplicate of epoll that the runtime polls; nil while the loop waits in the kernel
 	conn   syscall.RawConn
 	look   func(uintptr) bool // w.found, made once
-	alone  int                // how often in a row the loop has waited without being helped since
+	help   int                // how much the loop was helped of late: each help adds helpWorth, and each round takes one off
 
 	events []unix.EpollEvent // in
 	n      int               // out
 }
 
-// aloneWaits is after how many waits without help the loop waits in the kernel again.
-const aloneWaits = 4096
+const (
+	helpWorth = 16
+	// muchHelp is from how much on the loop parks, and mostHelp after how many rounds without any it waits in the kernel again, at the latest.
+	muchHelp = 4 * helpWorth
+	mostHelp = 1024
+)
 
 // wait returns the number of events, 0 when interrupted. helped says that others have performed tasks of the loop since the last call.
 func (w *waiter) wait(events []unix.EpollEvent, helped bool) int {
@@ -54,16 +58,18 @@ func (w *waiter) found(uintptr) bool {
 }
 
 func (w *waiter) choose(helped bool) {
-	switch {
-	case !helped:
-		if w.alone++; w.alone == aloneWaits {
-			w.close()
-		}
-	case w.poller == nil:
-		w.alone = 0
+	if !helped {
+		return
+	}
+	if w.help = min(w.help+helpWorth, mostHelp); w.help >= muchHelp && w.poller == nil {
 		w.open()
-	default:
-		w.alone = 0
+	}
+}
+
+// round counts a round of the loop, whether it waits or not: a busy loop seldom does.
+func (w *waiter) round() {
+	if w.help = max(0, w.help-1); w.help == 0 {
+		w.close()
 	}
 }
 
