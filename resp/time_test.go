@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bufio"
+	"context"
 	"net"
 	"runtime"
 	"testing"
@@ -21,7 +22,7 @@ func pipe(t *testing.T, h *tester, change func(*Limits)) *client {
 	go h.server.ServeConn(&patientConn{Conn: far, t: t}, Single)
 	t.Cleanup(func() {
 		near.Close()
-		if err := h.server.Shutdown(t.Context()); err != nil && t.Context().Err() == nil {
+		if err := h.server.Shutdown(context.WithoutCancel(t.Context())); err != nil {
 			t.Error(err)
 		}
 	})

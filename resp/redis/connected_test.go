@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -44,7 +45,8 @@ func serve(t *testing.T, n *node) *resp.Server {
 	server := resp.NewServer(resp.Options{Handler: n.Handler, Limits: resp.DefaultLimits()})
 	n.Handler.Clients = server
 	t.Cleanup(func() {
-		if err := server.Shutdown(t.Context()); err != nil && t.Context().Err() == nil {
+		// The test's context has ended by now. Shutdown is to wait for commands that still use the store.
+		if err := server.Shutdown(context.WithoutCancel(t.Context())); err != nil {
 			t.Error(err)
 		}
 	})
