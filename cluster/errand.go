@@ -22,16 +22,30 @@ const maxUser = 255
 
 // Errand has another node run commands of a user, and returns their replies. Both are in RESP. The other goes by its own rules for that user.
 func (n *Node) Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
+	return n.send(node, transport.VersionErrands, user, commands, timeout)
+}
+
+// StepErrand is Errand for the step of a client.
+func (n *Node) StepErrand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
+	return n.send(node, transport.VersionSteps, user, commands, timeout)
+}
+
+func (n *Node) send(node string, version uint8, user string, commands []byte, timeout time.Duration) ([]byte, error) {
 	switch {
 	case len(user) > maxUser:
 		return nil, coordinator.ErrMalformed
 	case !n.peers.Up(node):
 		return nil, peers.ErrAway
-	case !n.peers.Speaks(node, transport.VersionErrands):
+	case !n.peers.Speaks(node, version):
 		return nil, ErrNoErrands
 	}
 	payload := append(append([]byte{byte(len(user))}, user...), commands...)
 	return n.peers.Ask(ring.NodeID(node), peers.KindErrand, payload, timeout)
+}
+
+// NoErrand reports whether an error of Errand says that the other node has run nothing.
+func NoErrand(err error) bool {
+	return errors.Is(err, ErrNoErrands) || errors.Is(err, peers.ErrAway) || errors.Is(err, transport.ErrNotSent)
 }
 
 // serveErrand answers a peer.

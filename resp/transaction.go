@@ -2,8 +2,9 @@ package resp
 
 // Transaction is what a client has sent since MULTI.
 type Transaction struct {
-	// Commands are copies, in their order.
+	// Commands are in their order. The first Kept are copies, and the others share the memory of the batch that runs.
 	Commands [][][]byte
+	Kept     int
 	// Bytes is what they take in memory.
 	Bytes int
 	// Faulty says that a command could not be queued: EXEC is to do nothing.

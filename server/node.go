@@ -208,6 +208,7 @@ func (n *Node) apply(c *config.Config) {
 		Databases: c.Databases, ProtoMaxBulkLen: c.ProtoMaxBulkLen,
 		Replicas: c.Replicas, ReadQuorum: c.ReadQuorum, WriteQuorum: c.WriteQuorum,
 		LastWriteWins:     c.ConflictPolicy == config.ConflictLWW,
+		OneSlot:           !c.CrossSlotKeys,
 		ConflictError:     c.ConflictReply == config.ReplyError && c.ConflictPolicy != config.ConflictLWW,
 		SlowlogSlowerThan: c.SlowlogLogSlowerThan, SlowlogMaxLen: c.SlowlogMaxLen, BusyReplyThreshold: c.BusyReplyThreshold,
 		LatencyTracking: c.LatencyTracking, LatencyPercentiles: c.LatencyPercentiles,

@@ -40,6 +40,12 @@ func newClients(t testing.TB, config Config) *clients {
 		c.handlers.Store(n, h)
 		return Stopping{n, h}
 	}
+	config.Errand = func(n *Node, commands []byte) ([]byte, error) {
+		s := c.sessionOf(n)
+		defer s.handler.Closed(s.Session)
+		s.RemoteAddr = command.PeerAddress
+		return s.raw(readCommands(commands)), nil
+	}
 	c.Cluster = New(t, config)
 	return c
 }
@@ -66,20 +72,38 @@ type client struct {
 	handler *command.Handler
 }
 
-func (c *clients) session(node int) *client {
-	handler, _ := c.handlers.Load(c.Nodes[node])
+func (c *clients) session(node int) *client { return c.sessionOf(c.Nodes[node]) }
+
+func (c *clients) sessionOf(n *Node) *client {
+	handler, _ := c.handlers.Load(n)
 	s := &client{&resp.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}, handler.(*command.Handler)}
 	s.handler.Opened(s.Session)
 	return s
 }
 
-func (s *client) serve(t testing.TB, batch [][][]byte) []string {
+func (s *client) serve(t testing.TB, batch [][][]byte) []string { return redisText(t, s.raw(batch)) }
+
+// raw returns the replies as they are.
+func (s *client) raw(batch [][][]byte) []byte {
 	s.Out.Buf = nil
 	done := make(chan struct{})
 	if !s.handler.Serve(s.Session, batch, func() { close(done) }) {
 		<-done
 	}
-	return redisText(t, s.Out.Buf)
+	return s.Out.Buf
+}
+
+// readCommands reads commands in RESP.
+func readCommands(b []byte) (commands [][][]byte) {
+	for len(b) > 0 {
+		n, rest, _ := command.Header(b)
+		args := make([][]byte, n)
+		for i := range args {
+			args[i], rest, _ = command.BulkOf(rest)
+		}
+		commands, b = append(commands, args), rest
+	}
+	return commands
 }
 
 // do sends one command and returns its reply as text.

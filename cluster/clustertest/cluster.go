@@ -52,6 +52,8 @@ type Config struct {
 	Seed uint64
 	// Runner makes the runner of a node, each time it starts.
 	Runner func(*Node) cluster.Runner
+	// Errand runs commands at a node for another. Nil: they are refused.
+	Errand func(n *Node, commands []byte) ([]byte, error)
 	// Deliveries take what is published to subscribers of the nodes.
 	Deliveries cluster.Deliveries
 	// Caches are what clients of a node keep, each time it starts. Nil: nothing.
@@ -264,8 +266,13 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	if c.config.Caches != nil {
 		caches = c.config.Caches(n)
 	}
+	var errand func(string, []byte, time.Duration) ([]byte, error)
+	if c.config.Errand != nil {
+		errand = func(_ string, commands []byte, _ time.Duration) ([]byte, error) { return c.config.Errand(n, commands) }
+	}
 	return cluster.Start(cluster.Options{
 		Store:       n.Store,
+		Errand:      errand,
 		Runner:      c.config.Runner(n),
 		Deliveries:  c.config.Deliveries,
 		Caches:      caches,

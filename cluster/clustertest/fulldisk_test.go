@@ -81,19 +81,76 @@ func TestFullDiskAnswersOnce(t *testing.T) {
 	})
 }
 
-// TestFullDiskRefusesScripts: a node whose disk is full tells the client of a script why it does not run.
-func TestFullDiskRefusesScripts(t *testing.T) {
+// TestFullDiskHasOthersRunSteps: transactions, scripts, and commands on keys of several slots do through a node whose disk is full what they do through
+// any other.
+func TestFullDiskHasOthersRunSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const full = 1
+		c := newClients(t, DefaultConfig())
+		defer c.Close()
+		c.fillDisk(full)
+		for round := range 10 { // the keys are elsewhere each time
+			a, b := fmt.Sprint("a", round), fmt.Sprint("b", round)
+			s, other := c.session(full), c.session(0)
+			for _, step := range []struct {
+				by   *client
+				args []string
+				want []string
+			}{
+				{s, []string{"EVAL", "redis.call('set', KEYS[1], 'x') return redis.call('append', KEYS[2], ARGV[1])", "2", a, b, "yz"}, []string{"(integer) 2"}},
+				{other, []string{"MGET", a, b}, []string{"x", "yz"}},
+				{s, []string{"EVAL", "redis.call('incr', KEYS[1]) return redis.error_reply('NOPERM says the script')", "1", a + "n"}, []string{"(error) NOPERM says the script"}},
+				{other, []string{"GET", a + "n"}, []string{"1"}},
+				{s, []string{"RENAME", a, b}, []string{"OK"}},
+				{s, []string{"MSETNX", a, "1", b, "2"}, []string{"(integer) 0"}},
+				{s, []string{"WATCH", b}, []string{"OK"}},
+				{s, []string{"MULTI"}, []string{"OK"}},
+				{s, []string{"INCR", a}, []string{"QUEUED"}},
+				{s, []string{"GET", b}, []string{"QUEUED"}},
+				{s, []string{"DEL", b}, []string{"QUEUED"}},
+				{s, []string{"SELECT", "3"}, []string{"QUEUED"}},
+				{s, []string{"EXEC"}, []string{"(integer) 1", "x", "(integer) 1", "OK"}},
+				{s, []string{"SET", a, "of 3"}, []string{"OK"}},
+				{s, []string{"EVAL", "return redis.call('get', KEYS[1])", "1", a}, []string{"of 3"}},
+				{other, []string{"GET", a}, []string{"1"}},
+				{s, []string{"SELECT", "0"}, []string{"OK"}},
+				{s, []string{"WATCH", a, b}, []string{"OK"}},
+				{other, []string{"SET", b, "meanwhile"}, []string{"OK"}},
+				{s, []string{"MULTI"}, []string{"OK"}},
+				{s, []string{"SET", a, "never"}, []string{"QUEUED"}},
+				{s, []string{"DEL", b}, []string{"QUEUED"}},
+				{s, []string{"EXEC"}, []string{"(nil)"}},
+				{other, []string{"MGET", a, b}, []string{"1", "meanwhile"}},
+				{s, []string{"GET", a}, []string{"1"}},
+			} {
+				if got := step.by.do(t, step.args...); !slices.Equal(got, step.want) {
+					t.Errorf("%q: %q, want %q", step.args, got, step.want)
+				}
+			}
+			s.handler.Closed(s.Session)
+			other.handler.Closed(other.Session)
+		}
+	})
+}
+
+// TestFullDisksRefuseScripts: where no node has room, the client of a script is told why it does not run. What removes runs.
+func TestFullDisksRefuseScripts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3
 		c := newClients(t, config)
 		defer c.Close()
-		c.fillDisk(full)
+		c.do(0, []string{"MSET", "a", "1", "b", "2"})
+		for node := range c.Nodes {
+			c.fillDisk(node)
+		}
 		for _, body := range []string{"return redis.call('set', 'k', 'v')", "return redis.pcall('set', 'k', 'v')"} {
-			if got := c.do(full, []string{"EVAL", body, "0"}); !strings.HasPrefix(got[0], "(error) MISCONF") {
+			if got := c.do(1, []string{"EVAL", body, "0"}); !strings.HasPrefix(got[0], "(error) MISCONF") {
 				t.Errorf("%s: %q", body, got)
 			}
+		}
+		if got := c.do(1, []string{"EVAL", "return redis.call('del', 'a', 'b')", "0"}); got[0] != "(integer) 2" {
+			t.Errorf("a script that removes: %q", got)
 		}
 	})
 }

@@ -223,3 +223,31 @@ func TestScanOfFewKeysIsOneStep(t *testing.T) {
 		}
 	})
 }
+
+// TestRandomKeyLikesAllKeys draws keys of a few slots and of many: each comes about as often as the others.
+func TestRandomKeyLikesAllKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClients(t, DefaultConfig())
+		defer c.Close()
+		const keys, each = 100, 30
+		for i := range keys {
+			name := fmt.Sprint("k", i)
+			if i%2 == 0 {
+				name = "{few}" + name
+			}
+			c.do(0, []string{"SET", name, "v"})
+		}
+		drawn := map[string]int{}
+		for i := range keys * each {
+			drawn[c.do(i%len(c.Nodes), []string{"RANDOMKEY"})[0]]++
+		}
+		for key, n := range drawn {
+			if n < each/5 || n > 3*each {
+				t.Errorf("%s came %d times, %d are usual", key, n, each)
+			}
+		}
+		if len(drawn) != keys {
+			t.Errorf("%d keys came, of %d", len(drawn), keys)
+		}
+	})
+}

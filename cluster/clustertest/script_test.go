@@ -229,7 +229,7 @@ func (s *script) event(words []string) {
 			s.fatalf("%s holds %q of %s, want %q", words[1], got, words[2], words[3])
 		}
 	case "equal":
-		s.c.Await("equal", func() bool { return s.c.equal(words[1]) })
+		s.awaitEqual(words[1])
 	case "alike":
 		s.c.Await("alike", s.c.alike)
 	case "kept":
@@ -262,6 +262,7 @@ func (s *script) event(words []string) {
 			s.fatalf("unknown event %q", name)
 		}
 		s.reply = s.c.do(s.node(name), words[1:])
+		synctest.Wait() // a read repairs nothing of a slot while a write of it is about to end
 	}
 }
 
@@ -390,4 +391,17 @@ func (s *script) partition(words []string) {
 		}
 	}
 	s.c.Net.Partition(memnet.Silent, one, other)
+}
+
+// awaitEqual waits until all replicas of a key are equal, and tells what they hold if that never comes.
+func (s *script) awaitEqual(key string) {
+	defer func() {
+		if s.c.equal(key) {
+			return
+		}
+		for _, node := range s.c.preferred(key) {
+			s.t.Logf("line %d: node %d holds %v of %s", s.line, node, s.c.raw(node, key).Context, key)
+		}
+	}()
+	s.c.Await("equal", func() bool { return s.c.equal(key) })
 }

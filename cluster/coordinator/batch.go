@@ -2,18 +2,14 @@ package coordinator
 
 import (
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/events"
-	"github.com/kindredkv/kindred/cluster/once"
-	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/arena"
 	"github.com/kindredkv/kindred/engine/mutant"
-	"github.com/kindredkv/kindred/engine/object"
 )
 
 // batch is the commands of one Execute on their way through ask, run and replicate. It is used again when nobody refers to
@@ -39,9 +35,11 @@ type batch struct {
 	// open is how many ops the present step still waits for.
 	open    int
 	ops     []op
-	step    *step        // what runs in place of ops; nil in most
-	planned bool         // the writes are noted as planned: see drains
-	view    *engine.View // of the keys that were asked for, when the batch only reads
+	step    *step                   // what runs in place of ops; nil in most
+	spare   *step                   // the same, for reuse
+	changes arena.Of[engine.Change] // of ops on several keys
+	planned bool                    // the writes are noted as planned: see drains
+	view    *engine.View            // of the keys that were asked for, when the batch only reads
 	tasks   []*engine.Task
 	merges  []*merge
 	lags    []lag
@@ -119,6 +117,10 @@ func (b *batch) release() {
 	if cap(b.ops) > keptOps {
 		return
 	}
+	if b.step != nil {
+		b.step.body, b.step.of = nil, nil
+	}
+	b.changes.Clear()
 	clear(b.ops)
 	clear(b.tasks)
 	clear(b.merges)
@@ -168,167 +170,6 @@ const (
 	batchFinished
 )
 
-// op is one command of a batch.
-type op struct {
-	engine.Task
-	b       *batch
-	command *Command
-	choice  quorum.Choice
-	// table is the ring that the command is planned by, and where the four below are from.
-	table *ring.Table
-	// primaries are the replicas of the slot, most often this node among them.
-	primaries []ring.NodeID
-	// future are the primaries that the slot will have; nil when they are the same. A write is acknowledged when W of
-	// them have it too, so that it is not lost with the change.
-	future []ring.NodeID
-	// fallbacks may stand in for primaries, in order; nil when there are none, or the command is strict.
-	fallbacks []ring.NodeID
-	tally     quorum.Tally
-	// coming is the tally among future.
-	coming   quorum.Tally
-	next     int      // the first candidate that has not been asked
-	asked    int      // how many fallbacks have been
-	away     bool     // some primary cannot be reached
-	spare    int      // the first of fallbacks that has got no change
-	spent    int      // how many have
-	consults bool     // other replicas are asked before it runs; a change of the ring leaves that as it is
-	lacking  bool     // too few primaries for R can be reached: only hints can make up for them
-	overlay  []*merge // what a stand-in has been answered, and keeps only with what it writes
-	looked   int      // where the batch's view has the command's first key
-	finished bool
-	writes   bool // it is counted among the writes of its slot
-	began    bool // it has run once, with so much in its reply before
-	replied  int
-	mark     once.Mark
-	late     bool          // it did not run, for another node may have been asked meanwhile
-	void     bool          // a replica has another attempt at the command take effect
-	held     bool          // another replica holds the changes
-	noted    *events.Entry // what the command did to keys; nil for nothing
-}
-
-// Run runs the command in the applier, or in a view when the whole batch only reads.
-//
-// It may be run again after it was stopped, and then replies anew.
-func (o *op) Run(access *engine.Access) {
-	if o.began {
-		o.command.Reply = o.command.Reply[:o.replied]
-	}
-	o.began, o.replied = true, len(o.command.Reply)
-	if o.late = !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.late }); o.late {
-		o.b.tardy.Store(true)
-		return
-	}
-	if access.Alone() && o.command.Mode&Paged != 0 {
-		o.runPaged(access)
-		return
-	}
-	if o.b.short.Load() && o.follows(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrNoRoom) }) {
-		access.Refuse(engine.ErrNoRoom)
-		return
-	}
-	for _, m := range o.overlay {
-		m.Run(access)
-	}
-	o.b.c.Runner.Run(access, o.command)
-	o.noteEvents(access)
-	if errors.Is(access.Refused(), engine.ErrNoRoom) {
-		o.b.short.Store(true)
-	}
-	o.noteLone(access)
-	o.note(access)
-}
-
-// follows reports whether a command of the same slot that came before has not run here, and goes to another node: where that goes this one goes too, or
-// the two would change places. Commands of a slot run one after the other.
-func (o *op) follows(left func(before *op) bool) bool {
-	for i := range o.b.ops {
-		before := &o.b.ops[i]
-		if before == o {
-			return false
-		}
-		if before.Slot == o.Slot && left(before) {
-			return true
-		}
-	}
-	return false
-}
-
-// Keys are the command's keys.
-func (o *op) Keys(yield func(object.Key) bool) { o.command.Keys(yield) }
-
-// plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
-func (o *op) plan(b *batch, command *Command, table *ring.Table) {
-	o.b, o.command, o.mark = b, command, command.Mark
-	o.Slot, o.Body, o.Large, o.By = command.Slot, o, command.large(), command.By
-	if o.writes = command.Mode&Write != 0; o.writes {
-		b.c.writing[o.Slot].Add(1)
-	}
-	o.place(table)
-	// A blind write of a node that is behind has to see what it replaces.
-	o.consults = o.choice.R > 1 && (command.Mode&Read != 0 || o.writes && b.behind)
-	if !slices.Contains(o.primaries, b.c.Self) {
-		o.standIn()
-		// The body of a step sees what primaries have, whatever R is.
-		o.consults = o.consults || b.step != nil && command.Mode&Read != 0
-	}
-	need := 1
-	if command.Mode&Write != 0 {
-		need = int(o.choice.W)
-	}
-	if command.Mode&Read != 0 {
-		need = max(need, int(o.choice.R))
-	}
-	switch {
-	case o.finished:
-	case o.writes && o.future != nil && !o.canCome():
-		o.refuse()
-	case need > 1:
-		up := b.reachable(o.primaries)
-		o.lacking = up < int(o.choice.R)
-		if up < need && up+b.reachable(o.fallbacks) < need {
-			o.refuse()
-		}
-	}
-}
-
-// refuse ends a command before anything was done, so that another node may be asked.
-func (o *op) refuse() {
-	o.b.c.Stats.ClusterDown.Add(1)
-	o.fail(ErrClusterDown)
-}
-
-// canCome reports whether a write can reach as many nodes as it needs: those that will hold the slot, and those that may keep a hint for them.
-// A node that has just started knows of the change of the ring before it has found all the others.
-func (o *op) canCome() bool {
-	up := o.b.reachable(o.future)
-	for _, id := range o.fallbacks {
-		if !slices.Contains(o.future, id) && o.b.isUp(id) {
-			up++
-		}
-	}
-	return up >= o.writesToCome()
-}
-
-// place plans a command by a ring.
-func (o *op) place(table *ring.Table) {
-	o.table, o.primaries, o.future, o.fallbacks = table, table.Primaries(o.Slot), nil, nil
-	o.command.Leads = len(o.primaries) > 0 && o.primaries[0] == o.b.c.Self
-	if table.Changing() {
-		o.future = table.Next(o.Slot)
-	}
-	o.choice = o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.primaries))
-	if o.choice.Strict != quorum.Strict {
-		o.fallbacks = table.Fallbacks(o.Slot)
-	}
-}
-
-// counts reports whether this node's own store is one of those that a quorum among some primaries is made of. It is not when the
-// ring has changed since the command came, and the slot is no longer this node's.
-func (o *op) counts(primaries []ring.NodeID) bool {
-	self := o.b.c.Self
-	return slices.Contains(primaries, self) || o.StandsFor != nil && slices.Contains(o.fallbacks, self)
-}
-
 // reachable counts the nodes that can take part, this one included.
 func (b *batch) reachable(nodes []ring.NodeID) int {
 	n := 0
@@ -352,44 +193,6 @@ func (b *batch) peer(id ring.NodeID) peerState {
 	up, silence := b.c.Peers.Reach(string(id))
 	b.up = append(b.up, peerState{id, up, silence > 0})
 	return b.up[len(b.up)-1]
-}
-
-// asks reports whether other replicas must be consulted before the command runs.
-func (o *op) asks() bool { return !o.finished && o.consults }
-
-// fail ends a command with an error. What it has replied is taken back: another node may run it, and reply.
-func (o *op) fail(err error) {
-	if o.began {
-		o.command.Reply = o.command.Reply[:o.replied]
-		o.command.Drop()
-	}
-	o.command.Err = err
-	o.finished = true
-}
-
-// isBlind reports whether a command does not depend on what its keys hold.
-func (o *op) isBlind() bool { return o.command.Mode&Read == 0 }
-
-// lacked ends a command that too few replicas could be asked for, before it ran. A blind write goes on: it has asked only to see more.
-func (o *op) lacked() {
-	if o.isBlind() {
-		return
-	}
-	if !o.lacking {
-		o.missed()
-		return
-	}
-	o.refuse()
-}
-
-// missed ends a command that too few replicas confirmed.
-func (o *op) missed() {
-	if o.void {
-		o.fail(ErrLate)
-		return
-	}
-	o.b.c.Stats.NoQuorum.Add(1)
-	o.fail(ErrNoQuorum)
 }
 
 // run runs the commands in order. A batch without writes needs no applier, but where it must merge first; and where it has

@@ -118,7 +118,7 @@ func (e entrusted) release(b *batch) {
 		return
 	}
 	for i := range b.ops {
-		if b.ops[i].command.Err != nil {
+		if b.ops[i].failed {
 			return
 		}
 	}

@@ -39,6 +39,8 @@ type Command struct {
 	FirstKey, LastKey, Step int
 	Slot                    object.Slot
 	DB                      uint8
+	// Known are keys that the submitter has made already, for Key not to copy their names. They need not be all, and do not travel.
+	Known []object.Key
 	// Proto is the RESP version, 2 or 3, that the reply is encoded in.
 	Proto  uint8
 	Mode   Mode
@@ -78,12 +80,27 @@ type Command struct {
 // Key is the key that argument i names.
 func (c *Command) Key(i int) object.Key {
 	if i != c.FirstKey {
-		return object.Key{DB: c.DB, Name: string(c.Args[i])}
+		return object.Key{DB: c.DB, Name: c.name(i)}
 	}
 	if c.first == "" {
-		c.first = string(c.Args[i])
+		c.first = c.name(i)
 	}
 	return object.Key{DB: c.DB, Name: c.first}
+}
+
+// mostKnown is how many keys are looked through for a name. More take longer than a copy.
+const mostKnown = 16
+
+// name is argument i as a string.
+func (c *Command) name(i int) string {
+	if len(c.Known) <= mostKnown {
+		for _, key := range c.Known {
+			if key.Name == string(c.Args[i]) {
+				return key.Name
+			}
+		}
+	}
+	return string(c.Args[i])
 }
 
 // Keys calls yield with each key of the command.

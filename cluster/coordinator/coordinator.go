@@ -238,9 +238,11 @@ func (c *Coordinator) execute(commands []*Command, done func()) bool {
 }
 
 // begin runs commands whose turn it is, or a step that they are the parts of. planned says that their writes are noted: see drains.
-func (c *Coordinator) begin(commands []*Command, s *step, planned bool, done func()) bool {
+func (c *Coordinator) begin(commands []*Command, step engine.Body, planned bool, done func()) bool {
 	b := c.newBatch(len(commands), done)
-	b.step, b.planned = s, planned
+	if b.planned = planned; step != nil {
+		b.beginStep(commands, step)
+	}
 	b.behind = c.isBehind()
 	table := c.Ring()
 	reads := false
@@ -253,7 +255,7 @@ func (c *Coordinator) begin(commands []*Command, s *step, planned bool, done fun
 	if b.writes {
 		b.counted, b.phase = true, c.Underway.Begin()
 	}
-	if reads && !(s != nil && mutant.StepsAskNobody) {
+	if reads && !(step != nil && mutant.StepsAskNobody) {
 		b.ask()
 	} else {
 		b.run()

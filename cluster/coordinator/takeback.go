@@ -23,8 +23,8 @@ func (b *batch) takeBack() {
 	var open []regret
 	for i := range b.ops {
 		o := &b.ops[i]
-		if !o.mark.Marked() || o.held || !o.void && o.command.Err == nil {
-			continue
+		if !o.mark.Marked() || o.held || o.lone || !o.void && !o.failed {
+			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
 		}
 		for j := range o.Changes {
 			open = append(open, regret{key: o.Changes[j].Key, mark: o.mark, replicas: o.owners(), void: o.void})

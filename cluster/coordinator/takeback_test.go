@@ -1,10 +1,13 @@
 package coordinator
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -104,3 +107,83 @@ func TestLeftoverOfAnEarlierRun(t *testing.T) {
 type bodyOf func(*engine.Access)
 
 func (f bodyOf) Run(access *engine.Access) { f(access) }
+
+// overtakingPeers are replicas that take no change, for another attempt at the command has run.
+type overtakingPeers struct{ latePeers }
+
+func (overtakingPeers) Marks(string) bool { return true }
+
+func (p overtakingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
+	if kind == KindReplicate {
+		done(transport.Reply{Status: StatusOK, Payload: []byte{replicaVoid}})
+		return
+	}
+	p.latePeers.CallParts(id, kind, ring, parts, timeout, done)
+}
+
+// TestWhatIsAcknowledgedAloneStays: with W=1 a change stays although the other replica has that of another attempt. With W=2 it is taken back.
+func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
+	for w, want := range map[uint8]string{1: "new", 2: "two"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := alone(t)
+			nodes := []ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}
+			c.Ring = func() *ring.Table { return ring.Build(nodes, 16, 2) }
+			key, theirs, _ := sampleChange()
+			c.Peers = overtakingPeers{latePeers{object: theirs}}
+			command := &Command{
+				Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
+				Mode: Write, Quorum: quorum.Choice{R: 1, W: w, Strict: quorum.Strict},
+			}
+			done := make(chan struct{})
+			if !c.Execute([]*Command{command}, func() { close(done) }) {
+				<-done
+			}
+			if acknowledged := command.Err == nil; acknowledged != (w == 1) {
+				t.Errorf("W=%d: %v", w, command.Err)
+			}
+			time.Sleep(time.Minute) // of the bubble's fake clock, for what is to be taken back
+			if got, err := c.Store.Get(key); err != nil || string(got.Cell("\x01").Newest().Payload) != want {
+				t.Errorf("W=%d: the store has %+v, %v", w, got, err)
+			}
+		})
+	}
+}
+
+// refusingPeers take no change, and say so a moment later. They hold the effect of a later attempt.
+type refusingPeers struct{ overtakingPeers }
+
+func (p refusingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
+	switch kind {
+	case KindReplicate:
+		time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Err: transport.ErrLost}) })
+	case KindClaim:
+		done(transport.Reply{Status: StatusOK, Payload: appendBytes([]byte{byte(once.Later)}, nil)})
+	default:
+		p.overtakingPeers.CallParts(id, kind, ring, parts, timeout, done)
+	}
+}
+
+// A submitter may use its command for another as soon as it has been told. A change that has failed is taken back nevertheless.
+func TestTakingBackNeedsNothingOfTheCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := alone(t)
+		table := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 2)
+		c.Ring = func() *ring.Table { return table }
+		key, theirs, _ := sampleChange()
+		c.Peers = refusingPeers{overtakingPeers{latePeers{object: theirs}}}
+		command := &Command{
+			Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
+			Mode: Write, Quorum: quorum.Choice{R: 1, W: 2, Strict: quorum.Strict},
+		}
+		told := make(chan error, 1)
+		c.Execute([]*Command{command}, func() {
+			told <- command.Err
+			*command = Command{}
+		})
+		if err := <-told; !errors.Is(err, ErrNoQuorum) {
+			t.Errorf("the command has ended with %v", err)
+		}
+		time.Sleep(time.Minute) // of the bubble's fake clock, for what is to be taken back
+		wantTwo(t, c.Store, key)
+	})
+}

@@ -14,18 +14,10 @@ import (
 //
 // The caller sees to it that nobody else changes these keys meanwhile, or siblings come of it.
 func (c *Coordinator) Together(parts []*Command, body engine.Body, done func()) bool {
-	s := &step{Step: engine.Step{Body: body}, parts: parts}
-	if len(parts) > fewParts {
-		s.of = make(map[partOf]int, len(parts))
-		for i, part := range parts {
-			s.of[partOf{part.Slot, part.DB}] = i
-		}
-	}
-	s.Part = s.part
 	if c.unsure.overdue() {
 		ready := func(bool) {
 			c.running.goOn(parts, done, func() {
-				if c.begin(parts, s, false, done) {
+				if c.begin(parts, body, false, done) {
 					done()
 				}
 			})
@@ -34,18 +26,39 @@ func (c *Coordinator) Together(parts []*Command, body engine.Body, done func()) 
 			return false
 		}
 	}
-	return c.begin(parts, s, false, done)
+	return c.begin(parts, body, false, done)
 }
 
-// step is what a batch runs in place of its commands.
+// step is what a batch runs in place of its commands. It is used again with its batch.
 type step struct {
 	engine.Step
-	parts []*Command
+	b     *batch
+	body  engine.Body
+	parts []partOf
 	of    map[partOf]int // the part that keys belong to, where there are more than fewParts; else nil
 }
 
 // fewParts is how many parts of a step are looked through for that of a key.
-const fewParts = 8
+const fewParts = 32
+
+// beginStep has the batch run a body on the keys of its commands.
+func (b *batch) beginStep(parts []*Command, body engine.Body) {
+	if b.spare == nil {
+		b.spare = &step{b: b}
+		b.spare.Body, b.spare.Part = b.spare, b.spare.part
+	}
+	s := b.spare
+	b.step, s.body, s.parts, s.Tasks = s, body, s.parts[:0], s.Tasks[:0]
+	for i, part := range parts {
+		s.parts, s.Tasks = append(s.parts, partOf{part.Slot, part.DB}), append(s.Tasks, &b.ops[i].Task)
+	}
+	if len(parts) > fewParts {
+		s.of = make(map[partOf]int, len(parts))
+		for i, part := range s.parts {
+			s.of[part] = i
+		}
+	}
+}
 
 // partOf is what the keys of a part have in common.
 type partOf struct {
@@ -57,7 +70,7 @@ type partOf struct {
 func (s *step) part(key object.Key) int {
 	slot := key.Slot()
 	if s.of == nil {
-		return slices.IndexFunc(s.parts, func(part *Command) bool { return part.Slot == slot && part.DB == key.DB })
+		return slices.Index(s.parts, partOf{slot, key.DB})
 	}
 	if i, ok := s.of[partOf{slot, key.DB}]; ok {
 		return i
@@ -95,24 +108,13 @@ func (b *batch) takeStep() {
 			return
 		}
 	}
-	for i := range b.ops {
-		b.step.Tasks = append(b.step.Tasks, &b.ops[i].Task)
-	}
-	body := b.step.Body
-	b.step.Body = stepBody{b, body}
 	if b.c.Store.Together(&b.step.Step, b.resume) {
 		b.ran()
 	}
 }
 
-// stepBody is a body on what this store holds, and what it was told of keys that it stands in for.
-type stepBody struct {
-	b    *batch
-	body engine.Body
-}
-
-// Run runs the body.
-func (s stepBody) Run(access *engine.Access) {
+// Run runs the body on what this store holds, and on what it was told of keys that it stands in for.
+func (s *step) Run(access *engine.Access) {
 	for i := range s.b.ops {
 		for _, m := range s.b.ops[i].overlay {
 			m.Run(access)

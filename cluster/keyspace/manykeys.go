@@ -14,7 +14,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -173,33 +172,4 @@ func (k *Keyspace) RandomKey(ctx context.Context, db uint8, choice quorum.Choice
 		}
 	}
 	return "", false, nil
-}
-
-// serveRandom answers with 1 and the name of a key near a random place, or with nothing.
-func (k *Keyspace) serveRandom(hints bool, payload []byte) ([]byte, error) {
-	set, rest, err := place.TakeSlots(payload)
-	if err != nil || len(rest) != 1 {
-		return nil, coordinator.ErrMalformed
-	}
-	now := k.now().UnixMilli()
-	start := engine.Place{
-		Slot: object.Slot(rand.IntN(object.Slots)),
-		At:   merkle.Position(rand.Uint64N(1 << merkle.PositionBits)),
-	}
-	var out []byte
-	visit := func(_ engine.Place, key object.Key, o *object.Object) bool {
-		if key.DB != rest[0] || isGone(o, now) {
-			return true
-		}
-		out = append([]byte{1}, key.Name...)
-		return false
-	}
-	walk := k.walk(hints)
-	if err := walk(set, start, visit); err != nil {
-		return nil, err
-	}
-	if out == nil {
-		err = walk(set, engine.Place{}, visit)
-	}
-	return out, err
 }

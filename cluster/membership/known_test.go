@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 
@@ -18,8 +19,11 @@ func TestGossipDoesNotWaitForTheDisk(t *testing.T) {
 		d := n.disk
 		called := false
 		d.meanwhile = func() {
-			if !n.Membership.mu.TryLock() {
-				t.Fatal("what gossip needs is locked")
+			for tries := 0; !n.Membership.mu.TryLock(); tries++ { // others have it for a moment
+				if tries == 1000 {
+					t.Fatal("what gossip needs is locked")
+				}
+				time.Sleep(time.Millisecond) // of the bubble's fake clock
 			}
 			n.Membership.mu.Unlock()
 			gossip := &delegate{n.Membership}

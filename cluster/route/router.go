@@ -51,6 +51,9 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 			}
 			return g.start(table)
 		}
+		if len(table.Nodes()) == 1 {
+			break // all slots have the same coordinator
+		}
 	}
 	return r.coordinator.Execute(batch, done)
 }

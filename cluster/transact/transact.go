@@ -46,7 +46,12 @@ type Step struct {
 	Happened func()
 	// Err is why nothing was done, once the step is over; with ErrNoQuorum and ErrIndeterminate that is not known.
 	Err error
+
+	run *run // for reuse
 }
+
+// Reset makes a step that is over a new one, which has the memory of the old.
+func (s *Step) Reset() { *s = Step{run: s.run} }
 
 // Options are the parts of a Runner.
 type Options struct {
@@ -223,93 +228,4 @@ func (r *Runner) end(id turns.ID, held []ring.NodeID) {
 			r.Call(node, coordinator.TurnRequest(id, nil), r.Timeout(), func(transport.Reply) {})
 		}
 	}
-}
-
-// notingBody notes why its last run was refused: a step without keys has no part that could tell.
-type notingBody struct {
-	engine.Body
-	refused error
-}
-
-// Run runs the body.
-func (n *notingBody) Run(access *engine.Access) {
-	n.Body.Run(access)
-	n.refused = access.Refused()
-}
-
-// run runs a body on the keys of a step. It has one part for each slot and database. It returns true when that is over, like Start.
-func (r *Runner) run(s *Step, body engine.Body, done func()) bool {
-	parts := partsOf(s)
-	noted := &notingBody{Body: body}
-	over := func() {
-		s.Err = nil
-		if len(parts) == 0 {
-			s.Err = noted.refused
-		}
-		for _, part := range parts {
-			if part.Err != nil && (s.Err == nil || !neverRan(part.Err)) {
-				s.Err = part.Err
-			}
-		}
-		if s.Happened != nil && (s.Err == nil || errors.Is(s.Err, coordinator.ErrNoQuorum) || errors.Is(s.Err, coordinator.ErrIndeterminate)) {
-			s.Happened()
-		}
-	}
-	finished := r.Coordinator.Together(parts, noted, func() {
-		over()
-		done()
-	})
-	if finished {
-		over()
-	}
-	return finished
-}
-
-// neverRan reports whether an error says that nothing was done.
-func neverRan(err error) bool {
-	return errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrNotReplica) || errors.Is(err, coordinator.ErrClosed)
-}
-
-// fewKeys is how many keys of a step are looked through for one of the same part.
-const fewKeys = 8
-
-// partsOf makes a command of the keys of each slot and database.
-func partsOf(s *Step) []*coordinator.Command {
-	mode := coordinator.Read
-	if !s.ReadOnly {
-		mode |= coordinator.Write
-	}
-	type part struct {
-		slot object.Slot
-		db   uint8
-	}
-	var at map[part]*coordinator.Command // the parts, where keys may be of many
-	if len(s.Keys) > fewKeys {
-		at = make(map[part]*coordinator.Command, len(s.Keys))
-	}
-	parts := make([]*coordinator.Command, 0, min(len(s.Keys), fewKeys))
-	find := func(p part) *coordinator.Command {
-		if at != nil {
-			return at[p]
-		}
-		for _, c := range parts {
-			if c.Slot == p.slot && c.DB == p.db {
-				return c
-			}
-		}
-		return nil
-	}
-	for _, key := range s.Keys {
-		p := part{key.Slot(), key.DB}
-		c := find(p)
-		if c == nil {
-			c = &coordinator.Command{Slot: p.slot, DB: p.db, Mode: mode, Quorum: s.Quorum, By: s.By, Step: 1, LastKey: -1}
-			if parts = append(parts, c); at != nil {
-				at[p] = c
-			}
-		}
-		c.Args = append(c.Args, []byte(key.Name))
-		c.LastKey++
-	}
-	return parts
 }

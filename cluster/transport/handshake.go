@@ -30,7 +30,7 @@ const (
 // Protocol versions that this build speaks. Whatever changes what either end sends makes another one.
 const (
 	minVersion uint8 = 4
-	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead)
+	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead, VersionSteps)
 )
 
 const (
@@ -58,6 +58,8 @@ const (
 	VersionPatches uint8 = 16
 	// VersionLead is that from which on they say when they coordinate: see package lead.
 	VersionLead uint8 = 17
+	// VersionSteps is that from which on they run the steps of each other's clients, as errands.
+	VersionSteps uint8 = 18
 )
 
 // handshaker authenticates connections in the name of a node.

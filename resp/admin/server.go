@@ -1,11 +1,8 @@
 package admin
 
 import (
-	"math"
-	"net/netip"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
@@ -60,7 +57,7 @@ func ServerSpecs() []command.Spec {
 		{
 			Name: "debug", Usage: "<subcommand> [<arg> ...]",
 			Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Group: "server", Since: "1.0.0",
-			Complexity: "Depends on subcommand.", Summary: "DEBUG SLEEP keeps the connection waiting.", MayWait: debug,
+			Complexity: "Depends on subcommand.", Summary: "DEBUG SLEEP, ERROR and PROTOCOL give clients something to be tested with.", MayWait: debug,
 		},
 		{
 			Name: "shutdown", Usage: "[NOSAVE|SAVE] [NOW] [FORCE] [ABORT]",
@@ -154,35 +151,6 @@ func role(r *command.Request) {
 	r.Reply.BulkString("master")
 	r.Reply.Int(0)
 	r.Reply.Array(0)
-}
-
-const errDebug = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it " +
-	"from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."
-
-// DEBUG SLEEP seconds, of this connection only. DEBUG SET-ACTIVE-EXPIRE is accepted and does nothing.
-func debug(r *command.Request) {
-	mode := r.Settings().EnableDebugCommand
-	switch {
-	case mode == "no" || mode == "local" && !loopback(r.Session.RemoteAddr):
-		r.Fail(errDebug)
-	case r.Is(1, "sleep") && len(r.Args) == 3:
-		seconds, err := strconv.ParseFloat(string(r.Args[2]), 64)
-		if err != nil || !(seconds >= 0 && seconds <= math.MaxInt64/1e9) {
-			r.Fail("ERR value is not a valid float")
-			return
-		}
-		command.Sleep(r.Ctx, time.Duration(seconds*float64(time.Second)))
-		r.OK()
-	case r.Is(1, "set-active-expire") && len(r.Args) == 3:
-		r.OK()
-	default:
-		r.Fail(command.SubcommandFault(r.Spec(), r.Args))
-	}
-}
-
-func loopback(address string) bool {
-	a, err := netip.ParseAddrPort(address)
-	return err == nil && a.Addr().Unmap().IsLoopback()
 }
 
 // SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] has no reply when the node stops: the connection is closed. The data is

@@ -54,6 +54,7 @@ func (h *Handler) Share(r *register.Register) {
 	h.Accounts.known.Store(false)
 	r.Subscribe(userPrefix, h.takeUsers)
 	h.scripts.share(r)
+	h.scripts.repeats.follow(r, h.Now)
 }
 
 // takeUsers puts changes of users in force, and closes the connections of those that were removed.

@@ -15,7 +15,8 @@ func (t *Table) Permissions() *acl.Commands {
 	for i, s := range t.All {
 		c := &commands[i]
 		*c = acl.Command{
-			ID: i, Name: s.fullName, Categories: uint32(s.Category), Anyone: s.Flags&NoAuth != 0, Closed: strings.HasPrefix(s.Name, stepPrefix),
+			ID: i, Name: s.fullName, Categories: uint32(s.Category), Anyone: s.Flags&NoAuth != 0,
+			Closed: strings.HasPrefix(s.Name, stepPrefix) && s.Flags&NoAuth == 0,
 		}
 		if s.onKeys() {
 			c.Keys = s.keysAsked

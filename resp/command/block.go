@@ -128,9 +128,7 @@ func (p *pipeline) own() {
 	from := p.next - 1
 	size := 0
 	for _, args := range p.batch[from:] {
-		for _, arg := range args {
-			size += len(arg)
-		}
+		size += sizeOf(args)
 	}
 	memory := make([]byte, 0, size)
 	batch := make([][][]byte, len(p.batch))
@@ -146,7 +144,7 @@ func (p *pipeline) own() {
 	p.batch, p.copied = batch, size
 	p.request.Args = batch[from][len(batch[from])-len(p.request.Args):] // without a prefix
 	// What is kept for reuse can be large, and thousands may wait.
-	p.commands, p.items, p.aside, p.counts = nil, nil, nil, nil
+	p.commands, p.items, p.aside, p.counts, p.scratch = nil, nil, nil, nil, scratch{}
 }
 
 // Waiting is watch.Client's.
@@ -256,7 +254,7 @@ func (b *blocked) Try(attempts []*watch.Attempt, done func()) {
 			continue // until the next offer
 		}
 		args := c.attempt(a)
-		if spec := h.table.Find(args); spec.Run == nil || !oneSlot(spec, args) {
+		if spec := h.table.Find(args); spec.Run == nil || spec.crosses(args) {
 			t.open.Add(1)
 			go func() {
 				c.alone(a, spec, args)
@@ -319,16 +317,6 @@ func (b *blocked) prepare(args [][]byte) {
 	if b.p.s.NoTouch {
 		b.command.Mode |= cluster.Untouched
 	}
-}
-
-func oneSlot(spec *Spec, args [][]byte) bool {
-	first, last, step := spec.Keys(args)
-	for i := first + step; i <= last; i += step {
-		if object.SlotOf(args[i]) != object.SlotOf(args[first]) {
-			return false
-		}
-	}
-	return true
 }
 
 // alone makes an attempt by a command on keys of several slots.

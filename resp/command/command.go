@@ -247,8 +247,8 @@ func writeDocs(w *resp.Writer, s *Spec) {
 	}
 }
 
-// keyedBy finds the row and the keys' positions of the command that COMMAND GETKEYS is asked about. Without keys the error is
-// the reply.
+// keyedBy finds the row and the keys' positions of the command that COMMAND GETKEYS is asked about. Where there are none the
+// reply is an error, or no keys if the command may do without.
 func keyedBy(r *Request) (s *Spec, places []int) {
 	args := r.Args[2:]
 	s = r.Handler.public.Find(args)
@@ -256,25 +256,44 @@ func keyedBy(r *Request) (s *Spec, places []int) {
 	case s == nil:
 		r.Fail("ERR Invalid command specified")
 		return nil, nil
-	case s.FirstKey == 0 && s.NumKeys == 0 && s.Keyword == "":
+	case !s.onKeys():
 		r.Fail("ERR The command has no key arguments")
 		return nil, nil
 	case !s.arityOK(len(args)):
 		r.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}
-	if places = s.places(args); places == nil {
+	places = s.places(args)
+	switch {
+	case places != nil:
+		return s, places
+	case s.Flags&NoMandatoryKeys != 0:
+		r.Reply.Array(0)
+	default:
 		r.Fail("ERR Invalid arguments specified for command")
-		return nil, nil
 	}
-	return s, places
+	return nil, nil
 }
 
 // places are the positions of all keys in a command; nil when it has none, or a wrong number of them.
-func (s *Spec) places(args [][]byte) (places []int) {
+func (s *Spec) places(args [][]byte) []int { return s.appendPlaces(nil, args) }
+
+// appendNames appends the names of a command's keys.
+func (s *Spec) appendNames(names, args [][]byte) [][]byte {
+	var room [usualKeys]int
+	for _, i := range s.appendPlaces(room[:0], args) {
+		names = append(names, args[i])
+	}
+	return names
+}
+
+// usualKeys is how many keys most commands, scripts and transactions have at most.
+const usualKeys = 16
+
+func (s *Spec) appendPlaces(places []int, args [][]byte) []int {
 	first, last, step := s.Keys(args)
 	if first == 0 {
-		return nil
+		return places
 	}
 	if s.NumKeys > 0 && s.FirstKey > 0 {
 		places = append(places, s.FirstKey)
@@ -324,7 +343,7 @@ func commandGetKeysAndFlags(r *Request) {
 	for n, i := range places {
 		r.Reply.Array(2)
 		r.Reply.Bulk(r.Args[2+i])
-		writeFlags(r.Reply, uint32(s.keyFlagsAt(n, r.Args[2:])), keyFlagNames[:], "")
+		writeFlags(r.Reply, uint32(s.keyFlagsAt(n, r.Args[2:])&^KeyIncomplete), keyFlagNames[:], "")
 	}
 }
 

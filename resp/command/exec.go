@@ -1,14 +1,8 @@
 package command
 
 import (
-	"bytes"
-	"context"
-	"encoding/binary"
 	"errors"
 	"math"
-	"slices"
-	"strconv"
-	"sync"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
@@ -136,7 +130,8 @@ func (e *execution) step() stretchStep {
 	stretch := e.stretch
 	e.stretch = nil
 	db, databases := e.r.Session.DB, e.r.Handler.Cluster.Databases()
-	out := stretchStep{readOnly: true}
+	out := stretchStep{readOnly: true, keys: make([]object.Key, 0, len(stretch)+len(e.watched))}
+	var room [usualKeys][]byte
 	for _, q := range stretch {
 		if q.fault != "" {
 			continue
@@ -144,9 +139,7 @@ func (e *execution) step() stretchStep {
 		if n, ok := ParseInt(q.args[len(q.args)-1]); ok && q.spec.fullName == "select" && n >= 0 && n <= math.MaxUint8 {
 			db = uint8(n)
 		}
-		for _, i := range q.spec.places(q.args) {
-			out.keys = append(out.keys, object.Key{DB: databases.Stored(db), Name: string(q.args[i])})
-		}
+		out.keys = appendKeys(out.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
 		out.readOnly = out.readOnly && q.spec.changesNothing()
 	}
 	var watched []resp.Watched
@@ -229,7 +222,7 @@ func (p *pipeline) exec() bool {
 	p.slow = nil
 	r := p.request
 	r.Ctx = p.s.Context()
-	e := &execution{r: &r, watched: p.s.Watched}
+	e := &execution{r: &r, watched: p.s.Watched, stretch: make([]queued, 0, len(t.Commands))}
 	for _, args := range t.Commands {
 		spec := p.h.table.Find(args)
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
@@ -253,156 +246,3 @@ func (p *pipeline) exec() bool {
 	}
 	return over
 }
-
-// A transaction on keys of one slot is one command at their coordinator, and shares its batch with others:
-//
-//	kindred.exec numkeys key [key ...] plan arg [arg ...]
-//
-// The plan has the number of arguments of each queued command, and what WATCH has found. The reply is that of EXEC.
-
-// inSlot gathers EXEC as such a command. It reports false, and does nothing, for a transaction that is another.
-func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool {
-	t, watched := p.s.Transaction, p.s.Watched
-	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || !p.h.allowAll(p.s, t.Commands) {
-		return false
-	}
-	keys := make([][]byte, 0, len(t.Commands)+len(watched))
-	plan := make([]byte, 0, 2*(1+len(t.Commands))+versionSize*len(watched))
-	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
-	args, mode := 0, cluster.Read
-	var room [usuallyQueued]*Spec
-	specs := room[:0]
-	for _, queued := range t.Commands {
-		spec := p.h.table.Find(queued)
-		specs = append(specs, spec)
-		if spec.Run == nil || !spec.arityOK(len(queued)) || spec.WaitsOf != nil && spec.WaitsOf(queued) {
-			return false
-		}
-		for _, i := range spec.places(queued) {
-			if n := len(keys); n == 0 || !bytes.Equal(keys[n-1], queued[i]) {
-				keys = append(keys, queued[i])
-			}
-		}
-		mode |= spec.ModeFor(queued) & cluster.Write
-		plan = binary.AppendUvarint(plan, uint64(len(queued)))
-		args += len(queued)
-	}
-	slot := object.SlotOf(keys[0])
-	db := p.h.Cluster.Databases().Stored(p.s.DB)
-	for _, w := range watched {
-		if w.DB != db || w.Shown != p.s.DB {
-			return false
-		}
-		keys = append(keys, []byte(w.Name))
-		plan = append(plan, w.Version...)
-	}
-	if slices.ContainsFunc(keys, func(key []byte) bool { return object.SlotOf(key) != slot }) || !p.h.Cluster.Steps(slot) {
-		return false
-	}
-	if len(watched) > 0 && p.h.Cluster.Monitor().Wanted() {
-		return false // only a step knows here whether its commands were run
-	}
-	for i, queued := range t.Commands {
-		p.counts.add(specs[i])
-		p.h.show(p.s, specs[i], queued)
-	}
-	endMulti(p.s)
-	all := make([][]byte, 0, 2+len(keys)+1+args)
-	all = append(append(all, []byte("kindred.exec"), strconv.AppendInt(nil, int64(len(keys)), 10)), keys...)
-	all = append(all, plan)
-	for _, queued := range t.Commands {
-		all = append(all, queued...)
-	}
-	from := p.used
-	p.add(p.h.table.Find(all), all, slot, choice)
-	p.commands[from].Mode = mode | p.commands[from].Mode&cluster.Untouched
-	p.items = append(p.items, item{spec: exec, first: from, count: 1, silent: p.muted})
-	p.ran(exec, sent)
-	return true
-}
-
-// among tells whether a key has one of some names.
-func among(names [][]byte) func(object.Key) bool {
-	if len(names) < manyKeys {
-		return func(key object.Key) bool {
-			return slices.ContainsFunc(names, func(name []byte) bool { return string(name) == key.Name })
-		}
-	}
-	all := make(map[string]struct{}, len(names))
-	for _, name := range names {
-		all[string(name)] = struct{}{}
-	}
-	return func(key object.Key) bool {
-		_, ok := all[key.Name]
-		return ok
-	}
-}
-
-// kindred.exec numkeys key [key ...] plan arg [arg ...]
-func ExecInSlot(c *Call) {
-	n, _ := Numbered(c.Args, 1, c.spec.Name)
-	first, end := 2, 2+n
-	if end >= len(c.Args) {
-		c.Fail(ErrSyntax)
-		return
-	}
-	plan, args := c.Args[end], c.Args[end+1:]
-	number := func() int {
-		n, size := binary.Uvarint(plan)
-		plan = plan[max(0, size):]
-		if size <= 0 {
-			return -1
-		}
-		return int(min(n, math.MaxInt32))
-	}
-	commands := make([][][]byte, 0, 8)
-	for left := number(); left > 0; left-- {
-		n := number()
-		if n < 1 || n > len(args) {
-			c.Fail(ErrSyntax)
-			return
-		}
-		commands, args = append(commands, args[:n]), args[n:]
-	}
-	watched := len(plan) / versionSize
-	if len(args) > 0 || len(plan)%versionSize != 0 || watched > n {
-		c.Fail(ErrSyntax)
-		return
-	}
-	for i := range watched {
-		if changedSince(c.Access, c.Key(end-watched+i), plan[i*versionSize:][:versionSize]) {
-			c.Reply.NullArray()
-			return
-		}
-	}
-	run := slotSteps.Get().(*slotStep)
-	run.session.DB = c.Handler.Cluster.Databases().Shown(c.DB)
-	s := &run.Step
-	*s = Step{h: c.Handler, Access: c.Access, session: &run.session, ctx: context.Background(), quorum: c.Command.Quorum}
-	s.has = among(c.Args[first:end])
-	s.leads = func() bool { return c.Command.Leads }
-	c.Reply.Array(len(commands))
-	for _, args := range commands {
-		spec := c.Handler.table.Find(args)
-		if spec == nil || spec.Run == nil || !spec.arityOK(len(args)) {
-			c.Access.Refuse(errors.New("the coordinator does not know a command of the transaction"))
-			return
-		}
-		s.Do(&c.Reply, spec, args)
-	}
-	if len(s.missed) > 0 {
-		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))
-	}
-	c.Command.Events = s.events
-	*s = Step{}
-	slotSteps.Put(run)
-}
-
-// slotStep is a step within one command. Keyed commands, which alone run there, leave its session as it is.
-type slotStep struct {
-	Step
-	session resp.Session
-}
-
-// slotSteps are for reuse.
-var slotSteps = sync.Pool{New: func() any { return &slotStep{session: resp.Session{Authenticated: true}} }}

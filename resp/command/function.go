@@ -21,6 +21,7 @@ type libraries struct {
 	loaded atomic.Pointer[loadedLibraries]
 
 	loading sync.Mutex // held while loaded is replaced, and while this node changes the settings
+	repeats repeats
 }
 
 // loadedLibraries is never changed.
@@ -111,29 +112,36 @@ func (l *loadedLibraries) take(others []*script.Library) error {
 func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.byName)) }
 
 // addLibraries gives libraries to all nodes, when judge has no objection. With flush the others go in the same step.
-func (s *scripts) addLibraries(host script.Host, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
+func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
 	s.loading.Lock()
 	defer s.loading.Unlock()
+	host := &scriptHost{r: r}
 	known := s.refresh(host)
 	if flush {
 		known = &loadedLibraries{}
 	}
 	var libraries []*script.Library
 	var changes []register.Change
+	var names []string
 	for _, code := range codes {
 		l, err := s.loadLibrary(code, host)
 		if err != nil {
 			return nil, err
 		}
-		libraries = append(libraries, l)
+		libraries, names = append(libraries, l), append(names, l.Name)
 		changes = append(changes, register.Change{Name: functionPrefix + l.Name, Value: []byte(code)})
+	}
+	if !flush && s.repeats.tookAll(r, libraries) {
+		return libraries, nil
 	}
 	if err := judge(known, libraries); err != nil {
 		return nil, err
 	}
 	if flush {
+		defer s.repeats.own()
 		return libraries, s.shared.Replace(functionPrefix, changes...)
 	}
+	defer s.repeats.own(names...)
 	return libraries, s.shared.Apply(changes...)
 }
 

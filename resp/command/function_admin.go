@@ -81,7 +81,7 @@ func functionLoad(r *Request) {
 		replace = true
 	}
 	s := &r.Handler.scripts
-	loaded, err := s.addLibraries(&scriptHost{r: r}, []string{string(r.Args[last])}, false, func(known *loadedLibraries, fresh []*script.Library) error {
+	loaded, err := s.addLibraries(r, []string{string(r.Args[last])}, false, func(known *loadedLibraries, fresh []*script.Library) error {
 		if known.byName[fresh[0].Name] != nil && !replace {
 			return errors.New("ERR Library '" + fresh[0].Name + "' already exists")
 		}
@@ -99,14 +99,20 @@ func functionDelete(r *Request) {
 	s := &r.Handler.scripts
 	s.loading.Lock()
 	defer s.loading.Unlock()
-	if s.refresh(&scriptHost{r: r}).byName[string(r.Args[2])] == nil {
-		r.Fail("ERR Library not found")
+	name := string(r.Args[2])
+	if s.refresh(&scriptHost{r: r}).byName[name] == nil {
+		if s.repeats.took(r, name, "") {
+			r.OK()
+		} else {
+			r.Fail("ERR Library not found")
+		}
 		return
 	}
-	if err := s.shared.Delete(functionPrefix + string(r.Args[2])); err != nil {
+	if err := s.shared.Delete(functionPrefix + name); err != nil {
 		r.failShared(err)
 		return
 	}
+	s.repeats.own(name)
 	r.OK()
 }
 
@@ -120,10 +126,12 @@ func functionFlush(r *Request) {
 		r.Fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 		return
 	}
-	if err := r.Handler.scripts.shared.DeleteAll(functionPrefix); err != nil {
+	s := &r.Handler.scripts
+	if err := s.shared.DeleteAll(functionPrefix); err != nil {
 		r.failShared(err)
 		return
 	}
+	s.repeats.own()
 	r.OK()
 }
 
@@ -237,7 +245,7 @@ func functionRestore(r *Request) {
 		return
 	}
 	s := &r.Handler.scripts
-	_, err = s.addLibraries(&scriptHost{r: r}, codes, flush, func(known *loadedLibraries, fresh []*script.Library) error {
+	_, err = s.addLibraries(r, codes, flush, func(known *loadedLibraries, fresh []*script.Library) error {
 		for _, l := range fresh {
 			if known.byName[l.Name] != nil && !replace {
 				return errors.New("ERR Library " + l.Name + " already exists")

@@ -87,6 +87,8 @@ type Cluster interface {
 	Sync(ctx context.Context) error
 	// Errand has another node run commands of a user, and returns their replies. Both are in RESP.
 	Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
+	// StepErrand is Errand for the step of a client. cluster.NoErrand tells of its error whether the other node has run anything.
+	StepErrand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
 	// Quiet reports that no write is under way through this node.
 	Quiet() bool
 }
@@ -148,6 +150,8 @@ type Settings struct {
 	SlowlogMaxLen int
 	// BusyReplyThreshold is how long a script may keep other clients waiting, if it has to; 0: for any time.
 	BusyReplyThreshold time.Duration
+	// OneSlot says that cluster clients are refused keys of several slots.
+	OneSlot bool
 	// LatencyTracking keeps the histograms that INFO latencystats shows.
 	LatencyTracking bool
 	// LatencyPercentiles are what it shows of them, 0 to 100.

@@ -38,6 +38,8 @@ type pipeline struct {
 	items    []item             // replies of the present stretch, in order, from the first keyed command on
 	sent     int                // those of items that are in the session's output, or sent
 	aside    []byte             // replies of local commands that must wait for their turn
+	scratch  scratch
+	single   *single // for reuse
 
 	request Request // the command that runs, when it is local or slow
 	slow    *Spec   // the command that ends the stretch; nil when none does
@@ -110,29 +112,6 @@ func (p *pipeline) run() bool {
 	}
 }
 
-// End runs the command that ended the stretch. It reports true when that is done; otherwise somebody else goes on.
-func (p *pipeline) End() bool {
-	switch {
-	case p.slow.Block != nil:
-		return p.block()
-	case p.readsHere():
-		return true
-	case p.slow.Steps:
-		return p.scripted()
-	case p.slow.inStep():
-		return p.stepped()
-	case p.slow.fullName == "exec":
-		return p.exec()
-	}
-	if p.quick(p.slow) {
-		p.slow = nil
-		p.count()
-		return true
-	}
-	go p.wait()
-	return false
-}
-
 // executed goes on when the cluster has run the stretch.
 func (p *pipeline) executed() {
 	if !p.settle() || p.slow != nil && !p.End() {
@@ -156,27 +135,6 @@ func (p *pipeline) runRest() {
 		p.release()
 		done()
 	}
-}
-
-// wait runs the command that ended the stretch.
-func (p *pipeline) wait() {
-	spec := p.slow
-	p.slow = nil
-	p.request.Ctx = p.s.Context()
-	if spec.Flags&Blocking != 0 || spec.Waits {
-		p.countBefore() // own forgets the commands before this one
-		p.own()
-		p.request.copied = p.copied
-	}
-	mark := len(p.s.Out.Buf)
-	spec.MayWait(&p.request)
-	if p.request.waited {
-		mark = 0            // what stood before was sent
-		p.clock = p.h.Now() // the time that a client has waited is not what the command took
-	}
-	p.replied(spec, mark)
-	p.count()
-	p.goOn()
 }
 
 // gather takes commands of the batch up to the first that has to wait.
@@ -223,11 +181,7 @@ func (p *pipeline) waitPause() {
 func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	spec := p.h.rows(p.s).Find(args)
 	if fault := p.refuse(spec, args); fault != "" {
-		p.fault()
-		p.h.Stats.reject(spec)
-		mark := p.open()
-		p.s.Out.Error(fault)
-		p.close(nil, mark)
+		p.reject(spec, fault)
 		return
 	}
 	p.h.ownName(spec, args)
@@ -240,7 +194,7 @@ func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	switch {
 	case p.s.Multi && !spec.runsInMulti():
 		p.queue(spec, args)
-	case spec.fullName == "exec" && p.inSlot(spec, args, choice):
+	case spec.fullName == "exec" && (p.discardAcross(spec) || p.inSlot(spec, args, choice)):
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
 		p.keyed(spec, args, choice)
 	case spec.Inner != nil:
@@ -262,6 +216,15 @@ func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 			p.slow = spec
 		}
 	}
+}
+
+// reject replies to a command that is not run.
+func (p *pipeline) reject(spec *Spec, fault string) {
+	p.fault()
+	p.h.Stats.reject(spec)
+	mark := p.open()
+	p.s.Out.Error(fault)
+	p.close(nil, mark)
 }
 
 // refuse is the error that a command gets before anything is done; empty for none.
@@ -286,6 +249,9 @@ func (p *pipeline) refuse(spec *Spec, args [][]byte) string {
 		}
 		if fault := p.h.permit(p.s, spec, args, from); fault != "" {
 			return "NOPERM " + fault
+		}
+		if p.h.keepsToSlots(p.s) && spec.crosses(args) {
+			return errCrossSlot
 		}
 		return ""
 	}
@@ -380,7 +346,11 @@ func (p *pipeline) close(spec *Spec, mark int) {
 	}
 	end := len(p.s.Out.Buf)
 	p.s.Out.Buf, p.aside = p.aside, p.s.Out.Buf
-	if end > mark {
+	switch last := len(p.items) - 1; {
+	case end == mark:
+	case last >= 0 && p.items[last].count == 0:
+		p.items[last].End = end
+	default:
 		p.items = append(p.items, item{start: mark, End: end})
 	}
 }
@@ -480,12 +450,14 @@ const (
 
 // release gives the pipeline back for another batch.
 func (p *pipeline) release() {
+	p.keepQueued()
+	p.scratch.clear()
 	if len(p.commands) > keepCommands {
 		p.commands = p.commands[:keepCommands:keepCommands]
 		p.items, p.counts = nil, nil
 	}
 	for _, c := range p.commands {
-		c.Args, c.Err = nil, nil
+		c.Args, c.Known, c.Err = nil, nil, nil
 		if cap(c.Reply) > keepReply {
 			resp.Free(c.Reply)
 			c.Reply = nil

@@ -51,6 +51,7 @@ func (c *recording) add(spec *Spec, args [][]byte, db uint8, out *resp.Writer) {
 	if spec.harmless() || len(c.commands) > maxRecorded {
 		return
 	}
+	args = copyOf(args)
 	if at := automaticID(spec, args); at > 0 && out.Buf[0] == '$' {
 		if id, _, ok := BulkOf(out.Buf); ok {
 			args[at] = append([]byte(nil), id...)
@@ -94,51 +95,6 @@ func (c *recording) again(s *Step) bool {
 			return false
 		}
 	}
-	return true
-}
-
-// scripted runs a script, function or the like that ended the stretch. It reports true when that is done; otherwise the pipeline goes on later.
-func (p *pipeline) scripted() bool {
-	if all := p.scriptsBehind(); len(all) > 1 {
-		return p.scriptedAtOnce(all)
-	}
-	r := p.request
-	p.slow = nil
-	r.Ctx = p.s.Context()
-	out := resp.Writer{Proto: p.s.Out.Proto}
-	replied := func(err error) { p.ended(&r, out.Buf, err) }
-	var last []*Request
-	goOn := func(err error) {
-		if !errors.Is(err, errSlowScript) && len(last) == 0 {
-			replied(err)
-			p.goOn()
-			return
-		}
-		go func() {
-			if errors.Is(err, errSlowScript) {
-				err = r.apart(&out, &last)
-			}
-			if err == nil {
-				err = runAll(last)
-			}
-			replied(err)
-			p.goOn()
-		}()
-	}
-	over, err := r.begin(r.keys(), r.spec.changesNothing(), func(s *Step) {
-		s.mayLeave = true
-		out.Buf = out.Buf[:0]
-		s.Do(&out, r.spec, r.Args)
-		last = s.last
-	}, goOn)
-	switch {
-	case !over:
-		return false
-	case errors.Is(err, errSlowScript), len(last) > 0:
-		goOn(err)
-		return false
-	}
-	replied(err)
 	return true
 }
 

@@ -20,8 +20,10 @@ const (
 // scriptHost runs the commands of a script as part of its step.
 type scriptHost struct {
 	r        *Request
-	out      resp.Writer
+	out      *resp.Writer
 	readOnly bool
+	dropped  bool // the script has been ended, to begin again
+	slots    scriptSlots
 	record   *recording // nil: nobody wants to know what is run
 }
 
@@ -39,13 +41,19 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 		h.out.Error(errNotInScript)
 	case h.readOnly && spec.Flags&WriteFlag != 0:
 		h.out.Error(ErrWriteInRO)
+	case h.slots.each && spec.crosses(args):
+		h.out.Error(errCallCrossSlot)
+	case h.slots.all && !h.slots.slot.admits(spec, args):
+		h.out.Error(errScriptCrossSlot)
 	default:
 		if fault := handler.permit(h.r.Session, spec, args, acl.Script); fault != "" {
 			h.out.Error("ERR ACL failure in script: " + fault)
 			break
 		}
 		handler.ownName(spec, args)
-		h.run(spec, args)
+		if h.run(spec, args); h.dropped {
+			return nil
+		}
 		if why := h.r.Step.Access.Refused(); why != nil && len(h.out.Buf) == 0 { // a refused command has no reply, and the script none of its effects
 			h.out.Error(errorText(why))
 		}
@@ -76,13 +84,17 @@ func (h *scriptHost) run(spec *Spec, args [][]byte) {
 			return
 		}
 		s.last = append(s.last, &Request{
-			Ctx: h.r.Ctx, Handler: s.h, Session: &resp.Session{DB: s.session.DB}, Args: args, Quorum: s.quorum, spec: spec, Databases: s.h.Cluster.Databases(),
+			Ctx: h.r.Ctx, Handler: s.h, Session: &resp.Session{DB: s.session.DB}, Args: copyOf(args), Quorum: s.quorum, spec: spec, Databases: s.h.Cluster.Databases(),
 		})
 		h.out.SimpleString("OK")
 	default:
-		s.Do(&h.out, spec, args)
+		if spec.asksOthers() {
+			h.dropped = !s.ask(h.out, spec, args)
+			return
+		}
+		s.Do(h.out, spec, args)
 		if h.record != nil {
-			h.record.add(spec, args, s.session.DB, &h.out)
+			h.record.add(spec, args, s.session.DB, h.out)
 		}
 	}
 }
@@ -90,7 +102,7 @@ func (h *scriptHost) run(spec *Spec, args [][]byte) {
 // publish has a message published when the script has taken effect. The reply is about how many clients will get it.
 func (h *scriptHost) publish(spec *Spec, args [][]byte) {
 	channels := h.r.Handler.Cluster.Channels()
-	m := (&Request{Args: args, spec: spec}).message()
+	m := (&Request{Args: copyOf(args), spec: spec}).message()
 	h.out.Int(channels.Receivers(m))
 	h.r.Step.after = append(h.r.Step.after, func() { channels.Publish(m, nil) })
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 )
 
@@ -21,6 +20,14 @@ const (
 
 // errSingly says that scripts do not fit into one step.
 var errSingly = errors.New("the scripts run one by one")
+
+// scripted runs a script, function or the like that ended the stretch. It reports true when that is done; otherwise the pipeline goes on later.
+func (p *pipeline) scripted() bool {
+	if all := p.scriptsBehind(); len(all) > 1 {
+		return p.scriptedAtOnce(all)
+	}
+	return p.stepped()
+}
 
 // scriptsBehind takes the script that ended the stretch, and those that follow it at once under the same quorum. There are none when it runs by itself.
 func (p *pipeline) scriptsBehind() (all []Request) {
@@ -38,7 +45,7 @@ func (p *pipeline) scriptsBehind() (all []Request) {
 			break
 		}
 		if all == nil {
-			all = append(all, first)
+			all = append(make([]Request, 0, min(1+len(p.batch)-p.next, mostAtOnce)), first)
 		}
 		p.next++
 		p.set(p.h.table.Find(args), args, p.s.Quorum)
@@ -52,11 +59,11 @@ func (p *pipeline) scriptsBehind() (all []Request) {
 func (p *pipeline) scriptedAtOnce(all []Request) bool {
 	p.slow = nil
 	outs := make([]resp.Writer, len(all))
-	var keys []object.Key
+	keys := p.scratch.keys.Take(len(all))[:0]
 	readOnly := true
 	for i := range all {
 		all[i].Ctx, outs[i].Proto = p.s.Context(), p.s.Out.Proto
-		keys, readOnly = append(keys, all[i].keys()...), readOnly && all[i].spec.changesNothing()
+		keys, readOnly = all[i].appendKeys(keys), readOnly && all[i].spec.changesNothing()
 	}
 	if !readOnly {
 		p.h.wrote.Store(true)
@@ -98,7 +105,7 @@ func (s *Step) scripts(all []Request, outs []resp.Writer) {
 			s.Access.Refuse(errSingly)
 			return
 		}
-		outs[i].Buf = outs[i].Buf[:0]
+		outs[i].Buf, s.behind = outs[i].Buf[:0], i > 0
 		s.Do(&outs[i], all[i].spec, all[i].Args)
 		bytes += len(outs[i].Buf)
 	}

@@ -37,26 +37,47 @@ func (r *Request) runScript(name string, flags script.Flags, keys, args [][]byte
 		return
 	}
 	h := r.Handler
-	running := &runningScript{
+	memory := r.Step.scripting
+	running := &memory.running
+	*running = runningScript{
 		run: h.scripts.engine.Start(), name: name, eval: r.spec.Name[0] == 'e', args: r.Args, began: h.Now(), impatient: r.Step.mayLeave, holds: r.Step.record == nil,
 	}
-	h.scripts.running.add(running)
-	running.host = scriptHost{r: r, readOnly: r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0, record: r.Step.record}
-	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host}
+	running.host = scriptHost{r: r, readOnly: r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0, record: r.Step.record, out: &memory.reply, slots: r.slotsOf(flags)}
+	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host, Room: &memory.args}
 	mark, db := len(r.Reply.Buf), r.Session.DB
-	r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf)
-	h.scripts.running.remove(running)
+	h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
 	r.Session.DB = db // what a script selects is for itself
-	if running.run.Ended() {
+	if running.run.Ended() && !running.host.dropped {
 		text := r.Reply.Buf[mark+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
 		err := errors.New(string(text)) // the reply of the command, nothing of which takes effect
 		if running.slow {
 			err = errSlowScript
 		}
-		r.Step.missed = nil // it is not to begin again with more keys
-		r.Step.Access.Drop(err)
+		r.Step.end(err)
 	}
 	running.run.Close()
+}
+
+// end has the step fail for the sake of a script. It does not begin again with more keys.
+func (s *Step) end(why error) {
+	s.missed, s.ended = nil, true
+	s.Access.Drop(why)
+}
+
+// scripting is the memory of a step's scripts, which run one after the other.
+type scripting struct {
+	running runningScript
+	answers answers
+	reply   resp.Writer // of the last command
+	args    script.Room // the store looks at values until it has committed them
+}
+
+// clear follows the end of the step.
+func (s *scripting) clear() {
+	s.running, s.answers = runningScript{}, answers{}
+	if s.args.Clear(); cap(s.reply.Buf) > keepReply {
+		s.reply.Buf = nil
+	}
 }
 
 // runningScript is a script or function that runs.
@@ -72,6 +93,7 @@ type runningScript struct {
 	// ended for that.
 	impatient, slow bool
 	holds           bool // it has its keys for itself
+	seen            bool // watch has, at its last look
 }
 
 // runningScripts are those that run at this node.
@@ -82,6 +104,13 @@ type runningScripts struct {
 	mu      sync.Mutex // guards list, what is in it, and watched
 	list    []*runningScript
 	watched bool // by watch
+}
+
+// during has a script be among them until run ends, also by a panic.
+func (s *runningScripts) during(r *runningScript, run func()) {
+	s.add(r)
+	defer s.remove(r)
+	run()
 }
 
 func (s *runningScripts) add(r *runningScript) {
@@ -116,27 +145,25 @@ const (
 
 // watch has scripts that keep others waiting run apart, and ends those that cannot. It lasts while there are some now and then.
 func (s *runningScripts) watch() {
-	last := map[*runningScript]bool{}
-	for idle := 0; idle < idleLooks; idle++ {
+	for idle, watched := 0, true; watched; {
 		time.Sleep(longestHeld)
 		s.mu.Lock()
-		now, bound := make(map[*runningScript]bool, len(s.list)), s.bound()
+		idle++
+		bound := s.bound()
 		for _, r := range s.list {
-			idle, now[r] = 0, true
 			switch {
-			case r.impatient && last[r]:
+			case r.impatient && r.seen:
 				r.slow = true
 				r.run.Stop(errSlowScript.Error())
 			case r.holds && bound > 0 && s.now().Sub(r.began) > bound:
 				r.run.Stop(ErrKeptWaiting)
 			}
+			idle, r.seen = 0, true
 		}
+		watched = idle < idleLooks
+		s.watched = watched // with the same look, or a script that begins in between is not watched
 		s.mu.Unlock()
-		last = now
 	}
-	s.mu.Lock()
-	s.watched = false
-	s.mu.Unlock()
 }
 
 // RunningScripts is how many scripts and functions run at this node.

@@ -21,19 +21,23 @@ import (
 // Step is one run of such a body, in the store's transaction. A run that meets a key which the step does not have yet goes on with what the store has of it, so
 // that it finds as many of them as it can; it has no effect, and the body begins again with all of them.
 type Step struct {
-	h       *Handler
-	Access  *engine.Access
-	session *resp.Session // what commands see of the client: its database and protocol
-	ctx     context.Context
-	quorum  quorum.Choice
-	has     func(object.Key) bool
-	missed  []object.Key
-	noted   map[object.Key]struct{} // those in missed, once there are many
-	leads   func() bool             // as cluster.Command has it
-	command cluster.Command         // for reuse
-	events  []events.Event          // what has happened to keys
+	h         *Handler
+	Access    *engine.Access
+	session   *resp.Session // what commands see of the client: its database and protocol
+	ctx       context.Context
+	quorum    quorum.Choice
+	has       func(object.Key) bool
+	known     []object.Key // the keys that the run has, for cluster.Command
+	scripting *scripting   // nil where no script runs
+	missed    []object.Key
+	noted     map[object.Key]struct{} // those in missed, once there are many
+	leads     func() bool             // as cluster.Command has it
+	command   cluster.Command         // for reuse
+	events    []events.Event          // what has happened to keys
 
 	mayLeave bool       // a script that takes long is to run apart: see script_apart.go
+	behind   bool       // the script follows others of its pipeline
+	ended    bool       // a script was ended, for it was killed or took too much
 	queued   bool       // the commands are those of a transaction
 	named    bool       // the step has had all keys of its commands from the beginning
 	record   *recording // what scripts run; nil: nobody wants to know
@@ -55,7 +59,7 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 		c := &s.command
 		reply := c.Reply
 		prepare(c, spec, args, 0)
-		c.DB, c.Proto, c.Reply = s.StoredDB(), w.Proto, w.Buf
+		c.DB, c.Proto, c.Reply, c.Known = s.StoredDB(), w.Proto, w.Buf, s.known
 		s.run(c)
 		w.Buf, c.Reply = c.Reply, reply
 	case spec.MayWait != nil:
@@ -148,6 +152,8 @@ type stepBody struct {
 	body  func(*Step)
 	db    uint8 // that it begins with
 	proto uint8
+	// aside are the keys of the step while the body is rehearsed without them: see script_ask.go.
+	aside []object.Key
 }
 
 // errMoreKeys ends a run that has met keys which the step does not have.
@@ -159,7 +165,7 @@ var errRestless = errors.New("the commands come to other keys each time they are
 // Run runs the body once.
 func (b *stepBody) Run(access *engine.Access) {
 	b.run(access)
-	if len(b.missed) > 0 {
+	if len(b.missed) > 0 || !b.ended && (b.aside != nil || b.scripting.answers.open != nil) {
 		access.Drop(errMoreKeys)
 	}
 }
@@ -167,6 +173,8 @@ func (b *stepBody) Run(access *engine.Access) {
 // run runs the body anew.
 func (b *stepBody) run(access *engine.Access) {
 	b.Access, b.missed, b.noted, b.events, b.after, b.last = access, nil, nil, nil, nil, nil
+	b.ended = false
+	b.beginAsking()
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
 	b.body(&b.Step)
@@ -180,22 +188,25 @@ const (
 
 // stepping is a body on its way to a run that has all its keys. It is used again, so that a step allocates little.
 type stepping struct {
-	r       *Request
-	step    cluster.Step
-	session resp.Session
-	body    stepBody
-	many    map[object.Key]struct{} // the keys of step, once there are many
-	began   time.Time
-	runs    int // so far
-	done    func(error)
-	goOn    func() // ran, made once
+	r         *Request
+	step      cluster.Step
+	session   resp.Session
+	body      stepBody
+	many      map[object.Key]struct{} // the keys of step, once there are many
+	room      [usualKeys]object.Key   // for them, while there are few
+	scripting scripting
+	tell      func() // happened, made once
+	began     time.Time
+	runs      int // so far
+	done      func(error)
+	goOn      func() // ran, made once
 }
 
 func newStepping() *stepping {
 	a := &stepping{}
 	a.goOn = a.ran
 	a.body.has, a.body.leads = a.has, func() bool { return a.step.Leads }
-	a.step.Happened = a.happened
+	a.tell = a.happened
 	return a
 }
 
@@ -223,6 +234,7 @@ func (r *Request) stepping(body func(*Step)) *stepping {
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
 	b.body, b.db, b.proto = body, from.DB, from.Out.Proto
 	a.step.Quorum, a.step.Body, a.step.By = r.Quorum, b, r.Handler.author(from)
+	a.step.Keys, a.step.Happened, b.scripting = a.room[:0], a.tell, &a.scripting
 	return a
 }
 
@@ -231,7 +243,9 @@ func (a *stepping) release() {
 	h := a.r.Handler
 	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, resp.Session{}
 	a.body = stepBody{Step: Step{has: a.body.has, leads: a.body.leads}}
-	a.step = cluster.Step{Happened: a.step.Happened}
+	a.step.Reset()
+	clear(a.room[:])
+	a.scripting.clear()
 	h.steppings.Put(a)
 }
 
@@ -281,13 +295,25 @@ func (a *stepping) add(key object.Key) {
 	}
 }
 
+// chooseKeys gives the next run all keys that have been met, or none when it has to ask other nodes.
+func (a *stepping) chooseKeys() {
+	b := &a.body
+	a.expect(len(b.aside) + len(b.missed))
+	for _, keys := range [...][]object.Key{b.aside, b.missed} {
+		for _, key := range keys {
+			a.add(key)
+		}
+	}
+	if b.aside = nil; a.scripting.answers.open != nil {
+		b.aside, a.step.Keys, a.many = a.step.Keys, nil, nil
+	}
+	b.known = a.step.Keys
+}
+
 // run runs the body until it has met no more keys.
 func (a *stepping) run() (over bool, err error) {
 	for {
-		a.expect(len(a.body.missed))
-		for _, key := range a.body.missed {
-			a.add(key)
-		}
+		a.chooseKeys()
 		if !a.r.Handler.Cluster.Together(a.r.Ctx, &a.step, a.goOn) {
 			return false, nil
 		}
@@ -347,10 +373,11 @@ func (r *Request) AtOnce() {
 }
 
 // keys are those that the command names.
-func (r *Request) keys() (keys []object.Key) {
-	for _, i := range r.spec.places(r.Args) {
-		keys = append(keys, r.Key(i))
-	}
+func (r *Request) keys() []object.Key { return r.appendKeys(nil) }
+
+func (r *Request) appendKeys(keys []object.Key) []object.Key {
+	var room [usualKeys][]byte
+	keys = appendKeys(keys, r.Databases.Stored(r.Session.DB), r.spec.appendNames(room[:0], r.Args))
 	if r.spec.fullName == "move" {
 		if db, ok := ParseInt(r.Args[2]); ok && db >= 0 && db <= math.MaxUint8 {
 			keys = append(keys, object.Key{DB: r.Databases.Stored(uint8(db)), Name: string(r.Args[1])})
@@ -370,6 +397,12 @@ func (r *Request) beginAlone(out *resp.Writer, done func(error)) (over bool, err
 
 // alone is beginAlone for a request that may wait.
 func (r *Request) alone(out *resp.Writer) error {
+	if r.Handler.sendsSteps(r.Session) {
+		if reply, ran, err := r.elsewhere([][][]byte{r.Args}, r.spec.changesNothing()); ran {
+			out.Raw(reply)
+			return err
+		}
+	}
 	result := make(chan error, 1)
 	if over, err := r.beginAlone(out, func(err error) { result <- err }); over {
 		return err
@@ -387,23 +420,6 @@ func (p *pipeline) ended(r *Request, reply []byte, err error) {
 	}
 	p.replied(r.spec, mark)
 	p.count()
-}
-
-// stepped runs the command that ended the stretch as a step. It reports true when that is done; otherwise the pipeline goes on later.
-func (p *pipeline) stepped() bool {
-	r := p.request
-	p.slow = nil
-	r.Ctx = p.s.Context()
-	out := resp.Writer{Proto: p.s.Out.Proto}
-	replied := func(err error) { p.ended(&r, out.Buf, err) }
-	over, err := r.beginAlone(&out, func(err error) {
-		replied(err)
-		p.goOn()
-	})
-	if over {
-		replied(err)
-	}
-	return over
 }
 
 // changesNothing reports whether a command has no effect on keys.

@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/databases"
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp"
 )
 
 // A step that finds more keys in each run ends, however fast it is. A step that takes long for a run is not taken for such.
@@ -37,3 +40,23 @@ func TestAStepNotesEachKeyOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestTheAnswersOfAStepAreBounded(t *testing.T) {
+	reply := make([]byte, mostAnswered/16)
+	spec := &Spec{Arity: 1, MayWait: func(r *Request) { r.Reply.Buf = reply }}
+	h := &Handler{Options: Options{Cluster: unmapped{}, Settings: func() *Settings { return &Settings{} }}}
+	s := Step{h: h, Access: &engine.Access{}, session: &resp.Session{}, scripting: &scripting{}}
+	for i := range 17 {
+		if _, ok := s.answerTo(question{spec: spec, args: [][]byte{[]byte("ask")}}); ok != (i < 16) {
+			t.Fatalf("question %d is answered: %t", i, ok)
+		}
+	}
+	if err := s.Access.Refused(); !errors.Is(err, errAsksMuch) || !s.ended {
+		t.Errorf("the step is refused for %v, and has ended: %t", err, s.ended)
+	}
+}
+
+// unmapped is a cluster for commands that use no database.
+type unmapped struct{ Cluster }
+
+func (unmapped) Databases() *databases.Mapping { return nil }

@@ -13,12 +13,15 @@ type Table struct {
 	Specs  []Spec // by name
 	ByName map[string]*Spec
 	All    []*Spec // with subcommands, by id
+
+	short *shortNames // a part of ByName; nil when commands are renamed
 }
 
 func NewTable(specs []Spec) *Table {
 	t := &Table{Specs: specs}
 	slices.SortFunc(t.Specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	t.ByName = t.index(t.Specs, nil)
+	t.short = newShortNames(t.Specs)
 	return t
 }
 
@@ -57,11 +60,51 @@ func (t *Table) Lookup(name string) (*Spec, bool) {
 
 // Find is the row that args are run by, nil for an unknown command or subcommand.
 func (t *Table) Find(args [][]byte) *Spec {
-	s := lookupFold(t.ByName, args[0])
+	s := t.short.find(args[0])
+	if s == nil {
+		s = lookupFold(t.ByName, args[0])
+	}
 	if s == nil || s.children == nil || len(args) < 2 {
 		return s
 	}
 	return lookupFold(s.children, args[1])
+}
+
+// shortNames finds most commands of up to seven letters by one comparison: such a name is a number.
+type shortNames [1 << shortBits]struct {
+	name uint64
+	spec *Spec
+}
+
+const shortBits = 11
+
+func newShortNames(specs []Spec) *shortNames {
+	s := &shortNames{}
+	for i := range specs {
+		if name, at := shortName([]byte(specs[i].Name)); name != 0 {
+			s[at].name, s[at].spec = name, &specs[i]
+		}
+	}
+	return s
+}
+
+// shortName is the length of a name and its letters in lower case, with their place in shortNames; 0 for a long one.
+func shortName(name []byte) (number, at uint64) {
+	if len(name) > 7 {
+		return 0, 0
+	}
+	number = uint64(len(name))
+	for _, c := range name {
+		number = number<<8 | uint64(lowerCase(c))
+	}
+	return number, number * 0x9e3779b97f4a7c15 >> (64 - shortBits)
+}
+
+func (s *shortNames) find(name []byte) *Spec {
+	if number, at := shortName(name); s != nil && s[at].name == number {
+		return s[at].spec
+	}
+	return nil
 }
 
 // lookupFold looks a name up whatever its case, without allocating.

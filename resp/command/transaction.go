@@ -56,6 +56,7 @@ func TransactionSpecs() []Spec {
 		row(Spec{
 			Name: "unwatch", Flags: flags | Fast | AllowBusy, Since: "2.2.0", Complexity: "O(1)", Summary: "Forgets about watched keys.", Local: unwatch,
 		}),
+		row(behalfSpec()),
 	}
 }
 
@@ -98,10 +99,7 @@ func (s *Spec) runsInMulti() bool {
 func (p *pipeline) queue(spec *Spec, args [][]byte) {
 	mark := p.open()
 	t := &p.s.Transaction
-	size := 0
-	for _, arg := range args {
-		size += len(arg) + queuedSize
-	}
+	size := sizeOf(args) + len(args)*queuedSize
 	switch {
 	case spec.Flags&NoMulti != 0:
 		p.fault()
@@ -110,22 +108,33 @@ func (p *pipeline) queue(spec *Spec, args [][]byte) {
 		p.fault()
 		p.s.Out.Error(errLongMulti)
 	default:
-		own, room := make([][]byte, len(args)), make([]byte, 0, size-len(args)*queuedSize)
-		for i, arg := range args {
-			start := len(room)
-			room = append(room, arg...)
-			own[i] = room[start:len(room):len(room)]
-		}
 		p.s.Update(func() {
 			if t.Commands == nil {
-				t.Commands = make([][][]byte, 0, usuallyQueued)
+				t.Commands = p.scratch.commands.Take(usuallyQueued)[:0]
 			}
-			t.Commands = append(t.Commands, own)
+			t.Commands = append(t.Commands, args)
 			t.Bytes += size
 		})
 		p.s.Out.SimpleString("QUEUED")
 	}
 	p.close(nil, mark)
+}
+
+// keepQueued copies the commands that this batch has queued: its memory is about to be given back. Most clients send a transaction in one piece, and
+// then nothing is copied.
+func (p *pipeline) keepQueued() {
+	t := &p.s.Transaction
+	if t.Kept == len(t.Commands) {
+		return
+	}
+	commands := t.Commands
+	if t.Kept == 0 {
+		commands = slices.Clone(commands)
+	}
+	for i := t.Kept; i < len(commands); i++ {
+		commands[i] = copyOf(commands[i])
+	}
+	p.s.Update(func() { t.Commands, t.Kept = commands, len(commands) })
 }
 
 // fault has EXEC do nothing: a command since MULTI was refused.

@@ -88,9 +88,11 @@ func stringEncoding(value []byte) string {
 	}
 }
 
-// Redis's defaults of the directives hash-, set- and zset-max-listpack-entries and -value, and of set-max-intset-entries.
+// Redis's defaults of the directives set- and zset-max-listpack-entries, hash-max-listpack-entries, those of all three that end
+// in -value, and set-max-intset-entries.
 const (
 	MaxListpack      = 128
+	maxHashListpack  = 512
 	MaxListpackValue = 64
 	maxIntset        = 512
 )
@@ -102,14 +104,17 @@ func collectionEncoding(o *object.Object) string {
 		return "stream"
 	}
 	n := o.Count(shown)
-	table := "hashtable"
-	if shown == object.ZSet {
+	table, most := "hashtable", int64(MaxListpack)
+	switch shown {
+	case object.ZSet:
 		table = "skiplist"
+	case object.Hash:
+		most = maxHashListpack
 	}
-	if n > maxIntset {
+	if n > max(most, maxIntset) {
 		return table
 	}
-	integers, short := shown == object.Set, n <= MaxListpack
+	integers, short := shown == object.Set, n <= most
 	for el := range kind.Elements(o, shown, 0) {
 		_, isInt := command.ParseInt([]byte(el.Name))
 		integers = integers && isInt

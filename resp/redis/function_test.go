@@ -1,8 +1,12 @@
 package redis
 
 import (
+	"fmt"
 	"reflect"
+	"strings"
 	"testing"
+
+	"github.com/kindredkv/kindred/resp"
 )
 
 // TestFunctionsBehaveLikeRedis sends the same commands to a node and to redis-server.
@@ -50,4 +54,49 @@ func TestFunctionsBehaveLikeRedis(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Clients of a Redis Cluster send what changes libraries to every node, and want the reply that each would give by itself.
+func TestLibrariesAreSentToEveryNode(t *testing.T) {
+	const (
+		code    = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+		changed = "#!lua name=lib\nredis.register_function('f', function() return 2 end)"
+		exists  = "ERR Library 'lib' already exists"
+		missing = "ERR Library not found"
+	)
+	a, b, _ := twoNodes(t)
+	sa, sb := a.session(), b.session()
+	both := func(want string, args ...string) {
+		t.Helper()
+		var command [][]byte
+		for _, arg := range args {
+			command = append(command, []byte(arg))
+		}
+		for i, got := range []any{a.replies(t, sa, [][][]byte{command})[0], b.replies(t, sb, [][][]byte{command})[0]} {
+			if fmt.Sprint(got) != want {
+				t.Errorf("node %d: %.60q: %v, want %s", i, args, got, want)
+			}
+		}
+	}
+	a.expect(t, sa, "function load '"+strings.ReplaceAll(code, "'", `"`)+"'", "lib")
+	b.expect(t, sb, "function load '"+strings.ReplaceAll(code, "'", `"`)+"'", exists, "function delete lib", "OK")
+	a.expect(t, sa, "function delete lib", missing)
+
+	sa.Persona, sb.Persona = resp.Cluster, resp.Cluster
+	both("lib", "function", "load", code)
+	both(exists, "function", "load", code)
+	both(exists, "function", "load", changed)
+	both("lib", "function", "load", "replace", changed)
+	both(exists, "function", "load", changed)
+	dump := a.replies(t, sa, [][][]byte{{[]byte("function"), []byte("dump")}})[0].(string)
+	both("OK", "function", "delete", "lib")
+	both(missing, "function", "delete", "lib")
+	both("OK", "function", "restore", dump)
+	both("ERR Library lib already exists", "function", "restore", dump)
+	both("OK", "function", "restore", dump, "flush")
+	both("OK", "function", "restore", dump, "replace")
+	both(exists, "function", "load", changed)
+	both("OK", "function", "flush")
+	both(missing, "function", "delete", "lib")
+	both("lib", "function", "load", code)
 }

@@ -33,7 +33,7 @@ func TestObjectEncodings(t *testing.T) {
 		for _, c := range []struct{ line, want string }{
 			{"set k -9223372036854775808", "int"}, {"set k 9223372036854775808", "embstr"}, {"set k 007", "embstr"}, {"set k ''", "embstr"},
 			{"set k " + strings.Repeat("x", 44), "embstr"}, {"set k " + strings.Repeat("x", 45), "raw"}, {"incr k", "int"},
-			{"hset k" + manyWords("hset", 128, 3), "listpack"}, {"hset k" + manyWords("hset", 129, 3), "hashtable"},
+			{"hset k" + manyWords("hset", 512, 3), "listpack"}, {"hset k" + manyWords("hset", 513, 3), "hashtable"},
 			{"hset k f " + long[1:], "listpack"}, {"hset k f " + long, "hashtable"}, {"hset k " + long + " v", "hashtable"},
 			{"sadd k 1 -5 9223372036854775807", "intset"}, {"sadd k 1 a", "listpack"}, {"sadd k " + long, "hashtable"}, {"sadd k 01", "listpack"},
 			{"sadd k" + manyWords("sadd", 128, 3), "listpack"}, {"sadd k" + manyWords("sadd", 129, 3), "hashtable"},

@@ -262,6 +262,8 @@ func TestRepliesAgreeWithRedis(t *testing.T) {
 		"command getkeysandflags xread streams a b 0 0", "command getkeysandflags xreadgroup group g c streams a >", "command getkeysandflags bitop and a b c",
 		"command getkeysandflags pfcount a b", "command getkeysandflags pfmerge a b c", "command getkeysandflags blmpop 0 2 a b left", "command getkeysandflags object encoding a",
 		"command getkeysandflags lmpop 2 a b left", "command getkeysandflags getex a", "command getkeysandflags sort_ro a by x",
+		"command getkeys eval x 0 a", "command getkeysandflags eval x 0 a", "command getkeys eval_ro x 1", "command getkeys evalsha x y", "command getkeys fcall f 0", "command getkeys fcall_ro f 1 a b",
+		"command getkeys ssubscribe a b", "command getkeysandflags spublish a b", "command getkeysandflags migrate h 1 '' 0 1 keys a b",
 		"command list filterby x y", "command list filterby pattern nope", "command docs nope", "command nope",
 		"config", "config get", "config nope", "config set maxmemory", "config resetstat", "config resetstat x",
 		"slowlog", "slowlog get x", "slowlog get -2", "slowlog get 1 2", "slowlog reset", "slowlog len", "slowlog nope",

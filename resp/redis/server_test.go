@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strconv"
@@ -397,5 +398,42 @@ func TestStoreInMemoryWasSavedAtTheStart(t *testing.T) {
 	}
 	if got := n.run(n.session(), "info persistence"); !strings.Contains(got, "rdb_last_save_time:"+started+"\r\n") {
 		t.Errorf("%s", got)
+	}
+}
+
+// Tests of client libraries have a server answer with each type of the protocol, and with errors of their choice.
+func TestDebugReplies(t *testing.T) {
+	n := newNode(t)
+	two, three := n.session(), n.session()
+	n.run(three, "hello 3")
+	for _, c := range []struct{ line, two, three string }{
+		{"debug error 'LOADING later'", "-LOADING later\r\n", ""},
+		{"debug error", "-ERR unknown subcommand or wrong number of arguments for 'error'. Try DEBUG HELP.\r\n", ""},
+		{"debug protocol string", "$11\r\nHello World\r\n", ""},
+		{"debug protocol integer", ":12345\r\n", ""},
+		{"debug protocol double", "$5\r\n3.141\r\n", ",3.141\r\n"},
+		{"debug protocol null", "$-1\r\n", "_\r\n"},
+		{"debug protocol array", "*3\r\n:0\r\n:1\r\n:2\r\n", ""},
+		{"debug protocol set", "*3\r\n:0\r\n:1\r\n:2\r\n", "~3\r\n:0\r\n:1\r\n:2\r\n"},
+		{"debug protocol map", "*6\r\n:0\r\n:0\r\n:1\r\n:1\r\n:2\r\n:0\r\n", "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n"},
+		{
+			"debug protocol attrib", "$39\r\nSome real reply following the attribute\r\n",
+			"|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the attribute\r\n",
+		},
+		{
+			"debug protocol push", "-ERR RESP2 is not supported by this command\r\n",
+			">2\r\n$16\r\nserver-cpu-usage\r\n:42\r\n$40\r\nSome real reply following the push reply\r\n",
+		},
+		{"debug protocol verbatim", "$25\r\nThis is a verbatim\nstring\r\n", "=29\r\ntxt:This is a verbatim\nstring\r\n"},
+		{"debug protocol true", ":1\r\n", "#t\r\n"},
+		{"debug protocol false", ":0\r\n", "#f\r\n"},
+		{"debug protocol bignum", "$37\r\n1234567999999999999999999999999999999\r\n", "(1234567999999999999999999999999999999\r\n"},
+	} {
+		if got := n.run(two, c.line); got != c.two {
+			t.Errorf("%s: %q, want %q", c.line, got, c.two)
+		}
+		if got := n.run(three, c.line); got != cmp.Or(c.three, c.two) {
+			t.Errorf("%s in RESP3: %q, want %q", c.line, got, cmp.Or(c.three, c.two))
+		}
 	}
 }

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/kindredkv/kindred/engine/arena"
 	"github.com/kindredkv/kindred/resp/script/lua"
 )
 
 // Host is what scripts reach of the store. Its methods are called by the goroutine that runs the script.
 type Host interface {
 	// Call runs a command and returns its reply, one value in that version of the protocol. A refusal is an error in it, as in "-ERR
-	// …". The host may keep the arguments. The reply is valid until the next call; a nil one ends the script at once.
+	// …". The arguments are in Call.Room. The reply is valid until the next call; a nil one ends the script at once.
 	Call(args [][]byte, proto uint8) []byte
 	// MayCall reports whether the script's user may run a command, and known whether there is such a command.
 	MayCall(args [][]byte) (may, known bool)
@@ -32,6 +33,20 @@ type Call struct {
 	// Proto is the protocol of the client, which the result is written in.
 	Proto uint8
 	Host  Host
+	// Room is where the arguments of the script's commands are put; nil for memory of their own.
+	Room *Room
+}
+
+// Room is memory for the arguments of commands. They stay as they are until Clear.
+type Room struct {
+	args  arena.Of[[]byte]
+	bytes arena.Of[byte]
+}
+
+// Clear has the memory be used again.
+func (r *Room) Clear() {
+	r.args.Clear()
+	r.bytes.Clear()
 }
 
 // Engine keeps worlds for runs. Its methods may be called at any time.
@@ -126,7 +141,6 @@ func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 }
 
 func (r *Run) reply(b []byte, result lua.Value, err error, name string) []byte {
-	var stopped *lua.Stopped
-	r.ended = errors.As(err, &stopped)
+	_, r.ended = errors.AsType[*lua.Stopped](err)
 	return r.world.reply(b, result, err, name)
 }

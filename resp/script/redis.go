@@ -101,12 +101,6 @@ func (w *world) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) 
 	return r.value(), len(reply) > 0 && reply[0] == '-'
 }
 
-// The least room that is made for the commands of a run: arguments, and bytes of them.
-const (
-	leastArgs  = 16
-	leastBytes = 256
-)
-
 // command makes a command of values.
 func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 	if len(args) == 0 {
@@ -123,23 +117,17 @@ func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 	}
-	if total > cap(w.scratch)-len(w.scratch) {
-		w.scratch = make([]byte, 0, max(leastBytes, total, min(2*cap(w.scratch), 64<<10)))
-	}
-	if len(args) > cap(w.args)-len(w.args) {
-		w.args = make([][]byte, 0, max(leastArgs, len(args), min(2*cap(w.args), 1<<10)))
-	}
-	first := len(w.args)
-	for _, v := range args {
-		start := len(w.scratch)
+	command, room := w.room.args.Take(len(args)), w.room.bytes.Take(total)[:0]
+	for i, v := range args {
+		start := len(room)
 		if v.Kind() == lua.KindNumber {
-			w.scratch = appendNumber(w.scratch, v.Float())
+			room = appendNumber(room, v.Float())
 		} else {
-			w.scratch = append(w.scratch, v.Str()...)
+			room = append(room, v.Str()...)
 		}
-		w.args = append(w.args, w.scratch[start:len(w.scratch):len(w.scratch)])
+		command[i] = room[start:len(room):len(room)]
 	}
-	return w.args[first:len(w.args):len(w.args)], ""
+	return command, ""
 }
 
 // maxNumber bounds the length of a number as an argument.

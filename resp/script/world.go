@@ -19,9 +19,7 @@ type world struct {
 	call  *Call
 	proto uint8 // what redis.call replies in
 	gone  bool  // the host has ended the script
-
-	args    [][]byte // of the commands of this run, one behind the other
-	scratch []byte   // the bytes of the latest
+	room  *Room // for the commands of this run
 }
 
 func newWorld(memory int) *world {
@@ -77,7 +75,9 @@ func (w *world) begin(c *Call) {
 	}
 	w.call, w.proto, w.gone = c, 2, false
 	w.json = defaultJSON
-	w.args, w.scratch = nil, nil // the host may have kept them
+	if w.room = c.Room; w.room == nil {
+		w.room = &Room{}
+	}
 }
 
 // forget lets go of what the last run had.
@@ -86,7 +86,7 @@ func (w *world) forget() {
 	w.state.Renew()
 	w.state.Globals.SetString(w.state, "KEYS", lua.Nil)
 	w.state.Globals.SetString(w.state, "ARGV", lua.Nil)
-	w.call, w.args, w.scratch = nil, nil, nil
+	w.call, w.room = nil, nil
 }
 
 // list makes a table of strings, which share their memory.

@@ -48,6 +48,8 @@ type Config struct {
 	WriteQuorum int
 	// ConflictPolicy says what becomes of concurrent values; equal on all nodes.
 	ConflictPolicy ConflictPolicy
+	// CrossSlotKeys lets cluster clients use keys of several slots at once.
+	CrossSlotKeys bool
 	// ConflictReply says what a read of concurrent values answers.
 	ConflictReply ConflictReply
 	// MaxSiblings bounds the concurrent values of one cell.

@@ -47,6 +47,8 @@ func ownRows() []Directive {
 		mutable(row("conflict-policy", "siblings", enum(ConflictSiblings, ConflictLWW), func(c *Config) *ConflictPolicy { return &c.ConflictPolicy },
 			"siblings: concurrent values are kept until a write that has seen them. lww: only the newest shows, so an acknowledged write "+
 				"may be overwritten unseen.")),
+		mutable(row("cross-slot-keys", "yes", yesNo(), func(c *Config) *bool { return &c.CrossSlotKeys },
+			"no: cluster clients get -CROSSSLOT for a command, transaction or script on keys of several slots, as from a Redis Cluster.")),
 		mutable(row("conflict-reply", "newest", enum(ReplyNewest, ReplyError), func(c *Config) *ConflictReply { return &c.ConflictReply },
 			"What a read of concurrent values answers: the newest of them, or a CONFLICT error.")),
 		mutable(row("max-siblings", "100", integer[int](2, 10000), func(c *Config) *int { return &c.MaxSiblings },

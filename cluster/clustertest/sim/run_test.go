@@ -201,7 +201,7 @@ func (w *world) unsettled() string {
 			}
 		}
 		if n := r.store.HintStats().Keys; n > 0 {
-			return fmt.Sprintf("node %d has %d hints that were not delivered", i, n)
+			return fmt.Sprintf("node %d has %d hints that were not delivered: %+v", i, n, r.node.HintStatus().Owners)
 		}
 		if slot, ok := leftover(r); ok {
 			return fmt.Sprintf("node %d has a copy of slot %d that it has not handed over", i, slot)

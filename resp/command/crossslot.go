@@ -1,0 +1,75 @@
+package command
+
+import (
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/script"
+)
+
+// With cross-slot-keys no, cluster clients are refused what a Redis Cluster refuses. A program that is tested so can go back to one.
+
+const (
+	errScriptCrossSlot = "ERR Script attempted to access keys that do not hash to the same slot"
+	errCallCrossSlot   = "ERR Script attempted to access a non local key in a cluster node"
+)
+
+// keepsToSlots reports whether a client's keys must be of one slot.
+func (h *Handler) keepsToSlots(s *resp.Session) bool {
+	return s.Persona == resp.Cluster && h.Settings().OneSlot
+}
+
+// sameSlot is the slot that keys must have. The first key decides.
+type sameSlot struct {
+	slot  object.Slot
+	known bool
+}
+
+// admits reports whether all keys of a command are of the slot. A command that is refused decides nothing.
+func (o *sameSlot) admits(spec *Spec, args [][]byte) bool {
+	want := *o
+	var room [usualKeys]int
+	for _, i := range spec.appendPlaces(room[:0], args) {
+		got := sameSlot{object.SlotOf(args[i]), true}
+		if want.known && got != want {
+			return false
+		}
+		want = got
+	}
+	*o = want
+	return true
+}
+
+// crosses reports whether a command names keys of several slots.
+func (s *Spec) crosses(args [][]byte) bool { return !new(sameSlot).admits(s, args) }
+
+// discardAcross ends a transaction whose keys are of more slots than they may be, and reports whether it did.
+func (p *pipeline) discardAcross(exec *Spec) bool {
+	if !p.h.keepsToSlots(p.s) || p.s.Transaction.Faulty {
+		return false
+	}
+	var slot sameSlot
+	for _, args := range p.s.Transaction.Commands {
+		if !slot.admits(p.h.table.Find(args), args) {
+			endMulti(p.s)
+			p.reject(exec, errCrossSlot)
+			return true
+		}
+	}
+	return false
+}
+
+// scriptSlots is the rule for the commands of one script. The zero value admits all.
+type scriptSlots struct {
+	each bool // each command keeps to a slot
+	all  bool // and all to the same
+	slot sameSlot
+}
+
+// slotsOf is the rule for the request's script. Scripts without a line #!lua are older than the flag, and need none.
+func (r *Request) slotsOf(flags script.Flags) (s scriptSlots) {
+	if s.each = r.Handler.keepsToSlots(r.Session); s.each {
+		s.all = flags&(script.Undeclared|script.AllowCrossSlot) == 0
+		s.slot.admits(r.spec, r.Args)
+	}
+	return s
+}

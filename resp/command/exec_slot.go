@@ -1,0 +1,184 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp"
+)
+
+// A transaction on keys of one slot is one command at their coordinator, and shares its batch with others:
+//
+//	kindred.exec numkeys key [key ...] plan arg [arg ...]
+//
+// The plan has the number of arguments of each queued command, and what WATCH has found. The reply is that of EXEC.
+
+var execInSlot = []byte("kindred.exec")
+
+// inSlot gathers EXEC as such a command. It reports false, and does nothing, for a transaction that is another.
+func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool {
+	t, watched := p.s.Transaction, p.s.Watched
+	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || !p.h.allowAll(p.s, t.Commands) {
+		return false
+	}
+	var names [usualKeys][]byte
+	keys := names[:0]
+	plan := p.scratch.bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
+	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
+	args, mode := 0, cluster.Read
+	var room [usuallyQueued]*Spec
+	specs := room[:0]
+	for _, queued := range t.Commands {
+		spec := p.h.table.Find(queued)
+		specs = append(specs, spec)
+		if spec.Run == nil || !spec.arityOK(len(queued)) || spec.WaitsOf != nil && spec.WaitsOf(queued) {
+			return false
+		}
+		keys = spec.appendNames(keys, queued)
+		mode |= spec.ModeFor(queued) & cluster.Write
+		plan = binary.AppendUvarint(plan, uint64(len(queued)))
+		args += len(queued)
+	}
+	if keys = slices.CompactFunc(keys, bytes.Equal); len(keys) == 0 {
+		return false
+	}
+	slot := object.SlotOf(keys[0])
+	db := p.h.Cluster.Databases().Stored(p.s.DB)
+	for _, w := range watched {
+		if w.DB != db || w.Shown != p.s.DB {
+			return false
+		}
+		keys = append(keys, []byte(w.Name))
+		plan = append(plan, w.Version...)
+	}
+	if slices.ContainsFunc(keys[1:], func(key []byte) bool { return object.SlotOf(key) != slot }) || !p.h.Cluster.Steps(slot) {
+		return false
+	}
+	if len(watched) > 0 && p.h.Cluster.Monitor().Wanted() {
+		return false // only a step knows here whether its commands were run
+	}
+	for i, queued := range t.Commands {
+		p.counts.add(specs[i])
+		p.h.show(p.s, specs[i], queued)
+	}
+	endMulti(p.s)
+	all := p.scratch.args.Take(2 + len(keys) + 1 + args)[:0]
+	all = append(append(all, execInSlot, strconv.AppendInt(p.scratch.bytes.Take(2)[:0], int64(len(keys)), 10)), keys...)
+	all = append(all, plan)
+	for _, queued := range t.Commands {
+		all = append(all, queued...)
+	}
+	from := p.used
+	p.add(p.h.table.Find(all), all, slot, choice)
+	p.commands[from].Mode = mode | p.commands[from].Mode&cluster.Untouched
+	if len(keys) <= usualKeys {
+		p.commands[from].Known = appendKeys(p.scratch.keys.Take(len(keys))[:0], db, keys)
+	}
+	p.items = append(p.items, item{spec: exec, first: from, count: 1, silent: p.muted})
+	p.ran(exec, sent)
+	return true
+}
+
+// kindred.exec numkeys key [key ...] plan arg [arg ...]
+func ExecInSlot(c *Call) {
+	n, _ := Numbered(c.Args, 1, c.spec.Name)
+	first, end := 2, 2+n
+	if end >= len(c.Args) {
+		c.Fail(ErrSyntax)
+		return
+	}
+	plan, args := c.Args[end], c.Args[end+1:]
+	number := func() int {
+		n, size := binary.Uvarint(plan)
+		plan = plan[max(0, size):]
+		if size <= 0 {
+			return -1
+		}
+		return int(min(n, math.MaxInt32))
+	}
+	commands := make([][][]byte, 0, 8)
+	for left := number(); left > 0; left-- {
+		n := number()
+		if n < 1 || n > len(args) {
+			c.Fail(ErrSyntax)
+			return
+		}
+		commands, args = append(commands, args[:n]), args[n:]
+	}
+	watched := len(plan) / versionSize
+	if len(args) > 0 || len(plan)%versionSize != 0 || watched > n {
+		c.Fail(ErrSyntax)
+		return
+	}
+	for i := range watched {
+		if changedSince(c.Access, c.Key(end-watched+i), plan[i*versionSize:][:versionSize]) {
+			c.Reply.NullArray()
+			return
+		}
+	}
+	run := slotSteps.Get().(*slotStep)
+	s := run.begin(c, c.Args[first:end])
+	c.Reply.Array(len(commands))
+	for _, args := range commands {
+		spec := c.Handler.table.Find(args)
+		if spec == nil || spec.Run == nil || !spec.arityOK(len(args)) {
+			c.Access.Refuse(errors.New("the coordinator does not know a command of the transaction"))
+			return
+		}
+		s.Do(&c.Reply, spec, args)
+	}
+	if len(s.missed) > 0 {
+		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))
+	}
+	c.Command.Events = s.events
+	*s, run.of, run.names, run.many = Step{has: s.has, leads: s.leads}, nil, nil, nil
+	slotSteps.Put(run)
+}
+
+// slotStep is a step within one command. Keyed commands, which alone run there, leave its session as it is.
+type slotStep struct {
+	Step
+	session resp.Session
+	of      *cluster.Command
+	names   [][]byte            // of its keys
+	many    map[string]struct{} // the same, where there are many
+}
+
+// slotSteps are for reuse.
+var slotSteps = sync.Pool{New: func() any {
+	s := &slotStep{session: resp.Session{Authenticated: true}}
+	s.has, s.leads = s.among, func() bool { return s.of.Leads }
+	return s
+}}
+
+// begin makes it the step of a command on some keys.
+func (s *slotStep) begin(c *Call, names [][]byte) *Step {
+	s.session.DB, s.of, s.names = c.Handler.Cluster.Databases().Shown(c.DB), c.Command, names
+	s.h, s.Access, s.Step.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
+	s.quorum, s.known = c.Command.Quorum, c.Command.Known
+	if len(names) >= manyKeys {
+		s.many = make(map[string]struct{}, len(names))
+		for _, name := range names {
+			s.many[string(name)] = struct{}{}
+		}
+	}
+	return &s.Step
+}
+
+// among reports whether a key has one of the names.
+func (s *slotStep) among(key object.Key) bool {
+	if s.many == nil {
+		return slices.ContainsFunc(s.names, func(name []byte) bool { return string(name) == key.Name })
+	}
+	_, ok := s.many[key.Name]
+	return ok
+}

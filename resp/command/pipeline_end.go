@@ -1,0 +1,59 @@
+package command
+
+// A command that ends a stretch waits for other clients, is a step, or runs on a goroutine of its own.
+
+// End runs the command that ended the stretch. It reports true when that is done; otherwise somebody else goes on.
+func (p *pipeline) End() bool {
+	if p.h.sendsSteps(p.s) {
+		if errand := p.errandOf(); errand != nil {
+			go p.sendStep(errand)
+			return false
+		}
+	}
+	return p.endHere()
+}
+
+// endHere is End at this node.
+func (p *pipeline) endHere() bool {
+	switch {
+	case p.slow.Block != nil:
+		return p.block()
+	case p.readsHere():
+		return true
+	case p.slow.Steps:
+		return p.scripted()
+	case p.slow.inStep():
+		return p.stepped()
+	case p.slow.fullName == "exec":
+		return p.exec()
+	}
+	if p.quick(p.slow) {
+		p.slow = nil
+		p.count()
+		return true
+	}
+	go p.wait()
+	return false
+}
+
+// wait runs the command that ended the stretch.
+func (p *pipeline) wait() {
+	spec := p.slow
+	p.slow = nil
+	p.request.Ctx = p.s.Context()
+	p.keepQueued()
+	if spec.Flags&Blocking != 0 || spec.Waits {
+		p.countBefore() // own forgets the commands before this one
+		p.own()
+		p.request.copied = p.copied
+	}
+	mark := len(p.s.Out.Buf)
+	spec.MayWait(&p.request)
+	if p.request.waited {
+		mark = 0            // what stood before was sent
+		p.clock = p.h.Now() // the time that a client has waited is not what the command took
+	}
+	p.replied(spec, mark)
+	p.count()
+	p.goOn()
+}

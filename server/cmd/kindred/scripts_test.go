@@ -1,0 +1,64 @@
+package main
+
+import (
+	"fmt"
+	"testing"
+
+	goredis "github.com/redis/go-redis/v9"
+)
+
+// askingScripts run on the keys p:0 to p:19, and declare one more.
+var askingScripts = []struct {
+	name, script, want string
+	left               int // keys
+}{
+	{"remove by pattern", `return redis.call('del', unpack(redis.call('keys', 'p:*')))`, "20", 0},
+	{"remove while scanning", `local cursor, n = '0', 0
+		repeat
+			local page = redis.call('scan', cursor, 'match', 'p:*', 'count', 3)
+			cursor = page[1]
+			for _, key in ipairs(page[2]) do n = n + redis.call('del', key) end
+		until cursor == '0'
+		return n`, "20", 0},
+	{"take effect once", `return {redis.call('dbsize'), redis.call('incr', KEYS[1]), #redis.call('keys', 'p:*'), redis.call('incr', KEYS[1])}`, "[20 1 20 2]", 21},
+	{"see own changes", `redis.call('del', 'p:1') redis.call('set', 'q:1', 1) redis.call('set', 'q:3', 1) return redis.call('keys', '?:[12]')`, "[p:2 q:1]", 21},
+	{"ask by what was read", `local n = 0 for i = 0, 19 do n = n + #redis.call('keys', redis.call('get', 'p:' .. i) or 'none') end return n`, "20", 20},
+	{"draw a key", `return redis.call('del', redis.call('randomkey'))`, "1", 19},
+	{"count subscribers", `return redis.call('pubsub', 'numsub', 'news')`, "[news 0]", 20},
+	{"catch errors", `for i = 1, 3 do local ok, n = pcall(redis.call, 'dbsize') if ok then return {i, n} end end`, "[1 20]", 20},
+}
+
+// Scripts may call commands that ask other nodes: alone, in transactions and in pipelines, also at a node that is no replica of their keys.
+func TestScriptsThatAskOtherNodes(t *testing.T) {
+	t.Parallel()
+	nodes := []*node{serve(t, t.TempDir())}
+	c, ctx := goredis.NewClient(&goredis.Options{Addr: nodes[0].address(0), MaxRetries: -1, ReadTimeout: -1}), t.Context()
+	defer c.Close()
+	const fill = `for i = 0, 19 do redis.call('set', 'p:' .. i, 'p:' .. i) end return 1`
+	for _, size := range []int{1, 4} {
+		for len(nodes) < size {
+			nodes = append(nodes, serve(t, t.TempDir(), joining(nodes[0])...))
+		}
+		awaitMembers(t, nodes...)
+		for _, s := range askingScripts {
+			for _, way := range []string{"alone", "in a transaction", "in a pipeline"} {
+				p := c.Pipeline()
+				p.Do(ctx, "QUORUM", "W", min(size, 3)) // DBSIZE counts each key at one replica
+				p.FlushAll(ctx)
+				if p.Eval(ctx, fill, nil); way != "in a pipeline" {
+					if _, err := p.Exec(ctx); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if way == "in a transaction" {
+					p = c.TxPipeline()
+				}
+				got := p.Eval(ctx, s.script, []string{"declared"})
+				_, err := p.Exec(ctx)
+				if left := len(c.Keys(ctx, "*").Val()); err != nil || fmt.Sprint(got.Val()) != s.want || left != s.left {
+					t.Errorf("%d nodes, %s, %s: %v, %v, and %d keys are left; want %s and %d", size, s.name, way, got.Val(), err, left, s.want, s.left)
+				}
+			}
+		}
+	}
+}
