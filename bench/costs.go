@@ -143,7 +143,7 @@ func (f *fleet) costOf(r costRow, pipeline, large int) (cost, error) {
 			if f.short {
 				l.requests /= 50
 			}
-			got, err := f.sample(l, &side{system: one.system, port: one.system.port})
+			got, err := f.sample(l, &side{system: one.system, port: one.system.port}, []*system{f.redis, f.kindred})
 			if err != nil {
 				return cost{}, err
 			}

@@ -32,6 +32,7 @@ type settings struct {
 	// recoveries is to measure only these; part is by what the figures of their loads are divided.
 	recoveries bool
 	faults     bool // to measure only these
+	growth     bool
 	part       int
 	peers      []*system // that the user runs
 }
@@ -52,8 +53,9 @@ func main() {
 	flag.BoolVar(&s.tls, "tls", false, "print how fast SET and GET are over TLS, and nothing else")
 	flag.BoolVar(&s.recoveries, "recoveries", false, "measure only the recoveries; -only chooses among them")
 	flag.BoolVar(&s.faults, "faults", false, "measure only what clients notice of faults; -only chooses among them")
-	flag.IntVar(&s.part, "part", 1, "measure recoveries with this part of the keys and hints: 10 is a tenth")
-	flag.Func("peer", "compare one node with a further server, NAME=HOST:PORT, that keeps what it is given; again for more", func(text string) error {
+	flag.BoolVar(&s.growth, "growth", false, "print what commands cost with ten times the clients, elements and keys, and nothing else")
+	flag.IntVar(&s.part, "part", 1, "measure growth and recoveries with this part of the keys and hints: 10 is a tenth")
+	flag.Func("peer", "compare one node, and three, with a further server, NAME=HOST:PORT, that keeps what it is given; again for more", func(text string) error {
 		peer, err := parsePeer(text)
 		s.peers = append(s.peers, peer)
 		return err
@@ -85,50 +87,62 @@ func run(s settings) (err error) {
 		f.close()
 		os.Exit(1)
 	}()
-	if s.costs {
+	switch {
+	case s.costs:
 		return f.measureCosts()
-	}
-	if s.messages {
+	case s.messages:
 		return f.measureMessages()
-	}
-	if s.tls {
+	case s.tls:
 		return f.measureTLS()
-	}
-	if s.parts {
+	case s.parts:
 		return f.measureParts()
+	case s.growth:
+		g, err := f.measureGrowth()
+		reportGrowth(os.Stdout, g)
+		return err
 	}
-	if s.recoveries {
-		recoveries, err := f.measureRecoveries()
-		return errors.Join(err, report(s, nil, memoryResult{}, nil, recoveries, nil))
-	}
-	if s.faults {
-		faults, err := f.measureFaults()
-		return errors.Join(err, report(s, nil, memoryResult{}, faults, nil, nil))
+	return f.measurePage()
+}
+
+// page is all that figures.md has.
+type page struct {
+	results    []result
+	memory     memoryResult
+	growth     growthResult
+	faults     []faultResult
+	recoveries []recovery
+	limits     []limit
+}
+
+// measurePage measures those parts of the page that are asked for, and writes it.
+func (f *fleet) measurePage() (err error) {
+	var p page
+	switch {
+	case f.recoveries:
+		p.recoveries, err = f.measureRecoveries()
+		return errors.Join(err, report(f.settings, p))
+	case f.faults:
+		p.faults, err = f.measureFaults()
+		return errors.Join(err, report(f.settings, p))
 	}
 	if err := f.start(); err != nil {
 		return err
 	}
-	results, err := f.measure()
-	if err != nil {
+	if p.results, err = f.measure(); err != nil {
 		return err
-	}
-	if s.types {
-		f.stop()
-		return report(s, results, memoryResult{}, nil, nil, nil)
-	}
-	memory, err := f.measureMemory()
-	if err != nil {
-		return err
-	}
-	f.stop()
-	if s.strings {
-		return report(s, results, memory, nil, nil, nil)
 	}
 	// What was measured is reported also when something behind it fails.
-	faults, failed := f.measureFaults()
-	recoveries, err := f.measureRecoveries()
-	failed = errors.Join(failed, err)
-	limits, err := f.measureLimits()
-	failed = errors.Join(failed, err)
-	return errors.Join(failed, report(s, results, memory, faults, recoveries, limits))
+	var failed [5]error
+	if !f.types {
+		p.memory, failed[0] = f.measureMemory()
+	}
+	if f.stop(); !f.types && !f.strings {
+		p.faults, failed[1] = f.measureFaults()
+		p.recoveries, failed[2] = f.measureRecoveries()
+		p.limits, failed[3] = f.measureLimits()
+		if f.only == "" {
+			p.growth, failed[4] = f.measureGrowth()
+		}
+	}
+	return errors.Join(errors.Join(failed[:]...), report(f.settings, p))
 }

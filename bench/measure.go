@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -67,19 +68,19 @@ func (f *fleet) measure() ([]result, error) {
 	if i := slices.IndexFunc(rows, func(r row) bool { return r.types }); i >= 0 {
 		ofStrings = i
 	}
-	results, err := f.measureRows(rows[:ofStrings])
+	results, err := f.measureRows(rows[:ofStrings], f.systems()...)
 	if err != nil || ofStrings == len(rows) {
 		return results, err
 	}
 	if err := f.prepareTypes(rows[ofStrings:]); err != nil {
 		return nil, err
 	}
-	ofTypes, err := f.measureRows(rows[ofStrings:])
+	ofTypes, err := f.measureRows(rows[ofStrings:], f.systems()...)
 	return append(results, ofTypes...), err
 }
 
-// measureRows measures rows in turns, so that a machine that changes its speed does so for all of them.
-func (f *fleet) measureRows(rows []row) ([]result, error) {
+// measureRows measures rows in turns, so that a machine that changes its speed does so for all of them. running are the systems that share it.
+func (f *fleet) measureRows(rows []row, running ...*system) ([]result, error) {
 	samples := make([]struct{ kindred, peer []figures }, len(rows))
 	for repeat := range f.repeats {
 		for i, r := range rows {
@@ -93,9 +94,9 @@ func (f *fleet) measureRows(rows []row) ([]result, error) {
 				l := r.load
 				if s == &rows[i].peer && r.given != nil {
 					l = *r.given
-					l.clients = r.load.clients
+					l.clients = cmp.Or(l.clients, r.load.clients)
 				}
-				got, err := f.sample(l, s)
+				got, err := f.sample(l, s, running)
 				if err != nil {
 					return nil, err
 				}
@@ -136,14 +137,14 @@ func (f *fleet) warmUp() error {
 	return nil
 }
 
-func (f *fleet) sample(l load, s *side) (figures, error) {
+func (f *fleet) sample(l load, s *side, running []*system) (figures, error) {
 	if s.prepare != nil {
 		if err := s.prepare(); err != nil {
 			return figures{}, err
 		}
 		defer func() { _ = f.readQuorum(2) }()
 	}
-	if err := f.rest(); err != nil {
+	if err := rest(running); err != nil {
 		return figures{}, err
 	}
 	before, err := s.system.cpu()

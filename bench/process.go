@@ -65,6 +65,15 @@ func (p *process) stop() {
 	}
 }
 
+// kill ends the process at once.
+func (p *process) kill() error {
+	if err := p.cmd.Process.Kill(); err != nil {
+		return err
+	}
+	_ = p.cmd.Wait() // it tells of the signal
+	return nil
+}
+
 // cpu is the processor time that the process has used, user and system, with that of its children: Redis rewrites its file in one.
 func (p *process) cpu() (time.Duration, error) {
 	pid := p.cmd.Process.Pid

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -33,7 +32,7 @@ func (f *fleet) measureRecoveries() (results []recovery, err error) {
 		nodes int // there must be so many before it
 		run   func(*ward) (recovery, error)
 	}{
-		{"anti-entropy", 3, (*ward).repair}, {"join", 3, (*ward).join}, {"hints", 4, (*ward).hints},
+		{"anti-entropy", 3, (*ward).repair}, {"large values", 3, (*ward).large}, {"join", 3, (*ward).join}, {"hints", 4, (*ward).hints},
 		{"leave", 4, (*ward).leave}, {"replace", 3, (*ward).replace},
 	}
 	var w *ward
@@ -137,14 +136,7 @@ func (w *ward) missing(node int, prefix string, n int) (missing int, err error) 
 }
 
 // crash kills the third node; restart starts it again on its data, and returns when it answers.
-func (w *ward) crash() error {
-	p := w.system.processes[2]
-	if err := p.cmd.Process.Signal(syscall.SIGKILL); err != nil {
-		return err
-	}
-	_ = p.cmd.Wait()
-	return nil
-}
+func (w *ward) crash() error { return w.system.processes[2].kill() }
 
 func (w *ward) restart() error {
 	dir := filepath.Join(w.dir, fmt.Sprint("kindred-", w.port(2)))

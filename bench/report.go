@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +12,8 @@ import (
 )
 
 // report writes figures.md and figures.svg.
-func report(s settings, results []result, m memoryResult, faults []faultResult, recoveries []recovery, limits []limit) error {
+func report(s settings, p page) error {
+	results, m := p.results, p.memory
 	if err := os.MkdirAll(s.out, 0o755); err != nil {
 		return err
 	}
@@ -23,17 +25,18 @@ func report(s settings, results []result, m memoryResult, faults []faultResult, 
 	b.WriteString("Each measurement begins when no server has anything left to do in the background; what it leaves to do counts as its processor time.\n\n")
 	b.WriteString("![ratios](figures.svg)\n\n")
 	reportRows(&b, results, false)
-	b.WriteString("\nThe default list of redis-benchmark, and collections of a million elements:\n\n")
+	b.WriteString("\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
 	reportRows(&b, results, true)
 	fmt.Fprintf(&b, "\n| memory and start | measured | aim |\n|---|--:|--:|\n")
 	fmt.Fprintf(&b, "| resident, %d values, maxmemory 256mb | %d MB (peak %d) | 600 MB |\n", m.values, m.resident>>20, m.peak>>20)
 	fmt.Fprintf(&b, "| %d idle connections more | %d MB | 250 MB |\n", m.connections, m.idle>>20)
 	fmt.Fprintf(&b, "| start to the first answer, same store | %.2f s | 2 s |\n", m.start.Seconds())
 	fmt.Fprintf(&b, "| peak of the node in the rows above, no maxmemory | %d MB (redis-server %d) | – |\n", m.peakKindred>>20, m.peakRedis>>20)
-	reportFaults(&b, faults)
-	reportRecoveries(&b, recoveries)
+	reportGrowth(&b, p.growth)
+	reportFaults(&b, p.faults)
+	reportRecoveries(&b, p.recoveries)
 	b.WriteString("\n| limits of the parts | a second |\n|---|--:|\n")
-	for _, l := range limits {
+	for _, l := range p.limits {
 		fmt.Fprintf(&b, "| %s | %.0f |\n", l.name, l.rate)
 	}
 	if notes, err := os.ReadFile("bench/NOTES.md"); err == nil {
@@ -63,6 +66,20 @@ func reportRows(b *strings.Builder, results []result, types bool) {
 		}
 		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %.1f | %s | %s |\n", r.name, r.kindred.rate, r.row.peer.system.name,
 			r.peer.rate, r.ratio, target, r.kindred.cpu, r.peer.cpu, latencies(r.kindred), latencies(r.peer))
+	}
+}
+
+func reportGrowth(w io.Writer, g growthResult) {
+	if len(g.rows) == 0 {
+		return
+	}
+	fmt.Fprint(w, "\nOne node beside another that has a tenth of the clients, elements or keys. A command is to take at most 1.5 times as long.\n\n")
+	fmt.Fprint(w, "| ten times as much | /s | with a tenth | times as long | CPU µs | with a tenth |\n|---|--:|--:|--:|--:|--:|\n")
+	for _, r := range g.rows {
+		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.1f | %.1f |\n", r.name, r.kindred.rate, r.peer.rate, 1/r.ratio, r.kindred.cpu, r.peer.cpu)
+	}
+	if g.start > 0 {
+		fmt.Fprintf(w, "\nWith %d keys the node has %d MB resident. After `kill -9` at full load it answers a GET %.1f s after its start.\n", g.keys, g.resident>>20, g.start.Seconds())
 	}
 }
 

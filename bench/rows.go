@@ -45,8 +45,8 @@ func (f *fleet) stringRows() (rows []row) {
 	}
 	add("PING P1, one node", "ping_mbulk", 1, 200_000, one, redisOne, 0)
 	add("PING P16, one node", "ping_mbulk", 16, 1_500_000, one, redisOne, 0)
-	add("SET P1, one node", "set", 1, 200_000, one, redisOne, 0.8)
-	add("GET P1, one node", "get", 1, 200_000, one, redisOne, 0.8)
+	add("SET P1, one node", "set", 1, 200_000, one, redisOne, 0.95)
+	add("GET P1, one node", "get", 1, 200_000, one, redisOne, 1.0)
 	add("SET P16, one node", "set", 16, 1_000_000, one, redisOne, 0.9)
 	add("GET P16, one node", "get", 16, 1_500_000, one, redisOne, 1.0)
 	for _, p := range f.peers {
@@ -55,6 +55,13 @@ func (f *fleet) stringRows() (rows []row) {
 		add("GET P1, one node against "+p.name, "get", 1, 200_000, one, peer, 0)
 		add("SET P16, one node against "+p.name, "set", 16, 1_000_000, one, peer, 0)
 		add("GET P16, one node against "+p.name, "get", 16, 1_500_000, one, peer, 0)
+		for _, s := range []side{through, three} {
+			where := map[bool]string{false: "port", true: "cluster-port"}[s.cluster] + " of three nodes against " + p.name
+			add("SET P1, "+where, "set", 1, 60_000, s, peer, 0)
+			add("GET P1, "+where, "get", 1, 60_000, s, peer, 0)
+			add("SET P16, "+where, "set", 16, 150_000, s, peer, 0)
+			add("GET P16, "+where, "get", 16, 250_000, s, peer, 0)
+		}
 	}
 	add("SET P1, three nodes", "set", 1, 100_000, three, redisThree, 0.5)
 	add("GET P1, three nodes", "get", 1, 100_000, three, redisThree, 0.5)
@@ -116,8 +123,8 @@ func (f *fleet) typeRows() (rows []row) {
 	for _, test := range defaultList {
 		name := strings.ToUpper(test)
 		many, more := typeRequests(test)
-		add(name+" P1, one node", load{test: test, pipeline: 1, requests: many}, one, redisOne, 0.6)
-		add(name+" P16, one node", load{test: test, pipeline: 16, requests: more}, one, redisOne, 0.5)
+		add(name+" P1, one node", load{test: test, pipeline: 1, requests: many}, one, redisOne, 0.9)
+		add(name+" P16, one node", load{test: test, pipeline: 16, requests: more}, one, redisOne, 0.7)
 		// With --cluster redis-benchmark ends on a tick of a quarter of a second, so that a short run would make both sides alike.
 		add(name+" P1, three nodes", load{test: test, pipeline: 1, requests: 100_000}, three, redisThree, 0.4)
 	}

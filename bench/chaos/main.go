@@ -120,6 +120,11 @@ func inside(o options, folder string) (int, error) {
 		return exitUnable, err
 	}
 	w.once = o.once
+	go func() {
+		if w.standsStill(os.Stderr) {
+			os.Exit(exitTrouble)
+		}
+	}()
 	err = w.play()
 	if ctx.Err() != nil {
 		return exitTrouble, errors.New("interrupted")
@@ -216,6 +221,7 @@ func (w *world) playRounds() error {
 }
 
 func (w *world) playRound(i int, r *round) error {
+	w.steps.Add(1)
 	w.logf("round %d: %s", i+1, r)
 	for j := range r.faults {
 		if err := actions[r.faults[j].kind].begin(w, &r.faults[j]); err != nil {

@@ -28,7 +28,7 @@ type node struct {
 	logFile string
 	standby bool // at its next start it waits to be told to take part
 
-	mu      sync.Mutex // guards the fields below
+	mu      sync.Mutex // guards the fields below; never held together with that of the world
 	cmd     *exec.Cmd  // nil when it does not run
 	done    chan struct{}
 	stopped string // when it may end by itself, what its log must say then
@@ -80,7 +80,10 @@ func (n *node) args() []string {
 }
 
 // start starts the process.
-func (n *node) start() error {
+func (n *node) start() error { return n.startToStop("") }
+
+// startToStop starts a process that may end by itself from its first moment, as by mayStop.
+func (n *node) startToStop(why string) error {
 	out, err := os.OpenFile(n.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
@@ -94,7 +97,7 @@ func (n *node) start() error {
 	}
 	done := make(chan struct{})
 	n.mu.Lock()
-	n.cmd, n.done, n.ending, n.stopped = cmd, done, false, ""
+	n.cmd, n.done, n.ending, n.stopped = cmd, done, false, why
 	n.mu.Unlock()
 	go func() {
 		err := cmd.Wait()
@@ -107,16 +110,18 @@ func (n *node) start() error {
 // ended judges the end of a process that nobody asked for.
 func (n *node) ended(cmd *exec.Cmd, err error) {
 	n.mu.Lock()
-	defer n.mu.Unlock()
+	said := n.lastLines(20) // the next process may start, and write, as soon as cmd is nil
 	if n.cmd == cmd {
 		n.cmd = nil
 	}
+	ending, reason := n.ending, n.stopped
+	n.mu.Unlock()
 	switch {
-	case n.ending:
-	case n.stopped != "" && strings.Contains(n.lastLines(20), n.stopped):
-		n.w.logf("%s stopped, saying why: %s", n, n.stopped)
+	case ending:
+	case reason != "" && strings.Contains(said, reason):
+		n.w.logf("%s stopped, saying why: %s", n, reason)
 	default:
-		n.w.violate(violation{Rule: "a node that nobody stopped ended", Text: fmt.Sprintf("%s: %v\n%s", n, err, n.lastLines(20))})
+		n.w.violate(violation{Rule: "a node that nobody stopped ended", Text: fmt.Sprintf("%s: %v\n%s", n, err, said)})
 	}
 }
 
@@ -222,10 +227,9 @@ const putBackShows = 5 * time.Second
 // startPutBack starts it on an old copy of its disk. It stops when the others tell it, unless the copy is hardly older, and
 // the next start sets the store aside and has it filled.
 func (n *node) startPutBack() error {
-	if err := n.start(); err != nil {
+	if err := n.startToStop("the store was put back to an old copy"); err != nil {
 		return err
 	}
-	n.mayStop("the store was put back to an old copy")
 	for end := time.Now().Add(putBackShows); n.running() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond)
 	}

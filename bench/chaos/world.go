@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,7 @@ type world struct {
 	stopStumbling func()
 	bulky         atomic.Bool  // clients write large values
 	paused        atomic.Int64 // the node that is stopped for a moment, counted from 1; 0: none
+	steps         atomic.Int64 // rounds and waits that have begun: the watchdog looks at it
 	once          bool         // it is asked that each command takes effect once
 
 	mu         sync.Mutex // guards all below
@@ -80,14 +82,9 @@ func (w *world) addNode(i int, n *node) {
 // running are the nodes whose process runs.
 func (w *world) running() []*node {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	var out []*node
-	for _, n := range w.nodes {
-		if n != nil && n.running() {
-			out = append(out, n)
-		}
-	}
-	return out
+	nodes := slices.Clone(w.nodes)
+	w.mu.Unlock()
+	return slices.DeleteFunc(nodes, func(n *node) bool { return n == nil || !n.running() })
 }
 
 func (w *world) elapsed() time.Duration { return time.Since(w.begun) }
@@ -127,6 +124,7 @@ const patience = 2 * time.Minute
 
 // await waits until a condition holds. That it does not in time is a violation, and the end of the run.
 func (w *world) await(what string, holds func() error) error {
+	w.steps.Add(1)
 	var err error
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
 		if err = holds(); err == nil {

@@ -1,0 +1,40 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestTheWatchdogTellsOfARunThatStandsStill(t *testing.T) {
+	for name, c := range map[string]struct {
+		step time.Duration
+		want bool
+	}{
+		"steps that take all their time": {patience, false},
+		"a step without an end":          {time.Hour, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, stop := context.WithTimeout(t.Context(), time.Hour)
+				defer stop()
+				w := &world{ctx: ctx}
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				go func() {
+					for w.sleep(c.step) == nil {
+						w.steps.Add(1)
+					}
+				}()
+				var out strings.Builder
+				if got := w.standsStill(&out); got != c.want || strings.Contains(out.String(), "goroutine profile") != c.want {
+					t.Errorf("stands still: %v, want %v; it says %q", got, c.want, out.String())
+				}
+			})
+		})
+	}
+}
