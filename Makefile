@@ -27,8 +27,11 @@ test: ## run the tests, which need only Go; LONG=1 for all that they can try
 
 # Where goroutines share state, which takes package sync. It needs a C compiler. The detector would sleep for a second whenever a process ends.
 SHARE := $(GO) list -f '{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./resp/... ./engine/... ./cluster/... | awk '/ sync/ { print $$1 }'
+# Whole clusters on fake time get one processor. The timers of a bubble share one state of the detector, which crashes when two run at once: golang/go#78156.
+RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -timeout 30m -race -short
 race: ## run the shorter tests under the race detector, where goroutines share state
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -timeout 30m -race -short $$($(SHARE))
+	$(RACE) $$($(SHARE) | grep -v '/clustertest$$')
+	$(RACE) -cpu 1 ./cluster/clustertest
 
 mutants: ## break the rules that the promise rests on by turns, and crash at every crash point: tests must notice
 	$(GO) test -tags mutants -run 'TestMutants|TestCrashPoints' ./cluster/clustertest/sim ./cluster/clustertest
