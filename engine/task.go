@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/txn"
 	"github.com/kindredkv/kindred/engine/view"
+	"iter"
 )
 
 // What runs on keys: packages txn, apply and view explain it.
@@ -64,6 +65,9 @@ func (s *Store) Read(tasks []*Task, done func()) bool { return s.views.Read(task
 
 // View runs one body in a view, however many rows it walks over.
 func (s *Store) View(body Body) error { return s.views.Run(body) }
+
+// ViewAtOnce is View for several bodies. It reports whether all have run, and have seen the store as of one moment.
+func (s *Store) ViewAtOnce(bodies iter.Seq[Body]) bool { return s.views.RunAtOnce(bodies) }
 
 // OpenView returns a view, to be closed after use.
 func (s *Store) OpenView() *View { return s.views.Open() }

@@ -56,7 +56,7 @@ var floors = []string{
 	"engine/lookup engine/scan",
 	"engine/expiry engine/generation engine/hint engine/ranks engine/runs engine/summary engine/disk/disktest",
 	"engine/disk",
-	"engine/dirty engine/overlay",
+	"engine/dirty engine/overlay engine/underway",
 	"engine/row",
 	"engine/backlog engine/cache engine/kind engine/merkle engine/quota engine/usage engine/watch",
 	"engine/object",

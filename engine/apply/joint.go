@@ -113,7 +113,7 @@ func (j *joint) run(patience int) {
 			step.refuse(j.distribute(step))
 		}
 	}
-	if err := j.commit(0); err != nil {
+	if err := j.commitAll(); err != nil {
 		j.all.base.Disk.Fail(fmt.Errorf("write: %w", err))
 		j.refuse(disk.ErrFailed)
 	}
@@ -179,6 +179,21 @@ func (j *joint) distribute(step *Step) error {
 		j.all.shard(t.Slot).take(t, part(i))
 	}
 	return nil
+}
+
+// commitAll commits the batches of all shards. Readers see the keys that one step has changed at once.
+func (j *joint) commitAll() error {
+	commits := &j.all.base.Underway
+	defer commits.Open(commits.Close(func(yield func(object.Key) bool) {
+		for _, step := range j.steps {
+			for _, t := range step.Tasks {
+				if (len(step.Tasks) > 1 || len(t.Changes) > 1) && !t.changed(yield) {
+					return
+				}
+			}
+		}
+	}))
+	return j.commit(0)
 }
 
 // commit has the shards from the i-th on write their batches as one, and publish them when that is done.

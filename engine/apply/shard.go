@@ -184,7 +184,7 @@ func (sh *shard) runBatch(tasks []*Task) {
 		clear(sh.joined)
 		sh.joined = sh.joined[:0]
 	}
-	err := sh.batch.Commit()
+	err := sh.commit(tasks)
 	if err != nil {
 		sh.all.base.Disk.Fail(fmt.Errorf("write: %w", err))
 	}
@@ -209,6 +209,19 @@ func (sh *shard) runBatch(tasks []*Task) {
 		}
 	}
 	sh.depart()
+}
+
+// commit commits the batch. Readers see the keys that one task has changed at once.
+func (sh *shard) commit(tasks []*Task) error {
+	commits := &sh.all.base.Underway
+	defer commits.Open(commits.Close(func(yield func(object.Key) bool) {
+		for _, t := range tasks {
+			if !t.away && len(t.Changes) > 1 && !t.changed(yield) {
+				return
+			}
+		}
+	}))
+	return sh.batch.Commit()
 }
 
 // die ends the shard: storage failed in a way that does not return to the caller, and the drainer is going down.

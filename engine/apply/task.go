@@ -57,3 +57,13 @@ func refuse(tasks []*Task, why error) {
 		t.finish()
 	}
 }
+
+// changed visits the keys that the task has changed, and reports whether all were wanted.
+func (t *Task) changed(visit func(object.Key) bool) bool {
+	for i := range t.Changes {
+		if !visit(t.Changes[i].Key) {
+			return false
+		}
+	}
+	return true
+}

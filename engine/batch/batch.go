@@ -28,6 +28,7 @@ import (
 	"github.com/kindredkv/kindred/engine/quota"
 	"github.com/kindredkv/kindred/engine/runs"
 	"github.com/kindredkv/kindred/engine/summary"
+	"github.com/kindredkv/kindred/engine/underway"
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
@@ -53,6 +54,8 @@ type Base struct {
 	// Sequence is the number of the last batch, and RunBytes bounds the runs for readers of one applier.
 	Sequence atomic.Uint64
 	RunBytes atomic.Int64
+	// Underway are the commits that readers may see a part of.
+	Underway underway.Commits
 }
 
 // Batch is what an applier has loaded and changed of keys since it last committed. One goroutine at a time may use it.

@@ -26,6 +26,8 @@ func (b *Batch) Commit() error {
 	}
 	var err error
 	if len(b.changes)+len(b.hints.changed) > 0 {
+		b.base.Underway.Begin()
+		defer b.base.Underway.End()
 		seq, node := b.base.Sequence.Add(1), uint64(b.base.Disk.Node())
 		mutant.Reach(mutant.BeforeCommit, node)
 		b.hideRuns()

@@ -1,11 +1,13 @@
 // Package view runs what only reads, beside the appliers.
 //
-// A view finds keys by package lookup, on the goroutine of its caller: a read waits for no write. What walks over many rows goes on by itself (long.go). Many reads that
+// A view finds keys by package lookup, on the goroutine of its caller: a read waits only for a commit that changes its key together with others
+// (package underway). What walks over many rows goes on by itself (long.go). Many reads that
 // come together are looked up together (ahead.go).
 package view
 
 import (
 	"errors"
+	"iter"
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/apply"
@@ -16,6 +18,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
 	"github.com/kindredkv/kindred/engine/txn"
+	"github.com/kindredkv/kindred/engine/underway"
 )
 
 // Views are those of one store. All methods may be called from any goroutine.
@@ -53,6 +56,8 @@ type View struct {
 	ahead    ahead
 	expected func(object.Key) bool // ahead.add, made once
 	objects  object.Arena
+	opened   underway.Mark
+	gates    []*underway.Gate // on keys that the present body has read
 }
 
 // Run runs one body in a view, however many rows it walks over.
@@ -67,9 +72,21 @@ func (all *Views) Run(body txn.Body) error {
 	return v.Run(body)
 }
 
+// RunAtOnce runs bodies as Run does, and reports whether all have seen one moment. It gives up at the first commit.
+func (all *Views) RunAtOnce(bodies iter.Seq[txn.Body]) bool {
+	began := all.base.Underway.Mark()
+	for body := range bodies {
+		if !all.base.Underway.Calm(began) || all.Run(body) != nil {
+			return false
+		}
+	}
+	return all.base.Underway.Calm(began)
+}
+
 // Open returns a view, to be closed after use.
 func (all *Views) Open() *View {
 	v := all.pool.Get().(*View)
+	v.opened = all.base.Underway.Gated.Mark()
 	v.run.Begin(all.base, (*viewed)(v), txn.Terms{Now: all.base.Now().UnixMilli(), Reads: true, Patience: txn.Patience})
 	return v
 }
@@ -80,6 +97,11 @@ func (v *View) Run(body txn.Body) error {
 	if err != nil && errors.Is(err, txn.ErrPanic) {
 		v.all.base.Logger.Error("a view failed", "error", err)
 	}
+	for i, gate := range v.gates {
+		gate.Wait()
+		v.gates[i] = nil
+	}
+	v.gates = v.gates[:0]
 	return err
 }
 
@@ -95,6 +117,12 @@ type viewed View
 
 // Load finds a key.
 func (v *viewed) Load(key object.Key) (*object.Object, error) {
+	o, err := v.load(key)
+	v.gates = v.all.base.Underway.AppendGates(v.gates, key)
+	return o, err
+}
+
+func (v *viewed) load(key object.Key) (*object.Object, error) {
 	if v.alone != nil {
 		return v.alone.load(key)
 	}
@@ -115,7 +143,8 @@ func (v *viewed) Load(key object.Key) (*object.Object, error) {
 
 // record looks a key up. A long row that has to be put together is for a body that may take its time.
 func (v *viewed) record(key object.Key) (r cache.Record, err error) {
-	if r = v.ahead.take(key); r == nil {
+	// After a commit of keys that belong together, what was looked up ahead may be older than what the body before has seen.
+	if r = v.ahead.take(key); r == nil || !v.all.base.Underway.Gated.Calm(v.opened) {
 		if r, err = v.all.base.Keys.LoadShort(key); err != nil {
 			return nil, err
 		}
@@ -156,7 +185,7 @@ func (v *View) Expect(key object.Key) { v.ahead.add(key) }
 func (v *View) Expected() int { return len(v.ahead.found) }
 
 // Look looks up all the keys that have been named, together. Bodies that then read them, in the same order, find what was
-// found here, however much later. A key that could not be read fails the body that reads it.
+// found here, or what is newer. A key that could not be read fails the body that reads it.
 func (v *View) Look() {
 	v.all.base.Cache.GetAll(v.ahead.found)
 	for i := range v.ahead.found {
