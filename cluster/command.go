@@ -25,6 +25,7 @@ const (
 	Idempotent = coordinator.Idempotent
 	Untouched  = coordinator.Untouched
 	Paged      = coordinator.Paged
+	AtOnce     = coordinator.AtOnce
 )
 
 // PageBytes is about how much of a long reply is in memory at a time.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"iter"
 
 	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/events"
@@ -21,9 +22,11 @@ import (
 // another goroutine.
 func (n *Node) Execute(batch []*Command, done func()) bool { return n.router.Execute(batch, done) }
 
-// Here runs a body that only reads, on keys of any slots. It reports false where other nodes may hold some of them, or the store has an error: then
-// nothing was done.
-func (n *Node) Here(body engine.Body) bool { return n.store.Sole() && n.store.View(body) == nil }
+// Here runs bodies that only read, on keys of any slots. It reports false where other nodes may hold some of them, where a write has come between, or the
+// store has an error.
+func (n *Node) Here(bodies iter.Seq[engine.Body]) bool {
+	return n.store.Sole() && n.store.ViewAtOnce(bodies)
+}
 
 // Sole reports whether Here would run a body.
 func (n *Node) Sole() bool { return n.store.Sole() }

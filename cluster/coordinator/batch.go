@@ -24,6 +24,7 @@ type batch struct {
 	state    atomic.Uint32
 	behind   bool        // this node may lack what others have acknowledged meanwhile
 	writes   bool        // some command may change something, or runs on hints: it takes the applier
+	atOnce   bool        // the same for a command that only reads
 	short    atomic.Bool // a command was refused for want of room, and another node is to run it
 	counted  bool        // as under way, in phase
 	phase    uint32
@@ -129,6 +130,7 @@ func (b *batch) release() {
 	b.short.Store(false)
 	b.tardy.Store(false)
 	b.done, b.step, b.writes, b.asking, b.outrun, b.open = nil, nil, false, false, false, 0
+	b.atOnce = false
 	b.hintings, b.begun, b.lateAt, b.arrival, b.entrusted = nil, time.Time{}, time.Time{}, 0, entrusted{}
 	b.questions.recycle((*question).clear)
 	b.deliveries.recycle((*delivery).clear)
@@ -212,7 +214,7 @@ func (b *batch) run() {
 	}
 	b.doubt = b.c.unsure.begin(b.ops)
 	start := b.c.Store.Do
-	if !b.writes && len(b.merges) == 0 {
+	if !b.writes && !b.atOnce && len(b.merges) == 0 {
 		start = b.c.Store.Read
 		if b.view != nil && !b.outrun {
 			start = b.view.Read

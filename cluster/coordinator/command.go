@@ -28,6 +28,8 @@ const (
 	StandIn
 	// Paged marks a command whose caller takes long replies in pages: see Command.Rest.
 	Paged
+	// AtOnce marks a read of several keys or cells, between which no write may come. It runs in the slot's applier.
+	AtOnce
 )
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.

@@ -251,6 +251,7 @@ func (c *Coordinator) begin(commands []*Command, step engine.Body, planned bool,
 		o.plan(b, command, table)
 		reads = reads || o.asks()
 		b.writes = b.writes || command.Mode&Write != 0 || o.StandsFor != nil
+		b.atOnce = b.atOnce || command.Mode&AtOnce != 0
 	}
 	if b.writes {
 		b.counted, b.phase = true, c.Underway.Begin()

@@ -103,7 +103,7 @@ func (p *pipeline) transactionErrand() [][][]byte {
 		return nil
 	}
 	for _, args := range t.Commands {
-		if spec := p.h.table.Find(args); !spec.onKeys() && !spec.harmless() {
+		if spec := p.h.table.Find(args); !spec.onKeys() && !spec.harmless() && !spec.publishes() {
 			return nil
 		}
 	}

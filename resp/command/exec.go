@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"math"
+	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
@@ -25,15 +26,21 @@ func execMulti(r *Request) {
 		return
 	}
 	e := execution{r: r, watched: watched}
-	for _, args := range t.Commands {
-		e.add(args)
+	last := -1 // of the commands on keys
+	for i, args := range t.Commands {
+		if spec := r.Handler.table.Find(args); spec.onKeys() || spec.Inner != nil {
+			last = i
+		}
+	}
+	for i, args := range t.Commands {
+		e.add(args, i < last)
 	}
 	e.flush()
 	e.reply()
 }
 
-// execution runs the commands of a transaction. Those on keys take effect together. Commands that see no key or all keys, as FLUSHALL and SCAN, cannot be part of
-// that: they run between those before and those behind them.
+// execution runs the commands of a transaction. Those on keys take effect together, as one step. Of other commands between them, messages go out when the step has
+// taken effect, and questions are answered ahead of it. The rest, as FLUSHALL and HELLO, cannot be part of it: they run between two steps.
 type execution struct {
 	r       *Request
 	watched []resp.Watched
@@ -48,7 +55,7 @@ type execution struct {
 type queued struct {
 	spec  *Spec
 	args  [][]byte
-	fault string // its reply, when the user may not run it
+	reply []byte // when it has one already; spec is nil for a command that the user may not run
 }
 
 // onKeys reports whether a command works on keys that it names. Names of sharded channels only stand in their place.
@@ -56,50 +63,97 @@ func (s *Spec) onKeys() bool {
 	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") && (len(s.KeyFlags) == 0 || s.KeyFlags[0]&KeyNotKey == 0)
 }
 
-// add takes the next command, and runs those before it when it cannot be part of one step with them.
-func (e *execution) add(args [][]byte) {
+// add takes the next command, and runs those before it when it cannot be part of one step with them. amid says that commands on keys follow.
+func (e *execution) add(args [][]byte, amid bool) {
 	h := e.r.Handler
 	spec := h.table.Find(args)
+	own := &resp.Writer{Proto: e.r.Session.Out.Proto}
 	// The rules may have changed since the command was queued, and nobody has looked at a command behind QUORUM.
 	if fault := h.permit(e.r.Session, spec, args, acl.Multi); fault != "" {
-		e.stretch = append(e.stretch, queued{fault: "NOPERM " + fault})
+		own.Error("NOPERM " + fault)
+		e.stretch = append(e.stretch, queued{reply: own.Buf})
 		return
 	}
-	if spec.onKeys() || spec.harmless() {
+	if spec.onKeys() || spec.harmless() || amid && spec.publishes() {
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
 		return
 	}
 	r := &Request{
-		Ctx: e.r.Ctx, Handler: h, Session: e.r.Session, Args: args, Quorum: e.r.Quorum, Reply: &e.out, spec: spec, Databases: h.Cluster.Databases(),
+		Ctx: e.r.Ctx, Handler: h, Session: e.r.Session, Args: args, Quorum: e.r.Quorum, Reply: own, spec: spec, Databases: h.Cluster.Databases(),
 		queued: true,
 	}
-	if spec.Inner != nil {
-		r.Reply = &resp.Writer{Proto: e.r.Session.Out.Proto}
-		if inner := spec.Inner(r); inner != nil {
-			e.r.Quorum = strongest(e.r.Quorum, r.Quorum)
-			e.add(inner)
-			return
-		}
-	}
-	e.flush()
-	if e.failed {
-		return
-	}
-	e.out.Proto = e.r.Session.Out.Proto
-	mark := len(e.out.Buf)
 	switch {
 	case spec.Inner != nil:
-		e.out.Raw(r.Reply.Buf)
+		if inner := spec.Inner(r); inner != nil {
+			fault := h.admitInner(inner)
+			if fault == "" {
+				e.r.Quorum = strongest(e.r.Quorum, r.Quorum)
+				e.add(inner, amid)
+				return
+			}
+			own.Error(fault)
+		}
+		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
+	case amid && spec.mayRunAhead() && !e.failed:
+		r.runHere()
+		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
+	default:
+		e.between(r)
+	}
+}
+
+// admitInner is the error of a command behind QUORUM that could not have been queued by itself. Any other gets its own name.
+func (h *Handler) admitInner(args [][]byte) (fault string) {
+	spec := h.public.Find(args)
+	switch {
+	case spec == nil:
+		return h.public.unknown(args)
+	case !spec.arityOK(len(args)):
+		return WrongArity(spec)
+	case spec.Flags&NoMulti != 0 || spec.runsInMulti():
+		return errNotInMulti
+	}
+	h.ownName(spec, args)
+	return ""
+}
+
+// between runs a command when those before it have taken effect.
+func (e *execution) between(r *Request) {
+	if e.flush(); e.failed {
+		return
+	}
+	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
+	mark := len(e.out.Buf)
+	r.runHere()
+	r.Handler.show(r.Session, r.spec, r.Args)
+	if len(e.out.Buf) > mark { // CLIENT REPLY OFF has none
+		e.replies++
+	}
+}
+
+// runHere runs a command on no keys, for a request that may wait.
+func (r *Request) runHere() {
+	switch spec := r.spec; {
 	case spec.Local != nil:
 		spec.Local(r)
 	case spec.Quick != nil && spec.Quick(r):
 	default:
 		spec.MayWait(r)
 	}
-	h.show(e.r.Session, spec, args)
-	if len(e.out.Buf) > mark { // CLIENT REPLY OFF has none
-		e.replies++
+}
+
+// publishes reports whether a command sends a message.
+func (s *Spec) publishes() bool { return s.fullName == "publish" || s.fullName == "spublish" }
+
+// mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that fails.
+func (s *Spec) mayRunAhead() bool {
+	switch s.fullName {
+	case "unwatch", "info", "role", "lastsave", "wait", "config|get", "acl|whoami", "script|load", "script|exists", "function|list",
+		"client|id", "client|getname", "client|info", "client|list":
+		return true
 	}
+	container, _, _ := strings.Cut(s.fullName, "|")
+	return container == "command" || container == "pubsub"
 }
 
 // harmless reports whether a command on no key changes nothing but the database that the next ones are for, so that it may run in a step, and more than once.
@@ -133,13 +187,15 @@ func (e *execution) step() stretchStep {
 	out := stretchStep{readOnly: true, keys: make([]object.Key, 0, len(stretch)+len(e.watched))}
 	var room [usualKeys][]byte
 	for _, q := range stretch {
-		if q.fault != "" {
+		if q.reply != nil {
 			continue
 		}
 		if n, ok := ParseInt(q.args[len(q.args)-1]); ok && q.spec.fullName == "select" && n >= 0 && n <= math.MaxUint8 {
 			db = uint8(n)
 		}
-		out.keys = appendKeys(out.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
+		if q.spec.onKeys() {
+			out.keys = appendKeys(out.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
+		}
 		out.readOnly = out.readOnly && q.spec.changesNothing()
 	}
 	var watched []resp.Watched
@@ -161,12 +217,7 @@ func (e *execution) step() stretchStep {
 		}
 		e.out.Proto = s.session.Out.Proto
 		for _, q := range stretch {
-			if q.fault != "" {
-				e.out.Error(q.fault)
-			} else {
-				s.Do(&e.out, q.spec, q.args)
-				s.showSent(q.spec, q.args)
-			}
+			s.doQueued(&e.out, q)
 			e.replies++
 		}
 		db = s.session.DB
@@ -187,6 +238,21 @@ func (e *execution) step() stretchStep {
 		}
 	}
 	return out
+}
+
+// doQueued runs a command of a transaction.
+func (s *Step) doQueued(w *resp.Writer, q queued) {
+	switch {
+	case q.reply != nil:
+		w.Raw(q.reply)
+	case q.spec.publishes():
+		s.publish(w, q.spec, q.args)
+	default:
+		s.Do(w, q.spec, q.args)
+	}
+	if q.spec != nil {
+		s.showSent(q.spec, q.args)
+	}
 }
 
 // flush runs the commands on keys that were collected, as one step.

@@ -34,7 +34,7 @@ func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool 
 	keys := names[:0]
 	plan := p.scratch.bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
 	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
-	args, mode := 0, cluster.Read
+	args, mode := 0, cluster.Read|cluster.AtOnce
 	var room [usuallyQueued]*Spec
 	specs := room[:0]
 	for _, queued := range t.Commands {
@@ -77,13 +77,12 @@ func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool 
 	for _, queued := range t.Commands {
 		all = append(all, queued...)
 	}
-	from := p.used
-	p.add(p.h.table.Find(all), all, slot, choice)
-	p.commands[from].Mode = mode | p.commands[from].Mode&cluster.Untouched
+	c := p.add(p.h.table.Find(all), all, slot, choice)
+	c.Mode = mode | c.Mode&cluster.Untouched
 	if len(keys) <= usualKeys {
-		p.commands[from].Known = appendKeys(p.scratch.keys.Take(len(keys))[:0], db, keys)
+		c.Known = appendKeys(p.scratch.keys.Take(len(keys))[:0], db, keys)
 	}
-	p.items = append(p.items, item{spec: exec, first: from, count: 1, silent: p.muted})
+	p.items = append(p.items, item{spec: exec, command: c, silent: p.muted})
 	p.ran(exec, sent)
 	return true
 }

@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"io"
+	"iter"
 	"log/slog"
 	"time"
 
@@ -29,8 +30,8 @@ type Cluster interface {
 	// Execute runs keyed commands, each at the coordinator of its slot, those of one key in order. It returns true when
 	// all are done; otherwise done is called once, later, from another goroutine.
 	Execute(batch []*cluster.Command, done func()) bool
-	// Here runs a body that only reads, on keys of any slots, if this node has all keys. Sole reports whether it has.
-	Here(body engine.Body) bool
+	// Here runs bodies that only read, on keys of any slots, and reports whether they have seen one moment. That takes a node with all keys, as Sole tells.
+	Here(bodies iter.Seq[engine.Body]) bool
 	Sole() bool
 	// Together runs a step on keys of any slots. It returns true when that is over; otherwise done is called once, later, from another goroutine.
 	Together(ctx context.Context, s *cluster.Step, done func()) bool

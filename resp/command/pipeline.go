@@ -56,12 +56,10 @@ type pipeline struct {
 // item is the reply of one command of a stretch.
 type item struct {
 	spec *Spec
-	// first and count are the commands it went to the cluster as. A count of 0 means that it is aside, from start to end.
-	first, count int
-	start, End   int
-	parts        []Part // what a command of several slots was cut into
-	proto        uint8
-	silent       bool // the client wants no reply
+	// command is what it went to the cluster as. Without one the reply is aside, from start to end.
+	command    *cluster.Command
+	start, End int
+	silent     bool // the client wants no reply
 }
 
 func newPipeline(h *Handler) *pipeline {
@@ -270,6 +268,9 @@ func prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 		Args: args, FirstKey: first, LastKey: last, Step: step, Slot: slot, Mode: spec.ModeFor(args),
 		Reply: c.Reply[:0],
 	}
+	if last > first {
+		c.Mode |= cluster.AtOnce
+	}
 }
 
 // command is a command of the cluster that is free.
@@ -287,47 +288,35 @@ func (p *pipeline) keyed(spec *Spec, args [][]byte, choice quorum.Choice) {
 	slot := object.SlotOf(args[first])
 	for i := first + step; i <= last; i += step {
 		if object.SlotOf(args[i]) != slot {
-			p.across(spec, args, choice)
+			p.set(spec, args, choice)
+			p.slow = spec
 			return
 		}
 	}
-	from := p.used
-	p.add(spec, args, slot, choice)
-	p.commands[from].Mode |= cluster.Paged
-	p.items = append(p.items, item{spec: spec, first: from, count: 1, silent: p.muted})
+	c := p.add(spec, args, slot, choice)
+	c.Mode |= cluster.Paged
+	p.items = append(p.items, item{spec: spec, command: c, silent: p.muted})
 	p.ran(spec, args)
 }
 
 // add gathers a command for the cluster.
-func (p *pipeline) add(spec *Spec, args [][]byte, slot object.Slot, choice quorum.Choice) {
+func (p *pipeline) add(spec *Spec, args [][]byte, slot object.Slot, choice quorum.Choice) *cluster.Command {
 	c := p.command()
 	prepare(c, spec, args, slot)
 	c.DB, c.Proto, c.Quorum = p.h.Cluster.Databases().Stored(p.s.DB), p.s.Out.Proto, choice
 	if p.s.Tracker != nil {
 		c.By = p.h.author(p.s)
 	}
-	if p.s.NoTouch && spec.Name != "touch" { // TOUCH is meant, as in Redis
-		c.Mode |= cluster.Untouched
-	}
+	c.Mode |= p.untouched(spec)
+	return c
 }
 
-// across gathers a command whose keys are in several slots.
-func (p *pipeline) across(spec *Spec, args [][]byte, choice quorum.Choice) {
-	switch {
-	case spec.Merge != nil && spec.Flags&WriteFlag == 0 && !p.mayReadHere(args):
-		from := p.used
-		parts := cut(spec, args)
-		for i := range parts {
-			p.add(spec, parts[i].args, parts[i].slot, choice)
-		}
-		p.items = append(p.items, item{
-			spec: spec, first: from, count: len(parts), parts: parts, proto: p.s.Out.Proto, silent: p.muted,
-		})
-		p.ran(spec, args)
-	default:
-		p.set(spec, args, choice)
-		p.slow = spec
+// untouched is the mode by which a command of the client does not count as a use of its keys, or none.
+func (p *pipeline) untouched(spec *Spec) cluster.Mode {
+	if p.s.NoTouch && spec.Name != "touch" { // TOUCH is meant, as in Redis
+		return cluster.Untouched
 	}
+	return 0
 }
 
 // open begins the reply of a local command. It goes aside when replies of keyed commands must come first.
@@ -348,7 +337,7 @@ func (p *pipeline) close(spec *Spec, mark int) {
 	p.s.Out.Buf, p.aside = p.aside, p.s.Out.Buf
 	switch last := len(p.items) - 1; {
 	case end == mark:
-	case last >= 0 && p.items[last].count == 0:
+	case last >= 0 && p.items[last].command == nil:
 		p.items[last].End = end
 	default:
 		p.items = append(p.items, item{start: mark, End: end})
@@ -394,11 +383,11 @@ func (p *pipeline) settle() bool {
 	out := &p.s.Out
 	for ; p.sent < len(p.items); p.sent++ {
 		it := &p.items[p.sent]
-		if it.count == 0 {
+		if it.command == nil {
 			out.Buf = append(out.Buf, p.aside[it.start:it.End]...)
 			continue
 		}
-		if c := p.commands[it.first]; it.parts == nil && c.Rest != nil && c.Err == nil && !it.silent {
+		if c := it.command; c.Rest != nil && c.Err == nil && !it.silent {
 			go p.sendPages(c)
 			return false
 		}
@@ -406,11 +395,7 @@ func (p *pipeline) settle() bool {
 			continue
 		}
 		mark := len(out.Buf)
-		if it.parts == nil {
-			SendReply(out, p.commands[it.first])
-		} else {
-			p.merge(it)
-		}
+		SendReply(out, it.command)
 		if len(out.Buf) > mark && out.Buf[mark] == '-' {
 			p.h.Stats.fail(it.spec, out.Buf[mark:])
 		}

@@ -1,10 +1,12 @@
 package command
 
+import "github.com/kindredkv/kindred/resp"
+
 // A command that ends a stretch waits for other clients, is a step, or runs on a goroutine of its own.
 
 // End runs the command that ended the stretch. It reports true when that is done; otherwise somebody else goes on.
 func (p *pipeline) End() bool {
-	if p.h.sendsSteps(p.s) {
+	if p.h.sendsSteps(p.s) && !p.slow.glances() {
 		if errand := p.errandOf(); errand != nil {
 			go p.sendStep(errand)
 			return false
@@ -18,8 +20,10 @@ func (p *pipeline) endHere() bool {
 	switch {
 	case p.slow.Block != nil:
 		return p.block()
-	case p.readsHere():
-		return true
+	case p.slow.glances() && p.h.Cluster.Sole():
+		return p.readsHere() || p.stepped()
+	case p.slow.glances():
+		return p.glance()
 	case p.slow.Steps:
 		return p.scripted()
 	case p.slow.inStep():
@@ -56,4 +60,10 @@ func (p *pipeline) wait() {
 	p.replied(spec, mark)
 	p.count()
 	p.goOn()
+}
+
+// mayJoin reports whether the next command of the batch may run together with that which ended the stretch, if it is of its kind.
+func (p *pipeline) mayJoin() bool {
+	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 && p.s.Tracker == nil && p.s.Replies() == resp.ReplyOn &&
+		!p.muted && p.h.public == p.h.table
 }

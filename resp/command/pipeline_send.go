@@ -44,10 +44,10 @@ const (
 
 // sendLong sends the reply of an item without a copy when it is long. It reports false when somebody else has to append it to the others.
 func (p *pipeline) sendLong(it *item) bool {
-	if it.parts != nil || it.silent {
+	if it.silent {
 		return false
 	}
-	c, out := p.commands[it.first], &p.s.Out
+	c, out := it.command, &p.s.Out
 	switch n := len(c.Reply); {
 	case n >= longReply && c.Err == nil:
 		p.s.Queue(c.Reply)
@@ -66,8 +66,8 @@ func (p *pipeline) sendLong(it *item) bool {
 // unsent is about how many bytes the replies take that are to be sent: many are not to be moved while they gather.
 func (p *pipeline) unsent() (bytes int) {
 	for i := p.sent; i < len(p.items); i++ {
-		if it := &p.items[i]; it.count == 1 && !it.silent {
-			bytes += len(p.commands[it.first].Reply)
+		if it := &p.items[i]; it.command != nil && !it.silent {
+			bytes += len(it.command.Reply)
 		}
 	}
 	return bytes
@@ -90,22 +90,4 @@ func SendReply(w *resp.Writer, c *cluster.Command) {
 		return
 	}
 	w.Raw(c.Reply)
-}
-
-// merge puts the replies of a command of several slots together. An error of any part is the reply.
-func (p *pipeline) merge(it *item) {
-	w := resp.Writer{Buf: p.s.Out.Buf, Proto: it.proto}
-	commands := p.commands[it.first : it.first+it.count]
-	failed := false
-	for i, c := range commands {
-		if failed = c.Err != nil || len(c.Reply) == 0 || c.Reply[0] == '-'; failed {
-			SendReply(&w, c)
-			break
-		}
-		it.parts[i].Reply = c.Reply
-	}
-	if !failed {
-		it.spec.Merge(&w, it.parts)
-	}
-	p.s.Out.Buf = w.Buf
 }

@@ -77,7 +77,7 @@ func (h *scriptHost) run(spec *Spec, args [][]byte) {
 	s := h.r.Step
 	switch spec.fullName {
 	case "publish", "spublish":
-		h.publish(spec, args)
+		s.publish(h.out, spec, args)
 	case "flushall", "flushdb", "swapdb":
 		if s.queued {
 			h.out.Error(errNotInTransaction)
@@ -97,14 +97,6 @@ func (h *scriptHost) run(spec *Spec, args [][]byte) {
 			h.record.add(spec, args, s.session.DB, h.out)
 		}
 	}
-}
-
-// publish has a message published when the script has taken effect. The reply is about how many clients will get it.
-func (h *scriptHost) publish(spec *Spec, args [][]byte) {
-	channels := h.r.Handler.Cluster.Channels()
-	m := (&Request{Args: copyOf(args), spec: spec}).message()
-	h.out.Int(channels.Receivers(m))
-	h.r.Step.after = append(h.r.Step.after, func() { channels.Publish(m, nil) })
 }
 
 // MayCall reports whether the user may run a command.

@@ -35,11 +35,8 @@ func (p *pipeline) scriptsBehind() (all []Request) {
 		p.singly--
 		return nil
 	}
-	if p.request.Quorum != p.s.Quorum || p.large > 0 || p.s.Tracker != nil || p.s.Replies() != resp.ReplyOn || p.h.public != p.h.table {
-		return nil
-	}
 	first := p.request
-	for p.next < len(p.batch) && len(all) < mostAtOnce && !p.paused() {
+	for len(all) < mostAtOnce && p.mayJoin() {
 		args := p.batch[p.next]
 		if spec := p.h.table.Find(args); spec == nil || !spec.Steps || p.refuse(spec, args) != "" {
 			break

@@ -67,6 +67,18 @@ func cut(spec *Spec, args [][]byte) []Part {
 // ErrBadPart is the reply when a part's reply is not of the form that its command has on every node of this version.
 const ErrBadPart = "ERR a node gave a reply of another form"
 
+// merged is the reply of a command by those of its parts. An error of any part is the reply.
+func merged(spec *Spec, parts []Part, proto uint8) []byte {
+	for _, part := range parts {
+		if part.Reply[0] == '-' || len(parts) == 1 {
+			return part.Reply
+		}
+	}
+	w := resp.Writer{Proto: proto}
+	spec.Merge(&w, parts)
+	return w.Buf
+}
+
 // MergeSum adds integers, as for DEL and EXISTS.
 func MergeSum(w *resp.Writer, parts []Part) {
 	var sum int64

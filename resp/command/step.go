@@ -74,6 +74,14 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 	}
 }
 
+// publish has a message published when the step has taken effect. The reply is about how many clients will get it.
+func (s *Step) publish(w *resp.Writer, spec *Spec, args [][]byte) {
+	channels := s.h.Cluster.Channels()
+	m := (&Request{Args: copyOf(args), spec: spec}).message()
+	w.Int(channels.Receivers(m))
+	s.after = append(s.after, func() { channels.Publish(m, nil) })
+}
+
 // StoredDB is the number that the keys of the selected database are stored under.
 func (s *Step) StoredDB() uint8 { return s.h.Cluster.Databases().Stored(s.session.DB) }
 
@@ -412,6 +420,12 @@ func (r *Request) alone(out *resp.Writer) error {
 
 // ended replies to the command that ended the stretch, when its step is over.
 func (p *pipeline) ended(r *Request, reply []byte, err error) {
+	p.reply(r, reply, err)
+	p.count()
+}
+
+// reply replies to a command that was run elsewhere.
+func (p *pipeline) reply(r *Request, reply []byte, err error) {
 	mark := len(p.s.Out.Buf)
 	if err != nil {
 		r.FailErr(err)
@@ -419,7 +433,6 @@ func (p *pipeline) ended(r *Request, reply []byte, err error) {
 		p.s.Out.Raw(reply)
 	}
 	p.replied(r.spec, mark)
-	p.count()
 }
 
 // changesNothing reports whether a command has no effect on keys.

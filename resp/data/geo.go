@@ -37,17 +37,17 @@ func GeoSpecs() []command.Spec {
 		},
 		{
 			Name: "geodist", Usage: "<key> <member1> <member2> [M|KM|FT|MI]",
-			Arity: -4, Flags: command.ReadOnly, KeyFlags: access, Since: since, Complexity: "O(1)", Mode: reads, Run: geoDist,
+			Arity: -4, Flags: command.ReadOnly, KeyFlags: access, Since: since, Complexity: "O(1)", Mode: readsCells, Run: geoDist,
 			Summary: "Returns the distance between two members of a geospatial index.",
 		},
 		{
 			Name: "geohash", Usage: "<key> [<member> ...]",
-			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: since, Mode: reads, Run: geoHash,
+			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: since, Mode: readsCells, Run: geoHash,
 			Complexity: "O(1) for each member requested.", Summary: "Returns members from a geospatial index as geohash strings.",
 		},
 		{
 			Name: "geopos", Usage: "<key> [<member> ...]",
-			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: since, Mode: reads, Run: geoPos,
+			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Since: since, Mode: readsCells, Run: geoPos,
 			Complexity: "O(1) for each member requested.", Summary: "Returns the longitude and latitude of members from a geospatial index.",
 		},
 		radius("georadius", -6, "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument",

@@ -53,7 +53,7 @@ func HashSpecs() []command.Spec {
 		},
 		{
 			Name: "hmget", Usage: "<key> <field> ...",
-			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Mode: reads, Run: hMGet,
+			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Mode: readsCells, Run: hMGet,
 			Complexity: "O(N) where N is the number of fields being requested.", Summary: "Returns the values of all fields in a hash.",
 		},
 		{

@@ -31,7 +31,7 @@ func hashExpireSpecs() []command.Spec {
 	show := func(name, summary string, show func(c *command.Call, at int64) int64) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -5, Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: linear, Since: "7.4.0",
-			Mode: reads, Run: hDeadlines(show), Summary: summary,
+			Mode: readsCells, Run: hDeadlines(show), Summary: summary,
 		}
 	}
 	return []command.Spec{

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 
@@ -31,7 +32,7 @@ func InternalSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
 		s.Name, s.Group, s.Since, s.Category = "kindred."+s.Name, "generic", command.Kindred, command.CatKeyspace|command.CatDangerous // they take encoded objects
 		if s.NumKeys == 0 {
-			s.FirstKey, s.LastKey, s.Step = 1, max(1, s.LastKey), 1
+			s.FirstKey, s.LastKey, s.Step = 1, cmp.Or(s.LastKey, 1), 1
 		}
 		return s
 	}
@@ -45,6 +46,11 @@ func InternalSpecs() []command.Spec {
 			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Complexity: "Depends on commands in the transaction", Mode: changes, Run: command.ExecInSlot, WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "EXEC of a transaction on keys of one slot.",
+		}),
+		row(command.Spec{
+			Name: "glance", Arity: -3, Flags: command.ReadOnly, LastKey: -2, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(N) with the number of keys", Mode: reads, Run: command.Glance,
+			Summary: "A step of MGET, EXISTS and TOUCH: runs the command on keys of one slot, and tells whether they have changed.",
 		}),
 		row(command.Spec{
 			Name: "version", Arity: 2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO}, Complexity: "O(1)",

@@ -60,7 +60,7 @@ func SetSpecs() []command.Spec {
 		},
 		{
 			Name: "smismember", Usage: "<key> <member> ...",
-			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: reads, Run: sMIsMember,
+			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: readsCells, Run: sMIsMember,
 			Complexity: "O(N) where N is the number of elements being checked for membership",
 			Summary:    "Determines whether multiple members belong to a set.",
 		},

@@ -12,6 +12,7 @@ import (
 // another coordinator.
 const (
 	reads      = cluster.Read | cluster.Idempotent
+	readsCells = reads | cluster.AtOnce    // several of one collection
 	Looks      = reads | cluster.Untouched // at what is no value
 	sets       = cluster.Write | cluster.Idempotent
 	changes    = cluster.Read | cluster.Write

@@ -69,7 +69,7 @@ func zsetMemberSpecs() []command.Spec {
 		},
 		{
 			Name: "zmscore", Usage: "<key> <member> ...",
-			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: reads, Run: zMScore,
+			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: readsCells, Run: zMScore,
 			Complexity: "O(N) where N is the number of members being requested.",
 			Summary:    "Returns the score of one or more members in a sorted set.",
 		},

@@ -33,7 +33,7 @@ func severalKeys(s *command.Spec) bool {
 }
 
 // Every command on several keys takes effect at once, whatever their slots: it is one command at one coordinator, or one step. Those that only read each key by
-// itself are one for each slot.
+// itself are two for each slot: the second finds that nothing has changed.
 func TestAtomicCommands(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -54,7 +54,10 @@ func TestAtomicCommands(t *testing.T) {
 				count += len(batch)
 			}
 			want := 1
-			if i == 1 && apart[name] || name == "sort_ro" { // which finds other keys by what it reads
+			switch {
+			case i == 1 && apart[name]:
+				want = 4
+			case name == "sort_ro": // which finds other keys by what it reads
 				want = 2
 			}
 			spec := n.Table().Find(batchOf(example[1])[0])

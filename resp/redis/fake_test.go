@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +93,9 @@ func (c *fakeCluster) Steps(object.Slot) bool { return true }
 
 func (c *fakeCluster) Sole() bool { return c.store.Sole() }
 
-func (c *fakeCluster) Here(body engine.Body) bool { return c.Sole() && c.store.View(body) == nil }
+func (c *fakeCluster) Here(bodies iter.Seq[engine.Body]) bool {
+	return c.Sole() && c.store.ViewAtOnce(bodies)
+}
 
 // Together runs a step in the store, each key a part.
 func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) bool {
@@ -195,7 +198,7 @@ func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 				continue
 			}
 		}
-		writes = writes || cmd.Mode&cluster.Write != 0
+		writes = writes || cmd.Mode&(cluster.Write|cluster.AtOnce) != 0
 		tasks = append(tasks, &engine.Task{Slot: cmd.Slot, Body: fakeTask{c.handler, cmd}, By: cmd.By})
 		commands = append(commands, cmd)
 	}

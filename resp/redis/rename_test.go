@@ -56,6 +56,16 @@ func TestRenamedInPipeline(t *testing.T) {
 	}
 }
 
+// QUORUM in a transaction is no way to a command that is taken away.
+func TestRenamedBehindQuorumInTransaction(t *testing.T) {
+	n := newRenamed(t, command.Rename{From: "SET", To: "put"}, command.Rename{From: "DEL", To: ""})
+	s := n.session()
+	n.run(s, "multi", "quorum w 1 -- put k 1", "quorum w 1 -- del k", "get k")
+	if got, want := fmt.Sprint(n.reply(t, s, batchOf("exec"))), "[OK ERR unknown command 'del', with args beginning with: 'k'  1]"; got != want {
+		t.Errorf("EXEC replied %s, want %s", got, want)
+	}
+}
+
 // Listings show the commands that are left, by their own names.
 func TestListingsOfRenamedCommands(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "flushall", To: ""})

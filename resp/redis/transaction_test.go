@@ -125,3 +125,20 @@ func TestTransactionThatFailsHalfway(t *testing.T) {
 		}
 	}
 }
+
+// Messages and questions between commands on keys leave a transaction one step, and have their replies in their places.
+func TestTransactionStaysOneStep(t *testing.T) {
+	for between, want := range map[string]string{
+		"publish c m": "0", "spublish c m": "0", "unwatch": "OK", "script exists 0": "[0]", "pubsub numpat": "0", "quorum r 1": "OK",
+		"quorum r 9 -- get a": "ERR", "quorum r 1 -- nope": "ERR unknown", "quorum r 1 -- publish c": "ERR wrong number",
+		"quorum r 1 -- exec": "ERR Command not allowed", "quorum r 1 -- shutdown": "ERR Command not allowed", "quorum r 1 -- client nope": "ERR unknown",
+	} {
+		n := newKeyspace(t)
+		s := n.session()
+		n.run(s, "multi", "set a 1", between, "incr b")
+		got := fmt.Sprint(n.reply(t, s, batchOf("exec")))
+		if !strings.HasPrefix(got, "[OK "+want) || !strings.HasSuffix(got, " 1]") || n.cluster.steps != 1 {
+			t.Errorf("with %s: %s in %d steps", between, got, n.cluster.steps)
+		}
+	}
+}

@@ -1,0 +1,181 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// isolation is a writer that changes many things at once, again and again, and a reader that has to find them all alike.
+type isolation struct {
+	name string
+	// write and read are pipelines. K stands for each of the keys, and V for the number of the round: see spread.
+	write, read string
+	// alike judges the words of the reader's last reply.
+	alike func(words []string) bool
+}
+
+// isolatedKeys is how many keys, or fields, change at once.
+const isolatedKeys = 24
+
+func allEqual(words []string) bool {
+	return len(words) >= isolatedKeys && len(slices.Compact(words[len(words)-isolatedKeys:])) == 1
+}
+
+func noneOrEqual(words []string) bool {
+	return len(words) <= 1 || len(words) == isolatedKeys && allEqual(words)
+}
+
+// rising reports whether no read has found an older number than the one before.
+func rising(words []string) bool {
+	number := func(word string) int {
+		n, _ := strconv.Atoi(word)
+		return n
+	}
+	return slices.IsSortedFunc(words, func(a, b string) int { return number(a) - number(b) })
+}
+
+func allOrNone(words []string) bool {
+	return words[0] == "(integer) 0" || words[0] == fmt.Sprint("(integer) ", isolatedKeys)
+}
+
+// wide is what makes the fields of a hash too many bytes for one row.
+var wide = strings.Repeat("x", 200)
+
+var isolations = []isolation{
+	{"MGET", "mset [K V]", "mget [K]", allEqual},
+	{"MGETs in a pipeline", "mset [K V]", "mget [K];get other;mget [K];mget [K]", allEqual},
+	{"EXISTS", "mset [K V];del [K]", "exists [K]", allOrNone},
+	{"TOUCH", "mset [K V];del [K]", "touch [K]", allOrNone},
+	{"SUNION", "multi;del [K];[sadd K V;]exec", "sunion [K]", func(words []string) bool { return len(words) <= 1 }},
+	{"GETs in a transaction", "mset [K V]", "multi;[get K;]exec", allEqual},
+	{"GETs of one key in a transaction", "set k V", "multi;[get k;]exec", allEqual},
+	{"HMGET", "hset h [K V" + wide + "]", "hmget h [K]", allEqual},
+	{"HGETALL", "hset h [K V" + wide + "]", "hvals h", noneOrEqual},
+	{"LRANGE", "multi;[rpush l V" + wide + ";]ltrim l -24 -1;exec", "lrange l 0 -1", noneOrEqual},
+	{"HGETs in a transaction", "hset h [K V" + wide + "]", "multi;[hget h K;]exec", allEqual},
+	{"PUBLISH in a transaction", "multi;[set K V;publish c m;]exec", "multi;mget [K];exec", allEqual},
+	{"other commands in a transaction", "multi;[set K V;unwatch;client id;script load return;]exec", "multi;mget [K];exec", allEqual},
+}
+
+// inOrder holds where one node coordinates all keys. Else the commands of a pipeline run side by side.
+var inOrder = isolation{"GET after GET", "mset [K V]", "[get K;]echo 99999", rising}
+
+// spread makes commands of a pattern. What stands in brackets is repeated for each key.
+func spread(pattern, tag string, round int) (commands [][]string) {
+	var text strings.Builder
+	for {
+		before, rest, more := strings.Cut(pattern, "[")
+		if text.WriteString(before); !more {
+			break
+		}
+		var each string
+		each, pattern, _ = strings.Cut(rest, "]")
+		for key := range isolatedKeys {
+			text.WriteString(strings.ReplaceAll(each, "K", fmt.Sprint(tag, "key", key)) + " ")
+		}
+	}
+	for line := range strings.SplitSeq(strings.ReplaceAll(text.String(), "V", fmt.Sprint(round)), ";") {
+		commands = append(commands, strings.Fields(line))
+	}
+	return commands
+}
+
+// No reader sees half of what a command or a transaction does, whatever the slots and the nodes.
+func TestNobodySeesHalf(t *testing.T) {
+	for _, nodes := range []int{1, 3, 5} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := DefaultConfig()
+				config.Nodes = nodes
+				c := newClients(t, config)
+				defer c.Close()
+				for _, i := range isolations {
+					for _, tag := range []string{"", "{tag}"} {
+						c.do(0, []string{"flushall"})
+						i.run(t, c, tag)
+					}
+				}
+				if inOrder.run(t, c, "{ordered}"); nodes == 1 {
+					inOrder.run(t, c, "any")
+				}
+			})
+		})
+	}
+}
+
+// run has the two work side by side. They meet now and then, for fake time to go on.
+func (i isolation) run(t *testing.T, c *clients, tag string) {
+	const writes, reads = 4, 12
+	meetings := 30
+	if testing.Short() {
+		meetings = 6
+	}
+	read, failed := spread(i.read, tag, 0), false
+	for meeting := 0; meeting < meetings && !failed; meeting++ {
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for round := meeting * writes; round < (meeting+1)*writes; round++ {
+				if got := c.pipeline(round%len(c.Nodes), spread(i.write, tag, round)); strings.Contains(strings.Join(got, " "), "(error)") {
+					t.Errorf("%s, keys %skey…: the writer got %q", i.name, tag, got)
+				}
+			}
+		})
+		for round := 0; round < reads && !failed; round++ {
+			got := c.pipeline(round%len(c.Nodes), read)
+			if failed = !i.alike(slices.Clone(got)); failed {
+				t.Errorf("%s, keys %skey…: the reader got %.6q", i.name, tag, got[max(0, len(got)-isolatedKeys):])
+			}
+		}
+		writer.Wait()
+	}
+}
+
+// Keys that nobody has written for a while are read in one round, and others in two. A removal counts as a write.
+func TestRoundsOfMGET(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		for _, change := range []string{"mset a 1 b 2", "del a", "pexpire b 1000000"} {
+			c.do(0, strings.Fields(change))
+			for _, want := range []int{2, 1} {
+				if got := c.rounds(1, "mget", "a", "b"); got != want {
+					t.Errorf("after %s: %d rounds, want %d", change, got, want)
+				}
+				time.Sleep(3 * time.Second) // of the bubble's fake clock
+			}
+		}
+	})
+}
+
+// rounds is how often a command has a node ask the cluster.
+func (c *clients) rounds(node int, args ...string) int {
+	s := c.session(node)
+	defer s.handler.Closed(s.Session)
+	counted := &countedCluster{Cluster: s.handler.Cluster}
+	h := command.New(command.Options{
+		Table: s.handler.Table(), Cluster: counted, Settings: s.handler.Settings, Clients: s.handler.Clients, Now: s.handler.Now, Logger: s.handler.Logger,
+	})
+	(&client{s.Session, h}).do(c.t, args...)
+	return counted.batches
+}
+
+type countedCluster struct {
+	command.Cluster
+	batches int
+}
+
+func (c *countedCluster) Execute(batch []*cluster.Command, done func()) bool {
+	c.batches++
+	return c.Cluster.Execute(batch, done)
+}
