@@ -74,6 +74,8 @@ type Session struct {
 	// Subscriber and Tracker are the handler's, too: what it knows of the client's subscriptions, and of what the client is told of changes. nil at
 	// first.
 	Subscriber, Tracker any
+	// Debugger is the handler's session for SCRIPT DEBUG, nil without one.
+	Debugger any
 
 	conn     *conn
 	replies  ReplyMode

@@ -88,6 +88,7 @@ func (h *Handler) Closed(s *resp.Session) {
 	h.unsubscribeAll(s)
 	h.endTracking(s)
 	h.endMonitor(s)
+	endDebugging(s)
 	if h.Replicas != nil {
 		h.Replicas.Closed(s)
 	}

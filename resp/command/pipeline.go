@@ -178,6 +178,9 @@ func (p *pipeline) waitPause() {
 // take gathers one command.
 func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	spec := p.h.rows(p.s).Find(args)
+	if p.s.Debugger != nil && p.debugs(spec, args) {
+		return
+	}
 	if fault := p.refuse(spec, args); fault != "" {
 		p.reject(spec, fault)
 		return

@@ -6,6 +6,10 @@ import "github.com/kindredkv/kindred/resp"
 
 // End runs the command that ended the stretch. It reports true when that is done; otherwise somebody else goes on.
 func (p *pipeline) End() bool {
+	if p.request.debugged {
+		go p.debug()
+		return false
+	}
 	if p.h.sendsSteps(p.s) && !p.slow.glances() {
 		if errand := p.errandOf(); errand != nil {
 			go p.sendStep(errand)
@@ -65,5 +69,5 @@ func (p *pipeline) wait() {
 // mayJoin reports whether the next command of the batch may run together with that which ended the stretch, if it is of its kind.
 func (p *pipeline) mayJoin() bool {
 	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 && p.s.Tracker == nil && p.s.Replies() == resp.ReplyOn &&
-		!p.muted && p.h.public == p.h.table
+		!p.muted && p.s.Debugger == nil && p.h.public == p.h.table
 }

@@ -36,6 +36,7 @@ type Request struct {
 	Step      *Step // what the command is part of; nil in most
 	queued    bool  // between MULTI and EXEC
 	shown     bool  // by MONITOR
+	debugged  bool  // it is for the debugger of scripts
 }
 
 // Spec is the command's row.

@@ -59,7 +59,7 @@ func scriptSpec() Spec {
 		Subcommands: []Spec{
 			sub(Spec{
 				Name: "debug", Arity: 3, Usage: "YES|SYNC|NO", Since: "3.2.0", Complexity: "O(1)", Local: scriptDebug,
-				Summary: "Sets the debug mode of server-side Lua scripts. There is no debugger: only NO is taken.",
+				Summary: "Has the next EVAL run under a debugger. Its changes are kept with SYNC only.",
 			}),
 			sub(Spec{
 				Name: "exists", Arity: -3, Usage: "<sha1> ...", Since: "2.6.0", Local: scriptExists,
@@ -133,18 +133,6 @@ func (r *Request) scriptArgs(noNumber string) (keys, args [][]byte, ok bool) {
 		return rest[:n], rest[n:], true
 	}
 	return nil, nil, false
-}
-
-// SCRIPT DEBUG YES|SYNC|NO
-func scriptDebug(r *Request) {
-	switch {
-	case r.Is(2, "no"):
-		r.OK()
-	case r.Is(2, "yes"), r.Is(2, "sync"):
-		r.Fail("ERR there is no debugger for scripts")
-	default:
-		r.Fail("ERR Use SCRIPT DEBUG YES/SYNC/NO")
-	}
 }
 
 // SCRIPT EXISTS sha1 [sha1 ...]

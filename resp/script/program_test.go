@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -184,5 +185,26 @@ func TestProgramsBehaveLikeRedis(t *testing.T) {
 	}
 	if fine < count/2 {
 		t.Errorf("of %d programs only %d went to their end", count, fine)
+	}
+}
+
+// Random programs do the same under a debugger, whatever it is asked at each line.
+func TestProgramsUnderTheDebugger(t *testing.T) {
+	engine := NewEngine(256 << 20)
+	p := &programs{values: values{rand.New(rand.NewPCG(seeds.Seed, 1))}}
+	for range 200 {
+		text := p.program()
+		s, err := Compile(text)
+		if err != nil {
+			continue
+		}
+		run := engine.Start()
+		_, got := run.Debug(s, &Call{Proto: 2}, func([]string) [][]byte {
+			return bytes.Fields([]byte(p.pick("s", "s", "s", "p", "p a", "t", "e {1}", "l", "b 7 -7 9", "m 0")))
+		})
+		run.Close()
+		if want := evaluate(engine, text, nil, 2); string(got) != string(want) {
+			t.Fatalf("%s\ngot  %.1000q\nwant %.1000q", text, got, want)
+		}
 	}
 }

@@ -40,8 +40,8 @@ func (w *world) openRedis() {
 		"status_reply":       redisStatusReply,
 		"set_repl":           redisSetRepl,
 		"acl_check_cmd":      w.redisMayCall,
-		"breakpoint":         func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return(lua.False) },
-		"debug":              func(*lua.Thread, []lua.Value) []lua.Value { return nil },
+		"breakpoint":         w.redisBreakpoint,
+		"debug":              w.redisDebug,
 		"replicate_commands": func(t *lua.Thread, _ []lua.Value) []lua.Value { return t.Return(lua.True) },
 	})
 	setConstants(s, t)
@@ -97,6 +97,7 @@ func (w *world) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) 
 		w.gone = true
 		t.End("the store has ended the script")
 	}
+	w.debugger.ran(command, reply)
 	r := reader{t: t, b: reply}
 	return r.value(), len(reply) > 0 && reply[0] == '-'
 }

@@ -63,13 +63,16 @@ func SHA(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// scriptChunk is what errors call the text of a script.
+const scriptChunk = "@user_script"
+
 // Compile compiles a script. The error's text is what the client is told.
 func Compile(text string) (*Script, error) {
 	flags, body, err := shebang(text)
 	if err != nil {
 		return nil, err
 	}
-	p, err := lua.Compile(body, "@user_script")
+	p, err := lua.Compile(body, scriptChunk)
 	if err != nil {
 		return nil, errors.New("ERR Error compiling script (new function): " + err.Error())
 	}

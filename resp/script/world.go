@@ -16,6 +16,8 @@ type world struct {
 	libraries map[*Library]map[string]lua.Value // the functions of those that were loaded here
 	json      jsonConfig
 
+	debugger *debugger // nil in most runs
+
 	call  *Call
 	proto uint8 // what redis.call replies in
 	gone  bool  // the host has ended the script

@@ -5,6 +5,7 @@ import "fmt"
 // generator writes the code of one function.
 type generator struct {
 	*proto
+	tracing
 	fn        *function
 	free      int // the first register that is not in use
 	line      int
@@ -14,7 +15,7 @@ type generator struct {
 }
 
 // generate compiles a function and those in it.
-func generate(fn *function, chunk string) (p *proto, err error) {
+func generate(fn *function, chunk string, traced bool) (p *proto, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			fault, ok := r.(syntaxError)
@@ -24,13 +25,14 @@ func generate(fn *function, chunk string) (p *proto, err error) {
 			err = Error{Value: String(string(fault))}
 		}
 	}()
-	return compileFunction(fn, chunk), nil
+	return compileFunction(fn, chunk, traced), nil
 }
 
-func compileFunction(fn *function, chunk string) *proto {
+func compileFunction(fn *function, chunk string, traced bool) *proto {
 	g := &generator{fn: fn, constants: map[Value]int32{}, strings: map[string]int32{}, line: fn.firstLine, proto: &proto{
 		chunk: chunk, where: chunkName(chunk), params: len(fn.params), vararg: fn.vararg, firstLine: fn.firstLine, lastLine: fn.last,
 	}}
+	g.traced = traced
 	params := fn.params
 	if fn.arg != nil {
 		params = append(params[:len(params):len(params)], fn.arg)
@@ -43,6 +45,8 @@ func compileFunction(fn *function, chunk string) *proto {
 				op = opArg
 			}
 			g.emit(instr{op: op, a: uint8(v.reg), b: uint8(v.reg)})
+		} else {
+			g.declare(v)
 		}
 		if v.captured {
 			g.emit(instr{op: opCell, a: uint8(v.reg)})
@@ -170,7 +174,7 @@ func (g *generator) into(e expr, dst int) {
 		at := g.call(e, 1)
 		g.emit(instr{op: opMove, a: d, b: uint8(at)})
 	case *functionExpr:
-		g.protos = append(g.protos, compileFunction(e.fn, g.chunk))
+		g.protos = append(g.protos, compileFunction(e.fn, g.chunk, g.traced))
 		g.emit(instr{op: opClosure, a: d, x: int32(len(g.protos) - 1)})
 	case *unaryExpr:
 		r := g.reg(e.operand)

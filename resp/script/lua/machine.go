@@ -266,6 +266,10 @@ func (t *Thread) run() {
 			case opVararg:
 				t.varargs(f, in)
 				r = t.registers(f)
+			case opTrace:
+				f.pc = pc
+				s.Trace(t, f.line())
+				r = t.registers(f)
 			case opArg:
 				r[in.a] = t.argTable(f)
 			}

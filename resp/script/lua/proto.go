@@ -58,6 +58,7 @@ const (
 	opClosure // R[a] = function x of this one
 	opVararg  // R[a...] = ..., b-1 values or, when 0, all
 	opArg     // R[a] = the table arg
+	opTrace   // a line begins, with the variables of scope x
 )
 
 // instr is an instruction.
@@ -87,7 +88,8 @@ type proto struct {
 	registers int
 	lines     []int32 // of each instruction
 	notes     []note
-	firstLine int // 0: a whole text
+	scopes    [][]*local // of a traced function: see trace.go
+	firstLine int        // 0: a whole text
 	lastLine  int
 }
 
@@ -110,12 +112,14 @@ type note struct {
 type Program struct{ main *proto }
 
 // Compile compiles a text. chunk is its name, as luaL_loadbuffer takes it: "@user_script".
-func Compile(src, chunk string) (*Program, error) {
+func Compile(src, chunk string) (*Program, error) { return compile(src, chunk, false) }
+
+func compile(src, chunk string, traced bool) (*Program, error) {
 	tree, err := parse(src, chunk)
 	if err != nil {
 		return nil, err
 	}
-	main, err := generate(tree, chunk)
+	main, err := generate(tree, chunk, traced)
 	if err != nil {
 		return nil, err
 	}

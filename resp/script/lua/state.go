@@ -10,6 +10,8 @@ type State struct {
 	Globals *Table
 	// Data belongs to the functions of the embedder.
 	Data any
+	// Trace is called ahead of each line of a program of CompileTraced.
+	Trace func(t *Thread, line int)
 
 	strings *Table // the metatable of strings
 	main    *Thread

@@ -11,6 +11,7 @@ func (g *generator) stats(body []stat) {
 
 func (g *generator) stat(s stat) {
 	g.line = s.at()
+	g.trace()
 	switch s := s.(type) {
 	case *localStat:
 		base := g.free
@@ -19,6 +20,7 @@ func (g *generator) stat(s stat) {
 		return
 	case *localFunction:
 		s.v.reg = g.alloc()
+		g.declare(s.v)
 		if !s.v.captured {
 			g.into(s.fn, s.v.reg)
 			return
@@ -63,6 +65,7 @@ func (g *generator) stat(s stat) {
 func (g *generator) bind(vars []*local, base int) {
 	for i, v := range vars {
 		v.reg = base + i
+		g.declare(v)
 		if v.captured {
 			g.emit(instr{op: opCell, a: uint8(v.reg)})
 		}

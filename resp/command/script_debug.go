@@ -1,0 +1,219 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/script"
+)
+
+// After SCRIPT DEBUG the client's next EVAL runs under a debugger, and all that the client sends from then on is for the debugger. The script holds no key
+// while it stands still. Each of its commands is a step of its own, which repeats the script's writes so far and is dropped. With SYNC the commands
+// run once more at the end, as those of a script that ran apart do.
+
+const (
+	errDebugBySHA   = "ERR Please use EVAL instead of EVALSHA for debugging"
+	errDebugInMulti = "ERR scripts are not debugged in a transaction"
+	errDebugWrites  = "ERR a script may write 1000 times under the debugger"
+	mostDebugWrites = 1000
+)
+
+var (
+	errRehearsed     = errors.New("the command was only rehearsed")
+	errDebugOutdated = errors.New("nothing was changed: a command of the script has another reply by now")
+)
+
+// debugging is a client's session with the debugger.
+type debugging struct {
+	scriptHost
+	keeps bool // what the script changes
+
+	client  Request // without a command
+	db      uint8
+	all     recording
+	writes  []recorded
+	run     *runningScript          // nil before EVAL
+	command [][]byte                // of the client, for the debugger
+	next    func() ([]string, bool) // runs the script until the debugger has lines to show
+	stop    func()
+	last    []string // and result, when the script has ended
+	result  []byte
+}
+
+// SCRIPT DEBUG YES|SYNC|NO
+func scriptDebug(r *Request) {
+	switch {
+	case r.queued:
+		r.Fail(errDebugInMulti)
+	case r.Is(2, "no"):
+		endDebugging(r.Session)
+		r.OK()
+	case r.Is(2, "yes"), r.Is(2, "sync"):
+		r.Session.Debugger = &debugging{keeps: r.Is(2, "sync")}
+		r.OK()
+	default:
+		r.Fail("ERR Use SCRIPT DEBUG YES/SYNC/NO")
+	}
+}
+
+// endDebugging ends what SCRIPT DEBUG has begun.
+func endDebugging(s *resp.Session) {
+	if d, ok := s.Debugger.(*debugging); ok && d.run != nil {
+		d.stop()
+		d.run.run.Close()
+	}
+	s.Debugger = nil
+}
+
+// debugs takes a command of a client that has sent SCRIPT DEBUG. It reports false for a command that is served as ever.
+func (p *pipeline) debugs(spec *Spec, args [][]byte) bool {
+	switch {
+	case p.s.Debugger.(*debugging).run != nil:
+		spec = p.h.table.ByName["eval"]
+	case spec == nil || !spec.Steps || spec.Name[0] != 'e' || p.refuse(spec, args) != "":
+		return false
+	case p.s.Multi:
+		p.reject(spec, errDebugInMulti)
+		return true
+	case spec.Name != "eval" && spec.Name != "eval_ro":
+		p.reject(spec, errDebugBySHA)
+		return true
+	}
+	p.set(spec, copyOf(args), p.s.Quorum)
+	p.request.shown, p.request.debugged, p.slow = true, true, spec
+	return true
+}
+
+// debug runs the command that ended the stretch, and goes on. The connection ends with the script, as that of Redis does.
+func (p *pipeline) debug() {
+	r, d := &p.request, p.s.Debugger.(*debugging)
+	p.slow, r.Ctx = nil, p.s.Context()
+	mark := len(p.s.Out.Buf)
+	if d.command = r.Args; d.run == nil {
+		d.begin(r)
+	}
+	if lines, stopped := d.resume(); stopped {
+		writeLines(r.Reply, lines)
+	} else {
+		d.end(r)
+		endDebugging(p.s)
+		p.s.Close = true
+	}
+	p.replied(r.spec, mark)
+	p.count()
+	p.goOn()
+}
+
+func writeLines(w *resp.Writer, lines []string) {
+	w.Array(len(lines))
+	for _, line := range lines {
+		w.SimpleString(line)
+	}
+}
+
+// begin makes the script of an EVAL ready. When there is none its error is the result.
+func (d *debugging) begin(r *Request) {
+	d.client, d.db = *r, r.Session.DB
+	refused := resp.Writer{Proto: r.Reply.Proto}
+	d.client.Reply = &refused
+	keys, args, ok := d.client.scriptArgs(ErrNotInteger)
+	s, err := script.Compile(string(r.Args[1]))
+	switch {
+	case !ok:
+	case err != nil:
+		refused.Error(err.Error())
+	case r.permitted(s.Flags) != "":
+		refused.Error(r.permitted(s.Flags))
+	default:
+		d.scriptHost = scriptHost{r: &d.client, out: &resp.Writer{}, readOnly: r.spec.Flags&ReadOnly != 0 || s.Flags&script.NoWrites != 0, slots: r.slotsOf(s.Flags)}
+		d.run = &runningScript{run: r.Handler.scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
+		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}
+		d.next, d.stop = iter.Pull(func(show func([]string) bool) {
+			d.last, d.result = d.run.run.Debug(s, call, func(lines []string) [][]byte {
+				if !show(lines) {
+					return nil
+				}
+				return d.command
+			})
+		})
+	}
+	d.result = refused.Buf
+}
+
+// resume runs the script until it stops, or ends. SCRIPT KILL ends it meanwhile, and so does the end of its connection.
+func (d *debugging) resume() (lines []string, stopped bool) {
+	if d.run == nil {
+		return nil, false
+	}
+	h, run := d.client.Handler, d.run.run
+	defer context.AfterFunc(d.client.Ctx, func() { run.Stop("the client is gone") })()
+	d.run.began = h.Now()
+	h.scripts.running.during(d.run, func() { lines, stopped = d.next() })
+	return lines, stopped
+}
+
+// end replies when the script has ended.
+func (d *debugging) end(r *Request) {
+	writeLines(r.Reply, append(d.last, "<endsession>"))
+	if d.keeps && d.run != nil && !d.run.run.Ended() {
+		if err := d.keep(r); err != nil {
+			r.FailErr(err)
+			return
+		}
+	}
+	r.Reply.Raw(d.result)
+}
+
+// keep has the script's commands take effect.
+func (d *debugging) keep(r *Request) error {
+	r.Handler.wrote.Store(true)
+	err := r.Atomically(nil, false, func(s *Step) {
+		if s.after = d.all.after; !d.all.again(s) {
+			s.Access.Refuse(errDebugOutdated)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return runAll(d.all.last)
+}
+
+// Call rehearses a command of the script.
+func (d *debugging) Call(args [][]byte, proto uint8) []byte {
+	var one recording
+	var db uint8
+	err := d.client.Atomically(nil, false, func(s *Step) {
+		for _, w := range d.writes {
+			s.session.DB = w.db
+			s.Do(&resp.Writer{Proto: w.proto}, w.spec, w.args)
+		}
+		one, s.session.DB = recording{}, d.db
+		d.r, d.record, d.dropped = s.request(d.out, d.client.spec, d.client.Args), &one, false
+		d.scriptHost.Call(args, proto)
+		db, one.after, one.last = s.session.DB, s.after, s.last
+		s.Access.Refuse(errRehearsed)
+	})
+	d.r = &d.client
+	writes := slices.DeleteFunc(slices.Clone(one.commands), func(c recorded) bool { return c.spec.changesNothing() })
+	switch {
+	case !errors.Is(err, errRehearsed):
+		return d.refusal(errorText(err))
+	case len(d.writes)+len(writes) > mostDebugWrites:
+		return d.refusal(errDebugWrites)
+	}
+	if d.db, d.writes = db, append(d.writes, writes...); d.keeps && len(d.all.commands)+len(d.all.after)+len(d.all.last) <= maxRecorded {
+		d.all.commands, d.all.after, d.all.last = append(d.all.commands, one.commands...), append(d.all.after, one.after...), append(d.all.last, one.last...)
+	} else if d.keeps {
+		d.run.run.Stop("the script has run too many commands for the debugger")
+	}
+	return d.out.Buf
+}
+
+func (d *debugging) refusal(text string) []byte {
+	d.out.Buf = d.out.Buf[:0]
+	d.out.Error(text)
+	return d.out.Buf
+}
