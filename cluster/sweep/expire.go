@@ -23,6 +23,8 @@ const (
 	expireBatch, expireRound = 256, 256
 	// expireQuick is how long a batch takes at most where nobody else needs the processors.
 	expireQuick = 4 * time.Millisecond
+	// shortestRest is about the least that a timer waits.
+	shortestRest = time.Millisecond
 )
 
 // Expire removes expired keys of the slots that this node coordinates, until the node stops. Keys whose coordinator does
@@ -48,15 +50,22 @@ func (w *Sweeper) expireWithin(most time.Duration) time.Duration {
 	return most
 }
 
-// expireDue goes once through all that is due. Where others need the processors it rests after each batch, for as long as the batch took.
+// expireDue goes once through all that is due. It rests after each batch, for half as long as that took: compactions follow on another processor.
+// Where others need the processors it rests for twice as long.
 func (w *Sweeper) expireDue() (err error) {
+	var owed time.Duration
 	for place := engine.DuePlace(nil); w.peers.Context().Err() == nil; {
 		begun := time.Now()
 		if place, err = w.expireSome(place); err != nil || place == nil {
 			return err
 		}
-		if took := time.Since(begun); took > expireQuick {
-			w.peers.Sleep(took)
+		took := time.Since(begun)
+		if took <= expireQuick {
+			took /= 2
+		}
+		if owed += took; owed >= shortestRest {
+			w.peers.Sleep(owed)
+			owed = 0
 		}
 	}
 	return nil
