@@ -112,6 +112,7 @@ func (s *Store) beginAppliers() {
 	s.base.WholeCells, s.base.MaxDrift = s.options.WholeCells, s.options.MaxDrift
 	s.base.Logger, s.base.MaxTaken = s.options.Logger, s.options.MaxTaken
 	s.appliers = apply.New(&s.base, s.options.Shards)
+	s.appliers.Round = s.round
 	s.keys = lookup.New(s.disk, s.cache, &s.present, s.appliers.Parts())
 	b.Keys = s.keys
 	s.views = view.New(&s.base, s.appliers, s.stop)

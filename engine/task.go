@@ -60,6 +60,13 @@ func (s *Store) Release() {
 	s.views.Release()
 }
 
+// round runs a function while the store is held.
+func (s *Store) round(f func()) {
+	s.Hold()
+	defer s.Release()
+	f()
+}
+
 // Read is Do for tasks that only read: they run in a view, and see the clock at one time.
 func (s *Store) Read(tasks []*Task, done func()) bool { return s.views.Read(tasks, done) }
 

@@ -253,3 +253,32 @@ func TestAStepLooksForEachKeyAFewTimes(t *testing.T) {
 		t.Errorf("%d keys were looked for %d times", parts, looked)
 	}
 }
+
+// Steps that come while an applier is at work share one commit.
+func TestWaitingStepsShareACommit(t *testing.T) {
+	const steps = 20
+	s := open(t, testOptions(t, disktest.NewCrashable()))
+	defer closeStore(t, s)
+	key := object.Key{Name: "counter"}
+	resume := s.appliers.Pause()
+	before := s.Stats().Batches
+	var done sync.WaitGroup
+	for range steps {
+		done.Add(1)
+		step := &Step{Tasks: []*Task{{Slot: key.Slot()}}, Part: func(object.Key) int { return 0 }}
+		step.Body = bodyFunc(func(access *Access) { access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1)) })
+		if s.Together(step, done.Done) {
+			t.Fatal("a step has run while its applier was paused")
+		}
+	}
+	resume()
+	done.Wait()
+	if commits := s.Stats().Batches - before; commits != 1 {
+		t.Errorf("%d commits", commits)
+	}
+	do(t, s, key, func(access *Access) {
+		if got := amount(access, key); got != steps {
+			t.Errorf("%d steps of %d have counted", got, steps)
+		}
+	})
+}

@@ -4,7 +4,7 @@
 // written and then shown to readers (shard.go). What a task makes of its keys is told by packages txn and batch.
 //
 //   - A task that would hold up others runs beside its applier: beside.go.
-//   - A step on keys of several slots takes their appliers over: together.go.
+//   - A step on keys of several slots takes their appliers over: together.go, and boarding.go where it has to wait.
 //   - An object that is too large for one message comes cell by cell: copy.go.
 package apply
 
@@ -21,14 +21,18 @@ import (
 
 // Appliers are those of one store. All methods may be called from any goroutine.
 type Appliers struct {
+	// Round runs a function while the store is held, so that what it submits runs together. It is set before the first step.
+	Round func(func())
+
 	base    *txn.Base
 	shards  []*shard
 	batches []*batch.Batch // theirs
 	logs    atomic.Bool    // changes of large collections are kept in the backlog
 
-	held   atomic.Int32 // Hold without Release
-	steps  Waiting[*Step]
-	joints sync.Pool // of *joint
+	held     atomic.Int32 // Hold without Release
+	steps    Waiting[*Step]
+	joints   sync.Pool // of *joint
+	boarding boarding
 
 	// room is one for each task that runs beside an applier, besides counts those that do or are about to, and returned says that one is back.
 	room     chan struct{}

@@ -55,39 +55,6 @@ func (j *joint) giveBack() {
 	j.all.joints.Put(j)
 }
 
-// start runs the steps. It returns true when that is done; otherwise another goroutine tells their submitters.
-func (j *joint) start() bool {
-	for i, sh := range j.shards {
-		if free := sh.seize(); free != nil {
-			go func() {
-				<-free
-				j.runPatiently(j.shards[i+1:])
-			}()
-			return false
-		}
-	}
-	j.run(txn.Patience)
-	j.giveBack()
-	return true
-}
-
-// runPatiently takes over the shards that the joint does not have yet, and runs the steps. One by itself may walk over any number of rows.
-func (j *joint) runPatiently(missing []*shard) {
-	for _, sh := range missing {
-		if free := sh.seize(); free != nil {
-			<-free
-		}
-	}
-	most := txn.Patience
-	if len(j.steps) == 1 {
-		most = txn.Boundless
-	}
-	j.run(most)
-	steps := slices.Clone(j.steps)
-	j.giveBack()
-	j.all.tell(steps)
-}
-
 // run runs the bodies and commits, while the shards are the joint's.
 func (j *joint) run(patience int) {
 	returned := false
