@@ -139,6 +139,10 @@ func (r *recent) beginTurn() bool {
 		return false
 	}
 	r.turning, r.turn, r.at = true, 1-r.turn, 0
+	select {
+	case <-r.full: // a second sync would follow at once, and take the store for idle
+	default:
+	}
 	return true
 }
 

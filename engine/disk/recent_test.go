@@ -162,3 +162,17 @@ func TestKilledProcess(t *testing.T) {
 		t.Errorf("the rows are %q and %q", got, cell)
 	}
 }
+
+// A turn answers all calls for a sync that the full file has made.
+func TestFullFileCallsForOneSync(t *testing.T) {
+	r := recent{fs: vfs.NewMem(), full: make(chan struct{}, 1)}
+	if err := r.begin(); err != nil {
+		t.Fatal(err)
+	}
+	r.add(make([]byte, recentBytes))
+	<-r.full
+	r.add([]byte("while the sync is about to begin"))
+	if !r.beginTurn() || len(r.full) > 0 {
+		t.Errorf("after the turn %d calls are left", len(r.full))
+	}
+}
