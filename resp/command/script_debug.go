@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"runtime/debug"
 	"slices"
 
+	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -132,6 +134,7 @@ func (d *debugging) begin(r *Request) {
 		d.run = &runningScript{run: r.Handler.scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
 		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}
 		d.next, d.stop = iter.Pull(func(show func([]string) bool) {
+			defer d.survive()
 			d.last, d.result = d.run.run.Debug(s, call, func(lines []string) [][]byte {
 				if !show(lines) {
 					return nil
@@ -141,6 +144,14 @@ func (d *debugging) begin(r *Request) {
 		})
 	}
 	d.result = refused.Buf
+}
+
+// survive keeps a fault of ours from ending the node, as the store does for the body of a step.
+func (d *debugging) survive() {
+	if fault := recover(); fault != nil {
+		d.client.Handler.Logger.Error("the debugger of scripts failed", "error", fault, "stack", string(debug.Stack()))
+		d.keeps, d.result = false, d.refusal(errorText(engine.ErrPanic))
+	}
 }
 
 // resume runs the script until it stops, or ends. SCRIPT KILL ends it meanwhile, and so does the end of its connection.
