@@ -175,8 +175,24 @@ func strongest(a, b quorum.Choice) quorum.Choice {
 type stretchStep struct {
 	keys     []object.Key
 	readOnly bool
-	body     func(*Step)
+	may      func(*Step) bool // no watched key has changed
+	commands func(*Step)
 	End      func(error) // what follows from how it has ended
+}
+
+// body runs the stretch, unless a script of it takes long.
+func (t *stretchStep) body(s *Step) {
+	if s.mayLeave = true; t.may(s) {
+		t.commands(s)
+	}
+}
+
+// finish follows a run of body. It may wait only after errSlowScript.
+func (t *stretchStep) finish(r *Request, err error) {
+	if errors.Is(err, errSlowScript) {
+		_, err = r.bodyApart(t.keys, t.readOnly, t.may, t.commands)
+	}
+	t.End(err)
 }
 
 // step makes a step of the commands on keys that were collected.
@@ -209,12 +225,13 @@ func (e *execution) step() stretchStep {
 	changed := false
 	mark, replies := len(e.out.Buf), e.replies
 	partly := replies > 0
-	out.body = func(s *Step) {
+	out.may = func(s *Step) bool {
+		changed = s.changed(watched)
+		return !changed
+	}
+	out.commands = func(s *Step) {
 		s.queued = true
 		e.out.Buf, e.replies = e.out.Buf[:mark], replies
-		if changed = s.changed(watched); changed {
-			return
-		}
 		e.out.Proto = s.session.Out.Proto
 		for _, q := range stretch {
 			s.doQueued(&e.out, q)
@@ -248,7 +265,11 @@ func (s *Step) doQueued(w *resp.Writer, q queued) {
 	case q.spec.publishes():
 		s.publish(w, q.spec, q.args)
 	default:
+		mark := len(w.Buf)
 		s.Do(w, q.spec, q.args)
+		if s.record != nil && !q.spec.Steps { // a script notes its commands itself
+			s.record.add(q.spec, q.args, s.session.DB, &resp.Writer{Buf: w.Buf[mark:], Proto: w.Proto})
+		}
 	}
 	if q.spec != nil {
 		s.showSent(q.spec, q.args)
@@ -261,7 +282,7 @@ func (e *execution) flush() {
 		return
 	}
 	s := e.step()
-	s.End(e.r.Atomically(s.keys, s.readOnly, s.body))
+	s.finish(e.r, e.r.Atomically(s.keys, s.readOnly, s.body))
 }
 
 // reply replies when all has been run.
@@ -298,16 +319,27 @@ func (p *pipeline) exec() bool {
 	s := e.step()
 	ended := func(err error) {
 		mark := len(p.s.Out.Buf)
-		s.End(err)
+		s.finish(&r, err)
 		e.reply()
 		p.replied(r.spec, mark)
 		p.count()
 	}
-	over, err := r.begin(s.keys, s.readOnly, s.body, func(err error) {
+	later := func(err error) {
 		ended(err)
 		p.goOn()
+	}
+	over, err := r.begin(s.keys, s.readOnly, s.body, func(err error) {
+		if errors.Is(err, errSlowScript) {
+			go later(err)
+		} else {
+			later(err)
+		}
 	})
-	if over {
+	switch {
+	case over && errors.Is(err, errSlowScript):
+		go later(err)
+		return false
+	case over:
 		ended(err)
 	}
 	return over

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"bytes"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/zeebo/xxh3"
@@ -11,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// A script that takes long must not keep others from its keys meanwhile. So it is ended after a moment, and begins again apart: it runs on what the
+// A script that takes long must not keep others from its keys meanwhile, nor may a transaction with one. So it is ended after a moment, and begins again apart: it runs on what the
 // store has, holds nothing, and what it does is dropped. Only its commands are noted, with their replies. When it is over they are run once
 // more, as a step. If each gets the same reply, the script would have done the same there, so what they do counts, and the result is that of the
 // script. If not, somebody has changed something, and the script begins again; after some times in the step, where it keeps others waiting.
@@ -52,7 +54,7 @@ func (c *recording) add(spec *Spec, args [][]byte, db uint8, out *resp.Writer) {
 		return
 	}
 	args = copyOf(args)
-	if at := automaticID(spec, args); at > 0 && out.Buf[0] == '$' {
+	if at := automaticID(spec, args); at > 0 && bytes.HasPrefix(out.Buf, []byte("$")) {
 		if id, _, ok := BulkOf(out.Buf); ok {
 			args[at] = append([]byte(nil), id...)
 		}
@@ -127,34 +129,46 @@ func (r *Request) try(body func(*Step)) error {
 }
 
 // apart runs a script that takes long.
-func (r *Request) apart(out *resp.Writer, last *[]*Request) error {
+func (r *Request) apart(out *resp.Writer, last *[]*Request) (err error) {
+	*last, err = r.bodyApart(r.keys(), r.spec.changesNothing(), func(*Step) bool { return true }, func(s *Step) {
+		out.Buf = out.Buf[:0]
+		s.Do(out, r.spec, r.Args)
+	})
+	return err
+}
+
+// bodyApart runs a body that has such a script. may is asked in the step that counts, and has it do nothing by false. last is what the script has left for its end.
+func (r *Request) bodyApart(keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step)) (last []*Request, err error) {
 	for range triesApart {
 		record := &recording{}
 		err := r.try(func(s *Step) {
 			*record = recording{} // a body that walks far begins again
 			s.record = record
-			out.Buf = out.Buf[:0]
-			s.Do(out, r.spec, r.Args)
-			record.keys, record.after, record.last = append(r.keys(), s.missed...), s.after, s.last
+			body(s)
+			record.keys, record.after, record.last = slices.Concat(keys, s.missed), s.after, s.last
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if err = r.Atomically(record.keys, r.spec.changesNothing(), func(s *Step) {
+		if err = r.Atomically(record.keys, readOnly, func(s *Step) {
+			if !may(s) {
+				return
+			}
 			if !record.again(s) {
 				s.Access.Refuse(errOvertaken)
 			}
-			s.after = record.after
-			*last = record.last
+			s.after, last = record.after, record.last
 		}); !errors.Is(err, errOvertaken) {
-			return err
+			return last, err
 		}
 	}
-	return r.Atomically(r.keys(), r.spec.changesNothing(), func(s *Step) {
-		out.Buf = out.Buf[:0]
-		s.Do(out, r.spec, r.Args)
-		*last = s.last
+	err = r.Atomically(keys, readOnly, func(s *Step) {
+		if may(s) {
+			body(s)
+		}
+		last = s.last
 	})
+	return last, err
 }
 
 // runAll runs the commands that a script has left for its end, up to the first that fails.

@@ -293,3 +293,31 @@ func TestInfoTellsOfScripts(t *testing.T) {
 		t.Error("scripts are left")
 	}
 }
+
+// A transaction whose script takes long holds nobody up. It takes effect at once in the end, unless it is killed or a watched key has changed.
+func TestTransactionWithALongScript(t *testing.T) {
+	const script = `eval 'while not redis.call("get", "go") do end return redis.call("incr", "n")' 0`
+	for _, c := range []struct{ meanwhile, reply, n string }{
+		{"set go 1", "[1 2 3]", "3"},
+		{"mset go 1 n 10", "[11 12 13]", "13"},
+		{"mset go 1 watched 1", "{}", "{}"},
+		{"script kill", "ERR " + command.ErrScriptKilled, "{}"},
+	} {
+		n := newKeyspace(t)
+		s, other := n.session(), n.session()
+		n.run(s, "watch watched", "multi", "incr n", script, "incr n")
+		replied := make(chan string)
+		go func() { replied <- fmt.Sprint(n.reply(t, s, batchOf("exec"))) }()
+		for apart := false; !apart; { // the write waits while the script is in its step
+			n.run(other, "del n")
+			running := n.RunningScripts() > 0
+			n.run(other, "del n")
+			apart = running && n.RunningScripts() > 0
+		}
+		n.run(other, c.meanwhile)
+		if got := <-replied; !strings.HasPrefix(got, c.reply) {
+			t.Errorf("after %s EXEC replies %s, want %s", c.meanwhile, got, c.reply)
+		}
+		n.expect(t, other, "get n", c.n)
+	}
+}
