@@ -114,14 +114,16 @@ func TestFullDisk(t *testing.T) {
 	// Others take what is left, and the node starts again all the same.
 	takeRest(t, filepath.Join(disk, "more"))
 	c.stop()
+	takeRest(t, filepath.Join(disk, "yet more")) // what the stop has given back
 	c = start()
-	awaitMembers(t, a, b, c)
-	if !nearlyFull(c) {
+	// The log tells, and not INFO: the store may have made room by now, from logs and tables that it needs no more.
+	if !strings.Contains(problems(c), "the disk is nearly full") {
 		t.Error("a full disk is not noticed at the start")
 	}
+	awaitMembers(t, a, b, c)
 	write(20)
 
-	for _, name := range []string{"balloon", "more"} {
+	for _, name := range []string{"balloon", "more", "yet more"} {
 		if err := os.Remove(filepath.Join(disk, name)); err != nil {
 			t.Fatal(err)
 		}
