@@ -425,6 +425,7 @@ func TestSetPeers(t *testing.T) {
 		if r := a.ask("b", []byte("moved"), 0); r.Err != nil {
 			t.Errorf("after the move: %v\n%s", r.Err, &a.log)
 		}
+		synctest.Wait() // the reply may come before the writer has counted the request
 		if s := a.Stats(); len(s) != 1 || s[0].Address != "c:1" || s[0].Calls != 1 || s[0].Replies != 1 || !s[0].Up || s[0].BytesOut == 0 {
 			t.Errorf("stats %+v", s)
 		}
