@@ -295,6 +295,7 @@ func (n *Node) peerUp(id string) {
 	peer := ring.NodeID(id)
 	n.guard.AskLineage(peer) // before anything else is asked
 	n.lead.Up(peer)
+	n.coordinator.PeerFound(id)
 	n.coordinator.TellOvertaken(peer)
 	n.coordinator.PeersChanged()
 	n.guard.Accepted(id)

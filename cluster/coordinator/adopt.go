@@ -27,6 +27,9 @@ func (l *claim) adopt(item *claimed) error {
 		}
 	}
 	if item.answer != once.Held {
+		if holders == 1 && !c.stillHolds(item.held[0], command) {
+			return errAgain
+		}
 		c.apply(&engine.Task{Slot: command.Slot, Body: adopted{item}, Behind: true})
 	}
 	if slices.Contains(primaries, c.Self) {
@@ -89,6 +92,16 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 	m.Slot, m.Body = key.Slot(), m
 	c.apply(&m.Task)
 	return m.Err == nil
+}
+
+// stillHolds asks a store once more whether it holds the effect of a command. It may have taken that back before it gave its keys away.
+func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
+	key := command.Key(command.FirstKey)
+	holds := make(chan bool, 1)
+	c.call(place{id, key}, KindClaim, &message{b: appendMark(appendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
+		holds <- err == nil && len(reply) > 0 && once.Answer(reply[0]) == once.Held
+	})
+	return <-holds
 }
 
 // apply has this store run a task, and waits for it.

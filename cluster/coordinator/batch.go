@@ -238,6 +238,7 @@ func (b *batch) ran() {
 		case o.finished:
 		case o.Err != nil:
 			b.c.once.Forget(o.mark)
+			o.unrun()
 			o.fail(errorOf(o.Err))
 		case o.late:
 			o.fail(ErrLate)
@@ -246,7 +247,7 @@ func (b *batch) ran() {
 	b.repair()
 	switch {
 	case !b.writes:
-		b.finish()
+		b.finishReads()
 	case b.step != nil:
 		b.entrust()
 	default:

@@ -70,7 +70,7 @@ func (b *batch) entrust() {
 			continue
 		}
 		for j := range o.Changes {
-			b.c.addChange(m, &o.Changes[j], nil, o.owners()...)
+			b.c.addChange(m, &o.Changes[j], effect{}, o.owners()...)
 		}
 		keepers = b.addKeepers(keepers, o)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/once"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -142,7 +143,7 @@ func (c *Coordinator) pushDeltas(at place, seen causal.Context, done func(error)
 	var payload message
 	size := 0
 	for _, delta := range deltas {
-		payload.delta(at.key, delta)
+		payload.change(at.key, c.maker(at, delta), formDelta, delta)
 		size += len(delta)
 	}
 	c.Stats.CaughtUp.Add(uint64(len(deltas)))
@@ -180,7 +181,8 @@ func (c *Coordinator) pushWhole(at place, done func(error)) {
 		}
 		c.Stats.Refills.Add(1)
 		var payload message
-		payload.object(at.key, encoding)
+		c.unshared.Untell(at.key, string(at.peer))
+		payload.change(at.key, effect{riders: c.riders(at, encoding, once.Mark{})}, formObject, encoding)
 		c.call(at, KindReplicate, &payload, wholeTimeouts*c.Settings().Timeout, func(reply []byte, err error) {
 			if err == nil && (len(reply) != 1 || !Has(reply[0])) {
 				err = errNotTaken

@@ -43,6 +43,7 @@ type claimed struct {
 	free    []ring.NodeID // stores that do not
 	later   bool          // some store knows of a later attempt
 	unsure  bool          // some store holds the effect and may take it back
+	undone  bool          // some store has taken it back
 	unheard int           // stores that may hold the effect, and have not answered
 	owed    int           // those of them that were asked
 }
@@ -185,7 +186,7 @@ func (c *Coordinator) isGone(id ring.NodeID) bool {
 	if at, ok := c.lost.Load(string(id)); ok {
 		lost = at.(time.Time)
 	}
-	return time.Since(lost) >= rememberEffects
+	return !lost.IsZero() && time.Since(lost) >= rememberEffects // a connection ends before PeerLost is called
 }
 
 // claimPatience is how many times longer than for a read stores are waited for: a store that is passed over may hold the effect.
@@ -214,7 +215,7 @@ func (l *claim) answered(id ring.NodeID, items []int, reply transport.Reply, wai
 		case answer == once.Unsure:
 			item.unsure = true
 		default:
-			item.free = append(item.free, id)
+			item.free, item.undone = append(item.free, id), item.undone || answer == once.Undone
 		}
 	}
 	l.mu.Unlock()
@@ -261,9 +262,11 @@ func (l *claim) settle() {
 		}
 		item := &l.items[i]
 		i++
-		if item.answer == once.Held && l.c.unsure.doubts(command.Key(command.FirstKey)) {
-			item.answer, item.unsure = once.Unsure, true
+		if item.answer == once.Held && l.c.mayTakeBack(command.Key(command.FirstKey), command.Mark) {
+			item.answer = once.Unsure
 		}
+		item.unsure = item.unsure || item.answer == once.Unsure
+		item.undone = item.undone || item.answer == once.Undone
 		err := error(nil)
 		switch {
 		case item.unsure && len(item.held) == 0:
@@ -277,6 +280,8 @@ func (l *claim) settle() {
 			err, late[command.Slot] = ErrLate, true
 		case item.unheard > mostUnheard && len(l.fallbacks(table, command)) > 0 && !mutant.ClaimsWithoutAnswers:
 			err = errAgain
+		case item.undone && item.unheard > 0:
+			err = errAgain // the store that is left out may hold what the other has taken back
 		case item.owed > 0 && len(item.free) < l.consulted(table, command):
 			err = errAgain // the command could ask too few others what they hold
 		default:
@@ -311,10 +316,15 @@ func (l *claim) consulted(table *ring.Table, command *Command) int {
 	return need
 }
 
+// mayTakeBack reports whether the effect of a command that this store holds may have to go.
+func (c *Coordinator) mayTakeBack(key object.Key, mark once.Mark) bool {
+	return c.unsure.doubts(key) || c.unshared.Concerns(key, mark)
+}
+
 // promise asks this store for a command on some keys.
 func (c *Coordinator) promise(keys iter.Seq[object.Key], mark once.Mark, now int64) (once.Answer, []byte) {
 	answer, reply := c.once.Claim(mark, now)
-	if answer == once.Free && mark.Attempt > 0 {
+	if (answer == once.Free || answer == once.Undone) && mark.Attempt > 0 {
 		for key := range keys {
 			c.overtaken.note(key)
 		}
@@ -325,15 +335,20 @@ func (c *Coordinator) promise(keys iter.Seq[object.Key], mark once.Mark, now int
 // servedClaim is one command that another coordinator asks for.
 type servedClaim struct {
 	engine.Task
-	key    object.Key
-	mark   once.Mark
-	c      *Coordinator
-	answer once.Answer
-	reply  []byte
+	key      object.Key
+	mark     once.Mark
+	c        *Coordinator
+	answer   once.Answer
+	reply    []byte
+	reserves bool // the asker holds the effect
 }
 
 // Run asks this store.
 func (s *servedClaim) Run(access *engine.Access) {
+	if s.reserves {
+		s.answer = s.c.once.Reserve(s.mark, access.Now())
+		return
+	}
 	s.answer, s.reply = s.c.promise(s.Keys, s.mark, access.Now())
 }
 
@@ -346,7 +361,7 @@ func (c *Coordinator) serveClaim(request *transport.Request) error {
 	var all []*servedClaim
 	var tasks []*engine.Task
 	for len(r.b) > 0 {
-		s := &servedClaim{key: r.key(), mark: r.mark(), c: c}
+		s := &servedClaim{key: r.key(), mark: r.mark(), c: c, reserves: request.Kind == KindReserve}
 		s.Slot, s.Body, s.Behind = s.key.Slot(), s, true // a change of the command on another key may be under way
 		all, tasks = append(all, s), append(tasks, &s.Task)
 	}
@@ -360,7 +375,7 @@ func (c *Coordinator) serveClaim(request *transport.Request) error {
 				request.Respond(StatusRefused)
 				return
 			}
-			if s.answer == once.Held && c.unsure.doubts(s.key) || s.answer == once.Free && s.mark.Attempt > 0 && c.hasLeftover(s.key) {
+			if s.answer == once.Held && c.mayTakeBack(s.key, s.mark) || s.answer == once.Free && s.mark.Attempt > 0 && c.hasLeftover(s.key) {
 				s.answer = once.Unsure
 			}
 			reply = append(reply, byte(s.answer))

@@ -57,6 +57,8 @@ type Peers interface {
 	Marks(id string) bool
 	// MarksHints reports whether, besides, the hints that it gets and gives carry their marks.
 	MarksHints(id string) bool
+	// TakesRiders reports whether it understands objects that name several marked commands, and reservations.
+	TakesRiders(id string) bool
 	// KeepsBundles reports whether it keeps the changes of steps for other nodes.
 	KeepsBundles(id string) bool
 	// TakesPatches reports whether it understands changes of parts of strings.
@@ -108,10 +110,11 @@ type Coordinator struct {
 	Stats    Stats
 	outbox   outbox
 	hedger   hedger
-	lost     sync.Map // when peers were last lost, by id: times
+	lost     sync.Map // when peers were last lost, by id: times, the zero one for a peer that was found since
 	kept     kept
 	gaps     gaps
 	once     *once.Table
+	unshared once.Unshared
 	unsure   unsure
 	refusals refusals
 	turns    turns.Table

@@ -24,10 +24,11 @@ var errGap = errors.New("the replica lacks what the change builds on")
 
 // gapsOf is what a replica needs again of one delivery.
 type gapsOf struct {
-	op    *op // the last command concerned, and what it is in
-	last  *delivery
-	small *delivery // of whole objects
-	large []*delivery
+	op     *op // the last command concerned, and what it is in
+	last   *delivery
+	small  *delivery // of whole objects
+	large  []*delivery
+	untold untold
 }
 
 // again has a change sent to the replica once more. It reports false when there is no time left for that. b.mu is held. The changes of
@@ -35,36 +36,33 @@ type gapsOf struct {
 func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
 	b := d.b
 	b.c.Stats.DeltaGaps.Add(1)
-	_, small := item.change.Encoding()
+	encoding, small := item.change.Encoding()
 	var to *delivery
 	switch {
 	case g.op == item.op:
 		to = g.last
-	case small:
+	case small && item.gaps < maxGaps:
 		if g.small == nil {
 			g.small = b.newDelivery(d.peer, d.ring)
 		}
 		to = g.small
-	case !b.mayReplace() || item.gaps == maxGaps:
+	case !b.mayReplace() || item.gaps >= maxGaps:
 		b.c.touch(d.peer, item.change.Key)
 		return false
 	default:
 		to = b.newDelivery(d.peer, d.ring)
 		g.large = append(g.large, to)
 	}
-	b.c.addWhole(&to.message, item.change, item.op.effect(d.peer), d.peer)
-	to.items = append(to.items, item)
+	if small {
+		g.untold.note(b.c, d.peer, item.change.Key)
+		item.riders, item.whole = item.op.riders(d.peer, item.change.Key, encoding), true
+	}
+	if to == g.small {
+		item.gaps++
+	}
+	to.add(item)
 	g.op, g.last = item.op, to
 	return true
-}
-
-// addWhole appends the object of a change, or the delta of a large one.
-func (c *Coordinator) addWhole(m *message, change *engine.Change, by *effect, to ring.NodeID) {
-	if encoding, ok := change.Encoding(); ok {
-		m.change(change.Key, by, formObject, encoding)
-		return
-	}
-	c.addChange(m, change, by, to)
 }
 
 // send sends it, or has it wait.
@@ -216,8 +214,7 @@ func (b *batch) holdBack(d *delivery) *delivery {
 			part = rest
 		}
 		for _, item := range d.items[from:to] {
-			b.c.addChange(&part.message, item.change, item.op.effect(d.peer), d.peer)
-			part.items = append(part.items, item)
+			part.add(item)
 		}
 		from = to
 	}

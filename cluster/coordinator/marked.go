@@ -22,38 +22,39 @@ const (
 
 // effect is what a marked command has done: its changes travel with it.
 type effect struct {
-	mark  once.Mark
-	reply []byte // empty when it is too long to be sent along
+	mark   once.Mark
+	reply  []byte       // empty when it is too long to be sent along
+	riders *once.Riders // nil for none; with them the mark may be the zero one
 }
 
 // longestReply is the length up to which a reply travels with the changes.
 const longestReply = 16 << 10
 
-// known is the reply, nil when it was not sent along.
-func (e *effect) known() []byte {
-	if len(e.reply) == 0 {
+// known is a reply, nil when it was not sent along.
+func known(reply []byte) []byte {
+	if len(reply) == 0 {
 		return nil
 	}
-	return e.reply
+	return reply
 }
 
 // again reports whether other nodes were asked to run the command before.
 func (c *Command) again() bool { return c.Mark.Marked() && c.Mark.Attempt > 0 }
 
-// effect is what a replica is told of the command with its changes; nil when there is nothing to tell.
-func (o *op) effect(peer ring.NodeID) *effect {
+// effect is what a replica is told of the command with a change.
+func (o *op) effect(peer ring.NodeID, riders *once.Riders) effect {
 	if !o.mark.Marked() || !o.b.c.Peers.Marks(string(peer)) {
-		return nil
+		return effect{riders: riders}
 	}
-	return &effect{o.mark, o.shortReply()}
+	return effect{o.mark, o.shortReply(), riders}
 }
 
 // hinted is what a fallback is told with its hint.
-func (o *op) hinted(peer ring.NodeID) *effect {
+func (o *op) hinted(peer ring.NodeID, riders *once.Riders) effect {
 	if !o.b.c.Peers.MarksHints(string(peer)) {
-		return nil
+		return effect{}
 	}
-	return o.effect(peer)
+	return o.effect(peer, riders)
 }
 
 func (o *op) shortReply() []byte {
@@ -79,5 +80,6 @@ func (o *op) mayBegin() bool {
 func (o *op) note(access *engine.Access) {
 	if o.mark.Marked() && access.Refused() == nil {
 		o.b.c.once.Note(o.mark, o.shortReply(), access.Now())
+		o.unshare(access)
 	}
 }

@@ -21,7 +21,7 @@ func markedChange(attempt uint8) []byte {
 	mark := sampleMark
 	mark.Attempt = attempt
 	var m message
-	m.change(key, &effect{mark, []byte(":1\r\n")}, formObject, object.Append(nil, o))
+	m.change(key, effect{mark: mark, reply: []byte(":1\r\n")}, formObject, object.Append(nil, o))
 	return bytes.Join(m.parts(nil), nil)
 }
 
@@ -31,8 +31,20 @@ func markedHint(attempt uint8) []byte {
 	mark := sampleMark
 	mark.Attempt = attempt
 	return joined(func(m *message) {
-		m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), &effect{mark, []byte(":1\r\n")})
+		m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{mark: mark, reply: []byte(":1\r\n")})
 	})
+}
+
+// ridden is a replicate request of a command without a mark, whose object brings attempt 0 along.
+func ridden(riders once.Riders) []byte {
+	key, o, _ := sampleChange()
+	return joined(func(m *message) { m.change(key, effect{riders: &riders}, formObject, object.Append(nil, o)) })
+}
+
+// riddenHint is a request to keep that object.
+func riddenHint(riders once.Riders) []byte {
+	key, o, _ := sampleChange()
+	return joined(func(m *message) { m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{riders: &riders}) })
 }
 
 func claimOf(attempt uint8) []byte {
@@ -45,6 +57,8 @@ func claimOf(attempt uint8) []byte {
 // TestAReplicaTakesOneAttempt: what a replica says to the coordinators of two attempts depends on which of them comes first.
 func TestAReplicaTakesOneAttempt(t *testing.T) {
 	held := appendBytes([]byte{byte(once.Held)}, []byte(":1\r\n"))
+	rider, told := once.Riders{Effects: []once.Effect{{Mark: sampleMark, Reply: []byte(":1\r\n")}}}, once.Riders{After: sampleMark}
+	free := []byte{byte(once.Free)}
 	type step struct {
 		kind uint8
 		b    []byte
@@ -60,6 +74,19 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 		"the change is to be kept for another": {
 			{KindHint, markedHint(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held}, {KindHint, markedHint(1), []byte{replicaVoid}},
 		},
+		"the change rides with another": {{KindReplicate, ridden(rider), []byte{replicaHas}}, {KindClaim, claimOf(1), held}},
+		"it rides with a hint":          {{KindHint, riddenHint(rider), []byte{replicaHas}}, {KindClaim, claimOf(1), held}},
+		"it rides behind the claim":     {{KindClaim, claimOf(1), free}, {KindReplicate, ridden(rider), []byte{replicaRefuse}}, {KindHint, riddenHint(rider), []byte{replicaRefuse}}},
+		"the message with its mark is lost": {
+			{KindReplicate, ridden(told), []byte{replicaGap}}, {KindHint, riddenHint(told), []byte{replicaGap}},
+			{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReplicate, ridden(told), []byte{replicaHas}},
+		},
+		"the command is reserved": {
+			{KindReserve, claimOf(0), free}, {KindClaim, claimOf(1), []byte{byte(once.Unsure)}}, {KindReplicate, markedChange(1), []byte{replicaVoid}},
+			{KindReplicate, markedChange(0), []byte{replicaHas}},
+		},
+		"it is reserved behind the claim":          {{KindClaim, claimOf(1), free}, {KindReserve, claimOf(0), []byte{byte(once.Later)}}},
+		"it is reserved behind an earlier attempt": {{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReserve, claimOf(1), []byte{byte(once.Later)}}},
 		"it comes behind the claim": {
 			{KindClaim, claimOf(1), []byte{byte(once.Free)}}, {KindHint, markedHint(0), []byte{replicaVoid}}, {KindHint, markedHint(1), []byte{replicaHas}},
 		},
@@ -201,9 +228,13 @@ func FuzzServeMarked(f *testing.F) {
 	f.Add(uint8(2), markedChange(0))
 	f.Add(uint8(3), markedHint(0))
 	f.Add(uint8(1), binary.AppendUvarint(nil, 1<<40))
+	riders := once.Riders{After: sampleMark, Effects: []once.Effect{{Mark: sampleMark, Reply: []byte("+OK\r\n")}}}
+	f.Add(uint8(2), ridden(riders))
+	f.Add(uint8(3), riddenHint(riders))
+	f.Add(uint8(4), claimOf(0))
 	c := newCaller(f)
 	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
-		kinds := []uint8{KindRunMarked, KindClaim, KindReplicate, KindHint}
+		kinds := []uint8{KindRunMarked, KindClaim, KindReplicate, KindHint, KindReserve}
 		if r := c.ask(t, kinds[int(kind)%len(kinds)], b); r.Status > StatusLate {
 			t.Errorf("the status is %d", r.Status)
 		}

@@ -33,15 +33,17 @@ func (m *message) bytes(p []byte) {
 }
 
 // object appends a change as the whole object, as appendReplicateItem does.
-func (m *message) object(key object.Key, encoding []byte) { m.change(key, nil, formObject, encoding) }
+func (m *message) object(key object.Key, encoding []byte) {
+	m.change(key, effect{}, formObject, encoding)
+}
 
-// delta appends a change as its delta.
-func (m *message) delta(key object.Key, delta []byte) { m.change(key, nil, formDelta, delta) }
-
-// change appends a change in one of its forms. by is the marked command that has made it, nil for none.
-func (m *message) change(key object.Key, by *effect, form byte, encoding []byte) {
+// change appends a change in one of its forms. by is the marked command that has made it, if any.
+func (m *message) change(key object.Key, by effect, form byte, encoding []byte) {
 	m.b = appendKey(m.b, key)
-	if by != nil {
+	if by.riders != nil {
+		m.b = appendRiders(append(m.b, formRiders), by.riders)
+	}
+	if by.mark.Marked() {
 		m.b = appendBytes(appendMark(append(m.b, formMarked), by.mark), by.reply)
 	}
 	m.b = append(m.b, form)

@@ -48,6 +48,8 @@ type op struct {
 	late     bool          // it did not run, for another node may have been asked meanwhile
 	void     bool          // a replica has another attempt at the command take effect
 	held     bool          // another replica holds the changes
+	unshared bool          // they are noted as held by this store alone
+	rehinted int           // how often a fallback has got them once more
 	lone     bool          // this store alone may acknowledge them
 	noted    *events.Entry // what the command did to keys; nil for nothing
 }
@@ -58,6 +60,7 @@ type op struct {
 func (o *op) Run(access *engine.Access) {
 	if o.began {
 		o.command.Reply = o.command.Reply[:o.replied]
+		o.unrun()
 	}
 	o.began, o.replied = true, len(o.command.Reply)
 	if o.late = !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.late }); o.late {

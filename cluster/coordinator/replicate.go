@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/once"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -27,9 +28,11 @@ type delivery struct {
 type deliveryItem struct {
 	op     *op
 	change *engine.Change
+	riders *once.Riders
 	// now and coming say in which tallies the replica's confirmation counts.
 	now, coming bool
-	gaps        int // how often the replica has had one
+	whole       bool // the object is sent, though there may be a delta
+	gaps        int  // how often the replica has had one
 }
 
 func (d *delivery) clear() {
@@ -224,9 +227,21 @@ func (o *op) addressTo(deliveries []*delivery, id ring.NodeID, what deliveryItem
 		d = o.b.newDelivery(id, version)
 		deliveries = append(deliveries, d)
 	}
-	o.b.c.addChange(&d.message, what.change, what.op.effect(id), id)
-	d.items = append(d.items, what)
+	what.riders = o.ridersOf(id, what.change)
+	d.add(what)
 	return deliveries
+}
+
+// add adds a change to the request.
+func (d *delivery) add(item deliveryItem) {
+	by := item.op.effect(d.peer, item.riders)
+	if item.whole {
+		encoding, _ := item.change.Encoding()
+		d.message.change(item.change.Key, by, formObject, encoding)
+	} else {
+		d.b.c.addChange(&d.message, item.change, by, d.peer)
+	}
+	d.items = append(d.items, item)
 }
 
 func (b *batch) newDelivery(peer ring.NodeID, version uint64) *delivery {
@@ -255,11 +270,11 @@ func (d *delivery) received(r *reader, err error) {
 		if status == replicaGap && has && !gaps.again(d, item) {
 			status = replicaRefuse
 		}
-		if status == replicaVoid {
+		if status == replicaVoid || status == replicaRefuse && err == nil {
 			b.c.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
-			if !o.void {
-				o.distrust()
-			}
+		}
+		if status == replicaVoid && !o.void {
+			o.distrust()
 		}
 		has, full = has && status == replicaHas, full || status == replicaFull
 		if i+1 < len(d.items) && d.items[i+1].op == o {
@@ -268,7 +283,9 @@ func (d *delivery) received(r *reader, err error) {
 		counted, unkept := has, err != nil || full
 		short = short || full
 		has, full = true, false
-		o.held = o.held || counted
+		if counted {
+			o.hold()
+		}
 		if o.finished || gaps.op == o || o.table.Version() != d.ring || anew && o.outdated() {
 			continue
 		}

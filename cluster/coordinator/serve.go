@@ -65,7 +65,7 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 			err = c.serveRun(request, request.Payload, time.Time{}, false)
 		case KindRunSoon, KindRunMarked:
 			err = c.serveRunSoon(request)
-		case KindClaim:
+		case KindClaim, KindReserve:
 			err = c.serveClaim(request)
 		case KindOvertaken:
 			err = c.serveOvertaken(request)
@@ -164,9 +164,7 @@ func (w *served) done() {
 				in := &w.changes[j]
 				if in.Err != nil {
 					w.c.refused(in.Err, in.key, in.context())
-					if in.once != nil {
-						in.once.Forget(in.by.mark)
-					}
+					in.forget()
 				}
 				w.reply = append(w.reply, in.status())
 				continue
@@ -176,7 +174,7 @@ func (w *served) done() {
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.c.respond(r.request, status, w.reply)
+		w.c.show(r.request, status, w.reply, w.shown(r))
 		w.sent()
 	}
 	w.recycle()
@@ -213,14 +211,12 @@ type incoming struct {
 	delta   *object.Delta
 	encoded []byte // delta's
 	gap     bool
-	by      effect      // the marked command that has made it
-	once    *once.Table // nil when it is none
-	void    bool        // another attempt at it takes effect here
+	vote
 }
 
 // Run merges the change.
 func (i *incoming) Run(access *engine.Access) {
-	if i.void = i.once != nil && !i.once.Admits(i.by.mark) && !mutant.TakesOvertaken; i.void {
+	if !i.admits() && !mutant.TakesOvertaken {
 		return
 	}
 	if i.delta != nil {
@@ -228,8 +224,8 @@ func (i *incoming) Run(access *engine.Access) {
 	} else {
 		access.Merge(i.key, i.object)
 	}
-	if i.once != nil && !i.gap && access.Refused() == nil {
-		i.once.Note(i.by.mark, i.by.known(), access.Now())
+	if !i.gap {
+		i.note(access)
 	}
 }
 
@@ -250,8 +246,8 @@ func (i *incoming) status() byte {
 		return replicaFull
 	case i.Err != nil:
 		return replicaRefuse
-	case i.void:
-		return replicaVoid
+	case i.no != replicaHas:
+		return i.no
 	case i.gap:
 		return replicaGap
 	default:
@@ -269,9 +265,7 @@ func (w *served) replicate(request *transport.Request) error {
 			w.changes = w.changes[:from]
 			return err
 		}
-		if in.by.mark.Marked() {
-			in.once = w.c.once
-		}
+		in.begin(w.c.once)
 		w.changes = append(w.changes, in)
 	}
 	if len(w.changes) == from {
@@ -284,6 +278,10 @@ func (w *served) replicate(request *transport.Request) error {
 // change reads what a change brings.
 func (r *reader) change(in *incoming) (err error) {
 	form := r.byte()
+	if form == formRiders {
+		in.by.riders = r.riders()
+		form = r.byte()
+	}
 	if form == formMarked {
 		in.by.mark, in.by.reply = r.mark(), r.bytes()
 		form = r.byte()

@@ -93,7 +93,7 @@ func (w *served) compare() {
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.c.respond(r.request, status, w.reply)
+		w.c.show(r.request, status, w.reply, w.shown(&r))
 		w.sent()
 	}
 }
@@ -127,6 +127,7 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 	}
 	c.running.start(func() {
 		var reply []byte
+		var all []shown
 		for _, i := range items {
 			var err error
 			if reply, err = c.appendFetched(reply, i.key, i.seen); err != nil {
@@ -134,8 +135,11 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 				request.Respond(StatusRefused)
 				return
 			}
+			if own, _ := c.Store.Peek(i.key); own != nil && c.unshared.Has(i.key) {
+				all = append(all, shown{i.key, own.Context}) // which covers what was read
+			}
 		}
-		c.respond(request, StatusOK, reply)
+		c.show(request, StatusOK, reply, all)
 	})
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kindredkv/kindred/cluster/once"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -21,14 +20,12 @@ type keeping struct {
 	object  *object.Object
 	primary bool // this node is a primary of the slot itself: what it gets is its own
 	full    bool
-	by      effect      // the marked command that has made it
-	once    *once.Table // nil when it is none
-	void    bool        // another attempt at it takes effect here
+	vote
 }
 
 // Run keeps the change.
 func (k *keeping) Run(access *engine.Access) {
-	if k.void = k.once != nil && !k.once.Admits(k.by.mark) && !mutant.KeepsOvertakenHints; k.void {
+	if !k.admits() && !mutant.KeepsOvertakenHints {
 		return
 	}
 	if k.primary {
@@ -36,8 +33,8 @@ func (k *keeping) Run(access *engine.Access) {
 	} else {
 		k.full = !access.KeepHint(k.key, k.owners, k.object)
 	}
-	if k.once != nil && !k.full && access.Refused() == nil {
-		k.once.Note(k.by.mark, k.by.known(), access.Now())
+	if !k.full {
+		k.note(access)
 	}
 }
 
@@ -50,8 +47,8 @@ func (k *keeping) status() byte {
 		return replicaFull
 	case k.Err != nil:
 		return replicaRefuse
-	case k.void:
-		return replicaVoid
+	case k.no != replicaHas:
+		return k.no
 	case k.full:
 		return replicaFull
 	default:
@@ -70,16 +67,14 @@ func (c *Coordinator) serveHint(request *transport.Request) error {
 	for i, k := range all {
 		k.Slot, k.Body = k.key.Slot(), k
 		k.primary = slices.Contains(table.Primaries(k.Slot), c.Self)
-		if k.by.mark.Marked() {
-			k.once = c.once
-		}
+		k.begin(c.once)
 		tasks[i] = &k.Task
 	}
 	respond := func() {
 		reply := make([]byte, len(all))
 		for i, k := range all {
-			if k.Err != nil && k.once != nil {
-				k.once.Forget(k.by.mark)
+			if k.Err != nil {
+				k.forget()
 			}
 			if k.Err != nil && k.primary {
 				c.refused(k.Err, k.key, k.object.Context)
@@ -97,10 +92,13 @@ func (c *Coordinator) serveHint(request *transport.Request) error {
 }
 
 // A hint request is a list of changes: key, owners, and the whole object. Of a marked command 0 comes before the number of owners, with the mark and
-// the reply.
-func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by *effect) {
+// the reply. hintRiders and the riders come before both.
+func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by effect) {
 	m.b = appendKey(m.b, key)
-	if by != nil {
+	if by.riders != nil {
+		m.b = appendRiders(append(m.b, hintRiders), by.riders)
+	}
+	if by.mark.Marked() {
 		m.b = appendBytes(appendMark(append(m.b, 0), by.mark), by.reply)
 	}
 	m.b = append(m.b, byte(len(owners)))
@@ -109,6 +107,9 @@ func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by
 	}
 	m.bytes(encoding)
 }
+
+// hintRiders is more than a hint has owners.
+const hintRiders = 255
 
 func decodeHints(b []byte) (all []*keeping, err error) {
 	r := reader{b: b}
@@ -129,6 +130,10 @@ func decodeHints(b []byte) (all []*keeping, err error) {
 func (r *reader) keeping() (*keeping, error) {
 	k := &keeping{key: r.key()}
 	n := int(r.byte())
+	if n == hintRiders {
+		k.by.riders = r.riders()
+		n = int(r.byte())
+	}
 	if !r.failed && n == 0 {
 		k.by.mark, k.by.reply = r.mark(), r.bytes()
 		n = int(r.byte())

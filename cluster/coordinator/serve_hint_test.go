@@ -93,5 +93,5 @@ func FuzzDecodeHintQueries(f *testing.F) {
 }
 
 func hintItem(key object.Key, owners []ring.NodeID, encoding []byte) []byte {
-	return joined(func(m *message) { m.hint(key, owners, encoding, nil) })
+	return joined(func(m *message) { m.hint(key, owners, encoding, effect{}) })
 }

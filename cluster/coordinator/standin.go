@@ -29,9 +29,8 @@ type hinting struct {
 }
 
 type hintingItem struct {
-	op      *op
-	owners  []ring.NodeID
-	changes int
+	op     *op
+	owners []ring.NodeID
 	// now and coming say in which tallies the fallback counts: those of its owners.
 	now, coming bool
 }
@@ -165,16 +164,17 @@ func (o *op) addHint(hintings []*hinting, id ring.NodeID, owners []ring.NodeID) 
 		o.b.hintings = append(o.b.hintings, hintings[i])
 	}
 	h := hintings[i]
-	item := hintingItem{op: o, owners: owners, changes: len(o.Changes)}
+	item := hintingItem{op: o, owners: owners}
 	for _, owner := range owners {
 		item.now = item.now || slices.Contains(o.primaries, owner)
 		item.coming = item.coming || slices.Contains(o.future, owner)
 	}
 	for j := range o.Changes {
-		h.message.hint(o.Changes[j].Key, owners, wholes[j], o.hinted(id))
+		key := o.Changes[j].Key
+		h.message.hint(key, owners, wholes[j], o.hinted(id, o.riders(id, key, wholes[j])))
 	}
 	h.items = append(h.items, item)
-	h.changes += item.changes
+	h.changes += len(o.Changes)
 	if item.now {
 		o.tally.Asked()
 	}
@@ -216,22 +216,23 @@ func (h *hinting) received(r *reader, err error) {
 	last := false
 	var hintings []*hinting
 	var renewed []*delivery
+	var untold untold
 	anew := errors.Is(err, errOtherRing) && b.mayReplace()
 	for _, item := range h.items {
 		o := item.op
-		kept := err == nil
-		for i := 0; i < item.changes && err == nil; i++ {
-			status := r.byte()
-			if status == replicaVoid && !o.void {
-				o.distrust()
-			}
-			kept = status == replicaHas && kept
+		kept, gap := false, false
+		if err == nil {
+			kept, gap = h.statuses(r, o, &untold)
 		}
-		o.held = o.held || kept
 		if o.finished || o.table.Version() != h.ring || anew && o.outdated() {
 			continue
 		}
-		if !kept && !h.replaced && b.mayReplace() {
+		switch {
+		case kept || !b.mayReplace():
+		case gap && o.rehinted < maxGaps:
+			o.rehinted++
+			hintings = o.addHint(hintings, h.peer, item.owners)
+		case !h.replaced:
 			hintings = o.replace(hintings, item.owners)
 		}
 		if item.now {
@@ -255,6 +256,26 @@ func (h *hinting) received(r *reader, err error) {
 		b.finish()
 	}
 	b.unref()
+}
+
+// statuses reads what the fallback says to the changes of a command: whether it has kept all, and whether it has missed some riders. mu is held.
+func (h *hinting) statuses(r *reader, o *op, untold *untold) (kept, gap bool) {
+	kept = true
+	for i := range o.Changes {
+		status := r.byte()
+		if status == replicaVoid && !o.void {
+			o.distrust()
+		}
+		if status == replicaGap {
+			gap = true
+			untold.note(h.b.c, h.peer, o.Changes[i].Key)
+		}
+		kept = kept && status == replicaHas
+	}
+	if kept {
+		o.hold()
+	}
+	return kept, gap
 }
 
 // flows reports whether large changes are still on their way to some store. None of them is late then, nor before as much time has

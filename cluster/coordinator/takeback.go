@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ func (b *batch) takeBack() {
 	for i := range b.ops {
 		o := &b.ops[i]
 		if !o.mark.Marked() || o.held || o.lone || !o.void && !o.failed {
+			o.unrun()
 			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
 		}
 		for j := range o.Changes {
@@ -46,7 +48,10 @@ func (b *batch) takeBack() {
 	c := b.c
 	c.running.start(func() {
 		for i := range open {
+			key, mark := open[i].key, open[i].mark
 			c.settleOpen(&open[i])
+			c.unshared.Settle(key, mark)
+			time.AfterFunc(2*rememberEffects, func() { c.unshared.Expire(key, mark) })
 		}
 		c.unsure.end(d)
 	})
@@ -74,7 +79,7 @@ func (c *Coordinator) settleOpen(r *regret) {
 }
 
 // askLater asks the other replicas whether a later attempt at the command takes effect. One answer suffices where all but this store are
-// needed for an acknowledgement, as with two of three.
+// needed for an acknowledgement, as with two of three. A replica that knows of none reserves the command: repair brings it the change without the mark.
 func (c *Coordinator) askLater(r *regret) (later, known bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -83,8 +88,12 @@ func (c *Coordinator) askLater(r *regret) (later, known bool) {
 			continue
 		}
 		m := message{b: appendMark(appendKey(nil, r.key), r.mark)}
+		kind := KindClaim
+		if c.Peers.TakesRiders(string(id)) {
+			kind = KindReserve
+		}
 		all.Add(1)
-		c.call(place{id, r.key}, KindClaim, &m, c.Settings().Timeout, func(reply []byte, err error) {
+		c.call(place{id, r.key}, kind, &m, c.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
 			mu.Lock()
 			defer mu.Unlock()
@@ -218,13 +227,31 @@ type retaking struct {
 
 // Run is described with Access.Retake.
 func (r *retaking) Run(access *engine.Access) {
-	if r.lone = r.until == 0 && r.c.lone.missing(r.c.Store.Node(), r.Slot, r.mark, access.Raw(r.key), r.theirs); r.lone {
+	own := access.Raw(r.key)
+	if r.lone = r.until == 0 && r.c.lone.missing(r.c.Store.Node(), r.Slot, r.mark, own, r.theirs); r.lone {
 		return
 	}
-	if r.taken = access.Retake(r.key, r.theirs, r.c.Store.Node(), r.until); r.taken {
-		r.c.once.Forget(r.mark)
+	had := slices.Clone(contextOf(own))
+	if r.taken = access.Retake(r.key, r.theirs, r.c.Store.Node(), r.until); !r.taken {
+		return
+	}
+	c, key := r.c, r.key
+	undone := c.unshared.TakeBack(key, had, contextOf(r.theirs)) // what was changed on top goes with it
+	for _, mark := range undone {
+		c.once.Undo(mark)
+	}
+	c.once.Undo(r.mark)
+	if len(undone) > 0 {
+		time.AfterFunc(c.Settings().Timeout, func() { c.unshared.Expire(key, undone...) })
 	}
 }
 
 // Keys is the key.
 func (r *retaking) Keys(yield func(object.Key) bool) { yield(r.key) }
+
+func contextOf(o *object.Object) causal.Context {
+	if o == nil {
+		return nil
+	}
+	return o.Context
+}

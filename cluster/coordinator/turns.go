@@ -150,6 +150,9 @@ func (c *Coordinator) TakeTurn(id turns.ID, keys []object.Key, come func()) bool
 // EndTurn ends the turn of a step, or its waiting.
 func (c *Coordinator) EndTurn(id turns.ID) { c.turns.End(id) }
 
+// PeerFound notes that a node has a connection.
+func (c *Coordinator) PeerFound(id string) { c.lost.Store(id, time.Time{}) }
+
 // PeerLost ends the turns of a node's steps, notes when it was lost, and brings what it may not have brought.
 func (c *Coordinator) PeerLost(id string) {
 	c.turns.EndOf(id)

@@ -45,6 +45,8 @@ const (
 	// KindBundle has a node keep the changes of a step: a number, and items as those of KindReplicate. Without items the keeping ends. Peers know it from
 	// transport.VersionBundles on.
 	KindBundle uint8 = 66
+	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Peers know it from transport.VersionRiders on.
+	KindReserve uint8 = 68
 )
 
 // The status of a reply.
@@ -168,14 +170,15 @@ func decodeContext(b []byte) (causal.Context, error) {
 const (
 	formObject = 0
 	formDelta  = 1
-	formMarked = 2 // the mark of the command follows, and its reply, then one of the other forms
+	formMarked = 2 // the mark of the command follows, and its reply, then one of the forms above
+	formRiders = 3 // riders follow, then one of the forms above
 )
 
 // A replicate reply has one byte for each change in turn.
 const (
 	replicaHas    = 0 // the replica covers the change now
-	replicaGap    = 1 // it needs the whole object
-	replicaRefuse = 2 // its store failed, or it refuses the time
+	replicaGap    = 1 // it needs the whole object, with all its riders
+	replicaRefuse = 2 // its store failed, or it refuses the time or a rider
 	replicaFull   = 3 // it has no room: its hints take as much as they may, or its disk is nearly full
 	replicaVoid   = 4 // another attempt at the command takes effect there
 )
@@ -190,7 +193,7 @@ func appendReplicateItem(b []byte, key object.Key, encoding, delta []byte) []byt
 }
 
 // changeOf appends what brings another replica an edit, of which the engine has always given the one or the other.
-func (m *message) changeOf(c *engine.Change, by *effect) {
+func (m *message) changeOf(c *engine.Change, by effect) {
 	if c.Delta != nil {
 		m.change(c.Key, by, formDelta, c.Delta)
 		return
@@ -203,7 +206,7 @@ func (m *message) changeOf(c *engine.Change, by *effect) {
 }
 
 // addChange appends what brings some replicas an edit. Where one of them does not understand a change of parts of a string, it is the whole string.
-func (c *Coordinator) addChange(m *message, change *engine.Change, by *effect, to ...ring.NodeID) {
+func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to ...ring.NodeID) {
 	takes := func(id ring.NodeID) bool { return id == c.Self || c.Peers.TakesPatches(string(id)) }
 	if change.Patched && slices.ContainsFunc(to, func(id ring.NodeID) bool { return !takes(id) }) {
 		if whole, err := c.Store.WholeEncoding(change.Key); err == nil {

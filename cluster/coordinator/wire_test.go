@@ -121,7 +121,7 @@ func decodeRun(b []byte) ([]*Command, error) {
 
 // decodeReplicate reads the changes of a replicate request.
 func decodeReplicate(b []byte) ([]incoming, error) {
-	w := &served{}
+	w := &served{c: &Coordinator{}}
 	if err := w.replicate(&transport.Request{Payload: b}); err != nil {
 		return nil, err
 	}

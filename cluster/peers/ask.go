@@ -69,6 +69,9 @@ func (p *Peers) Marks(id string) bool { return p.Speaks(id, transport.VersionMar
 // MarksHints reports whether, besides, the hints that it gets and gives carry their marks.
 func (p *Peers) MarksHints(id string) bool { return p.Speaks(id, transport.VersionHintMarks) }
 
+// TakesRiders reports whether it understands objects that name several marked commands, and reservations.
+func (p *Peers) TakesRiders(id string) bool { return p.Speaks(id, transport.VersionRiders) }
+
 // KeepsBundles reports whether it keeps the changes of steps for other nodes.
 func (p *Peers) KeepsBundles(id string) bool { return p.Speaks(id, transport.VersionBundles) }
 

@@ -30,7 +30,7 @@ const (
 // Protocol versions that this build speaks. Whatever changes what either end sends makes another one.
 const (
 	minVersion uint8 = 4
-	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead, VersionSteps)
+	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead, VersionSteps, VersionRiders)
 )
 
 const (
@@ -60,6 +60,8 @@ const (
 	VersionLead uint8 = 17
 	// VersionSteps is that from which on they run the steps of each other's clients, as errands.
 	VersionSteps uint8 = 18
+	// VersionRiders is that from which on a whole object names all marked commands that it brings: see package once.
+	VersionRiders uint8 = 19
 )
 
 // handshaker authenticates connections in the name of a node.

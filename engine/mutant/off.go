@@ -37,6 +37,12 @@ const (
 	ShowsDoubtful = false
 	// KeepsOvertakenHints: a fallback keeps the changes of an attempt although it has promised a later one not to.
 	KeepsOvertakenHints = false
+	// HidesRiders: a whole object brings the changes of other commands without their marks.
+	HidesRiders = false
+	// ShowsUnshared: another coordinator is answered with a change that no other store holds.
+	ShowsUnshared = false
+	// ReadsUnshared: so is a client.
+	ReadsUnshared = false
 	// ClaimsPrimariesOnly: the coordinator of a further attempt does not ask fallbacks.
 	ClaimsPrimariesOnly = false
 	// ClaimsWithoutAnswers: it goes on although stores that may hold the effect have not answered.

@@ -225,6 +225,12 @@ type Room struct {
 // Decode reads an object. Its names and payloads share memory with b, which must not change afterwards.
 func Decode(b []byte) (*Object, error) { return DecodeIn(nil, b) }
 
+// ContextOf is the context in the encoding of an object, nil when that has none.
+func ContextOf(encoding []byte) causal.Context {
+	context, _, _ := causal.DecodeContext(nil, encoding)
+	return context
+}
+
 // DecodeIn is Decode into room, which the object occupies for as long as anybody looks at it; into a new one when room is
 // nil.
 func DecodeIn(room *Room, b []byte) (*Object, error) {

@@ -1,0 +1,110 @@
+package clustertest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+)
+
+// Clients of all nodes count on one key while links break. Each increment takes effect once, though the changes of others are on top of it, and no
+// client is shown one that is taken back.
+func TestOnceOverFlakyLinks(t *testing.T) {
+	rounds := 150
+	if testing.Short() {
+		rounds = 10
+	}
+	for _, nodes := range []int{3, 4} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				config := DefaultConfig()
+				config.Nodes = nodes
+				c := newClients(t, config)
+				defer c.Close()
+				for round := range rounds {
+					c.countOverFlakyLinks(t, round)
+				}
+			})
+		})
+	}
+}
+
+// countOverFlakyLinks is one round. Each increment is another bit, so a sum tells which have taken effect.
+func (c *clients) countOverFlakyLinks(t *testing.T, round int) {
+	const each = 6
+	rng := rand.New(rand.NewPCG(uint64(round), 0))
+	key := fmt.Sprint("k", round)
+	var all sync.WaitGroup
+	sessions := make([]counting, len(c.Nodes))
+	for i := range sessions {
+		own := rand.New(rand.NewPCG(uint64(round), uint64(1+i)))
+		all.Go(func() { sessions[i].count(t, c.session(i), key, 2*each*i, each, own) })
+	}
+	c.shake(rng)
+	all.Wait()
+	sum := c.settledSum(t, key)
+	var sent, acknowledged, seen int64
+	for _, s := range sessions {
+		sent, acknowledged, seen = sent|s.sent, acknowledged|s.acknowledged, seen|s.seen
+	}
+	if twice, lost, undone := sum&^sent, acknowledged&^sum, seen&^sum; twice|lost|undone != 0 {
+		t.Errorf("round %d: twice %x, acknowledged and lost %x, seen and taken back %x", round, twice>>1, lost, undone)
+	}
+}
+
+// settledSum is what a counter has when no replica has anything to take back any more. Until then such a replica does not answer.
+func (c *clients) settledSum(t *testing.T, key string) int64 {
+	var reply string
+	for range 10 {
+		time.Sleep(2 * c.config.Settings.Timeout)
+		reply = c.do(0, []string{"QUORUM", "R", "3", "--", "GET", key})[0]
+		if sum, err := strconv.ParseInt(reply, 10, 64); err == nil || reply == "(nil)" {
+			return sum
+		}
+	}
+	t.Fatalf("GET %s: %s", key, reply)
+	return 0
+}
+
+// shake gives each link another delay, and breaks some for moments.
+func (c *clients) shake(rng *rand.Rand) {
+	host := func() string { return c.Nodes[rng.IntN(len(c.Nodes))].Host }
+	for range 12 {
+		c.Net.SetDelay(host(), host(), time.Duration(rng.IntN(30))*time.Millisecond)
+		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
+		if from, to := host(), host(); from != to {
+			c.Net.Cut(from, to, memnet.Reset)
+			c.Net.Heal(from, to)
+		}
+	}
+}
+
+// counting is what one client has added to a counter and was told, as bits of the sum.
+type counting struct {
+	sent, acknowledged, seen int64
+}
+
+// count adds every second bit from the first on, and reads in between. The bits left out show what is added twice.
+func (s *counting) count(t *testing.T, session *client, key string, first, n int, rng *rand.Rand) {
+	for i := range n {
+		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
+		bit := int64(1) << (first + 2*i)
+		s.sent |= bit
+		r := strconv.Itoa(1 + rng.IntN(2))
+		if reply := session.do(t, "QUORUM", "R", r, "--", "INCRBY", key, fmt.Sprint(bit)); strings.HasPrefix(reply[0], "(integer)") {
+			s.acknowledged |= bit
+		}
+		begun := time.Now()
+		seen, err := strconv.ParseInt(session.do(t, "GET", key)[0], 10, 64)
+		if err != nil || time.Since(begun) >= DefaultConfig().Settings.Timeout/2 {
+			continue // a node that is cut off goes on with what it has
+		}
+		s.seen |= seen
+	}
+}
