@@ -27,7 +27,7 @@ func TestOnceOverFlakyLinks(t *testing.T) {
 				config.Nodes = nodes
 				c := newClients(t, config)
 				defer c.Close()
-				for round := range rounds {
+				for round := 0; round < rounds && !t.Failed(); round++ {
 					c.countOverFlakyLinks(t, round)
 				}
 			})

@@ -33,7 +33,7 @@ const (
 	TakesOvertaken = false
 	// KeepsOvertaken: a coordinator keeps the changes that other stores have refused for a later attempt.
 	KeepsOvertaken = false
-	// ShowsDoubtful: keys of commands that another node may have run are shown before that is settled.
+	// ShowsDoubtful: keys of commands that another node may have run are shown before that is settled. It includes ShowsUnshared and ReadsUnshared.
 	ShowsDoubtful = false
 	// KeepsOvertakenHints: a fallback keeps the changes of an attempt although it has promised a later one not to.
 	KeepsOvertakenHints = false

@@ -33,8 +33,8 @@ var (
 	ShowsDoubtful           = broken == "shows-doubtful"
 	KeepsOvertakenHints     = broken == "keeps-overtaken-hints"
 	HidesRiders             = broken == "hides-riders"
-	ShowsUnshared           = broken == "shows-unshared"
-	ReadsUnshared           = broken == "reads-unshared"
+	ShowsUnshared           = broken == "shows-unshared" || ShowsDoubtful
+	ReadsUnshared           = broken == "reads-unshared" || ShowsDoubtful
 	ClaimsPrimariesOnly     = broken == "claims-primaries-only"
 	ClaimsWithoutAnswers    = broken == "claims-without-answers"
 	LeavesAttempts          = broken == "leaves-attempts"
