@@ -130,6 +130,24 @@ func (r *Rows) near(name object.CellName) (object.Cell, bool) {
 	return object.Cell{Name: name, Versions: versions}, len(versions) > 0
 }
 
+// Beside is the name of the row next to one that has gone, where that is known without a walk.
+func (r *Rows) Beside(gone object.CellName, back bool) (next object.CellName, known bool) {
+	if r.fresh || len(r.cuts) > 0 {
+		return "", false
+	}
+	if next, known = r.batch.Runs.Beside(r.Generation, gone, back); !known {
+		return "", false
+	}
+	r.Changes.Ascend(min(gone, next), func(name object.CellName, _ []causal.Version) bool {
+		known = name == gone || name > max(gone, next) // else the batch has changed the row, or one before it
+		return name == gone && !back
+	})
+	if known {
+		r.met = next
+	}
+	return next, known
+}
+
 // Draw is a random element among those that the batch has not changed, nil when none was found so.
 func (r *Rows) Draw(k object.Kind, of *object.Outline) *object.Cell {
 	if r.fresh {

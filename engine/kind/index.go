@@ -117,7 +117,8 @@ func Derive(rows LocalRows, known *object.KindCount, name object.CellName, befor
 	x := index{rows, kind}
 	if was {
 		if kind == object.ZSet {
-			rows.Remove(x.name(from))
+			name = x.name(from)
+			rows.Remove(name)
 		}
 		rows.Count(kind, string(from), false)
 	}
@@ -134,7 +135,7 @@ func Derive(rows LocalRows, known *object.KindCount, name object.CellName, befor
 		widen(known, to)
 	}
 	if was {
-		x.narrow(known, from)
+		x.narrow(known, from, name)
 	}
 }
 
@@ -158,15 +159,38 @@ func isBehind(s string, spot Spot) bool {
 	return len(s) == len(spot)+1 && s[len(spot)] == 0 && s[:len(spot)] == string(spot)
 }
 
-// narrow finds the first or last element anew when it has gone.
-func (x index) narrow(known *object.KindCount, gone Spot) {
+// neighbors are rows that may know the name of the row next to one that has gone, above it or with back below.
+type neighbors interface {
+	Beside(gone object.CellName, back bool) (next object.CellName, known bool)
+}
+
+// beside is the spot next to a row that has gone, where that takes no walk.
+func (x index) beside(gone object.CellName, back bool) (Spot, bool) {
+	if rows, ok := x.rows.(neighbors); ok {
+		if next, known := rows.Beside(gone, back); known {
+			return SpotOfRow(x.kind, next)
+		}
+	}
+	return "", false
+}
+
+// narrow finds the first or last element anew when it has gone. row is the name of the row that told its spot.
+func (x index) narrow(known *object.KindCount, gone Spot, row object.CellName) {
 	switch {
 	case string(gone) == known.Low:
+		if s, ok := x.beside(row, false); ok {
+			known.Low = string(s)
+			return
+		}
 		x.walk(gone, func(s Spot) bool {
 			known.Low = string(s)
 			return false
 		})
 	case isBehind(known.High, gone):
+		if s, ok := x.beside(row, true); ok {
+			known.High = behind(s)
+			return
+		}
 		x.back(gone, func(s Spot) bool {
 			known.High = behind(s)
 			return false

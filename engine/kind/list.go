@@ -209,8 +209,35 @@ func RemoveItem(e *object.Edit, spot Spot) bool {
 
 // Pop removes up to n elements from an end of a list, and returns their values in the order in which they go.
 func Pop(e *object.Edit, side Side, n int64) (values [][]byte) {
+	if n == 1 {
+		if it, name, ok := knownEnd(e.Object(), side); ok {
+			values = [][]byte{bytes.Clone(it.Value())}
+			e.Remove(name)
+			return values
+		}
+	}
 	take(e, side, n, func(it Item) { values = append(values, bytes.Clone(it.Value())) })
 	return values
+}
+
+// knownEnd is the element at an end of a list of several in rows, where the header tells its name.
+func knownEnd(o *object.Object, side Side) (it Item, name object.CellName, ok bool) {
+	if o == nil || o.Outline == nil || len(o.Outline.Changed) > 0 {
+		return Item{}, "", false
+	}
+	known := o.Outline.Known(object.List)
+	if known == nil || known.Elements < 2 || known.Low == "" || known.High == "" {
+		return Item{}, "", false
+	}
+	spot := Spot(known.Low)
+	if side == Right {
+		if spot = Spot(known.High[:len(known.High)-1]); !isBehind(known.High, spot) {
+			return Item{}, "", false
+		}
+	}
+	name = listName(spot)
+	c := o.Cell(name)
+	return Item{spot, c}, name, c != nil
 }
 
 // take removes up to n elements from an end of a list, after a look at each.

@@ -354,6 +354,28 @@ func (s *Applier) Stored(g row.Generation, name object.CellName) (versions []cau
 	return nil, false
 }
 
+// Beside is the name of the row next to a name, above it or with back below. It is false where no run tells of that row.
+func (s *Applier) Beside(g row.Generation, name object.CellName, back bool) (next object.CellName, known bool) {
+	if s.of[g.At] == nil {
+		return "", false
+	}
+	step := func(other object.CellName, _ []causal.Version) bool {
+		next, known = other, other != name
+		return !known
+	}
+	for _, r := range s.noted(g).runs {
+		if !r.covers(name) {
+			continue
+		}
+		if r.idle, r.back = 0, back; back {
+			r.rows.Descend(name, step)
+		} else {
+			r.rows.Ascend(name, step)
+		}
+	}
+	return next, known
+}
+
 // Follow brings the runs up to date with what a batch has committed.
 func (s *Applier) Follow(c *Change) {
 	for _, g := range c.Dropped {
