@@ -242,6 +242,8 @@ func (b *batch) ran() {
 			o.fail(errorOf(o.Err))
 		case o.late:
 			o.fail(ErrLate)
+		case o.wasSole():
+			o.finished = true
 		}
 	}
 	b.repair()

@@ -181,6 +181,16 @@ func (o *op) counts(primaries []ring.NodeID) bool {
 	return slices.Contains(primaries, self) || o.StandsFor != nil && slices.Contains(o.fallbacks, self)
 }
 
+// wasSole reports whether the store had no others when the command ran, whatever the ring is by now.
+func (o *op) wasSole() bool {
+	for i := range o.Changes {
+		if o.Changes[i].Sole {
+			return true
+		}
+	}
+	return false
+}
+
 // asks reports whether other replicas must be consulted before the command runs.
 func (o *op) asks() bool { return !o.finished && o.consults }
 

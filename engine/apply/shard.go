@@ -294,10 +294,16 @@ func (sh *shard) take(t *Task, out *txn.Outcome) {
 		}
 	}
 	base, logs := sh.all.base, sh.all.logs.Load()
+	sole := !logs && base.Sole()
 	for i := range out.Edits {
 		e := &out.Edits[i]
 		o := e.Result(base, sh.batch)
-		c := e.Change(base)
+		var c txn.Change
+		if sole {
+			c = e.SoleChange(base)
+		} else {
+			c = e.Change(base)
+		}
 		if o.Outline != nil && logs {
 			sh.batch.Log(backlog.Entry{Key: e.Key, Dot: e.Edit.Dot(), Delta: c.Delta})
 		}

@@ -15,6 +15,8 @@ type Change struct {
 	Delta []byte
 	// Patched says that the delta tells what became of parts of a string.
 	Patched bool
+	// Sole says that the change cannot be sent, and need not be: the store was sole, so a store that joins is filled with it.
+	Sole bool
 
 	record  cache.Record // the key's after the batch, which may hold later changes too
 	whole   []byte       // the encoding of the object, where record does not have it and there is no delta
@@ -26,7 +28,7 @@ type Change struct {
 // string in blocks. Of that it keeps what the delta would be for: all of it is of this batch.
 func (c *Change) Settle() {
 	p := c.pending
-	if c.edited && c.Delta == nil && (p.Object.Outline != nil || lookup.IsShort(p.Record)) {
+	if c.edited && !c.Sole && c.Delta == nil && (p.Object.Outline != nil || lookup.IsShort(p.Record)) {
 		c.whole = p.Whole()
 	}
 	c.record, c.pending = p.Record, nil

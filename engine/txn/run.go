@@ -175,6 +175,14 @@ func (e *Edited) Change(base *Base) Change {
 	return c
 }
 
+// SoleChange is Change for a store that is sole, and keeps no backlog. It spares the delta of a collection in rows.
+func (e *Edited) SoleChange(base *Base) Change {
+	if e.result.Outline == nil {
+		return e.Change(base)
+	}
+	return Change{Key: e.Key, edited: true, Sole: true}
+}
+
 // Put makes the result part of a batch.
 func (e *Edited) Put(in *batch.Batch, by uint64) *batch.Key {
 	return in.Put(e.Key, e.result, e.room, by)
