@@ -108,3 +108,27 @@ func (s *counting) count(t *testing.T, session *client, key string, first, n int
 		s.seen |= seen
 	}
 }
+
+// A read waits while only one store holds a change of its key. That ends with the acknowledgement, whichever keys the write names.
+func TestReadsDoNotWaitForAcknowledgedWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		for _, write := range []string{
+			"SADD {k}a m", "SUNIONSTORE {k}a {k}b {k}a", "SMOVE {k}a {k}a m", "DEL {k}b {k}a {k}a", "MSET {k}a 1 {k}b 2 {k}a 3", "SETNX {k}a 4",
+			"RENAME {k}a {k}b", "RPUSH {k}a x y", "LMOVE {k}a {k}a LEFT RIGHT", "LREM {k}a 0 none", "INCR {k}a",
+		} {
+			for node := range c.Nodes {
+				c.do(node, strings.Fields(write))
+				begun := time.Now()
+				c.do(node, []string{"TYPE", "{k}a"})
+				c.do(node, []string{"TYPE", "{k}b"})
+				if waited := time.Since(begun); waited > 0 { // of the bubble's fake clock
+					t.Errorf("after %s through node %d reads wait for %s", write, node, waited)
+				}
+			}
+		}
+	})
+}

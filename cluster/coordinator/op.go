@@ -48,7 +48,8 @@ type op struct {
 	late     bool          // it did not run, for another node may have been asked meanwhile
 	void     bool          // a replica has another attempt at the command take effect
 	held     bool          // another replica holds the changes
-	unshared bool          // they are noted as held by this store alone
+	unshared []object.Key  // keys whose changes are noted as held by this store alone
+	oneKey   [1]object.Key // room for these
 	rehinted int           // how often a fallback has got them once more
 	lone     bool          // this store alone may acknowledge them
 	noted    *events.Entry // what the command did to keys; nil for nothing

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/once"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -22,35 +23,43 @@ func (o *op) unshare(access *engine.Access) {
 	if o.command.FirstKey == o.command.LastKey {
 		effect.Reply = o.shortReply() // one of several keys is not the whole effect, and must not be taken for it
 	}
+	o.unshared = o.oneKey[:0]
 	for key := range o.Keys {
-		if edit := access.Edited(key); edit != nil {
-			o.b.c.unshared.Add(key, edit.Dot(), effect)
-			o.unshared = true
+		if edit := access.Edited(key); edit != nil && o.b.c.unshared.Add(key, edit.Dot(), effect) {
+			o.unshared = append(o.unshared, key)
 		}
 	}
 }
 
 // unrun forgets that, for the run of the command has had no effect.
 func (o *op) unrun() {
-	if !o.unshared {
-		return
-	}
-	o.unshared = false
-	for key := range o.Keys {
+	for _, key := range o.unshared {
 		o.b.c.unshared.Drop(key, o.mark)
 	}
+	o.unshared = nil
 }
 
 // hold notes that another store holds the changes. mu is held.
 func (o *op) hold() {
-	o.held = true
-	if !o.unshared {
-		return
+	for _, key := range o.unshared {
+		o.b.c.unshared.Shared(key, o.mark)
 	}
-	o.unshared = false
-	for i := range o.Changes {
-		o.b.c.unshared.Shared(o.Changes[i].Key, o.mark)
+	o.held, o.unshared = true, nil
+}
+
+// settleUnshared notes that this store has taken back the changes of some commands, or keeps them.
+func (c *Coordinator) settleUnshared(keys map[once.Mark][]object.Key) {
+	each := func(f func(object.Key, once.Mark)) {
+		for mark, own := range keys {
+			for _, key := range own {
+				f(key, mark)
+			}
+		}
 	}
+	each(c.unshared.Settle)
+	time.AfterFunc(2*rememberEffects, func() {
+		each(func(key object.Key, mark once.Mark) { c.unshared.Expire(key, mark) })
+	})
 }
 
 // riders are those of an object that a peer is sent for a command, nil for none.

@@ -22,12 +22,17 @@ func (b *batch) takeBack() {
 	d := b.doubt
 	b.doubt = nil
 	var open []regret
+	var unshared map[once.Mark][]object.Key
 	for i := range b.ops {
 		o := &b.ops[i]
-		if !o.mark.Marked() || o.held || o.lone || !o.void && !o.failed {
+		if !o.mark.Marked() || o.held || o.lone || !o.void && !o.failed || len(o.Changes) == 0 {
 			o.unrun()
 			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
 		}
+		if unshared == nil {
+			unshared = map[once.Mark][]object.Key{}
+		}
+		unshared[o.mark] = slices.Clone(o.unshared)
 		for j := range o.Changes {
 			open = append(open, regret{key: o.Changes[j].Key, mark: o.mark, replicas: o.owners(), void: o.void})
 		}
@@ -48,11 +53,9 @@ func (b *batch) takeBack() {
 	c := b.c
 	c.running.start(func() {
 		for i := range open {
-			key, mark := open[i].key, open[i].mark
 			c.settleOpen(&open[i])
-			c.unshared.Settle(key, mark)
-			time.AfterFunc(2*rememberEffects, func() { c.unshared.Expire(key, mark) })
 		}
+		c.settleUnshared(unshared)
 		c.unsure.end(d)
 	})
 }

@@ -90,8 +90,8 @@ func (u *Unshared) Concerns(key object.Key, m Mark) bool {
 	return p != nil && slices.ContainsFunc(p.changes, func(c change) bool { return c.Mark.name() == m.name() })
 }
 
-// Add notes the latest change of a key, before it is committed.
-func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) {
+// Add notes the latest change of a key, before it is committed. It reports false when that is noted already, for the command names the key twice.
+func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) bool {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
 	if p == nil {
@@ -106,7 +106,11 @@ func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) {
 		p.changes, s.piles[key] = p.room[:0], p
 		u.keys.Add(1)
 	}
+	if n := len(p.changes); n > 0 && p.changes[n-1].dot == dot {
+		return false
+	}
 	p.changes = append(p.changes, change{e, dot})
+	return true
 }
 
 // Shared notes that another store holds a command's change of a key, and so all earlier ones.
