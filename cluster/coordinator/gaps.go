@@ -47,7 +47,6 @@ func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
 		}
 		to = g.small
 	case !b.mayReplace() || item.gaps >= maxGaps:
-		b.c.touch(d.peer, item.change.Key)
 		return false
 	default:
 		to = b.newDelivery(d.peer, d.ring)

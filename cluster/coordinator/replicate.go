@@ -255,37 +255,22 @@ func (d *delivery) received(r *reader, err error) {
 	b := d.b
 	b.mu.Lock()
 	d.answered = true
-	last, has, full := false, true, false // the last two are of the present op
-	short := false
+	last, short := false, false
 	var gaps gapsOf
 	var renewed []*delivery
 	var hintings []*hinting
 	anew := errors.Is(err, errOtherRing) && b.mayReplace()
-	for i, item := range d.items {
-		o := item.op
-		status := byte(replicaRefuse)
+	for rest := d.items; len(rest) > 0; {
+		item, n := rest[0], 1
+		for n < len(rest) && rest[n].op == item.op {
+			n++
+		}
+		o, counted, full := item.op, false, false
 		if err == nil {
-			status = r.byte()
+			counted, full = d.statuses(r, rest[:n], &gaps)
 		}
-		if status == replicaGap && has && !gaps.again(d, item) {
-			status = replicaRefuse
-		}
-		if status == replicaVoid || status == replicaRefuse && err == nil {
-			b.c.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
-		}
-		if status == replicaVoid && !o.void {
-			o.distrust()
-		}
-		has, full = has && status == replicaHas, full || status == replicaFull
-		if i+1 < len(d.items) && d.items[i+1].op == o {
-			continue // a replica has a command's changes when it has all of them
-		}
-		counted, unkept := has, err != nil || full
-		short = short || full
-		has, full = true, false
-		if counted {
-			o.hold()
-		}
+		rest, short = rest[n:], short || full
+		unkept := err != nil || full
 		if o.finished || gaps.op == o || o.table.Version() != d.ring || anew && o.outdated() {
 			continue
 		}
@@ -317,4 +302,32 @@ func (d *delivery) received(r *reader, err error) {
 		b.finish()
 	}
 	b.unref()
+}
+
+// statuses reads what the replica says to the changes of one command: whether it has all of them, and whether it lacks room. Where only gaps are in the way,
+// all changes with a gap are sent again. mu is held.
+func (d *delivery) statuses(r *reader, items []deliveryItem, gaps *gapsOf) (has, full bool) {
+	o, refused := items[0].op, false
+	var missing []deliveryItem
+	for _, item := range items {
+		status := r.byte()
+		if status == replicaGap {
+			missing = append(missing, item)
+		} else if status != replicaHas {
+			refused, full = true, full || status == replicaFull
+			d.b.c.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
+		}
+		if status == replicaVoid && !o.void {
+			o.distrust()
+		}
+	}
+	for _, item := range missing {
+		if refused = refused || !gaps.again(d, item); refused {
+			d.b.c.touch(d.peer, item.change.Key)
+		}
+	}
+	if has = !refused && len(missing) == 0; has {
+		o.hold()
+	}
+	return has, full
 }
