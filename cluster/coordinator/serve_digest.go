@@ -135,8 +135,8 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 				request.Respond(StatusRefused)
 				return
 			}
-			if own, _ := c.Store.Peek(i.key); own != nil && c.unshared.Has(i.key) {
-				all = append(all, shown{i.key, own.Context}) // which covers what was read
+			if c.unshared.Has(i.key) {
+				all = append(all, shown{key: i.key})
 			}
 		}
 		c.show(request, StatusOK, reply, all)
