@@ -129,3 +129,29 @@ func TestTheNextCoordinatorWaitsForALateReplica(t *testing.T) {
 		})
 	}
 }
+
+// A step runs at a node that holds no replica of its key. While all primaries answer, that node's store is none of the W: a read may ask any R primaries.
+func TestAStepIsAcknowledgedByPrimaries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		c := newClients(t, config)
+		defer c.Close()
+		table, slot := c.Nodes[0].Ring(), object.SlotOf("k")
+		client, primaries := c.index(table.Fallbacks(slot)[0]), table.Primaries(slot)
+		for _, id := range primaries[1:] {
+			c.Net.SetDelay(c.Nodes[client].Host, c.Nodes[c.index(id)].Host, config.Settings.HedgeDelay/20)
+		}
+		if reply := c.do(client, []string{"MSETNX", "k", "v", "other", "v"}); !slices.Equal(reply, []string{"(integer) 1"}) {
+			t.Fatalf("MSETNX: %q", reply)
+		}
+		holders := 0
+		for _, id := range primaries {
+			if c.holds(c.index(id), "k") == "v" {
+				holders++
+			}
+		}
+		if holders < int(config.Settings.Quorum.W) {
+			t.Errorf("%d primaries hold what is acknowledged", holders)
+		}
+	})
+}

@@ -36,6 +36,7 @@ type op struct {
 	spare    int      // the first of fallbacks that has got no change
 	spent    int      // how many have
 	consults bool     // other replicas are asked before it runs; a change of the ring leaves that as it is
+	guest    bool     // a step runs here though all primaries answer: a quorum with this store need not meet the next
 	lacking  bool     // too few primaries for R can be reached: only hints can make up for them
 	overlay  []*merge // what a stand-in has been answered, and keeps only with what it writes
 	looked   int      // where the batch's view has the command's first key
@@ -121,6 +122,7 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	o.consults = o.choice.R > 1 && (command.Mode&Read != 0 || o.writes && b.behind)
 	if !slices.Contains(o.primaries, b.c.Self) {
 		o.standIn()
+		o.guest = b.step != nil && !b.troubled(o.primaries)
 		// The body of a step sees what primaries have, whatever R is.
 		o.consults = o.consults || b.step != nil && command.Mode&Read != 0
 	}
@@ -179,7 +181,15 @@ func (o *op) place(table *ring.Table) {
 // newer ring gives the command's slot to other nodes.
 func (o *op) counts(primaries []ring.NodeID) bool {
 	self := o.b.c.Self
-	return slices.Contains(primaries, self) || o.StandsFor != nil && slices.Contains(o.fallbacks, self)
+	return slices.Contains(primaries, self) || o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self)
+}
+
+// troubled reports whether some of the nodes cannot be reached, or is silent.
+func (b *batch) troubled(nodes []ring.NodeID) bool {
+	return slices.ContainsFunc(nodes, func(id ring.NodeID) bool {
+		peer := b.peer(id)
+		return id != b.c.Self && (!peer.up || peer.silent)
+	})
 }
 
 // wasSole reports whether the store had no others when the command ran, whatever the ring is by now.
