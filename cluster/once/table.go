@@ -63,7 +63,7 @@ func New(effects, promises time.Duration) *Table {
 	return t
 }
 
-func (t *Table) stripe(m Mark) *stripe { return &t.stripes[m.Number%stripes] }
+func (t *Table) stripe(m Mark) *stripe { return &t.stripes[m.name().page().number%stripes] }
 
 // Admits reports whether the store may take the effect of an attempt: it has neither that of another one, nor promised a later one not to.
 func (t *Table) Admits(m Mark) bool {

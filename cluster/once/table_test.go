@@ -55,13 +55,13 @@ func TestMemory(t *testing.T) {
 	table := New(time.Second, time.Minute)
 	table.Claim(mark(99, 3), 0)
 	for now := int64(0); now < 10_000; now += 10 {
-		n := uint64(now/10) * stripes
+		n := uint64(now/10) * stripes * pageNumbers
 		table.Note(mark(n, 0), fmt.Append(nil, n), now)
 		for _, age := range []int64{0, 10, 500, 990} {
 			if age > now {
 				continue
 			}
-			old := uint64((now-age)/10) * stripes
+			old := uint64((now-age)/10) * stripes * pageNumbers
 			if a, reply := table.Claim(mark(old, 1), now); a != Held || string(reply) != fmt.Sprint(old) {
 				t.Fatalf("after %d ms: %v %q, want the reply %d", age, a, reply, old)
 			}
