@@ -79,7 +79,12 @@ func WalkOf(rows object.Rows, kind object.Kind) rank.Walk {
 }
 
 // Ranks counts a type's elements in rows.
-func Ranks(rows object.Rows, kind object.Kind) *rank.Widths { return rank.New(WalkOf(rows, kind)) }
+func Ranks(rows object.Rows, kind object.Kind) *rank.Widths {
+	if kind == object.ZSet {
+		return rank.NewKnown(WalkOf(rows, kind))
+	}
+	return rank.New(WalkOf(rows, kind))
+}
 
 // ordered reports whether elements of a type stand in an order of their own.
 func ordered(kind object.Kind) bool {

@@ -8,6 +8,7 @@
 package rank
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -39,8 +40,13 @@ type width struct {
 	change uint64
 }
 
-func (w *Widths) set(level int, landmark string, n int64) {
-	w.widths[level].Set(landmark, width{n, changes.Add(1)})
+// set notes a width, and returns the number of that change. Only the lowest level has numbers, so that those of its neighbours follow each other.
+func (w *Widths) set(level int, landmark string, n int64) (change uint64) {
+	if level == 0 {
+		change = changes.Add(1)
+	}
+	w.widths[level].Set(landmark, width{n, change})
+	return change
 }
 
 // Walk visits the elements from one on, upwards, until visit returns false. What is kept of them is copied: they may be parts of
@@ -48,24 +54,44 @@ func (w *Widths) set(level int, landmark string, n int64) {
 type Walk func(from string, visit func(element string) bool)
 
 // New counts a sequence.
-func New(walk Walk) *Widths {
+func New(walk Walk) *Widths { return count(walk, 0) }
+
+// NewKnown is New for a sequence whose elements are asked for their ranks: these are Known from the start, as far as there is room.
+func NewKnown(walk Walk) *Widths { return count(walk, mostOrders) }
+
+// count counts a sequence, and remembers the order behind so many of its landmarks.
+func count(walk Walk, remembered int) *Widths {
 	w := &Widths{}
 	var at [levels]string
 	var n [levels]int64
+	var known []*order
+	var prints []uint32
+	end := func(level int) {
+		change := w.set(level, at[level], n[level])
+		if level == 0 && len(known) < remembered {
+			known, prints = append(known, &order{change, slices.Clone(prints)}), prints[:0]
+		}
+	}
 	walk("", func(element string) bool {
 		for level := range levels {
 			if isLandmark(level, element) {
-				w.set(level, at[level], n[level])
+				end(level)
 				at[level], n[level] = strings.Clone(element), 0
 			}
 			n[level]++
 		}
+		if len(known) < remembered {
+			prints = append(prints, printOf(element))
+		}
 		return true
 	})
 	for level := range levels {
-		w.set(level, at[level], n[level])
+		end(level)
 	}
 	w.orders, w.held = newOrders(w.widths[0].Len()), newOrders(w.widths[0].Len())
+	for _, o := range known {
+		w.orders.slot(o.change).Store(o)
+	}
 	return w
 }
 

@@ -129,3 +129,23 @@ func TestCopies(t *testing.T) {
 		t.Errorf("%d are below the last landmark of the copy", n)
 	}
 }
+
+// TestKnownFromTheStart: no rank of a new count takes a walk, and a change makes only its neighbours unknown.
+func TestKnownFromTheStart(t *testing.T) {
+	var s sequence
+	for i := range 5000 {
+		s = append(s, fmt.Sprintf("%04d", i))
+	}
+	w := NewKnown(s.walk)
+	for i, e := range s {
+		if n, ok := w.Known(e); !ok || n != int64(i) {
+			t.Fatalf("the rank of %q is known as %d, %v; want %d", e, n, ok, i)
+		}
+	}
+	w.Remove(s[100])
+	for i, e := range s[101:] {
+		if n, ok := w.Known(e); ok && n != int64(100+i) || !ok && i > 1000 {
+			t.Fatalf("after a removal the rank of %q is known as %d, %v; want %d", e, n, ok, 100+i)
+		}
+	}
+}
