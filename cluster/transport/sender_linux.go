@@ -12,6 +12,13 @@ import (
 // a short frame behind those would wait for them.
 const unsentBytes = 256 << 10
 
+// unreadBytes is about how much the kernel holds for the reader of a near peer. Left to itself it holds many megabytes, and a short frame waits
+// until all are read. A far peer needs those to fill the link.
+const unreadBytes = 256 << 10
+
+// isNear reports whether unreadBytes last for a round trip of so many microseconds, at a gigabyte a second. 0 is a time that the kernel does not tell.
+func isNear(roundTrip uint32) bool { return roundTrip > 0 && roundTrip <= unreadBytes/1000 }
+
 // sender writes to a socket without ever waiting for it.
 type sender struct {
 	raw  syscall.RawConn
@@ -34,6 +41,9 @@ func newSender(conn net.Conn) *sender {
 	}
 	raw.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentBytes) // without it frames wait longer
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil && isNear(info.Min_rtt) {
+			_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, unreadBytes) // the same
+		}
 	})
 	s := &sender{raw: raw}
 	s.call = s.write
