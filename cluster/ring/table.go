@@ -222,7 +222,9 @@ type placement struct {
 	ring  []vnode // by token
 	zones int     // how many distinct ones there are
 	n     int     // primaries of each slot
-	table []NodeID
+	// lists are the distinct lists of primaries, one after the other, and listOf tells that of each slot. So what every command reads fits into the processor's cache.
+	lists  []NodeID
+	listOf []uint16
 }
 
 type vnode struct {
@@ -255,24 +257,39 @@ func place(nodes []Node, vnodes, replicas int) placement {
 		return cmp.Compare(a.node, b.node)
 	})
 	p.zones, p.n = len(zones), min(replicas, len(nodes))
-	p.table = make([]NodeID, 0, p.n*object.Slots)
+	p.listOf = make([]uint16, object.Slots)
 	if p.n > 0 {
-		w, start := newWalker(&p), 0
-		primaries := w.walk(start, p.n)
-		for slot := range object.Slot(object.Slots) {
-			before := start
-			for start < len(p.ring) && p.ring[start].token < positionOf(slot) {
-				start++
-			}
-			if start != before {
-				primaries = w.walk(start, p.n)
-			}
-			for _, node := range primaries {
-				p.table = append(p.table, p.nodes[node].ID)
-			}
-		}
+		p.assign()
 	}
 	return p
+}
+
+// assign gives each slot its list of primaries.
+func (p *placement) assign() {
+	w, start, list := newWalker(p), 0, uint16(0)
+	known := map[string]uint16{}
+	var name []byte
+	for slot := range object.Slot(object.Slots) {
+		before := start
+		for start < len(p.ring) && p.ring[start].token < positionOf(slot) {
+			start++
+		}
+		if slot == 0 || start != before {
+			primaries, ok := w.walk(start, p.n), false
+			name = name[:0]
+			for _, node := range primaries {
+				name = binary.AppendUvarint(name, uint64(node))
+			}
+			if list, ok = known[string(name)]; !ok {
+				list = uint16(len(known))
+				known[string(name)] = list
+				for _, node := range primaries {
+					p.lists = append(p.lists, p.nodes[node].ID)
+				}
+			}
+		}
+		p.listOf[slot] = list
+	}
 }
 
 // tokenOf is a hash, so a node's tokens are the same in every ring: adding a node moves only
@@ -285,8 +302,8 @@ func tokenOf(id NodeID, v int) Token {
 func positionOf(slot object.Slot) Token { return Token(slot) << (64 - 14) }
 
 func (p *placement) primaries(slot object.Slot) []NodeID {
-	from := int(slot) * p.n
-	return p.table[from : from+p.n : from+p.n]
+	from := int(p.listOf[slot]) * p.n
+	return p.lists[from : from+p.n : from+p.n]
 }
 
 // walk is the first count nodes of the slot's preference list.
