@@ -47,19 +47,19 @@ func (a *attempt) answered(reply transport.Reply) {
 	default:
 		err = transport.ErrNotSent // refused unread
 	}
-	var outcomes []*coordinator.Command
-	if err == nil {
-		outcomes = make([]*coordinator.Command, len(a.errands))
-		for i := range outcomes {
-			outcomes[i] = &coordinator.Command{Mark: a.marks[i]}
-		}
-		err = coordinator.DecodeOutcomes(reply.Payload, outcomes, a.g.router.peers.Transport, string(a.peer))
-		for i := 0; err != nil && i < len(outcomes); i++ {
-			outcomes[i].Drop()
-		}
+	if a.commands = nil; err != nil {
+		a.settle(err)
+		return
 	}
-	a.commands = outcomes
+	room := spareOutcomes.Get().(*outcomes)
+	a.commands = room.take(a.marks)
+	err = coordinator.DecodeOutcomes(reply.Payload, a.commands, a.g.router.peers.Transport, string(a.peer))
+	for i := 0; err != nil && i < len(a.commands); i++ {
+		a.commands[i].Drop()
+	}
 	a.settle(err)
+	room.clear(len(a.marks))
+	spareOutcomes.Put(room)
 }
 
 // settle ends the attempt. With err it brought no outcome for any of its errands.

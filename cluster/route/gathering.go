@@ -51,16 +51,17 @@ const (
 type errand struct {
 	command *coordinator.Command
 	settled bool
-	mark    once.Mark     // of the latest attempt
-	here    bool          // this node runs the command itself, not a copy of it
-	doubt   bool          // a node may have run it that gave no reply
-	full    bool          // a node has refused it for want of room on its disk
-	late    bool          // a node has begun too late, or taken back what it did
-	outrun  bool          // its reply is that of an attempt that others have followed
-	closing bool          // stores are asked to take none of these
-	replied bool          // the command has its reply; another attempt may still be running
-	tried   []ring.NodeID // nodes that got it, or could not be reached
-	away    uint64        // those of tried that have not answered, by place
+	mark    once.Mark      // of the latest attempt
+	here    bool           // this node runs the command itself, not a copy of it
+	doubt   bool           // a node may have run it that gave no reply
+	full    bool           // a node has refused it for want of room on its disk
+	late    bool           // a node has begun too late, or taken back what it did
+	outrun  bool           // its reply is that of an attempt that others have followed
+	closing bool           // stores are asked to take none of these
+	replied bool           // the command has its reply; another attempt may still be running
+	tried   []ring.NodeID  // nodes that got it, or could not be reached
+	first   [1]ring.NodeID // where tried begins
+	away    uint64         // those of tried that have not answered, by place
 }
 
 // begun reports whether a node may have run the command, or may yet.
@@ -78,6 +79,15 @@ type attempt struct {
 	mode     coordinator.Mode       // what is said of the commands besides: StandIn when the peer may be none of their primaries
 	within   time.Duration          // how soon the peer is to begin, 0 for at any time
 	marks    []once.Mark            // of the commands that were sent
+}
+
+// fewErrands is how many errands an attempt has room for at first.
+const fewErrands = 12
+
+// newAttempt returns an attempt for some of n errands.
+func newAttempt(g *gathering, peer ring.NodeID, n int) *attempt {
+	n = min(n, fewErrands)
+	return &attempt{g: g, peer: peer, errands: make([]*errand, 0, n), commands: make([]*coordinator.Command, 0, n)}
 }
 
 func (g *gathering) start(table *ring.Table) bool {
@@ -204,11 +214,14 @@ func (g *gathering) route(table *ring.Table, errands []*errand) []*attempt {
 			e.mark = e.mark.Next()
 		}
 		e.away |= 1 << len(e.tried)
+		if e.tried == nil {
+			e.tried = e.first[:0]
+		}
 		e.tried = append(e.tried, peer)
 		i := slices.IndexFunc(attempts, func(a *attempt) bool { return a.peer == peer })
 		if i < 0 {
 			i = len(attempts)
-			attempts = append(attempts, &attempt{g: g, peer: peer})
+			attempts = append(attempts, newAttempt(g, peer, len(errands)))
 		}
 		if standIn {
 			attempts[i].mode = coordinator.StandIn
