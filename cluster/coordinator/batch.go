@@ -21,6 +21,7 @@ type batch struct {
 	resume   func() // b.ran, made once
 	refs     atomic.Int32
 	parts    atomic.Int32 // refs, without the hedger's
+	hedges   int          // the hedger's references, guarded by its lock
 	state    atomic.Uint32
 	behind   bool        // this node may lack what others have acknowledged meanwhile
 	writes   bool        // some command may change something, or runs on hints: it takes the applier
@@ -91,7 +92,9 @@ func (b *batch) ref(n int32) {
 // unref gives up a reference.
 func (b *batch) unref() {
 	if b.parts.Add(-1) == 0 {
-		b.settled()
+		if b.settled(); b.refs.Load() > 1 && b.parts.Load() == 0 {
+			b.c.hedger.forget(b)
+		}
 	}
 	b.release()
 }

@@ -15,7 +15,7 @@ type hedger struct {
 }
 
 type hedge struct {
-	b  *batch
+	b  *batch // nil when it waits no more
 	at time.Time
 }
 
@@ -24,9 +24,23 @@ func (h *hedger) add(b *batch, after time.Duration) {
 	b.refs.Add(1)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	b.hedges++
 	h.waiting = append(h.waiting, hedge{b, time.Now().Add(after)})
 	if !h.armed {
 		h.arm(after)
+	}
+}
+
+// forget gives up the references to a batch that waits for nothing any more. So it is used again while the processor's cache has it. The caller has a reference.
+func (h *hedger) forget(b *batch) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i := len(h.waiting) - 1; b.hedges > 0; i-- {
+		if h.waiting[i].b == b {
+			h.waiting[i].b = nil
+			b.hedges--
+			b.refs.Add(-1)
+		}
 	}
 }
 
@@ -56,13 +70,13 @@ func (h *hedger) due() []*batch {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := time.Now()
+	var due []*batch
 	n := 0
-	for n < len(h.waiting) && !h.waiting[n].at.After(now) {
-		n++
-	}
-	due := make([]*batch, n)
-	for i := range due {
-		due[i] = h.waiting[i].b
+	for ; n < len(h.waiting) && (h.waiting[n].b == nil || !h.waiting[n].at.After(now)); n++ {
+		if b := h.waiting[n].b; b != nil {
+			b.hedges--
+			due = append(due, b)
+		}
 	}
 	rest := copy(h.waiting, h.waiting[n:])
 	clear(h.waiting[rest:])
