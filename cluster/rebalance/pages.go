@@ -5,9 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/handoff"
+	"github.com/kindredkv/kindred/cluster/pace"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/place"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -56,7 +58,7 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 
 // takePage merges a page, fetches what is too large for it, and notes where the next begins.
 func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*handoff.Item, large []object.Key, size int) error {
-	err := handoff.Merge(b.store, items)
+	err := b.merge(items, b.stints(f.id))
 	if err == nil {
 		err = b.fetchLarge(id, large)
 	}
@@ -66,6 +68,31 @@ func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*
 	f.cursor[id] = next
 	b.transfers.took(id, place.Of(next).Slot, len(items)+len(large), size)
 	mutant.Reach(mutant.AmidHandoff, uint64(b.store.Node()))
+	return nil
+}
+
+// stints are those of a node's work on one page of a change. Where copies of keys are missing, speed comes before the clients' latency, and nodes do not rest.
+func (b *Rebalancer) stints(change uint64) *pace.Stints {
+	if change == 0 || len(peers.GoneOf(b.peers.Ring())) > 0 {
+		return nil
+	}
+	return pace.BeginStints()
+}
+
+// mergedAtOnce is how many objects of a page a stint merges between two looks at the clock.
+const mergedAtOnce = 128
+
+// merge merges the objects of a page.
+func (b *Rebalancer) merge(items []*handoff.Item, stints *pace.Stints) error {
+	if stints == nil {
+		return handoff.Merge(b.store, items)
+	}
+	for some := range slices.Chunk(items, mergedAtOnce) {
+		if err := handoff.Merge(b.store, some); err != nil {
+			return err
+		}
+		stints.Step(b.peers.Context())
+	}
 	return nil
 }
 
@@ -81,13 +108,15 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 	if err != nil || len(rest) != 16 {
 		return nil, coordinator.ErrMalformed
 	}
-	if b.peers.Lacks() || !b.gives(binary.BigEndian.Uint64(rest[8:])) {
+	change := binary.BigEndian.Uint64(rest[8:])
+	if b.peers.Lacks() || !b.gives(change) {
 		return nil, peers.ErrNotYet
 	}
 	cursor := binary.BigEndian.Uint64(rest)
-	page := handoff.NewPage(place.End)
+	page, stints := handoff.NewPage(place.End), b.stints(change)
 	var failed error
 	err = b.store.Scan(set, place.Of(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
+		stints.Step(b.peers.Context())
 		switch {
 		case b.store.InPages(o):
 			o = handoff.TooLarge
