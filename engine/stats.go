@@ -16,6 +16,9 @@ type Stats struct {
 	DiskRefused uint64
 	// Batches counts commits since the store was opened.
 	Batches uint64
+	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
+	Stalls        uint64
+	LongestCommit time.Duration
 	// SiblingsDropped counts versions beyond the bound on siblings that writes dropped.
 	SiblingsDropped uint64
 	// LastSync is when the log was last synced; zero before the first time.
@@ -35,6 +38,8 @@ func (s *Store) Stats() Stats {
 		DiskShort:         d.Short,
 		DiskRefused:       d.Refused,
 		Batches:           s.base.Sequence.Load(),
+		Stalls:            d.Stalls,
+		LongestCommit:     d.LongestCommit,
 		SiblingsDropped:   s.base.SiblingsDropped.Load(),
 		LastSync:          d.LastSync,
 		Flushes:           d.Flushes,

@@ -29,6 +29,7 @@ func (n *Node) storeFacts() command.StoreFacts {
 	return command.StoreFacts{
 		InMemory: c.Dir == "", DiskBytes: stats.DiskBytes, CacheBytes: stats.CacheBytes, HeldBytes: n.store.Held(), MaxMemory: c.MaxMemory,
 		DiskFree: stats.DiskFree, DiskShort: stats.DiskShort, DiskRefused: stats.DiskRefused,
+		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit,
 		Policy: c.MaxMemoryPolicy, AppendFsync: string(c.AppendFsync), LastSync: stats.LastSync,
 	}
 }
@@ -159,6 +160,8 @@ func exported() []metric {
 			func(n *Node) float64 { return float64(n.heldKeys()) }),
 		newMetric("store_batches_total", "Batches committed by the store.", counter,
 			func(n *Node) float64 { return float64(n.store.Stats().Batches) }),
+		newMetric("store_stalls_total", "Commits of the store that took more than 20 ms without a sync.", counter,
+			func(n *Node) float64 { return float64(n.store.Stats().Stalls) }),
 		newMetric("store_disk_bytes", "Bytes that the store's files hold, without what is laid out ahead for logs, and what was set aside.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().DiskBytes) }),
 		newMetric("disk_free_bytes", "Bytes that are free on the store's disk; 0 where that is not known.", gauge,

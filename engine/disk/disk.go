@@ -64,10 +64,12 @@ type Disk struct {
 	commit   sync.Mutex
 	policy   atomic.Int32 // the SyncPolicy in force
 	lastSync atomic.Int64 // Unix milliseconds
+	ahead    atomic.Int64 // bytes of commits since the last Sync began
 	space    space
 	logs     *logs
 	behind   behind
 	recent   recent
+	stalls   stalls
 
 	opened   atomic.Bool // the store is open, and the disk must not refuse anything any more
 	replayed atomic.Bool // Pebble has opened, with what was in its log
@@ -257,6 +259,9 @@ type Stats struct {
 	Free    int64
 	Short   bool
 	Refused uint64
+	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
+	Stalls        uint64
+	LongestCommit time.Duration
 	// Logged is how many bytes were written to the log.
 	Logged uint64
 	// LastSync is when the log was last synced; zero before the first time.
@@ -274,6 +279,8 @@ func (d *Disk) Stats() Stats {
 		Free:              d.space.free.Load(),
 		Short:             d.space.short.Load(),
 		Refused:           d.space.refused.Load(),
+		Stalls:            d.stalls.count.Load(),
+		LongestCommit:     time.Duration(d.stalls.longest.Load()),
 		Logged:            m.WAL.BytesIn,
 		Flushes:           m.Flush.Count,
 		Compactions:       m.Compact.Count,

@@ -85,6 +85,7 @@ func (d *Disk) ApplySynced(b *Batch) error { return d.apply(b, d.syncOption()) }
 func (d *Disk) ApplyLazily(b *Batch) error { return d.apply(b, pebble.NoSync) }
 
 func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
+	began := time.Now()
 	d.commit.Lock()
 	defer d.commit.Unlock()
 	if err := d.outcome(d.db.Apply(b.rows, o)); err != nil {
@@ -93,6 +94,10 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 	d.recent.add(b.rows.Repr())
 	if err := d.behind.committed(b); err != nil {
 		return err
+	}
+	if !o.Sync {
+		d.ahead.Add(int64(b.Len()))
+		d.stalls.note(time.Since(began))
 	}
 	d.noteApplied(o.Sync)
 	notify(d.unsynced)
@@ -161,6 +166,7 @@ func (d *Disk) Sync() error {
 	}
 	d.commit.Lock()
 	through, turned := d.applied.Load(), d.recent.beginTurn()
+	d.ahead.Store(0)
 	d.commit.Unlock()
 	err := d.outcome(d.db.LogData(nil, pebble.Sync))
 	if turned && err == nil {

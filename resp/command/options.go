@@ -246,6 +246,9 @@ type StoreFacts struct {
 	DiskFree    int64
 	DiskShort   bool
 	DiskRefused uint64
+	// Commits counts those of the store, and Stalls the slow ones. LongestCommit is the slowest without a sync.
+	Commits, Stalls uint64
+	LongestCommit   time.Duration
 	// MaxMemory and Policy are the directives.
 	MaxMemory int64
 	Policy    string
