@@ -3,9 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 )
 
 // tlsRows are SETs and GETs over TLS, one at a time and in pipelines.
@@ -15,7 +17,7 @@ var tlsRows = []load{
 }
 
 // measureTLS prints what one node does over TLS, beside redis-server.
-func (f *fleet) measureTLS() error {
+func (f *fleet) measureTLS(w io.Writer) error {
 	certificate, key := filepath.Join(f.dir, "cert.pem"), filepath.Join(f.dir, "key.pem")
 	made, err := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
 		"-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate).CombinedOutput()
@@ -38,7 +40,7 @@ func (f *fleet) measureTLS() error {
 	if err != nil {
 		return err
 	}
-	fmt.Println("| over TLS | kindred /s | redis-server /s | ratio |\n|---|--:|--:|--:|")
+	fmt.Fprintln(w, "| over TLS | kindred /s | redis-server /s | ratio |\n|---|--:|--:|--:|")
 	for _, l := range tlsRows {
 		if f.short {
 			l.requests /= 50
@@ -58,7 +60,7 @@ func (f *fleet) measureTLS() error {
 			}
 			ratios = append(ratios, got[0].rate/got[1].rate)
 		}
-		fmt.Printf("| %s P%d | %.0f | %.0f | **%.2f** |\n", l.test, l.pipeline, median(rates[0]), median(rates[1]), median(ratios))
+		fmt.Fprintf(w, "| %s P%d | %.0f | %.0f | **%.2f** |\n", strings.ToUpper(l.test), l.pipeline, median(rates[0]), median(rates[1]), median(ratios))
 	}
 	return nil
 }

@@ -29,6 +29,8 @@ type settings struct {
 	// tls is to print only what goes over TLS, and parts what changes parts of strings.
 	tls   bool
 	parts bool
+	// stalls is to print only how long commits take.
+	stalls bool
 	// recoveries is to measure only these; part is by what the figures of their loads are divided.
 	recoveries bool
 	faults     bool // to measure only these
@@ -50,6 +52,7 @@ func main() {
 	flag.BoolVar(&s.costs, "costs", false, "print what commands cost on collections of a thousand and of a million elements, and nothing else")
 	flag.BoolVar(&s.messages, "messages", false, "print how fast messages get to subscribers, and nothing else; -only chooses among the rows")
 	flag.BoolVar(&s.parts, "parts", false, "print what changes of parts of strings cost, short ones and long ones, and nothing else")
+	flag.BoolVar(&s.stalls, "stalls", false, "print how long commits take at full load, and nothing else")
 	flag.BoolVar(&s.tls, "tls", false, "print how fast SET and GET are over TLS, and nothing else")
 	flag.BoolVar(&s.recoveries, "recoveries", false, "measure only the recoveries; -only chooses among them")
 	flag.BoolVar(&s.faults, "faults", false, "measure only what clients notice of faults; -only chooses among them")
@@ -91,11 +94,13 @@ func run(s settings) (err error) {
 	case s.costs:
 		return f.measureCosts()
 	case s.messages:
-		return f.measureMessages()
+		return f.measureMessages(os.Stdout)
 	case s.tls:
-		return f.measureTLS()
+		return f.measureTLS(os.Stdout)
 	case s.parts:
-		return f.measureParts()
+		return f.measureParts(os.Stdout)
+	case s.stalls:
+		return f.measureStalls(os.Stdout)
 	case s.growth:
 		g, err := f.measureGrowth()
 		reportGrowth(os.Stdout, g)
@@ -112,6 +117,7 @@ type page struct {
 	faults     []faultResult
 	recoveries []recovery
 	limits     []limit
+	sections   string
 }
 
 // measurePage measures those parts of the page that are asked for, and writes it.
@@ -132,7 +138,7 @@ func (f *fleet) measurePage() (err error) {
 		return err
 	}
 	// What was measured is reported also when something behind it fails.
-	var failed [5]error
+	var failed [6]error
 	if !f.types {
 		p.memory, failed[0] = f.measureMemory()
 	}
@@ -142,6 +148,7 @@ func (f *fleet) measurePage() (err error) {
 		p.limits, failed[3] = f.measureLimits()
 		if f.only == "" {
 			p.growth, failed[4] = f.measureGrowth()
+			p.sections, failed[5] = f.measureSections()
 		}
 	}
 	return errors.Join(errors.Join(failed[:]...), report(f.settings, p))

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -28,7 +29,7 @@ const publishers = 50
 type messageResult struct{ rate, cpu float64 } // messages that arrived, a second; microseconds of the servers for each
 
 // measureMessages prints how fast messages get to subscribers, beside redis-server and a Redis Cluster.
-func (f *fleet) measureMessages() error {
+func (f *fleet) measureMessages(w io.Writer) error {
 	one, err := f.messageSystems(false)
 	if err != nil {
 		return err
@@ -37,14 +38,14 @@ func (f *fleet) measureMessages() error {
 	if err != nil {
 		return err
 	}
-	fmt.Println("| PUBLISH | kindred, messages /s | Redis /s | ratio | CPU µs a message, kindred | Redis |\n|---|--:|--:|--:|--:|--:|")
+	fmt.Fprintln(w, "| PUBLISH | kindred, messages /s | Redis /s | ratio | CPU µs a message, kindred | Redis |\n|---|--:|--:|--:|--:|--:|")
 	for _, r := range messageRows {
 		systems, where := one, "one node"
 		if r.three {
 			systems, where = three, "three nodes"
 		}
 		name := fmt.Sprintf("P%d to %d subscribers, %s", r.pipeline, r.subscribers, where)
-		if !strings.Contains(name, f.only) {
+		if !strings.Contains(name, f.only) || f.short && r.subscribers > 100 {
 			continue
 		}
 		var rates, costs [2][]float64
@@ -59,7 +60,7 @@ func (f *fleet) measureMessages() error {
 			}
 			ratios = append(ratios, got[0].rate/got[1].rate)
 		}
-		fmt.Printf("| %s | %.0f | %.0f | **%.2f** | %.2f | %.2f |\n",
+		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.2f | %.2f |\n",
 			name, median(rates[0]), median(rates[1]), median(ratios), median(costs[0]), median(costs[1]))
 	}
 	return nil

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -11,8 +12,8 @@ import (
 
 // partCommands are on a part of a string, or on its key. __key__ and __middle__ stand for what depends on the string.
 var partCommands = []string{
-	"SETBIT __key__ __middle__ 1", "SETRANGE __key__ __middle__ part", "APPEND __key__ part", "GETBIT __key__ __middle__", "GETRANGE __key__ 5000 5100",
-	"EXPIRE __key__ 1000", "TTL __key__", "TYPE __key__",
+	"SETBIT __key__ __middle__ 1", "BITFIELD __key__ INCRBY u8 __middle__ 1", "SETRANGE __key__ __middle__ part", "APPEND __key__ part",
+	"GETBIT __key__ __middle__", "GETRANGE __key__ 5000 5100", "EXPIRE __key__ 1000", "TTL __key__", "TYPE __key__", "EXISTS __key__",
 }
 
 // stringAt is a string of a server.
@@ -22,7 +23,7 @@ type stringAt struct {
 }
 
 // measureParts prints how long commands on a part of a string take, by the length of the string.
-func (f *fleet) measureParts() error {
+func (f *fleet) measureParts(w io.Writer) error {
 	for _, begin := range []func() error{f.startRedis, f.startKindred} {
 		if err := begin(); err != nil {
 			return err
@@ -42,7 +43,7 @@ func (f *fleet) measureParts() error {
 			return err
 		}
 	}
-	fmt.Printf("| a string of | %d bytes, µs | %d bytes, µs | ratio | %d bytes, redis-server, µs |\n|---|--:|--:|--:|--:|\n", little, large, large)
+	fmt.Fprintf(w, "| a string of | %d bytes, µs | %d bytes, µs | ratio | %d bytes, redis-server, µs |\n|---|--:|--:|--:|--:|\n", little, large, large)
 	for _, command := range partCommands {
 		took := make([][]float64, len(all))
 		for range times {
@@ -55,7 +56,7 @@ func (f *fleet) measureParts() error {
 			}
 		}
 		first, second := median(took[0]), median(took[1])
-		fmt.Printf("| %s | %.0f | %.0f | %.2f | %.0f |\n", strings.Fields(command)[0], first, second, second/first, median(took[2]))
+		fmt.Fprintf(w, "| %s | %.0f | %.0f | %.2f | %.0f |\n", strings.Fields(command)[0], first, second, second/first, median(took[2]))
 	}
 	return nil
 }

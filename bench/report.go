@@ -13,7 +13,8 @@ import (
 
 // report writes figures.md and figures.svg.
 func report(s settings, p page) error {
-	results, m := p.results, p.memory
+	own, beside, types := tablesOf(p.results)
+	m := p.memory
 	if err := os.MkdirAll(s.out, 0o755); err != nil {
 		return err
 	}
@@ -24,9 +25,13 @@ func report(s settings, p page) error {
 	b.WriteString("they acknowledge on disk and sync once a second (`appendonly yes`, `appendfsync everysec`). The ratio is the median of each repeat's own.\n")
 	b.WriteString("Each measurement begins when no server has anything left to do in the background; what it leaves to do counts as its processor time.\n\n")
 	b.WriteString("![ratios](figures.svg)\n\n")
-	reportRows(&b, results, false)
+	reportRows(&b, own)
+	if len(beside) > 0 {
+		b.WriteString("\nBeside further servers, by `-peer`. Their processor time is not known:\n\n")
+		reportRows(&b, beside)
+	}
 	b.WriteString("\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
-	reportRows(&b, results, true)
+	reportRows(&b, types)
 	fmt.Fprintf(&b, "\n| memory and start | measured | aim |\n|---|--:|--:|\n")
 	fmt.Fprintf(&b, "| resident, %d values, maxmemory 256mb | %d MB (peak %d) | 600 MB |\n", m.values, m.resident>>20, m.peak>>20)
 	fmt.Fprintf(&b, "| %d idle connections more | %d MB | 250 MB |\n", m.connections, m.idle>>20)
@@ -39,6 +44,7 @@ func report(s settings, p page) error {
 	for _, l := range p.limits {
 		fmt.Fprintf(&b, "| %s | %.0f |\n", l.name, l.rate)
 	}
+	b.WriteString(p.sections)
 	if notes, err := os.ReadFile("bench/NOTES.md"); err == nil {
 		b.WriteString("\n")
 		b.Write(notes)
@@ -46,26 +52,41 @@ func report(s settings, p page) error {
 	if err := os.WriteFile(filepath.Join(s.out, "figures.md"), []byte(b.String()), 0o644); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(s.out, "figures.svg"), []byte(plot(results)), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(s.out, "figures.svg"), []byte(plot(own)), 0o644); err != nil {
 		return err
 	}
 	fmt.Println("written:", filepath.Join(s.out, "figures.md"))
 	return nil
 }
 
-func reportRows(b *strings.Builder, results []result, types bool) {
+// tablesOf parts results into those of strings, those beside a server that the user runs, and those of data types.
+func tablesOf(results []result) (own, beside, types []result) {
+	for _, r := range results {
+		switch {
+		case r.types:
+			types = append(types, r)
+		case r.row.peer.system.foreign():
+			beside = append(beside, r)
+		default:
+			own = append(own, r)
+		}
+	}
+	return own, beside, types
+}
+
+func reportRows(b *strings.Builder, results []result) {
 	b.WriteString("| row | kindred /s | peer | peer /s | ratio | aim | CPU µs, kindred | peer | p50 / p99 / p99.9 ms, kindred | peer |\n")
 	b.WriteString("|---|--:|---|--:|--:|--:|--:|--:|---|---|\n")
 	for _, r := range results {
-		if r.types != types {
-			continue
+		target, cpu := "–", "–"
+		if !r.row.peer.system.foreign() {
+			cpu = fmt.Sprintf("%.1f", r.peer.cpu)
 		}
-		target := "–"
 		if r.target > 0 {
 			target = fmt.Sprintf("%.2f", r.target)
 		}
-		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %.1f | %s | %s |\n", r.name, r.kindred.rate, r.row.peer.system.name,
-			r.peer.rate, r.ratio, target, r.kindred.cpu, r.peer.cpu, latencies(r.kindred), latencies(r.peer))
+		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %s | %s | %s |\n", r.name, r.kindred.rate, r.row.peer.system.name,
+			r.peer.rate, r.ratio, target, r.kindred.cpu, cpu, latencies(r.kindred), latencies(r.peer))
 	}
 }
 

@@ -51,10 +51,10 @@ func (f *fleet) stringRows() (rows []row) {
 	add("GET P16, one node", "get", 16, 1_500_000, one, redisOne, 1.0)
 	for _, p := range f.peers {
 		peer := side{system: p, port: p.port}
-		add("SET P1, one node against "+p.name, "set", 1, 200_000, one, peer, 0)
-		add("GET P1, one node against "+p.name, "get", 1, 200_000, one, peer, 0)
-		add("SET P16, one node against "+p.name, "set", 16, 1_000_000, one, peer, 0)
-		add("GET P16, one node against "+p.name, "get", 16, 1_500_000, one, peer, 0)
+		add("SET P1, one node against "+p.name, "set", 1, 100_000, one, peer, 0)
+		add("GET P1, one node against "+p.name, "get", 1, 100_000, one, peer, 0)
+		add("SET P16, one node against "+p.name, "set", 16, 400_000, one, peer, 0)
+		add("GET P16, one node against "+p.name, "get", 16, 600_000, one, peer, 0)
 		for _, s := range []side{through, three} {
 			where := map[bool]string{false: "port", true: "cluster-port"}[s.cluster] + " of three nodes against " + p.name
 			add("SET P1, "+where, "set", 1, 60_000, s, peer, 0)

@@ -25,6 +25,9 @@ type system struct {
 	cluster   bool // clients speak to it as a cluster
 }
 
+// foreign reports whether the user runs the system.
+func (s *system) foreign() bool { return len(s.processes) == 0 }
+
 func (s *system) cpu() (sum time.Duration, err error) {
 	for _, p := range s.processes {
 		t, err := p.cpu()
@@ -135,6 +138,19 @@ func (f *fleet) close() {
 		p.stop()
 	}
 	_ = os.RemoveAll(f.dir)
+}
+
+// clear stops all that was launched, and removes its files.
+func (f *fleet) clear() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range f.started {
+		p.stop()
+	}
+	if f.started = nil; f.closed {
+		return errors.New("interrupted")
+	}
+	return errors.Join(os.RemoveAll(f.dir), os.Mkdir(f.dir, 0o700))
 }
 
 func (f *fleet) start() error {
