@@ -147,7 +147,8 @@ func (f *fleet) clear() error {
 	for _, p := range f.started {
 		p.stop()
 	}
-	if f.started = nil; f.closed {
+	f.started = nil
+	if f.closed {
 		return errors.New("interrupted")
 	}
 	return errors.Join(os.RemoveAll(f.dir), os.Mkdir(f.dir, 0o700))

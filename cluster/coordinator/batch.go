@@ -92,7 +92,8 @@ func (b *batch) ref(n int32) {
 // unref gives up a reference.
 func (b *batch) unref() {
 	if b.parts.Add(-1) == 0 {
-		if b.settled(); b.refs.Load() > 1 && b.parts.Load() == 0 {
+		b.settled()
+		if b.refs.Load() > 1 && b.parts.Load() == 0 { // the hedger may have a reference, and nothing new is under way
 			b.c.hedger.forget(b)
 		}
 	}

@@ -47,7 +47,8 @@ func (a *attempt) answered(reply transport.Reply) {
 	default:
 		err = transport.ErrNotSent // refused unread
 	}
-	if a.commands = nil; err != nil {
+	if err != nil {
+		a.commands = nil
 		a.settle(err)
 		return
 	}

@@ -36,7 +36,8 @@ func (o *outcomes) clear(n int) {
 		return
 	}
 	for _, c := range o.commands[:n] {
-		if *c = (coordinator.Command{Reply: c.Reply[:0]}); cap(c.Reply) > keptReply {
+		*c = coordinator.Command{Reply: c.Reply[:0]}
+		if cap(c.Reply) > keptReply {
 			c.Reply = nil
 		}
 	}
