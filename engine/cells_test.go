@@ -31,6 +31,7 @@ var twinKeys = []object.Key{{Name: "{k}a"}, {Name: "{k}b"}}
 func twinOptions(t *rapid.T, fs *disktest.Mem, inline int) Options {
 	o := DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.InlineBytes = "/s", fs, 1, 1<<20, inline
+	o.QueuedRows = 1
 	o.Fatal = func(err error) { t.Fatal(err) }
 	return o
 }

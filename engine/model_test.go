@@ -69,7 +69,7 @@ var modelKey = object.Key{Name: "k"}
 func (m *model) options(fs *disktest.Mem) Options {
 	o := DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes = "/s", fs, 1, 1<<20
-	o.WholeCells, o.InlineBytes, o.RowBytes = -1, m.inline, m.long
+	o.WholeCells, o.InlineBytes, o.RowBytes, o.QueuedRows = -1, m.inline, m.long, 1
 	o.Logger = slog.New(slog.DiscardHandler)
 	o.Random = rand.New(rand.NewPCG(m.rng.Uint64(), 1))
 	o.Now = func() time.Time { return m.now }

@@ -50,6 +50,8 @@ func DefaultOptions() Options {
 			Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 			Fatal:  func(err error) { panic(err) },
 			Logger: slog.Default(),
+
+			QueuedRows: 64,
 		},
 		Shards:      2,
 		CacheBytes:  256 << 20,

@@ -31,7 +31,7 @@ type Config struct {
 	Sync     engine.SyncPolicy
 	// MaxSiblings is the nodes' bound of concurrent values; 0 is none.
 	MaxSiblings int
-	// InlineBytes is the nodes' bound of cells that are with their object; 0 is theirs, -1 none.
+	// InlineBytes is the nodes' bound of cells that are with their object; 0 is theirs, -1 none. With any but 0, stores queue small commits, too.
 	InlineBytes int
 	// RowBytes is the nodes' bound of a row's length; 0 is theirs. With another, commands that walk over some rows go beside the appliers too.
 	RowBytes int
@@ -213,7 +213,7 @@ func (n *Node) start() error {
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Sync, o.Logger = "/data", n.disk, 1, 4<<20, c.config.Sync, log
 	o.MaxSiblings, o.HintBytes = c.config.MaxSiblings, c.config.HintBytes
 	if c.config.InlineBytes != 0 {
-		o.InlineBytes = c.config.InlineBytes
+		o.InlineBytes, o.QueuedRows = c.config.InlineBytes, 1
 	}
 	if c.config.RowBytes != 0 {
 		o.RowBytes, o.RowsWithin = c.config.RowBytes, 3

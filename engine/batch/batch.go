@@ -85,8 +85,9 @@ type Batch struct {
 
 	objects object.Arena
 	seen    seenMaps
-	points  *disk.Iterator // for rows of cells, by name
+	points  disk.Points    // for rows of cells, by name
 	rows    *disk.Iterator // for walks over them
+	blocks  *disk.Iterator // for those of texts
 
 	// What is to be written, and taken note of afterwards.
 	stored    *disk.Batch
@@ -108,7 +109,7 @@ const keptKeys = 4 << 10
 func New(base *Base, index, first, end int) *Batch {
 	b := &Batch{base: base, Apply: base.Disk.Apply, cache: base.Cache.NewWriter(), keys: map[object.Key]*Key{}, Backlog: backlog.New(0)}
 	b.Summaries.Begin(index, first, end)
-	b.Runs.Walk = b.walkRows
+	b.Runs.Walk, b.points.Disk = b.walkRows, base.Disk
 	return b
 }
 
@@ -169,13 +170,15 @@ func (b *Batch) Unreadable(err error) {
 
 // CloseRows ends the reading of rows. What is read after that is as of then.
 func (b *Batch) CloseRows() {
-	for _, iter := range []**disk.Iterator{&b.points, &b.rows} {
+	err := b.points.Close()
+	for _, iter := range []**disk.Iterator{&b.blocks, &b.rows} {
 		if *iter != nil {
-			if err := (*iter).Close(); err != nil {
-				b.base.Disk.Fail(fmt.Errorf("read cells: %w", err))
-			}
+			err = errors.Join(err, (*iter).Close())
 			*iter = nil
 		}
+	}
+	if err != nil {
+		b.base.Disk.Fail(fmt.Errorf("read cells: %w", err))
 	}
 }
 

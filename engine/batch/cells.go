@@ -25,7 +25,7 @@ func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err er
 			return c, nil
 		}
 	}
-	c.versions, err = b.readCell(g, name)
+	c.versions, err = b.points.Cell(g, name)
 	return c, err
 }
 

@@ -211,9 +211,9 @@ type blocks struct {
 
 // Blocks visits some of the blocks.
 func (t blocks) Blocks(from, to int, visit func(number int, block []byte)) {
-	if err := t.b.openPoints(); err != nil {
+	if err := t.b.openBlocks(); err != nil {
 		t.b.Unreadable(err)
 		return
 	}
-	disk.Blocks{Of: t.b.points, Generation: t.Generation, Fail: t.b.Unreadable}.Blocks(from, to, visit)
+	disk.Blocks{Of: t.b.blocks, Generation: t.Generation, Fail: t.b.Unreadable}.Blocks(from, to, visit)
 }

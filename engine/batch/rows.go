@@ -229,22 +229,15 @@ func (r *Rows) stage(out *disk.Batch) (err error) {
 	return err
 }
 
-// The rows that a batch reads are those from before it. One iterator for points and one for walks serve all of it. The latter
+// The rows that a batch reads are those from before it. One iterator each for cells, blocks and walks serves all of it. The last
 // keeps its bounds while the walks are over one object, and Pebble then goes on from where it stands when one walk begins
 // behind another, as those of a queue do.
 
-// readCell reads a row, no versions when it is not there.
-func (b *Batch) readCell(g row.Generation, name object.CellName) ([]causal.Version, error) {
-	if err := b.openPoints(); err != nil {
-		return nil, err
-	}
-	return b.points.Cell(g, name)
-}
-
-func (b *Batch) openPoints() (err error) {
-	if b.points == nil {
-		if b.points, err = b.base.Disk.Finder(); err != nil {
-			return fmt.Errorf("read cell: %w", err)
+// openBlocks opens the iterator for the blocks of texts.
+func (b *Batch) openBlocks() (err error) {
+	if b.blocks == nil {
+		if b.blocks, err = b.base.Disk.Finder(); err != nil {
+			return fmt.Errorf("read blocks: %w", err)
 		}
 	}
 	return nil

@@ -162,7 +162,7 @@ func (w *behind) feed(first, end object.Slot, soon bool) error {
 		if w.batch.Len() < fedBytes && slot+1 < end || w.batch.Empty() {
 			continue
 		}
-		if err := w.disk.outcome(w.disk.db.Apply(w.batch, pebble.NoSync)); err != nil {
+		if err := w.send(); err != nil {
 			return err
 		}
 		w.fed.Add(1)
@@ -171,6 +171,15 @@ func (w *behind) feed(first, end object.Slot, soon bool) error {
 		w.batch.Reset()
 	}
 	return nil
+}
+
+// send gives the batch for the tables to Pebble or its queue.
+func (w *behind) send() (err error) {
+	if !w.disk.queue.takes(w.batch) {
+		return w.disk.writeNow(w.batch, pebble.NoSync)
+	}
+	w.batch, err = w.disk.queue.add(w.batch)
+	return err
 }
 
 // add adds the rows of a slot to the batch for the tables.
@@ -228,6 +237,9 @@ func (w *behind) moment(first, end object.Slot) (*Moment, error) {
 		if err := w.feed(first, end, false); err != nil {
 			return nil, err
 		}
+	}
+	if err := w.disk.queue.catchUpToWalk(); err != nil {
+		return nil, err
 	}
 	return (*Moment)(w.disk.db.NewSnapshot()), nil
 }

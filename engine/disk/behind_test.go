@@ -26,6 +26,7 @@ type behindModel struct {
 	rows   map[object.Key]string
 	states []string
 	synced int // the state that is on disk for sure
+	queue  int // 0: no commit is queued, 1: all may be, 2: and no helper comes
 }
 
 func stateOf(rows map[object.Key]string) string {
@@ -39,8 +40,11 @@ func stateOf(rows map[object.Key]string) string {
 
 func (m *behindModel) open() {
 	o := testOptions(m.T, m.fs)
-	o.DirtyBytes = 3000
+	o.DirtyBytes, o.QueuedRows = 3000, min(m.queue, 1)
 	m.disk = open(m.T, o)
+	if m.queue == 2 {
+		holdHelper(m.disk)
+	}
 }
 
 func (m *behindModel) key() object.Key {
@@ -182,8 +186,9 @@ func (m *behindModel) crash() {
 }
 
 func TestRowsWrittenBehind(t *testing.T) {
-	for run := range uint64(25) {
+	for run := range uint64(60) {
 		m := &behindModel{T: t, Rand: rand.New(rand.NewPCG(seeds.Seed, run)), fs: vfs.NewCrashableMem(), rows: map[object.Key]string{}, states: []string{""}}
+		m.queue = int(run % 3)
 		m.open()
 		for range 300 {
 			switch n := m.IntN(100); {

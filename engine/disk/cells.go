@@ -14,16 +14,20 @@ import (
 )
 
 // Cell reads one cell, no versions when it is not there.
-func (d *Disk) Cell(g row.Generation, name object.CellName) (versions []causal.Version, err error) {
-	iter, err := d.Finder()
+func (d *Disk) Cell(g row.Generation, name object.CellName) ([]causal.Version, error) {
+	points := Points{Disk: d}
+	versions, err := points.Cell(g, name)
+	return versions, errors.Join(err, points.Close())
+}
+
+// Cell reads one cell, no versions when it is not there.
+func (p *Points) Cell(g row.Generation, name object.CellName) ([]causal.Version, error) {
+	var buf [96]byte
+	iter, err := p.For(g.AppendCell(buf[:0], name))
 	if err != nil {
 		return nil, fmt.Errorf("read cell: %w", err)
 	}
-	versions, err = iter.Cell(g, name)
-	if err = errors.Join(err, iter.Close()); err != nil {
-		return nil, fmt.Errorf("read cell: %w", err)
-	}
-	return versions, nil
+	return iter.Cell(g, name)
 }
 
 // Cell reads one cell, no versions when it is not there. The iterator is a finder.

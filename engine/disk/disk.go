@@ -49,6 +49,8 @@ type Options struct {
 	Sync SyncPolicy
 	// DirtyBytes is about how many bytes of rows may be in the log and in memory only. 0: none.
 	DirtyBytes int64
+	// QueuedRows is from how many rows on another goroutine puts a commit into the memtable. 0: never.
+	QueuedRows int
 }
 
 // Disk keeps the rows of one store, in files or in memory. All its methods may be called from any goroutine.
@@ -68,6 +70,7 @@ type Disk struct {
 	space    space
 	logs     *logs
 	behind   behind
+	queue    queue
 	recent   recent
 	stalls   stalls
 
@@ -91,6 +94,7 @@ func Open(o Options, begin func(*Disk) error) (*Disk, error) {
 	d.policy.Store(int32(o.Sync))
 	d.space.init()
 	d.behind.disk = d
+	d.queue.disk, d.queue.start = d, d.queue.helpers.Go
 	err := d.open(begin)
 	if err == nil {
 		return d, nil
@@ -222,6 +226,7 @@ func (d *Disk) Close() error {
 			err = d.recent.remove()
 		}
 	}
+	d.queue.end()
 	err = errors.Join(err, d.behind.end(), d.recent.close())
 	return errors.Join(err, d.db.Close(), d.lock.Close())
 }

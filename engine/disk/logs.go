@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/wal"
 )
@@ -99,7 +98,7 @@ func (d *Disk) releaseLogs(below uint64) error {
 	if known || d.InMemory() {
 		return nil
 	}
-	if err := d.outcome(setMetaNumber(d.db, metaLogs, below, pebble.Sync)); err != nil {
+	if err := d.saveNumber(metaLogs, below); err != nil {
 		return err
 	}
 	if err := d.logs.release(below); err != nil {

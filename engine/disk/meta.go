@@ -39,7 +39,7 @@ func (d *Disk) LoadMeta(name string) ([]byte, error) { return getMeta(d.db, "x-"
 
 // SaveMeta keeps a small fact beside the data. It is on disk when SaveMeta returns.
 func (d *Disk) SaveMeta(name string, value []byte) error {
-	return d.outcome(d.db.Set(row.MetaKey("x-"+name), value, d.syncOption()))
+	return d.ChangeMeta(map[string][]byte{name: value}, nil)
 }
 
 // ChangeMeta keeps several facts and removes others, all or none. They are on disk when it returns.
@@ -56,7 +56,7 @@ func (d *Disk) ChangeMeta(keep map[string][]byte, remove []string) error {
 			return err
 		}
 	}
-	return d.outcome(b.Commit(d.syncOption()))
+	return d.writeNow(b, d.syncOption())
 }
 
 // EachMeta visits the facts whose names begin with a prefix, in the order of their names, up to the first error of visit.
@@ -166,7 +166,7 @@ func (d *Disk) identify() (clean bool, err error) {
 	d.found = causal.Time(ceiling) // no earlier run has issued a later time
 	d.ceiling.Store(ceiling)
 	d.clock = causal.NewClock(d.options.Now, start, func(ceiling causal.Time) error {
-		err := d.outcome(setMetaNumber(d.db, metaCeiling, uint64(ceiling), d.syncOption()))
+		err := d.saveNumber(metaCeiling, uint64(ceiling))
 		if err == nil {
 			d.ceiling.Store(uint64(ceiling))
 		}
@@ -178,20 +178,31 @@ func (d *Disk) identify() (clean bool, err error) {
 // recentRuns are two runs in one number: the last that has used the store, and that whose latest commits count (see recent).
 func recentRuns(last, counts uint64) uint64 { return last<<32 | counts }
 
+// saveNumber keeps a number about the store. It is on disk when saveNumber returns, and so is all that was committed before.
+func (d *Disk) saveNumber(name string, n uint64) error {
+	if err := d.queue.catchUp(); err != nil {
+		return err
+	}
+	return d.outcome(setMetaNumber(d.db, name, n, d.syncOption()))
+}
+
 // markClean records that nothing was lost: all rows are on disk.
 func (d *Disk) markClean() error {
+	if err := d.queue.catchUp(); err != nil {
+		return err
+	}
 	return d.outcome(d.db.Set(row.MetaKey(metaClean), []byte{1}, d.syncOption()))
 }
 
 // Each visits the rows about the store under one tag, in the order of their keys, which it gives without prefix.
 func (d *Disk) Each(tag byte, visit func(key, value []byte) error) error {
 	start, end := row.LocalRange(tag)
-	iter, err := d.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
+	iter, err := d.Iter(start, end)
 	if err != nil {
 		return err
 	}
 	for ok := iter.First(); ok; ok = iter.Next() {
-		value, err := iter.ValueAndErr()
+		value, err := iter.Row()
 		if err == nil {
 			err = visit(iter.Key()[len(start):], value)
 		}

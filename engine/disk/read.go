@@ -16,19 +16,63 @@ func (i *Iterator) of() *pebble.Iterator { return (*pebble.Iterator)(i) }
 
 // Iter walks over the rows from first on that are below end. nil stands for no bound.
 func (d *Disk) Iter(first, end []byte) (*Iterator, error) {
-	i, err := d.db.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
+	return d.iter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
+}
+
+func (d *Disk) iter(o *pebble.IterOptions) (*Iterator, error) {
+	if err := d.queue.catchUpToWalk(); err != nil {
+		return nil, err
+	}
+	i, err := d.db.NewIter(o)
 	return (*Iterator)(i), err
 }
 
 // Finder is an iterator for Find. It asks the filters of all levels, where Pebble's Get does not ask those of the lowest: that a key is not
 // there is found out in a fifth of the time.
-func (d *Disk) Finder() (*Iterator, error) {
-	i, err := d.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
-	return (*Iterator)(i), err
+func (d *Disk) Finder() (*Iterator, error) { return d.iter(&pebble.IterOptions{UseL6Filters: true}) }
+
+// Points finds single rows, each as it was at the first look or later. It waits for the queue only where that changes the row. It must be closed after use.
+type Points struct {
+	Disk *Disk
+	iter *Iterator
+	has  uint64 // the last batch of the queue that iter sees for sure
+}
+
+// For is a finder for the row of a key, and for rows that were written with it or before. It is good until the next call.
+func (p *Points) For(key []byte) (*Iterator, error) {
+	q := &p.Disk.queue
+	if p.iter != nil && !q.changes(key, p.has) {
+		return p.iter, nil
+	}
+	if err := p.Close(); err != nil {
+		return nil, err
+	}
+	if err := q.catchUpTo(key); err != nil {
+		return nil, err
+	}
+	p.has = q.out.Load()
+	i, err := p.Disk.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	p.iter = (*Iterator)(i)
+	return p.iter, err
+}
+
+// Close ends the looks. The next one is a first.
+func (p *Points) Close() error {
+	if p.iter == nil {
+		return nil
+	}
+	iter := p.iter
+	p.iter = nil
+	return iter.Close()
 }
 
 // Get reads a row into memory of its own, nil when there is none.
-func (d *Disk) Get(key []byte) ([]byte, error) { return get(d.db, key) }
+func (d *Disk) Get(key []byte) ([]byte, error) {
+	if err := d.queue.catchUpTo(key); err != nil {
+		return nil, err
+	}
+	return get(d.db, key)
+}
 
 func get(from pebble.Reader, key []byte) ([]byte, error) {
 	row, closer, err := from.Get(key)

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/zeebo/xxh3"
 )
@@ -115,6 +116,14 @@ func (r *recent) add(commit []byte) {
 	}
 }
 
+// queuedTag leads the name of a commit that is queued.
+const queuedTag = 'q'
+
+// appendName appends what tells the next commit from all others. One that is queued needs that, for Pebble has not numbered it.
+func (r *recent) appendName(b []byte) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(append(b, queuedTag), r.run), r.number)
+}
+
 func (r *recent) write(head, commit []byte) error {
 	file, shared, at := r.files[r.turn], r.mapped[r.turn], r.at
 	r.at += int64(len(head) + len(commit))
@@ -202,6 +211,8 @@ type follower struct {
 	commits []recentCommit
 	next    map[uint64]int // behind the commits of the log, by their sums
 	at      int            // where to go on; negative while none of the log has been found
+
+	unnumbered []byte // a commit of the log as it was in the queue
 }
 
 func follow(commits []recentCommit) *follower {
@@ -224,10 +235,17 @@ func follow(commits []recentCommit) *follower {
 
 // pass takes note of a commit in the log.
 func (f *follower) pass(commit []byte) {
-	if len(f.next) > 0 {
-		if at, ok := f.next[xxh3.Hash(commit)]; ok {
-			f.at = at
-		}
+	if len(f.next) == 0 {
+		return
+	}
+	at, ok := f.next[xxh3.Hash(commit)]
+	if !ok && len(commit) >= batchrepr.HeaderLen {
+		f.unnumbered = append(f.unnumbered[:0], commit...)
+		batchrepr.SetSeqNum(f.unnumbered, 0)
+		at, ok = f.next[xxh3.Hash(f.unnumbered)]
+	}
+	if ok {
+		f.at = at
 	}
 }
 

@@ -49,6 +49,9 @@ func (d *Disk) spaceLoop() {
 
 // reclaim compacts the rows until the store has room, or all have had their turn.
 func (d *Disk) reclaim(ctx context.Context) error {
+	if err := d.queue.catchUp(); err != nil {
+		return err
+	}
 	for part := range reclaimParts {
 		first, end := uint16(part*object.Slots/reclaimParts), uint16((part+1)*object.Slots/reclaimParts)
 		for _, base := range []uint16{0, object.Slots} { // objects, and cells in rows of their own

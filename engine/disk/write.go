@@ -29,6 +29,7 @@ type Batch struct {
 	kept    []dirty.Row  // rows that go to the log only
 	stored  []object.Key // objects whose rows go to the tables at once
 	cleared [2]object.Slot
+	queued  int // bytes of rows that the queue has taken over
 	room    []byte
 }
 
@@ -51,7 +52,7 @@ func (b *Batch) Add(other *Batch) error {
 }
 
 // Len is the size of the batch in bytes.
-func (b *Batch) Len() int { return b.rows.Len() }
+func (b *Batch) Len() int { return max(b.rows.Len(), b.queued) }
 
 // Empty reports whether nothing was added.
 func (b *Batch) Empty() bool { return b.rows.Empty() }
@@ -61,13 +62,13 @@ func (b *Batch) Reset() {
 	b.rows.Reset()
 	clear(b.kept)
 	clear(b.stored)
-	b.kept, b.stored, b.cleared = b.kept[:0], b.stored[:0], [2]object.Slot{}
+	b.kept, b.stored, b.cleared, b.queued = b.kept[:0], b.stored[:0], [2]object.Slot{}, 0
 }
 
 // Close ends the use of the batch.
 func (b *Batch) Close() error { return b.rows.Close() }
 
-// Apply commits a batch under the sync policy.
+// Apply commits a batch under the sync policy. The batch must be reset before it is used again.
 func (d *Disk) Apply(b *Batch) error {
 	if d.SyncsEach() {
 		return d.ApplySynced(b)
@@ -88,10 +89,9 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 	began := time.Now()
 	d.commit.Lock()
 	defer d.commit.Unlock()
-	if err := d.outcome(d.db.Apply(b.rows, o)); err != nil {
+	if err := d.write(b, o); err != nil {
 		return err
 	}
-	d.recent.add(b.rows.Repr())
 	if err := d.behind.committed(b); err != nil {
 		return err
 	}
@@ -102,6 +102,31 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 	d.noteApplied(o.Sync)
 	notify(d.unsynced)
 	return nil
+}
+
+// write gives a batch to recent, and to Pebble or its queue. commit is held.
+func (d *Disk) write(b *Batch, o *pebble.WriteOptions) (err error) {
+	if o.Sync || !d.queue.takes(b.rows) {
+		if err = d.writeNow(b.rows, o); err == nil {
+			d.recent.add(b.rows.Repr())
+		}
+		return err
+	}
+	if err = b.rows.LogData(d.recent.appendName(b.room[:0]), nil); err != nil {
+		return err
+	}
+	d.recent.add(b.rows.Repr())
+	b.queued = b.rows.Len()
+	b.rows, err = d.queue.add(b.rows)
+	return err
+}
+
+// writeNow gives a batch to Pebble, behind all that is queued.
+func (d *Disk) writeNow(b *pebble.Batch, o *pebble.WriteOptions) error {
+	if err := d.queue.catchUp(); err != nil {
+		return err
+	}
+	return d.outcome(d.db.Apply(b, o))
 }
 
 // outcome is that of a write to storage. What the disk has refused was not kept, though storage does not know; what it had taken before may
@@ -168,7 +193,10 @@ func (d *Disk) Sync() error {
 	through, turned := d.applied.Load(), d.recent.beginTurn()
 	d.ahead.Store(0)
 	d.commit.Unlock()
-	err := d.outcome(d.db.LogData(nil, pebble.Sync))
+	err := d.queue.catchUp()
+	if err == nil {
+		err = d.outcome(d.db.LogData(nil, pebble.Sync))
+	}
 	if turned && err == nil {
 		d.commit.Lock()
 		d.recent.turning = false
@@ -183,9 +211,17 @@ func (d *Disk) Sync() error {
 
 // FlushSoon has what is in memory written to tables, for the room of what was removed to be given back.
 func (d *Disk) FlushSoon() error {
+	if err := d.queue.catchUp(); err != nil {
+		return err
+	}
 	_, err := d.db.AsyncFlush()
 	return err
 }
 
 // Flush returns when what is in memory has been written to tables.
-func (d *Disk) Flush() error { return d.db.Flush() }
+func (d *Disk) Flush() error {
+	if err := d.queue.catchUp(); err != nil {
+		return err
+	}
+	return d.db.Flush()
+}

@@ -113,12 +113,13 @@ func (k *Keys) Read(key object.Key, short bool) (r cache.Record, err error) {
 	if r = k.disk.Dirty(key); r != nil {
 		return r, nil
 	}
-	iter, err := k.disk.Finder()
+	var buf [96]byte
+	points := disk.Points{Disk: k.disk}
+	iter, err := points.For(row.AppendKey(buf[:0], key))
 	if err == nil {
 		r, err = k.recordAt(iter, key, short)
-		err = errors.Join(err, iter.Close())
 	}
-	if err != nil {
+	if err = errors.Join(err, points.Close()); err != nil {
 		err = fmt.Errorf("read: %w", err)
 		k.disk.Fail(err)
 		return nil, err
