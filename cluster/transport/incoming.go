@@ -26,7 +26,7 @@ type incoming struct {
 func (in *incoming) serve() {
 	defer in.forgetStreams()
 	defer in.coming.close()
-	frames := newFrameReader(in.conn, &in.heard, &in.bytesIn)
+	frames := newFrameReader(receiverOf(in.conn), &in.heard, &in.bytesIn)
 	for {
 		// A peer that sends requests and does not read the replies is not read from either.
 		in.await(in.limit / 4)

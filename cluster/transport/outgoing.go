@@ -77,7 +77,7 @@ func (o *outgoing) send(kind uint8, ring uint64, head []byte, rest [][]byte, tim
 		} else {
 			o.buf = appendRequest(o.buf, h, append([][]byte{head}, rest...)...)
 		}
-		rouse = o.appended(lengthSize+size, o.peer.transport.held.Load() > 0)
+		rouse = o.appended(lengthSize+size, o.peer.transport.held.Load() > 0 || o.peer.transport.relay.takes(&o.wire))
 	}
 	if c.deadline < o.sweepAt {
 		o.sweepIn(now, c.deadline)
@@ -177,7 +177,7 @@ func (o *outgoing) onSweep() {
 // serve reads replies until the connection breaks, and closes it.
 func (o *outgoing) serve() {
 	defer o.coming.close()
-	frames := newFrameReader(o.conn, &o.heard, &o.bytesIn)
+	frames := newFrameReader(receiverOf(o.conn), &o.heard, &o.bytesIn)
 	for {
 		err := o.serveRead(frames)
 		if err != nil {
@@ -283,11 +283,13 @@ func (o *outgoing) finish() {
 	o.peer.deviation.Store(int64(deviation))
 	o.peer.counters.replies.Add(uint64(len(o.ended)))
 	o.serving.Store(true)
+	o.peer.transport.relay.begin()
 	for i := range o.ended {
 		if e := &o.ended[i]; e.done != nil {
 			e.done(e.reply)
 		}
 	}
+	o.peer.transport.relay.end()
 	o.serving.Store(false)
 	clear(o.ended)
 	o.ended = o.ended[:0]

@@ -68,7 +68,7 @@ func (r *Request) Respond(status uint8, payload ...[]byte) {
 		rouse = in.addStream(s)
 	default:
 		in.buf = appendReply(in.buf, r.id, status, size-replyHead, payload)
-		rouse = in.appended(lengthSize+size, in.serving.Load())
+		rouse = in.appended(lengthSize+size, in.serving.Load() || in.transport.relay.takes(&in.wire))
 	}
 	in.mu.Unlock()
 	if rouse {

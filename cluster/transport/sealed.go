@@ -47,8 +47,9 @@ func identity() (tls.Certificate, error) {
 type sealed struct {
 	net.Conn
 	stream *seal.Stream
-	quick  *sender // nil when the connection is no socket
-	now    bool    // a write is not to wait
+	from   io.Reader // the connection
+	quick  *sender   // nil when the connection is no socket
+	now    bool      // a write is not to wait
 }
 
 // seals reports whether a connection with a peer that speaks a version is to be sealed.
@@ -91,7 +92,7 @@ func (t *Transport) open(conn net.Conn, dialed bool) (*sealed, error) {
 		return nil, err
 	}
 	stream.Outline = keptBuffer
-	s := &sealed{Conn: conn, stream: stream, quick: newSender(conn)}
+	s := &sealed{Conn: conn, stream: stream, from: receiverOf(conn), quick: newSender(conn)}
 	stream.Use(s)
 	return s, nil
 }
@@ -174,7 +175,7 @@ func (s *sealed) send(b []byte) (int, error) {
 }
 
 // Receive and Send move the bytes of the stream.
-func (s *sealed) Receive(b []byte) (int, error) { return s.Conn.Read(b) }
+func (s *sealed) Receive(b []byte) (int, error) { return s.from.Read(b) }
 
 // Send waits, unless now is set.
 func (s *sealed) Send(b []byte) (int, error) {

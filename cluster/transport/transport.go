@@ -25,6 +25,7 @@ type Transport struct {
 	walls    *wallClocks
 	peers    atomic.Pointer[map[string]*peer] // replaced, never changed
 	held     atomic.Int32                     // Hold without Release
+	relay    relay
 	room     *room
 	begun    time.Time
 	identity tls.Certificate
