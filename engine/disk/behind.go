@@ -175,7 +175,7 @@ func (w *behind) feed(first, end object.Slot, soon bool) error {
 
 // send gives the batch for the tables to Pebble or its queue.
 func (w *behind) send() (err error) {
-	if !w.disk.queue.takes(w.batch) {
+	if !w.disk.queue.takes(w.batch, 0) {
 		return w.disk.writeNow(w.batch, pebble.NoSync)
 	}
 	w.batch, err = w.disk.queue.add(w.batch)

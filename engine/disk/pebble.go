@@ -14,6 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kindredkv/kindred/engine/row"
 )
 
 // Sizes of Pebble's parts. Keys arrive in no order, so every compaction into the base level rewrites about all of it: the
@@ -90,15 +92,30 @@ func openPebble(d *Disk) (*pebble.DB, error) {
 	dir := d.options.Dir
 	if d.InMemory() {
 		o.FS, o.DisableWAL, dir = newMemory(), true, "/"
+	} else {
+		o.Experimental.SpanPolicyFunc = spanOf
 	}
 	d.logs = &logs{FS: d.guard(o.FS), kept: map[uint64]string{}, gone: d.InMemory()}
-	o.FS = d.logs
+	if o.FS = d.logs; !d.InMemory() {
+		o.FS = buffered{d.logs}
+	}
 	lock, err := lockDirectory(o.FS, dir)
 	if err != nil {
 		return nil, err
 	}
 	o.Lock, d.lock = lock, lock
 	return pebble.Open(dir, o)
+}
+
+// spanOf ends a table where the objects end, and where the cells do. Each commit has a row about the store, so the last table of a flush would else
+// reach over all rows behind its first, and have them compacted with it.
+func spanOf(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	for _, next := range [...]string{row.CellsPrefix, row.LocalPrefix} {
+		if string(first) < next {
+			return policy, []byte(next), nil
+		}
+	}
+	return policy, nil, nil
 }
 
 // lockDirectory locks the directory of a store. ErrLocked says that another has it; any other error, that it cannot be locked at all. The two

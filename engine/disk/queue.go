@@ -52,8 +52,8 @@ const (
 
 func classOf(key []byte) uint64 { return xxh3.Hash(key) % rowClasses }
 
-// takes decides whether a batch without a sync is queued.
-func (q *queue) takes(b *pebble.Batch) bool {
+// takes decides whether a batch without a sync is queued. logged is how many rows it has for the log only.
+func (q *queue) takes(b *pebble.Batch, logged int) bool {
 	least := q.disk.options.QueuedRows
 	if least == 0 || !q.disk.opened.Load() || b.Len() > mostQueuedBytes/4 || b.Count() > mostQueuedRows/2 {
 		return false
@@ -66,7 +66,7 @@ func (q *queue) takes(b *pebble.Batch) bool {
 		q.direct--
 		return false
 	}
-	return int(b.Count()) >= least || q.out.Load() < q.in.Load()
+	return int(b.Count())+logged >= least || q.out.Load() < q.in.Load()
 }
 
 // add takes a batch over, and returns an empty one in its place.

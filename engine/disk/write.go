@@ -106,7 +106,7 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 
 // write gives a batch to recent, and to Pebble or its queue. commit is held.
 func (d *Disk) write(b *Batch, o *pebble.WriteOptions) (err error) {
-	if o.Sync || !d.queue.takes(b.rows) {
+	if o.Sync || !d.queue.takes(b.rows, len(b.kept)) {
 		if err = d.writeNow(b.rows, o); err == nil {
 			d.recent.add(b.rows.Repr())
 		}
