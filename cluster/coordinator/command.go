@@ -41,6 +41,8 @@ type Command struct {
 	FirstKey, LastKey, Step int
 	Slot                    object.Slot
 	DB                      uint8
+	// Element is the position of a member or field of the first key, for the store to look it up ahead; 0 for none. It does not travel.
+	Element int
 	// Known are keys that the submitter has made already, for Key not to copy their names. They need not be all, and do not travel.
 	Known []object.Key
 	// Proto is the RESP version, 2 or 3, that the reply is encoded in.

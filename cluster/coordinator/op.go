@@ -107,6 +107,15 @@ func (o *op) follows(left func(before *op) bool) bool {
 // Keys are the command's keys.
 func (o *op) Keys(yield func(object.Key) bool) { o.command.Keys(yield) }
 
+// Element is the member or field that the command names.
+func (o *op) Element() (key object.Key, name []byte, ok bool) {
+	c := o.command
+	if c.Element <= c.FirstKey || c.Element >= len(c.Args) {
+		return key, nil, false
+	}
+	return c.Key(c.FirstKey), c.Args[c.Element], true
+}
+
 // plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
 func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	o.b, o.command, o.mark = b, command, command.Mark

@@ -356,6 +356,11 @@ func (a *applied) Batch(object.Key) *batch.Batch { return a.batch }
 func (sh *shard) expect(tasks []*Task) {
 	for _, t := range tasks {
 		sh.expectOf(t)
+		if body, ok := t.Body.(txn.Pointed); ok {
+			if key, name, ok := body.Element(); ok {
+				sh.batch.ExpectElement(key, name)
+			}
+		}
 	}
 	sh.batch.LookUp()
 }

@@ -75,13 +75,13 @@ type Batch struct {
 	cache *cache.Writer
 	body  body
 
-	keys   map[object.Key]*Key
-	most   int // the most keys that there have been
-	order  []*Key
-	free   []*Key
-	last   *Key           // that was asked for: a task comes to its key several times
-	sought []cache.Sought // see Expect
-	hints  hints
+	keys  map[object.Key]*Key
+	most  int // the most keys that there have been
+	order []*Key
+	free  []*Key
+	last  *Key // that was asked for: a task comes to its key several times
+	ahead ahead
+	hints hints
 
 	objects object.Arena
 	seen    seenMaps

@@ -37,12 +37,16 @@ const cacheAtOnce = 1024
 func (r *Rows) fillCells(seq uint64) {
 	var room row.CacheKeyRoom
 	many := 0
-	r.Changes.Scan(func(name object.CellName, _ []causal.Version) bool {
+	r.Changes.Scan(func(name object.CellName, versions []causal.Version) bool {
 		if row.Cacheable(name) {
 			many++
+			if len(versions) == 0 && len(name) <= longestAhead { // a walk may have come to it, which does not ask the cache
+				r.batch.ahead.addCell(r.Generation, name)
+			}
 		}
 		return many <= cacheAtOnce
 	})
+	r.batch.approachCells(false)
 	put := func(name object.CellName, versions []causal.Version, changed bool) {
 		key := r.CacheKey(room[:0], name)
 		if changed {

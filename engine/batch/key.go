@@ -130,28 +130,6 @@ func (b *Batch) add(key object.Key) (k *Key) {
 	return k
 }
 
-// Expect names a key that somebody is going to ask for. Finding a key among many is a chain of waits for memory.
-// LookUp follows when all are named, so that their waits overlap.
-func (b *Batch) Expect(key object.Key) {
-	if n := len(b.sought); n == 0 || b.sought[n-1].Key != key {
-		b.sought = append(b.sought, cache.Sought{Key: key})
-	}
-}
-
-// LookUp enters the keys that are expected.
-func (b *Batch) LookUp() {
-	b.base.Cache.GetAll(b.sought)
-	for _, s := range b.sought {
-		if b.keys[s.Key] == nil {
-			b.add(s.Key).Record = s.Record
-		}
-	}
-	if clear(b.sought); len(b.sought) > keptKeys {
-		b.sought = nil
-	}
-	b.sought = b.sought[:0]
-}
-
 // Put puts an object in the place of a key's, which was found before. room is where the object lives when its cells are in rows, nil when it lives elsewhere.
 // by is whose doing it is.
 func (b *Batch) Put(key object.Key, o *object.Object, room *object.OutlineRoom, by uint64) *Key {

@@ -28,10 +28,13 @@ type Place uint32
 func placeOf(element []byte) Place { return Place(xxh3.Hash(element)) }
 
 func elementName(kind object.Kind, element []byte) object.CellName {
-	b := make([]byte, 0, elementAt+len(element))
-	b = append(b, byte(kind))
-	b = binary.BigEndian.AppendUint32(b, uint32(placeOf(element)))
-	return object.CellName(text(append(b, element...)))
+	return ElementNameIn(make([]byte, 0, elementAt+len(element)), kind, element)
+}
+
+// ElementNameIn is the name of the cell of a member or field. It is valid for as long as room, which is empty, stays as it is.
+func ElementNameIn(room []byte, kind object.Kind, element []byte) object.CellName {
+	room = binary.BigEndian.AppendUint32(append(room, byte(kind)), uint32(placeOf(element)))
+	return object.CellName(text(append(room, element...)))
 }
 
 func attributeName(kind object.Kind, what byte, element []byte) object.CellName {

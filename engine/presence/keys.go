@@ -31,6 +31,19 @@ func (k *Keys) Has(hash uint64) bool {
 	return f == nil || f.Has(hash)
 }
 
+// Approach reads what Has is going to read for some keys, so that the waits for memory overlap.
+func (k *Keys) Approach(hashes []uint64) {
+	f := k.filter.Load()
+	if f == nil {
+		return
+	}
+	for _, t := range *f.tables.Load() {
+		for _, hash := range hashes {
+			t.block(hash)[0].Load()
+		}
+	}
+}
+
 // Add notes a key that gets its first row, before that is committed. The filter that is being built comes first: when there is none, it is the one in
 // force already. What a filter seems to have is not added: it will say so for ever.
 func (k *Keys) Add(hash uint64) {

@@ -3,6 +3,7 @@ package summary
 import (
 	"encoding/binary"
 	"fmt"
+	"runtime"
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/disk"
@@ -232,9 +233,24 @@ func (s *Shard) writeBackNext(b *disk.Batch) (wrote bool, err error) {
 func (s *Shard) Publish(seq uint64, changes []Change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.approach(changes)
 	for _, c := range changes {
 		s.of(c.Slot).apply(c, seq)
 	}
+}
+
+// approach reads what applying changes is going to read, so that the waits for memory overlap.
+func (s *Shard) approach(changes []Change) {
+	var read uint64
+	for _, c := range changes {
+		if sum := s.slots[c.Slot]; sum != nil {
+			read += sum.seq + sum.Tree[c.Bucket]
+			if len(sum.Live) > 0 {
+				read += uint64(sum.Live[0])
+			}
+		}
+	}
+	runtime.KeepAlive(read) // or the compiler leaves the reads out
 }
 
 // of is the summary of a slot, which begins with nothing. mu is held.

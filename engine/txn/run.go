@@ -26,6 +26,13 @@ type Keyed interface {
 	Keys(yield func(object.Key) bool)
 }
 
+// Pointed is a Keyed that can tell which member or field it is going to read.
+type Pointed interface {
+	Keyed
+	// Element is the first of them, with its key. It is false for a body that names none.
+	Element() (key object.Key, name []byte, ok bool)
+}
+
 // WorthGathering is the number of bodies from which on looking ahead pays.
 const WorthGathering = 4
 

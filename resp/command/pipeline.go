@@ -269,7 +269,10 @@ func prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	first, last, step := spec.Keys(args)
 	*c = cluster.Command{
 		Args: args, FirstKey: first, LastKey: last, Step: step, Slot: slot, Mode: spec.ModeFor(args),
-		Reply: c.Reply[:0],
+		Reply: c.Reply[:0], Element: spec.Element,
+	}
+	if c.Element < 0 {
+		c.Element += len(args)
 	}
 	if last > first {
 		c.Mode |= cluster.AtOnce

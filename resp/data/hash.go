@@ -11,7 +11,7 @@ func HashSpecs() []command.Spec {
 	const whole = "O(N) where N is the size of the hash."
 	specs := []command.Spec{
 		{
-			Name: "hdel", Usage: "<key> <field> ...",
+			Name: "hdel", Usage: "<key> <field> ...", Element: 2,
 			Arity: -3, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Mode: repeatable, Run: hDel,
 			Complexity: "O(N) where N is the number of fields to be removed.",
 			Summary:    "Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.",
@@ -32,12 +32,12 @@ func HashSpecs() []command.Spec {
 			Summary: "Returns all fields and values in a hash.",
 		},
 		{
-			Name: "hincrby", Usage: "<key> <field> <increment>",
+			Name: "hincrby", Usage: "<key> <field> <increment>", Element: 2,
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Mode: changes,
 			Run: hIncrBy, Summary: "Increments the integer value of a field in a hash by a number. Uses 0 as initial value if the field doesn't exist.",
 		},
 		{
-			Name: "hincrbyfloat", Usage: "<key> <field> <increment>",
+			Name: "hincrbyfloat", Usage: "<key> <field> <increment>", Element: 2,
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Since: "2.6.0", Mode: changes, Run: hIncrByFloat,
 			Summary: "Increments the floating point value of a field by a number. Uses 0 as initial value if the field doesn't exist.",
@@ -57,7 +57,7 @@ func HashSpecs() []command.Spec {
 			Complexity: "O(N) where N is the number of fields being requested.", Summary: "Returns the values of all fields in a hash.",
 		},
 		{
-			Name: "hmset", Usage: "<key> (<field> <value>) ...",
+			Name: "hmset", Usage: "<key> (<field> <value>) ...", Element: 2,
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Mode: repeatable, Run: hMSet,
 			Complexity: "O(N) where N is the number of fields being set.", Summary: "Sets the values of multiple fields.",
 			Deprecated: "`HSET` with multiple field-value pairs", DeprecatedSince: "4.0.0",
@@ -75,13 +75,13 @@ func HashSpecs() []command.Spec {
 			Summary: "Iterates over fields and values of a hash.",
 		},
 		{
-			Name: "hset", Usage: "<key> (<field> <value>) ...",
+			Name: "hset", Usage: "<key> (<field> <value>) ...", Element: 2,
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Mode: repeatable, Run: hSet,
 			Complexity: "O(1) for each field/value pair added, so O(N) to add N field/value pairs.",
 			Summary:    "Creates or modifies the value of a field in a hash.",
 		},
 		{
-			Name: "hsetnx", Usage: "<key> <field> <value>",
+			Name: "hsetnx", Usage: "<key> <field> <value>", Element: 2,
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Mode: changes, Run: hSetNX,
 			Summary: "Sets the value of a field in a hash only when the field doesn't exist.",
 		},

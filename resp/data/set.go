@@ -33,7 +33,7 @@ func SetSpecs() []command.Spec {
 		store("sinterstore", least, "Stores the intersect of multiple sets in a key.", intersection, command.KeyRW).Taking("<destination> <key> ..."),
 		store("sunionstore", total, "Stores the union of multiple sets in a key.", union, command.KeyOW).Taking("<destination> <key> ..."),
 		{
-			Name: "sadd", Usage: "<key> <member> ...",
+			Name: "sadd", Usage: "<key> <member> ...", Element: 2,
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Mode: repeatable, Run: sAdd,
 			Complexity: "O(1) for each element added, so O(N) to add N elements.",
 			Summary:    "Adds one or more members to a set. Creates the key if it doesn't exist.",
@@ -81,7 +81,7 @@ func SetSpecs() []command.Spec {
 			Complexity: "O(log N) for each of the returned members", Summary: "Gets one or multiple random members from a set.",
 		},
 		{
-			Name: "srem", Usage: "<key> <member> ...",
+			Name: "srem", Usage: "<key> <member> ...", Element: 2,
 			Arity: -3, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Mode: repeatable, Run: sRem,
 			Complexity: "O(N) where N is the number of members to be removed.",
 			Summary:    "Removes one or more members from a set. Deletes the set if the last member was removed.",

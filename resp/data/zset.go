@@ -37,7 +37,7 @@ func zsetMemberSpecs() []command.Spec {
 		store("zinterstore", "2.0.0", inter, "Stores the intersect of multiple sorted sets in a key.", mergeInter).Taking("<destination> <numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX)]"),
 		store("zunionstore", "2.0.0", union, "Stores the union of multiple sorted sets in a key.", mergeUnion).Taking("<destination> <numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX)]"),
 		{
-			Name: "zadd", Usage: "<key> [NX|XX] [GT|LT] [CH] [INCR] (<score> <member>) ...",
+			Name: "zadd", Usage: "<key> [NX|XX] [GT|LT] [CH] [INCR] (<score> <member>) ...", Element: -1,
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "1.2.0", ModeOf: zAddMode,
 			Run: zAdd, Complexity: "O(log(N)) for each item added, where N is the number of elements in the sorted set.",
 			Summary: "Adds one or more members to a sorted set, or updates their scores. Creates the key if it doesn't exist.",
@@ -48,7 +48,7 @@ func zsetMemberSpecs() []command.Spec {
 			Run: zCard, Summary: "Returns the number of members in a sorted set.",
 		},
 		{
-			Name: "zincrby", Usage: "<key> <increment> <member>",
+			Name: "zincrby", Usage: "<key> <increment> <member>", Element: 3,
 			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Since: "1.2.0",
 			Complexity: "O(log(N)) where N is the number of elements in the sorted set.", Mode: changes, Run: zIncrBy,
 			Summary: "Increments the score of a member in a sorted set.",
@@ -92,7 +92,7 @@ func zsetMemberSpecs() []command.Spec {
 			Summary: "Returns one or more random members from a sorted set.",
 		},
 		{
-			Name: "zrem", Usage: "<key> <member> ...",
+			Name: "zrem", Usage: "<key> <member> ...", Element: 2,
 			Arity: -3, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Since: "1.2.0", Mode: repeatable, Run: zRem,
 			Complexity: "O(M*log(N)) where N is the number of elements in the sorted set and M of those to be removed.",
 			Summary:    "Removes one or more members from a sorted set. Deletes the sorted set if all members were removed.",
