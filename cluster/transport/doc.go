@@ -10,7 +10,7 @@
 // that has gathered with one system call, so that frames share system calls as soon as there is load. The reader hands all
 // requests that one read brought to the Handler as one batch; the replies of one read are matched to their calls under
 // one lock. There is no goroutine for a request and no allocation for a call, but for payloads and requests, which are cut
-// from pieces of a few KB.
+// from pieces of a few KB. What the replies of one read bring about is written by their reader (relay.go).
 //
 // A message that is not Short travels in parts, in turn with the parts of others and behind all that is short (stream.go): one of
 // 100 MB makes the next wait for no more than a write takes. The receiver puts it together; one of more than 1 MiB is sent on only
