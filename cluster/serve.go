@@ -68,7 +68,7 @@ func passing(err error) bool {
 func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 	start := 0
 	for i, r := range batch {
-		if r.Kind < peers.KindManyKeys && !watch.Handles(r.Kind) || r.Kind == coordinator.KindReserve {
+		if r.Kind < peers.KindManyKeys && !watch.Handles(r.Kind) || r.Kind == coordinator.KindReserve || r.Kind == coordinator.KindNear {
 			continue
 		}
 		if start < i {

@@ -26,6 +26,7 @@ var scenarios = map[string]string{
 	"keeps-caches":                "TestCachesAmongFaults$",
 	"runs-without-lost-turns":     "TestLocksWhileANodeDiesAndComesBack$",
 	"leads-at-once":               "TestLocksWhileANodeDiesAndComesBack$",
+	"confirms-in-turns":           "TestNearReadsSeeStepsWhole$",
 	"takes-over-at-once":          "TestLocksWhileANodeDiesAndComesBack$",
 }
 

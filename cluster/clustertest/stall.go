@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Moment is a place in the work of a node at which its process may be stopped.
@@ -151,4 +153,11 @@ func (c stalledConn) Read(b []byte) (int, error) {
 func (c stalledConn) Write(b []byte) (int, error) {
 	c.stall.pass(Sending)
 	return c.Conn.Write(b)
+}
+
+// Read passes the use of a key on.
+func (s Stopping) Read(key object.Key) {
+	if users, ok := s.Runner.(coordinator.Users); ok {
+		users.Read(key)
+	}
 }

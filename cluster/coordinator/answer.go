@@ -40,7 +40,9 @@ func (q *question) answer(err error) {
 	q.answered = true
 	var questions []*question
 	last := false
-	if b.asking {
+	if b.asking && q.near {
+		last = q.confirms(err)
+	} else if b.asking {
 		questions, last = q.count(err)
 		if errors.Is(err, errOtherRing) && !last {
 			anew, done := b.consultAnew()

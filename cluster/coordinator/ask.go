@@ -17,6 +17,7 @@ type question struct {
 	standIn  bool   // peer is a fallback, and asked for its hints
 	whole    bool   // the peer is asked for its objects, whatever there is here: this node stands in
 	pulls    bool   // this store gets what the peer holds, before its answer counts
+	near     bool   // peer is the coordinator, and asked to confirm near reads
 	payload  []byte
 	items    []questionItem
 	answered bool
@@ -56,6 +57,13 @@ func (b *batch) ask() {
 	for i := range b.ops {
 		o := &b.ops[i]
 		if !o.asks() {
+			continue
+		}
+		if o.command.Near {
+			var waits bool
+			if questions, waits = o.askNear(questions); waits {
+				b.open++
+			}
 			continue
 		}
 		questions = o.consult(questions)
@@ -165,7 +173,7 @@ func (b *batch) askNext(o *op, questions []*question) []*question {
 
 func find(questions []*question, peer ring.NodeID, version uint64, standIn, whole bool) *question {
 	for _, q := range questions {
-		if q.peer == peer && q.ring == version && q.standIn == standIn && q.whole == whole && !q.pulls {
+		if q.peer == peer && q.ring == version && q.standIn == standIn && q.whole == whole && !q.pulls && !q.near {
 			return q
 		}
 	}
@@ -185,6 +193,8 @@ func (b *batch) send(questions []*question) {
 
 func (q *question) kind() uint8 {
 	switch {
+	case q.near:
+		return KindNear
 	case q.standIn:
 		return KindHintDigest
 	case q.whole:
@@ -215,8 +225,9 @@ func (b *batch) hedge() (again time.Duration) {
 	more, last := false, false
 	if b.asking {
 		b.suspect()
+		last = b.giveUpNear()
 		for i := range b.ops {
-			if o := &b.ops[i]; o.asks() && o.tally.State() == quorum.Open {
+			if o := &b.ops[i]; o.asks() && !o.command.Near && o.tally.State() == quorum.Open {
 				if o.isBlind() && !o.canAsk() {
 					o.tally = quorum.NewTally(0, 0)
 					last = b.decided() || last

@@ -30,6 +30,7 @@ type batch struct {
 	counted  bool        // as under way, in phase
 	phase    uint32
 	tardy    atomic.Bool // the same for an answer that came too late
+	due      atomic.Bool // the key of a near read is about at its deadline
 
 	mu sync.Mutex // guards the tallies and outcomes of the ops, merges, lags, and the rest
 	// asking says that the batch is in its first step. An answer that comes later changes nothing.
@@ -47,6 +48,8 @@ type batch struct {
 	lags    []lag
 	// outrun says that a replica has more than view, and this store by now, too.
 	outrun bool
+	// far says that a near read was not confirmed.
+	far bool
 
 	up         []peerState // as of when the batch was planned
 	questions  pool[question]
@@ -133,8 +136,9 @@ func (b *batch) release() {
 	b.ops, b.tasks, b.merges, b.lags, b.up = b.ops[:0], b.tasks[:0], b.merges[:0], b.lags[:0], b.up[:0]
 	b.short.Store(false)
 	b.tardy.Store(false)
+	b.due.Store(false)
 	b.done, b.step, b.writes, b.asking, b.outrun, b.open = nil, nil, false, false, false, 0
-	b.atOnce = false
+	b.atOnce, b.far = false, false
 	b.hintings, b.begun, b.lateAt, b.arrival, b.entrusted = nil, time.Time{}, time.Time{}, 0, entrusted{}
 	b.questions.recycle((*question).clear)
 	b.deliveries.recycle((*delivery).clear)
@@ -208,6 +212,9 @@ func (b *batch) run() {
 		b.runStep()
 		return
 	}
+	if b.far || b.outrun || len(b.merges) > 0 {
+		b.sendFar() // they would not see just what was confirmed
+	}
 	for _, m := range b.merges {
 		b.tasks = append(b.tasks, &m.Task)
 	}
@@ -232,6 +239,9 @@ func (b *batch) run() {
 // ran goes on when the commands have run.
 func (b *batch) ran() {
 	b.unplan()
+	if b.due.Load() {
+		b.sendFar()
+	}
 	for _, m := range b.merges {
 		if m.Err != nil && m.op.Err == nil {
 			m.op.Err = m.Err // the command ran without what it should have seen

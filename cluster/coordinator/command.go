@@ -53,6 +53,9 @@ type Command struct {
 	// on this one does not begin with it. The zero time: at any time.
 	Mark   once.Mark
 	Before time.Time
+	// MayBeNear says that a read of one key may run on any replica that holds the same as its coordinator. Near says that it is to: see near.go.
+	// The router sets that. Neither travels.
+	MayBeNear, Near bool
 	// Leads says that the node which runs the command is the first primary of Slot, as it does while all is well. The
 	// coordinator sets it.
 	Leads bool

@@ -40,6 +40,7 @@ type op struct {
 	lacking  bool     // too few primaries for R can be reached: only hints can make up for them
 	overlay  []*merge // what a stand-in has been answered, and keeps only with what it writes
 	looked   int      // where the batch's view has the command's first key
+	answered bool     // the coordinator of a near read has answered, or is not waited for any more
 	finished bool
 	failed   bool // the command has got an error
 	writes   bool // it is counted among the writes of its slot
@@ -67,6 +68,10 @@ func (o *op) Run(access *engine.Access) {
 	o.began, o.replied = true, len(o.command.Reply)
 	if o.late = !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.late }); o.late {
 		o.b.tardy.Store(true)
+		return
+	}
+	if o.command.Near && o.endsSoon(access) {
+		o.b.due.Store(true)
 		return
 	}
 	if access.Alone() && o.command.Mode&Paged != 0 {

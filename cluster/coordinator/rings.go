@@ -73,7 +73,7 @@ func (b *batch) renew(before []*hinting) (deliveries []*delivery, hintings []*hi
 func (b *batch) consultAnew() (questions []*question, last bool) {
 	for i := range b.ops {
 		o := &b.ops[i]
-		if !o.asks() || o.tally.State() != quorum.Open || !o.outdated() {
+		if !o.asks() || o.command.Near || o.tally.State() != quorum.Open || !o.outdated() {
 			continue
 		}
 		o.place(b.c.Ring())

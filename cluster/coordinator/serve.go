@@ -55,6 +55,8 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 			if err = work.digest(request); err == nil && (c.unsure.overdue() || c.refusals.some.Load()) {
 				work.refuseDoubtful()
 			}
+		case KindNear:
+			err = work.near(request)
 		case KindFetch:
 			if c.Lacks() {
 				request.Respond(StatusRefused)

@@ -90,6 +90,8 @@ func (w *served) compare() {
 				} else {
 					q.note(o)
 				}
+			} else if r.request.Kind == KindNear {
+				w.noteNear(q.key)
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}

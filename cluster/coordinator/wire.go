@@ -47,6 +47,8 @@ const (
 	KindBundle uint8 = 66
 	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Peers know it from transport.VersionRiders on.
 	KindReserve uint8 = 68
+	// KindNear is KindDigest of a replica that runs reads in place of their coordinator. Peers know it from transport.VersionNear on.
+	KindNear uint8 = 69
 )
 
 // The status of a reply.

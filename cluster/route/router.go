@@ -4,6 +4,7 @@ package route
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +32,7 @@ type Router struct {
 	coordinator *coordinator.Coordinator
 	origin      uint64        // the number of this process in the marks of commands
 	marked      atomic.Uint64 // counts them
+	far         atomic.Int32  // batches that are not to have near reads
 }
 
 // New returns a Router.
@@ -45,11 +47,10 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 	others := r.store.Short() || r.coordinator.Holds() // may have to take over
 	for _, c := range batch {
 		if id, _ := r.CoordinatorOf(table, c, nil, bear); id != r.peers.Self || others {
-			g := &gathering{router: r, done: done, bear: bear, errands: make([]errand, len(batch)), phase: r.coordinator.Underway.Begin()}
-			for i := range g.errands {
-				g.errands[i].command = batch[i]
+			if !others && !slices.ContainsFunc(batch, writes) && r.chooseNear(table, batch) {
+				return r.executeNear(batch, done)
 			}
-			return g.start(table)
+			return r.gather(table, batch, bear, done)
 		}
 		if len(table.Nodes()) == 1 {
 			break // all slots have the same coordinator
@@ -58,14 +59,23 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 	return r.coordinator.Execute(batch, done)
 }
 
+// gather is Execute for commands that other nodes may have to run.
+func (r *Router) gather(table *ring.Table, batch []*coordinator.Command, bear time.Duration, done func()) bool {
+	g := &gathering{router: r, done: done, bear: bear, errands: make([]errand, len(batch)), phase: r.coordinator.Underway.Begin()}
+	for i := range g.errands {
+		g.errands[i].command = batch[i]
+	}
+	return g.start(table)
+}
+
+func writes(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 }
+
 // Bearable is for how long at most a node may be silent to be still the first that is asked to coordinate commands. Reads may go to any
 // replica. Writes go elsewhere only when others have been late by nearly all their patience: a slot with two coordinators can get
 // siblings.
 func (r *Router) Bearable(batch []*coordinator.Command) time.Duration {
-	for _, c := range batch {
-		if c.Mode&coordinator.Write != 0 {
-			return (peers.WritePatience - 1) * r.peers.Settings().HedgeDelay
-		}
+	if slices.ContainsFunc(batch, writes) {
+		return (peers.WritePatience - 1) * r.peers.Settings().HedgeDelay
 	}
 	return 0
 }

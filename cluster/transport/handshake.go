@@ -30,7 +30,7 @@ const (
 // Protocol versions that this build speaks. Whatever changes what either end sends makes another one.
 const (
 	minVersion uint8 = 4
-	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead, VersionSteps, VersionRiders)
+	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead, VersionSteps, VersionRiders, VersionNear)
 )
 
 const (
@@ -62,6 +62,8 @@ const (
 	VersionSteps uint8 = 18
 	// VersionRiders is that from which on a whole object names all marked commands that it brings: see package once.
 	VersionRiders uint8 = 19
+	// VersionNear is that from which on coordinators confirm the reads of other replicas.
+	VersionNear uint8 = 20
 )
 
 // handshaker authenticates connections in the name of a node.

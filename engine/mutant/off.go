@@ -75,6 +75,8 @@ const (
 	TakesOverAtOnce = false
 	// KeepsCaches: clients are not told to forget what they have read when a node is lost.
 	KeepsCaches = false
+	// ConfirmsInTurns: a coordinator confirms near reads while a step has its turn.
+	ConfirmsInTurns = false
 )
 
 // Reach marks a point.

@@ -46,6 +46,7 @@ var (
 	LeadsAtOnce             = broken == "leads-at-once"
 	TakesOverAtOnce         = broken == "takes-over-at-once"
 	KeepsCaches             = broken == "keeps-caches"
+	ConfirmsInTurns         = broken == "confirms-in-turns"
 )
 
 var onReach atomic.Pointer[func(Point, uint64)]

@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/register"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
@@ -153,6 +154,9 @@ func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
 	}
 	*call = Call{}
 	h.calls.Put(call)
+	if c.Near {
+		return // the coordinator has counted it: see Read
+	}
 	if h.Hot.Sampled() {
 		for key := range c.Keys {
 			h.Hot.Note(key, spec.Flags&WriteFlag != 0, access.Now())
@@ -162,5 +166,15 @@ func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
 		for key := range c.Keys {
 			table.Touch(key, access.Now())
 		}
+	}
+}
+
+// Read counts a use of a key that this node coordinates, by a read that another has run.
+func (h *Handler) Read(key object.Key) {
+	if h.Hot.Sampled() {
+		h.Hot.Note(key, false, h.Now().UnixMilli())
+	}
+	if table := h.Usage.Table(); table != nil {
+		table.Touch(key, h.Now().UnixMilli())
 	}
 }

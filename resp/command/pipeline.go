@@ -314,6 +314,7 @@ func (p *pipeline) add(spec *Spec, args [][]byte, slot object.Slot, choice quoru
 		c.By = p.h.author(p.s)
 	}
 	c.Mode |= p.untouched(spec)
+	c.MayBeNear = spec.Near
 	return c
 }
 

@@ -70,6 +70,8 @@ type Spec struct {
 
 	// Mode says how a keyed command is replicated.
 	Mode cluster.Mode
+	// Near lets a read of one key run on the replica that the client has asked. That pays for small objects, which replicas mostly hold alike.
+	Near bool
 	// ModeOf, when set, says it by the arguments, whose number suits Arity. They may be wrong in any other way.
 	ModeOf func(args [][]byte) cluster.Mode
 	// Run runs a keyed command at its coordinator.

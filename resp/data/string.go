@@ -49,7 +49,7 @@ func StringSpecs() []command.Spec {
 		},
 		{
 			Name: "get", Usage: "<key>",
-			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "1.0.0", Mode: reads, Run: get,
+			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "1.0.0", Mode: reads, Near: true, Run: get,
 			Summary: "Returns the string value of a key.",
 		},
 		{

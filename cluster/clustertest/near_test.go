@@ -1,0 +1,150 @@
+package clustertest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/usage"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// primariesOf are the primaries of a key by their places among the nodes. The first is its coordinator.
+func (c *clients) primariesOf(key string) (nodes []int) {
+	for _, id := range c.Nodes[0].Ring().Primaries(object.Key{Name: key}.Slot()) {
+		nodes = append(nodes, c.index(id))
+	}
+	return nodes
+}
+
+// nearHedgeDelay is so long that no node counts as late on the links of these tests. A read that goes past a late coordinator does not wait for turns.
+const nearHedgeDelay = 500 * time.Millisecond
+
+// amongLeading runs a test on nodes that all lead.
+func amongLeading(t *testing.T, nodes int, test func(t *testing.T, c *clients)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes, config.Settings.HedgeDelay = nodes, nearHedgeDelay
+		c := newClients(t, config)
+		defer c.Close()
+		time.Sleep(5 * time.Second) // of the bubble's fake clock
+		test(t, c)
+	})
+}
+
+// A replica answers a GET itself when its coordinator holds the same. In any other case the coordinator answers.
+func TestNearReads(t *testing.T) {
+	get := []string{"GET", "k"}
+	for _, row := range []struct {
+		name      string
+		before    func(c *clients, lead, near int)
+		read      []string
+		want      string
+		forwarded uint64
+	}{
+		{"both hold the same", func(*clients, int, int) {}, get, "v", 0},
+		{"the replica lacks the key", func(c *clients, _, near int) { c.forget(near, "k") }, get, "v", 1},
+		{"the coordinator lacks it", func(c *clients, lead, _ int) { c.forget(lead, "k") }, get, "v", 1},
+		{"one replica is the quorum", func(*clients, int, int) {}, []string{"QUORUM", "R", "1", "--", "GET", "k"}, "v", 1},
+		{"the deadline is far", func(c *clients, lead, _ int) { c.do(lead, []string{"EXPIRE", "k", "60"}) }, get, "v", 0},
+		{"the replica's clock is past the deadline", func(c *clients, lead, near int) {
+			c.do(lead, []string{"EXPIRE", "k", "3"})
+			c.SetClock(near, 5*time.Second)
+		}, get, "v", 1},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			amongLeading(t, 3, func(t *testing.T, c *clients) {
+				primaries := c.primariesOf("k")
+				lead, near := primaries[0], primaries[2]
+				c.do(lead, []string{"SET", "k", "v"})
+				synctest.Wait()
+				row.before(c, lead, near)
+				synctest.Wait()
+				got := c.do(near, row.read)
+				if forwarded := c.Nodes[near].Stats().Forwarded; !slices.Equal(got, []string{row.want}) || forwarded != row.forwarded {
+					t.Errorf("the reply is %q after %d commands were forwarded, want %q after %d", got, forwarded, row.want, row.forwarded)
+				}
+			})
+		})
+	}
+}
+
+// A GET goes on when its coordinator stands still before it has confirmed.
+func TestNearReadOfASilentCoordinator(t *testing.T) {
+	amongLeading(t, 3, func(t *testing.T, c *clients) {
+		primaries := c.primariesOf("k")
+		c.do(primaries[0], []string{"SET", "k", "v"})
+		synctest.Wait()
+		c.Stall(primaries[0], time.Minute)
+		defer c.Unstall(primaries[0])
+		begun := time.Now()
+		got := c.do(primaries[2], []string{"GET", "k"})
+		if took := time.Since(begun); got[0] != "v" || took > 2*nearHedgeDelay {
+			t.Errorf("the reply is %q after %s of the fake clock", got, took)
+		}
+	})
+}
+
+// The coordinator evicts, so it has to know of the uses of its keys.
+func TestNearReadsCountAtTheCoordinator(t *testing.T) {
+	amongLeading(t, 3, func(t *testing.T, c *clients) {
+		primaries := c.primariesOf("k")
+		handler, _ := c.handlers.Load(c.Nodes[primaries[0]])
+		table := usage.New(usage.Recency, 100, time.Now().UnixMilli())
+		handler.(*command.Handler).Usage.Use(table)
+		c.do(primaries[0], []string{"SET", "k", "v"})
+		time.Sleep(time.Minute) // of the bubble's fake clock
+		c.do(primaries[1], []string{"GET", "k"})
+		idle, _ := table.Idle(object.Key{Name: "k"}, time.Now().UnixMilli())
+		if forwarded := c.Nodes[primaries[1]].Stats().Forwarded; idle > time.Second || forwarded > 0 {
+			t.Errorf("the key is idle for %s, and %d commands were forwarded", idle, forwarded)
+		}
+	})
+}
+
+// A client that has seen one key of an MSET sees the other, too, whichever replicas it asks. It takes keys with different primaries to tell.
+func TestNearReadsSeeStepsWhole(t *testing.T) {
+	amongLeading(t, 5, func(t *testing.T, c *clients) {
+		rng := rand.New(rand.NewPCG(1, 2))
+		for round := 0; round < 150 && !t.Failed(); round++ {
+			for _, from := range c.Nodes {
+				for _, to := range c.Nodes {
+					c.Net.SetDelay(from.Host, to.Host, []time.Duration{10, 10, 2000}[rng.IntN(3)]*time.Microsecond)
+				}
+			}
+			keys := []string{fmt.Sprint("a", round), fmt.Sprint("b", round), fmt.Sprint("c", round)}
+			var all sync.WaitGroup
+			for range 12 {
+				order, pause := rng.Perm(len(keys)), time.Duration(rng.IntN(8000))*time.Microsecond
+				first, second := c.primariesOf(keys[order[0]])[rng.IntN(3)], c.primariesOf(keys[order[1]])[1+rng.IntN(2)]
+				all.Go(func() {
+					time.Sleep(pause) // of the bubble's fake clock
+					one, _ := strconv.Atoi(c.do(first, []string{"GET", keys[order[0]]})[0])
+					if other, _ := strconv.Atoi(c.do(second, []string{"GET", keys[order[1]]})[0]); other < one {
+						t.Errorf("round %d: node %d shows the MSET, and then node %d does not", round, first, second)
+					}
+				})
+			}
+			c.do(rng.IntN(len(c.Nodes)), []string{"MSET", keys[0], "1", keys[1], "1", keys[2], "1"})
+			all.Wait()
+			c.trustAgain(keys[0])
+		}
+	})
+}
+
+// trustAgain reads until all nodes try near reads again.
+func (c *clients) trustAgain(key string) {
+	time.Sleep(50 * time.Millisecond) // of the bubble's fake clock
+	for node := range c.Nodes {
+		for i := range 60 {
+			c.do(node, []string{"GET", fmt.Sprint(key, "/", i)})
+		}
+	}
+}

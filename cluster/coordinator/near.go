@@ -1,0 +1,126 @@
+package coordinator
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// A near read runs on the replica that the client has asked, in place of the slot's coordinator. It takes one round trip between nodes, and not two:
+//
+//  1. The replica sends the coordinator the digest of what it holds (KindNear).
+//  2. The coordinator says whether it holds the same. It refuses where it would not run a read at once itself.
+//  3. Where both hold the same, the reply is the one that the coordinator would have given after asking this replica.
+//
+// In any other case nothing is merged or repaired. All near reads of the batch end with ErrFar, and go to their coordinators in their order.
+
+// ErrFar says that a near read did not run, and is to be sent to its coordinator.
+var ErrFar = errors.New("the coordinator has not confirmed a read")
+
+// Users is a Runner that counts the uses of keys.
+type Users interface {
+	// Read notes a read of a key that this node coordinates, and that another has run.
+	Read(key object.Key)
+}
+
+// confirms counts the answers to a question for near reads, and reports whether the step ends with them. mu is held.
+func (q *question) confirms(err error) (last bool) {
+	b := q.b
+	for i := range q.items {
+		item := &q.items[i]
+		if o := item.op; o.asks() && !o.answered {
+			o.answered = true
+			b.far = b.far || err != nil || item.answer != nil || item.seen != nil
+			last = b.decided() || last
+		}
+	}
+	b.asking = !last
+	return last
+}
+
+// askNear asks the coordinator of a near read, and reports whether there is an answer to wait for. mu is held.
+func (o *op) askNear(questions []*question) ([]*question, bool) {
+	b := o.b
+	if o.StandsFor != nil || b.view == nil || !b.knows(o) || !b.peer(o.primaries[0]).up {
+		o.answered, b.far = true, true
+		return questions, false
+	}
+	peer, version := o.primaries[0], o.table.Version()
+	i := slices.IndexFunc(questions, func(q *question) bool { return q.near && q.peer == peer })
+	if i < 0 {
+		q := b.questions.next()
+		q.b, q.peer, q.ring, q.near = b, peer, version, true
+		i, questions = len(questions), append(questions, q)
+	}
+	q, key := questions[i], o.command.Key(o.command.FirstKey)
+	q.payload = appendDigestItem(q.payload, key, b.digest(o, 0, key))
+	q.items = append(q.items, questionItem{op: o, key: key})
+	return questions, true
+}
+
+// giveUpNear ends the wait for coordinators that are late, and reports whether the step ends with that. mu is held.
+func (b *batch) giveUpNear() (last bool) {
+	for i := range b.ops {
+		if o := &b.ops[i]; o.command.Near && o.asks() && !o.answered {
+			o.answered, b.far = true, true
+			last = b.decided() || last
+		}
+	}
+	return last
+}
+
+// deadlineMargin is for how many milliseconds around its deadline a key is read by its coordinator alone, whose clock decides.
+// Clocks differ by less under the default of max-clock-drift.
+const deadlineMargin = 10_000
+
+// endsSoon reports whether the key of a near read is about at its deadline.
+func (o *op) endsSoon(access *engine.Access) bool {
+	held := access.Raw(o.command.Key(o.command.FirstKey))
+	if held == nil {
+		return false
+	}
+	deadline := held.Deadline()
+	return deadline != object.NoDeadline && max(deadline-access.Now(), access.Now()-deadline) <= deadlineMargin
+}
+
+// sendFar ends all near reads of the batch with ErrFar.
+func (b *batch) sendFar() {
+	for i := range b.ops {
+		if o := &b.ops[i]; o.command.Near && !o.finished {
+			o.fail(ErrFar)
+		}
+	}
+}
+
+// near takes a request about near reads apart, or refuses it.
+func (w *served) near(request *transport.Request) error {
+	c := w.c
+	if c.Lacks() || c.Holds() && !mutant.ConfirmsInTurns {
+		request.Respond(StatusRefused)
+		return nil
+	}
+	if err := w.digest(request); err != nil {
+		return err
+	}
+	last := len(w.requests) - 1
+	queries := w.queries[w.requests[last].from:]
+	for i := range queries {
+		if key := queries[i].key; !c.Leads(key.Slot()) || c.lacks(key) {
+			w.queries, w.requests = w.queries[:w.requests[last].from], w.requests[:last]
+			request.Respond(StatusRefused)
+			return nil
+		}
+	}
+	return nil
+}
+
+// noteNear counts a near read that was confirmed as a use of its key.
+func (w *served) noteNear(key object.Key) {
+	if users, ok := w.c.Runner.(Users); ok {
+		users.Read(key)
+	}
+}
