@@ -19,6 +19,13 @@ func TestClearingCostsTheSame(t *testing.T) {
 			t.Fatal(task.Err)
 		}
 	}
+	inLog := func() uint64 {
+		t.Helper()
+		if err := s.Sync(); err != nil { // queued commits count once the log has them
+			t.Fatal(err)
+		}
+		return s.disk.Stats().Logged
+	}
 	cost := func(fields int) (logged uint64, delta int) {
 		key := object.Key{Name: fmt.Sprint("{k}", fields)}
 		for from := 0; from < fields; from += 100 {
@@ -28,13 +35,13 @@ func TestClearingCostsTheSame(t *testing.T) {
 				}
 			})
 		}
-		before := s.disk.Stats().Logged
+		before := inLog()
 		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { kind.Clear(access.Edit(key)) })}
 		finish(s, task)
 		if o, err := s.Get(key); err != nil || !o.Tombstone() {
 			t.Errorf("%d fields were not cleared: %v", fields, err)
 		}
-		return s.disk.Stats().Logged - before, len(task.Changes[0].Delta)
+		return inLog() - before, len(task.Changes[0].Delta)
 	}
 	few, fewDelta := cost(100)
 	many, manyDelta := cost(20_000)
