@@ -106,15 +106,7 @@ func (w *served) near(request *transport.Request) error {
 	if err := w.digest(request); err != nil {
 		return err
 	}
-	last := len(w.requests) - 1
-	queries := w.queries[w.requests[last].from:]
-	for i := range queries {
-		if key := queries[i].key; !c.Leads(key.Slot()) || c.lacks(key) {
-			w.queries, w.requests = w.queries[:w.requests[last].from], w.requests[:last]
-			request.Respond(StatusRefused)
-			return nil
-		}
-	}
+	w.refuseIf(func(key object.Key) bool { return !c.Leads(key.Slot()) || c.lacks(key) })
 	return nil
 }
 

@@ -266,11 +266,14 @@ func (o *op) distrust() {
 
 // refuseDoubtful refuses the latest request for digests when there is a doubt on one of its keys, or the store lacks some of it.
 func (w *served) refuseDoubtful() {
+	w.refuseIf(func(key object.Key) bool { return w.c.unsure.doubts(key) || w.c.lacks(key) })
+}
+
+// refuseIf refuses the last request for digests when one of its keys is unfit.
+func (w *served) refuseIf(unfit func(object.Key) bool) {
 	last := len(w.requests) - 1
 	r := w.requests[last]
-	if slices.ContainsFunc(w.queries[r.from:r.to], func(q digestQuery) bool {
-		return w.c.unsure.doubts(q.key) || w.c.lacks(q.key)
-	}) {
+	if slices.ContainsFunc(w.queries[r.from:r.to], func(q digestQuery) bool { return unfit(q.key) }) {
 		w.queries, w.requests = w.queries[:r.from], w.requests[:last]
 		r.request.Respond(StatusRefused)
 	}
