@@ -10,7 +10,7 @@ import (
 )
 
 // What a client writes after an acknowledged write holds, however late nodes answer: no second run of the first undoes it. Links are slow now
-// and then for about as long as writes wait for their coordinator, as between the processes of a machine that has too much to do.
+// and then, as between the processes of a machine that has too much to do. At times a node stalls for longer than writes wait for their coordinator.
 func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 	rounds := 400
 	if testing.Short() {
@@ -23,11 +23,18 @@ func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 		defer c.Close()
 		rng := rand.New(rand.NewPCG(1, 1))
 		slow := func() {
+			stalled, stall := c.Nodes[rng.IntN(3)], time.Duration(0)
+			if rng.IntN(4) == 0 {
+				stall = time.Duration(rng.IntN(500)) * time.Millisecond
+			}
 			for _, from := range c.Nodes {
 				for _, to := range c.Nodes {
 					delay := time.Duration(rng.IntN(300)) * time.Microsecond
 					if rng.IntN(4) == 0 {
 						delay = time.Duration(rng.IntN(40)) * time.Millisecond
+					}
+					if from == stalled || to == stalled {
+						delay += stall
 					}
 					if from != to {
 						c.Net.SetDelay(from.Host, to.Host, delay)
@@ -35,9 +42,14 @@ func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 				}
 			}
 		}
-		at, wrong := 0, 0
+		at, wrong, moved := 0, 0, uint64(0)
 		want := func(round int, reply []string, args ...string) {
-			if got := c.do(at, args); !slices.Equal(got, reply) {
+			failovers := c.Nodes[at].Stats().Failovers
+			got := c.do(at, args)
+			if args[0] != "GET" && args[0] != "HKEYS" {
+				moved += c.Nodes[at].Stats().Failovers - failovers
+			}
+			if !slices.Equal(got, reply) {
 				if wrong++; wrong < 10 {
 					t.Errorf("round %d: %s answers %q, want %q", round, args, got, reply)
 				}
@@ -62,7 +74,7 @@ func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 			want(round, []string{"(integer) 1"}, "HDEL", hash, "old")
 			c.do(at, []string{"HSET", hash, "new", "x"})
 			want(round, []string{"new"}, "HKEYS", hash)
-			time.Sleep(300 * time.Millisecond) // of fake time: what is on its way arrives
+			time.Sleep(time.Second) // of fake time: what is on its way arrives
 			want(round, []string{"new"}, "HKEYS", hash)
 			if round%2 == 0 {
 				want(round, []string{"(nil)"}, "GET", key)
@@ -71,8 +83,8 @@ func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 			}
 			c.do(at, []string{"DEL", hash, key})
 		}
-		if c.Nodes[0].Stats().Failovers+c.Nodes[1].Stats().Failovers+c.Nodes[2].Stats().Failovers == 0 {
-			t.Error("no command was sent to a second coordinator")
+		if moved == 0 {
+			t.Error("no write was sent to a second coordinator")
 		}
 		if wrong > 0 {
 			t.Errorf("%d replies were wrong", wrong)
