@@ -44,6 +44,9 @@ func (s *Store) Epoch() uint64 { return s.disk.Epoch() }
 // Now is the wall clock, as the store reads it.
 func (s *Store) Now() time.Time { return s.options.Now() }
 
+// MaxDrift is by how much the clocks of nodes may differ.
+func (s *Store) MaxDrift() time.Duration { return s.options.MaxDrift }
+
 // SetSync changes the sync policy of the writes to come.
 func (s *Store) SetSync(p SyncPolicy) { s.disk.SetSync(p) }
 

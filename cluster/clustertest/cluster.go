@@ -48,6 +48,8 @@ type Config struct {
 	HintAge             time.Duration
 	// HandoffRate is the nodes' rate of what changes of the ring take, in bytes a second; 0 is no bound.
 	HandoffRate int64
+	// MaxDrift is by how much the nodes' clocks may differ.
+	MaxDrift time.Duration
 	// Seed determines what is drawn at random.
 	Seed uint64
 	// Runner makes the runner of a node, each time it starts.
@@ -78,6 +80,7 @@ func DefaultConfig() Config {
 		HintRate:    8 << 20,
 		HintBytes:   64 << 20,
 		HintAge:     3 * time.Hour,
+		MaxDrift:    10 * time.Second,
 		Seed:        1,
 	}
 }
@@ -211,7 +214,7 @@ func (n *Node) start() error {
 	n.gate = &gate{Host: c.Net.Host(n.Host), stall: &n.stall}
 	o := engine.DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Sync, o.Logger = "/data", n.disk, 1, 4<<20, c.config.Sync, log
-	o.MaxSiblings, o.HintBytes = c.config.MaxSiblings, c.config.HintBytes
+	o.MaxSiblings, o.HintBytes, o.MaxDrift = c.config.MaxSiblings, c.config.HintBytes, c.config.MaxDrift
 	if c.config.InlineBytes != 0 {
 		o.InlineBytes, o.QueuedRows = c.config.InlineBytes, 1
 	}
@@ -290,7 +293,7 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		Logger:  log,
 		Transport: transport.Options{
 			ID: string(n.ID), Cluster: "test", Secret: []byte("secret"),
-			Listen: net.JoinHostPort(n.Host, itoa(peerPort)), Network: n.gate, Logger: log, MaxClockDrift: 10 * time.Second,
+			Listen: net.JoinHostPort(n.Host, itoa(peerPort)), Network: n.gate, Logger: log, MaxClockDrift: c.config.MaxDrift,
 		},
 		Membership: membership.Options{
 			Self: membership.Record{

@@ -26,12 +26,12 @@ func (c *clients) primariesOf(key string) (nodes []int) {
 // nearHedgeDelay is so long that no node counts as late on the links of these tests. A read that goes past a late coordinator does not wait for turns.
 const nearHedgeDelay = 500 * time.Millisecond
 
-// amongLeading runs a test on nodes that all lead.
+// amongLeading runs a test on nodes that all lead. Their clocks may differ by more than by default.
 func amongLeading(t *testing.T, nodes int, test func(t *testing.T, c *clients)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
-		config.Nodes, config.Settings.HedgeDelay = nodes, nearHedgeDelay
+		config.Nodes, config.Settings.HedgeDelay, config.MaxDrift = nodes, nearHedgeDelay, 45*time.Second
 		c := newClients(t, config)
 		defer c.Close()
 		time.Sleep(5 * time.Second) // of the bubble's fake clock
@@ -57,6 +57,10 @@ func TestNearReads(t *testing.T) {
 		{"the replica's clock is past the deadline", func(c *clients, lead, near int) {
 			c.do(lead, []string{"EXPIRE", "k", "3"})
 			c.SetClock(near, 5*time.Second)
+		}, get, "v", 1},
+		{"it is past the deadline by nearly all the drift", func(c *clients, lead, near int) {
+			c.do(lead, []string{"EXPIRE", "k", "3"})
+			c.SetClock(near, 40*time.Second)
 		}, get, "v", 1},
 	} {
 		t.Run(row.name, func(t *testing.T) {

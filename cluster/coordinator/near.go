@@ -73,18 +73,14 @@ func (b *batch) giveUpNear() (last bool) {
 	return last
 }
 
-// deadlineMargin is for how many milliseconds around its deadline a key is read by its coordinator alone, whose clock decides.
-// Clocks differ by less under the default of max-clock-drift.
-const deadlineMargin = 10_000
-
-// endsSoon reports whether the key of a near read is about at its deadline.
+// endsSoon reports whether two clocks can disagree about the deadline of a near read's key. That of its coordinator then decides.
 func (o *op) endsSoon(access *engine.Access) bool {
 	held := access.Raw(o.command.Key(o.command.FirstKey))
 	if held == nil {
 		return false
 	}
 	deadline := held.Deadline()
-	return deadline != object.NoDeadline && max(deadline-access.Now(), access.Now()-deadline) <= deadlineMargin
+	return deadline != object.NoDeadline && max(deadline-access.Now(), access.Now()-deadline) <= o.b.c.Store.MaxDrift().Milliseconds()
 }
 
 // sendFar ends all near reads of the batch with ErrFar.
