@@ -19,6 +19,7 @@ type Rows struct {
 	overlay.Rows // what the batch has changed
 	batch        *Batch
 	met          object.CellName              // the row that the last walk came to last; "" before there was one
+	atHand       object.Cell                  // the row that a run has given last, as the store has it: a pop comes to it three times
 	fresh        bool                         // nothing of the generation is in the store
 	seen         map[object.CellName]seenCell // cells that were looked up; one of the batch's
 	ranks        overlay.Counts
@@ -33,7 +34,7 @@ func (r *Rows) Versions(name object.CellName) []causal.Version {
 	if c, ok := r.seen[name]; ok {
 		return c.versions
 	}
-	if versions, known := r.batch.Runs.Stored(r.Generation, name); known {
+	if versions, known := r.inRun(name); known {
 		return versions
 	}
 	c, err := r.batch.cell(r.Generation, name)
@@ -46,6 +47,14 @@ func (r *Rows) Versions(name object.CellName) []causal.Version {
 	}
 	r.seen[name] = c
 	return c.versions
+}
+
+// inRun is a row of the store that a run tells of.
+func (r *Rows) inRun(name object.CellName) (versions []causal.Version, known bool) {
+	if r.atHand.Name == name && name != "" {
+		return r.atHand.Versions, true
+	}
+	return r.batch.Runs.Stored(r.Generation, name)
 }
 
 // RowsOf are the rows of a generation that the store has.
@@ -125,7 +134,7 @@ func (r *Rows) Back(before object.CellName, visit func(*object.Cell) bool) {
 func (r *Rows) near(name object.CellName) (object.Cell, bool) {
 	versions, ok := r.Changes.Get(name)
 	if !ok && !r.isCut(name) {
-		versions, _ = r.batch.Runs.Stored(r.Generation, name)
+		versions, _ = r.inRun(name)
 	}
 	return object.Cell{Name: name, Versions: versions}, len(versions) > 0
 }
@@ -135,9 +144,11 @@ func (r *Rows) Beside(gone object.CellName, back bool) (next object.CellName, kn
 	if r.fresh || len(r.cuts) > 0 {
 		return "", false
 	}
-	if next, known = r.batch.Runs.Beside(r.Generation, gone, back); !known {
+	cell, known := r.batch.Runs.Beside(r.Generation, gone, back)
+	if !known {
 		return "", false
 	}
+	r.atHand, next = cell, cell.Name
 	r.Changes.Ascend(min(gone, next), func(name object.CellName, _ []causal.Version) bool {
 		known = name == gone || name > max(gone, next) // else the batch has changed the row, or one before it
 		return name == gone && !back
@@ -153,7 +164,11 @@ func (r *Rows) Draw(k object.Kind, of *object.Outline) *object.Cell {
 	if r.fresh {
 		return nil
 	}
-	return r.batch.Runs.Draw(r.Generation, k, of, &r.Changes)
+	c := r.batch.Runs.Draw(r.Generation, k, of, &r.Changes)
+	if c != nil {
+		r.atHand = *c
+	}
+	return c
 }
 
 // Count keeps the ranks of a type up to date with an element that is new or gone.

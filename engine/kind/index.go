@@ -62,9 +62,12 @@ func (x index) back(before Spot, visit func(Spot) bool) {
 // FirstRow is a name at or below those of all rows that tell the order of a type's elements.
 func FirstRow(kind object.Kind) object.CellName { return index{nil, kind}.name("") }
 
+// anyVersion stands for those of a row whose name alone matters.
+var anyVersion = []causal.Version{{}}
+
 // SpotOfRow is where the element stands whose place a row tells. It is false of other rows.
 func SpotOfRow(kind object.Kind, name object.CellName) (Spot, bool) {
-	s, ok, within := index{nil, kind}.spot(&object.Cell{Name: name, Versions: []causal.Version{{}}})
+	s, ok, within := index{nil, kind}.spot(&object.Cell{Name: name, Versions: anyVersion})
 	return s, ok && within
 }
 

@@ -18,17 +18,15 @@ type Run struct {
 	low, high object.CellName // names from low on, below high
 	rows      btree.Map[object.CellName, []causal.Version]
 	bytes     int
-	back      bool // the last walk was downwards
-	draws     int  // random elements that are still to be drawn from it
-	most      int  // rows from which on it is cut to a half
+	back      bool  // the last walk was downwards
+	read      reach // with which it was read for walks; zero for other runs
+	draws     int   // random elements that are still to be drawn from it
+	most      int   // rows from which on it is cut to a half
 	mostBytes int
 	idle      int // commits that changed the object since a walk came through
 }
 
 const (
-	// runAhead is how many rows are read when a run is made, and runBytes how many bytes at most.
-	runAhead = 64
-	runBytes = 64 << 10
 	// runGrowth is how many times longer a run gets before it is cut to a half.
 	runGrowth = 4
 	// runIdle is how many commits a run follows without being used.
@@ -140,6 +138,7 @@ type Applier struct {
 	bytes int
 	Made  int // how many runs there have been
 	tick  int64
+	cells []object.Cell // room for those of a read
 }
 
 // runsFor bounds the objects of which anything is noted.
@@ -199,8 +198,7 @@ func (s *Applier) keep(n *nearRows, r *Run) {
 		}
 	}
 	if n.runs = append(kept, r); len(n.runs) > runsOfOne {
-		s.bytes -= n.runs[0].bytes
-		n.runs = n.runs[1:]
+		s.give(n, slices.MaxFunc(n.runs, func(a, b *Run) int { return a.idle - b.idle }))
 	}
 	s.bytes += r.bytes
 }
@@ -217,15 +215,23 @@ func (s *Applier) Downwards(g row.Generation, before object.CellName, visit func
 
 func (s *Applier) walkNear(g row.Generation, at object.CellName, back bool, visit func(*object.Cell) bool) {
 	n := s.noted(g)
-	for r := s.runAt(n, g, at, back); r != nil; r = s.runAt(n, g, at, back) {
+	var spent reach
+	passed := 0
+	counted := func(c *object.Cell) bool {
+		passed++
+		return visit(c)
+	}
+	for r := s.runAt(n, g, at, back, spent); r != nil; r = s.runAt(n, g, at, back, spent) {
 		next, last := r.high, endOf(r.low)
 		if back {
 			next, last = r.low, startOf(r.low)
 		}
-		if !r.Each(at, back, visit) || next == last {
+		if !r.Each(at, back, counted) || next == last {
 			return
 		}
-		at = next
+		if at, spent = next, r.read; passed >= firstRows/2 {
+			spent = reach{} // one long walk, which may not come again
+		}
 	}
 	walk := disk.Walk((*disk.Iterator).Cells)
 	if back {
@@ -269,54 +275,22 @@ func endOf(name object.CellName) object.CellName {
 	return object.CellsEnd
 }
 
-// runAt is the run that a walk can begin in, nil when there is none and it is not worth while to make one.
-func (s *Applier) runAt(n *nearRows, g row.Generation, at object.CellName, back bool) *Run {
+// runAt is the run that a walk can begin in, nil when there is none and it is not worth while to make one. spent is the reach of a run
+// that short walks have used up and that ends there, else zero.
+func (s *Applier) runAt(n *nearRows, g row.Generation, at object.CellName, back bool, spent reach) *Run {
 	for _, r := range n.runs {
 		if r.covers(at) && !back || back && r.coversBelow(at) {
 			r.idle, r.back = 0, back
 			return r
 		}
 	}
-	if !n.follows(at) {
-		return nil
+	switch {
+	case spent.rows > 0:
+		return s.makeRun(n, g, at, back, s.next(spent))
+	case n.follows(at):
+		return s.makeRun(n, g, at, back, reach{firstRows, firstBytes})
 	}
-	return s.makeRun(n, g, at, back)
-}
-
-// makeRun reads a run for walks, nil when there are no rows or large ones.
-func (s *Applier) makeRun(n *nearRows, g row.Generation, at object.CellName, back bool) *Run {
-	r := &Run{low: at, high: endOf(at), back: back, most: runGrowth * runAhead, mostBytes: runBytes}
-	if back {
-		r.low, r.high = startOf(at), at
-	}
-	return s.fill(n, g, r, runAhead)
-}
-
-// fill reads the first rows of a run, or the last of a run that is used downwards, and bounds it at that.
-func (s *Applier) fill(n *nearRows, g row.Generation, r *Run, rows int) *Run {
-	at, walk := r.low, disk.Walk((*disk.Iterator).Cells)
-	if r.back {
-		at, walk = r.high, (*disk.Iterator).CellsBack
-	}
-	s.Walk(g.WalkAt(at), walk, func(c *object.Cell) bool {
-		switch more := r.bytes + RowSize(c.Name, c.Versions); {
-		case c.Name < r.low || c.Name >= r.high:
-		case r.rows.Len() < rows && more <= r.mostBytes:
-			kept := c.Clone()
-			r.set(kept.Name, kept.Versions)
-			return true
-		case r.back:
-			r.low = c.Name + "\x00"
-		default:
-			r.high = c.Name
-		}
-		return false
-	})
-	if r.rows.Len() == 0 {
-		return nil
-	}
-	s.keep(n, r)
-	return r
+	return nil
 }
 
 // give gives a run up.
@@ -354,13 +328,13 @@ func (s *Applier) Stored(g row.Generation, name object.CellName) (versions []cau
 	return nil, false
 }
 
-// Beside is the name of the row next to a name, above it or with back below. It is false where no run tells of that row.
-func (s *Applier) Beside(g row.Generation, name object.CellName, back bool) (next object.CellName, known bool) {
+// Beside is the row next to a name, above it or with back below. It is false where no run tells of that row.
+func (s *Applier) Beside(g row.Generation, name object.CellName, back bool) (next object.Cell, known bool) {
 	if s.of[g.At] == nil {
-		return "", false
+		return next, false
 	}
-	step := func(other object.CellName, _ []causal.Version) bool {
-		next, known = other, other != name
+	step := func(other object.CellName, versions []causal.Version) bool {
+		next, known = object.Cell{Name: other, Versions: versions}, other != name
 		return !known
 	}
 	for _, r := range s.noted(g).runs {
