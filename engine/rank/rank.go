@@ -2,12 +2,13 @@
 // without a walk from the beginning.
 //
 // It knows some of the elements, the landmarks, and how many elements stand from each up to the next. One element in 32 is a
-// landmark, one in 64 of these is one of the level above, and so on, chosen by a hash: a skip list with widths (Pugh, A skip
+// landmark, one in 32 of these is one of the level above, and so on, chosen by a hash: a skip list with widths (Pugh, A skip
 // list cookbook, 1990) whose shape depends on the elements alone. It takes some three bytes an element, and six more where ranks
 // are asked for, or where elements are searched for by what they hold.
 package rank
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,7 +20,7 @@ import (
 const (
 	levels       = 3
 	landmarkBits = 5 // one element in 32
-	fanoutBits   = 6 // one landmark in 64 is one of the level above
+	fanoutBits   = 5 // one landmark in 32 is one of the level above
 )
 
 // Widths are the counts of one sequence. The empty string is a landmark before all elements and none itself.
@@ -38,6 +39,14 @@ var changes atomic.Uint64
 type width struct {
 	n      int64
 	change uint64
+	head   uint64 // of the landmark
+}
+
+// headOf is the first bytes of an element, as a number. Heads that differ tell the order of two elements without a wait for their memory.
+func headOf(element string) uint64 {
+	var head [8]byte
+	copy(head[:], element)
+	return binary.BigEndian.Uint64(head[:])
 }
 
 // set notes a width, and returns the number of that change. Only the lowest level has numbers, so that those of its neighbours follow each other.
@@ -45,7 +54,7 @@ func (w *Widths) set(level int, landmark string, n int64) (change uint64) {
 	if level == 0 {
 		change = changes.Add(1)
 	}
-	w.widths[level].Set(landmark, width{n, change})
+	w.widths[level].Set(landmark, width{n, change, headOf(landmark)})
 	return change
 }
 
@@ -173,10 +182,11 @@ func (w *Widths) Remove(element string) {
 
 // below is the greatest landmark that is not above an element, what is known from it on, and how many elements stand below it.
 func (w *Widths) below(element string) (landmark string, from width, rank int64) {
+	head := headOf(element)
 	for level := levels - 1; level >= 0; level-- {
 		from = width{}
 		w.widths[level].Ascend(landmark, func(at string, wide width) bool {
-			if at > element {
+			if wide.head > head || wide.head == head && at > element {
 				return false
 			}
 			rank += from.n
