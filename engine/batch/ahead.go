@@ -2,7 +2,7 @@ package batch
 
 import (
 	"github.com/kindredkv/kindred/engine/cache"
-	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
@@ -13,8 +13,7 @@ import (
 type ahead struct {
 	keys     []cache.Sought
 	elements []element
-	cells    []cache.Sought
-	names    []byte   // of cells
+	cells    lookup.CellsAhead
 	hashes   []uint64 // of keys and cells that are not cached
 }
 
@@ -23,9 +22,6 @@ type element struct {
 	key  object.Key
 	name []byte
 }
-
-// longestAhead is how long the name of a cell may be that is looked up ahead. What costs with a longer one is its bytes.
-const longestAhead = 128
 
 // Expect names a key that somebody is going to ask for. LookUp follows when all are named.
 func (b *Batch) Expect(key object.Key) {
@@ -36,9 +32,7 @@ func (b *Batch) Expect(key object.Key) {
 
 // ExpectElement names a member or field of a key that is expected.
 func (b *Batch) ExpectElement(key object.Key, name []byte) {
-	if len(name) <= longestAhead {
-		b.ahead.elements = append(b.ahead.elements, element{key, name})
-	}
+	b.ahead.elements = append(b.ahead.elements, element{key, name})
 }
 
 // LookUp enters the keys that are expected, and brings their elements near.
@@ -56,8 +50,7 @@ func (b *Batch) LookUp() {
 	}
 	for _, e := range a.elements {
 		if k := b.inRows(e.key); k != nil {
-			var room row.CacheKeyRoom
-			a.addCell(k.Rows.Generation, kind.ElementNameIn(room[:0], k.Object.Kind(), e.name))
+			a.cells.AddElement(k.Rows.Generation, k.Object.Kind(), e.name)
 		}
 	}
 	clear(a.elements)
@@ -85,29 +78,12 @@ func (b *Batch) inRows(key object.Key) *Key {
 	return k
 }
 
-// addCell names a cell for approachCells.
-func (a *ahead) addCell(g row.Generation, name object.CellName) {
-	size := row.GenerationBytes + len(name)
-	if cap(a.names)-len(a.names) < size {
-		a.names = make([]byte, 0, max(size, 2*cap(a.names)))
-	}
-	at := len(a.names)
-	a.names = a.names[:at+size]
-	a.cells = append(a.cells, cache.Sought{Key: g.CacheKey(a.names[at:at], name)})
-}
-
 // approachCells has the processor's cache get what a look-up of the named cells reads: the hot cache, and with filter the filter of what is present.
 func (b *Batch) approachCells(filter bool) {
-	a := &b.ahead
-	if len(a.cells) == 0 {
-		return
+	if sought := b.ahead.cells.Approach(b.base.Cache); filter && len(sought) > 0 {
+		b.approachFilter(sought)
 	}
-	b.base.Cache.GetAll(a.cells)
-	if filter {
-		b.approachFilter(a.cells)
-	}
-	clear(a.cells)
-	a.cells, a.names = a.cells[:0], a.names[:0]
+	b.ahead.cells.Clear()
 }
 
 // approachFilter has it get what the filter has of those that are not cached.

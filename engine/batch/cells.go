@@ -40,8 +40,8 @@ func (r *Rows) fillCells(seq uint64) {
 	r.Changes.Scan(func(name object.CellName, versions []causal.Version) bool {
 		if row.Cacheable(name) {
 			many++
-			if len(versions) == 0 && len(name) <= longestAhead { // a walk may have come to it, which does not ask the cache
-				r.batch.ahead.addCell(r.Generation, name)
+			if len(versions) == 0 { // a walk may have come to it, which does not ask the cache
+				r.batch.ahead.cells.Add(r.Generation, name)
 			}
 		}
 		return many <= cacheAtOnce

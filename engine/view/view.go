@@ -277,17 +277,3 @@ func (all *Views) Release() {
 	}
 	all.waiting.GiveBack(reads)
 }
-
-// expect looks up the keys of tasks that the view is about to run. What they find may be as old as this call.
-func (v *View) expect(reads []read) {
-	a := &v.ahead
-	a.clear()
-	for _, r := range reads {
-		for _, t := range r.tasks {
-			if body, ok := t.Body.(txn.Keyed); ok {
-				body.Keys(v.expected)
-			}
-		}
-	}
-	v.all.base.Cache.GetAll(a.found)
-}

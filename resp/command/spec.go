@@ -38,7 +38,7 @@ type Spec struct {
 	// FirstKey, LastKey and Step are the positions of the keys; FirstKey 0 means none, and a negative LastKey counts from
 	// the end, -1 being the last argument.
 	FirstKey, LastKey, Step int
-	// Element is the position of a member or field that a write of one key looks up, 0 for none. A negative one counts from the end.
+	// Element is the position of a member or field that a command on one key looks up, 0 for none. A negative one counts from the end.
 	Element int
 	// NumKeys is the position of the number of keys, for commands that give it before the keys. FirstKey is 0 then, or a key that
 	// stands before the number; with Run it is 0.

@@ -17,12 +17,12 @@ func HashSpecs() []command.Spec {
 			Summary:    "Deletes one or more fields and their values from a hash. Deletes the hash if no fields remain.",
 		},
 		{
-			Name: "hexists", Usage: "<key> <field>",
+			Name: "hexists", Usage: "<key> <field>", Element: 2,
 			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: look, Mode: reads, Run: hExists,
 			Summary: "Determines whether a field exists in a hash.",
 		},
 		{
-			Name: "hget", Usage: "<key> <field>",
+			Name: "hget", Usage: "<key> <field>", Element: 2,
 			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Mode: reads, Run: hGet,
 			Summary: "Returns the value of a field in a hash.",
 		},
@@ -52,7 +52,7 @@ func HashSpecs() []command.Spec {
 			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: look, Mode: reads, Run: hLen, Summary: "Returns the number of fields in a hash.",
 		},
 		{
-			Name: "hmget", Usage: "<key> <field> ...",
+			Name: "hmget", Usage: "<key> <field> ...", Element: 2,
 			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Mode: readsCells, Run: hMGet,
 			Complexity: "O(N) where N is the number of fields being requested.", Summary: "Returns the values of all fields in a hash.",
 		},
@@ -86,7 +86,7 @@ func HashSpecs() []command.Spec {
 			Summary: "Sets the value of a field in a hash only when the field doesn't exist.",
 		},
 		{
-			Name: "hstrlen", Usage: "<key> <field>",
+			Name: "hstrlen", Usage: "<key> <field>", Element: 2,
 			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: look, Since: "3.2.0", Mode: reads, Run: hStrLen,
 			Summary: "Returns the length of the value of a field.",
 		},

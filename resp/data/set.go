@@ -49,7 +49,7 @@ func SetSpecs() []command.Spec {
 			Summary: "Returns the number of members of the intersect of multiple sets.",
 		},
 		{
-			Name: "sismember", Usage: "<key> <member>",
+			Name: "sismember", Usage: "<key> <member>", Element: 2,
 			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: look, Mode: reads, Run: sIsMember,
 			Summary: "Determines whether a member belongs to a set.",
 		},
@@ -59,7 +59,7 @@ func SetSpecs() []command.Spec {
 			Complexity: "O(N) where N is the set cardinality.", Summary: "Returns all members of a set.",
 		},
 		{
-			Name: "smismember", Usage: "<key> <member> ...",
+			Name: "smismember", Usage: "<key> <member> ...", Element: 2,
 			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: readsCells, Run: sMIsMember,
 			Complexity: "O(N) where N is the number of elements being checked for membership",
 			Summary:    "Determines whether multiple members belong to a set.",

@@ -68,7 +68,7 @@ func zsetMemberSpecs() []command.Spec {
 			Summary: "Returns the highest- or lowest-scoring members of the first of some sorted sets that is not empty after removing them.",
 		},
 		{
-			Name: "zmscore", Usage: "<key> <member> ...",
+			Name: "zmscore", Usage: "<key> <member> ...", Element: 2,
 			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: readsCells, Run: zMScore,
 			Complexity: "O(N) where N is the number of members being requested.",
 			Summary:    "Returns the score of one or more members in a sorted set.",
@@ -104,7 +104,7 @@ func zsetMemberSpecs() []command.Spec {
 			Summary: "Iterates over members and scores of a sorted set.",
 		},
 		{
-			Name: "zscore", Usage: "<key> <member>",
+			Name: "zscore", Usage: "<key> <member>", Element: 2,
 			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "1.2.0", Complexity: "O(1)", Mode: reads, Run: zScore,
 			Summary: "Returns the score of a member in a sorted set.",
 		},
@@ -140,7 +140,7 @@ func zsetRangeSpecs() []command.Spec {
 	rank := func(name, summary string, reverse bool) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "2.0.0", Complexity: log, Mode: reads, Run: zRank(reverse),
-			Summary: summary,
+			Element: 2, Summary: summary,
 		}
 	}
 	remove := func(name, first, summary string, run func(*command.Call)) command.Spec {
