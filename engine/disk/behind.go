@@ -31,13 +31,15 @@ type behind struct {
 	batch  *pebble.Batch     // for the tables
 	slot   []dirty.Row       // reused, as is key
 	key    []byte
+	given  int64 // bytes, to the tables
 
 	fed atomic.Uint64 // counts the batches that tables were given: see Fresh
 
 	// The rest belongs to tend.
-	seen     int64  // what was logged in all at its last look
-	file     uint64 // the newest file then
-	fileFrom int64  // what had been logged in all when that was first seen
+	due      chan struct{} // it is to run
+	seen     int64         // what was logged in all at its last look
+	file     uint64        // the newest file then
+	fileFrom int64         // what had been logged in all when that was first seen
 }
 
 const (
@@ -175,6 +177,8 @@ func (w *behind) feed(first, end object.Slot, soon bool) error {
 
 // send gives the batch for the tables to Pebble or its queue.
 func (w *behind) send() (err error) {
+	w.disk.trail.wrote(w.batch.Len())
+	w.given += int64(w.batch.Len())
 	if !w.disk.queue.takes(w.batch, 0) {
 		return w.disk.writeNow(w.batch, pebble.NoSync)
 	}
@@ -198,84 +202,6 @@ func (w *behind) add(slot object.Slot) (err error) {
 	}
 	clear(w.slot)
 	return nil
-}
-
-// settle gives the tables all that is dirty in some slots.
-func (w *behind) settle(first, end object.Slot) error {
-	if w.rows == nil {
-		return nil
-	}
-	for ; first < end; first += fedSlots {
-		last := min(first+fedSlots, end)
-		if !w.rows.Some(first, last) {
-			continue
-		}
-		w.disk.commit.Lock()
-		err := w.feed(first, last, false)
-		w.disk.commit.Unlock()
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Settle gives the tables all rows that were dirty at the call.
-func (d *Disk) Settle() error { return d.behind.settle(0, object.Slots) }
-
-// moment is the rows as they are now, with all objects of the slots from first on that are below end.
-func (w *behind) moment(first, end object.Slot) (*Moment, error) {
-	// Most is fed while others write, and the rest while nobody does.
-	for range 3 {
-		if err := w.settle(first, end); err != nil {
-			return nil, err
-		}
-	}
-	w.disk.commit.Lock()
-	defer w.disk.commit.Unlock()
-	if w.rows != nil {
-		if err := w.feed(first, end, false); err != nil {
-			return nil, err
-		}
-	}
-	if err := w.disk.queue.catchUpToWalk(); err != nil {
-		return nil, err
-	}
-	return (*Moment)(w.disk.db.NewSnapshot()), nil
-}
-
-// tend gives the tables what is left when nothing was written for a while or the disk is nearly full, and lets go of logs that are not needed.
-func (w *behind) tend() error {
-	if w.rows == nil {
-		return nil
-	}
-	w.disk.commit.Lock()
-	all, newest := w.before+w.logged, w.disk.logs.newest.Load()
-	w.disk.commit.Unlock()
-	idle := all == w.seen || w.disk.Short()
-	if w.seen = all; newest != w.file {
-		w.file, w.fileFrom = newest, all
-	}
-	if idle {
-		if err := w.settle(0, object.Slots); err != nil {
-			return err
-		}
-	} else {
-		notify(w.disk.unsynced)
-	}
-	// Storage begins a new file with a new memtable, and a few objects that change all the time never fill one.
-	if all-w.fileFrom > w.most {
-		if err := w.disk.FlushSoon(); err != nil {
-			return err
-		}
-	}
-	w.disk.commit.Lock()
-	if idle {
-		w.needed = max(w.needed, newest)
-	}
-	needed := w.needed
-	w.disk.commit.Unlock()
-	return w.disk.releaseLogs(needed)
 }
 
 func notify(c chan struct{}) {

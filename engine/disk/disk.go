@@ -73,6 +73,7 @@ type Disk struct {
 	queue    queue
 	recent   recent
 	stalls   stalls
+	trail    trail
 
 	opened   atomic.Bool // the store is open, and the disk must not refuse anything any more
 	replayed atomic.Bool // Pebble has opened, with what was in its log
@@ -93,7 +94,7 @@ func Open(o Options, begin func(*Disk) error) (*Disk, error) {
 	d.options.FS = patient{o.FS, d.opened.Load, o.Logger}
 	d.policy.Store(int32(o.Sync))
 	d.space.init()
-	d.behind.disk = d
+	d.behind.disk, d.behind.due, d.trail.due = d, make(chan struct{}, 1), make(chan struct{}, 1)
 	d.queue.disk, d.queue.start = d, d.queue.helpers.Go
 	err := d.open(begin)
 	if err == nil {
@@ -134,6 +135,10 @@ func (d *Disk) open(begin func(*Disk) error) error {
 			return
 		}
 		d.running.Go(d.syncLoop)
+		if !d.InMemory() {
+			d.whenever(d.trail.due, "sync", d.syncTrail)
+			d.whenever(d.behind.due, "write behind", d.behind.tend)
+		}
 		if watched {
 			d.running.Go(d.spaceLoop)
 		}
@@ -229,6 +234,22 @@ func (d *Disk) Close() error {
 	d.queue.end()
 	err = errors.Join(err, d.behind.end(), d.recent.close())
 	return errors.Join(err, d.db.Close(), d.lock.Close())
+}
+
+// whenever has a goroutine do some work each time it is due, until the store is closed. The store fails with the work.
+func (d *Disk) whenever(due <-chan struct{}, what string, work func() error) {
+	d.running.Go(func() {
+		for !d.Failed() {
+			select {
+			case <-due:
+			case <-d.stop:
+				return
+			}
+			if err := work(); err != nil {
+				d.Fail(fmt.Errorf("%s: %w", what, err))
+			}
+		}
+	})
 }
 
 // InMemory reports that the rows are forgotten on Close.

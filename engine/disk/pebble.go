@@ -172,14 +172,18 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 // ends a file of the log: that takes writing the queue, and a sync.
 const mostAhead = 1 << 20
 
-// AwaitFlush is for a large write, between its parts. It has the log catch up, and waits while Pebble has half as much to flush as makes it stop all writers.
-// A store in memory has a write wait for compactions too, for a while.
+// AwaitFlush is for a large write, between its parts. It has the log catch up, and then the tables.
 func (d *Disk) AwaitFlush() {
 	if d.ahead.Load() >= mostAhead {
 		if err := d.Sync(); err != nil {
 			d.Fail(fmt.Errorf("sync: %w", err))
 		}
 	}
+	d.awaitTables()
+}
+
+// awaitTables waits while Pebble has half as much to flush as makes it stop all writers. A store in memory has a write wait for compactions too, for a while.
+func (d *Disk) awaitTables() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for patience := compactionPatience; !d.failed.Load() && d.pressed(d.db.Metrics(), patience > 0); patience-- {

@@ -97,6 +97,7 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 	}
 	if !o.Sync {
 		d.ahead.Add(int64(b.Len()))
+		d.trail.wrote(b.Len())
 		d.stalls.note(time.Since(began))
 	}
 	d.noteApplied(o.Sync)
@@ -171,9 +172,7 @@ func (d *Disk) syncLoop() {
 				d.Fail(fmt.Errorf("sync: %w", err))
 			}
 		}
-		if err := d.behind.tend(); err != nil {
-			d.Fail(fmt.Errorf("write behind: %w", err))
-		}
+		notify(d.behind.due) // that may take longer than the next sync can wait
 	}
 }
 
