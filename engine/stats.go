@@ -19,6 +19,8 @@ type Stats struct {
 	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
 	Stalls        uint64
 	LongestCommit time.Duration
+	// DirtyRows is how many rows are in the log and in memory, and not in the tables yet.
+	DirtyRows int
 	// SiblingsDropped counts versions beyond the bound on siblings that writes dropped.
 	SiblingsDropped uint64
 	// LastSync is when the log was last synced; zero before the first time.
@@ -39,6 +41,7 @@ func (s *Store) Stats() Stats {
 		DiskRefused:       d.Refused,
 		Batches:           s.base.Sequence.Load(),
 		Stalls:            d.Stalls,
+		DirtyRows:         d.DirtyRows,
 		LongestCommit:     d.LongestCommit,
 		SiblingsDropped:   s.base.SiblingsDropped.Load(),
 		LastSync:          d.LastSync,

@@ -29,7 +29,7 @@ func (n *Node) storeFacts() command.StoreFacts {
 	return command.StoreFacts{
 		InMemory: c.Dir == "", DiskBytes: stats.DiskBytes, CacheBytes: stats.CacheBytes, HeldBytes: n.store.Held(), MaxMemory: c.MaxMemory,
 		DiskFree: stats.DiskFree, DiskShort: stats.DiskShort, DiskRefused: stats.DiskRefused,
-		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit,
+		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit, DirtyRows: stats.DirtyRows,
 		Policy: c.MaxMemoryPolicy, AppendFsync: string(c.AppendFsync), LastSync: stats.LastSync,
 	}
 }

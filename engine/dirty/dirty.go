@@ -26,6 +26,7 @@ type Row struct {
 type Rows struct {
 	mu    sync.RWMutex // held by all that changes the slots, and by readers
 	slots [object.Slots]slot
+	count int
 }
 
 // slot has the rows of one slot in no order. The n-th mark is that of the n-th row.
@@ -124,6 +125,7 @@ func (r *Rows) Change(kept []Row, stored []object.Key) (full object.Slot, some b
 		s := &r.slots[at.Slot()]
 		if i := s.find(markOf(at), key); i >= 0 {
 			s.remove(i)
+			r.count--
 		}
 	}
 	for _, k := range kept {
@@ -133,6 +135,7 @@ func (r *Rows) Change(kept []Row, stored []object.Key) (full object.Slot, some b
 			continue
 		}
 		s.add(markOf(k.Place), k.Record)
+		r.count++
 		if len(s.rows) >= Full {
 			full, some = k.Place.Slot(), true
 		}
@@ -184,6 +187,7 @@ func (r *Rows) Clear(first, end object.Slot, soon bool) {
 	defer r.mu.Unlock()
 	for i := first; i < end; i++ {
 		s := &r.slots[i]
+		r.count -= len(s.rows)
 		if !soon || s.index != nil {
 			*s = slot{}
 			continue
@@ -203,4 +207,11 @@ func (r *Rows) Some(first, end object.Slot) bool {
 		}
 	}
 	return false
+}
+
+// Len is how many rows there are.
+func (r *Rows) Len() int {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.count
 }

@@ -43,6 +43,9 @@ func TestRows(t *testing.T) {
 			want[b] = fmt.Sprint(n, "b")
 			rows.Change([]Row{rowOf(a, want[a]), rowOf(b, want[b])}, nil)
 		}
+		if rows.Len() != len(want) {
+			t.Fatalf("%d rows are counted after %d changes, want %d", rows.Len(), n, len(want))
+		}
 		key := drawn()
 		if got := rows.Get(key); text(got) != want[key] {
 			t.Fatalf("%v is %q after %d changes, want %q", key, text(got), n, want[key])

@@ -288,6 +288,8 @@ type Stats struct {
 	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
 	Stalls        uint64
 	LongestCommit time.Duration
+	// DirtyRows is how many rows are in the log and in memory, and not in the tables yet.
+	DirtyRows int
 	// Logged is how many bytes were written to the log.
 	Logged uint64
 	// LastSync is when the log was last synced; zero before the first time.
@@ -311,6 +313,9 @@ func (d *Disk) Stats() Stats {
 		Flushes:           m.Flush.Count,
 		Compactions:       m.Compact.Count,
 		ReadAmplification: m.ReadAmp(),
+	}
+	if d.behind.rows != nil {
+		out.DirtyRows = d.behind.rows.Len()
 	}
 	if at := d.lastSync.Load(); at != 0 {
 		out.LastSync = time.UnixMilli(at)

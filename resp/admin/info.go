@@ -441,5 +441,6 @@ func infoKindred(w *infoWriter) {
 	w.field("store_commits", store.Commits)
 	w.field("store_stalls", store.Stalls)
 	w.field("store_longest_commit_us", store.LongestCommit.Microseconds())
+	w.field("store_dirty_keys", store.DirtyRows)
 	w.field("appendfsync", w.h.Store().AppendFsync)
 }
