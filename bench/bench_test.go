@@ -132,3 +132,15 @@ func TestExchange(t *testing.T) {
 		}
 	}
 }
+
+func TestTellsOfDirtyKeys(t *testing.T) {
+	for info, want := range map[string]bool{
+		"": false,
+		"# Kindred\r\nstore_dirty_keys:0\r\nappendfsync:no\r\n":   false,
+		"# Kindred\r\nstore_dirty_keys:100\r\nappendfsync:no\r\n": true,
+	} {
+		if got := tellsOfDirtyKeys(info); got != want {
+			t.Errorf("%q: %v, want %v", info, got, want)
+		}
+	}
+}

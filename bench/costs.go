@@ -104,27 +104,6 @@ func (f *fleet) fillForCosts(s *system, large int) error {
 	return s.settle(15)
 }
 
-// settle waits until what was written leaves nothing to do in the background: for some fifths of a second on end none took more than
-// 5 % of a processor.
-func (s *system) settle(fifths int) error {
-	began := time.Now()
-	for quiet := 0; quiet < fifths && time.Since(began) < longestRest; {
-		before, err := s.cpu()
-		if err != nil {
-			return err
-		}
-		time.Sleep(time.Second / 5)
-		after, err := s.cpu()
-		if err != nil {
-			return err
-		}
-		if quiet++; after-before > 10*time.Millisecond {
-			quiet = 0
-		}
-	}
-	return nil
-}
-
 // costOf is the median of the repeats.
 func (f *fleet) costOf(r costRow, pipeline, large int) (cost, error) {
 	var small, big, peer []float64

@@ -52,6 +52,9 @@ func (f *fleet) measureTLS(w io.Writer) error {
 			var got [2]outcome
 			var failed [2]error
 			for i, s := range []*system{kindred, redis} {
+				if err := rest([]*system{kindred, redis}); err != nil {
+					return err
+				}
 				got[i], failed[i] = l.run(s, s.port, false)
 				rates[i] = append(rates[i], got[i].rate)
 			}

@@ -113,21 +113,6 @@ func (f *fleet) stop() {
 	}
 }
 
-// longestRest bounds the wait for systems that never come to rest.
-const longestRest = time.Minute
-
-// rest waits until no system works in the background, or one of another row would take processors from the system that is measured:
-// Redis rewrites its file after many writes, Kindred compacts.
-func rest(systems []*system) error {
-	failed := make([]error, len(systems))
-	var all sync.WaitGroup
-	for i, s := range systems {
-		all.Go(func() { failed[i] = s.settle(1) })
-	}
-	all.Wait()
-	return errors.Join(failed...)
-}
-
 // close stops all that was launched. It may be called twice, for an interrupt and for the end that it leads to: both return
 // when all has stopped.
 func (f *fleet) close() {
