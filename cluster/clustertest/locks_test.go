@@ -29,6 +29,14 @@ func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 	}
 }
 
+// deaths is how often the third node dies. A broken rule costs a lock at some deaths only, so there are many where nodes are far apart and commands are few.
+func deaths(apart time.Duration) int {
+	if testing.Short() || apart == time.Millisecond {
+		return 4
+	}
+	return 32
+}
+
 func locks(t *testing.T, apart time.Duration, take func(key, value string) []string, release string) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -63,7 +71,7 @@ func locks(t *testing.T, apart time.Duration, take func(key, value string) []str
 				})
 			}
 		}
-		for range 4 {
+		for range deaths(apart) {
 			time.Sleep(200 * time.Millisecond)
 			c.Crash(2)
 			time.Sleep(700 * time.Millisecond)
