@@ -42,11 +42,11 @@ func (v *View) expect(reads []read) {
 	var in collection
 	for _, r := range reads {
 		for _, t := range r.tasks {
+			if body, ok := t.Body.(txn.Keyed); ok {
+				body.Keys(v.expected)
+			}
 			if body, ok := t.Body.(txn.Pointed); ok {
-				body.Keys(v.expected)
 				v.expectElement(body, &in)
-			} else if body, ok := t.Body.(txn.Keyed); ok {
-				body.Keys(v.expected)
 			}
 		}
 	}
