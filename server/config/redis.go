@@ -42,7 +42,7 @@ func redisRows() []Directive {
 		row("dir", "./data", text[string]("directory", nil), func(c *Config) *string { return &c.Dir },
 			"Where the node keeps everything, one directory for each node. Empty: a store in memory, gone when the node stops."),
 		mutable(row("appendfsync", "everysec", fsync, func(c *Config) *Fsync { return &c.AppendFsync },
-			"When a write is on disk. always: before it is answered. everysec: within a second. no: when the system likes.")),
+			"When a write is on disk. always: before it is answered. everysec: within a second. no: when the system likes, or after some megabytes.")),
 		mutable(row("maxmemory", "0", memory(0, math.MaxInt64), func(c *Config) *int64 { return &c.MaxMemory },
 			"On disk: bound of the cache in memory. 0 is an eighth of the machine's memory, or of what its control groups allow. In "+
 				"memory (dir \"\"): bound of all data. 0 is none.")),
