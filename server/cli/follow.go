@@ -20,9 +20,11 @@ type FollowCommand struct {
 	RedisKey     string `placeholder:"FILE" help:"Its key."`
 	RedisTrust   bool   `name:"redis-insecure" help:"Trust any certificate of the Redis."`
 	Replace      bool   `help:"The cluster may have keys. It loses those that the Redis does not have."`
-	Watch        bool   `short:"w" help:"Show the progress until the cluster has caught up."`
+	Wait         bool   `help:"Wait until the cluster has caught up. Exit code 2: it failed, or something was skipped."`
+	Watch        bool   `short:"w" help:"As --wait, and show the progress meanwhile."`
 	Stop         bool   `help:"End following, once all that has arrived is applied. Clients are to use Kindred alone by then."`
 	Now          bool   `help:"With --stop: do not wait for that."`
+	Force        bool   `help:"Begin although keys have unsupported types, or stop although something was skipped."`
 }
 
 // followAnswer is the JSON of kindred follow.
@@ -48,8 +50,6 @@ type followedRedis struct {
 	Error    string `redis:"error" json:"error"`
 }
 
-const followPause = 200 * time.Millisecond
-
 // Run begins to follow, shows how far that is, or ends it.
 func (c *FollowCommand) Run(out io.Writer) error {
 	node, err := c.connect()
@@ -71,18 +71,26 @@ func (c *FollowCommand) Run(out io.Writer) error {
 			return err
 		}
 	}
-	answer, err := c.state(node)
-	for c.Watch && err == nil && len(answer.Masters) > 0 && !answer.caughtUp() {
-		if c.Output != "json" {
-			fmt.Fprintln(os.Stderr, answer.line())
-		}
-		time.Sleep(5 * followPause)
-		answer, err = c.state(node)
-	}
+	answer, err := c.progress(node)
 	if err != nil {
 		return err
 	}
-	return c.show(out, answer, answer.write)
+	if err := c.show(out, answer, answer.write); err != nil {
+		return err
+	}
+	return answer.failure()
+}
+
+// progress returns the state, after waiting for what the flags ask for.
+func (c *FollowCommand) progress(node *client) (*followAnswer, error) {
+	switch {
+	case c.Wait || c.Watch:
+		return c.wait(node)
+	case c.URL != "":
+		return c.started(node)
+	default:
+		return c.state(node)
+	}
 }
 
 // target are the arguments of FOLLOW START.
@@ -127,6 +135,9 @@ func (c *FollowCommand) target() (args []any, err error) {
 	if c.Replace {
 		args = append(args, "REPLACE")
 	}
+	if c.Force {
+		args = append(args, "FORCE")
+	}
 	return c.certificates(args)
 }
 
@@ -158,43 +169,6 @@ func (c *FollowCommand) state(node *client) (*followAnswer, error) {
 	return &followAnswer{Server: c.Server.Server, Masters: masters}, err
 }
 
-// end waits until all that has arrived is applied, and ends following.
-func (c *FollowCommand) end(out io.Writer, node *client) error {
-	answer, err := c.state(node)
-	if err != nil {
-		return err
-	}
-	if len(answer.Masters) == 0 {
-		return no("the cluster follows no Redis")
-	}
-	for began := time.Now(); !c.Now && !answer.caughtUp(); {
-		if time.Since(began) > c.Timeout {
-			return fmt.Errorf("%s. To end it all the same, use --now", answer.line())
-		}
-		time.Sleep(followPause)
-		if answer, err = c.state(node); err != nil {
-			return err
-		}
-	}
-	if _, err := node.do("FOLLOW", "STOP"); err != nil {
-		return err
-	}
-	return c.show(out, answer, func(out io.Writer) error {
-		_, err := fmt.Fprintln(out, "the cluster follows no more, and keeps what it has")
-		return err
-	})
-}
-
-// caughtUp reports whether all that has arrived is applied.
-func (a *followAnswer) caughtUp() bool {
-	for _, m := range a.Masters {
-		if m.Phase != "stream" || m.Offset < m.Received {
-			return false
-		}
-	}
-	return true
-}
-
 // line is the progress in a few words.
 func (a *followAnswer) line() string {
 	var parts []string
@@ -207,6 +181,8 @@ func (a *followAnswer) line() string {
 func (m *followedRedis) text() string {
 	text := m.Phase
 	switch {
+	case m.Phase == "stream" && m.Error != "":
+		text = fmt.Sprintf("waiting, %d keys and changes applied", m.Applied)
 	case m.Phase == "snapshot" && m.Size > 0:
 		text = fmt.Sprintf("snapshot, %s of %s received, %d keys applied", size(min(m.Read, m.Size)), size(m.Size), m.Applied)
 	case m.Phase == "snapshot":
@@ -217,7 +193,7 @@ func (m *followedRedis) text() string {
 		text = fmt.Sprintf("%s behind, %d keys and changes applied", time.Duration(m.Lag)*time.Millisecond, m.Applied)
 	}
 	if m.Refused > 0 {
-		text += fmt.Sprintf(", %d refused: %s", m.Refused, strings.Join(m.Reasons, ", "))
+		text += fmt.Sprintf(", %d skipped: %s", m.Refused, strings.Join(m.Reasons, ", "))
 	}
 	if m.Error != "" {
 		text += ", " + m.Error
