@@ -162,7 +162,11 @@ func restore(c *command.Call) {
 		return
 	}
 	v, err := rdb.Decode(c.Args[3], c.Settings.ProtoMaxBulkLen)
+	var unsupported *rdb.TypeError
 	switch {
+	case errors.As(err, &unsupported):
+		c.Fail("ERR Bad data format: " + unsupported.Error())
+		return
 	case errors.Is(err, rdb.ErrChecksum):
 		c.Fail("ERR DUMP payload version or checksum are wrong")
 		return

@@ -65,7 +65,10 @@ func restoreStream(e *object.Edit, s *rdb.Stream) {
 			kind.PutConsumer(e, g.Name, c.Name, kind.Consumer{Seen: c.Seen, Active: c.Active})
 		}
 		for _, p := range g.Pending {
-			pending := kind.Pending{Consumer: string(g.Consumers[p.Consumer].Name), Delivered: p.Delivered, Deliveries: p.Deliveries}
+			pending := kind.Pending{Delivered: p.Delivered, Deliveries: p.Deliveries}
+			if p.Consumer != rdb.NoConsumer {
+				pending.Consumer = string(g.Consumers[p.Consumer].Name)
+			}
 			kind.PutPending(e, g.Name, kind.StreamID(p.ID), pending)
 		}
 	}

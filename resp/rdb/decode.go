@@ -217,6 +217,8 @@ func (d *decoder) value() *Value {
 		return d.stream(3)
 	case typeStream4:
 		return d.stream(4)
+	case typeStream5:
+		return d.stream(5)
 	default:
 		d.fail()
 		return &Value{}

@@ -12,7 +12,7 @@ func appendExpiringHash(b []byte, v *Value) []byte {
 	earliest := int64(math.MaxInt64)
 	for _, at := range v.Deadlines {
 		if at > 0 {
-			earliest = min(earliest, at)
+			earliest = min(earliest, at, MaxFieldDeadline)
 		}
 	}
 	b = appendMilliseconds(append(b, typeHashMetadata), earliest)
@@ -20,7 +20,7 @@ func appendExpiringHash(b []byte, v *Value) []byte {
 	for i, at := range v.Deadlines {
 		later := uint64(0)
 		if at > 0 {
-			later = uint64(at-earliest) + 1
+			later = uint64(min(at, MaxFieldDeadline)-earliest) + 1
 		}
 		b = appendLength(b, later)
 		b = appendString(appendString(b, v.Elements[2*i]), v.Elements[2*i+1])
@@ -54,15 +54,28 @@ func (d *decoder) valkeyHash() *Value {
 	for i := uint64(0); i < n && !d.failed; i++ {
 		v.Elements = append(v.Elements, d.string(), d.string())
 		at := d.milliseconds()
-		switch at {
-		case -1:
+		switch {
+		case at == -1:
 			at = 0
-		case 0:
+		case at == 0:
 			at = 1 // has passed
+		case at < 0:
+			d.fail()
 		}
-		v.Deadlines = append(v.Deadlines, d.deadline(uint64(at)))
+		v.Deadlines = append(v.Deadlines, at)
 	}
 	return v.withoutNone()
+}
+
+func appendValkeyHash(b []byte, v *Value) []byte {
+	b = appendLength(append(b, typeHashValkey), len(v.Deadlines))
+	for i, at := range v.Deadlines {
+		if at == 0 {
+			at = -1
+		}
+		b = appendMilliseconds(appendString(appendString(b, v.Elements[2*i]), v.Elements[2*i+1]), at)
+	}
+	return b
 }
 
 // expiringListpack is the same for a small hash: the earliest deadline, and a listpack of names, values and deadlines as they are.
@@ -85,11 +98,11 @@ func (d *decoder) expiringListpack() *Value {
 	return v.withoutNone()
 }
 
-// maxDeadline is the latest deadline of a field in Redis, 46 bits of milliseconds.
-const maxDeadline = 1<<46 - 1
+// MaxFieldDeadline is the latest deadline of a field in Redis, 46 bits of milliseconds. Valkey has no such limit.
+const MaxFieldDeadline = 1<<46 - 1
 
 func (d *decoder) deadline(at uint64) int64 {
-	if at > maxDeadline {
+	if at > MaxFieldDeadline {
 		d.fail()
 		return 0
 	}

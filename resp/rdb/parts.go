@@ -1,9 +1,6 @@
 package rdb
 
-import (
-	"encoding/binary"
-	"fmt"
-)
+import "fmt"
 
 // partBytes is the bound of parts. It is far below what nodes take in one command.
 const partBytes = 16 << 20
@@ -17,21 +14,17 @@ type parts struct {
 	count   int // parts before
 }
 
-const typeModule = 7
-
 // begin reads a key, and how its value begins.
 func (r *Reader) begin(kind byte) {
 	s := r.s
-	if kind > typeStream4 || kind == 6 || kind == 8 {
-		s.fail(fmt.Errorf("%w: values of type %d are of a newer version, or of a release candidate", ErrFormat, kind))
-		return
-	}
 	key := s.string()
 	r.record = Record{Database: r.database, Key: key, Expires: r.expires}
 	r.expires = 0
-	if kind == typeModule {
-		r.Skipped[moduleName(s.number())]++
-		r.module()
+	if r.valkey && kind > typeHashValkey {
+		r.failType(kind)
+		return
+	}
+	if r.skipUnsupported(kind) {
 		return
 	}
 	p := &parts{kind: kind}
@@ -89,11 +82,17 @@ func (r *Reader) whole(kind byte) {
 	case typeHashListpackEx:
 		r.s.pass(8, nil)
 		r.s.skipString()
-	case typeStream, typeStream2, typeStream3, typeStream4:
+	case typeStream, typeStream2, typeStream3, typeStream4, typeStream5:
 		r.stream(kind)
 	default:
-		r.s.fail(fmt.Errorf("%w: values of type %d are of a release candidate", ErrFormat, kind))
+		r.failType(kind)
 	}
+}
+
+// failType ends reading at a value whose length cannot be known.
+func (r *Reader) failType(kind byte) {
+	r.s.fail(fmt.Errorf("%w: key %.100q has RDB type %d, which is of a newer server or a release candidate",
+		ErrFormat, r.record.Key, kind))
 }
 
 // times does something as often as a number says.
@@ -132,8 +131,11 @@ func (r *Reader) stream(kind byte) {
 			}
 			s.times(func() { s.pass(16, nil) })
 		})
+		if kind >= typeStream5 {
+			s.times(func() { s.pass(16, nil) })
+		}
 	})
-	if kind == typeStream4 {
+	if kind >= typeStream4 {
 		s.numbers(2)
 		s.times(func() {
 			s.skipString()
@@ -163,8 +165,7 @@ func (r *Reader) part() (*Record, error) {
 		b = appendLength(append(b, p.head...), n)
 	}
 	b = append(b, s.kept...)
-	b = binary.LittleEndian.AppendUint16(b, payloadVersion(p.kind))
-	e.Payload = binary.LittleEndian.AppendUint64(b, checksum(b))
+	e.Payload = seal(b, payloadVersion(p.kind))
 	e.Part, e.More = p.count, p.left > 0
 	p.count++
 	s.kept = s.kept[:0]
@@ -181,6 +182,8 @@ func payloadVersion(kind byte) uint16 {
 		return versionValkey
 	case kind == typeStream4:
 		return versionStream4
+	case kind == typeStream5:
+		return versionStream5
 	default:
 		return versionDeadlines
 	}

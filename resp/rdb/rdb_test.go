@@ -50,7 +50,7 @@ func drawValue(t *rapid.T) *Value {
 		v.Elements = [][]byte{bytes.Repeat(list[0], rapid.SampledFrom([]int{1, 300}).Draw(t, "times"))}
 	case Hash:
 		v.Elements = list[:len(list)/2*2]
-		at := rapid.SampledFrom([]int64{0, 1, 2, 63, 64, 1_700_000_000_000, maxDeadline})
+		at := rapid.SampledFrom([]int64{0, 1, 2, 63, 64, 1_700_000_000_000, MaxFieldDeadline})
 		v.Deadlines = rapid.SliceOfN(at, len(list)/2, len(list)/2).Draw(t, "deadlines")
 		v.withoutNone()
 	case ZSet:
@@ -104,7 +104,7 @@ func TestHostilePayloads(t *testing.T) {
 	for _, body := range []string{
 		"", "\x00", "\x01", "\x01\x00", "\x02\x02\x01a\x01a", "\x04\x01\x01a", "\x04\x00", "\x05\x01\x01a", "\x05\x01\x01a\x00\x00\x00\x00\x00\x00\xf8\x7f",
 		"\x00\x81\xff\xff\xff\xff\xff\xff\xff\xff", "\x01\x81\x7f\xff\xff\xff\xff\xff\xff\xff\x01a", "\x00\xc3\x01\x80\x7f\xff\xff\xff\x00",
-		"\x00\xc3\x02\x05\xe0\xff", "\x00\xc4", "\x00\x01a\x01", "\x07\x01a", "\x0f\x01a", "\x0b\x08\x02\x00\x00\x00\xff\xff\xff\xff",
+		"\x00\xc3\x02\x05\xe0\xff", "\x00\xc4", "\x00\x01a\x01", "\x07", "\x0f\x01a", "\x0b\x08\x02\x00\x00\x00\xff\xff\xff\xff",
 		"\x12\x01\x03\x01a", "\x10\x07\x07\x00\x00\x00\x01\x00\xff", "\x14\x06\x06\x00\x00\x00\x00\x00", "\x0a\x0b\x0b\x00\x00\x00\x0a\x00\x00\x00\x01\x00\xff",
 		"\x11\x0a\x0a\x00\x00\x00\x02\x00\x81a\x02\xff", "\x03\x01\x01a\xfd", "\x03\x01\x01a\x02x1",
 	} {
@@ -173,7 +173,10 @@ func TestFormsOfStreams(t *testing.T) {
 		want := &Stream{
 			Entries: []Entry{{ID{1, 1}, text("f", "v")}, {ID{1, 3}, text("f", "12")}, {ID{2, 0}, text("g", "w")}},
 			Last:    ID{2, 0}, MaxDeleted: more.deleted, Added: more.added,
-			Groups: []Group{{[]byte("group"), ID{1, 3}, more.read, []Pending{{ID{1, 1}, 1000, 2, 0}}, []Consumer{{[]byte("bob"), 1000, more.active}}}},
+			Groups: []Group{{
+				[]byte("group"), ID{1, 3}, more.read, []Pending{{ID{1, 1}, 1000, 2, 0}},
+				[]Consumer{{[]byte("bob"), 1000, more.active}}, nil,
+			}},
 		}
 		v, err := Decode(sealed(streamParts(form), 11), 100)
 		if err != nil || !reflect.DeepEqual(v.Stream, want) {

@@ -41,8 +41,10 @@ type Reader struct {
 	open     *parts // of the value that is being read; nil between values
 	record   Record
 
-	// Skipped are values of modules, by module, which cannot be read and are left out.
+	// Skipped counts, by type name, the keys that were left out: arrays, vector sets and the types of modules.
 	Skipped map[string]int
+	// SkippedKeys are the first MaxSkippedKeys of them.
+	SkippedKeys []SkippedKey
 	// Aux are the file's own notes, as redis-ver.
 	Aux map[string]string
 }
@@ -151,10 +153,10 @@ func (r *Reader) note(op byte) bool {
 	case opDatabase:
 		r.database = int(min(s.number(), 1<<31-1))
 	case opMilliseconds:
-		r.expires = s.milliseconds()
+		r.expires = max(s.milliseconds(), 1) // 0 has passed too, but stands for "never" in a Record
 	case opSeconds:
 		if b := s.take(4); len(b) == 4 {
-			r.expires = int64(binary.LittleEndian.Uint32(b)) * 1000
+			r.expires = max(int64(binary.LittleEndian.Uint32(b))*1000, 1)
 		}
 	case opAux:
 		name, value := s.string(), s.string()
@@ -174,20 +176,15 @@ func (r *Reader) note(op byte) bool {
 		s.number()
 	case opFrequency:
 		s.byte()
-	case opModuleAux:
-		r.Skipped[moduleName(s.number())]++
+	case opModuleAux: // no key: the modules that ship with Redis 8 write this even when nobody uses them
+		s.number()
 		r.module()
 	case opKeyMeta:
 		if r.valkey {
-			s.fail(fmt.Errorf("%w: the file has slots that were on their way to another node", ErrFormat))
+			s.fail(fmt.Errorf("%w: the file was written during a slot migration", ErrFormat))
 			return true
 		}
-		for range s.number() {
-			if s.take(4); s.err != nil {
-				break
-			}
-			r.module()
-		}
+		r.keyMetadata()
 	default:
 		return false
 	}

@@ -189,7 +189,7 @@ func TestVersions(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %q, want %q: %v", name, got, c.want, err)
 		}
-		if name == "modules" && (len(r.Skipped) != 1 || r.Skipped["AAAAAAAAB"] != 2) {
+		if name == "modules" && (len(r.Skipped) != 1 || r.Skipped["AAAAAAAAB"] != 1) {
 			t.Errorf("left out: %v", r.Skipped)
 		}
 	}

@@ -19,6 +19,32 @@ type Stream struct {
 	Last, MaxDeleted ID
 	Added            uint64 // entries ever added
 	Groups           []Group
+	// Idempotence is nil in payloads before Redis 8.6. A stream that has it is written for Redis 8.6 and later only.
+	Idempotence *Idempotence
+}
+
+// Idempotence is what a stream remembers of idempotent producers (XADD IDMP), so that they can repeat an XADD.
+type Idempotence struct {
+	// Duration (seconds) and MaxSize (messages of each producer) bound what is remembered. XCFGSET sets them.
+	Duration, MaxSize uint64
+	Producers         []Producer
+	// Added and Duplicates count the messages that were ever added, and those that were recognized as repeats.
+	Added, Duplicates uint64
+}
+
+// defaultIdempotence has the limits that Redis gives a new stream.
+var defaultIdempotence = Idempotence{Duration: 100, MaxSize: 100}
+
+// Producer is an idempotent producer.
+type Producer struct {
+	Name     []byte
+	Messages []Message // oldest first
+}
+
+// Message ties a producer's idempotent ID to the entry that it added.
+type Message struct {
+	IID []byte
+	ID  ID
 }
 
 // Entry is an entry of a stream.
@@ -35,7 +61,13 @@ type Group struct {
 	Read      int64
 	Pending   []Pending // ascending
 	Consumers []Consumer
+	// Nacked are the pending entries that XNACK has released, in the order in which they are delivered again. They are
+	// exactly those whose consumer is NoConsumer. A stream that has some is written for Redis 8.8 and later only.
+	Nacked []ID
 }
+
+// NoConsumer is the consumer of a pending entry that XNACK has released.
+const NoConsumer = -1
 
 // ReadUnknown is what Redis writes for a number of entries read that it does not know. In payloads before Redis 7.0 no number is
 // known.
@@ -46,14 +78,14 @@ type Pending struct {
 	ID         ID
 	Delivered  int64 // Unix milliseconds
 	Deliveries uint64
-	Consumer   int // its place among the group's consumers
+	Consumer   int // its place among the group's consumers, or NoConsumer
 }
 
 // Consumer is a consumer of a group.
 type Consumer struct {
 	Name []byte
 	// Seen and Active are the Unix milliseconds at which it asked for entries last, and at which it was given some; Active is -1 when it
-	// never was. Payloads that Encode writes, and those before Redis 7.2, do not say, and then Active is Seen.
+	// never was. Payloads before Redis 7.2 do not say, and then Active is Seen.
 	Seen, Active int64
 }
 
@@ -85,6 +117,18 @@ func ascending[T any](list []T, id func(*T) ID) bool {
 	return true
 }
 
+// oldestForm is the oldest encoding that holds the stream, counted from 1, and at least that of Redis 7.0.
+func (s *Stream) oldestForm() int {
+	switch {
+	case slices.ContainsFunc(s.Groups, func(g Group) bool { return len(g.Nacked) > 0 }):
+		return 5
+	case s.Idempotence != nil:
+		return 4
+	default:
+		return 2
+	}
+}
+
 // A stream is written in these parts, of which the second was not there before Redis 7.0:
 //
 //	nodes        their number, and of each the ID of its first entry (a string of 16 bytes) and a listpack of entries
@@ -93,7 +137,9 @@ func ascending[T any](list []T, id func(*T) ID) bool {
 //	pending      their number, and of each its ID (16 bytes), when it was delivered (8), how often
 //	consumers    their number, and of each its name, when it was seen (8) and active (8; not before 7.2), how many are pending for it and
 //	             their IDs (16)
-func (s *Stream) append(b []byte) []byte {
+//	released     after a group's consumers, since 8.8: their number and IDs (16)
+//	producers    after the groups, since 8.6: see Idempotence.append
+func (s *Stream) append(b []byte, form int) []byte {
 	nodes := s.nodes()
 	b = appendLength(b, len(nodes))
 	for _, node := range nodes {
@@ -111,12 +157,53 @@ func (s *Stream) append(b []byte) []byte {
 	b = appendLength(b, s.Added)
 	b = appendLength(b, len(s.Groups))
 	for i := range s.Groups {
-		b = s.Groups[i].append(b)
+		b = s.Groups[i].append(b, form)
+	}
+	if form > 3 {
+		b = cmp.Or(s.Idempotence, &defaultIdempotence).append(b)
 	}
 	return b
 }
 
-func (g *Group) append(b []byte) []byte {
+// append writes the two limits, each producer with its messages, and the two counters.
+func (m *Idempotence) append(b []byte) []byte {
+	b = appendLength(appendLength(appendLength(b, m.Duration), m.MaxSize), len(m.Producers))
+	for _, p := range m.Producers {
+		b = appendLength(appendString(b, p.Name), len(p.Messages))
+		for _, message := range p.Messages {
+			b = message.ID.appendLengths(appendString(b, message.IID))
+		}
+	}
+	return appendLength(appendLength(b, m.Added), m.Duplicates)
+}
+
+// withOwners is the group with its released entries pending for a consumer whose name is empty.
+func (g *Group) withOwners() *Group {
+	owned := &Group{Name: g.Name, Last: g.Last, Read: g.Read, Pending: slices.Clone(g.Pending), Consumers: g.Consumers}
+	nameless := slices.IndexFunc(g.Consumers, func(c Consumer) bool { return len(c.Name) == 0 })
+	if nameless < 0 {
+		nameless, owned.Consumers = len(g.Consumers), append(slices.Clip(g.Consumers), Consumer{Active: -1})
+	}
+	for i := range owned.Pending {
+		if owned.Pending[i].Consumer == NoConsumer {
+			owned.Pending[i].Consumer = nameless
+		}
+	}
+	return owned
+}
+
+func appendIDs(b []byte, ids []ID) []byte {
+	b = appendLength(b, len(ids))
+	for _, id := range ids {
+		b = id.append(b)
+	}
+	return b
+}
+
+func (g *Group) append(b []byte, form int) []byte {
+	if form < 5 && len(g.Nacked) > 0 {
+		g = g.withOwners()
+	}
 	b = g.Last.appendLengths(appendString(b, g.Name))
 	b = appendLength(b, uint64(g.Read))
 	b = appendLength(b, len(g.Pending))
@@ -124,15 +211,20 @@ func (g *Group) append(b []byte) []byte {
 	for i := range g.Pending {
 		p := &g.Pending[i]
 		b = appendLength(appendMilliseconds(p.ID.append(b), p.Delivered), p.Deliveries)
-		owned[p.Consumer] = append(owned[p.Consumer], p.ID)
+		if p.Consumer != NoConsumer {
+			owned[p.Consumer] = append(owned[p.Consumer], p.ID)
+		}
 	}
 	b = appendLength(b, len(g.Consumers))
 	for i := range g.Consumers {
 		b = appendMilliseconds(appendString(b, g.Consumers[i].Name), g.Consumers[i].Seen)
-		b = appendLength(b, len(owned[i]))
-		for _, id := range owned[i] {
-			b = id.append(b)
+		if form > 2 {
+			b = appendMilliseconds(b, g.Consumers[i].Active)
 		}
+		b = appendIDs(b, owned[i])
+	}
+	if form > 4 {
+		b = appendIDs(b, g.Nacked)
 	}
 	return b
 }

@@ -33,7 +33,7 @@ func (d *decoder) idOfLengths() ID {
 	return ID{ms, d.number()}
 }
 
-// stream reads a stream of one of the three forms.
+// stream reads a stream of one of the five forms.
 func (d *decoder) stream(form int) *Value {
 	s := &Stream{}
 	nodes := d.count()
@@ -60,23 +60,22 @@ func (d *decoder) stream(form int) *Value {
 		s.Groups = append(s.Groups, d.group(form))
 	}
 	if form > 3 {
-		d.producers()
+		s.Idempotence = d.idempotence()
 	}
 	return &Value{Kind: StreamKind, Stream: s}
 }
 
-// producers passes over what a stream knows of those that add entries: for how long and how many it remembers, of each its name and
-// what it has sent (a name and an ID), and two counts.
-func (d *decoder) producers() {
-	d.idOfLengths()
+func (d *decoder) idempotence() *Idempotence {
+	m := &Idempotence{Duration: d.number(), MaxSize: d.number()}
 	for n := d.count(); n > 0 && !d.failed; n-- {
-		d.string()
+		p := Producer{Name: d.string()}
 		for sent := d.count(); sent > 0 && !d.failed; sent-- {
-			d.string()
-			d.idOfLengths()
+			p.Messages = append(p.Messages, Message{IID: d.string(), ID: d.idOfLengths()})
 		}
+		m.Producers = append(m.Producers, p)
 	}
-	d.idOfLengths()
+	m.Added, m.Duplicates = d.number(), d.number()
+	return m
 }
 
 func (d *decoder) group(form int) Group {
@@ -98,18 +97,28 @@ func (d *decoder) group(form int) Group {
 		if form > 2 {
 			c.Active = d.milliseconds()
 		}
-		owned := d.count()
-		for j := uint64(0); j < owned && !d.failed; j++ {
-			n, ok := at[d.id()]
-			if !ok || g.Pending[n].Consumer != unowned {
-				d.fail()
-				break
-			}
-			g.Pending[n].Consumer = len(g.Consumers)
-		}
+		d.assign(&g, at, len(g.Consumers))
 		g.Consumers = append(g.Consumers, c)
 	}
+	if form > 4 {
+		g.Nacked = d.assign(&g, at, NoConsumer)
+	}
 	return g
+}
+
+// assign reads a list of pending entries and gives them to a consumer. at is the place of each ID in g.Pending.
+func (d *decoder) assign(g *Group, at map[ID]int, consumer int) (ids []ID) {
+	for n := d.count(); n > 0 && !d.failed; n-- {
+		id := d.id()
+		i, ok := at[id]
+		if !ok || g.Pending[i].Consumer != unowned {
+			d.fail()
+			break
+		}
+		g.Pending[i].Consumer = consumer
+		ids = append(ids, id)
+	}
+	return ids
 }
 
 // unowned is the consumer of a pending entry of which none was read. A group with one is not sound.

@@ -56,7 +56,9 @@ const (
 // Versions that are read beside those. What Redis has changed up to newestVersion are types of values: a type that is not known is refused for itself. Valkey counts
 // from versionValkey on.
 const (
+	versionStream3 = 11
 	versionStream4 = 13
+	versionStream5 = 14
 	newestVersion  = 17
 	versionValkey  = 80
 	newestValkey   = 82
@@ -72,6 +74,7 @@ const (
 	typeZSet           = 3 // scores as text
 	typeHash           = 4
 	typeZSet2          = 5 // scores as 8 bytes
+	typeModule         = 7
 	typeHashZipmap     = 9
 	typeListZiplist    = 10
 	typeSetIntset      = 11
@@ -89,6 +92,8 @@ const (
 	typeHashMetadata   = 24 // with deadlines of fields
 	typeHashListpackEx = 25 // the same
 	typeStream4        = 26 // and what producers have sent, so that they can repeat it
+	typeStream5        = 27 // and entries that consumers have released
+	typeArray          = 28
 	containerPlain     = 1
 	containerListpack  = 2
 )
@@ -123,20 +128,24 @@ func Encode(v *Value) []byte {
 			b = appendScore(b, v.Members[i].Score)
 		}
 	case StreamKind:
-		b, version = v.Stream.append([]byte{typeStream2}), versionStream
+		return encodeStream(v.Stream, v.Stream.oldestForm())
 	}
-	b = binary.LittleEndian.AppendUint16(b, version)
-	return binary.LittleEndian.AppendUint64(b, checksum(b))
+	return seal(b, version)
 }
 
 // Decode reads a payload. What is compressed in it, and names of fields that entries of a stream share, may take so many bytes. The value shares memory with the payload. It fails with
-// ErrChecksum or ErrFormat.
+// ErrChecksum, ErrFormat or a *TypeError.
 func Decode(payload []byte, budget int64) (*Value, error) {
 	body, err := checked(payload)
 	if err != nil {
 		return nil, err
 	}
-	d := decoder{b: body, budget: budget, valkey: binary.LittleEndian.Uint16(payload[len(body):]) >= versionValkey}
+	valkey := binary.LittleEndian.Uint16(payload[len(body):]) >= versionValkey
+	body = withoutKeyMetadata(body)
+	if name, unsupported := unsupportedType(body); unsupported {
+		return nil, &TypeError{name}
+	}
+	d := decoder{b: body, budget: budget, valkey: valkey}
 	v := d.value()
 	if d.failed || len(d.b) > 0 || !v.sound() {
 		return nil, ErrFormat

@@ -1,0 +1,73 @@
+package rdb
+
+import "encoding/binary"
+
+// Dialect is the newest RDB version that a server reads. Redis and Valkey share the versions up to 11. After that they
+// give different meanings to the same type numbers, and neither reads the other's.
+type Dialect uint16
+
+// The dialects, each named for the first release that reads it.
+const (
+	Redis70 Dialect = versionStream
+	Redis72 Dialect = versionStream3 // also Valkey 7 and 8
+	Redis74 Dialect = versionDeadlines
+	Redis86 Dialect = versionStream4
+	Redis88 Dialect = versionStream5
+	Valkey9 Dialect = versionValkey
+)
+
+// HasFieldTTLs reports whether hash fields can expire in the dialect.
+func (d Dialect) HasFieldTTLs() bool { return d >= Redis74 }
+
+// streamForm is the newest stream encoding of the dialect, counted from 1.
+func (d Dialect) streamForm() int {
+	switch d {
+	case Redis70:
+		return 2
+	case Redis86:
+		return 4
+	case Redis88:
+		return 5
+	default:
+		return 3
+	}
+}
+
+// Encode is the payload of a value for a server of the dialect. It leaves out what that server cannot hold: field TTLs
+// and the state of idempotent producers. Released entries then stay pending for a consumer with an empty name.
+func (d Dialect) Encode(v *Value) []byte {
+	switch {
+	case v.Kind == StreamKind:
+		return encodeStream(v.Stream, min(max(v.Stream.oldestForm(), 3), d.streamForm()))
+	case v.Deadlines == nil:
+		return Encode(v)
+	case d == Valkey9:
+		return seal(appendValkeyHash(nil, v), versionValkey)
+	case d.HasFieldTTLs():
+		return Encode(v)
+	default:
+		return Encode(&Value{Kind: Hash, Elements: v.Elements})
+	}
+}
+
+// streamForms are the type and the RDB version of each stream encoding that is written.
+var streamForms = map[int]struct {
+	kind    byte
+	version uint16
+}{
+	2: {typeStream2, versionStream},
+	3: {typeStream3, versionStream3},
+	4: {typeStream4, versionStream4},
+	5: {typeStream5, versionStream5},
+}
+
+func encodeStream(s *Stream, form int) []byte {
+	f := streamForms[form]
+	return seal(s.append([]byte{f.kind}, form), f.version)
+}
+
+// seal appends the version and the checksum that end a payload.
+func seal(b []byte, version uint16) []byte {
+	b = binary.LittleEndian.AppendUint16(b, version)
+	return binary.LittleEndian.AppendUint64(b, checksum(b))
+}
