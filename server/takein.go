@@ -81,6 +81,16 @@ func (n *Node) takeInFiles(stop context.Context, name string) error {
 	defer context.AfterFunc(stop, to.Stop)()
 	from := set.Open()
 	defer func() { _ = from.Close() }() // only read
+	summary, err := from.Verify(stop.Err)
+	if stop.Err() != nil {
+		return errStopped
+	}
+	if err != nil {
+		return err
+	}
+	for _, k := range summary.SkippedKeys {
+		n.log.Warn("a key of an unsupported type is left out", "key", string(k.Key), "db", k.Database, "type", k.Type)
+	}
 	units := 0
 	for next := time.Now().Add(takeInEvery); ; units++ {
 		u, err := from.Next()
@@ -101,8 +111,8 @@ func (n *Node) takeInFiles(stop context.Context, name string) error {
 			n.log.Info("taking in the data of a Redis", "bytes", from.Offset(), "of", set.Bytes, "units", units)
 		}
 	}
-	for module, values := range from.Skipped {
-		n.log.Warn("values of a module are left out", "module", module, "values", values)
+	for name, keys := range from.Skipped {
+		n.log.Warn("keys of an unsupported type are left out", "type", name, "keys", keys)
 	}
 	if from.Cut > 0 {
 		n.log.Warn("the last command was not written to its end, and is left out", "bytes", from.Cut)

@@ -118,7 +118,7 @@ func TestSets(t *testing.T) {
 		{"parts/a.aof.manifest", []string{restored("b"), "0 SET three 3", "0 SET four 4"}, int64(len(wire("MULTI", "INCR four"))), ""},
 		{"broken", nil, 0, "unexpected EOF"},
 		{"outside", nil, 0, "no line of a manifest"},
-		{"none", nil, 0, "has 0 manifests"},
+		{"none", nil, 0, "has no RDB file"},
 		{"missing.rdb", nil, 0, "no such file"},
 	} {
 		got, cut, err := all(filepath.Join(dir, c.name))

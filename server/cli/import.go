@@ -21,7 +21,7 @@ import (
 // ImportCommand is kindred import.
 type ImportCommand struct {
 	Server
-	Files []string `arg:"" name:"file" help:"RDB files, append-only files, their manifests, or directories with one."`
+	Files []string `arg:"" name:"file" help:"RDB or append-only files (also .gz), manifests, or a Redis's dir."`
 	Keep  bool     `help:"Leave keys as they are that the cluster has. Without it a key of the file takes their place."`
 }
 
@@ -41,18 +41,24 @@ type importAnswer struct {
 // importLanes is how many connections take a file, each the keys of some slots.
 const importLanes = 8
 
-// Run imports the files in their order.
+// Run verifies all files, and then imports them in their order.
 func (c *ImportCommand) Run(out io.Writer) error {
+	readers := make([]*files.Reader, len(c.Files))
 	sets := make([]*files.Set, len(c.Files))
 	for i, name := range c.Files {
 		var err error
 		if sets[i], err = files.Find(name); err != nil {
 			return err
 		}
+		readers[i] = sets[i].Open()
+		defer func() { _ = readers[i].Close() }() // only read
+		if err := c.verify(name, sets[i], readers[i]); err != nil {
+			return fmt.Errorf("%w. Nothing was imported", err)
+		}
 	}
 	missing := false
 	for i, set := range sets {
-		answer, err := c.file(c.Files[i], set)
+		answer, err := c.file(c.Files[i], set, readers[i])
 		if err != nil {
 			return err
 		}
@@ -75,19 +81,20 @@ type importing struct {
 	to     *apply.Applier
 	fresh  *fresher
 
-	mu     sync.Mutex // guards answer, which lanes write
+	mu     sync.Mutex // guards answer and incomplete, which lanes write
 	answer importAnswer
+	// incomplete are the DELs of large values of which a part other than the first was refused.
+	incomplete []*files.Unit
 }
 
-func (c *ImportCommand) file(name string, set *files.Set) (*importAnswer, error) {
+func (c *ImportCommand) file(name string, set *files.Set, reader *files.Reader) (*importAnswer, error) {
 	node, err := c.connect()
 	if err != nil {
 		return nil, err
 	}
 	defer node.close()
 	table := redistable.Table()
-	i := &importing{ImportCommand: c, node: node, reader: set.Open(), fresh: &fresher{node: node, table: table}}
-	defer func() { _ = i.reader.Close() }() // only read
+	i := &importing{ImportCommand: c, node: node, reader: reader, fresh: &fresher{node: node, table: table}}
 	i.answer = importAnswer{File: name, Reasons: []string{}}
 	options := apply.Options{Table: table, Refused: i.refused, Waits: i.waits}
 	for range importLanes {
@@ -106,6 +113,9 @@ func (c *ImportCommand) file(name string, set *files.Set) (*importAnswer, error)
 	watched.end()
 	if err == nil {
 		err = i.to.Wait()
+	}
+	if err == nil {
+		err = i.removeIncomplete()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w. What came before it is imported: the import may be repeated", err)
@@ -133,9 +143,6 @@ func (i *importing) all(p *progress) error {
 			i.fresh.sets(u)
 		case u.Part == 0 && i.reader.Commands():
 			i.answer.Commands++
-			if i.Keep {
-				return errors.New("commands build on the keys that were there when they were written, so --keep is for RDB files only: redis-server makes one of its data by BGSAVE")
-			}
 			if err := i.fresh.clear(i.to, u); err != nil {
 				return err
 			}
@@ -145,6 +152,19 @@ func (i *importing) all(p *progress) error {
 		}
 		p.look()
 	}
+}
+
+// removeIncomplete removes the large values that lack a part.
+func (i *importing) removeIncomplete() error {
+	i.mu.Lock()
+	removals := i.incomplete
+	i.mu.Unlock()
+	for _, u := range removals {
+		if err := i.to.Do(u); err != nil {
+			return err
+		}
+	}
+	return i.to.Wait()
 }
 
 const (
@@ -162,6 +182,10 @@ func (i *importing) refused(u *files.Unit, fault string) {
 	}
 	i.answer.Refused++
 	words := u.Commands[0]
+	if u.Part > 0 {
+		del := [][][]byte{{[]byte("DEL"), words[1]}}
+		i.incomplete = append(i.incomplete, &files.Unit{Database: u.Database, Commands: del})
+	}
 	key := ""
 	if len(words) > 1 {
 		key = fmt.Sprintf(" %q", words[1][:min(len(words[1]), longestShown)])
@@ -191,8 +215,8 @@ func (a *importAnswer) write(out io.Writer) error {
 	if a.Cut > 0 {
 		fmt.Fprintf(&b, "%d bytes at the end are of a command that was not written to its end, and left out\n", a.Cut)
 	}
-	for module, n := range a.Modules {
-		fmt.Fprintf(&b, "%d values of the module %s are left out: Kindred has no modules\n", n, module)
+	for name, n := range a.Modules {
+		fmt.Fprintf(&b, "%d keys of type %s are left out: Kindred does not have that type\n", n, name)
 	}
 	if a.Refused > 0 {
 		fmt.Fprintf(&b, "%d were refused:\n", a.Refused)

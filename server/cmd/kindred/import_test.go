@@ -66,7 +66,10 @@ func TestImportRefuses(t *testing.T) {
 		}
 		return name
 	}
-	wantText(t, n.ask(1, "import", file("REDIS0011\x00\x01k\x01v")).err, "unexpected EOF", "may be repeated")
+	wantText(t, n.ask(1, "import", file("REDIS0011\x00\x01k\x01v")).err, "unexpected EOF", "Nothing was imported")
+	sound, damaged := file(encode("SET", "first", "1")), file("REDIS0011\x00\x01k\x01v\xffchecksum")
+	wantText(t, n.ask(1, "import", sound, damaged).err, "checksum", "Nothing was imported")
+	n.client().want("0", "DBSIZE")
 	wantText(t, n.ask(1, "import", file("hello\n")).err, "bad format of commands")
 	wantText(t, n.ask(1, "import", file("REDIS0003\xfe\x07\x00\x01k\x01v\xff")).err, "databases")
 	wantText(t, n.ask(1, "import", "none.rdb").err, "no such file")
