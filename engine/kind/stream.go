@@ -241,17 +241,16 @@ func copyStream(e *object.Edit, o *object.Object) {
 			}
 		}
 	})
-	for c := range o.From(streamAttributes) {
-		if c.Name.Kind() != object.None || c.Name.Owner() != object.Stream {
-			break
+	for name, g := range StreamGroups(o) {
+		group := []byte(name)
+		_, start := g.undelivered(from)
+		(&StreamGroup{Last: g.Last, Read: g.Read, set: e.Dot().Time, base: start}).put(e, group)
+		for consumer, c := range Consumers(o, group) {
+			PutConsumer(e, group, []byte(consumer), *c)
 		}
-		payload := bytes.Clone(c.Newest().Payload)
-		if c.Name[attributeWhat] == groupCells {
-			g := groupOfCell(c)
-			_, start := g.undelivered(from)
-			payload = (&StreamGroup{Last: g.Last, Read: g.Read, set: e.Dot().Time, base: start}).encode()
+		for id, p := range PendingEntries(o, group, StreamID{}) {
+			e.Put(pendingName(group, id), p.encode())
 		}
-		e.Put(object.CellName([]byte(c.Name)), payload)
 	}
 }
 

@@ -58,11 +58,14 @@ func PutConsumer(e *object.Edit, group, name []byte, c Consumer) {
 // the group.
 func RemoveConsumer(e *object.Edit, o *object.Object, group, name []byte) (pending int64) {
 	e.Remove(consumerName(group, name))
+	var ids []StreamID
 	for id, p := range PendingEntries(o, group, StreamID{}) {
 		if p.Consumer == string(name) {
-			RemovePending(e, group, id)
-			pending++
+			ids = append(ids, id)
 		}
 	}
-	return pending
+	if len(ids) > 0 {
+		RemovePending(e, group, ids...)
+	}
+	return int64(len(ids))
 }

@@ -15,6 +15,7 @@ type Delivery struct {
 	IDs []StreamID
 
 	group   StreamGroup
+	marks   [][]ackMark // of each of IDs, one for each writer
 	changed bool
 }
 
@@ -40,9 +41,12 @@ func Deliver(o *object.Object, g *StreamGroup, limit int64, visit func(*StreamEn
 		visit(&entry)
 		d.IDs = append(d.IDs, entry.ID)
 		d.group.count(counts, entry.ID)
-		for i := range entry.cell.Versions {
-			d.group.reach(entry.cell.Versions[i].Dot.Actor, entry.ID)
+		marks := make([]ackMark, len(entry.cell.Versions))
+		for i := range marks {
+			marks[i] = ackMark{epoch: g.set, writer: entry.cell.Versions[i].Dot.Actor, id: entry.ID}
+			d.group.reach(marks[i].writer, entry.ID)
 		}
+		d.marks = append(d.marks, marks)
 		if limit > 0 && int64(len(d.IDs)) >= limit {
 			break
 		}
@@ -61,6 +65,14 @@ func (d *Delivery) Changed() bool { return d.changed }
 
 // Put notes how far the group is.
 func (d *Delivery) Put(e *object.Edit, name []byte) { d.group.put(e, name) }
+
+// PutPending makes the delivered entries pending. It belongs in the same edit as Put.
+func (d *Delivery) PutPending(e *object.Edit, group []byte, p Pending) {
+	all := acksOf(e, group)
+	for _, marks := range d.marks {
+		putDelivery(e, group, all, marks, p)
+	}
+}
 
 // count takes an entry that is delivered into Last and Read.
 func (g *StreamGroup) count(s *streamCounts, id StreamID) {

@@ -12,20 +12,17 @@ import (
 // What belongs to the groups of a stream are attributes: cells named by None (1 byte), the type (1), what it is (1), and of
 //
 //	a group              its name
+//	a group's acks       its name
 //	a consumer           the length of the group's name (uvarint), that name, the consumer's
 //	a pending entry      the length of the group's name (uvarint), that name, the ID (16)
 //
 // so that the pending entries of a group are in the order of their IDs.
 const (
 	groupCells    = 'g'
+	ackCells      = 'a'
 	consumerCells = 'c'
 	pendingCells  = 'p'
-
-	attributeWhat = 2
 )
-
-// streamAttributes is before all attributes of streams.
-var streamAttributes = object.CellName([]byte{byte(object.None), byte(object.Stream)})
 
 func streamAttribute(what byte, parts ...[]byte) []byte {
 	b := append(make([]byte, 0, 32), byte(object.None), byte(object.Stream), what)
@@ -140,6 +137,7 @@ func SetGroup(e *object.Edit, name []byte, id StreamID, read int64) {
 // DestroyGroup removes a group with all that belongs to it.
 func DestroyGroup(e *object.Edit, o *object.Object, name []byte) {
 	e.Remove(groupName(name))
+	e.Remove(acksName(name))
 	for _, what := range []byte{consumerCells, pendingCells} {
 		for _, c := range streamCells(o, withinGroup(what, name)) {
 			e.Remove(object.CellName([]byte(c.Name)))

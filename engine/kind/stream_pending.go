@@ -3,12 +3,18 @@ package kind
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 
+	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Pending is an entry that was delivered to a consumer of a group and not acknowledged. Of concurrent versions the newest
-// counts, so an entry has one owner.
+// Pending is an entry that was delivered to a consumer of a group and not acknowledged.
+//
+// The versions of its cell are deliveries, which make the entry pending, and claims, which only change its owner and
+// counts. A claim supersedes claims and leaves deliveries, and a removal takes both. So a claim that is concurrent
+// with an acknowledgement is left without a delivery, and is void. For concurrent deliveries see acks. The newest
+// version is shown, so an entry has one owner.
 type Pending struct {
 	Consumer string
 	// Delivered is the Unix millisecond of the last delivery, Deliveries how many there were.
@@ -16,19 +22,26 @@ type Pending struct {
 	Deliveries uint64
 }
 
+// A payload is a Pending and a trailer, which starts with one of these tags. A version without a trailer is a delivery
+// that no concurrent acknowledgement voids: one made by XCLAIM FORCE, RESTORE, COPY or a release without trailers.
+const (
+	claimTag    = 'c' // followed by the time of the version's dot
+	deliveryTag = 'd' // followed by the group's epoch and the writers of the entry
+)
+
+// cellSource is an object, or an edit as it has left one so far.
+type cellSource interface {
+	Cell(name object.CellName) *object.Cell
+}
+
 func pendingName(group []byte, id StreamID) object.CellName {
 	return object.CellName(id.appendName(withinGroup(pendingCells, group)))
 }
 
-// PendingOf is what is pending under an ID, nil for nothing, in an object or as an edit has left it so far.
-func PendingOf(o interface {
-	Cell(name object.CellName) *object.Cell
-}, group []byte, id StreamID,
-) *Pending {
-	if c := o.Cell(pendingName(group, id)); c != nil {
-		return pendingOfCell(c)
-	}
-	return nil
+func (p *Pending) encode() []byte {
+	b := make([]byte, 0, 48+len(p.Consumer))
+	b = binary.AppendUvarint(binary.AppendVarint(b, p.Delivered), p.Deliveries)
+	return appendBytes(b, []byte(p.Consumer))
 }
 
 func pendingOfCell(c *object.Cell) *Pending {
@@ -36,22 +49,124 @@ func pendingOfCell(c *object.Cell) *Pending {
 	return &Pending{Delivered: p.signed(), Deliveries: p.number(), Consumer: string(p.bytes())}
 }
 
+func trailerOf(v *causal.Version) []byte {
+	p := packed{rest: v.Payload}
+	p.signed()
+	p.number()
+	p.bytes()
+	return p.rest
+}
+
+// isClaim is false for a claim under another dot than its own: COPY on a node of an older release makes such a version,
+// without the delivery.
+func isClaim(v *causal.Version) bool {
+	trailer := trailerOf(v)
+	if len(trailer) == 0 || trailer[0] != claimTag {
+		return false
+	}
+	time, _ := binary.Uvarint(trailer[1:])
+	return causal.Time(time) == v.Dot.Time
+}
+
+// deliveryMarks returns the marks that acknowledging a version sets, none for one that is not a tagged delivery.
+func deliveryMarks(id StreamID, v *causal.Version) (marks []ackMark) {
+	trailer := trailerOf(v)
+	if len(trailer) == 0 || trailer[0] != deliveryTag {
+		return nil
+	}
+	p := packed{rest: trailer[1:]}
+	epoch := causal.Time(p.number())
+	for p.more() && len(marks) < maxPerID {
+		marks = append(marks, ackMark{epoch: epoch, writer: p.actor(), id: id})
+	}
+	return marks
+}
+
+// isPending reports whether a cell, which may be nil, has a delivery that none of a group's acks voids.
+func isPending(all []acks, id StreamID, c *object.Cell) bool {
+	return c != nil && slices.ContainsFunc(c.Versions, func(v causal.Version) bool { return !isClaim(&v) }) &&
+		!slices.ContainsFunc(all, func(a acks) bool { return a.voids(id, c) })
+}
+
+// PendingOf is what is pending under an ID, nil for nothing, in an object or as an edit has left it so far.
+func PendingOf(o cellSource, group []byte, id StreamID) *Pending {
+	all := acksOf(o, group)
+	if c := o.Cell(pendingName(group, id)); isPending(all, id, c) {
+		return pendingOfCell(c)
+	}
+	return nil
+}
+
 // PendingEntries yields what is pending in a group from an ID on, in ascending order.
 func PendingEntries(o *object.Object, group []byte, from StreamID) iter.Seq2[StreamID, *Pending] {
 	return func(yield func(StreamID, *Pending) bool) {
+		if o == nil {
+			return
+		}
+		all := acksOf(o, group)
 		for name, c := range cellsFrom(o, withinGroup(pendingCells, group), from.appendName(nil)) {
-			if id, ok := idOf(name); ok && !yield(id, pendingOfCell(c)) {
+			if id, ok := idOf(name); ok && isPending(all, id, c) && !yield(id, pendingOfCell(c)) {
 				return
 			}
 		}
 	}
 }
 
-// PutPending makes an entry pending, or changes what it is.
+// PutPending changes the owner and counts of a pending entry, or forces an entry to be pending.
 func PutPending(e *object.Edit, group []byte, id StreamID, p Pending) {
-	b := binary.AppendUvarint(binary.AppendVarint(nil, p.Delivered), p.Deliveries)
-	e.Put(pendingName(group, id), appendBytes(b, []byte(p.Consumer)))
+	all, name := acksOf(e, group), pendingName(group, id)
+	if c := e.Cell(name); isPending(all, id, c) {
+		putClaim(e, name, c, p)
+		return
+	}
+	e.Put(name, p.encode())
 }
 
-// RemovePending acknowledges an entry. It must be pending.
-func RemovePending(e *object.Edit, group []byte, id StreamID) { e.Remove(pendingName(group, id)) }
+func putClaim(e *object.Edit, name object.CellName, c *object.Cell, p Pending) {
+	trailer := binary.AppendUvarint([]byte{claimTag}, uint64(e.Dot().Time))
+	if newest := c.Newest(); newest.Dot == e.Dot() {
+		trailer = trailerOf(newest) // one dot names one version, which must stay a delivery if it is one
+	}
+	e.PutBeside(name, append(p.encode(), trailer...), func(v *causal.Version) bool { return !isClaim(v) })
+}
+
+// putDelivery makes an entry pending that a group is given. marks has one element for each writer of the entry.
+func putDelivery(e *object.Edit, group []byte, all []acks, marks []ackMark, p Pending) {
+	id, payload := marks[0].id, p.encode()
+	if !slices.ContainsFunc(all, func(a acks) bool { return a.passed(marks) }) { // else it would be void at once
+		payload = binary.AppendUvarint(append(payload, deliveryTag), uint64(marks[0].epoch))
+		for _, m := range marks {
+			payload = appendActor(payload, m.writer)
+		}
+	}
+	name := pendingName(group, id)
+	c := e.Cell(name)
+	sameWriters := func(v causal.Version) bool {
+		had := deliveryMarks(id, &v)
+		same := func(a, b ackMark) bool { return a.writer == b.writer }
+		return !isClaim(&v) && (len(had) == 0 || slices.EqualFunc(had, marks, same))
+	}
+	switch {
+	case !isPending(all, id, c):
+		e.Put(name, payload)
+	case slices.ContainsFunc(c.Versions, sameWriters): // the group was set back
+		putClaim(e, name, c, p)
+	default: // another entry of the same ID has arrived
+		e.PutBeside(name, payload, func(v *causal.Version) bool { return !isClaim(v) })
+	}
+}
+
+// RemovePending acknowledges pending entries. That wins over concurrent deliveries and claims of them.
+func RemovePending(e *object.Edit, group []byte, ids ...StreamID) {
+	next := nextAcks(e, group)
+	for _, id := range ids {
+		name := pendingName(group, id)
+		if c := e.Cell(name); c != nil {
+			for i := range c.Versions {
+				next.add(deliveryMarks(id, &c.Versions[i]))
+			}
+			e.Remove(name)
+		}
+	}
+	next.put(e, group)
+}

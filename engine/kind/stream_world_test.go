@@ -29,9 +29,9 @@ type streamOp struct {
 	value     string // of an entry
 	removes   opSet  // entries
 	delivered opSet  // entries
-	pending   StreamID
-	owner     string // of the pending entry
-	settles   opSet  // deliveries that are no longer pending, or are again by this one
+	owner     string
+	owns      []StreamID // what it delivers to owner, or claims for it
+	acks      []StreamID
 }
 
 const millisecond = causal.Time(1 << 16)
@@ -101,21 +101,48 @@ func (w *streamWorld) delivered(r *replica) opSet {
 	return out
 }
 
-// pending are the ops that have made something pending, by ID.
-func (w *streamWorld) pending(r *replica) map[StreamID]opSet {
-	settled, out := opSet{}, map[StreamID]opSet{}
+// owners returns the newest owner of each entry that a replica knows as delivered and not as acknowledged.
+func (w *streamWorld) owners(r *replica) map[StreamID]string {
+	out := map[StreamID]string{}
 	for _, i := range w.known(r) {
-		maps.Copy(settled, w.did[w.ops[i]].settles)
+		for _, id := range w.did[w.ops[i]].owns {
+			out[id] = w.did[w.ops[i]].owner
+		}
 	}
 	for _, i := range w.known(r) {
-		if s := w.did[w.ops[i]]; s.owner != "" && !settled[i] {
-			if out[s.pending] == nil {
-				out[s.pending] = opSet{}
-			}
-			out[s.pending][i] = true
+		for _, id := range w.did[w.ops[i]].acks {
+			delete(out, id)
 		}
 	}
 	return out
+}
+
+// checkPending compares what is pending with the oracle. That leaves open an ID that names several entries, and whether
+// a removed entry stays pending: a replica that skips it cannot tell it from an acknowledged one.
+func (w *streamWorld) checkPending(r *replica) {
+	added, removed := map[StreamID]int{}, map[StreamID]bool{}
+	for _, i := range w.known(r) {
+		s := w.did[w.ops[i]]
+		if s.value != "" {
+			added[s.id]++
+		}
+		for entry := range s.removes {
+			removed[w.did[w.ops[entry]].id] = true
+		}
+	}
+	got, want := map[StreamID]string{}, w.owners(r)
+	for id, p := range PendingEntries(r.object, theGroup, StreamID{}) {
+		got[id] = p.Consumer
+	}
+	for id, n := range added {
+		_, pending := got[id]
+		if pending != (PendingOf(r.object, theGroup, id) != nil) {
+			w.t.Fatalf("node %d: PendingOf and PendingEntries disagree about %v", r.node, id)
+		}
+		if n == 1 && got[id] != want[id] && (pending || !removed[id]) {
+			w.t.Fatalf("node %d has %v pending for %q, want %q", r.node, id, got[id], want[id])
+		}
+	}
 }
 
 func (w *streamWorld) add(r *replica, automatic bool) {
@@ -176,7 +203,7 @@ func (w *streamWorld) trim(r *replica) {
 	})
 }
 
-// read delivers entries to the group. Each delivery is an op of its own, for what the oracle says of pending ones.
+// read delivers entries to the group.
 func (w *streamWorld) read(r *replica, limit int64) {
 	entries, before := w.entries(r), w.delivered(r)
 	g := GroupOf(r.object, theGroup)
@@ -196,42 +223,48 @@ func (w *streamWorld) read(r *replica, limit int64) {
 	if !d.Changed() || w.int("no ack", 0, 5) == 0 {
 		return // as if the command had not been run
 	}
-	at := w.pending(r)
-	first := true
-	for _, id := range d.IDs {
+	w.change(r, func(e *object.Edit, s *streamOp) bool {
+		s.delivered, s.owner, s.owns = opSet{}, w.consumer(), d.IDs
+		for _, id := range d.IDs {
+			maps.Copy(s.delivered, entries[id])
+		}
+		d.Put(e, theGroup)
+		d.PutPending(e, theGroup, Pending{Consumer: s.owner, Deliveries: 1})
+		return true
+	})
+}
+
+func (w *streamWorld) consumer() string { return fmt.Sprint("consumer", w.int("consumer", 1, 3)) }
+
+// acknowledge acknowledges some pending entries and claims others, as XCLAIM, XAUTOCLAIM and a read of history do.
+func (w *streamWorld) acknowledge(r *replica) {
+	for id := range PendingEntries(r.object, theGroup, StreamID{}) {
 		w.change(r, func(e *object.Edit, s *streamOp) bool {
-			if first {
-				s.delivered = opSet{}
-				for _, id := range d.IDs {
-					maps.Copy(s.delivered, entries[id])
-				}
-				d.Put(e, theGroup)
-				first = false
+			switch w.int("settle", 0, 3) {
+			case 0:
+				s.acks = []StreamID{id}
+				RemovePending(e, theGroup, id)
+			case 1:
+				s.owns, s.owner = []StreamID{id}, w.consumer()
+				PutPending(e, theGroup, id, Pending{Consumer: s.owner})
+			default:
+				return false
 			}
-			s.pending, s.owner, s.settles = id, fmt.Sprint("consumer", r.node), at[id]
-			PutPending(e, theGroup, id, Pending{Consumer: s.owner, Deliveries: 1})
 			return true
 		})
 	}
 }
 
-func (w *streamWorld) acknowledge(r *replica) {
-	at := w.pending(r)
-	for _, id := range sortedIDs(at) {
-		w.change(r, func(e *object.Edit, s *streamOp) bool {
-			switch w.int("settle", 0, 3) {
-			case 0:
-				RemovePending(e, theGroup, id)
-			case 1:
-				s.pending, s.owner = id, "claimer"
-				PutPending(e, theGroup, id, Pending{Consumer: s.owner})
-			default:
-				return false
+func (w *streamWorld) removeConsumer(r *replica) {
+	w.change(r, func(e *object.Edit, s *streamOp) bool {
+		name := w.consumer()
+		for id, p := range PendingEntries(r.object, theGroup, StreamID{}) {
+			if p.Consumer == name {
+				s.acks = append(s.acks, id)
 			}
-			s.settles = at[id]
-			return true
-		})
-	}
+		}
+		return RemoveConsumer(e, r.object, theGroup, []byte(name)) > 0
+	})
 }
 
 func sortedIDs(of map[StreamID]opSet) []StreamID {
@@ -240,7 +273,7 @@ func sortedIDs(of map[StreamID]opSet) []StreamID {
 
 func (w *streamWorld) step() {
 	r := w.replica("at")
-	switch w.int("step", 0, 15) {
+	switch w.int("step", 0, 16) {
 	case 0, 1, 2:
 		w.add(r, true)
 	case 3:
@@ -262,6 +295,8 @@ func (w *streamWorld) step() {
 			*r = replica{node: r.node, knows: opSet{}}
 			w.now += millisecond // a handover takes longer than that
 		}
+	case 13:
+		w.removeConsumer(r)
 	case 11, 12:
 		w.join(r, w.replica("from"))
 	default:
@@ -300,23 +335,7 @@ func (w *streamWorld) check(r *replica) {
 	if len(got) != len(want) || StreamLength(r.object) != int64(len(want)) {
 		w.t.Fatalf("node %d has %d entries and says %d, want %d", r.node, len(got), StreamLength(r.object), len(want))
 	}
-	pending := w.pending(r)
-	n := 0
-	for id, p := range PendingEntries(r.object, theGroup, StreamID{}) {
-		n++
-		newest := -1
-		for i := range pending[id] {
-			if newest < 0 || w.ops[newest].dot.Compare(w.ops[i].dot) < 0 {
-				newest = i
-			}
-		}
-		if newest < 0 || w.did[w.ops[newest]].owner != p.Consumer {
-			w.t.Fatalf("node %d has %v pending for %s, want %v", r.node, id, p.Consumer, pending[id])
-		}
-	}
-	if n != len(pending) {
-		w.t.Fatalf("node %d has %d entries pending, want %d", r.node, n, len(pending))
-	}
+	w.checkPending(r)
 }
 
 // settle brings all replicas together. Then they must be equal, and the group must get all that it was not given.
@@ -334,6 +353,9 @@ func (w *streamWorld) settle() {
 	w.mustDeliver(r.object, left, false)
 	copied := at(nil, 9, w.now+1, func(e *object.Edit) { Copy(e, r.object, laterIn(e)) })
 	w.mustDeliver(copied, left, true)
+	if got, want := pendingText(copied), pendingText(r.object); got != want {
+		w.t.Fatalf("a copy has %q pending, want %q", got, want)
+	}
 	if a, b := HeadOf(r.object), HeadOf(copied); a.Last != b.Last || a.Added() != b.Added() || StreamLength(copied) != StreamLength(r.object) {
 		w.t.Fatalf("copied %+v to %+v", a, b)
 	}

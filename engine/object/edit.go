@@ -62,6 +62,9 @@ func (e *Edit) In(a *Arena) { e.arena = a }
 // Dot is the name of this change.
 func (e *Edit) Dot() causal.Dot { return e.dot }
 
+// BaseContext is what the replica had seen of the key before this change.
+func (e *Edit) BaseContext() causal.Context { return e.base.Context }
+
 // Later gives what follows a dot of the same actor at a later time, minted for it. What was put before stays as it is, and can be a
 // sibling of what follows.
 func (e *Edit) Later(t causal.Time) { e.dot.Time = t }

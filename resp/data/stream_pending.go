@@ -26,14 +26,13 @@ func xAck(c *command.Call) {
 		return
 	}
 	slices.SortFunc(ids, kind.StreamID.Compare)
-	acknowledged := int64(0)
-	for _, id := range slices.Compact(ids) {
-		if kind.PendingOf(o, group, id) != nil {
-			kind.RemovePending(c.Access.Edit(key), group, id)
-			acknowledged++
-		}
+	ids = slices.DeleteFunc(slices.Compact(ids), func(id kind.StreamID) bool {
+		return kind.PendingOf(o, group, id) == nil
+	})
+	if len(ids) > 0 {
+		kind.RemovePending(c.Access.Edit(key), group, ids...)
 	}
-	c.Reply.Int(acknowledged)
+	c.Reply.Int(int64(len(ids)))
 }
 
 // groupOf is the stream of argument 1 when it has the group of argument 2. Without ok the error is the reply.

@@ -406,10 +406,8 @@ func deliver(c *command.Call, key object.Key, o *object.Object, g *kind.StreamGr
 		return
 	}
 	if !noAck {
-		e := c.Access.Edit(key)
-		for _, id := range d.IDs {
-			kind.PutPending(e, group, id, kind.Pending{Consumer: string(name), Delivered: c.Access.Now(), Deliveries: 1})
-		}
+		p := kind.Pending{Consumer: string(name), Delivered: c.Access.Now(), Deliveries: 1}
+		d.PutPending(c.Access.Edit(key), group, p)
 	}
 	c.Reply.Array(n)
 	c.Reply.Raw(found)
