@@ -170,7 +170,7 @@ func (d *Disk) fill(begin func(*Disk) error) (err error) {
 	d.recent = recent{fs: d.options.FS, dir: d.options.Dir, store: uint64(d.node), run: d.epoch, full: make(chan struct{}, 1)}
 	if !d.InMemory() {
 		if err := d.recent.begin(); err != nil {
-			d.options.Logger.Warn("the latest writes are not kept apart: if the process is killed, some may be lost", "error", err)
+			d.options.Logger.Warn("no files for recent commits: every commit will be synced", "error", err)
 		}
 	}
 	if err = d.startMarks(); err != nil {

@@ -98,6 +98,11 @@ func (d *Disk) releaseLogs(below uint64) error {
 	if known || d.InMemory() {
 		return nil
 	}
+	if d.opened.Load() {
+		if err := d.logName(); err != nil {
+			return err
+		}
+	}
 	if err := d.saveNumber(metaLogs, below); err != nil {
 		return err
 	}
@@ -105,4 +110,15 @@ func (d *Disk) releaseLogs(below uint64) error {
 		d.options.Logger.Warn("a file of the log could not be removed", "error", err)
 	}
 	return nil
+}
+
+// logName puts the name of a commit into the newest log file: recovery needs one to find its place in recent. The
+// commit rewrites a row with the value that it has, because Pebble's log reader skips batches without rows.
+func (d *Disk) logName() error {
+	b := d.NewBatch()
+	err := setMetaNumber(b.rows, metaFormat, format, nil)
+	if err == nil {
+		err = d.ApplyLazily(b)
+	}
+	return errors.Join(err, b.Close())
 }

@@ -11,14 +11,20 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// recent is the latest commits, for a process that is killed. Pebble keeps the end of its log in memory until the next sync, and the kernel has a file that was
-// written even when its writer is gone. So each commit is written here as well, without a sync, into one of two files. They are used by turns: a sync
-// of the log makes what the other has needless.
+// recent holds the latest commits for the case that the process is killed. Pebble buffers the end of its write-ahead
+// log in memory until the next sync, while the kernel keeps what was written to a file even when the writer is gone.
+// So each commit is first written here, without a sync, into one of two files. The files alternate: a sync of the log
+// makes the other one obsolete.
 //
-// After a crash the log says where to go on: behind the last commit that it has. Commits follow each other by number, so what is torn or left from a former
-// turn is not taken for one. Running a commit a second time, with all that follow, changes nothing.
+// Invariants:
+//   - An acknowledged commit is in these files or in the synced log. One that does not fit here is synced.
+//   - Each commit carries its name, the run and its number in the run, both here and in the log.
+//   - The retained log files contain at least one name, or else the run's first commit is still here.
 //
-// All but full belongs to the holder of Disk.commit.
+// Recovery replays the commits after the last name in the log. Numbers are consecutive, so a torn or stale record is
+// never taken for a commit.
+//
+// Disk.commit guards all fields but full.
 type recent struct {
 	fs    FS
 	dir   string
@@ -29,7 +35,7 @@ type recent struct {
 	files   [2]File
 	mapped  [2]mapped // the beginnings of the files, where the system can do that
 	turn    int
-	at      int64  // where the next commit goes; negative: nowhere, since one could not be written
+	at      int64  // where the next commit goes
 	turning bool   // the other file has commits that may not be synced
 	number  uint64 // of the next commit in this run
 	last    uint64 // the sum of the commit before, 0 for none
@@ -38,7 +44,7 @@ type recent struct {
 
 const (
 	recentFiles = "recent-"
-	// recentBytes is how much is written to a file until a sync comes early, and mostRecentBytes until nothing more is.
+	// recentBytes is the size of a file at which a sync comes early, and mostRecentBytes its greatest size.
 	recentBytes, mostRecentBytes = 16 << 20, 64 << 20
 	// mappedShare is the share of the disk that each of the files has at once, one in so many, up to recentBytes.
 	mappedShare = 256
@@ -54,7 +60,6 @@ func recentFile(f FS, dir string, i int) string {
 
 // begin makes the files empty.
 func (r *recent) begin() error {
-	r.at = -1
 	for i := range r.files {
 		file, err := r.fs.Create(recentFile(r.fs, r.dir, i), vfs.WriteCategoryUnspecified)
 		if err != nil {
@@ -67,7 +72,6 @@ func (r *recent) begin() error {
 			r.mapped[i], _ = mapFile(r.files[i], min(recentBytes, int64(usage.TotalBytes/mappedShare))) // else the file is written
 		}
 	}
-	r.at = 0
 	return nil
 }
 
@@ -90,38 +94,49 @@ func (r *recent) remove() (err error) {
 	return err
 }
 
-// add writes a commit, by its encoding in the log.
-func (r *recent) add(commit []byte) {
-	if r.files[1] == nil {
-		return
+// add writes a commit in the encoding of the log. When it reports false, the caller must sync the commit and rewind.
+func (r *recent) add(commit []byte) bool {
+	number := r.number
+	r.number++
+	if r.files[1] == nil || r.at+recentHead+int64(len(commit)) > mostRecentBytes {
+		return false
 	}
 	sum := xxh3.Hash(commit)
-	if r.at >= 0 {
-		head := r.room[:0]
-		for _, n := range [...]uint64{r.store, r.run, r.number, r.last, sum, uint64(len(commit))} {
-			head = binary.LittleEndian.AppendUint64(head, n)
-		}
-		head = binary.LittleEndian.AppendUint64(head, xxh3.Hash(head))
-		r.room = head[:0]
-		if err := r.write(head, commit); err != nil {
-			r.at = -1 // until the next turn, for commits without a gap are all that counts
-		}
+	head := r.room[:0]
+	for _, n := range [...]uint64{r.store, r.run, number, r.last, sum, uint64(len(commit))} {
+		head = binary.LittleEndian.AppendUint64(head, n)
 	}
-	r.number, r.last = r.number+1, sum
+	head = binary.LittleEndian.AppendUint64(head, xxh3.Hash(head))
+	r.room, r.last = head[:0], sum
+	err := r.write(head, commit)
 	if r.at > recentBytes && !r.turning {
 		notify(r.full)
 	}
-	if r.at > mostRecentBytes {
-		r.at = -1
-	}
+	return err == nil
 }
 
-// queuedTag leads the name of a commit that is queued.
-const queuedTag = 'q'
+// rewind starts the current file again. All earlier commits must be synced.
+func (r *recent) rewind() { r.at, r.last = 0, 0 }
 
-// appendName appends what tells the next commit from all others. One that is queued needs that, for Pebble has not numbered it.
+// nameTag leads the name of a commit.
+const nameTag = 'q'
+
+// appendName appends the name of the next commit.
 func (r *recent) appendName(b []byte) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(append(b, queuedTag), r.run), r.number)
+	return binary.AppendUvarint(binary.AppendUvarint(append(b, nameTag), r.run), r.number)
+}
+
+// splitName parses what appendName has appended.
+func splitName(b []byte) (run, number uint64, ok bool) {
+	if len(b) == 0 || b[0] != nameTag {
+		return 0, 0, false
+	}
+	run, n := binary.Uvarint(b[1:])
+	if n <= 0 {
+		return 0, 0, false
+	}
+	number, n = binary.Uvarint(b[1+n:])
+	return run, number, n > 0
 }
 
 func (r *recent) write(head, commit []byte) error {
@@ -233,7 +248,18 @@ func follow(commits []recentCommit) *follower {
 	return f
 }
 
-// pass takes note of a commit in the log.
+// passNumber notes that the log has the commit with this number, and so all before it.
+func (f *follower) passNumber(number uint64) {
+	if len(f.commits) == 0 {
+		return
+	}
+	f.at = -1
+	if first := f.commits[0].number; number+1 >= first {
+		f.at = int(min(number+1-first, uint64(len(f.commits))))
+	}
+}
+
+// pass matches a commit of the log by its checksum. Release 046e9a8 wrote some commits without a name.
 func (f *follower) pass(commit []byte) {
 	if len(f.next) == 0 {
 		return

@@ -176,3 +176,96 @@ func TestFullFileCallsForOneSync(t *testing.T) {
 		t.Errorf("after the turn %d calls are left", len(r.full))
 	}
 }
+
+// killedCopy opens the files of a running store as a killed process would have left them.
+func killedCopy(t *testing.T, d *Disk, o Options) *Disk {
+	t.Helper()
+	left := filepath.Join(t.TempDir(), "left")
+	for { // a flush or compaction may remove a file, or add one, during the copy
+		before := d.db.Metrics()
+		err := os.CopyFS(left, os.DirFS(o.Dir))
+		after := d.db.Metrics()
+		quiet := before.Flush.NumInProgress+before.Compact.NumInProgress == 0 &&
+			before.Flush.Count == after.Flush.Count && before.Compact.Count == after.Compact.Count
+		if err == nil && quiet {
+			break
+		}
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			t.Fatal(err)
+		}
+		if err := os.RemoveAll(left); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o.Dir = left
+	return open(t, o)
+}
+
+// A commit survives a kill whatever came before it.
+func TestKillAfterUnusualCommits(t *testing.T) {
+	commit := func(t *testing.T, d *Disk, key string, size int) {
+		b := d.NewBatch()
+		err := b.Set([]byte(row.CellsPrefix+key), make([]byte, size))
+		if err = errors.Join(err, d.Apply(b), b.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, before := range map[string]func(*testing.T, *Disk) error{
+		"one that Pebble empties": func(t *testing.T, d *Disk) error {
+			commit(t, d, "large", memTableBytes/2+1)
+			return d.Sync()
+		},
+		"one that does not fit into recent": func(t *testing.T, d *Disk) error {
+			commit(t, d, "large", mostRecentBytes)
+			return nil
+		},
+		"one whose log file is gone": func(t *testing.T, d *Disk) error {
+			commit(t, d, "small", 1)
+			return errors.Join(d.Sync(), d.Flush(), d.releaseLogs(d.logs.newest.Load()))
+		},
+		"a failed write to recent": func(_ *testing.T, d *Disk) error {
+			d.commit.Lock()
+			defer d.commit.Unlock()
+			err := d.recent.mapped[d.recent.turn].close()
+			d.recent.mapped[d.recent.turn] = nil
+			d.recent.files[d.recent.turn] = unwritable{d.recent.files[d.recent.turn]}
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := testOptions(t, vfs.Default)
+			o.Dir, o.Sync = t.TempDir(), SyncNever
+			d := open(t, o)
+			defer closeDisk(t, d)
+			for range 2 { // the run's first commit leaves both files
+				commit(t, d, "first", 1)
+				if err := d.Sync(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := before(t, d); err != nil {
+				t.Fatal(err)
+			}
+			commit(t, d, "last", 3)
+			again := killedCopy(t, d, o)
+			defer closeDisk(t, again)
+			if got := value(t, again, row.CellsPrefix+"last"); got != "\x00\x00\x00" {
+				t.Errorf("the last commit left %q", got)
+			}
+		})
+	}
+}
+
+// unwritable is a file on a full disk.
+type unwritable struct{ File }
+
+func (unwritable) WriteAt([]byte, int64) (int, error) { return 0, errors.New("no space left") }
+
+// After a power loss the files may hold commits far older than the log. Replaying those would undo later ones.
+func TestStaleRecentCommitsAreNotReplayed(t *testing.T) {
+	f := follow([]recentCommit{{number: 0, sum: 1}, {number: 1, sum: 2}})
+	f.passNumber(40)
+	if missing := f.missing(); len(missing) > 0 {
+		t.Errorf("%d commits would be replayed", len(missing))
+	}
+}

@@ -68,6 +68,7 @@ type logged struct {
 	rows   map[string][]byte
 	chunk  []byte
 	recent *follower
+	run    uint64 // the run that recent follows
 }
 
 // loggedChunk is how large such a piece is, at least.
@@ -93,7 +94,8 @@ func (d *Disk) readLogged() (*logged, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &logged{rows: map[string][]byte{}, recent: follow(readRecent(d.options.FS, d.options.Dir, uint64(d.node), d.recentRun))}
+	latest := readRecent(d.options.FS, d.options.Dir, uint64(d.node), d.recentRun)
+	l := &logged{rows: map[string][]byte{}, recent: follow(latest), run: d.recentRun}
 	for _, file := range files {
 		if number := uint64(file.Num); number < oldest || number >= d.logs.newest.Load() {
 			continue
@@ -147,8 +149,10 @@ func (l *logged) take(batch *pebble.Batch) error {
 		}
 		switch kind {
 		case pebble.InternalKeyKindLogData:
-			if key, stored, ok := splitLogged(key); ok {
-				l.keep(key, stored)
+			if rowKey, stored, ok := splitLogged(key); ok {
+				l.keep(rowKey, stored)
+			} else if run, number, ok := splitName(key); ok && run == l.run {
+				l.recent.passNumber(number)
 			}
 		case pebble.InternalKeyKindRangeDelete:
 			if string(key) < row.CellsPrefix {

@@ -29,7 +29,7 @@ type Batch struct {
 	kept    []dirty.Row  // rows that go to the log only
 	stored  []object.Key // objects whose rows go to the tables at once
 	cleared [2]object.Slot
-	queued  int // bytes of rows that the queue has taken over
+	size    int // bytes of rows when it was committed: the queue takes rows over, and Pebble empties a large batch
 	room    []byte
 }
 
@@ -52,7 +52,7 @@ func (b *Batch) Add(other *Batch) error {
 }
 
 // Len is the size of the batch in bytes.
-func (b *Batch) Len() int { return max(b.rows.Len(), b.queued) }
+func (b *Batch) Len() int { return max(b.rows.Len(), b.size) }
 
 // Empty reports whether nothing was added.
 func (b *Batch) Empty() bool { return b.rows.Empty() }
@@ -62,7 +62,7 @@ func (b *Batch) Reset() {
 	b.rows.Reset()
 	clear(b.kept)
 	clear(b.stored)
-	b.kept, b.stored, b.cleared, b.queued = b.kept[:0], b.stored[:0], [2]object.Slot{}, 0
+	b.kept, b.stored, b.cleared, b.size = b.kept[:0], b.stored[:0], [2]object.Slot{}, 0
 }
 
 // Close ends the use of the batch.
@@ -89,37 +89,47 @@ func (d *Disk) apply(b *Batch, o *pebble.WriteOptions) error {
 	began := time.Now()
 	d.commit.Lock()
 	defer d.commit.Unlock()
-	if err := d.write(b, o); err != nil {
+	synced, err := d.write(b, o.Sync)
+	if err != nil {
 		return err
 	}
 	if err := d.behind.committed(b); err != nil {
 		return err
 	}
-	if !o.Sync {
+	if !synced {
 		d.ahead.Add(int64(b.Len()))
 		d.trail.wrote(b.Len())
 		d.stalls.note(time.Since(began))
 	}
-	d.noteApplied(o.Sync)
+	d.noteApplied(synced)
 	notify(d.unsynced)
 	return nil
 }
 
-// write gives a batch to recent, and to Pebble or its queue. commit is held.
-func (d *Disk) write(b *Batch, o *pebble.WriteOptions) (err error) {
-	if o.Sync || !d.queue.takes(b.rows, len(b.kept)) {
-		if err = d.writeNow(b.rows, o); err == nil {
-			d.recent.add(b.rows.Repr())
+// write commits a batch so that it survives the death of the process: it is in recent when write returns, or it is
+// synced. commit is held.
+func (d *Disk) write(b *Batch, sync bool) (synced bool, err error) {
+	recorded := true
+	if !d.InMemory() {
+		b.room = d.recent.appendName(b.room[:0])
+		if err := b.rows.LogData(b.room, nil); err != nil {
+			return false, err
 		}
-		return err
+		recorded = d.recent.add(b.rows.Repr())
 	}
-	if err = b.rows.LogData(d.recent.appendName(b.room[:0]), nil); err != nil {
-		return err
+	b.size = b.rows.Len()
+	switch {
+	case !recorded:
+		err = d.writeNow(b.rows, pebble.Sync)
+		d.recent.rewind()
+	case sync:
+		err = d.writeNow(b.rows, pebble.Sync)
+	case d.queue.takes(b.rows, len(b.kept)):
+		b.rows, err = d.queue.add(b.rows)
+	default:
+		err = d.writeNow(b.rows, pebble.NoSync)
 	}
-	d.recent.add(b.rows.Repr())
-	b.queued = b.rows.Len()
-	b.rows, err = d.queue.add(b.rows)
-	return err
+	return sync || !recorded, err
 }
 
 // writeNow gives a batch to Pebble, behind all that is queued.
@@ -180,7 +190,7 @@ func (d *Disk) syncLoop() {
 func (d *Disk) recentFull() bool {
 	d.commit.Lock()
 	defer d.commit.Unlock()
-	return d.recent.files[1] != nil && (d.recent.at < 0 || d.recent.at > recentBytes)
+	return d.recent.at > recentBytes
 }
 
 // Sync returns when all that was committed before the call is on disk.
