@@ -30,7 +30,7 @@ const (
 // Protocol versions that this build speaks. Whatever changes what either end sends makes another one.
 const (
 	minVersion uint8 = 4
-	maxVersion       = max(VersionTurns, VersionChanges, VersionHintMarks, VersionSealed, VersionCommands, VersionErrands, VersionBundles, VersionPatches, VersionLead, VersionSteps, VersionRiders, VersionNear)
+	maxVersion       = VersionClusterAdmin
 )
 
 const (
@@ -64,6 +64,8 @@ const (
 	VersionRiders uint8 = 19
 	// VersionNear is that from which on coordinators confirm the reads of other replicas.
 	VersionNear uint8 = 20
+	// VersionClusterAdmin adds cluster-wide client and script administration, and the commands of Redis 8.
+	VersionClusterAdmin uint8 = 21
 )
 
 // handshaker authenticates connections in the name of a node.
