@@ -29,6 +29,8 @@ func (n *Node) newWaiting() *watch.Service {
 		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
 		Stored:  func(db uint8) uint8 { return n.Databases().Stored(db) },
 		Shown:   func(db uint8) uint8 { return n.Databases().Shown(db) },
+
+		Standalone: func() bool { return n.store.Sole() },
 		// The transport is made later.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)

@@ -33,6 +33,10 @@ type Options struct {
 	// Stored leads from the database that clients name to the number that its keys are stored under, Shown back. Coordinators are told
 	// of stored numbers. nil: they are the same.
 	Stored, Shown func(db uint8) uint8
+	// Standalone reports whether Store holds all keys. nil: it does not.
+	Standalone func() bool
+	// After calls a function after a delay, on another goroutine. nil: time.AfterFunc.
+	After func(time.Duration, func())
 	// Now is for durations. nil: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger
@@ -61,6 +65,12 @@ type Service struct {
 func New(o Options) *Service {
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Standalone == nil {
+		o.Standalone = func() bool { return false }
+	}
+	if o.After == nil {
+		o.After = func(d time.Duration, f func()) { time.AfterFunc(d, f) }
 	}
 	if o.Stored == nil {
 		o.Stored = func(db uint8) uint8 { return db }
@@ -138,7 +148,7 @@ func (s *Service) turn(q *queue) {
 		for _, a := range chosen {
 			a.Waiter.busy = true
 		}
-		s.later(func() { chosen[0].Waiter.Client.Try(chosen, func() { s.turned(q, chosen) }) })
+		s.later(func() { s.try(&turnAttempts{queue: q, chosen: chosen, ready: len(chosen)}, 0) })
 	}
 }
 
@@ -153,11 +163,12 @@ func (w *Waiter) keyOf(q *queue) int {
 }
 
 // turned takes the outcomes of a turn.
-func (s *Service) turned(q *queue, attempts []*Attempt) {
+func (s *Service) turned(t *turnAttempts) {
 	s.mu.Lock()
+	q := t.queue
 	q.turning = false
 	empty := false
-	for _, a := range attempts {
+	for _, a := range t.chosen[:t.ready] {
 		switch a.Outcome {
 		case Settled:
 			q.took++
@@ -171,9 +182,12 @@ func (s *Service) turned(q *queue, attempts []*Attempt) {
 		}
 		s.free(a.Waiter)
 	}
-	if empty && !q.key.shared() {
+	paused := s.putBack(t)
+	switch {
+	case paused:
+	case empty && !q.key.shared():
 		s.endRound(q)
-	} else {
+	default:
 		s.turn(q)
 	}
 	s.unlock()

@@ -26,8 +26,8 @@ type Attempt struct {
 	Waiter *Waiter
 	// Key is the place, among the waiter's keys, of the key to take from.
 	Key int
-	// First says that the client has not waited yet; an error is its reply then. Check says that others are ahead of it:
-	// nothing must be taken, but an error is its reply, and Found is to be set.
+	// First says that the client has not waited yet; an error is its reply then. Check says that other clients or
+	// keys come first: nothing must be taken, and Found is to be set.
 	First, Check bool
 	// Found is how many elements the key has.
 	Found int
@@ -71,6 +71,8 @@ type Waiter struct {
 	ended   bool     // it is in no queue any more
 	parked  []*queue // whose turn waits for this waiter
 	retry   []*queue // of shared types, to be attempted when the waiter is free
+
+	deferrals int // how often it gave way to an earlier key; changed only while it is busy
 }
 
 // place is where a waiter stands in a queue.
@@ -101,11 +103,12 @@ func (s *Service) Wait(w *Waiter) {
 
 // arrive makes the attempts of a client that has just come, from key i on, one after the other. Where others are ahead of it and there is
 // something, it waits for its turn: what it takes from a key must not be there while a key that it named first has something for it.
+// It does so at every key but its first, since a turn checks the earlier keys again.
 func (s *Service) arrive(w *Waiter, i int) {
 	for ; i < len(w.Keys); i++ {
 		s.mu.Lock()
 		q := s.queues[w.Keys[i]]
-		a := &Attempt{Waiter: w, Key: i, First: true, Check: !q.key.shared() && q.first() != w}
+		a := &Attempt{Waiter: w, Key: i, First: true, Check: !q.key.shared() && (i > 0 || q.first() != w)}
 		s.mu.Unlock()
 		next := i + 1
 		if q.key.shared() {

@@ -58,6 +58,7 @@ func newWorld(tb rapid.TB, nodes int) *world {
 		n.Service = New(Options{
 			Self: n.id, Store: n, Coordinator: func(object.Key) ring.NodeID { return n.thinks }, Call: n.call,
 			Timeout: func() time.Duration { return time.Second }, Now: func() time.Time { return w.now },
+			After: func(_ time.Duration, f func()) { w.open = append(w.open, f) },
 		})
 		w.nodes = append(w.nodes, n)
 	}

@@ -263,6 +263,7 @@ func (b *blocked) Try(attempts []*watch.Attempt, done func()) {
 			continue
 		}
 		c.prepare(args)
+		c.command.Silent = a.Check // an empty key is no miss of the client's
 		commands = append(commands, &c.command)
 	}
 	ran := func() {

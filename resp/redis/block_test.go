@@ -451,3 +451,25 @@ func TestAwait(t *testing.T) {
 		a.expect("PONG")
 	})
 }
+
+func TestTransactionServesBlockedClientFromItsFirstKey(t *testing.T) {
+	for _, c := range []struct{ pop, push string }{
+		{"blpop %s %s 0", "rpush"}, {"brpop %s %s 0", "rpush"}, {"blmpop 0 2 %s %s left", "rpush"},
+		{"bzpopmin %s %s 0", "zadd"}, {"bzpopmax %s %s 0", "zadd"}, {"bzmpop 0 2 %s %s max", "zadd"},
+	} {
+		for _, keys := range [][2]string{{"a", "b"}, {"b", "a"}, {"{t}a", "{t}b"}, {"{t}b", "{t}a"}} {
+			waiters(t, func(t *testing.T, _ *node, dial func() *client) {
+				waiter, pusher := dial(), dial()
+				waiter.wait(fmt.Sprintf(c.pop, keys[0], keys[1]))
+				pusher.do("multi")
+				for _, key := range []string{keys[1], keys[0]} {
+					pusher.do(c.push + " " + key + " 1 1")
+				}
+				pusher.do("exec")
+				if got := fmt.Sprint(plain(waiter.receive())); !strings.HasPrefix(got, "["+keys[0]+" ") {
+					t.Errorf("%s of %v: %s", c.pop, keys, got)
+				}
+			})
+		}
+	}
+}

@@ -129,6 +129,7 @@ func (c *fakeCluster) newWaiting() *watch.Service {
 	s := watch.New(watch.Options{
 		Self: "self", Store: c, Coordinator: func(object.Key) ring.NodeID { return "self" }, Timeout: func() time.Duration { return time.Second },
 		Stored: func(db uint8) uint8 { return c.Databases().Stored(db) }, Shown: func(db uint8) uint8 { return c.Databases().Shown(db) },
+		Standalone: c.Sole,
 	})
 	c.store.SetWatcher(s.Changed)
 	return s
