@@ -60,7 +60,7 @@ func save(t *testing.T, a Archive, at time.Time, changed content, earlier *Manif
 		}
 		w.End(uint64(b) + 1)
 	}
-	m := &Manifest{Time: at}
+	m := &Manifest{Time: at, Nodes: []string{"node"}}
 	if err := w.Finish(m); err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestBackupsHaveWhatWasWritten(t *testing.T) {
 		t.Errorf("%d bytes were written for one key, of %d", two.Bytes, two.TotalBytes)
 	}
 
-	if out, err := a.Prune(t.Context(), 1, begun); err != nil || out.Backups != 1 {
+	if out, err := a.Prune(t.Context(), two, 1, begun); err != nil || out.Backups != 1 {
 		t.Errorf("pruned %+v, %v", out, err)
 	}
 	equal(t, load(t, a, two), second)
@@ -185,7 +185,7 @@ func TestPruneRemovesWhatNothingNames(t *testing.T) {
 		after time.Duration
 		left  int
 	}{{time.Hour, 2}, {25 * time.Hour, 1}} {
-		if _, err := a.Prune(t.Context(), 5, time.Now().Add(test.after)); err != nil {
+		if _, err := a.Prune(t.Context(), m, 5, time.Now().Add(test.after)); err != nil {
 			t.Fatal(err)
 		}
 		if files, err := a.Storage.List(t.Context(), packs); err != nil || len(files) != test.left {
@@ -238,7 +238,7 @@ func TestDamageIsFound(t *testing.T) {
 // Files of a later version are refused with what to do.
 func TestLaterFormat(t *testing.T) {
 	a := Archive{Folder(t.TempDir())}
-	if err := a.Storage.Put(t.Context(), manifests+"x"+ending, []byte(`{"format": 2, "version": "9.0"}`)); err != nil {
+	if err := a.Storage.Put(t.Context(), manifests+"x"+ending, []byte(`{"format": 3, "version": "9.0"}`)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := a.Backups(t.Context()); err == nil || !strings.Contains(err.Error(), "9.0, or a later one") {

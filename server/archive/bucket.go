@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -19,6 +20,8 @@ import (
 type bucket struct {
 	client       *minio.Client
 	name, prefix string
+	// hasBasePath says that requests are signed again on their way, which chunk signatures would not survive.
+	hasBasePath bool
 }
 
 // amazon is where the store is that needs no address.
@@ -41,48 +44,104 @@ func openBucket(address string) (Storage, error) {
 	if found, err := keys.GetWithContext(nil); err != nil || found.AccessKeyID == "" {
 		return nil, errNoCredentials
 	}
-	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds: keys, Secure: endpoint.Scheme == "https", Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-	})
+	options, err := clientOptions(endpoint, keys)
+	if err != nil {
+		return nil, err
+	}
+	client, err := minio.New(endpoint.Host, options)
 	if err != nil {
 		return nil, err
 	}
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
-	return &bucket{client, name, prefix}, nil
+	return &bucket{client, name, prefix, options.Transport != nil}, nil
+}
+
+// clientOptions configures the S3 client for an endpoint, which may have a path.
+func clientOptions(endpoint *url.URL, keys *credentials.Credentials) (*minio.Options, error) {
+	o := &minio.Options{
+		Creds: keys, Secure: endpoint.Scheme == "https",
+		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+	}
+	path := strings.TrimRight(endpoint.Path, "/")
+	if path == "" {
+		return o, nil
+	}
+	next, err := minio.DefaultTransport(o.Secure)
+	if err != nil {
+		return nil, err
+	}
+	o.Region, o.BucketLookup = cmp.Or(o.Region, "us-east-1"), minio.BucketLookupPath
+	o.Transport = basePath{path, o.Region, keys, next}
+	return o, nil
 }
 
 func (b *bucket) String() string { return "s3://" + b.name + "/" + b.prefix }
 
-// Get is Storage's.
-func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
-	object, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	if err != nil {
-		return nil, err
+const (
+	// downloadAttempts is how often a download is started, and firstBackoff the first pause between two; it doubles.
+	downloadAttempts = 6
+	firstBackoff     = 50 * time.Millisecond
+	// downloadTimeout ends an attempt that has stalled.
+	downloadTimeout = 10 * time.Minute
+)
+
+// download runs attempt until a response arrives whole. The S3 client retries requests that get no response or an
+// error response, so those errors are final here. It does not retry a response whose body is cut.
+func download(ctx context.Context, attempt func(context.Context) error) error {
+	for n := 1; ; n++ {
+		limited, cancel := context.WithTimeout(ctx, downloadTimeout)
+		err := attempt(limited)
+		cancel()
+		final := errors.As(err, new(minio.ErrorResponse)) || errors.As(err, new(*url.Error))
+		if err == nil || final || n == downloadAttempts {
+			return err
+		}
+		select {
+		case <-time.After(firstBackoff << (n - 1)):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	data, err := io.ReadAll(object)
+}
+
+// Get is Storage's.
+func (b *bucket) Get(ctx context.Context, name string) (data []byte, err error) {
+	err = download(ctx, func(ctx context.Context) error {
+		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+		if err != nil {
+			return err
+		}
+		data, err = io.ReadAll(body)
+		return errors.Join(err, body.Close())
+	})
 	if minio.ToErrorResponse(err).Code == "NoSuchKey" {
 		err = ErrNotThere
 	}
-	return data, errors.Join(err, object.Close())
+	return data, err
 }
 
-// Put is Storage's: a store shows an object when it has all of it.
+// Put is Storage's: a store shows an object when it has all of it. Content-MD5 is the checksum that every store takes,
+// and a bucket with Object Lock refuses uploads without one.
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{DisableMultipart: true})
+	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: b.hasBasePath}
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)), options)
 	return err
 }
 
 // List is Storage's.
 func (b *bucket) List(ctx context.Context, prefix string) (out []File, err error) {
-	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
-		if o.Err != nil {
-			err = errors.Join(err, o.Err) // the channel has to be read to its end
-			continue
+	err = download(ctx, func(ctx context.Context) error {
+		out = nil
+		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix}) {
+			if o.Err != nil {
+				return o.Err
+			}
+			out = append(out, File{strings.TrimPrefix(o.Key, b.prefix), o.Size, o.LastModified})
 		}
-		out = append(out, File{strings.TrimPrefix(o.Key, b.prefix), o.Size, o.LastModified})
-	}
+		return ctx.Err() // the listing ends without an error when ctx does
+	})
 	return out, err
 }
 

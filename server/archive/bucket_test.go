@@ -107,7 +107,7 @@ func TestBackupsInABucket(t *testing.T) {
 	equal(t, load(t, a, m), want)
 	later := save(t, a, begun.Add(time.Hour), named(map[string]string{"m": "x"}), m, func(Entry) bool { return true })
 	want["m"] = "x"
-	if out, err := a.Prune(t.Context(), 1, begun); err != nil || out.Backups != 1 {
+	if out, err := a.Prune(t.Context(), later, 1, begun); err != nil || out.Backups != 1 {
 		t.Errorf("pruned %+v, %v", out, err)
 	}
 	equal(t, load(t, a, later), want)

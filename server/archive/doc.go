@@ -14,8 +14,14 @@ import (
 	"time"
 )
 
-// Format is the version of what is written. An archive of a later one is refused, and one of an earlier one is read.
-const Format = 1
+// The formats of backups. Each is written in the oldest format that can hold it, and an unknown format is refused.
+const (
+	formatObjects = 1 // packs hold the objects of the stores
+	formatLogical = 2 // packs may hold the payloads of DUMP
+
+	// Format is the latest.
+	Format = formatLogical
+)
 
 var (
 	// ErrNotThere is that of a file that a storage does not have.

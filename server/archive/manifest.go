@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,13 @@ type Manifest struct {
 	// Nodes are the members that were read, Away those that were not.
 	Nodes []string `json:"nodes"`
 	Away  []string `json:"away,omitempty"`
+	// Cluster is the cluster-name, and Members are the ids of all nodes. Both are missing from older backups.
+	Cluster string   `json:"cluster,omitempty"`
+	Members []string `json:"members,omitempty"`
+	// Adopts names the latest backup of each other cluster whose series this backup continues.
+	Adopts []string `json:"adopts,omitempty"`
+	// Logical says that the records are Dumps.
+	Logical bool `json:"logical,omitempty"`
 	// Incomplete says that so many nodes were away that writes may be missing.
 	Incomplete bool `json:"incomplete,omitempty"`
 	// Databases are what clients called those that are stored under the numbers from 0 on.
@@ -84,13 +92,12 @@ func (a Archive) Backups(ctx context.Context) ([]*Manifest, error) {
 		}
 		out = append(out, m)
 	}
-	slices.SortFunc(out, func(x, y *Manifest) int {
-		if c := x.Time.Compare(y.Time); c != 0 {
-			return c
-		}
-		return strings.Compare(x.Name, y.Name)
-	})
+	slices.SortFunc(out, byAge)
 	return out, nil
+}
+
+func byAge(x, y *Manifest) int {
+	return cmp.Or(x.Time.Compare(y.Time), strings.Compare(x.Name, y.Name))
 }
 
 // Index reads the index of a backup.
@@ -111,22 +118,34 @@ func (a Archive) Pack(ctx context.Context, p *Pack) ([]byte, error) {
 	return unpack(data)
 }
 
+// readsBeforeDamaged is how often a file must differ from its hash to count as damaged: a download can be cut or
+// garbled without an error.
+const readsBeforeDamaged = 3
+
 // read reads a file that is named by its hash, and checks it.
 func (a Archive) read(ctx context.Context, folder, hash string) ([]byte, error) {
-	data, err := a.Storage.Get(ctx, folder+hash)
-	if err == nil && HashOf(data).String() != hash {
-		err = ErrDamaged
+	for range readsBeforeDamaged {
+		data, err := a.Storage.Get(ctx, folder+hash)
+		if err != nil {
+			return nil, fmt.Errorf("%s%s: %w", folder, hash, err)
+		}
+		if HashOf(data).String() == hash {
+			return data, nil
+		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s%s: %w", folder, hash, err)
-	}
-	return data, nil
+	return nil, fmt.Errorf("%s%s: %w", folder, hash, ErrDamaged)
 }
+
+// IsDamage reports whether an error says that a file is wrong or missing, rather than that it could not be read.
+func IsDamage(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotThere) }
 
 // finish writes the file that makes a backup of an index.
 func (a Archive) finish(ctx context.Context, m *Manifest, x *Index) error {
 	data := x.encode()
-	m.Format, m.Index = Format, HashOf(data).String()
+	m.Format, m.Index = formatObjects, HashOf(data).String()
+	if m.Logical {
+		m.Format = formatLogical
+	}
 	if err := a.Storage.Put(ctx, indexes+m.Index, data); err != nil {
 		return err
 	}

@@ -2,7 +2,7 @@ package archive
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"time"
 )
 
@@ -34,13 +34,17 @@ type Pruned struct {
 	Bytes   int64
 }
 
-// Prune removes all backups but the newest, and then the packs that none of those names.
-func (a Archive) Prune(ctx context.Context, keep int, now time.Time) (out Pruned, err error) {
+// Prune removes all but the newest keep backups of the series that current belongs to, and then the packs that no
+// remaining backup uses. Backups of other clusters stay.
+func (a Archive) Prune(ctx context.Context, current *Manifest, keep int, now time.Time) (out Pruned, err error) {
 	all, err := a.Backups(ctx)
 	if err != nil {
 		return out, err
 	}
-	first := max(0, len(all)-max(1, keep))
+	var old []*Manifest
+	if own := Find(Group(all), current.Origin()); own != nil {
+		old = own.expendable(current.Name, keep)
+	}
 	used, gone := map[string]bool{}, map[string]bool{}
 	note := func(in map[string]bool, m *Manifest) error {
 		in[indexes+m.Index] = true
@@ -53,13 +57,16 @@ func (a Archive) Prune(ctx context.Context, keep int, now time.Time) (out Pruned
 		}
 		return nil
 	}
-	for _, m := range all[first:] {
+	for _, m := range all {
+		if slices.Contains(old, m) {
+			continue
+		}
 		if err := note(used, m); err != nil {
 			return out, err // nothing is removed by an index that cannot be read
 		}
 	}
-	for _, m := range all[:first] {
-		if err := note(gone, m); err != nil && !errors.Is(err, ErrNotThere) && !errors.Is(err, ErrDamaged) {
+	for _, m := range old {
+		if err := note(gone, m); err != nil && !IsDamage(err) {
 			return out, err
 		}
 		if err := a.Storage.Delete(ctx, manifests+m.Name+ending); err != nil {

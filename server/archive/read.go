@@ -14,6 +14,7 @@ type Reader struct {
 	index   *Index
 	where   map[backup.Bucket]uint32 // the pack of buckets that take one
 	units   []unit
+	logical bool // each pack is a unit, and all its records count
 }
 
 type unit struct {
@@ -28,7 +29,13 @@ func (a Archive) Open(ctx context.Context, m *Manifest) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{archive: a, index: x, where: map[backup.Bucket]uint32{}}
+	r := &Reader{archive: a, index: x, where: map[backup.Bucket]uint32{}, logical: m.Logical}
+	if m.Logical {
+		for i, p := range x.Packs {
+			r.units = append(r.units, unit{packs: []uint32{uint32(i)}, size: int64(p.Size)})
+		}
+		return r, nil
+	}
 	seen := make([]bool, len(x.Packs))
 	var long []unit
 	for _, e := range x.Buckets {
@@ -70,7 +77,7 @@ func (r *Reader) Unit(ctx context.Context, i int, visit func(backup.Record) erro
 			}
 			bucket := backup.PlaceOf(record.Key).Bucket()
 			where, single := r.where[bucket]
-			if len(u.packs) == 1 && single && where == at || len(u.packs) > 1 && bucket == u.bucket {
+			if r.logical || len(u.packs) == 1 && single && where == at || len(u.packs) > 1 && bucket == u.bucket {
 				err = visit(record)
 			}
 		}
@@ -92,18 +99,22 @@ type Checked struct {
 	Damaged []string `json:"damaged"`
 }
 
-// Verify reads all that backups name, each file once, and compares it with its hash.
+// Verify reads all that backups name, each file once, and compares it with its hash. It fails when there is no backup,
+// and when a file cannot be read, which says nothing about the file.
 func (a Archive) Verify(ctx context.Context, progress func(Checked)) (out Checked, err error) {
 	all, err := a.Backups(ctx)
 	if err != nil {
 		return out, err
+	}
+	if len(all) == 0 {
+		return out, fmt.Errorf("%s has no backup", a.Storage)
 	}
 	seen := map[Hash]bool{}
 	for _, m := range all {
 		out.Backups++
 		x, err := a.Index(ctx, m)
 		if err != nil {
-			if ctx.Err() != nil {
+			if !IsDamage(err) {
 				return out, err
 			}
 			out.Damaged = append(out.Damaged, fmt.Sprintf("backup %s: %v", m.Name, err))
@@ -117,7 +128,7 @@ func (a Archive) Verify(ctx context.Context, progress func(Checked)) (out Checke
 			}
 			seen[p.Hash] = true
 			if _, err := a.Pack(ctx, p); err != nil {
-				if ctx.Err() != nil {
+				if !IsDamage(err) {
 					return out, err
 				}
 				out.Damaged = append(out.Damaged, fmt.Sprintf("backup %s: %v", m.Name, err))

@@ -24,6 +24,7 @@ type BackupCommand struct {
 	Keep       int           `placeholder:"N" help:"Then remove all backups but the newest N."`
 	Pause      time.Duration `default:"2s" help:"How long clients may be paused for all nodes to come to one moment. It takes some milliseconds, and longer behind slow commands. With 0 they are not, and each key is of a moment of its own."`
 	Incomplete bool          `help:"Copy what there is, although so many nodes are away that writes may be missing."`
+	Adopt      bool          `help:"The backups there are of a cluster that this one replaces: treat them as its own."`
 	List       bool          `help:"Only show what backups there are."`
 	Verify     bool          `help:"Only read all that backups need, and compare it with its hashes. Exit code 2: something is damaged."`
 }
@@ -35,6 +36,7 @@ type backupAnswer struct {
 	Nodes       int      `json:"nodes"`
 	Away        []string `json:"away"`
 	Incomplete  bool     `json:"incomplete"`
+	Logical     bool     `json:"logical"`
 	Paused      int64    `json:"paused_milliseconds"`
 	KeysCopied  int64    `json:"keys_copied"`
 	BytesCopied int64    `json:"bytes_copied"`
@@ -71,10 +73,10 @@ func (c *BackupCommand) Run(out io.Writer) error {
 	}
 	answer := backupAnswer{
 		Backup: m.Name, Time: m.Time.UnixMilli(), Nodes: len(m.Nodes), Away: m.Away, Incomplete: m.Incomplete, Paused: paused.Milliseconds(),
-		KeysCopied: m.Keys, BytesCopied: m.Bytes, Bytes: m.TotalBytes,
+		KeysCopied: m.Keys, BytesCopied: m.Bytes, Bytes: m.TotalBytes, Logical: m.Logical,
 	}
 	if c.Keep > 0 {
-		pruned, err := to.Prune(ctx, c.Keep, time.Now())
+		pruned, err := to.Prune(ctx, m, c.Keep, time.Now())
 		if err != nil {
 			return fmt.Errorf("the backup %s is there, and older ones were not removed: %w", m.Name, err)
 		}
@@ -87,6 +89,10 @@ func (a *backupAnswer) write(out io.Writer) error {
 	text := fmt.Sprintf("%s: copied %s, %s. With what earlier backups have it takes %s.\n", a.Backup, plural(int(a.KeysCopied), "key"), size(a.BytesCopied), size(a.Bytes))
 	if a.Removed > 0 {
 		text += fmt.Sprintf("Removed %s, %s.\n", plural(a.Removed, "older backup"), size(a.Freed))
+	}
+	if a.Logical {
+		text += "Some node has no BACKUP command, so keys were read one by one with DUMP: they are not one snapshot, " +
+			"and of concurrent values only the one that GET shows was copied.\n"
 	}
 	if a.Paused > 0 {
 		text += fmt.Sprintf("Clients were paused for %d ms.\n", a.Paused)
@@ -109,35 +115,35 @@ func (c *BackupCommand) write(ctx context.Context, to archive.Archive) (m *archi
 	if err != nil {
 		return nil, 0, err
 	}
-	var earlier *archive.Index
-	if len(before) > 0 {
-		if earlier, err = to.Index(ctx, before[len(before)-1]); errors.Is(err, archive.ErrDamaged) || errors.Is(err, archive.ErrNotThere) {
-			fmt.Fprintf(os.Stderr, "the latest backup cannot be gone on from, so all is copied: %v\n", err)
-		} else if err != nil {
-			return nil, 0, err
-		}
-	}
 	node, members, err := c.meet()
 	if err != nil {
 		return nil, 0, err
 	}
 	defer node.close()
+	m, last, err := c.newManifest(before, originOf(node, members))
+	if err != nil {
+		return nil, 0, err
+	}
+	earlier, err := baseIndex(ctx, to, last)
+	if err != nil {
+		return nil, 0, err
+	}
 	info, err := node.info("kindred")
 	if err != nil {
 		return nil, 0, err
 	}
 	h, err := c.hold(holding(members), c.Pause)
+	if unknown(err) {
+		return m, 0, copyLogical(ctx, to, node, holding(members), m)
+	}
 	if err != nil {
-		if unknown(err) {
-			err = fmt.Errorf("%w: this version of Kindred has no backup; upgrade all nodes first", err)
-		}
 		return nil, 0, err
 	}
 	defer c.release(h)
 	stop := make(chan struct{})
 	defer close(stop)
 	go c.keepHeld(h, stop)
-	m = &archive.Manifest{Time: h.time, Databases: databaseNames(h.databases)}
+	m.Time, m.Databases = h.time, databaseNames(h.databases)
 	for _, n := range h.away {
 		m.Away = append(m.Away, short(n.ID))
 	}
@@ -145,6 +151,19 @@ func (c *BackupCommand) write(ctx context.Context, to archive.Archive) (m *archi
 		return nil, 0, err
 	}
 	return m, h.paused, nil
+}
+
+// baseIndex is the index of the backup that the next one builds on, nil if everything has to be copied.
+func baseIndex(ctx context.Context, to archive.Archive, last *archive.Manifest) (*archive.Index, error) {
+	if last == nil {
+		return nil, nil
+	}
+	index, err := to.Index(ctx, last)
+	if archive.IsDamage(err) {
+		fmt.Fprintf(os.Stderr, "the latest backup is damaged, so everything is copied: %v\n", err)
+		return nil, nil
+	}
+	return index, err
 }
 
 // holding are the members that may have something.
@@ -254,10 +273,11 @@ func (c *BackupCommand) list(ctx context.Context, to archive.Archive, out io.Wri
 		return err
 	}
 	answer := backupsAnswer{Backups: []listedBackup{}}
-	t := newTable("BACKUP", "AGE", "SIZE", "COPIED", "COMPLETE")
+	t := newTable("BACKUP", "AGE", "SIZE", "COPIED", "COMPLETE", "CLUSTER")
 	for _, m := range all {
 		answer.Backups = append(answer.Backups, listedBackup{m.Name, m.Time.UnixMilli(), m.TotalBytes, m.Bytes, m.Incomplete})
-		t.row(m.Name, ago(m.Time.UnixMilli(), time.Now()), size(m.TotalBytes), size(m.Bytes), yesNo(!m.Incomplete))
+		t.row(m.Name, ago(m.Time.UnixMilli(), time.Now()), size(m.TotalBytes), size(m.Bytes), yesNo(!m.Incomplete),
+			originText(m.Origin()))
 	}
 	return c.show(out, answer, t.write)
 }

@@ -64,24 +64,30 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	m, err := pick(all, c.At, c.From)
-	if err != nil {
-		return err
+	if len(all) == 0 {
+		return fmt.Errorf("%s has no backup", c.From)
 	}
-	node, err := c.connect()
+	node, members, err := c.meet()
 	if err != nil {
 		return err
 	}
 	defer node.close()
-	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, tell: newTeller()}
+	m, err := pick(all, c.At, originOf(node, members), c.From)
+	if err != nil {
+		return err
+	}
+	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, members: members, tell: newTeller()}
 	if err := r.prepare(node); err != nil {
 		return err
 	}
 	if r.reader, err = from.Open(ctx, m); err != nil {
 		return err
 	}
-	if err := r.run(); err != nil {
+	switch err := r.run(); {
+	case err != nil && r.resumable:
 		return fmt.Errorf("%w\nthe same command goes on from here", err)
+	case err != nil:
+		return fmt.Errorf("%w\nrepeat the command with --keep or --replace", err)
 	}
 	r.answer.Backup, r.answer.Time = m.Name, m.Time.UnixMilli()
 	return c.show(out, &r.answer, r.answer.write)
@@ -93,20 +99,20 @@ func (a *restoreAnswer) write(out io.Writer) error {
 }
 
 // pick finds the backup that is meant: by its name, or the newest that is no later than a time.
-func pick(all []*archive.Manifest, at, where string) (*archive.Manifest, error) {
-	if len(all) == 0 {
-		return nil, fmt.Errorf("%s has no backup", where)
-	}
-	if at == "" {
-		return all[len(all)-1], nil
-	}
+func pick(all []*archive.Manifest, at string, target archive.Origin, where string) (*archive.Manifest, error) {
 	for _, m := range all {
 		if m.Name == at {
 			return m, nil
 		}
 	}
+	all, err := candidates(all, target, where)
+	if err != nil {
+		return nil, err
+	}
+	if at == "" {
+		return all[len(all)-1], nil
+	}
 	var limit time.Time
-	err := errors.New("none")
 	for _, form := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02"} {
 		if limit, err = time.Parse(form, at); err == nil {
 			break
@@ -132,6 +138,8 @@ type restorer struct {
 	members  []member
 	mark     restoreMark
 	settings bool
+	// resumable says that the cluster can record the progress: a release without the BACKUP command cannot.
+	resumable bool
 
 	mu       sync.Mutex // guards the rest
 	answer   restoreAnswer
@@ -142,15 +150,16 @@ type restorer struct {
 
 // prepare finds out whether the cluster may be written to, and whether this goes on with what was begun.
 func (r *restorer) prepare(node *client) (err error) {
-	if r.members, err = node.members(); err != nil {
-		return err
-	}
 	what, err := json.Marshal([]any{r.manifest.Name, r.manifest.Index, r.Match, r.DB, r.Keep, r.Replace, r.Settings})
 	if err != nil {
 		return err
 	}
 	text, err := redis.Bytes(node.do("BACKUP", "PROGRESS"))
-	if err != nil {
+	r.resumable = err == nil
+	switch {
+	case unknown(err) && !r.manifest.Logical:
+		return fmt.Errorf("%w: this backup is of a newer version of Kindred than the cluster", err)
+	case err != nil && !unknown(err):
 		return err
 	}
 	whole := len(r.Match)+len(r.DB) == 0
@@ -214,6 +223,9 @@ func (r *restorer) run() error {
 	if err := context.Cause(ctx); err != nil {
 		return errors.Join(err, r.note(true))
 	}
+	if !r.resumable {
+		return nil
+	}
 	if r.settings && len(r.manifest.Settings) > 0 {
 		return r.share()
 	}
@@ -238,7 +250,7 @@ func (r *restorer) done(unit int) error {
 func (r *restorer) note(now bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !now && time.Since(r.noted) < tellerPause {
+	if !r.resumable || !now && time.Since(r.noted) < tellerPause {
 		return nil
 	}
 	r.noted = time.Now()

@@ -53,10 +53,7 @@ func (w *restoreWriter) unit(unit int) error {
 		w.batch, w.left, w.written, w.kept, w.skipped = w.batch[:0], 0, 0, 0, object.Key{}
 		err := w.connectAny()
 		if err == nil {
-			err = w.reader.Unit(w.ctx, unit, w.record)
-		}
-		if err == nil {
-			err = w.flush()
+			err = w.writeUnit(unit)
 		}
 		if err == nil {
 			w.mu.Lock()
@@ -79,6 +76,19 @@ func (w *restoreWriter) unit(unit int) error {
 			return context.Cause(w.ctx)
 		}
 	}
+}
+
+// writeUnit makes one attempt at a unit.
+func (w *restoreWriter) writeUnit(unit int) error {
+	visit, finish := w.record, w.flush
+	if w.manifest.Logical {
+		dumps := &dumpWriter{restoreWriter: w, db: -1}
+		visit, finish = dumps.add, dumps.drain
+	}
+	if err := w.reader.Unit(w.ctx, unit, visit); err != nil {
+		return err
+	}
+	return finish()
 }
 
 // refusal is why nodes did not take some keys. Another time they may.
@@ -133,11 +143,15 @@ func (w *restoreWriter) record(r backup.Record) error {
 	return nil
 }
 
+// selects reports whether the options ask for a key.
+func (w *restoreWriter) selects(db int, name string) bool {
+	return !command.IsMark(db, name) && (len(w.DB) == 0 || slices.Contains(w.DB, db)) &&
+		(len(w.Match) == 0 || slices.ContainsFunc(w.Match, func(p string) bool { return glob.Match(p, name) }))
+}
+
 // wants reports whether a record is to be written: what was removed or has expired is not.
 func (w *restoreWriter) wants(db int, r *backup.Record) bool {
-	if command.IsMark(db, r.Key.Name) ||
-		len(w.DB) > 0 && !slices.Contains(w.DB, db) ||
-		len(w.Match) > 0 && !slices.ContainsFunc(w.Match, func(p string) bool { return glob.Match(p, r.Key.Name) }) {
+	if !w.selects(db, r.Key.Name) {
 		return false
 	}
 	if r.Form == backup.More || r.Form == backup.Last {

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestBackupRefusesThePlaceOfAnotherCluster(t *testing.T) {
+	t.Parallel()
+	one, two, fresh := serve(t, t.TempDir()), serve(t, t.TempDir()), serve(t, t.TempDir())
+	one.client().want("OK", "SET", "of", "one")
+	two.client().want("OK", "SET", "of", "two")
+	dir := t.TempDir()
+	wantText(t, one.ask(1, "backup", dir, "--verify").err, "has no backup")
+	wantText(t, one.ask(1, "backup", filepath.Join(dir, "missing"), "--verify").err, "has no backup")
+	one.ask(0, "backup", dir)
+	wantText(t, two.ask(1, "backup", dir, "--keep", "1").err, "another cluster", "--adopt")
+	fresh.ask(0, "restore", dir)
+	fresh.client().want("one", "GET", "of")
+
+	wantText(t, fresh.ask(0, "backup", dir, "--adopt", "--keep", "1").out, "Removed 1 older backup")
+	fresh.ask(0, "backup", dir)
+	wantText(t, one.ask(1, "backup", dir).err, "another cluster")
+}
+
+// A release without the BACKUP command can be backed up, and restored to itself and to this one.
+func TestLogicalBackup(t *testing.T) {
+	t.Parallel()
+	withoutBackup := []string{"--rename-command", "BACKUP", ""}
+	old := serve(t, t.TempDir(), withoutBackup...)
+	c := old.client()
+	for i := range 600 {
+		c.want("OK", "SET", fmt.Sprint("k", i), fmt.Sprint(i))
+	}
+	c.want("OK", "SET", "long\xff", strings.Repeat("long", 3<<20), "PXAT", "99999999999999")
+	c.want("OK", "SELECT", "3")
+	c.want("2", "HSET", "h", "f", "1", "g", "2")
+	c.want("1-1", "XADD", "s", "1-1", "f", "v")
+	c.want("OK", "XGROUP", "CREATE", "s", "g", "0")
+	dir := t.TempDir()
+	wantText(t, old.ask(0, "backup", dir).out, "603 keys", "not one snapshot")
+	wantText(t, old.ask(0, "backup", dir, "--verify").out, "0 damaged")
+	for _, flags := range [][]string{nil, withoutBackup} {
+		to := serve(t, t.TempDir(), flags...)
+		wantText(t, to.ask(0, "restore", dir).out, "603 keys written")
+		if got, want := to.dataset(), old.dataset(); got != want {
+			t.Errorf("with %q the restored data differs:\n%.500s\nwant:\n%.500s", flags, got, want)
+		}
+		to.client().want("99999999999999", "PEXPIRETIME", "long\xff")
+		to.client().want("OK", "SET", "k1", "later")
+		wantText(t, to.ask(0, "restore", dir, "--keep", "--match", "k?").out, "0 keys written, 10 kept")
+		wantText(t, to.ask(0, "restore", dir, "--replace", "--match", "k1").out, "1 key written")
+		to.client().want("1", "GET", "k1")
+	}
+}
