@@ -50,6 +50,7 @@ type Console struct {
 	mux      *http.ServeMux
 
 	requests, asks chan struct{} // hold one for each that is under way
+	large          chan struct{} // holds one while a request with a large body is served
 }
 
 //go:embed web
@@ -64,7 +65,8 @@ func New(o Options) *Console {
 		o.Refuse = func(*http.Request) string { return "" }
 	}
 	c := &Console{Options: o, sessions: newSessions(o.Now), origins: http.NewCrossOriginProtection(), mux: http.NewServeMux(),
-		requests: make(chan struct{}, requestsAtOnce), asks: make(chan struct{}, asksAtOnce)}
+		requests: make(chan struct{}, requestsAtOnce), asks: make(chan struct{}, asksAtOnce),
+		large: make(chan struct{}, 1)}
 	files, err := fs.Sub(embedded, "web")
 	if err != nil {
 		panic("console: " + err.Error()) // the folder is embedded above
@@ -106,13 +108,9 @@ func (c *Console) own(serve http.HandlerFunc) http.HandlerFunc {
 			fail(w, http.StatusForbidden, why)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, longestRequest)
 		serve(w, r)
 	}
 }
-
-// longestRequest bounds a request: the console sets values of up to a few megabytes.
-const longestRequest = 16 << 20
 
 // known lets only users pass that have logged in.
 func (c *Console) known(serve func(http.ResponseWriter, *http.Request, User)) http.HandlerFunc {
@@ -122,6 +120,11 @@ func (c *Console) known(serve func(http.ResponseWriter, *http.Request, User)) ht
 			fail(w, http.StatusUnauthorized, "log in first")
 			return
 		}
+		release, ok := c.admitBody(w, r)
+		if !ok {
+			return
+		}
+		defer release()
 		serve(w, r, u)
 	}
 }
@@ -158,8 +161,8 @@ func (c *Console) tell(w http.ResponseWriter, r *http.Request) {
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	var wanted struct{ User, Password string }
-	if err := json.NewDecoder(r.Body).Decode(&wanted); err != nil {
-		fail(w, http.StatusBadRequest, "the request is no JSON")
+	r.Body = http.MaxBytesReader(w, r.Body, longestLogin)
+	if !decode(w, r, &wanted) {
 		return
 	}
 	if why := c.Refuse(r); why != "" {

@@ -69,7 +69,10 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, u User) {
 	var wanted struct {
 		Asks []ask `json:"asks"`
 	}
-	if err := json.NewDecoder(r.Body).Decode(&wanted); err != nil || len(wanted.Asks) > mostAsks {
+	if !decode(w, r, &wanted) {
+		return
+	}
+	if len(wanted.Asks) > mostAsks {
 		fail(w, http.StatusBadRequest, "the request is not understood")
 		return
 	}
@@ -147,8 +150,7 @@ func (c *Console) may(w http.ResponseWriter, r *http.Request, u User) {
 	var wanted struct {
 		Commands [][]text `json:"commands"`
 	}
-	if err := json.NewDecoder(r.Body).Decode(&wanted); err != nil {
-		fail(w, http.StatusBadRequest, "the request is not understood")
+	if !decode(w, r, &wanted) {
 		return
 	}
 	out := make([]bool, len(wanted.Commands))

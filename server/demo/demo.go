@@ -142,7 +142,7 @@ func (d *demo) serve(port int, browser bool, dir string, out io.Writer) error {
 		Backend: b, Cookie: console.CookieFor(port), Mode: "demo", Extra: d.routes(), Now: time.Now,
 	}))
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
-	s := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	s := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	failed := make(chan error, 1)
 	go func() { failed <- s.Serve(l) }()
 	defer func() { _ = s.Close() }() // browsers see it end
