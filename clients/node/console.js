@@ -53,7 +53,9 @@ async function checkBytes(page) {
   const wrong = await page.evaluate(async () => {
     const { bytesOf, shown } = await import("/console/bytes.js");
     const all = Array.from({ length: 256 }, (_, i) => String.fromCharCode(i));
-    return ["", "plain", "Z\xc3\xbcrich", "\xff\x00", '"', '"\\x41"', "a\\b", "\xe2\x80\xaeabc", "line\nbreak", all.join(""), ...all].filter((b) => bytesOf(shown(b)) !== b);
+    return ["", "plain", "Z\xc3\xbcrich", "\xff\x00", '"', '"\\x41"', "a\\b", "\xe2\x80\xaeabc", "line\nbreak", all.join(""), ...all]
+      .flatMap((b) => [b, `\xef\xbb\xbf${b}`])
+      .filter((b) => bytesOf(shown(b)) !== b || bytesOf(shown(b, true)) !== b);
   });
   same(wrong, [], "bytes that are shown and typed again");
 }
@@ -100,6 +102,50 @@ async function checkKeyboard(page, client) {
   await until("the key is gone", async () => (await client.exists(hostile[0])) === 0);
 }
 
+// The value of a key far down the list is in view.
+async function checkFarKey(page, client) {
+  const names = Array.from({ length: 90 }, (_, i) => `far:${i}`);
+  await client.mSet(names.map((name) => [name, "a far value"]));
+  for (const width of [360, 1280]) {
+    await page.setViewport({ width, height: 800 });
+    await go(page, "#/keys?match=far:*", "90 keys shown");
+    await page.waitForSelector(".detail-of", { hidden: true });
+    await page.locator(".list tbody tr:last-child a").click();
+    await shows(page, "its replicas are equal");
+    const inView = (e) => e.getBoundingClientRect().top >= 0 && e.getBoundingClientRect().bottom <= innerHeight;
+    same([await page.$eval(".key-name", inView), await page.$eval(".value", inView)], [true, true], `at ${width}`);
+  }
+  await client.del(names);
+}
+
+// Bytes that are no UTF-8, in a key, a value and the slow log, break no page.
+async function checkBinary(page, client) {
+  const name = Buffer.from("bin:\xff\xc3", "latin1");
+  const [[setting, usual]] = Object.entries(await client.configGet("slowlog-log-slower-than"));
+  await client.configSet(setting, "0");
+  await client.set(name, Buffer.from([0xfe, 0]));
+  await client.configSet(setting, usual);
+  await go(page, "#/load", '"bin:\\xff\\xc3"');
+  await go(page, "#/keys?match=bin:*", "1 key shown");
+  await page.locator(".list tbody a").click();
+  await shows(page, '"\\xfe\\x00"');
+  await client.del(name);
+}
+
+// A user who may not look at the cluster is told so, and browses keys.
+async function checkPlainUser(page, client) {
+  for (const denied of ["-@dangerous", "-ring", "-info"]) {
+    await client.aclSetUser("plain", ["reset", "on", ">secret", "~*", "+@all", denied]);
+    await page.evaluate(async () => (await import("/console/api.js")).login("plain", "secret"));
+    await page.reload();
+    await go(page, "#/", "this user needs the right");
+    same((await page.$eval("body", (b) => b.innerText)).includes("does not answer"), false, `an alarm with ${denied}`);
+    await go(page, "#/keys?match=con:&key=con:hash", "<i>value</i>");
+  }
+  await page.goto("about:blank");
+  await client.aclDelUser("plain");
+}
+
 async function main() {
   checkTypes();
   if (!chromium) {
@@ -120,6 +166,9 @@ async function main() {
     await shows(page, '"con:\\xe2\\x80\\xaereversed"'); // a name that would turn what is around it is escaped
     await go(page, "#/keys?match=con:&key=con:hash", "<i>value</i>");
     await checkKeyboard(page, client);
+    await checkFarKey(page, client);
+    await checkBinary(page, client);
+    await checkPlainUser(page, client);
     same(faults, [], "faults in the browser");
   } finally {
     await browser.close();

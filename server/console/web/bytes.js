@@ -1,7 +1,8 @@
 // Keys and values are bytes. Here they are strings in which each character is one byte, as the server sends them. What people see and type is
 // text: UTF-8 as it reads, and anything else escaped as redis-cli does.
 
-const decoder = new TextDecoder("utf-8", { fatal: true });
+// Without ignoreBOM the decoder would drop a leading byte order mark.
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /** @param {string} bytes */

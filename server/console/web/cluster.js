@@ -44,6 +44,8 @@ export class Cluster {
   history = [];
   /** Why nothing is known of now; empty while all is well. */
   away = "";
+  /** Why the node, which does answer, tells this user nothing about the cluster; empty when it does. */
+  refused = "";
   /** The user may ask how long commands take, and what is kept for others. What is refused would stand in ACL LOG each time. */
   rights = { latency: false, hints: false };
   known = false;
@@ -68,13 +70,30 @@ export class Cluster {
     return Math.max(0, ...this.members.map((m) => Number(m.info?.slots_without_quorum ?? 0)));
   }
 
+  /** Whether the node behind the page reaches enough nodes for reads and writes, counting fallbacks. */
+  get serves() {
+    const about = this.self?.info;
+    if (!about) return this.without === 0;
+    const needed = Math.max(Number(about.read_quorum), Number(about.write_quorum));
+    return this.without === 0 || Number(about.members_alive) >= needed;
+  }
+
+  /** Finds out what the user may ask, and returns whether that is enough to see the cluster. */
+  async #mayLook() {
+    const [ring, figures, latency, hints] = await may(["RING", "NODES"], ["INFO"], ["LATENCY", "HISTOGRAM"], ["HINTS"]);
+    this.rights = { latency, hints };
+    this.away = "";
+    this.refused = ring && figures ? "" : "To see the cluster, this user needs the right to run RING NODES and INFO.";
+    return !this.refused;
+  }
+
   /** Looks at all nodes once. */
   async look() {
     const near = { timeout: 5000, commands: [["RING", "NODES"]] };
     const others = this.members.filter((m) => m.alive && m.state !== "removed").map((m) => m.id);
     let answers;
     try {
-      if (!this.known) [this.rights.latency, this.rights.hints] = await may(["LATENCY", "HISTOGRAM"], ["HINTS"]);
+      if ((!this.known || this.refused) && !await this.#mayLook()) return;
       const figures = [["INFO", "server", "clients", "memory", "stats", "kindred"]];
       if (this.rights.latency) figures.push(["LATENCY", "HISTOGRAM"]);
       if (this.rights.hints) figures.push(["HINTS"]);
@@ -86,8 +105,12 @@ export class Cluster {
     }
     const [first, ...rest] = answers;
     const nodes = first.replies?.[0];
+    if (failed(nodes)) {
+      [this.away, this.refused] = ["", `The node refuses RING NODES: ${nodes.error}`];
+      return;
+    }
     if (!Array.isArray(nodes)) {
-      this.away = first.error ?? (failed(nodes) ? nodes.error : "The node does not tell of the ring.");
+      this.away = first.error ?? "The node does not tell of the ring.";
       return;
     }
     this.away = "";

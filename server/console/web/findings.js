@@ -21,9 +21,12 @@ export function findings(c) {
   const gone = members.filter((m) => !m.alive);
   const names = gone.map((m) => m.address).join(", ");
   if (c.without > 0) {
+    const keys = `the keys of ${many(c.without, "slot")}`;
     out.push({
-      level: "bad", what: `${percent(c.without / slots)} of all keys have no quorum`,
-      means: `Clients get -CLUSTERDOWN or -NOQUORUM for the keys of ${many(c.without, "slot")}.`,
+      level: "bad", what: `${percent(c.without / slots)} of all keys ${c.serves ? "are degraded" : "have no quorum"}`,
+      means: c.serves
+        ? `Fallbacks serve ${keys}. Writes succeed, and reads may miss earlier writes.`
+        : `Clients get -CLUSTERDOWN or -NOQUORUM for ${keys}.`,
       todo: gone.length > 0 ? `Start ${names}.` : "Look at the logs of the nodes, and at the network between them.",
     });
   }
@@ -76,11 +79,14 @@ export function findings(c) {
  */
 export function verdict(c) {
   if (c.away) return { level: "bad", text: "This node does not answer" };
+  if (c.refused) return { level: "note", text: "Keys only" };
   if (!c.known) return { level: "note", text: "Looking" };
   if (c.self?.state === "removed") return { level: "bad", text: "This node has left" };
   const members = c.members.filter((m) => m.state !== "removed");
   const gone = members.filter((m) => !m.alive).length;
-  if (c.without > 0) return { level: "bad", text: `${percent(c.without / slots)} of keys without quorum` };
+  if (c.without > 0) {
+    return { level: "bad", text: `${percent(c.without / slots)} of keys ${c.serves ? "degraded" : "without quorum"}` };
+  }
   if (gone > 0) return { level: "warn", text: `${gone} of ${many(members.length, "node")} away` };
   const worst = findings(c)[0]?.level;
   return worst === "bad" || worst === "warn" ? { level: worst, text: "Needs a look" } : { level: "ok", text: "All well" };

@@ -100,6 +100,7 @@ export function keys(app) {
       [match, type, db] = [query.get("match") ?? "", query.get("type") ?? "", Number(query.get("db") ?? 0)];
       const name = query.get("key");
       key = name === null ? null : new Key(app, db, name, () => { asked = ""; location.hash = address({}); });
+      if (key && matchMedia("(max-width: 900px)").matches) scrollTo(0, 0); // there the key takes the list's place
       app.act(async () => {
         await Promise.all([key?.read(), asked === address({}) ? null : search()]);
         // Who may write one of the keys may write others like it.
@@ -125,7 +126,8 @@ export function keys(app) {
           left() && button(app, "More", more, { disabled: app.busy }),
           mayWrite && h("details", null, h("summary", null, "Set a string"),
             h("form", { onsubmit: set, class: "stack" }, h("label", null, "Key", h("input", { name: "key", required: true, autocapitalize: "none", spellcheck: "false" })), h("label", null, "Value", h("textarea", { name: "value", rows: 3 })), h("button", null, "Set")))),
-        key && h("div", { class: "detail-of" }, h("a", { class: "back", href: address({}) }, "All keys"), key.draw())),
+        key && h("div", { class: "detail-of", "data-key": `${db}/${key.name}` },
+          h("a", { class: "back", href: address({}) }, "All keys"), key.draw())),
     ],
   };
 }

@@ -155,9 +155,22 @@ function frame(app) {
     h("main", { id: "main", tabindex: "-1", "data-key": app.path },
       app.fault && h("p", { class: "fault", role: "alert" }, app.fault),
       app.cluster.away && away(app),
-      page.draw()),
+      app.cluster.refused && !keyPages.includes(app.path) ? refused(app) : page.draw()),
   ];
 }
+
+/** The pages that work without the right to look at the cluster. */
+const keyPages = ["keys", "siblings"];
+
+/**
+ * What stands in the place of a page about the cluster for a user who may not see it.
+ * @param {App} app
+ */
+const refused = (app) => [
+  h("h1", null, app.page.title),
+  h("p", { class: "lead" }, app.cluster.refused),
+  h("p", null, h("a", { href: "#/keys" }, "Browse the keys")),
+];
 
 /**
  * What to do when the node behind the page is gone: its cluster goes on, and so do the consoles of the others.

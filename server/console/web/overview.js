@@ -20,6 +20,14 @@ export function overview(app) {
 }
 
 /** @param {Cluster} c */
+function headline(c) {
+  if (c.away) return "This is how things were.";
+  if (c.self?.state === "removed") return "This node is no part of the cluster.";
+  if (!c.serves) return "Too few nodes are left for a quorum.";
+  return c.without > 0 ? "Some keys are served by fallbacks." : "Every key can be read and written.";
+}
+
+/** @param {Cluster} c */
 function page(c) {
   const found = findings(c);
   const members = c.members.filter((m) => m.state !== "removed");
@@ -28,7 +36,7 @@ function page(c) {
   return [
     h("div", { class: "split" },
       h("div", null,
-        h("h1", null, c.away ? "This is how things were." : c.self?.state === "removed" ? "This node is no part of the cluster." : c.without > 0 ? "Some keys can be neither read nor written." : "Every key can be read and written."),
+        h("h1", null, headline(c)),
         h("p", { class: "lead" }, `${alive} of ${many(members.length, "node")} reachable. Each key has ${about.replicas ?? "?"} copies; ${about.read_quorum ?? "?"} answer a read, and ${about.write_quorum ?? "?"} confirm a write.`),
         found.map((f) => h("section", { class: `finding ${f.level}` },
           h("h2", null, f.what), h("p", null, f.means, " ", f.todo, " ", f.link && h("a", { href: f.link[0] }, f.link[1])))),
