@@ -21,6 +21,7 @@ func (n *Node) Status() Status {
 	slices.SortFunc(records, func(a, b membership.Record) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	assigned := n.keyspace.Assignment()
 	s := Status{RingVersion: n.peers.Ring().Version(), Stats: n.Stats(), WithoutQuorum: assigned.WithoutQuorum(n.peers.Settings().Quorum)}
+	s.Serves = n.reachesQuorum() == nil
 	for _, r := range records {
 		if r.State == ring.Removed && r.ID != n.peers.Self {
 			continue
@@ -142,9 +143,9 @@ func (n *Node) Share() (weight int, zone string) {
 // ID is this node's id.
 func (n *Node) ID() string { return string(n.peers.Self) }
 
-// Ready reports why this node cannot serve every key, nil when it can: it is no member, it is being filled, or some slot has too few
-// primaries that can be reached for the configured quorums.
-func (n *Node) Ready() error {
+// Serving reports why this node should get no clients, nil when it should: it is no member, it is being filled, or it
+// reaches too few nodes for a quorum even with fallbacks.
+func (n *Node) Serving() error {
 	if n.peers.IsRemoved(n.peers.Self) {
 		return errors.New("this node is no member any more: it has left the cluster, or was removed from it")
 	}
@@ -162,6 +163,27 @@ func (n *Node) Ready() error {
 	}
 	if n.peers.Joining() {
 		return errors.New("this node is joining: it is being filled")
+	}
+	return n.reachesQuorum()
+}
+
+// reachesQuorum reports why this node reaches too few nodes for sloppy quorums, nil when it reaches enough.
+func (n *Node) reachesQuorum() error {
+	table := n.peers.Ring()
+	primaries := table.Primaries(0)
+	nodes := slices.Concat(primaries, table.Fallbacks(0)) // all members, whatever the slot
+	up, choice := n.peers.Reachable(nodes), n.peers.Settings().Quorum.Within(len(primaries))
+	if !choice.Serves(up, len(nodes)) {
+		return fmt.Errorf("%d of %d nodes can be reached, too few for R=%d W=%d", up, len(nodes), choice.R, choice.W)
+	}
+	return nil
+}
+
+// Ready is stricter than Serving: it also reports a slot that is degraded, with too few reachable primaries for the
+// configured quorums.
+func (n *Node) Ready() error {
+	if err := n.Serving(); err != nil {
+		return err
 	}
 	table := n.peers.Ring()
 	for slot := range object.Slot(object.Slots) {

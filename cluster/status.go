@@ -18,7 +18,9 @@ type Status struct {
 	RingVersion uint64
 	// WithoutQuorum is how many slots have too few primaries that this node can reach for the configured R and W.
 	WithoutQuorum int
-	Stats         Stats
+	// Serves says that this node reaches enough nodes for sloppy quorums, so those slots are degraded but available.
+	Serves bool
+	Stats  Stats
 }
 
 // NodeStatus is one member.

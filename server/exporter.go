@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -131,9 +132,18 @@ func (x exporting) counter(name string, value float64, labels ...string) {
 func (x exporting) metric(kind prometheus.ValueType, name string, value float64, labels []string) {
 	var names, values []string
 	for i := 0; i < len(labels); i += 2 {
-		names, values = append(names, labels[i]), append(values, labels[i+1])
+		names, values = append(names, labels[i]), append(values, labelValue(labels[i+1]))
 	}
 	x.out <- prometheus.MustNewConstMetric(x.describe(name, names...), kind, value, values...)
+}
+
+// labelValue escapes what is not UTF-8, which Prometheus refuses. Distinct values stay distinct.
+func labelValue(value string) string {
+	if utf8.ValidString(value) && !strings.Contains(value, `\`) {
+		return value
+	}
+	quoted := strconv.Quote(value)
+	return quoted[1 : len(quoted)-1]
 }
 
 // facts shows all fields that have a name.
@@ -161,7 +171,9 @@ func (x exporting) facts(info string, now time.Time) {
 			x.counter("commands_rejected_calls_total", parts["rejected_calls"], "cmd", cmd)
 			x.counter("commands_failed_calls_total", parts["failed_calls"], "cmd", cmd)
 		case "Errorstats":
-			x.counter("errors_total", numbers(value)["count"], "err", strings.TrimPrefix(field, "errorstat_"))
+			end := strings.LastIndexByte(line, ':') // scripts choose error codes, with any bytes
+			code := strings.TrimPrefix(line[:end], "errorstat_")
+			x.counter("errors_total", numbers(line[end+1:])["count"], "err", code)
 		case "Latencystats":
 			x.latencies(strings.TrimPrefix(field, "latency_percentiles_usec_"), numbers(value), calls)
 		case "Keyspace":

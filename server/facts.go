@@ -34,12 +34,15 @@ func (n *Node) storeFacts() command.StoreFacts {
 	}
 }
 
-// ready reports why the node cannot serve every key, nil when it can.
-func (n *Node) ready() error {
+// ready reports why the node should get no clients, nil when it should. With strict, degraded slots are a reason too.
+func (n *Node) ready(strict bool) error {
 	if n.handler.Loading() {
 		return errors.New("the data of a Redis is being taken in")
 	}
-	return n.cluster.Ready()
+	if strict {
+		return n.cluster.Ready()
+	}
+	return n.cluster.Serving()
 }
 
 // metrics shows the node to Prometheus. The values are read when asked for.
@@ -183,7 +186,14 @@ func exported() []metric {
 			func(n *Node) float64 { return float64(n.refusedForClock()) }),
 		newMetric("members", "Members of the cluster.", gauge,
 			func(n *Node) float64 { _, all := n.members(); return float64(all) }),
-		newMetric("slots_without_quorum", "Slots with too few reachable primaries for the quorums that are set.", gauge,
+		newMetric("ready", "1 while /readyz answers 200.", gauge,
+			func(n *Node) float64 {
+				if n.ready(false) == nil {
+					return 1
+				}
+				return 0
+			}),
+		newMetric("slots_without_quorum", "Degraded slots: too few primaries are reachable for R or W.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.Status().WithoutQuorum) }),
 	}
 }

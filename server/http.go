@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,27 +17,33 @@ import (
 	"golang.org/x/net/netutil"
 
 	"github.com/kindredkv/kindred/cluster/seal"
+	"github.com/kindredkv/kindred/server/config"
 	"github.com/kindredkv/kindred/server/console"
 )
 
 // newWeb returns the server of health checks, metrics and the console.
 //
 //	/healthz  200 while the process works
-//	/readyz   200 when the node takes commands: it is a member, and a quorum can be met for every slot; else 503
+//	/readyz   200 while the node can serve clients, through fallbacks if need be; else 503
+//	/readyz?strict  200 when, in addition, no slot is degraded
 //	/metrics  Prometheus
 //	/console/ the console, for people with a login; / leads there
 //	/debug/pprof  profiles, with enable-debug-command only
-func newWeb(ready func() error, metrics *prometheus.Registry, debug bool, console http.Handler, log *slog.Logger) *http.Server {
+func newWeb(
+	ready func(strict bool) error, metrics *prometheus.Registry, debug bool, console http.Handler, log *slog.Logger,
+) *http.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := ready(); err != nil {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+		if err := ready(r.URL.Query().Has("strict")); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		fmt.Fprintln(w, "ready")
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{
+		ErrorHandling: promhttp.ContinueOnError, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+	}))
 	mux.Handle("/console/", console)
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
 	if debug {
@@ -85,6 +92,18 @@ func (n *Node) newConsole() http.Handler {
 		}
 		pages.ServeHTTP(w, r)
 	})
+}
+
+// consoleURL is where a browser on this machine finds the console of a node that listens at host.
+func consoleURL(c *config.Config, host string) string {
+	if net.ParseIP(host).IsUnspecified() {
+		host = "localhost"
+	}
+	scheme := "http://"
+	if c.Port == 0 && c.TLS.Port != 0 {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort(host, strconv.Itoa(c.HTTPPort())) + "/console/"
 }
 
 // refusesConsole is why nobody may log in by a request: clients of the console may not do what other clients may not.

@@ -81,6 +81,9 @@ func (p *process) run() (again bool, err error) {
 		p.level.Set(change.Config.LogLevel.Level())
 		memory.bound(change.Config)
 	})
+	if c.Console && c.HTTPPort() != 0 {
+		p.log.Info("the console is served", "url", consoleURL(c, n.host))
+	}
 	p.log.Info("ready for clients", "port", c.Port, "cluster_port", c.ClusterPort(), "node", n.cluster.ID(), "version", p.version,
 		"dir", c.Dir, "pid", os.Getpid())
 	p.supervisor.ready(n.status())
@@ -120,8 +123,11 @@ func (p *process) stop(n *Node, o order) error {
 
 // status says in a line how the node is.
 func (n *Node) status() string {
-	if err := n.ready(); err != nil {
+	if err := n.ready(false); err != nil {
 		return "Takes clients, but not all commands: " + err.Error()
+	}
+	if err := n.ready(true); err != nil {
+		return "Ready, but degraded: " + err.Error()
 	}
 	return "Ready"
 }

@@ -61,3 +61,10 @@ func (c Choice) Within(n int) Choice {
 	c.W = uint8(min(max(1, int(c.W)), n))
 	return c
 }
+
+// Serves reports whether a node that reaches up of all nodes, itself included, should get clients. It should when
+// sloppy quorums allow both reads and writes. When they allow only one of the two, it should if it reaches a majority:
+// no other node can do better then.
+func (c Choice) Serves(up, all int) bool {
+	return up >= int(max(c.R, c.W)) || up >= int(min(c.R, c.W)) && 2*up > all
+}

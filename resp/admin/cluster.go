@@ -255,18 +255,19 @@ func clusterFigures(h *command.Handler) string {
 			covered += int(slots.Last-slots.First) + 1
 		}
 	}
-	covered = min(covered, object.Slots-s.WithoutQuorum)
-	state := "ok"
-	if covered < object.Slots {
-		state = "fail"
+	// Clients disconnect on "fail". Slots that fallbacks keep available are counted as Redis counts suspect ones.
+	state, suspect, failed := "ok", s.WithoutQuorum, 0
+	if covered < object.Slots || !s.Serves {
+		state, suspect, failed = "fail", 0, max(s.WithoutQuorum, object.Slots-covered)
 	}
 	var b strings.Builder
 	for _, f := range []struct {
 		name  string
 		value any
 	}{
-		{"cluster_state", state}, {"cluster_slots_assigned", object.Slots}, {"cluster_slots_ok", covered},
-		{"cluster_slots_pfail", 0}, {"cluster_slots_fail", object.Slots - covered}, {"cluster_known_nodes", len(s.Nodes)},
+		{"cluster_state", state}, {"cluster_slots_assigned", object.Slots},
+		{"cluster_slots_ok", object.Slots - suspect - failed},
+		{"cluster_slots_pfail", suspect}, {"cluster_slots_fail", failed}, {"cluster_known_nodes", len(s.Nodes)},
 		{"cluster_size", size}, {"cluster_current_epoch", len(s.Nodes)}, {"cluster_my_epoch", s.Self + 1},
 		{"cluster_stats_messages_sent", 0}, {"cluster_stats_messages_received", 0},
 		{"total_cluster_links_buffer_limit_exceeded", 0},

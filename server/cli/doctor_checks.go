@@ -84,8 +84,9 @@ func checkQuorum(c *checkup) []finding {
 	if most == 0 {
 		return nil
 	}
-	return []finding{{What: fmt.Sprintf("%s without a quorum: their keys can be neither read nor written", plural(int(most), "slot")),
-		Do: "start the nodes that are away, see kindred status"}}
+	what := plural(int(most), "slot") + " without a quorum of primaries: " +
+		"their keys are served by fallbacks, which may miss writes, or not at all where too few nodes are left"
+	return []finding{{What: what, Do: "start the nodes that are away, see kindred status"}}
 }
 
 func checkNodes(c *checkup) (out []finding) {

@@ -74,4 +74,7 @@ func (c *HealthCommand) askRunning(node *config.Config) {
 	default:
 		c.URL = "http://" + local(node, node.HTTPPort()) + "/readyz"
 	}
+	if c.Watch && c.URL != "" {
+		c.URL += "?strict" // who waits is about to stop the next node
+	}
 }
