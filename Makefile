@@ -73,7 +73,12 @@ distcheck: ## as root on Debian: install the package in a copy of this system, a
 manifest: ## check dist/kubernetes.yaml against the types of the Kubernetes API
 	GO=$(GO) dist/manifest/check
 
+# The CA certificates that go into the image: those of this system, unless others are named.
+CA_BUNDLE ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
+
 image: build ## build the container image
+	@test -s "$(CA_BUNDLE)" || { echo "no CA certificates were found: set CA_BUNDLE to a PEM file"; exit 1; }
 	rm -rf bin/image && mkdir -p bin/image/data
 	cp bin/kindred docker/kindred.conf bin/image/
+	install -m 644 "$(CA_BUNDLE)" bin/image/ca-certificates.crt
 	docker build -f docker/Dockerfile -t kindred:$(VERSION) -t kindred:latest bin/image

@@ -2,21 +2,35 @@
 groups:
   - name: kindred
     rules:
+      # A node that is down exports nothing. This gives it the redis_up of 0 that an exporter would report, for
+      # alerts that were written for Redis. A target counts as a node if it was one within a week, whatever its job.
+      - record: redis_up
+        expr: 'up == 0 and on (job, instance) last_over_time(kindred_members[7d])'
+        labels:
+          source: rule
       - alert: KindredNodeDown
-        expr: 'up{job=~".*kindred.*"} == 0'
+        expr: 'up{job=~".*kindred.*"} == 0 or (up == 0 and on (job, instance) last_over_time(kindred_members[7d]))'
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: "A node cannot be scraped."
-          description: "{{ $labels.instance }}: See whether it runs and what its log says. The job of Prometheus has to have kindred in its name."
+          description: "{{ $labels.instance }}: See whether it runs and what its log says."
+      - alert: KindredNodeNotReady
+        expr: 'kindred_ready == 0'
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node runs, but is not ready for clients."
+          description: "{{ $labels.instance }}: Its /readyz says why. A node that is being filled needs only time."
       - alert: KindredNoQuorum
         expr: 'kindred_slots_without_quorum > 0'
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "Some keys can be neither read nor written."
+          summary: "Some slots are degraded: their reads may miss writes, and without fallbacks their commands fail."
           description: "{{ $labels.instance }}: Start the nodes that are away: kindred status."
       - alert: KindredMemberAway
         expr: 'kindred_members_alive < kindred_members'

@@ -42,6 +42,7 @@ metadata:
 spec:
   serviceName: kindred-nodes
   replicas: 3
+  minReadySeconds: 15 # an upgrade leaves a restarted node time to catch up before it stops the next
   podManagementPolicy: Parallel # a node is ready when it has met others
   selector: {matchLabels: {app: kindred}}
   template:
@@ -73,7 +74,7 @@ spec:
             - {name: redis, containerPort: 6379}
             - {name: cluster, containerPort: 7379}
             - {name: http, containerPort: 9379}
-          readinessProbe:
+          readinessProbe: # passes while the node can serve, also when other nodes are down
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
           livenessProbe:

@@ -1,6 +1,8 @@
-# The static binary and nothing else. `make image` builds it from a folder with kindred, kindred.conf and an empty data.
+# The static binary and CA certificates. `make image` builds it from a folder with these, kindred.conf and an empty data.
 FROM scratch
 COPY kindred /kindred
+# For TLS to object stores and to a Redis that is followed.
+COPY ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY kindred.conf /etc/kindred/kindred.conf
 # Nothing in an empty image can change an owner later, and a volume begins with the owner of what it covers.
 COPY --chown=65532:65532 data /data
