@@ -124,7 +124,8 @@ func signedWith(secret string, r *http.Request) bool {
 		canonical += name + ":" + header.Get(name) + "\n"
 	}
 	canonical += "\n" + names + "\n" + header.Get("X-Amz-Content-Sha256")
-	text := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", header.Get("X-Amz-Date"), scope, sha256.Sum256([]byte(canonical)))
+	digest := sha256.Sum256([]byte(canonical))
+	text := fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", header.Get("X-Amz-Date"), scope, digest)
 	key := []byte("AWS4" + secret)
 	for _, step := range append(strings.Split(scope, "/"), text) {
 		mac := hmac.New(sha256.New, key)

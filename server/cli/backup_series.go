@@ -37,7 +37,8 @@ func (c *BackupCommand) newManifest(all []*archive.Manifest, o archive.Origin) (
 		}
 	case own == nil && len(groups) > 0:
 		return nil, nil, fmt.Errorf("%s holds the backups of another cluster (%s): give each cluster its own folder "+
-			"or prefix. If this cluster replaces that one, as after a restore, add --adopt once", c.To, describe(groups))
+			"or prefix. If this cluster replaces that one, as after a restore, add --adopt once",
+			c.To, describe(groups))
 	}
 	return m, last, nil
 }

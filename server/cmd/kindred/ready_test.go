@@ -41,7 +41,7 @@ func TestReadyWhileDegraded(t *testing.T) {
 		wantText(t, cluster.do("CLUSTER", "INFO"), "cluster_state:"+test.state)
 		for i := range 20 {
 			key := fmt.Sprint("k", test.alive, i)
-			await(t, "writes go as /readyz says", func() bool { return (c.do("SET", key, "v") == "OK") == (ready == 200) })
+			await(t, "SET agrees", func() bool { return (c.do("SET", key, "v") == "OK") == (ready == 200) })
 		}
 	}
 }
