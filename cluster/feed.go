@@ -21,11 +21,22 @@ func (n *Node) newFeed(c Caches) *feed.Service {
 	}
 	return feed.New(feed.Options{
 		Changed: c.Changed, Lost: c.Lost, Store: n.store, Logger: n.logger,
+		Self: n.peers.Self, Route: n.routeOf,
 		// The transport is made later.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)
 		},
 	})
+}
+
+// routeOf is the way that reads of a key take from this node.
+func (n *Node) routeOf(name string) feed.Route {
+	table := n.peers.Ring()
+	if len(table.Nodes()) == 1 {
+		return feed.Route{}
+	}
+	slot := object.Key{Name: name}.Slot()
+	return feed.Route{Coordinator: n.peers.PrimaryOf(table, slot, nil), Detours: n.router.Detours(slot)}
 }
 
 // Changes has Caches told of keys that change, while they want to know.

@@ -2,7 +2,8 @@
 // what they have read, and are told when that changes.
 //
 // Every store counts, not only that of the node which has run a command: what a client reads may come from any replica, and a replica
-// may get a change late, from repair or a hint. So a change is told once by each store that takes it.
+// may get a change late, from repair or a hint. So each store that takes a change reports it, and
+// dedup.go drops the duplicates.
 //
 //	Follow     the node asks each other node that can be reached for its changes (KindChanges). An answer comes when there are some, or after a
 //	           while without any; then the next is asked for.

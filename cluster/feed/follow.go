@@ -13,8 +13,10 @@ import (
 const (
 	// silence is how long an answer may take beyond patience until changes count as lost.
 	silence = time.Second
-	// pause is the time between an answer with news and the next question: while much changes, many changes come together.
-	pause = time.Millisecond
+	// pause is the time between an answer with manyChanges and the next question, so that a busy store reports in
+	// batches. After a smaller answer there is none: an invalidation should not lag behind the reply to its write.
+	pause       = time.Millisecond
+	manyChanges = 8
 	// again is the time until a node that did not answer is asked anew.
 	again = 100 * time.Millisecond
 )
@@ -125,12 +127,12 @@ func (s *Service) learn(p *peer, turn uint64, r transport.Reply) {
 	if lost {
 		s.o.Lost()
 	} else if len(n.changes) > 0 {
-		s.o.Changed(n.changes)
+		s.report(p.ID, n.changes)
 	}
 	switch {
 	case err != nil:
 		time.AfterFunc(again, func() { s.ask(p, turn) })
-	case len(n.changes) > 0:
+	case len(n.changes) >= manyChanges:
 		time.AfterFunc(pause, func() { s.ask(p, turn) })
 	default:
 		s.ask(p, turn)

@@ -34,6 +34,9 @@ type Options struct {
 	// Lost is told that changes may have been missed. It must not wait either.
 	Lost  func()
 	Store Store
+	// Self is this node, and Route tells where it reads a key. With a nil Route duplicates are passed on.
+	Self  ring.NodeID
+	Route func(name string) Route
 	// Call sends a request to another node, as transport.Call does.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 	// Now is for durations. nil: time.Now.
@@ -51,6 +54,10 @@ type Service struct {
 	followed bool       // changes are noted for other nodes
 	source   source
 	peers    asking.Peers[known]
+
+	dedupMu   sync.Mutex // guards what follows. It is not held while Changed runs.
+	dedup     dedup
+	releasing bool // a timer is set to release held reports
 }
 
 // New returns a service of its parts.
@@ -92,7 +99,7 @@ func (s *Service) tell(changes []Change, all bool) {
 		if all {
 			s.o.Lost()
 		} else {
-			s.o.Changed(changes)
+			s.report(s.o.Self, changes)
 		}
 	}
 	s.mu.Lock()

@@ -33,6 +33,7 @@ type Router struct {
 	origin      uint64        // the number of this process in the marks of commands
 	marked      atomic.Uint64 // counts them
 	far         atomic.Int32  // batches that are not to have near reads
+	detours     detours
 }
 
 // New returns a Router.
@@ -86,6 +87,9 @@ func (r *Router) Bearable(batch []*coordinator.Command) time.Duration {
 func (r *Router) CoordinatorOf(table *ring.Table, c *coordinator.Command, tried []ring.NodeID, bear time.Duration) (id ring.NodeID, standIn bool) {
 	primaries := table.Primaries(c.Slot)
 	if id = r.peers.FirstOf(primaries, tried, bear); id != "" {
+		if id != primaries[0] {
+			r.noteRoute(table, c.Slot, id)
+		}
 		return id, false
 	}
 	if c.Quorum.Or(r.peers.Settings().Quorum).Strict == quorum.Strict || len(tried) >= 2*len(primaries) {
