@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/channels"
@@ -8,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Deliveries give published messages to clients of this node: see channels.Options.
@@ -25,6 +27,8 @@ func (n *Node) newChannels(d Deliveries) *channels.Service {
 	}
 	return channels.New(channels.Options{
 		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger,
+		Self:         n.peers.Self,
+		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
 		// The transport is made later.
 		Call: func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.CallParts(string(id), kind, 0, payload, timeout, done)
@@ -37,6 +41,7 @@ func (n *Node) newChannels(d Deliveries) *channels.Service {
 }
 
 // publishEvent publishes what happened to a key.
-func (n *Node) publishEvent(channel, message []byte) {
-	n.channels.Publish(channels.Message{Kind: interest.Channel, Channel: channel, Payload: message}, nil)
+func (n *Node) publishEvent(slot object.Slot, channel, message []byte) {
+	master := cmp.Or(n.peers.PrimaryOf(n.peers.Ring(), slot, nil), n.peers.Self)
+	n.channels.PublishEvent(channels.Message{Kind: interest.Channel, Channel: channel, Payload: message}, master)
 }

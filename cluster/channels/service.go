@@ -18,6 +18,8 @@ import (
 type Message struct {
 	Kind             interest.Kind
 	Channel, Payload []byte
+	// Foreign marks a keyspace event at a node that is not the master of its key: see PublishEvent.
+	Foreign bool
 }
 
 // Options are the parts of a service.
@@ -30,6 +32,9 @@ type Options struct {
 	Call func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply))
 	// Patience is how long to wait for a node to say how many clients have got a message.
 	Patience func(id ring.NodeID) time.Duration
+	// Self is this node. KnowsForeign reports whether the version of another understands Message.Foreign.
+	Self         ring.NodeID
+	KnowsForeign func(id ring.NodeID) bool
 	// Now is for durations. nil: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger

@@ -94,17 +94,24 @@ func takeText(b []byte) (text, rest []byte, err error) {
 	return rest[:n:n], rest[n:], nil
 }
 
+// foreignBit in the kind of a message is Message.Foreign.
+const foreignBit = 0x80
+
 // A message is its kind, its channel and its payload.
 func appendMessage(b []byte, m Message) []byte {
 	if b == nil {
 		b = make([]byte, 0, 1+2*binary.MaxVarintLen32+len(m.Channel)+len(m.Payload))
 	}
-	return appendText(appendText(append(b, byte(m.Kind)), m.Channel), m.Payload)
+	kind := byte(m.Kind)
+	if m.Foreign {
+		kind |= foreignBit
+	}
+	return appendText(appendText(append(b, kind), m.Channel), m.Payload)
 }
 
 func decodeMessages(b []byte) (messages []Message, err error) {
 	for len(b) > 0 {
-		m := Message{Kind: interest.Kind(b[0])}
+		m := Message{Kind: interest.Kind(b[0] &^ foreignBit), Foreign: b[0]&foreignBit != 0}
 		if m.Kind != interest.Channel && m.Kind != interest.Shard {
 			return nil, ErrMalformed
 		}

@@ -9,7 +9,9 @@ import (
 
 // What is decoded is what was encoded, and nothing that a peer sends does harm.
 func FuzzMessages(f *testing.F) {
-	messages := []Message{{interest.Channel, []byte("c"), []byte("payload")}, {interest.Shard, []byte{}, []byte{}}}
+	messages := []Message{
+		{interest.Channel, []byte("c"), []byte("payload"), true}, {interest.Shard, []byte{}, []byte{}, false},
+	}
 	f.Add(appendMessage(appendMessage(nil, messages[0]), messages[1]))
 	f.Add(appendNews(nil, news{1, 2, true, []interest.Change{{Kind: interest.Pattern, Pattern: "a*"}, {Kind: interest.Channel, Hash: 7, Gone: true}}}))
 	f.Add(appendQuestion(nil, Question{Kind: interest.Shard, Names: []string{"a", "", "b"}}))

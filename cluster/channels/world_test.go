@@ -158,7 +158,8 @@ func (w *world) call(from, to ring.NodeID, kind uint8, parts [][]byte, timeout t
 // publish publishes at a node and returns the number of receivers.
 func (w *world) publish(node int, k interest.Kind, channel, payload string) int64 {
 	counted := make(chan int64, 1)
-	n, all := w.node(node).Publish(Message{k, []byte(channel), []byte(payload)}, func(n int64) { counted <- n })
+	m := Message{Kind: k, Channel: []byte(channel), Payload: []byte(payload)}
+	n, all := w.node(node).Publish(m, func(n int64) { counted <- n })
 	if !all {
 		n = <-counted
 	}
@@ -257,7 +258,8 @@ func TestOrderOfPublisher(t *testing.T) {
 			payload := make([]byte, len(name)+rng.IntN(2)*rng.IntN(2)*rng.IntN(2)*rng.IntN(2)*(80<<10))
 			copy(payload, name)
 			publishers.Add(1)
-			if _, all := w.node(0).Publish(Message{interest.Channel, []byte("c"), payload}, func(int64) { publishers.Done() }); all {
+			m := Message{Kind: interest.Channel, Channel: []byte("c"), Payload: payload}
+			if _, all := w.node(0).Publish(m, func(int64) { publishers.Done() }); all {
 				publishers.Done()
 			}
 		}

@@ -12,8 +12,8 @@ type Announcer struct {
 	Classes func() Class
 	// Shown is the database, as clients know it, whose keys are stored under a number.
 	Shown func(db uint8) uint8
-	// Publish publishes a message.
-	Publish func(channel, message []byte)
+	// Publish publishes a message about a key of a slot.
+	Publish func(slot object.Slot, channel, message []byte)
 }
 
 // Wants reports whether events of a class are told.
@@ -28,10 +28,10 @@ func (a *Announcer) Happened(list []Event) {
 		}
 		db := strconv.AppendInt(nil, int64(a.Shown(e.Key.DB)), 10)
 		if wanted&Keyspace != 0 {
-			a.tell("__keyspace@", db, e.Key.Name, e.Name)
+			a.tell(e.Key.Slot(), "__keyspace@", db, e.Key.Name, e.Name)
 		}
 		if wanted&Keyevent != 0 {
-			a.tell("__keyevent@", db, e.Name, e.Key.Name)
+			a.tell(e.Key.Slot(), "__keyevent@", db, e.Name, e.Key.Name)
 		}
 	}
 }
@@ -46,8 +46,8 @@ func (a *Announcer) Ended(class Class, name string, keys []object.Key) {
 	}
 }
 
-func (a *Announcer) tell(prefix string, db []byte, about, message string) {
+func (a *Announcer) tell(slot object.Slot, prefix string, db []byte, about, message string) {
 	channel := make([]byte, 0, len(prefix)+len(db)+len("__:")+len(about))
 	channel = append(append(append(append(channel, prefix...), db...), "__:"...), about...)
-	a.Publish(channel, []byte(message))
+	a.Publish(slot, channel, []byte(message))
 }

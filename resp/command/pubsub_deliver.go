@@ -14,6 +14,9 @@ func (h *Handler) Deliver(to *interest.Topic, m channels.Message) {
 	var encoded [2][]byte // RESP2 and RESP3
 	for _, c := range to.Subscribers {
 		s := c.To.(*resp.Session)
+		if m.Foreign && s.Persona == resp.Cluster {
+			continue
+		}
 		version := s.Version()
 		b := encoded[version-2]
 		if b == nil {

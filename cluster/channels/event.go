@@ -1,0 +1,19 @@
+package channels
+
+import "github.com/kindredkv/kindred/cluster/ring"
+
+// PublishEvent publishes a keyspace event of a key whose slot has a master. All other nodes deliver it as Foreign, so
+// that a cluster client, which subscribes at every master, gets it once. The publisher decides who the master is:
+// nodes may disagree about that for a moment.
+func (s *Service) PublishEvent(m Message, master ring.NodeID) {
+	at := func(foreign bool) Message {
+		m.Foreign = foreign
+		return m
+	}
+	s.deliver(at(master != s.o.Self))
+	for _, peer := range *s.peers.Load() {
+		if peer.wants(m.Kind, m.Channel) {
+			peer.post(newPublication(at(master != peer.id && s.o.KnowsForeign(peer.id)), 0, nil))
+		}
+	}
+}
