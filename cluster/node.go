@@ -84,6 +84,8 @@ type Options struct {
 	Monitor func(lines []byte, here bool)
 	// Errand runs commands of a user for another node, within the timeout: see Errand. nil: they are refused.
 	Errand func(user string, commands []byte, timeout time.Duration) ([]byte, error)
+	// Paused reports that clients are paused, and so keys are not to expire; nil: never.
+	Paused func() bool
 	// Events are the classes of what happens to keys that is published; nil: none.
 	Events func() events.Class
 	// Now is the wall clock.
@@ -202,6 +204,7 @@ func (n *Node) build(o *Options) (err error) {
 	})
 	n.sweeper = sweep.New(sweep.Options{
 		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage, Now: o.Now, Logger: o.Logger,
+		Paused: o.Paused,
 	})
 	if n.repair, err = n.newRepairer(o, o.RepairRate, n.coordinator.CatchUp); err != nil {
 		return err

@@ -146,6 +146,7 @@ func (set *loopSet) admit(s *Server, fd int, p Persona, of ends, stream *seal.St
 	c.fd, c.link, c.counted = fd, c, &l.counted
 	c.done = c.finish
 	s.open(&c.conn, p, of.remote, of.local)
+	c.TLS = stream != nil
 	if text := s.refusal(of.network, of.remote); text != "" {
 		s.rejected.Add(1)
 		c.refuse(text)

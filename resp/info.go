@@ -21,6 +21,9 @@ func (s *Session) Info() string {
 	watched := len(s.Watched)
 	channels, patterns, shards, redirect := s.Channels, s.Patterns, s.Shards, s.Tracking.Redirected()
 	flags := c.flags()
+	if s.Capa != "" {
+		flags += " capa=" + s.Capa // where Valkey has it
+	}
 	s.mu.Unlock()
 	command := "NULL"
 	if last := s.command.Load(); last != nil {
@@ -51,6 +54,9 @@ func (c *conn) flags() string {
 	var f []byte
 	if c.Monitor {
 		f = append(f, 'O')
+	}
+	if c.Replica {
+		f = append(f, 'S')
 	}
 	if c.Subscriptions() > 0 {
 		f = append(f, 'P')

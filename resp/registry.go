@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -18,8 +19,7 @@ func (s *Server) admit(c *conn) (ok, closed bool) {
 		return false, false
 	}
 	s.received.Add(1)
-	s.lastID++
-	c.ID = s.lastID
+	c.ID = s.newID()
 	s.conns[c.ID] = c
 	if s.sweeping == nil {
 		s.sweeping = make(chan struct{})
@@ -65,7 +65,7 @@ func (s *Server) all() []*conn {
 		conns = append(conns, c)
 	}
 	s.mu.Unlock()
-	slices.SortFunc(conns, func(a, b *conn) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(conns, func(a, b *conn) int { return cmp.Compare(a.ID, b.ID) })
 	return conns
 }
 

@@ -25,6 +25,9 @@ type Options struct {
 	// Hold and Release, when not nil, are called by an event loop around a round: the reading and serving of all
 	// connections that have something to read. What is held back in a round can be done together at its end.
 	Hold, Release func()
+	// NodeNumber tells this server from the others of its cluster, and is below NodeNumbers. It is part of client ids.
+	// nil: connections are numbered from 1.
+	NodeNumber func() int
 }
 
 // Server accepts connections and moves them through the steps that the package comment tells of. Create one by NewServer.
@@ -49,6 +52,8 @@ type Server struct {
 	hold     func()
 	release  func()
 
+	nodeNumber func() int
+
 	work sync.WaitGroup // all goroutines of the server
 
 	mu        sync.Mutex // guards all below
@@ -65,7 +70,8 @@ type Server struct {
 func NewServer(o Options) *Server {
 	s := &Server{
 		handler: o.Handler, logger: o.Logger, wanted: o.Loops, hold: o.Hold, release: o.Release,
-		conns: make(map[uint64]*conn), listeners: make(map[io.Closer]struct{}), idle: make(chan struct{}),
+		nodeNumber: o.NodeNumber,
+		conns:      make(map[uint64]*conn), listeners: make(map[io.Closer]struct{}), idle: make(chan struct{}),
 	}
 	if s.hold == nil || s.release == nil {
 		s.hold, s.release = func() {}, func() {}

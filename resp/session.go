@@ -23,12 +23,14 @@ const (
 // Session is the state of one connection. While a batch is running it belongs to the Handler, which changes the fields
 // on the connection's behalf. Those that CLIENT LIST of other connections shows are changed inside Update.
 type Session struct {
-	// ID is unique in the server and rises with every connection.
+	// ID rises with every connection. It is unique in the cluster when the server has a node number: see id.go.
 	ID uint64
 	// Persona is that of the listener.
 	Persona Persona
 	// RemoteAddr and LocalAddr are as CLIENT LIST shows them: host:port, with brackets around an IPv6 host.
 	RemoteAddr, LocalAddr string
+	// TLS says that the connection is encrypted.
+	TLS bool
 	// Created is when the connection was accepted.
 	Created time.Time
 
@@ -48,6 +50,10 @@ type Session struct {
 	Quorum quorum.Choice
 	// NoEvict and NoTouch are the client's wishes by CLIENT NO-EVICT and NO-TOUCH; written inside Update.
 	NoEvict, NoTouch bool
+	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.
+	Capa string
+	// Replica says that the client is a server that replicates this one; written inside Update.
+	Replica bool
 
 	// Channels, Patterns and Shards are how many of each the client is subscribed to; written by Subscribed.
 	Channels, Patterns, Shards int

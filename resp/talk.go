@@ -53,6 +53,7 @@ func (s *Server) ServeAs(nc net.Conn, p Persona, begin func(*Session)) {
 	t.done = t.finish
 	remote := nc.RemoteAddr()
 	s.open(&t.conn, p, remote.String(), nc.LocalAddr().String())
+	_, t.TLS = nc.(*seal.Conn)
 	if text := s.refusal(remote.Network(), remote.String()); text != "" {
 		s.rejected.Add(1)
 		t.writeNow([]byte(text))

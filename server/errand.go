@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/server/console"
@@ -46,6 +47,9 @@ func (n *Node) runAs(user string, from net.Addr, commands []byte, timeout time.D
 
 // errand is cluster.Options'.
 func (n *Node) errand(user string, commands []byte, timeout time.Duration) ([]byte, error) {
+	if user == cluster.NodeUser {
+		return n.handler.ServeNode(commands)
+	}
 	return n.runAs(user, &net.UnixAddr{Name: command.PeerAddress, Net: "pipe"}, commands, timeout)
 }
 

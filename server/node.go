@@ -133,6 +133,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	})
 	n.clients = resp.NewServer(resp.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,
 		Hold: func() { n.cluster.Hold() }, Release: func() { n.cluster.Release() },
+		NodeNumber: func() int { return n.cluster.Number(resp.NodeNumbers) },
 	})
 	n.handler.Clients, n.live.Users = n.clients, n.handler.RewrittenUsers
 	if n.cluster, err = n.join(c); err != nil {
@@ -302,6 +303,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Caches:       cluster.Caches{Changed: n.handler.Changed, Lost: n.handler.Lost},
 		Monitor:      n.handler.Monitored,
 		Errand:       n.errand,
+		Paused:       func() bool { return n.clients.Paused() != resp.NotPaused },
 		Events:       func() events.Class { return n.settings.Load().Events },
 		Standby:      c.Standby,
 		Removed:      func() { n.leave(nil) },

@@ -54,7 +54,7 @@ func (w *Sweeper) expireWithin(most time.Duration) time.Duration {
 // Where others need the processors it rests for twice as long.
 func (w *Sweeper) expireDue() (err error) {
 	var owed time.Duration
-	for place := engine.DuePlace(nil); w.peers.Context().Err() == nil; {
+	for place := engine.DuePlace(nil); w.peers.Context().Err() == nil && !w.paused(); {
 		begun := time.Now()
 		if place, err = w.expireSome(place); err != nil || place == nil {
 			return err

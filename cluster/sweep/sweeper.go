@@ -23,7 +23,9 @@ type Options struct {
 	// Eviction is what happens when a store in memory holds too much; nil: nothing.
 	Eviction func() Eviction
 	// Usage is what is known of the uses of keys; nil: nothing.
-	Usage  *usage.Tracker
+	Usage *usage.Tracker
+	// Paused reports that keys are not to expire, because clients are paused; nil: never.
+	Paused func() bool
 	Now    func() time.Time
 	Logger *slog.Logger
 }
@@ -39,6 +41,7 @@ type Sweeper struct {
 	events   *events.Announcer
 	policy   func() Eviction
 	usage    *usage.Tracker
+	paused   func() bool
 	now      func() time.Time
 	logger   *slog.Logger
 
@@ -49,6 +52,10 @@ type Sweeper struct {
 func New(o Options) *Sweeper {
 	s := &Sweeper{
 		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage, now: o.Now, logger: o.Logger,
+		paused: o.Paused,
+	}
+	if s.paused == nil {
+		s.paused = func() bool { return false }
 	}
 	if s.policy == nil {
 		s.policy = func() Eviction { return Eviction{} }

@@ -102,5 +102,6 @@ func syncReplica(r *command.Request) {
 		r.Fail("ERR this node cannot have replicas")
 		return
 	}
+	r.Session.Update(func() { r.Session.Replica = true })
 	r.Handler.Replicas.Sync(r)
 }

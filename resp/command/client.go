@@ -1,9 +1,7 @@
 package command
 
 import (
-	"fmt"
-	"strings"
-	"time"
+	"slices"
 
 	"github.com/kindredkv/kindred/resp"
 )
@@ -29,6 +27,8 @@ func clientSpec() Spec {
 		Name: "client", Arity: -2, Group: "connection", Since: "2.4.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about client connections.",
 		Subcommands: append(tracking,
+			sub(Spec{Name: "capa", Arity: -3, Flags: AllowBusy, Since: "8.0.0", Usage: "<capability> ...",
+				Summary: "Declares what the client can handle.", Local: clientCapa}),
 			sub(Spec{Name: "getname", Arity: 2, Since: "2.6.9",
 				Summary: "Returns the name of the connection.", Local: clientGetName}),
 			sub(Spec{Name: "id", Arity: 2, Since: "5.0.0",
@@ -36,18 +36,19 @@ func clientSpec() Spec {
 			sub(Spec{Name: "info", Arity: 2, Tips: changing, Since: "6.2.0",
 				Summary: "Describes the connection.", Local: clientInfo}),
 			sub(Spec{Name: "kill", Arity: -3, Flags: Admin, Since: "2.4.0",
-				Usage:      "<ip:port>|(ID <id>|TYPE <type>|USER <user>|ADDR <ip:port>|LADDR <ip:port>|SKIPME (YES|NO)|MAXAGE <seconds>) ...",
+				Usage:      "<ip:port>|(" + clientFilterUsage + ") ...",
 				Complexity: "O(N) where N is the number of client connections",
-				Summary:    "Closes connections.", Local: clientKill}),
+				Summary:    "Closes connections.", MayWait: clientKill}),
 			sub(Spec{Name: "list", Arity: -2, Flags: Admin, Tips: changing, Since: "2.4.0",
-				Usage: "[TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <id> ...]", Complexity: "O(N) where N is the number of client connections",
-				Summary: "Describes all or some connections, a line each.", Local: clientList}),
+				Usage:      "[(" + clientFilterUsage + ") ...]",
+				Complexity: "O(N) where N is the number of client connections",
+				Summary:    "Describes all or some connections, a line each.", MayWait: clientList}),
 			sub(Spec{Name: "no-evict", Arity: 3, Flags: Admin, Since: "7.0.0", Usage: "(ON|OFF)",
 				Summary: "Exempts the connection from being cut for want of memory.", Local: clientNoEvict}),
 			sub(Spec{Name: "no-touch", Arity: 3, Since: "7.2.0", Usage: "(ON|OFF)",
 				Summary: "Says whether the connection's commands count as uses of their keys.", Local: clientNoTouch}),
 			sub(Spec{Name: "pause", Arity: -3, Flags: Admin, Since: "3.0.0", Usage: "<milliseconds> [WRITE|ALL]",
-				Summary: "Holds commands back for a time.", Local: clientPause}),
+				Summary: "Holds commands back for a time.", MayWait: clientPause}),
 			sub(Spec{Name: "reply", Arity: 3, Since: "3.2.0", Usage: "(ON|OFF|SKIP)",
 				Summary: "Says which replies the client wants.", Local: clientReply}),
 			sub(Spec{Name: "setinfo", Arity: 4, Tips: everywhere, Since: "7.2.0", Usage: "(LIB-NAME|LIB-VER) <value>",
@@ -56,10 +57,10 @@ func clientSpec() Spec {
 				Summary: "Names the connection.", Local: clientSetName}),
 			sub(Spec{Name: "unblock", Arity: -3, Flags: Admin, Since: "5.0.0", Usage: "<client-id> [TIMEOUT|ERROR]",
 				Complexity: "O(log N) where N is the number of client connections",
-				Summary:    "Has a client of this node wait no longer, as if its time were up or with an error.", Local: clientUnblock}),
+				Summary:    "Unblocks a client, as if it had timed out or with an error.", MayWait: clientUnblock}),
 			sub(Spec{Name: "unpause", Arity: 2, Flags: Admin, Since: "6.2.0",
 				Complexity: "O(N) Where N is the number of paused clients",
-				Summary:    "Ends a pause.", Local: clientUnpause}),
+				Summary:    "Ends a pause.", MayWait: clientUnpause}),
 			HelpSpec("5.0.0", "connection", CatConnection),
 		),
 	}
@@ -111,120 +112,12 @@ func clientInfo(r *Request) {
 	r.Reply.Verbatim("txt", r.Session.Info()+"\n")
 }
 
-// CLIENT LIST [TYPE type | ID id [id ...]]
-func clientList(r *Request) {
-	var filter resp.Filter
-	switch {
-	case len(r.Args) == 2:
-	case len(r.Args) == 4 && r.Is(2, "type"):
-		if !clientType(r, 3, &filter) {
-			return
-		}
-	case len(r.Args) > 3 && r.Is(2, "id"):
-		filter.IDs = []uint64{}
-		for _, arg := range r.Args[3:] {
-			id, ok := ParseInt(arg)
-			if !ok {
-				r.Fail("ERR Invalid client ID")
-				return
-			}
-			filter.IDs = append(filter.IDs, uint64(id))
-		}
-	default:
-		r.Fail(ErrSyntax)
-		return
+// CLIENT CAPA capability ...: unknown ones are ignored. No client is ever redirected, whatever it declares.
+func clientCapa(r *Request) {
+	if slices.ContainsFunc(r.Args[2:], func(arg []byte) bool { return EqualFold(arg, "redirect") }) {
+		r.Session.Update(func() { r.Session.Capa = "r" })
 	}
-	r.Session.Ran(&r.spec.fullName)
-	var b strings.Builder
-	for _, s := range r.Handler.Clients.Clients(filter) {
-		b.WriteString(s.Info())
-		b.WriteByte('\n')
-	}
-	r.Reply.Verbatim("txt", b.String())
-}
-
-// clientType reads a client type into a filter. When it is none the error is the reply.
-func clientType(r *Request, i int, filter *resp.Filter) bool {
-	switch strings.ToLower(string(r.Args[i])) {
-	case "normal":
-		filter.Type = resp.NormalClient
-	case "pubsub":
-		filter.Type = resp.SubscribedClient
-	case "master", "replica", "slave":
-		filter.None = true
-	default:
-		r.Fail(fmt.Sprintf("ERR Unknown client type '%s'", Quoted(r.Args[i])))
-		return false
-	}
-	return true
-}
-
-// CLIENT KILL ip:port, or CLIENT KILL with filters, which returns how many were closed
-func clientKill(r *Request) {
-	if len(r.Args) == 3 {
-		if r.Handler.Clients.Kill(resp.Filter{Addr: string(r.Args[2])}, r.Session) == 0 {
-			r.Fail("ERR No such client")
-			return
-		}
-		r.OK()
-		return
-	}
-	filter := resp.Filter{Skip: r.Session}
-	for i := 2; i < len(r.Args); i += 2 {
-		if i+1 == len(r.Args) {
-			r.Fail(ErrSyntax)
-			return
-		}
-		if !killOption(r, i, &filter) {
-			return
-		}
-	}
-	r.Reply.Int(int64(r.Handler.Clients.Kill(filter, r.Session)))
-}
-
-// killOption reads one filter of CLIENT KILL. When it is none the error is the reply.
-func killOption(r *Request, i int, filter *resp.Filter) bool {
-	value := string(r.Args[i+1])
-	switch {
-	case r.Is(i, "id"):
-		id, ok := ParseInt(r.Args[i+1])
-		if !ok || id < 1 {
-			r.Fail("ERR client-id should be greater than 0")
-			return false
-		}
-		filter.IDs = []uint64{uint64(id)}
-	case r.Is(i, "type"):
-		return clientType(r, i+1, filter)
-	case r.Is(i, "addr"):
-		filter.Addr = value
-	case r.Is(i, "laddr"):
-		filter.LocalAddr = value
-	case r.Is(i, "user"):
-		if _, u := r.Handler.account(value); u == nil {
-			r.Fail(fmt.Sprintf("ERR No such user '%s'", Quoted(r.Args[i+1])))
-			return false
-		}
-		filter.User = value
-	case r.Is(i, "maxage"):
-		age, ok := ParseInt(r.Args[i+1])
-		if !ok {
-			r.Fail("ERR maxage is not an integer or out of range")
-			return false
-		}
-		if age < 1 {
-			r.Fail("ERR maxage should be greater than 0")
-			return false
-		}
-		filter.Age = age
-	case r.Is(i, "skipme") && r.Is(i+1, "yes"):
-		filter.Skip = r.Session
-	case r.Is(i, "skipme") && r.Is(i+1, "no"):
-		filter.Skip = nil
-	default:
-		r.Fail(ErrSyntax)
-		return false
-	}
-	return true
+	r.OK()
 }
 
 func clientNoEvict(r *Request) {
@@ -256,42 +149,7 @@ func clientReply(r *Request) {
 	}
 }
 
-// CLIENT PAUSE milliseconds [WRITE | ALL]
-func clientPause(r *Request) {
-	mode := resp.PauseAll
-	switch {
-	case len(r.Args) > 4:
-		r.FailSubcommand()
-		return
-	case len(r.Args) == 4 && r.Is(3, "write"):
-		mode = resp.PauseWrites
-	case len(r.Args) == 4 && !r.Is(3, "all"):
-		r.Fail("ERR CLIENT PAUSE mode must be WRITE or ALL")
-		return
-	}
-	ms, ok := ParseInt(r.Args[2])
-	switch {
-	case !ok:
-		r.Fail("ERR timeout is not an integer or out of range")
-	case ms < 0:
-		r.Fail("ERR timeout is negative")
-	case ms > maxPause:
-		r.Fail("ERR timeout is out of range")
-	default:
-		r.Handler.Clients.Pause(mode, time.Duration(ms)*time.Millisecond)
-		r.OK()
-	}
-}
-
-// maxPause is the longest pause in milliseconds: what a time.Duration can hold.
-const maxPause = int64(1<<63-1) / int64(time.Millisecond)
-
-func clientUnpause(r *Request) {
-	r.Handler.Clients.Unpause()
-	r.OK()
-}
-
-// CLIENT UNBLOCK id [TIMEOUT | ERROR]: 1, or 0 when no such client of this node waits.
+// CLIENT UNBLOCK id [TIMEOUT | ERROR]: 1, or 0 when no such client is blocked.
 func clientUnblock(r *Request) {
 	if len(r.Args) > 4 {
 		r.FailSubcommand()
@@ -309,9 +167,9 @@ func clientUnblock(r *Request) {
 	if len(r.Args) == 4 && r.Is(3, "error") {
 		why = byError
 	}
-	if !r.Handler.Waiting.End(uint64(id), why) {
-		r.Reply.Int(0)
+	if r.Handler.Waiting.End(uint64(id), why) {
+		r.Reply.Int(1)
 		return
 	}
-	r.Reply.Int(1)
+	r.Reply.Int(int64(r.sumOthers(r.Args)))
 }

@@ -90,6 +90,9 @@ type Cluster interface {
 	Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
 	// StepErrand is Errand for the step of a client. cluster.NoErrand tells of its error whether the other node has run anything.
 	StepErrand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
+	// AskNode sends a request about its clients to another node, and AskNodes to all that answer. Both are in RESP.
+	AskNode(node string, request []byte) ([]byte, error)
+	AskNodes(request []byte) []cluster.Answer
 	// Quiet reports that no write is under way through this node.
 	Quiet() bool
 }

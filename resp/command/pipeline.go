@@ -146,35 +146,6 @@ func (p *pipeline) gather() {
 	}
 }
 
-// paused reports whether the next command has to wait for the end of a CLIENT PAUSE. CLIENT itself does not, nor BACKUP, which is why there is one.
-func (p *pipeline) paused() bool {
-	mode := p.h.Clients.Paused()
-	if mode == resp.NotPaused {
-		return false
-	}
-	spec := p.h.rows(p.s).Find(p.batch[p.next])
-	switch {
-	case spec == nil:
-		return mode == resp.PauseAll
-	case spec.Parent != nil && (spec.Parent.Name == "client" || spec.Parent.Name == "backup"):
-		return false
-	default:
-		return mode == resp.PauseAll || spec.Flags&WriteFlag != 0
-	}
-}
-
-// waitPause goes on when the pause is over. A client that hangs up in the meantime is not served any more.
-func (p *pipeline) waitPause() {
-	if over := p.h.Clients.PauseEnded(); over != nil {
-		select {
-		case <-over:
-		case <-p.s.Context().Done():
-			p.s.Close = true
-		}
-	}
-	p.goOn()
-}
-
 // take gathers one command.
 func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	spec := p.h.rows(p.s).Find(args)

@@ -34,6 +34,16 @@ func clientTrackingNow(r *Request) bool {
 	if !ok {
 		return true
 	}
+	if mode.Redirect != 0 && r.Handler.Clients.Client(mode.Redirect) == nil {
+		return false // other nodes have to be asked
+	}
+	return setTracking(r, mode, prefixes)
+}
+
+const errNoRedirect = "ERR The client ID you want redirect to does not exist"
+
+// setTracking turns tracking on or off. It reports false, without a reply, until other nodes report their changes.
+func setTracking(r *Request, mode tracking.Mode, prefixes []string) bool {
 	on, ok := onOff(r, 2)
 	switch {
 	case !ok:
@@ -63,7 +73,7 @@ func clientTrackingNow(r *Request) bool {
 
 // clientTracking waits until changes at other nodes are heard of.
 func clientTracking(r *Request) {
-	if r.rest == nil && clientTrackingNow(r) {
+	if r.rest == nil && setRedirectedTracking(r) {
 		return
 	}
 	settled := make(chan struct{})
@@ -71,6 +81,22 @@ func clientTracking(r *Request) {
 		<-settled
 	}
 	r.OK()
+}
+
+// setRedirectedTracking is clientTrackingNow for a request that may wait.
+func setRedirectedTracking(r *Request) bool {
+	mode, prefixes, ok := trackingOptions(r)
+	if !ok {
+		return true
+	}
+	if mode.Redirect != 0 && r.Handler.Clients.Client(mode.Redirect) == nil {
+		mode.RedirectNode = r.findClient(mode.Redirect)
+		if mode.RedirectNode == "" {
+			r.Fail(errNoRedirect)
+			return true
+		}
+	}
+	return setTracking(r, mode, prefixes)
 }
 
 // trackingOptions reads the options. When they are wrong the error is the reply.
@@ -88,8 +114,8 @@ func trackingOptions(r *Request) (m tracking.Mode, prefixes []string, ok bool) {
 			if !ok {
 				return m, nil, false
 			}
-			if id <= 0 || r.Handler.Clients.Client(uint64(id)) == nil {
-				r.Fail("ERR The client ID you want redirect to does not exist")
+			if id <= 0 {
+				r.Fail(errNoRedirect)
 				return m, nil, false
 			}
 			m.Redirect = uint64(id)

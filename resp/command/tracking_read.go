@@ -17,6 +17,8 @@ type caches struct {
 	own   authors
 	// replicas says that some want to know what changes, too.
 	replicas bool
+
+	relays relays // has a lock of its own
 }
 
 // beginTracking has a client told of changes.

@@ -13,6 +13,7 @@ type push struct {
 	to *tracking.Client
 	// redirect is the client that is told in its place, 0 for none.
 	redirect uint64
+	node     string // of that client; empty for this one
 	message  *forgetting
 }
 
@@ -28,7 +29,7 @@ func (p *pushes) add(to []*tracking.Client, keys ...string) {
 	}
 	message := &forgetting{keys: keys}
 	for _, c := range to {
-		*p = append(*p, push{c, c.Redirect, message})
+		*p = append(*p, push{c, c.Redirect, c.RedirectNode, message})
 	}
 }
 
@@ -60,7 +61,14 @@ func (f *forgetting) bytes(version uint8) []byte {
 	return w.Buf
 }
 
-// push sends messages. Of clients that speak RESP2 only subscribers can be told, in place of others.
+// redirectTo sends the message to a client in place of another. One that speaks RESP2 has to be a subscriber.
+func (f *forgetting) redirectTo(s *resp.Session) {
+	if version := s.Version(); version == 3 || s.Listens() {
+		s.Push(f.bytes(version))
+	}
+}
+
+// push sends messages. A client that speaks RESP2 cannot be sent its own.
 func (h *Handler) push(out pushes) {
 	if len(out) == 0 {
 		return
@@ -68,21 +76,34 @@ func (h *Handler) push(out pushes) {
 	h.Clients.BeginPushes()
 	defer h.Clients.EndPushes()
 	for _, p := range out {
-		s := p.to.To.(*resp.Session)
-		if p.redirect != 0 {
-			if s = h.Clients.Client(p.redirect); s == nil {
-				h.brokenRedirect(p.to, p.redirect)
-				continue
-			}
-		}
-		if version := s.Version(); version == 3 || p.redirect != 0 && s.Listens() {
-			s.Push(p.message.bytes(version))
+		switch own := p.to.To.(*resp.Session); {
+		case p.redirect != 0:
+			h.redirect(p)
+		case own.Version() == 3:
+			own.Push(p.message.bytes(3))
 		}
 	}
 }
 
-// brokenRedirect tells a client that nobody is told in its place any more.
-func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) {
+// redirect sends a message to the client that is told in place of another.
+func (h *Handler) redirect(p push) {
+	if p.node != "" {
+		queued := h.relay(p)
+		if !queued {
+			h.relayFailed(p)
+		}
+		return
+	}
+	if s := h.Clients.Client(p.redirect); s != nil {
+		p.message.redirectTo(s)
+		return
+	}
+	h.brokenRedirect(p.to, p.redirect)
+}
+
+// brokenRedirect tells a client that nobody is told in its place any more. It reports false when the client has ended
+// that redirection.
+func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 	t := &h.Caches
 	t.mu.Lock()
 	has := t.table.Has(c) && c.Redirect == redirect
@@ -92,7 +113,7 @@ func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) {
 	t.mu.Unlock()
 	s := c.To.(*resp.Session)
 	if !has {
-		return
+		return false
 	}
 	s.Update(func() { s.Tracking.Broken = s.Tracking.On })
 	if s.Version() == 3 {
@@ -102,6 +123,7 @@ func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) {
 		w.Int(int64(redirect))
 		s.Push(w.Buf)
 	}
+	return true
 }
 
 // Changed tells clients of keys that have changed.

@@ -140,7 +140,7 @@ func TestMutedRepliesAreDropped(t *testing.T) {
 
 func TestPauseHoldsCommandsBack(t *testing.T) {
 	for _, c := range []struct{ mode, held, free string }{
-		{"write", "t.set a 1", "t.get a"}, {"write", "flushall", "ping"}, {"all", "ping", "client id"},
+		{"write", "t.set a 1", "t.get a"}, {"write", "flushall", "ping"}, {"all", "ping", "nope"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNode(t)

@@ -12,6 +12,8 @@ type Mode struct {
 	NoLoop bool
 	// Redirect is the client that is told in its place; 0 for none.
 	Redirect uint64
+	// RedirectNode is the node of that client; empty for this one.
+	RedirectNode string
 }
 
 // Client is a client that is told of changes. All but To belongs to the Table from Begin to End.

@@ -1,0 +1,58 @@
+package command
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/kindredkv/kindred/resp"
+)
+
+// CLIENT LIST [filter ...] → a line for each client, oldest first
+func clientList(r *Request) {
+	var filter resp.Filter
+	if !r.clientFilters(&filter) {
+		return
+	}
+	r.Session.Ran(&r.spec.fullName)
+	var lines []string
+	for _, s := range r.Handler.Clients.Clients(filter) {
+		lines = append(lines, s.Info()+"\n")
+	}
+	for _, answer := range r.askOthers(r.Args) {
+		text, _, _ := BulkOf(answer.Reply)
+		lines = slices.AppendSeq(lines, strings.Lines(string(text)))
+	}
+	slices.SortFunc(lines, compareIDs)
+	r.Reply.Verbatim("txt", strings.Join(lines, ""))
+}
+
+// compareIDs orders lines that begin with "id=NUMBER ".
+func compareIDs(a, b string) int {
+	return cmp.Or(cmp.Compare(strings.IndexByte(a, ' '), strings.IndexByte(b, ' ')), strings.Compare(a, b))
+}
+
+// CLIENT KILL ip:port → OK, and CLIENT KILL filter ... → how many connections were closed
+func clientKill(r *Request) {
+	if len(r.Args) == 3 {
+		killAddress(r)
+		return
+	}
+	filter := resp.Filter{Skip: r.Session}
+	if r.clientFilters(&filter) {
+		r.Reply.Int(int64(r.sumOthers(r.Args) + r.Handler.Clients.Kill(filter, r.Session)))
+	}
+}
+
+func killAddress(r *Request) {
+	address := r.Args[2]
+	killed := r.Handler.Clients.Kill(resp.Filter{Addr: string(address), None: len(address) == 0}, r.Session)
+	if killed == 0 {
+		killed = r.sumOthers([][]byte{r.Args[0], r.Args[1], []byte("addr"), address})
+	}
+	if killed == 0 {
+		r.Fail("ERR No such client")
+		return
+	}
+	r.OK()
+}

@@ -1,0 +1,80 @@
+package command
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/resp"
+)
+
+// On port, CLIENT LIST, KILL, PAUSE, UNPAUSE and UNBLOCK cover the clients of all nodes. The node that gets the command
+// checks the user's rights, runs it, and forwards it. The others run it as if it had come to their cluster-port, where
+// it covers one node. They use no connection for it, so it is not subject to maxclients or to a pause.
+
+var errNodeRequest = errors.New("malformed request about clients")
+
+// askOthers has the other nodes run a command, unless the request is about this node alone.
+func (r *Request) askOthers(args [][]byte) []cluster.Answer {
+	if r.OnClusterPort() {
+		return nil
+	}
+	var w resp.Writer
+	w.Array(len(args))
+	for _, arg := range args {
+		w.Bulk(arg)
+	}
+	return r.Handler.Cluster.AskNodes(w.Buf)
+}
+
+// sumOthers has the other nodes run a command, and adds up their integer replies.
+func (r *Request) sumOthers(args [][]byte) (sum int) {
+	for _, answer := range r.askOthers(args) {
+		n, _, _ := Header(answer.Reply) // 0 for an error
+		sum += n
+	}
+	return sum
+}
+
+// ServeNode runs the commands that another node has sent by cluster.Node.AskNode, and returns their replies.
+func (h *Handler) ServeNode(request []byte) ([]byte, error) {
+	s := &resp.Session{Persona: resp.Cluster, RemoteAddr: PeerAddress, Out: resp.Writer{Proto: 2}}
+	for len(request) > 0 {
+		args, rest, ok := cutCommand(request)
+		if !ok {
+			return nil, errNodeRequest
+		}
+		request = rest
+		r := &Request{Ctx: context.Background(), Handler: h, Session: s, Args: args, Reply: &s.Out}
+		r.spec = h.table.Find(args)
+		switch {
+		case string(args[0]) == relayed && len(args) >= 2:
+			deliverRelayed(r)
+		case r.spec != nil && r.spec.administersClients() && r.spec.arityOK(len(args)):
+			r.runHere()
+		default:
+			return nil, errNodeRequest
+		}
+	}
+	return s.Out.Buf, nil
+}
+
+func (s *Spec) administersClients() bool {
+	return s.Parent != nil && s.Parent.Name == "client" && s.Flags&Admin != 0
+}
+
+// cutCommand decodes the first of some arrays of bulk strings.
+func cutCommand(b []byte) (args [][]byte, rest []byte, ok bool) {
+	count, rest, ok := Header(b)
+	if !ok || b[0] != '*' || count < 1 {
+		return nil, nil, false
+	}
+	for range count {
+		size, body, ok := Header(rest)
+		if !ok || rest[0] != '$' || size < 0 || size > len(body)-2 {
+			return nil, nil, false
+		}
+		args, rest = append(args, body[:size]), body[size+2:]
+	}
+	return args, rest, true
+}
