@@ -96,6 +96,15 @@ func (w *Writer) Double(f float64) {
 	w.Bulk(AppendDouble(text[:0], f))
 }
 
+// Decimal appends a number that is already formatted, as a double. RESP2: a bulk string.
+func (w *Writer) Decimal(text []byte) {
+	if w.Proto == 3 {
+		w.Buf = append(append(append(w.Buf, ','), text...), '\r', '\n')
+		return
+	}
+	w.Bulk(text)
+}
+
 // Bool appends a truth value. RESP2: the integer 1 or 0.
 func (w *Writer) Bool(b bool) {
 	switch {

@@ -144,13 +144,19 @@ func AddFloat(o *object.Object, delta *big.Float) (Addition, []byte, error) {
 	return t.addFloat(delta)
 }
 
-func (t *tally) addFloat(delta *big.Float) (Addition, []byte, error) {
-	before, finite := t.decimal()
+// float is the number that is shown, and the exact sum in units that it stands for. It may be an infinity.
+func (t *tally) float() (x *big.Float, exact amount, ok bool) {
+	exact, finite := t.decimal()
 	text := t.base
 	if finite && len(t.increments) > 0 || text == nil {
-		text = formatUnits(before)
+		text = formatUnits(exact)
 	}
-	x, ok := ParseFloat(text)
+	x, ok = ParseFloat(text)
+	return x, exact, ok
+}
+
+func (t *tally) addFloat(delta *big.Float) (Addition, []byte, error) {
+	x, before, ok := t.float()
 	if !ok {
 		return Addition{}, nil, ErrNotFloat
 	}

@@ -89,7 +89,7 @@ func writeSpec(w *resp.Writer, s *Spec) {
 	writeFlags(w, uint32(s.Flags), flagNames[:], "")
 	w.Int(int64(s.FirstKey))
 	w.Int(int64(s.LastKey))
-	w.Int(int64(s.Step))
+	w.Int(int64(min(s.FirstKey, 1) * s.Step)) // 0 without a first key
 	writeFlags(w, uint32(s.Category), CategoryNames[:], "@")
 	w.Set(len(s.Tips))
 	for _, tip := range s.Tips {
@@ -152,7 +152,7 @@ func writeKeySpecs(w *resp.Writer, s *Spec) {
 		case stored:
 			writeKeySpec(w, "range", "lastkey", 0, "keystep", 1, "limit", 0)
 		case numbered:
-			writeKeySpec(w, "keynum", "keynumidx", 0, "firstkey", 1, "keystep", 1)
+			writeKeySpec(w, "keynum", "keynumidx", 0, "firstkey", 1, "keystep", max(1, s.Step))
 		case s.Keyword != "":
 			writeKeySpec(w, "range", "lastkey", -1, "keystep", 1, "limit", 2)
 		default:

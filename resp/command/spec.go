@@ -41,7 +41,7 @@ type Spec struct {
 	// Element is the position of a member or field that a command on one key looks up, 0 for none. A negative one counts from the end.
 	Element int
 	// NumKeys is the position of the number of keys, for commands that give it before the keys. FirstKey is 0 then, or a key that
-	// stands before the number; with Run it is 0.
+	// stands before the number; with Run it is 0. Step is the distance between the keys, if it is not 1.
 	NumKeys int
 	// Keyword is the word, in lower case, behind which the keys stand in the first half of the arguments; FirstKey is 0 then.
 	Keyword string
@@ -168,7 +168,7 @@ func (s *Spec) Keys(args [][]byte) (first, last, step int) {
 	switch {
 	case s.NumKeys > 0:
 		first, last = s.numbered(args)
-		return first, last, 1
+		return first, last, max(1, s.Step)
 	case s.Keyword != "":
 		first, last = s.behindKeyword(args)
 		return first, last, 1
@@ -194,10 +194,11 @@ func (s *Spec) numbered(args [][]byte) (first, last int) {
 		return 0, 0
 	}
 	n, ok := ParseInt(args[s.NumKeys])
-	if !ok || n < 1 || n > int64(len(args)-1-s.NumKeys) {
+	step := max(1, s.Step)
+	if !ok || n < 1 || n > int64((len(args)-1-s.NumKeys)/step) {
 		return 0, 0
 	}
-	return s.NumKeys + 1, s.NumKeys + int(n)
+	return s.NumKeys + 1, s.NumKeys + 1 + (int(n)-1)*step
 }
 
 // behindKeyword are the first and the last of the keys that stand behind a word, before as many other arguments.

@@ -24,7 +24,8 @@ func hashExpireSpecs() []command.Spec {
 	const linear = "O(N) where N is the number of fields named"
 	expire := func(name, summary string, unit timeUnit) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -6, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Complexity: linear,
+			Name: name, Arity: -6, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Complexity: linear,
 			Since: "7.4.0", ModeOf: hExpireMode, Run: hExpireIn(unit), Summary: summary,
 		}
 	}
@@ -84,19 +85,11 @@ func namedFields(c *command.Call, i int) (fields [][]byte, ok bool) {
 
 // fieldDeadline reads the time of HEXPIRE and the like as a Unix millisecond. Without ok the error is the reply.
 func fieldDeadline(c *command.Call, unit timeUnit) (at int64, ok bool) {
-	n, ok := c.Int(2)
-	if !ok {
-		return 0, false
+	at, failure := parseFieldDeadline(c.Spec().FullName(), c.Args[2], unit, c.Access.Now())
+	if failure != "" {
+		c.Fail(failure)
 	}
-	if n < 0 {
-		c.Fail("ERR invalid expire time, must be >= 0")
-		return 0, false
-	}
-	if at, ok = deadline(c, n, unit); !ok || at > maxFieldDeadline {
-		failExpireTime(c)
-		return 0, false
-	}
-	return at, true
+	return at, failure == ""
 }
 
 // hExpireIn is HEXPIRE, HPEXPIRE, HEXPIREAT or HPEXPIREAT key time [NX | XX | GT | LT] FIELDS numfields field [field ...].

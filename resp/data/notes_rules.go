@@ -13,7 +13,10 @@ func WithEvents(specs []command.Spec) []command.Spec {
 	rules := eventRules()
 	for i := range specs {
 		s := &specs[i]
-		s.Notes, s.NotesOf = rules[s.Name], slowRules[s.Name]
+		s.NotesOf = slowRules[s.Name]
+		if s.Notes == nil { // a row may name its own rule
+			s.Notes = rules[s.Name]
+		}
 		for j := range s.Subcommands {
 			s.Subcommands[j].Notes = rules[s.Name+"|"+s.Subcommands[j].Name]
 		}

@@ -120,7 +120,9 @@ func StringSpecs() []command.Spec {
 			Summary: "Sets both string value and expiration time in milliseconds of a key. The key is created if it doesn't exist.",
 		},
 		{
-			Name: "set", Usage: "<key> <value> [NX|XX] [GET] [EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXAT <unix-time-milliseconds>|KEEPTTL] [CONTEXT <token>]",
+			Name: "set",
+			Usage: "<key> <value> [NX|XX|" + comparisonUsage + "] [GET] [" + expiryUsage + "|KEEPTTL] " +
+				"[CONTEXT <token>]",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "1.0.0", ModeOf: setMode, Run: set,
 			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags}, KeyFlagsOf: setKeyFlags,
 			Summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
@@ -152,6 +154,7 @@ func StringSpecs() []command.Spec {
 			Run: getRange, Summary: "Returns a substring from a string value.", Deprecated: "`GETRANGE`", DeprecatedSince: "2.0.0",
 		},
 	}
+	specs = append(specs, conditionalStringSpecs()...)
 	for i := range specs {
 		specs[i] = specs[i].Completed(command.CatString, "string", "")
 	}

@@ -15,6 +15,8 @@ type setOptions struct {
 	unit                          timeUnit
 	expire                        []byte // the time that unit belongs to
 	token                         []byte // nil without one
+	compare                       comparison
+	operand                       []byte // of compare
 }
 
 // The commands that parseSet reads the options of.
@@ -37,10 +39,13 @@ func parseSet(args [][]byte, i int, getEx bool) (o setOptions, ok bool) {
 			o.persist = true
 		case getEx:
 			return o, false
-		case command.EqualFold(arg, "nx") && !o.xx:
+		case command.EqualFold(arg, "nx") && !o.xx && o.compare == noComparison:
 			o.nx = true
-		case command.EqualFold(arg, "xx") && !o.nx:
+		case command.EqualFold(arg, "xx") && !o.nx && o.compare == noComparison:
 			o.xx = true
+		case more && o.admits(comparisonOf(arg)):
+			i++
+			o.compare, o.operand = comparisonOf(arg), args[i]
 		case command.EqualFold(arg, "get"):
 			o.get = true
 		case command.EqualFold(arg, "keepttl") && o.unit == noUnit:
@@ -55,21 +60,30 @@ func parseSet(args [][]byte, i int, getEx bool) (o setOptions, ok bool) {
 	return o, true
 }
 
+// admits reports whether a comparison may follow the options so far: there is one condition, which may be repeated.
+func (o *setOptions) admits(k comparison) bool {
+	return k != noComparison && !o.nx && !o.xx && (o.compare == noComparison || o.compare == k)
+}
+
 // setMode: SET is blind unless an option asks for what is there. Run twice, NX would refuse what it has set itself, and
 // GET would answer with it.
 func setMode(args [][]byte) cluster.Mode {
 	if len(args) == 3 {
 		return sets
 	}
-	o, ok := parseSet(args, 3, forSet)
-	mode := cluster.Write
-	if ok && (o.nx || o.xx || o.get || o.keepTTL) {
-		mode |= cluster.Read
+	o, _ := parseSet(args, 3, forSet)
+	return o.mode()
+}
+
+func (o *setOptions) mode() cluster.Mode {
+	switch {
+	case o.nx || o.get || o.compare != noComparison:
+		return changes
+	case o.xx || o.keepTTL:
+		return repeatable
+	default:
+		return sets
 	}
-	if !o.nx && !o.get {
-		mode |= cluster.Idempotent
-	}
-	return mode
 }
 
 // setKeyFlags: SET overwrites what is there, and with GET returns it first.
@@ -77,10 +91,14 @@ func setKeyFlags(args [][]byte) command.KeyFlags {
 	if slices.ContainsFunc(args[3:], func(arg []byte) bool { return command.EqualFold(arg, "get") }) {
 		return command.KeyRW | command.KeyAccess | command.KeyUpdate
 	}
+	if slices.ContainsFunc(args[3:], func(arg []byte) bool { return comparisonOf(arg) != noComparison }) {
+		return command.KeyRW | command.KeyUpdate
+	}
 	return command.KeyOW | command.KeyUpdate
 }
 
-// SET key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT seconds | PXAT milliseconds | KEEPTTL] [CONTEXT token]
+// SET key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET]
+// [EX seconds | PX milliseconds | EXAT seconds | PXAT milliseconds | KEEPTTL] [CONTEXT token]
 //
 // With CONTEXT the value supersedes what the token covers and nothing else; without, all that the coordinator holds. NX and XX go by
 // what GET shows, whether the token covers it or not: with NX a value that came after the token is not given a sibling, but left alone.
@@ -95,11 +113,9 @@ func set(c *command.Call) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
-	at := object.NoDeadline
-	if options.unit != noUnit {
-		if at, ok = setDeadline(c, options.expire, options.unit); !ok {
-			return
-		}
+	at, ok := optionalDeadline(c, options.expire, options.unit)
+	if !ok {
+		return
 	}
 	key := c.Key(1)
 	var seen *kind.Seen
@@ -118,29 +134,44 @@ func set(c *command.Call) {
 	}
 }
 
-// checkSet does what NX, XX and GET ask for before the value is set. It reports whether it is to be set, and whether
-// the reply has been written.
+// optionalDeadline is setDeadline for an option that may be absent.
+func optionalDeadline(c *command.Call, arg []byte, unit timeUnit) (at int64, ok bool) {
+	if unit == noUnit {
+		return object.NoDeadline, true
+	}
+	return setDeadline(c, arg, unit)
+}
+
+// checkSet does what a condition and GET ask for before the value is set. It reports whether it is to be set, and
+// whether the reply has been written.
 func checkSet(c *command.Call, key object.Key, options setOptions) (proceed, answered bool) {
 	var o *object.Object
+	ok := true
 	switch {
 	case options.get:
-		var ok bool
-		if o, ok = readString(c, key); !ok {
-			return false, true
-		}
-		valueOrNull(c, o)
+		o, ok = readString(c, key)
+	case options.compare != noComparison:
+		o, ok = changeString(c, key)
 	case options.nx || options.xx:
 		o = c.Access.Object(key)
 	default:
 		return true, false
 	}
-	if options.nx && o != nil || options.xx && o == nil {
-		if !options.get {
-			c.Reply.Null()
-		}
+	if !ok {
 		return false, true
 	}
-	return true, options.get
+	met, ok := options.compare.holds(c, o, options.operand)
+	if !ok {
+		return false, true
+	}
+	met = met && !(options.nx && o != nil || options.xx && o == nil)
+	switch {
+	case options.get:
+		valueOrNull(c, o)
+	case !met:
+		c.Reply.Null()
+	}
+	return met, options.get || !met
 }
 
 // writeString sets a value with a deadline, or with that of the key. With seen it supersedes just that.
