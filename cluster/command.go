@@ -26,6 +26,7 @@ const (
 	Untouched  = coordinator.Untouched
 	Paged      = coordinator.Paged
 	AtOnce     = coordinator.AtOnce
+	Replay     = coordinator.Replay
 )
 
 // PageBytes is about how much of a long reply is in memory at a time.

@@ -50,6 +50,8 @@ type Session struct {
 	Quorum quorum.Choice
 	// NoEvict and NoTouch are the client's wishes by CLIENT NO-EVICT and NO-TOUCH; written inside Update.
 	NoEvict, NoTouch bool
+	// Replay says that the commands are those of a replicated stream, for which nothing has expired.
+	Replay bool
 	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.
 	Capa string
 	// Replica says that the client is a server that replicates this one; written inside Update.

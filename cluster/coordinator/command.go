@@ -30,6 +30,9 @@ const (
 	Paged
 	// AtOnce marks a read of several keys or cells, between which no write may come. It runs in the slot's applier.
 	AtOnce
+	// Replay marks a command of a replicated stream, for which nothing has expired. Nodes below
+	// transport.VersionClusterAdmin ignore it.
+	Replay
 )
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.

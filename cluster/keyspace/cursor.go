@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/place"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/glob"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -51,6 +52,10 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 	if err != nil {
 		return nil, 0, err
 	}
+	for reader := range readers {
+		id := reader.id
+		r.Expired = r.Expired && (id == k.peers.Self || k.peers.Speaks(string(id), transport.VersionClusterAdmin))
+	}
 	answers, err := k.each(ctx, readers, peers.KindScan, appendScan(nil, r, from))
 	if err != nil {
 		return nil, 0, err
@@ -69,6 +74,12 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 		end = whole // the next step begins there, and gives the keys from there on
 	}
 	keys, doubts := compare(found, end, readers, r.DB)
+	if r.Expired {
+		for _, key := range doubts {
+			keys = append(keys, key.Name)
+		}
+		return keys, end, nil
+	}
 	more, err := doubts.settle(ctx, k, choice)
 	return append(keys, more...), end, err
 }
@@ -100,6 +111,9 @@ func compare(found []foundKey, end uint64, readers parts, db uint8) (keys []stri
 }
 
 func appendScan(b []byte, r ScanRequest, from uint64) []byte {
+	if r.Expired {
+		r.Kind = withExpired
+	}
 	b = append(b, r.DB, byte(r.Kind))
 	b = binary.BigEndian.AppendUint64(b, from)
 	b = binary.BigEndian.AppendUint32(b, uint32(min(max(1, r.Count), maxScanCount)))
@@ -107,6 +121,9 @@ func appendScan(b []byte, r ScanRequest, from uint64) []byte {
 }
 
 const (
+	// withExpired stands in the place of a type in a request for ScanRequest.Expired.
+	withExpired object.Kind = 0xff
+
 	scanHeader = 2 + 8 + 4
 	// maxScanCount bounds what one step holds in memory.
 	maxScanCount = 1 << 20
@@ -126,6 +143,9 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	budget := int(binary.BigEndian.Uint32(b[10:]))
 	match := string(b[scanHeader:])
 	now := k.now().UnixMilli()
+	if kind == withExpired {
+		kind, now = object.None, 0
+	}
 
 	out := binary.BigEndian.AppendUint64(nil, place.End)
 	last := uint64(place.End)

@@ -31,6 +31,8 @@ type ScanRequest struct {
 	Scope Scope
 	// Slot is the slot of scope OneSlot.
 	Slot object.Slot
+	// Expired asks for keys of any type, also those that have expired or that only some replicas have.
+	Expired bool
 	// Quorum is completed by the node's own.
 	Quorum quorum.Choice
 }
