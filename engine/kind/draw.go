@@ -29,7 +29,7 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 	case n == 0 || total == 0:
 		return func(func(Element) bool) {}
 	case !again && n >= total:
-		return Elements(o, kind, 0)
+		return All(o, kind)
 	}
 	if n == 1 {
 		if el, ok := drawOne(o, kind); ok {

@@ -1,10 +1,8 @@
 package kind
 
 import (
-	"cmp"
 	"encoding/binary"
 	"iter"
-	"slices"
 	"unsafe"
 
 	"github.com/zeebo/xxh3"
@@ -80,21 +78,6 @@ func elementOf(c *object.Cell) (el Element, ok bool) {
 // PlaceName is below the names of the elements of a type from a place on.
 func PlaceName(kind object.Kind, from Place) object.CellName {
 	return object.CellName(binary.BigEndian.AppendUint32([]byte{byte(kind)}, uint32(from)))
-}
-
-// All yields all elements of a collection. A small one comes in the order in which its elements were last written, a sorted set
-// in its own, as clients of Redis see small collections; a large one in the order of places.
-func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
-	if o.Outline != nil {
-		return Elements(o, kind, 0)
-	}
-	all := slices.Collect(Elements(o, kind, 0))
-	if kind == object.ZSet {
-		slices.SortFunc(all, func(a, b Element) int { return cmp.Compare(a.spot(), b.spot()) })
-		return slices.Values(all)
-	}
-	slices.SortStableFunc(all, func(a, b Element) int { return a.cell.Versions[0].Dot.Compare(b.cell.Versions[0].Dot) })
-	return slices.Values(all)
 }
 
 // has reports whether the collection has the element.

@@ -112,6 +112,9 @@ func fieldPayload(value []byte) []byte {
 func SetField(e *object.Edit, field, value []byte) bool {
 	name := elementName(object.Hash, field)
 	c := e.Cell(name)
+	if c == nil {
+		noteInserted(e, object.Hash, field)
+	}
 	settleField(e, c, field)
 	dropFieldDeadline(e, field)
 	e.Put(name, fieldPayload(value))
@@ -127,6 +130,7 @@ func RemoveField(e *object.Edit, field []byte) bool {
 	}
 	settleField(e, c, field)
 	dropFieldDeadline(e, field)
+	noteRemoved(e, object.Hash, field)
 	e.Remove(name)
 	return true
 }
@@ -195,6 +199,8 @@ func (a Addition) MakeInField(e *object.Edit, field []byte) {
 				i, _ = readIncrement(i.name, v.Dot.Time, v.Payload[1:])
 			}
 		}
+	} else {
+		noteInserted(e, object.Hash, field)
 	}
 	i.total = i.total.plus(a.delta)
 	payload := i.payload(append(make([]byte, 0, 1+16), a.counts))
@@ -204,6 +210,7 @@ func (a Addition) MakeInField(e *object.Edit, field []byte) {
 // copyField puts what an element is into a field of another hash, with its deadline.
 func copyField(e *object.Edit, o *object.Object, el *Element, later func()) {
 	field := []byte(el.Name)
+	noteInserted(e, object.Hash, field)
 	if name := elementName(object.Hash, field); el.Conflicted(o) {
 		putSiblings(e, name, FieldValues(o, field), fieldPayload, later)
 	} else {

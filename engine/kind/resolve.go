@@ -19,6 +19,8 @@ func SetFieldSeen(e *object.Edit, field, value []byte, seen Seen) {
 	if c != nil {
 		going := &object.Cell{Name: name, Versions: slices.DeleteFunc(slices.Clone(c.Versions), func(v causal.Version) bool { return stays(&v) })}
 		settleField(e, going, field)
+	} else {
+		noteInserted(e, object.Hash, field)
 	}
 	if d := e.Cell(deadlineName(field)); d != nil && seen.Context.Covers(d.Newest().Dot) {
 		dropFieldDeadline(e, field)

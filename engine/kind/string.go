@@ -129,13 +129,11 @@ func copyKind(e *object.Edit, o *object.Object, k object.Kind, later func()) {
 	case object.String:
 		putSiblings(e, object.ValueCell, Values(o), bytes.Clone, later)
 	case object.Hash:
-		for el := range Elements(o, k, 0) {
+		for el := range All(o, k) {
 			copyField(e, o, &el, later)
 		}
 	case object.Set:
-		for el := range Elements(o, k, 0) {
-			AddMember(e, []byte(el.Name))
-		}
+		copyMembers(e, o)
 	case object.ZSet:
 		for el := range Elements(o, k, 0) {
 			SetScore(e, []byte(el.Name), el.Score())

@@ -65,6 +65,19 @@ func (e *Edit) Dot() causal.Dot { return e.dot }
 // BaseContext is what the replica had seen of the key before this change.
 func (e *Edit) BaseContext() causal.Context { return e.base.Context }
 
+// BaseCount is the number of cells of a type that the edit started from, 0 after Clear.
+func (e *Edit) BaseCount(kind Kind) int64 {
+	if e.cleared {
+		return 0
+	}
+	return e.base.Count(kind)
+}
+
+// MayHave reports false if the key has no cell of a type. It may report true after the edit has removed the last.
+func (e *Edit) MayHave(kind Kind) bool {
+	return e.BaseCount(kind) > 0 || slices.ContainsFunc(e.changed, func(c Cell) bool { return c.Name.Kind() == kind })
+}
+
 // Later gives what follows a dot of the same actor at a later time, minted for it. What was put before stays as it is, and can be a
 // sibling of what follows.
 func (e *Edit) Later(t causal.Time) { e.dot.Time = t }

@@ -93,9 +93,6 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 			return
 		}
 	}
-	if o != nil && o.Outline == nil {
-		s.limit = math.MaxInt
-	}
 	if s.named {
 		values = 1
 	}
@@ -105,8 +102,13 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 			return
 		}
 		elements := kind.Elements(o, k, kind.Place(cursor))
+		if o.Outline == nil {
+			s.limit = math.MaxInt
+		}
 		if cursor == 0 {
-			elements = kind.All(o, k)
+			if all, ok := kind.Compact(o, k); ok {
+				elements, s.limit = slices.Values(all), math.MaxInt
+			}
 		}
 		for el := range elements {
 			if s.limit--; s.limit < 0 && uint64(el.Place) != next {

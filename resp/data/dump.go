@@ -206,6 +206,7 @@ func restoreValue(c *command.Call, key object.Key, v *rdb.Value, at int64) {
 	case rdb.List:
 		kind.Push(e, kind.Right, v.Elements...)
 	case rdb.Set:
+		kind.KeepMemberOrder(e, v.Elements)
 		for _, member := range v.Elements {
 			kind.AddMember(e, member)
 		}

@@ -88,15 +88,6 @@ func stringEncoding(value []byte) string {
 	}
 }
 
-// Redis's defaults of the directives set- and zset-max-listpack-entries, hash-max-listpack-entries, those of all three that end
-// in -value, and set-max-intset-entries.
-const (
-	MaxListpack      = 128
-	maxHashListpack  = 512
-	MaxListpackValue = 64
-	maxIntset        = 512
-)
-
 // collectionEncoding looks at no more elements than a compact encoding may have.
 func collectionEncoding(o *object.Object) string {
 	shown := o.Kind()
@@ -104,21 +95,22 @@ func collectionEncoding(o *object.Object) string {
 		return "stream"
 	}
 	n := o.Count(shown)
-	table, most := "hashtable", int64(MaxListpack)
+	table, most := "hashtable", int64(kind.MaxListpack)
 	switch shown {
 	case object.ZSet:
 		table = "skiplist"
 	case object.Hash:
-		most = maxHashListpack
+		most = kind.MaxHashListpack
 	}
-	if n > max(most, maxIntset) {
+	if n > max(most, kind.MaxIntset) {
 		return table
 	}
 	integers, short := shown == object.Set, n <= most
 	for el := range kind.Elements(o, shown, 0) {
 		_, isInt := command.ParseInt([]byte(el.Name))
 		integers = integers && isInt
-		short = short && len(el.Name) <= MaxListpackValue && (shown != object.Hash || len(el.Value(o)) <= MaxListpackValue)
+		short = short && len(el.Name) <= kind.MaxListpackValue &&
+			(shown != object.Hash || len(el.Value(o)) <= kind.MaxListpackValue)
 	}
 	switch {
 	case integers:

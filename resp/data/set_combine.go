@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -24,7 +25,25 @@ type members interface {
 // combination yields the members of a combination of sets, each once.
 type combination func(sets []members, yield func(member string) bool)
 
+// union yields a small union of integers sorted. Intersections and differences have the order of one of their sets.
 func union(sets []members, yield func(string) bool) {
+	var integers []string
+	small := true
+	unsortedUnion(sets, func(member string) bool {
+		_, small = command.ParseInt([]byte(member))
+		small = small && len(integers) < kind.MaxIntset
+		integers = append(integers, strings.Clone(member))
+		return small
+	})
+	if !small {
+		unsortedUnion(sets, yield)
+		return
+	}
+	slices.SortFunc(integers, kind.CompareIntegers)
+	slices.Values(integers)(yield)
+}
+
+func unsortedUnion(sets []members, yield func(string) bool) {
 	for i, s := range sets {
 		stopped := false
 		s.each(func(member string) bool {
@@ -40,7 +59,7 @@ func union(sets []members, yield func(string) bool) {
 
 func intersection(sets []members, yield func(string) bool) {
 	sets = slices.Clone(sets)
-	slices.SortFunc(sets, func(a, b members) int { return int(min(max(a.size()-b.size(), -1), 1)) })
+	slices.SortStableFunc(sets, func(a, b members) int { return int(min(max(a.size()-b.size(), -1), 1)) })
 	sets[0].each(func(member string) bool {
 		lacks := func(o members) bool { return !o.has(member) }
 		return slices.ContainsFunc(sets[1:], lacks) || yield(member)
@@ -70,7 +89,7 @@ func (s heldSet) each(visit func(string) bool) {
 	if s.Object == nil {
 		return
 	}
-	for el := range kind.Elements(s.Object, object.Set, 0) {
+	for el := range kind.All(s.Object, object.Set) {
 		if !visit(el.Name) {
 			return
 		}

@@ -196,7 +196,7 @@ func exportElements(c *command.Call) {
 	switch of {
 	case object.Set:
 		n, found = gather(c, func(add func()) {
-			for el := range kind.Elements(o, of, 0) {
+			for el := range kind.All(o, of) {
 				c.Reply.BulkString(el.Name)
 				add()
 			}

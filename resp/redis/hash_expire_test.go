@@ -86,8 +86,8 @@ func TestDueFieldsAreRemoved(t *testing.T) {
 		n.expect(t, s, "hset h a 1 b 2", "2", "hexpire h 1 fields 1 a", "[1]", "hexpire h 3 fields 1 b", "[1]", "kindred.expire h", "0")
 		pass(2 * time.Second)
 		n.expect(t, s, "kindred.expire h", "0")
-		if cells := n.object(t, "h").NumCells(); cells != 3 { // b, its deadline, its mark
-			t.Errorf("%d cells are left, want 3", cells)
+		if cells := n.object(t, "h").NumCells(); cells != 4 { // b, its deadline, its mark, the insertion order
+			t.Errorf("%d cells are left, want 4", cells)
 		}
 		pass(2 * time.Second)
 		n.expect(t, s, "kindred.expire h", "1")

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/engine/kind"
 )
 
 // overStores runs a test over a store that keeps collections with their objects, and over another that keeps them in rows.
@@ -68,12 +68,12 @@ func TestSortedSetGoesWithItsLastMember(t *testing.T) {
 func TestEncodingOfSortedSets(t *testing.T) {
 	n := newKeyspace(t)
 	many := "zadd many"
-	for i := range data.MaxListpack + 1 {
+	for i := range kind.MaxListpack + 1 {
 		many += fmt.Sprintf(" %d member:%d", i, i)
 	}
 	n.expect(t, n.session(),
 		"zadd few 1 a 2 b", "2", "object encoding few", "listpack",
-		"zadd long 1 "+strings.Repeat("x", data.MaxListpackValue+1), "1", "object encoding long", "skiplist",
+		"zadd long 1 "+strings.Repeat("x", kind.MaxListpackValue+1), "1", "object encoding long", "skiplist",
 		many, "129", "object encoding many", "skiplist",
 	)
 }

@@ -1,0 +1,138 @@
+package kind
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// All yields all elements of a collection: a small one in the order of Compact, a large one in that of places.
+func All(o *object.Object, kind object.Kind) iter.Seq[Element] {
+	if all, ok := Compact(o, kind); ok {
+		return slices.Values(all)
+	}
+	return Elements(o, kind, 0)
+}
+
+// Compact returns the elements of a small collection in the order in which Redis returns them: see insertion.go. It
+// reports false for a collection that is kept in rows and is beyond the limits of Redis's compact encodings.
+func Compact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
+	if o.Outline == nil {
+		all = slices.AppendSeq(make([]Element, 0, o.Count(kind)), Elements(o, kind, 0))
+	} else if all, ok = readCompact(o, kind); !ok {
+		return nil, false
+	}
+	switch {
+	case len(all) < 2:
+	case kind == object.ZSet:
+		slices.SortFunc(all, func(a, b Element) int { return cmp.Compare(a.spot(), b.spot()) })
+	case kind == object.Set && !slices.ContainsFunc(all, func(el Element) bool { return !isInteger([]byte(el.Name)) }):
+		sortIntegers(all)
+	default:
+		name, _ := orderCell(kind)
+		all = inInsertionOrder(all, kind, insertionList(o.Cell(name)))
+	}
+	return all, true
+}
+
+// readCompact copies the elements of a collection in rows. It stops at the first that rules out a compact encoding.
+func readCompact(o *object.Object, kind object.Kind) (all []Element, ok bool) {
+	n, limit := o.Count(kind), int64(MaxListpack)
+	if kind == object.Hash {
+		limit = MaxHashListpack
+	}
+	onlyIntegers := n > limit
+	if onlyIntegers && (kind != object.Set || n > MaxIntset) {
+		return nil, false
+	}
+	all = make([]Element, 0, n)
+	copies := elementCopies{cells: make([]object.Cell, 0, n), versions: make([]causal.Version, 0, n)}
+	for el := range Elements(o, kind, 0) {
+		if len(el.Name) > MaxListpackValue || onlyIntegers && !isInteger([]byte(el.Name)) {
+			return nil, false
+		}
+		if el = copies.add(el); kind == object.Hash && len(el.Value(o)) > MaxListpackValue {
+			return nil, false
+		}
+		all = append(all, el)
+	}
+	return all, true
+}
+
+// elementCopies holds copies of elements in few allocations.
+type elementCopies struct {
+	cells    []object.Cell
+	versions []causal.Version
+	bytes    []byte
+}
+
+func (c *elementCopies) add(el Element) Element {
+	first := len(c.versions)
+	for _, v := range el.cell.Versions {
+		c.versions = append(c.versions, causal.Version{Dot: v.Dot, Payload: copyInto(&c.bytes, v.Payload)})
+	}
+	name := text(copyInto(&c.bytes, el.cell.Name))
+	c.cells = append(c.cells, object.Cell{Name: object.CellName(name), Versions: c.versions[first:]})
+	return Element{el.Place, name[elementAt:], &c.cells[len(c.cells)-1]}
+}
+
+// copyInto copies b to the end of a block, or to a new block when that is full.
+func copyInto[B []byte | object.CellName](block *[]byte, b B) []byte {
+	const blockSize = 4 << 10
+	if cap(*block)-len(*block) < len(b) {
+		*block = make([]byte, 0, max(blockSize, len(b)))
+	}
+	*block = append(*block, b...)
+	return (*block)[len(*block)-len(b):]
+}
+
+// CompareIntegers orders the members of an integer set by value. It needs no parsing, since they are canonical.
+func CompareIntegers(a, b string) int {
+	switch {
+	case a[0] == '-' && b[0] == '-':
+		a, b = b, a
+	case a[0] == '-':
+		return -1
+	case b[0] == '-':
+		return 1
+	}
+	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+}
+
+func sortIntegers(all []Element) {
+	slices.SortFunc(all, func(a, b Element) int { return CompareIntegers(a.Name, b.Name) })
+}
+
+// inInsertionOrder arranges elements, which are in the order of places, by an insertion list. Of a place that is listed
+// twice the last counts. Unlisted elements come first: a set's integers by value, others by the time of their write.
+func inInsertionOrder(all []Element, kind object.Kind, list []byte) []Element {
+	out := make([]Element, len(all))
+	unlisted := len(all)
+	for at := len(list) - placeSize; at >= 0; at -= placeSize {
+		place := placeIn(list[at:])
+		i, _ := slices.BinarySearchFunc(all, place, func(el Element, p Place) int { return cmp.Compare(el.Place, p) })
+		for ; i < len(all) && all[i].Place == place && all[i].cell != nil; i++ {
+			unlisted--
+			out[unlisted], all[i].cell = all[i], nil
+		}
+	}
+	var integers, others []Element
+	for _, el := range all {
+		switch {
+		case el.cell == nil:
+		case kind == object.Set && isInteger([]byte(el.Name)):
+			integers = append(integers, el)
+		default:
+			others = append(others, el)
+		}
+	}
+	sortIntegers(integers)
+	slices.SortStableFunc(others, func(a, b Element) int {
+		return a.cell.Versions[0].Dot.Compare(b.cell.Versions[0].Dot)
+	})
+	copy(out[copy(out, integers):], others)
+	return out
+}
