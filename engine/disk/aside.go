@@ -18,10 +18,6 @@ import (
 // ErrBroken says that the files of a store are damaged: it does not open, or it found itself corrupt in its last run.
 var ErrBroken = errors.New("the store is broken")
 
-// A store that finds itself corrupt while it runs leaves a file of this name, with the reason: it could most often be
-// opened again, up to the next look at the same place.
-const condemnedFile = "broken"
-
 // asidePrefix begins the names of the directories with what was set aside.
 const asidePrefix = "set-aside-"
 
@@ -117,32 +113,4 @@ func (d *Disk) headless() error {
 		return fmt.Errorf("%w: the file marker.manifest.* is missing", ErrBroken)
 	}
 	return nil
-}
-
-// condemn leaves word for the next run that the store is corrupt.
-func (d *Disk) condemn(reason error) {
-	if d.InMemory() {
-		return
-	}
-	f := d.options.FS
-	file, err := f.Create(f.PathJoin(d.options.Dir, condemnedFile), vfs.WriteCategoryUnspecified)
-	if err == nil {
-		_, err = file.Write([]byte(reason.Error()))
-		err = errors.Join(err, file.Sync(), file.Close(), syncDir(f, d.options.Dir))
-	}
-	if err != nil {
-		d.options.Logger.Error("no word of the corruption could be left", "error", err)
-	}
-}
-
-// condemned is what an earlier run has left word of, as an ErrBroken.
-func (d *Disk) condemned() error {
-	f := d.options.FS
-	file, err := f.Open(f.PathJoin(d.options.Dir, condemnedFile))
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	reason, _ := io.ReadAll(io.LimitReader(file, 4096))
-	return fmt.Errorf("%w: found in its last run: %s", ErrBroken, reason)
 }

@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -112,7 +111,10 @@ func (d *Disk) open(begin func(*Disk) error) error {
 		if err := makeDirectory(d.options.FS, d.options.Dir); err != nil {
 			return err
 		}
-		if err := cmp.Or(d.condemned(), d.headless()); err != nil {
+		if mark := d.brokenMark(); mark.present && !mark.doubtful() {
+			return mark.err()
+		}
+		if err := d.headless(); err != nil {
 			return err
 		}
 	}
@@ -159,6 +161,12 @@ func (d *Disk) fill(begin func(*Disk) error) (err error) {
 		return err
 	}
 	d.replayed.Store(true)
+	if err = d.checkFormat(); err != nil {
+		return err
+	}
+	if err = d.recheck(); err != nil {
+		return err
+	}
 	clean, err := d.identify()
 	if err != nil {
 		return err

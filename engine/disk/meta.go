@@ -24,13 +24,6 @@ const (
 	metaFormat  = "format"  // of the rows; 0 in stores that have never been opened since there are several
 )
 
-// format is that of the rows which this version writes. In the first one no text was in blocks, and up to the second every object had the row of its own
-// deadline. Up to the third the tables had every row that Pebble's log had. All earlier ones are read.
-const format = 4
-
-// ErrLater says that a later version has written the store.
-var ErrLater = errors.New("the store was written by a later version")
-
 // startSpread is by how much a run's first time may be above the ceiling: less than a millisecond.
 const startSpread = 1 << 15
 
@@ -122,13 +115,6 @@ func (d *Disk) identify() (clean bool, err error) {
 		return false, err
 	}
 	recent, err := getMetaNumber(d.db, metaRecent)
-	if err != nil {
-		return false, err
-	}
-	written, err := getMetaNumber(d.db, metaFormat)
-	if err == nil && written > format {
-		err = fmt.Errorf("%w: its format is %d, and this one knows formats up to %d", ErrLater, written, format)
-	}
 	if err != nil {
 		return false, err
 	}

@@ -94,6 +94,7 @@ func openPebble(d *Disk) (*pebble.DB, error) {
 		o.FS, o.DisableWAL, dir = newMemory(), true, "/"
 	} else {
 		o.Experimental.SpanPolicyFunc = spanOf
+		lockOutFormat1(o)
 	}
 	d.logs = &logs{FS: d.guard(o.FS), kept: map[uint64]string{}, gone: d.InMemory()}
 	if o.FS = d.logs; !d.InMemory() {
