@@ -27,6 +27,9 @@ type Turn struct {
 	keys []object.Key
 	call func() // when the turn has come
 	left int    // lines in which others are first
+	// age is what a step that would wait behind this turn is compared with: the step's own id, or for commands that of
+	// the oldest step which they wait for. A batch of commands links the lines of all its keys.
+	age ID
 }
 
 // Table has the lines at one node. Its methods may be called from any goroutine.
@@ -47,13 +50,13 @@ func (t *Table) Take(id ID, keys []object.Key, patient bool, come func()) bool {
 	t.mu.Lock()
 	if !patient {
 		for _, key := range keys {
-			if slices.ContainsFunc(t.lines[key], func(other *Turn) bool { return other.id != ID{} && other.id.Before(id) }) {
+			if slices.ContainsFunc(t.lines[key], func(other *Turn) bool { return other.age.Before(id) }) {
 				t.mu.Unlock()
 				return false
 			}
 		}
 	}
-	turn := &Turn{id: id, keys: keys, call: come}
+	turn := &Turn{id: id, age: id, keys: keys, call: come}
 	if t.steps == nil {
 		t.steps = map[ID]*Turn{}
 	}
@@ -71,16 +74,18 @@ func (t *Table) Take(id ID, keys []object.Key, patient bool, come func()) bool {
 func (t *Table) Pass(keys iter.Seq[object.Key], pass func()) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	waits := false
+	var oldest *Turn
 	for key := range keys {
-		if waits = len(t.lines[key]) > 0; waits {
-			break
+		for _, other := range t.lines[key] {
+			if oldest == nil || other.age.Before(oldest.age) {
+				oldest = other
+			}
 		}
 	}
-	if !waits {
+	if oldest == nil {
 		return false
 	}
-	turn := &Turn{call: pass}
+	turn := &Turn{age: oldest.age, call: pass}
 	for key := range keys {
 		if !slices.Contains(turn.keys, key) {
 			turn.keys = append(turn.keys, key)

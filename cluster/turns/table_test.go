@@ -126,3 +126,23 @@ func leave(at *[3]Table, owner map[object.Key]int, i int, id ID) {
 		at[table].End(id)
 	}
 }
+
+// A batch of commands on two keys must not let a younger step wait for an older one. The older one may be waiting for
+// the younger one at another node, and both would stand until their timeout.
+func TestNoWaitForAnOlderStepBehindCommands(t *testing.T) {
+	for _, batches := range [][]string{{"ab"}, {"ax", "xb"}} {
+		var table Table
+		table.Take(ID{Began: 5, Node: "n"}, keysOf("a"), false, func() {})
+		for _, names := range batches {
+			if !table.Pass(slices.Values(keysOf(names)), func() {}) {
+				t.Fatalf("commands on %s do not wait", names)
+			}
+		}
+		if table.Take(ID{Began: 7, Node: "m"}, keysOf("b"), false, func() {}) {
+			t.Errorf("behind %v a younger step waits for an older one", batches)
+		}
+		if !table.Take(ID{Began: 3, Node: "m"}, keysOf("b"), false, func() {}) {
+			t.Errorf("behind %v the oldest step is refused", batches)
+		}
+	}
+}
