@@ -83,7 +83,7 @@ func (c *Coordinator) serveOvertaken(request *transport.Request) error {
 	for len(r.b) > 0 {
 		key := r.key()
 		if !r.failed && c.leftBehind(key) {
-			open = append(open, regret{key: key, replicas: c.Ring().Primaries(key.Slot()), until: c.Store.Begun()})
+			open = append(open, c.orphanOf(key))
 		}
 	}
 	if r.failed {

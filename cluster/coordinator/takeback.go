@@ -125,8 +125,15 @@ const retakeFor = 5
 
 // retake has this store hold what the other replicas hold of a key, when they have all that it has of others: no change of another node may be lost.
 func (c *Coordinator) retake(r *regret) error {
+	if r.until != 0 {
+		c.leftovers.deciding.Add(1)
+		defer c.leftovers.deciding.Add(-1)
+	}
 	end := time.Now().Add(retakeFor * c.Settings().Timeout)
 	for {
+		if r.until != 0 && c.replicated(r) {
+			return nil
+		}
 		theirs, err := c.others(r)
 		if err == nil {
 			t := &retaking{key: r.key, mark: r.mark, theirs: theirs, until: r.until, c: c}

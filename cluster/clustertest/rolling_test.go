@@ -1,0 +1,58 @@
+package clustertest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Three nodes are killed and restarted one after the other, a second apart. The two survivors have then both started a
+// moment ago. Their clients see no error and no long wait, and each increment counts once.
+func TestRollingRestartsInQuickSuccession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		c.slowLinks(2 * time.Millisecond)
+		var counts [6]atomic.Int64
+		for round := range 6 {
+			victim := round % 3
+			var over atomic.Bool
+			var clients sync.WaitGroup
+			for i := range 12 {
+				node, key := (victim+1+i%2)%3, fmt.Sprint("counter", i/2)
+				clients.Go(func() {
+					for !over.Load() {
+						began := time.Now() // of the fake clock
+						reply := c.do(node, []string{"incr", key})[0]
+						took := time.Since(began)
+						if !strings.HasPrefix(reply, "(integer)") || took > 250*time.Millisecond {
+							t.Errorf("round %d, %s: %q after %v", round, key, reply, took)
+							return
+						}
+						counts[i/2].Add(1)
+					}
+				})
+			}
+			time.Sleep(200 * time.Millisecond)
+			c.Crash(victim)
+			time.Sleep(300 * time.Millisecond)
+			c.Start(victim)
+			c.AwaitConnected()
+			time.Sleep(200 * time.Millisecond)
+			over.Store(true)
+			clients.Wait()
+		}
+		for i := range counts {
+			got := c.do(0, []string{"incrby", fmt.Sprint("counter", i), "0"})[0]
+			if want := fmt.Sprint("(integer) ", counts[i].Load()); got != want {
+				t.Errorf("counter%d is %s, want %s", i, got, want)
+			}
+		}
+	})
+}
