@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// forEachRelease runs a test with each released program that KINDRED_RELEASES lists. `make releases` builds them.
+func forEachRelease(t *testing.T, test func(t *testing.T, program string)) {
+	programs := filepath.SplitList(os.Getenv("KINDRED_RELEASES"))
+	if len(programs) == 0 {
+		t.Skip("KINDRED_RELEASES names no earlier programs") // they are built from the history, which a tarball lacks
+	}
+	for _, program := range programs {
+		t.Run(filepath.Base(program), func(t *testing.T) { test(t, program) })
+	}
+}
+
+// launchProgram starts a node of any version.
+func launchProgram(t *testing.T, program string, port int, dir string, flags ...string) *node {
+	t.Helper()
+	return launchIn(t, port, func(c *exec.Cmd) { c.Path = program }, append(basics(port, dir), flags...)...)
+}
+
+// checkedLoad writes through one node, and remembers what was acknowledged.
+type checkedLoad struct {
+	name   string
+	rounds atomic.Int64 // all before this one are acknowledged
+}
+
+// run writes until stop is set. Every command must succeed.
+func (l *checkedLoad) run(t *testing.T, n *node, stop *atomic.Bool) {
+	ctx := context.Background()
+	c := redis.NewClient(&redis.Options{Addr: n.address(0), MaxRetries: -1, ReadTimeout: patience, Protocol: 2})
+	defer c.Close()
+	for !stop.Load() {
+		round := l.rounds.Load()
+		_, err := c.Pipelined(ctx, func(p redis.Pipeliner) error {
+			p.Set(ctx, fmt.Sprint(l.name, "-", round), round, 0)
+			p.SAdd(ctx, l.name+"-set", round)
+			p.HSet(ctx, fmt.Sprint(l.name, "-hash-", round%8), round, round)
+			return nil
+		})
+		if err != nil {
+			t.Errorf("round %d through port %d: %v", round, n.port, err)
+			return
+		}
+		l.rounds.Add(1)
+	}
+}
+
+// verify reads all that was acknowledged.
+func (l *checkedLoad) verify(c *client) {
+	rounds := int(l.rounds.Load())
+	c.want(strconv.Itoa(rounds), "SCARD", l.name+"-set")
+	for round := range rounds {
+		value := strconv.Itoa(round)
+		c.want(value, "GET", l.name+"-"+value)
+		c.want(value, "HGET", fmt.Sprint(l.name, "-hash-", round%8), value)
+	}
+}
+
+// A cluster of a released version is upgraded node by node while clients of the other nodes write.
+func TestRollingUpgrade(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		var nodes [3]*node
+		var dirs [3]string
+		var join [3][]string
+		for i := range nodes {
+			dirs[i] = t.TempDir()
+			if i > 0 {
+				join[i] = joining(nodes[0])
+			}
+			nodes[i] = launchProgram(t, release, freePort(t), dirs[i], join[i]...)
+			nodes[i].ready()
+			awaitMembers(t, nodes[:i+1]...)
+		}
+		loads := [...]*checkedLoad{{name: "a"}, {name: "b"}}
+		progress := func() {
+			for _, l := range loads {
+				goal := l.rounds.Load() + 50
+				await(t, "the clients go on", func() bool { return t.Failed() || l.rounds.Load() >= goal })
+			}
+		}
+		for i := range nodes {
+			var stop atomic.Bool
+			var clients sync.WaitGroup
+			t.Cleanup(func() { stop.Store(true); clients.Wait() })
+			for j, l := range loads {
+				through := nodes[(i+1+j)%3]
+				clients.Go(func() { l.run(t, through, &stop) })
+			}
+			progress()
+			nodes[i].stop()
+			progress()
+			nodes[i] = launchProgram(t, binary, nodes[i].port, dirs[i], join[i]...)
+			nodes[i].ready()
+			awaitMembers(t, nodes[:]...)
+			nodes[i].ask(0, "health", "-w")
+			progress()
+			stop.Store(true)
+			clients.Wait()
+			for _, l := range loads {
+				l.verify(nodes[i].client())
+			}
+		}
+	})
+}
+
+// A released program refuses the directory of this one, even as a member that could be filled again, and harms nothing.
+func TestEarlierProgramsRefuseTheStore(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		dir := t.TempDir()
+		n := serve(t, dir)
+		n.client().want("OK", "SET", "only in the log", "v")
+		n.kill()
+		old := launchProgram(t, release, n.port, dir, "--join", fmt.Sprint("127.0.0.1:", freePort(t)))
+		if old.wait() == 0 {
+			t.Errorf("the earlier program ran:\n%s", old.log)
+		}
+		serve(t, dir).client().want("v", "GET", "only in the log")
+	})
+}
