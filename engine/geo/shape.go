@@ -2,7 +2,7 @@ package geo
 
 import "math"
 
-// Shape is what is searched: a circle, or a box whose sides run east and north.
+// Shape is what is searched: a circle, a box whose sides run east and north, or a Polygon.
 type Shape struct {
 	Center Position
 	// Radius is that of a circle, in the unit.
@@ -12,10 +12,15 @@ type Shape struct {
 	Width, Height float64
 	// Unit is how many meters the unit has.
 	Unit float64
+
+	polygon polygon // nil for a circle or a box
 }
 
 // Distance is how far a position is from the center, in meters; false when it is outside the shape.
 func (s *Shape) Distance(p Position) (float64, bool) {
+	if s.polygon != nil {
+		return s.Center.Distance(p), s.polygon.contains(p)
+	}
 	if !s.Box {
 		d := s.Center.Distance(p)
 		return d, d <= s.Radius*s.Unit
@@ -31,6 +36,9 @@ func (s *Shape) Distance(p Position) (float64, bool) {
 
 // bounds is the rectangle around the shape.
 func (s *Shape) bounds() area {
+	if s.polygon != nil {
+		return s.polygon.bounds()
+	}
 	height, width := s.Unit*s.Radius, s.Unit*s.Radius
 	if s.Box {
 		height, width = s.Unit*(s.Height/2), s.Unit*(s.Width/2)
@@ -49,6 +57,9 @@ func (s *Shape) bounds() area {
 
 // reach is the distance of the farthest point from the center, in meters.
 func (s *Shape) reach() float64 {
+	if s.polygon != nil {
+		return s.polygon.reach(s.Center)
+	}
 	if !s.Box {
 		return s.Radius * s.Unit
 	}

@@ -87,7 +87,11 @@ const (
 	BitAnd BitOperation = iota
 	BitOr
 	BitXor
-	BitNot // of one bitmap
+	BitNot   // of one bitmap
+	BitDiff  // set in the first bitmap and in none of the others
+	BitDiff1 // set in one of the others and not in the first
+	BitAndOr // set in the first and in one of the others
+	BitOne   // set in exactly one bitmap
 )
 
 // CombineBits is the result of an operation, as long as the longest of the bitmaps.
@@ -96,18 +100,56 @@ func CombineBits(how BitOperation, bitmaps [][]byte) []byte {
 	for _, b := range bitmaps {
 		size = max(size, len(b))
 	}
+	first, others := bitmaps[0], bitmaps[1:]
+	switch how {
+	case BitNot:
+		return invert(fold(BitOr, size, bitmaps))
+	case BitDiff:
+		return intersect(invert(fold(BitOr, size, others)), first)
+	case BitDiff1:
+		return intersect(fold(BitOr, size, others), invert(fold(BitOr, size, bitmaps[:1])))
+	case BitAndOr:
+		return intersect(fold(BitOr, size, others), first)
+	case BitOne:
+		return exactlyOne(size, bitmaps)
+	default:
+		return fold(how, size, bitmaps)
+	}
+}
+
+// fold applies BitAnd, BitOr or BitXor to bitmaps, and returns a new one of a size that none of them exceeds.
+func fold(how BitOperation, size int, bitmaps [][]byte) []byte {
 	out := make([]byte, size)
 	copy(out, bitmaps[0])
-	if how == BitNot {
-		for i := range out {
-			out[i] = ^out[i]
-		}
-		return out
-	}
 	for _, b := range bitmaps[1:] {
 		combine(how, out, b)
 	}
 	return out
+}
+
+// invert flips the bits of out and returns it.
+func invert(out []byte) []byte {
+	for i := range out {
+		out[i] = ^out[i]
+	}
+	return out
+}
+
+// intersect clears the bits of out that b does not have, and returns it.
+func intersect(out, b []byte) []byte {
+	combine(BitAnd, out, b)
+	return out
+}
+
+func exactlyOne(size int, bitmaps [][]byte) []byte {
+	some, several := make([]byte, size), make([]byte, size)
+	for _, b := range bitmaps {
+		for i := range b {
+			several[i] |= some[i] & b[i]
+			some[i] |= b[i]
+		}
+	}
+	return intersect(some, invert(several))
 }
 
 // combine takes a bitmap that is not longer than out into it.

@@ -266,7 +266,10 @@ func parseFieldScan(c *command.Call, k object.Kind) (s fieldScan, ok bool) {
 		case c.Is(i, "novalues") && k != object.Hash:
 			c.Fail("ERR NOVALUES option can only be used in HSCAN")
 			return s, false
-		case c.Is(i, "novalues"):
+		case c.Is(i, "noscores") && k != object.ZSet:
+			c.Fail("ERR NOSCORES option can only be used in ZSCAN")
+			return s, false
+		case c.Is(i, "novalues"), c.Is(i, "noscores"):
 			s.named = true
 		default:
 			c.Fail(command.ErrSyntax)

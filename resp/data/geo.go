@@ -2,6 +2,12 @@ package data
 
 import "github.com/kindredkv/kindred/resp/command"
 
+// geoSearchUsage is the syntax of the area that GEOSEARCH searches, and of the order and number of results.
+const geoSearchUsage = "((FROMMEMBER <member>|FROMLONLAT (<longitude> <latitude>)) " +
+	"(BYRADIUS <radius> (M|KM|FT|MI)|BYBOX <width> <height> (M|KM|FT|MI))|" +
+	"BYPOLYGON <num-vertices> <longitude> <latitude> <longitude> <latitude> (<longitude> <latitude>) ...) " +
+	"[ASC|DESC] [COUNT <count> [ANY]]"
+
 // GeoSpecs are the commands on positions.
 func GeoSpecs() []command.Spec {
 	access := []command.KeyFlags{command.KeyRO | command.KeyAccess}
@@ -58,12 +64,14 @@ func GeoSpecs() []command.Spec {
 			"Returns members from a geospatial index that are within a distance from a coordinate.").Taking("<key> <longitude> <latitude> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT <count> [ANY]] [ASC|DESC]"),
 		reading("georadiusbymember_ro", -5, "3.2.10", "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments",
 			"Returns members from a geospatial index that are within a distance from a member.").Taking("<key> <member> <radius> (M|KM|FT|MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT <count> [ANY]] [ASC|DESC]"),
-		reading("geosearch", -7, "6.2.0", "", "Queries a geospatial index for members inside an area of a box or a circle.").Taking("<key> (FROMMEMBER <member>|FROMLONLAT (<longitude> <latitude>)) (BYRADIUS <radius> (M|KM|FT|MI)|BYBOX <width> <height> (M|KM|FT|MI)) [ASC|DESC] [COUNT <count> [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]"),
+		reading("geosearch", -7, "6.2.0", "",
+			"Queries a geospatial index for members inside a box, a circle or a polygon.").
+			Taking("<key> " + geoSearchUsage + " [WITHCOORD] [WITHDIST] [WITHHASH]"),
 		{
-			Name: "geosearchstore", Usage: "<destination> <source> (FROMMEMBER <member>|FROMLONLAT (<longitude> <latitude>)) (BYRADIUS <radius> (M|KM|FT|MI)|BYBOX <width> <height> (M|KM|FT|MI)) [ASC|DESC] [COUNT <count> [ANY]] [STOREDIST]",
+			Name: "geosearchstore", Usage: "<destination> <source> " + geoSearchUsage + " [STOREDIST]",
 			Arity: -8, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: 2, Step: 1, Since: "6.2.0", Complexity: search,
 			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess}, Mode: changes, Run: geoSearchStore,
-			Summary: "Queries a geospatial index for members inside an area of a box or a circle, stores the result.",
+			Summary: "Queries a geospatial index for members inside a box, a circle or a polygon, stores the result.",
 		},
 	}
 	for i := range specs {

@@ -40,7 +40,7 @@ type geoQuery struct {
 	stores                    bool // the result goes to a key
 	storesDistances           bool
 
-	fromMember, fromPlace, byRadius, byBox bool
+	fromMember, fromPlace, byRadius, byBox, byPolygon bool
 }
 
 // geoArgs reads the arguments of a search one after the other.
@@ -121,6 +121,12 @@ func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, fault string) {
 func (g *geoArgs) shapeOption(q *geoQuery, rest [][]byte) (used int, fault string) {
 	word, more := rest[0], len(rest)-1
 	switch {
+	case q.byPolygon: // it has its own center
+		return 0, command.ErrSyntax
+	case command.EqualFold(word, "bypolygon") && more >= 2 && !q.fromMember && !q.fromPlace && !q.byRadius && !q.byBox:
+		vertices, fault := parseVertices(rest[1:])
+		q.byPolygon, q.shape = true, geo.Polygon(vertices)
+		return 2 + 2*len(vertices), fault
 	case command.EqualFold(word, "frommember") && more >= 1 && !q.fromPlace:
 		if q.fromMember = true; g.o != nil {
 			q.shape.Center, fault = g.member(rest[1])
@@ -145,7 +151,7 @@ func (g *geoArgs) shapeOption(q *geoQuery, rest [][]byte) (used int, fault strin
 
 // check reports options that do not go together.
 func (g *geoArgs) check(q *geoQuery) string {
-	searches := g.form.options == 1
+	searches := g.form.options == 1 && !q.byPolygon
 	switch {
 	case q.stores && (q.distances || q.hashes || q.places):
 		with := "STORE option in GEORADIUS"
@@ -184,6 +190,24 @@ func parsePosition(longitude, latitude []byte) (p geo.Position, fault string) {
 		return p, "ERR invalid longitude,latitude pair " + pair
 	}
 	return p, ""
+}
+
+// parseVertices reads the number of vertices of a polygon and their positions, which more arguments may follow.
+func parseVertices(args [][]byte) (vertices []geo.Position, failure string) {
+	n, ok := command.ParseInt(args[0])
+	switch {
+	case !ok || n != int64(int32(n)):
+		return nil, "ERR invalid number of vertices"
+	case n < 3 || n > int64(len(args)-1)/2:
+		return nil, "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"
+	}
+	vertices = make([]geo.Position, n)
+	for i := range vertices {
+		if vertices[i], failure = parsePosition(args[1+2*i], args[2+2*i]); failure != "" {
+			return nil, failure
+		}
+	}
+	return vertices, ""
 }
 
 func parseRadius(radius, unit []byte) (n, meters float64, fault string) {

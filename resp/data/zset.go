@@ -28,14 +28,20 @@ func zsetMemberSpecs() []command.Spec {
 		inter = "O(N*K)+O(M*log(M)) where N is the size of the smallest of K sorted sets and M the number of elements in the result."
 		diff  = "O(L*K+M*log(M)) where L is the size of the first of K sorted sets and M the number of elements in the result."
 		pop   = "O(log(N)*M) where N is the number of elements in the sorted set, and M the number of elements popped."
+
+		weighted = "<numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX|COUNT)]"
 	)
 	specs := []command.Spec{
 		combine("zdiff", diff, "Returns the difference between multiple sorted sets.", mergeDiff).Taking("<numkeys> <key> ... [WITHSCORES]"),
-		combine("zinter", inter, "Returns the intersect of multiple sorted sets.", mergeInter).Taking("<numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX)] [WITHSCORES]"),
-		combine("zunion", union, "Returns the union of multiple sorted sets.", mergeUnion).Taking("<numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX)] [WITHSCORES]"),
+		combine("zinter", inter, "Returns the intersect of multiple sorted sets.", mergeInter).
+			Taking(weighted + " [WITHSCORES]"),
+		combine("zunion", union, "Returns the union of multiple sorted sets.", mergeUnion).
+			Taking(weighted + " [WITHSCORES]"),
 		store("zdiffstore", "6.2.0", diff, "Stores the difference of multiple sorted sets in a key.", mergeDiff).Taking("<destination> <numkeys> <key> ..."),
-		store("zinterstore", "2.0.0", inter, "Stores the intersect of multiple sorted sets in a key.", mergeInter).Taking("<destination> <numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX)]"),
-		store("zunionstore", "2.0.0", union, "Stores the union of multiple sorted sets in a key.", mergeUnion).Taking("<destination> <numkeys> <key> ... [WEIGHTS <weight> ...] [AGGREGATE (SUM|MIN|MAX)]"),
+		store("zinterstore", "2.0.0", inter, "Stores the intersect of multiple sorted sets in a key.", mergeInter).
+			Taking("<destination> " + weighted),
+		store("zunionstore", "2.0.0", union, "Stores the union of multiple sorted sets in a key.", mergeUnion).
+			Taking("<destination> " + weighted),
 		{
 			Name: "zadd", Usage: "<key> [NX|XX] [GT|LT] [CH] [INCR] (<score> <member>) ...", Element: -1,
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "1.2.0", ModeOf: zAddMode,
@@ -98,7 +104,7 @@ func zsetMemberSpecs() []command.Spec {
 			Summary:    "Removes one or more members from a sorted set. Deletes the sorted set if all members were removed.",
 		},
 		{
-			Name: "zscan", Usage: "<key> <cursor> [MATCH <pattern>] [COUNT <count>]",
+			Name: "zscan", Usage: "<key> <cursor> [MATCH <pattern>] [COUNT <count>] [NOSCORES]",
 			Arity: -3, Flags: command.ReadOnly, KeyFlags: access, Since: "2.8.0", Tips: []string{"nondeterministic_output"}, Mode: reads,
 			Run: zScan, Complexity: "O(1) for every call. O(N) for a complete iteration.",
 			Summary: "Iterates over members and scores of a sorted set.",

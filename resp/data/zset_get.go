@@ -106,7 +106,13 @@ func zRank(reverse bool) func(*command.Call) {
 
 // ZSCAN key cursor [MATCH pattern] [COUNT count]. A small sorted set is one step, in the order of its scores.
 func zScan(c *command.Call) {
-	scanOf(c, object.ZSet, 2, func(_ *object.Object, el *kind.Element, _ bool) { scannedScore(c, el.Name, el.Score()) })
+	scanOf(c, object.ZSet, 2, func(_ *object.Object, el *kind.Element, named bool) {
+		if named {
+			c.Reply.BulkString(el.Name)
+			return
+		}
+		scannedScore(c, el.Name, el.Score())
+	})
 }
 
 func scannedScore(c *command.Call, member string, score float64) {

@@ -105,6 +105,7 @@ type mergeQuery struct {
 	how       merger
 	weights   []float64 // nil: all 1
 	aggregate func(a, b float64) float64
+	counts    bool // AGGREGATE COUNT: every score is taken for 1
 	scores    bool
 	limit     int64 // of a count
 }
@@ -151,9 +152,9 @@ func parseMerge(args [][]byte, how merger, keys int, stores, counts bool) (q mer
 				q.weights = append(q.weights, weight)
 			}
 		case weighs && len(args) > 1 && command.EqualFold(args[0], "aggregate"):
-			used = 2
+			q.counts, used = command.EqualFold(args[1], "count"), 2
 			switch {
-			case command.EqualFold(args[1], "sum"):
+			case q.counts || command.EqualFold(args[1], "sum"):
 				q.aggregate = plus
 			case command.EqualFold(args[1], "min"):
 				q.aggregate = lesser
@@ -180,6 +181,18 @@ func parseMerge(args [][]byte, how merger, keys int, stores, counts bool) (q mer
 	return q, ""
 }
 
+// unitScores is a sorted set whose members all have the score 1.
+type unitScores struct{ scores }
+
+func (s unitScores) score(member string) (float64, bool) {
+	_, ok := s.scores.score(member)
+	return 1, ok
+}
+
+func (s unitScores) each(visit func(string, float64) bool) {
+	s.scores.each(func(member string, _ float64) bool { return visit(member, 1) })
+}
+
 // weighted is a sorted set with what its scores are multiplied by.
 type weighted struct {
 	scores
@@ -192,6 +205,9 @@ func (w *weighted) of(score float64) float64 { return orZero(w.weight * score) }
 func (q *mergeQuery) of(sets []scores) []scoredMember {
 	list := make([]weighted, len(sets))
 	for i, s := range sets {
+		if q.counts {
+			s = unitScores{s}
+		}
 		list[i] = weighted{s, 1}
 		if q.weights != nil {
 			list[i].weight = q.weights[i]

@@ -1,0 +1,53 @@
+package geo
+
+import "math"
+
+// Polygon returns the shape within some vertices, whose edges are straight in longitude and latitude. Its center, from
+// which distances are measured, is the mean of the vertices on the sphere, as in Valkey.
+func Polygon(vertices []Position) Shape {
+	var x, y, z float64
+	for _, v := range vertices {
+		longitude, latitude := radians(v.Longitude), radians(v.Latitude)
+		x += float64(math.Cos(latitude) * math.Cos(longitude))
+		y += float64(math.Cos(latitude) * math.Sin(longitude))
+		z += math.Sin(latitude)
+	}
+	center := Position{degrees(math.Atan2(y, x)), degrees(math.Atan2(z, math.Sqrt(float64(x*x)+float64(y*y))))}
+	return Shape{Center: center, Unit: 1, polygon: vertices}
+}
+
+// polygon is a list of vertices. The last is joined to the first.
+type polygon []Position
+
+// contains applies the even-odd rule: a position is inside if a ray from it to the east crosses an odd number of edges.
+func (g polygon) contains(p Position) bool {
+	inside := false
+	previous := g[len(g)-1]
+	for _, v := range g {
+		if (v.Latitude > p.Latitude) != (previous.Latitude > p.Latitude) {
+			offset := (previous.Longitude - v.Longitude) * (p.Latitude - v.Latitude) / (previous.Latitude - v.Latitude)
+			inside = inside != (p.Longitude < v.Longitude+offset)
+		}
+		previous = v
+	}
+	return inside
+}
+
+// bounds is the rectangle around the vertices.
+func (g polygon) bounds() area {
+	a := area{west: MaxLongitude, south: MaxLatitude, east: -MaxLongitude, north: -MaxLatitude}
+	for _, v := range g {
+		a.west, a.east = min(a.west, v.Longitude), max(a.east, v.Longitude)
+		a.south, a.north = min(a.south, v.Latitude), max(a.north, v.Latitude)
+	}
+	return a
+}
+
+// reach is the distance in meters from a position to the farthest corner of bounds.
+func (g polygon) reach(from Position) float64 {
+	a := g.bounds()
+	return max(
+		from.Distance(Position{a.west, a.north}), from.Distance(Position{a.east, a.north}),
+		from.Distance(Position{a.west, a.south}), from.Distance(Position{a.east, a.south}),
+	)
+}
