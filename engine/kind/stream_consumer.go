@@ -60,7 +60,7 @@ func RemoveConsumer(e *object.Edit, o *object.Object, group, name []byte) (pendi
 	e.Remove(consumerName(group, name))
 	var ids []StreamID
 	for id, p := range PendingEntries(o, group, StreamID{}) {
-		if p.Consumer == string(name) {
+		if p.OwnedBy(string(name)) {
 			ids = append(ids, id)
 		}
 	}

@@ -22,6 +22,13 @@ const (
 	ackCells      = 'a'
 	consumerCells = 'c'
 	pendingCells  = 'p'
+	releaseCells  = 'n' // see stream_release.go
+
+	// See stream_idempotence.go.
+	idempotenceCells = 'i'
+	messageCells     = 'm'
+	sequenceCells    = 's'
+	expiryCells      = 'x'
 )
 
 func streamAttribute(what byte, parts ...[]byte) []byte {
@@ -138,6 +145,7 @@ func SetGroup(e *object.Edit, name []byte, id StreamID, read int64) {
 func DestroyGroup(e *object.Edit, o *object.Object, name []byte) {
 	e.Remove(groupName(name))
 	e.Remove(acksName(name))
+	e.Remove(releasesName(name))
 	for _, what := range []byte{consumerCells, pendingCells} {
 		for _, c := range streamCells(o, withinGroup(what, name)) {
 			e.Remove(object.CellName([]byte(c.Name)))

@@ -72,6 +72,13 @@ func (b *blocked) timed() bool { return b.wanted.Timeout > 0 }
 //
 // In a step nobody waits: where the first attempt finds nothing the reply is null.
 func (r *Request) Await(kind object.Kind, keys [][]byte, timeout time.Duration, inOrder bool, try func() bool) {
+	r.AwaitOrPoll(kind, keys, timeout, 0, inOrder, try)
+}
+
+// AwaitOrPoll is Await that also calls try at an interval, unless that is 0, for what time alone makes available.
+func (r *Request) AwaitOrPoll(
+	kind object.Kind, keys [][]byte, timeout, poll time.Duration, inOrder bool, try func() bool,
+) {
 	if r.Step != nil {
 		if !try() {
 			r.Reply.NullArray()
@@ -89,23 +96,39 @@ func (r *Request) Await(kind object.Kind, keys [][]byte, timeout time.Duration, 
 	}
 	a.began = r.Handler.Now()
 	r.Handler.Cluster.Wait(&a.waiter)
+	var polls <-chan time.Time // nil until an attempt has failed
 	for {
 		select {
 		case result := <-a.tries:
-			r.Databases = r.Handler.Cluster.Databases()
-			if r.Session.Tracker != nil {
-				r.Handler.readsWithin(r.Session, r.spec, r.Args)
-			}
-			if a.first || !r.Handler.holdsBack(r.spec) {
-				result(try())
-			} else {
-				result(false)
+			result(a.attempt(try, a.first))
+		case <-polls:
+			if a.attempt(try, false) {
+				r.Handler.Cluster.Leave(&a.waiter)
 			}
 		case left := <-a.done:
-			a.finish(left)
+			a.finish(left && !a.replied)
 			return
 		}
+		if poll > 0 {
+			polls = time.After(poll)
+		}
 	}
+}
+
+// attempt calls try unless the client has its reply or is held back, and reports whether it has its reply.
+func (a *awaiting) attempt(try func() bool, first bool) bool {
+	if a.replied {
+		return true
+	}
+	r := a.r
+	r.Databases = r.Handler.Cluster.Databases()
+	if r.Session.Tracker != nil {
+		r.Handler.readsWithin(r.Session, r.spec, r.Args)
+	}
+	if first || !r.Handler.holdsBack(r.spec) {
+		a.replied = try()
+	}
+	return a.replied
 }
 
 // awaiting is a client that waits in Await, on its goroutine.
@@ -116,6 +139,7 @@ type awaiting struct {
 	timeout time.Duration
 	inOrder bool
 	first   bool // the present attempt is that before the waiting
+	replied bool // an attempt has made the reply
 	began   time.Time
 	tries   chan func(settled bool) // attempts to be made; at most one
 	done    chan bool

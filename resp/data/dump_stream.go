@@ -27,7 +27,47 @@ func dumpedStream(o *object.Object) *rdb.Stream {
 	for name, g := range kind.StreamGroups(o) {
 		s.Groups = append(s.Groups, dumpedGroup(o, name, g))
 	}
+	s.Idempotence = dumpedIdempotence(o)
 	return s
+}
+
+// dumpedIdempotence is nil for a stream that has never used it, which any Redis can load.
+func dumpedIdempotence(o *object.Object) *rdb.Idempotence {
+	m, used := kind.IdempotenceOf(o)
+	if !used {
+		return nil
+	}
+	out := &rdb.Idempotence{Duration: m.Duration, MaxSize: m.MaxSize, Added: m.Added, Duplicates: m.Duplicates}
+	for message := range m.Messages(o, 0) {
+		if n := len(out.Producers); n == 0 || !bytes.Equal(out.Producers[n-1].Name, message.Producer) {
+			out.Producers = append(out.Producers, rdb.Producer{Name: message.Producer})
+		}
+		p := &out.Producers[len(out.Producers)-1]
+		p.Messages = append(p.Messages, rdb.Message{IID: message.IID, ID: rdb.ID(message.ID)})
+	}
+	return out
+}
+
+// restoreIdempotence stores the state of a stream's producers, unless it is that of a stream that has never had any.
+func restoreIdempotence(e *object.Edit, from *rdb.Idempotence) {
+	if from == nil {
+		return
+	}
+	m, _ := kind.IdempotenceOf(nil)
+	unused := m
+	m.Duration, m.MaxSize, m.Added, m.Duplicates = from.Duration, from.MaxSize, from.Added, from.Duplicates
+	if m == unused && len(from.Producers) == 0 {
+		return
+	}
+	m.Restore(e, func(yield func(kind.Message) bool) {
+		for _, p := range from.Producers {
+			for _, message := range p.Messages {
+				if !yield(kind.Message{Producer: p.Name, IID: message.IID, ID: kind.StreamID(message.ID)}) {
+					return
+				}
+			}
+		}
+	})
 }
 
 func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
@@ -39,12 +79,19 @@ func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
 	}
 	for id, p := range kind.PendingEntries(o, out.Name, kind.StreamID{}) {
 		n, ok := at[p.Consumer]
-		if !ok {
+		switch {
+		case p.Released():
+			n = rdb.NoConsumer
+		case !ok:
 			n = len(out.Consumers)
 			at[p.Consumer] = n
 			out.Consumers = append(out.Consumers, rdb.Consumer{Name: []byte(p.Consumer), Seen: p.Delivered, Active: p.Delivered})
 		}
-		out.Pending = append(out.Pending, rdb.Pending{ID: rdb.ID(id), Delivered: p.Delivered, Deliveries: p.Deliveries, Consumer: n})
+		out.Pending = append(out.Pending,
+			rdb.Pending{ID: rdb.ID(id), Delivered: p.DeliveredAt(), Deliveries: p.Deliveries, Consumer: n})
+	}
+	for _, p := range kind.ReleasedEntries(o, out.Name) {
+		out.Nacked = append(out.Nacked, rdb.ID(p.ID))
 	}
 	return out
 }
@@ -64,12 +111,23 @@ func restoreStream(e *object.Edit, s *rdb.Stream) {
 		for _, c := range g.Consumers {
 			kind.PutConsumer(e, g.Name, c.Name, kind.Consumer{Seen: c.Seen, Active: c.Active})
 		}
-		for _, p := range g.Pending {
-			pending := kind.Pending{Delivered: p.Delivered, Deliveries: p.Deliveries}
-			if p.Consumer != rdb.NoConsumer {
-				pending.Consumer = string(g.Consumers[p.Consumer].Name)
-			}
-			kind.PutPending(e, g.Name, kind.StreamID(p.ID), pending)
+		restorePending(e, g)
+	}
+	restoreIdempotence(e, s.Idempotence)
+}
+
+func restorePending(e *object.Edit, g *rdb.Group) {
+	released := make(map[rdb.ID]uint64, len(g.Nacked)) // their deliveries
+	for _, p := range g.Pending {
+		if p.Consumer == rdb.NoConsumer {
+			released[p.ID] = p.Deliveries
+			continue
 		}
+		owner := string(g.Consumers[p.Consumer].Name)
+		pending := kind.Pending{Consumer: owner, Delivered: max(0, p.Delivered), Deliveries: p.Deliveries}
+		kind.PutPending(e, g.Name, kind.StreamID(p.ID), pending)
+	}
+	for _, id := range g.Nacked {
+		kind.Release(e, g.Name, kind.StreamID(id), released[id])
 	}
 }

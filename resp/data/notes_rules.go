@@ -38,7 +38,7 @@ func eventRules() map[string]func(*command.Notes) {
 		"zadd":       noteScores, "zincrby": noteScores, "zmpop": notePops(events.SortedSet, "zpopmin", "zpopmax", scoreSides),
 		"zrangestore": noteStored(events.SortedSet, "zrangestore"), "geosearchstore": noteStored(events.SortedSet, "geosearchstore"),
 		"kindred.geostore": noteStored(events.SortedSet, "georadiusstore"), "kindred.combine": noteCombined,
-		"xadd": noteEntry, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
+		"xadd": noteAddition, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
 		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes, "hpexpireat": noteFieldTimes,
 		"kindred.ranked": noteSteps, "kindred.items": noteSteps,
 		"kindred.expire": noteExpired,

@@ -12,7 +12,9 @@ func StreamSpecs() []command.Spec {
 			Summary:    "Acknowledges entries for a consumer group, which ends their being pending. Returns how many were.",
 		},
 		{
-			Name: "xadd", Usage: "<key> [NOMKSTREAM] [(MAXLEN|MINID) [=|~] <threshold> [LIMIT <count>]] (*|<id>) (<field> <value>) ...",
+			Name: "xadd",
+			Usage: "<key> [NOMKSTREAM] " + referencePolicyUsage + " [IDMPAUTO <pid>|IDMP (<pid> <iid>)] " +
+				"[(MAXLEN|MINID) [=|~] <threshold> [LIMIT <count>]] (*|<id>) (<field> <value>) ...",
 			Arity: -5, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
 			Tips: []string{"nondeterministic_output"}, Mode: changes, Run: xAdd,
 			Complexity: "O(1), and O(N) with the number of entries that are trimmed.",
@@ -65,7 +67,9 @@ func StreamSpecs() []command.Spec {
 			Summary: "Returns entries of one or more streams behind given IDs, and may wait for them.",
 		},
 		{
-			Name: "xreadgroup", Usage: "GROUP (<group> <consumer>) [COUNT <count>] [BLOCK <milliseconds>] [NOACK] STREAMS (<key> ... <id> ...)",
+			Name: "xreadgroup",
+			Usage: "GROUP (<group> <consumer>) [COUNT <count>] [BLOCK <milliseconds>] [CLAIM <min-idle-time>] " +
+				"[NOACK] STREAMS (<key> ... <id> ...)",
 			Arity: -7, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, Keyword: "streams",
 			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, MayWait: xReadGroup, Complexity: "O(N) with the number of entries returned.",
 			Summary: "Delivers entries of one or more streams to a consumer of a group, new ones or pending ones, and may wait for new ones.",
@@ -82,7 +86,8 @@ func StreamSpecs() []command.Spec {
 			Complexity: "O(1)", Summary: "Sets the last ID of a stream, and its counts.",
 		},
 		{
-			Name: "xtrim", Usage: "<key> ((MAXLEN|MINID) [=|~] <threshold> [LIMIT <count>])",
+			Name:  "xtrim",
+			Usage: "<key> ((MAXLEN|MINID) [=|~] <threshold> [LIMIT <count>] " + referencePolicyUsage + ")",
 			Arity: -4, Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Tips: []string{"nondeterministic_output"},
 			Mode: repeatable, Run: xTrim, Complexity: "O(N) with the number of entries removed.",
 			Summary: "Removes entries from the beginning of a stream. Returns how many.",

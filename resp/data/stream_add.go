@@ -14,6 +14,12 @@ type addition struct {
 	wholly    bool          // the millisecond too
 	ID        kind.StreamID // what is given of it
 	fields    [][]byte
+
+	producer, iid []byte // of an idempotent producer, else nil
+
+	policy             kind.ReferencePolicy
+	limit              int64
+	hasPolicy, limited bool
 }
 
 // maxApproximate bounds an approximate trim without a LIMIT, as in Redis: a hundred blocks.
@@ -21,60 +27,87 @@ const maxApproximate = 10_000
 
 // parseAdded reads the arguments. Without ok the error is the reply.
 func parseAdded(c *command.Call, adds bool) (a addition, ok bool) {
-	limit, limited, i, found := int64(0), false, 2, false
+	i, found := 2, false
 	for ; i < len(c.Args) && !found; i++ {
-		more := len(c.Args) - 1 - i
-		switch {
-		case adds && c.Is(i, "*"):
-			a.automatic, a.wholly, found = true, true, true
-		case more > 0 && (c.Is(i, "maxlen") || c.Is(i, "minid")):
-			if i, ok = trimming(c, &a, i, more); !ok {
-				return a, false
-			}
-		case more > 0 && c.Is(i, "limit"):
-			if limit, ok = c.Int(i + 1); !ok {
-				return a, false
-			}
-			if limit < 0 {
-				c.Fail("ERR The LIMIT argument must be >= 0.")
-				return a, false
-			}
-			limited = true
-			i++
-		case adds && c.Is(i, "nomkstream"):
-			a.noMake = true
-		case adds:
-			if a.ID, a.automatic, ok = newID(c.Args[i]); !ok {
-				c.Fail(errStreamID)
-				return a, false
-			}
-			found = true
-		default:
-			c.Fail(command.ErrSyntax)
+		if i, found, ok = a.parseOption(c, i, adds); !ok {
 			return a, false
 		}
 	}
 	a.fields = c.Args[i:]
-	switch {
-	case limit > 0 && a.trim == nil:
-		c.Fail("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
-	case !adds && a.trim == nil:
-		c.Fail("ERR syntax error, XTRIM must be called with a trimming strategy")
-	case limited && (a.trim == nil || !a.trim.Approximate):
-		c.Fail("ERR syntax error, LIMIT cannot be used without the special ~ option")
-	case adds && (len(a.fields) < 2 || len(a.fields)%2 == 1):
-		c.Fail(command.WrongArity(c.Spec()))
-	case adds && !a.automatic && a.ID == kind.StreamID{}:
-		c.Fail("ERR The ID specified in XADD must be greater than 0-0")
-	default:
-		if a.trim != nil && a.trim.Approximate {
-			if a.trim.Limit = limit; !limited {
-				a.trim.Limit = maxApproximate
-			}
-		}
-		return a, true
+	if failure := a.check(c, adds); failure != "" {
+		c.Fail(failure)
+		return a, false
 	}
-	return a, false
+	if a.trim != nil {
+		a.trim.Policy = a.policy
+	}
+	if a.trim != nil && a.trim.Approximate {
+		if a.trim.Limit = a.limit; !a.limited {
+			a.trim.Limit = maxApproximate
+		}
+	}
+	if a.producer != nil && a.iid == nil {
+		a.iid = contentIID(a.fields)
+	}
+	return a, true
+}
+
+// parseOption reads the option or the ID at argument i, and returns where its last argument is. Without ok the error is
+// the reply.
+func (a *addition) parseOption(c *command.Call, i int, adds bool) (last int, isID, ok bool) {
+	more := len(c.Args) - 1 - i
+	switch policy, isPolicy := referencePolicyOf(c.Args[i]); {
+	case adds && c.Is(i, "*"):
+		a.automatic, a.wholly = true, true
+		return i, true, true
+	case more > 0 && (c.Is(i, "maxlen") || c.Is(i, "minid")):
+		i, ok = trimming(c, a, i, more)
+		return i, false, ok
+	case more > 0 && c.Is(i, "limit"):
+		a.limited = true
+		if a.limit, ok = c.Int(i + 1); ok && a.limit < 0 {
+			c.Fail("ERR The LIMIT argument must be >= 0.")
+			ok = false
+		}
+		return i + 1, false, ok
+	case isPolicy && !a.hasPolicy:
+		a.policy, a.hasPolicy = policy, true
+		return i, false, true
+	case !adds:
+		c.Fail(command.ErrSyntax)
+		return i, false, false
+	case c.Is(i, "nomkstream"):
+		a.noMake = true
+		return i, false, true
+	case more > 0 && c.Is(i, "idmpauto"), more > 1 && c.Is(i, "idmp"):
+		i, ok = parseProducer(c, a, i)
+		return i, false, ok
+	}
+	if a.ID, a.automatic, ok = newID(c.Args[i]); !ok {
+		c.Fail(errStreamID)
+	} else if a.producer != nil && !replayed(c) { // a master replicates the ID that it has chosen
+		c.Fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
+		ok = false
+	}
+	return i, true, ok
+}
+
+// check reports arguments that do not go together. The error is empty when all is well.
+func (a *addition) check(c *command.Call, adds bool) (failure string) {
+	switch {
+	case a.limit > 0 && a.trim == nil:
+		return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
+	case !adds && a.trim == nil:
+		return "ERR syntax error, XTRIM must be called with a trimming strategy"
+	case a.limited && (a.trim == nil || !a.trim.Approximate):
+		return "ERR syntax error, LIMIT cannot be used without the special ~ option"
+	case adds && (len(a.fields) < 2 || len(a.fields)%2 == 1):
+		return command.WrongArity(c.Spec())
+	case adds && !a.automatic && a.ID == kind.StreamID{}:
+		return "ERR The ID specified in XADD must be greater than 0-0"
+	default:
+		return ""
+	}
 }
 
 // newID reads an ID whose sequence number may be left to the store by an asterisk.
@@ -109,7 +142,8 @@ func trimming(c *command.Call, a *addition, i, more int) (last int, ok bool) {
 	return i, ok
 }
 
-// XADD key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...]: the entry's ID. It is
+// XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO pid|IDMP pid iid] [MAXLEN|MINID [=|~] threshold [LIMIT count]]
+// *|id field value [field value ...]: the entry's ID. It is
 // above all IDs that the stream had at the R stores that were asked, and no other node makes the same automatic one.
 func xAdd(c *command.Call) {
 	a, ok := parseAdded(c, true)
@@ -123,6 +157,9 @@ func xAdd(c *command.Call) {
 		return
 	case o == nil && a.noMake:
 		c.Reply.Null()
+		return
+	}
+	if answerRepeat(c, o, &a) {
 		return
 	}
 	h := kind.HeadOf(o)
@@ -141,8 +178,11 @@ func xAdd(c *command.Call) {
 		id, _ = h.NextIDIn(id.MS, e.Dot(), home)
 	}
 	kind.AddEntry(e, id, a.fields, a.automatic, home)
+	if a.producer != nil {
+		remember(c, o, kind.Message{Producer: a.producer, IID: a.iid, ID: id})
+	}
 	if a.trim != nil {
-		kind.DropEntries(e, a.trim.Doomed(e.Object()))
+		a.trim.Drop(e, o, a.trim.Doomed(e.Object()))
 	}
 	c.Reply.BulkString(id.String())
 }
@@ -163,7 +203,7 @@ func (a *addition) fault(h *kind.StreamHead) string {
 	}
 }
 
-// XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count]: the number of entries that are gone.
+// XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]: the number of entries that are gone.
 func xTrim(c *command.Call) {
 	a, ok := parseAdded(c, false)
 	if !ok {
@@ -176,7 +216,7 @@ func xTrim(c *command.Call) {
 	}
 	doomed := a.trim.Doomed(o)
 	if len(doomed) > 0 {
-		kind.DropEntries(c.Access.Edit(key), doomed)
+		a.trim.Drop(c.Access.Edit(key), o, doomed)
 	}
 	c.Reply.Int(int64(len(doomed)))
 }

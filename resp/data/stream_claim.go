@@ -121,7 +121,7 @@ func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamI
 		return
 	case p == nil:
 		p = &kind.Pending{Deliveries: 1}
-	case claim.minIdle > 0 && c.Access.Now()-p.Delivered < claim.minIdle:
+	case claim.minIdle > 0 && !p.Released() && c.Access.Now()-p.Delivered < claim.minIdle:
 		return
 	}
 	p.Consumer, p.Delivered = claim.consumer, claim.at
@@ -129,7 +129,7 @@ func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamI
 	case claim.retries >= 0:
 		p.Deliveries = uint64(claim.retries)
 	case !claim.justID:
-		p.Deliveries++
+		p.CountDelivery()
 	}
 	kind.PutPending(c.Access.Edit(claim.key), claim.group, id, *p)
 	claim.given = true

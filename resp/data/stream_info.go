@@ -51,7 +51,7 @@ func xInfoStream(c *command.Call) {
 	limit := int64(defaultFull)
 	switch n := len(c.Args); {
 	case n == 3:
-		c.Reply.Map(10)
+		c.Reply.Map(10 + idempotenceFields(o))
 		streamHead(c, o)
 		infoInt(c, "groups", int64(kind.CountGroups(o)))
 		firstEntry(c, "first-entry", kind.StreamEntries(o, kind.StreamID{}, kind.MaxStreamID))
@@ -71,7 +71,7 @@ func xInfoStream(c *command.Call) {
 			limit = math.MaxInt64
 		}
 	}
-	c.Reply.Map(9)
+	c.Reply.Map(9 + idempotenceFields(o))
 	streamHead(c, o)
 	c.Reply.BulkString("entries")
 	writeEntries(c, kind.StreamEntries(o, kind.StreamID{}, kind.MaxStreamID), limit)
@@ -82,7 +82,7 @@ func xInfoStream(c *command.Call) {
 // entriesPerNode is how many entries Redis keeps in a node of its radix tree, of which there is none here.
 const entriesPerNode = 100
 
-// streamHead shows the seven facts that both forms of XINFO STREAM begin with.
+// streamHead shows the facts that both forms of XINFO STREAM begin with.
 func streamHead(c *command.Call, o *object.Object) {
 	h, length := kind.HeadOf(o), kind.StreamLength(o)
 	first, _ := kind.FirstEntry(o)
@@ -93,6 +93,7 @@ func streamHead(c *command.Call, o *object.Object) {
 	infoString(c, "max-deleted-entry-id", h.MaxDeleted.String())
 	infoInt(c, "entries-added", int64(h.Added()))
 	infoString(c, "recorded-first-entry-id", first.String())
+	idempotenceInfo(c, o)
 }
 
 // firstEntry shows the first of some entries, null when there is none.
@@ -180,10 +181,13 @@ func fullGroups(c *command.Call, o *object.Object, limit int64) {
 	n, found := gather(c, func(add func()) {
 		for name, g := range kind.StreamGroups(o) {
 			t := tallyPending(o, []byte(name), limit)
-			c.Reply.Map(7)
+			c.Reply.Map(7 + int(min(t.released, 1)))
 			infoString(c, "name", name)
 			groupPosition(c, o, g)
 			infoInt(c, "pel-count", t.total)
+			if t.released > 0 { // clients of Redis 7 refuse fields that they do not know
+				infoInt(c, "nacked-count", t.released)
+			}
 			c.Reply.BulkString("pending")
 			fullPending(c, o, []byte(name), limit)
 			c.Reply.BulkString("consumers")
@@ -202,7 +206,7 @@ func fullPending(c *command.Call, o *object.Object, group []byte, limit int64) {
 			c.Reply.Array(4)
 			c.Reply.BulkString(id.String())
 			c.Reply.BulkString(p.Consumer)
-			c.Reply.Int(p.Delivered)
+			c.Reply.Int(p.DeliveredAt())
 			c.Reply.Int(int64(p.Deliveries))
 			add()
 			if limit--; limit == 0 {

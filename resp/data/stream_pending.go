@@ -96,25 +96,25 @@ func xPending(c *command.Call) {
 // pendingTally is what is pending in a group, found out by one walk over it.
 type pendingTally struct {
 	total       int64
+	released    int64 // of them, those without an owner
 	first, last kind.StreamID
-	counts      map[string]int64          // by consumer
-	few         map[string][]pendingEntry // the first ones of each consumer, as many as were asked for
-}
-
-type pendingEntry struct {
-	ID kind.StreamID
-	*kind.Pending
+	counts      map[string]int64               // by consumer
+	few         map[string][]kind.PendingEntry // the first ones of each consumer, as many as were asked for
 }
 
 func tallyPending(o *object.Object, group []byte, few int64) *pendingTally {
-	t := &pendingTally{counts: map[string]int64{}, few: map[string][]pendingEntry{}}
+	t := &pendingTally{counts: map[string]int64{}, few: map[string][]kind.PendingEntry{}}
 	for id, p := range kind.PendingEntries(o, group, kind.StreamID{}) {
 		if t.total++; t.total == 1 {
 			t.first = id
 		}
 		t.last = id
+		if p.Released() {
+			t.released++
+			continue
+		}
 		if t.counts[p.Consumer]++; t.counts[p.Consumer] <= few {
-			t.few[p.Consumer] = append(t.few[p.Consumer], pendingEntry{id, p})
+			t.few[p.Consumer] = append(t.few[p.Consumer], kind.PendingEntry{ID: id, Pending: p})
 		}
 	}
 	return t
@@ -149,8 +149,11 @@ func pendingRange(c *command.Call, o *object.Object, start, end kind.StreamID, l
 				return
 			}
 			since := max(0, c.Access.Now()-p.Delivered)
-			if consumer != nil && p.Consumer != *consumer || since < idle {
+			if consumer != nil && !p.OwnedBy(*consumer) || since < idle && !p.Released() {
 				continue
+			}
+			if p.Released() {
+				since = -1
 			}
 			c.Reply.Array(4)
 			c.Reply.BulkString(id.String())

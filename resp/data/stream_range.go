@@ -72,14 +72,20 @@ func writeEntries(c *command.Call, entries iter.Seq[kind.StreamEntry], limit int
 }
 
 // writeEntry appends what a stream has under an ID, and calls add for each entry. More than one is rare, see kind.StreamEntry.
-func writeEntry(c *command.Call, entry *kind.StreamEntry, add func()) {
+func writeEntry(c *command.Call, entry *kind.StreamEntry, add func()) { writeEntryWith(c, entry, add) }
+
+// writeEntryWith is writeEntry with numbers behind the fields.
+func writeEntryWith(c *command.Call, entry *kind.StreamEntry, add func(), numbers ...int64) {
 	id := entry.ID.String()
 	for _, values := range entry.Values() {
-		c.Reply.Array(2)
+		c.Reply.Array(2 + len(numbers))
 		c.Reply.BulkString(id)
 		c.Reply.Array(len(values))
 		for _, v := range values {
 			c.Reply.Bulk(v)
+		}
+		for _, n := range numbers {
+			c.Reply.Int(n)
 		}
 		add()
 	}

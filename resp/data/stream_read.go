@@ -20,6 +20,8 @@ import (
 //	kindred.xread key id count                              the entries behind an ID
 //	kindred.xreadgroup key group consumer id|> count noack  what a group was not given yet, or what is pending
 //
+// With CLAIM, kindred.xreadclaim stands for kindred.xreadgroup, and has the minimum idle time as one more argument.
+//
 // They are one step unless the client waits: then each key is read at one time, and several keys are not.
 
 // streamRead are the arguments of XREAD or XREADGROUP.
@@ -28,6 +30,7 @@ type streamRead struct {
 	count           []byte
 	noAck           bool
 	block           int64 // milliseconds, -1 for not at all
+	minIdle         int64 // of CLAIM, in milliseconds; -1 without it
 	keys, from      [][]byte
 	// fault is an error of the argument for a key, which shows unless an earlier key has one. Those behind it are not looked at.
 	fault string
@@ -42,12 +45,18 @@ const (
 
 // parseStreamRead reads the arguments. Without ok the error is the reply.
 func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
-	s.block, s.count = -1, []byte("0")
+	s.block, s.minIdle, s.count = -1, -1, []byte("0")
 	for i := 1; i < len(r.Args); i++ {
 		more := len(r.Args) - 1 - i
 		switch {
 		case more > 0 && r.Is(i, "block"):
 			if i++; !blockTime(r, &s, i) {
+				return s, false
+			}
+		case more > 0 && r.Is(i, "claim"):
+			i++
+			if failure := s.parseClaim(r.Args[i], grouped); failure != "" {
+				r.Fail(failure)
 				return s, false
 			}
 		case more > 0 && r.Is(i, "count"):
@@ -79,6 +88,21 @@ func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 	}
 	r.Fail(command.ErrSyntax)
 	return s, false
+}
+
+// parseClaim reads the argument of CLAIM. The error is empty when all is well.
+func (s *streamRead) parseClaim(arg []byte, grouped bool) (failure string) {
+	switch n, ok := command.ParseInt(arg); {
+	case !grouped:
+		return "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."
+	case !ok:
+		return "ERR min-idle-time is not an integer or out of range"
+	case n < 0:
+		return "ERR min-idle-time must be a positive integer"
+	default:
+		s.minIdle = n
+		return ""
+	}
 }
 
 func blockTime(r *command.Request, s *streamRead, i int) (ok bool) {
@@ -138,7 +162,8 @@ func xRead(r *command.Request) {
 	}
 }
 
-// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]
+// XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK]
+// STREAMS key [key ...] id [id ...]
 func xReadGroup(r *command.Request) {
 	if s, ok := parseStreamRead(r, true); ok {
 		runStreams(r, &s)
@@ -163,7 +188,11 @@ func runStreams(r *command.Request, s *streamRead) {
 		return
 	}
 	waits := false
-	r.Await(object.Stream, s.keys, time.Duration(s.block)*time.Millisecond, s.group != nil, func() bool {
+	timeout, poll := time.Duration(s.block)*time.Millisecond, time.Duration(0)
+	if s.minIdle >= 0 {
+		poll = claimPollInterval(s.minIdle)
+	}
+	r.AwaitOrPoll(object.Stream, s.keys, timeout, poll, s.group != nil, func() bool {
 		mark := len(r.Reply.Buf)
 		replied := readStreams(r, s)
 		if replied && waits && s.passes(r.Reply.Buf[mark:]) {
@@ -252,6 +281,10 @@ func streamCommand(r *command.Request, s *streamRead, i int) *cluster.Command {
 			noAck = []byte("1")
 		}
 		args = [][]byte{[]byte("kindred.xreadgroup"), s.keys[i], s.group, s.consumer, s.from[i], s.count, noAck}
+		if s.minIdle >= 0 {
+			args[0] = []byte("kindred.xreadclaim")
+			args = append(args, strconv.AppendInt(nil, s.minIdle, 10))
+		}
 	}
 	c := r.Command(args...)
 	c.Proto = r.Reply.Proto
@@ -339,108 +372,4 @@ func xReadOne(c *command.Call) {
 		c.Reply.Buf = c.Reply.Buf[:mark]
 		c.Reply.NullArray()
 	}
-}
-
-// seenInterval is how often it is noted, in milliseconds, that a consumer has asked, when it is given nothing. Else
-// consumers that poll would write with each command.
-const seenInterval = 1000
-
-// kindred.xreadgroup key group consumer id|> count noack → the entries, null for no new ones
-func xReadGroupOne(c *command.Call) {
-	key := c.Key(1)
-	o, ok := look(c, key, object.Stream)
-	if !ok {
-		return
-	}
-	group, name := c.Args[2], c.Args[3]
-	g := kind.GroupOf(o, group)
-	if g == nil {
-		noGroupToRead(c, c.Args[1], group)
-		return
-	}
-	limit, ok := c.Int(5)
-	if !ok {
-		return
-	}
-	if string(c.Args[4]) == ">" {
-		deliver(c, key, o, g, limit, string(c.Args[6]) == "1")
-		return
-	}
-	after, ok := ID(c, 4)
-	if !ok {
-		return
-	}
-	noteNewConsumer(c, key, o, group, name, false)
-	deliverAgain(c, key, o, after, limit)
-}
-
-// noteNewConsumer notes that a consumer has asked, and whether it is given something.
-func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, name []byte, given bool) {
-	now := c.Access.Now()
-	consumer := kind.ConsumerOf(o, group, name)
-	switch {
-	case consumer == nil:
-		consumer = &kind.Consumer{Active: -1}
-	case !given && now-consumer.Seen < seenInterval:
-		return
-	}
-	if consumer.Seen = now; given {
-		consumer.Active = now
-	}
-	kind.PutConsumer(c.Access.Edit(key), group, name, *consumer)
-}
-
-// deliver gives a consumer what its group was not given yet.
-func deliver(c *command.Call, key object.Key, o *object.Object, g *kind.StreamGroup, limit int64, noAck bool) {
-	group, name := c.Args[2], c.Args[3]
-	var d *kind.Delivery
-	n, found := gather(c, func(add func()) {
-		d = kind.Deliver(o, g, limit, func(entry *kind.StreamEntry) { writeEntry(c, entry, add) })
-	})
-	noteNewConsumer(c, key, o, group, name, n > 0)
-	if d.Changed() {
-		d.Put(c.Access.Edit(key), group)
-	}
-	if n == 0 {
-		c.Reply.NullArray()
-		return
-	}
-	if !noAck {
-		p := kind.Pending{Consumer: string(name), Delivered: c.Access.Now(), Deliveries: 1}
-		d.PutPending(c.Access.Edit(key), group, p)
-	}
-	c.Reply.Array(n)
-	c.Reply.Raw(found)
-}
-
-// deliverAgain gives a consumer what is pending for it behind an ID. An entry that is no longer there is null.
-func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.StreamID, limit int64) {
-	group, name := c.Args[2], string(c.Args[3])
-	from, more := after.Next()
-	n, found := gather(c, func(add func()) {
-		if !more {
-			return
-		}
-		for id, p := range kind.PendingEntries(o, group, from) {
-			if p.Consumer != name {
-				continue
-			}
-			entry, ok := kind.EntryOf(o, id)
-			if ok {
-				writeEntry(c, &entry, add)
-				p.Delivered, p.Deliveries = c.Access.Now(), p.Deliveries+1
-				kind.PutPending(c.Access.Edit(key), group, id, *p)
-			} else {
-				c.Reply.Array(2)
-				c.Reply.BulkString(id.String())
-				c.Reply.NullArray()
-				add()
-			}
-			if limit--; limit == 0 {
-				return
-			}
-		}
-	})
-	c.Reply.Array(n)
-	c.Reply.Raw(found)
 }

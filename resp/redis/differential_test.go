@@ -74,6 +74,8 @@ type differential struct {
 	name      string
 	trace     [][][]byte    // the latest commands
 	apart     time.Duration // the longest that a command may have been run apart on the two
+
+	ours, theirs func(args [][]byte, reply any) any // normalize replies; nil for none
 }
 
 func (d *differential) draw() (batch [][][]byte) {
@@ -95,6 +97,9 @@ func (d *differential) compare(batch [][][]byte) {
 	for i, args := range batch {
 		if d.trace = append(d.trace, args); len(d.trace) >= 2*kept {
 			d.trace = slices.Delete(d.trace, 0, kept)
+		}
+		if d.ours != nil {
+			ours[i], theirs[i] = d.ours(args, ours[i]), d.theirs(args, theirs[i])
 		}
 		if name := string(args[0]); name == "hello" || alike(name, theirs[i], ours[i], d.apart) {
 			continue

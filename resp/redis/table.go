@@ -17,5 +17,6 @@ func families() []command.Spec {
 		command.ConnectionSpecs(), command.TransactionSpecs(), command.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
 		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(), data.ZsetSpecs(), data.GeoSpecs(),
 		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), command.PubsubSpecs(), []command.Spec{command.MonitorSpec()}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
+		data.Redis8StreamSpecs(),
 	))
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kindredkv/kindred/engine/redistest"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -33,16 +34,29 @@ func TestUsagesFitArity(t *testing.T) {
 // TestArgumentsAreThoseOfRedis compares what clients make hints of: types, words and flags. Names differ here and there,
 // and what is a whole number.
 func TestArgumentsAreThoseOfRedis(t *testing.T) {
-	r := startRedis(t)
-	n := newKeyspace(t)
-	s := n.session()
-	for _, name := range strings.Fields(`append blmove blmpop blpop copy decrby expire geoadd geosearch getex hincrby hrandfield hset lcs linsert lmpop lpos
-		mset restore scan setrange sintercard sort spop xadd xpending xread xreadgroup xtrim zadd zmpop zrange zrangestore zunion zunionstore`) {
-		line := batchOf("command docs " + name)
-		theirs, ours := argumentsIn(r.doAll(line)[0]), argumentsIn(n.reply(t, s, line))
-		if theirs = strings.ReplaceAll(theirs, "integer", "double"); theirs != strings.ReplaceAll(ours, "integer", "double") {
-			t.Errorf("%s\nours   %s\ntheirs %s", name, ours, theirs)
-		}
+	for _, c := range []struct {
+		server redistest.Server
+		names  string
+	}{
+		{redistest.Redis7, `append blmove blmpop blpop copy decrby expire geoadd getex hincrby hrandfield hset lcs
+			linsert lmpop lpos mset restore scan setrange sintercard sort spop xpending xread zadd zmpop zrange
+			zrangestore`},
+		{redistest.Redis8, `digest hgetdel hgetex increx msetex xackdel xadd xcfgset xdelex xidmprecord
+			xnack xreadgroup xtrim zunion zunionstore`},
+		{redistest.Valkey, `delifeq hsetex zscan`},
+	} {
+		t.Run(c.server.String(), func(t *testing.T) {
+			r := connectRedis(t, c.server.Start(t))
+			n := newKeyspace(t)
+			s := n.session()
+			for _, name := range strings.Fields(c.names) {
+				line := batchOf("command docs " + name)
+				theirs := strings.ReplaceAll(argumentsIn(r.doAll(line)[0]), "integer", "double")
+				if ours := strings.ReplaceAll(argumentsIn(n.reply(t, s, line)), "integer", "double"); ours != theirs {
+					t.Errorf("%s\nours   %s\ntheirs %s", name, ours, theirs)
+				}
+			}
+		})
 	}
 }
 

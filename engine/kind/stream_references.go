@@ -1,0 +1,73 @@
+package kind
+
+import (
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// References tells which entries the groups of a stream still need, as far as this node knows: a group that another
+// node creates or sets back at the same time is not among them.
+type References struct {
+	o      *object.Object
+	names  [][]byte
+	groups []*StreamGroup
+}
+
+// ReferencesOf reads the groups of a stream.
+func ReferencesOf(o *object.Object) *References {
+	r := &References{o: o}
+	for name, g := range StreamGroups(o) {
+		r.names, r.groups = append(r.names, []byte(name)), append(r.groups, g)
+	}
+	return r
+}
+
+// Unread reports whether some group has yet to be given an ID. That includes an entry that arrived late, below the
+// group's last ID.
+func (r *References) Unread(id StreamID) bool {
+	if r.beyond(id) {
+		return true
+	}
+	entry, ok := EntryOf(r.o, id)
+	for _, g := range r.groups {
+		if ok && entry.writtenBy(func(actor causal.Actor) bool { return g.position(actor).Before(id) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// beyond reports whether an ID, and so every greater one, is above the last ID of some group.
+func (r *References) beyond(id StreamID) bool {
+	for _, g := range r.groups {
+		if g.Last.Before(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// Pending reports whether an ID is pending in some group other than the one named, which may be nil.
+func (r *References) Pending(id StreamID, except []byte) bool {
+	for _, name := range r.names {
+		if (except == nil || string(name) != string(except)) && PendingOf(r.o, name, id) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// Drop acknowledges entries in every group in which they are pending. edit is called only if there is something to do.
+func (r *References) Drop(edit func() *object.Edit, ids []StreamID) {
+	for _, name := range r.names {
+		var pending []StreamID
+		for _, id := range ids {
+			if PendingOf(r.o, name, id) != nil {
+				pending = append(pending, id)
+			}
+		}
+		if len(pending) > 0 {
+			RemovePending(edit(), name, pending...)
+		}
+	}
+}

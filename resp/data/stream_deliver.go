@@ -1,0 +1,128 @@
+package data
+
+import (
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// seenInterval is how often it is noted, in milliseconds, that a consumer has asked, when it is given nothing. Else
+// consumers that poll would write with each command.
+const seenInterval = 1000
+
+// kindred.xreadgroup key group consumer id|> count noack → the entries, null for no new ones
+// kindred.xreadclaim key group consumer id|> count noack min-idle-time → the same
+func xReadGroupOne(c *command.Call) {
+	key := c.Key(1)
+	o, ok := look(c, key, object.Stream)
+	if !ok {
+		return
+	}
+	group, name := c.Args[2], c.Args[3]
+	g := kind.GroupOf(o, group)
+	if g == nil {
+		noGroupToRead(c, c.Args[1], group)
+		return
+	}
+	limit, ok := c.Int(5)
+	if !ok {
+		return
+	}
+	minIdle := int64(-1)
+	if len(c.Args) > 7 {
+		if minIdle, ok = c.Int(7); !ok {
+			return
+		}
+	}
+	if string(c.Args[4]) == ">" {
+		deliver(c, o, g, limit, minIdle, string(c.Args[6]) == "1")
+		return
+	}
+	after, ok := ID(c, 4)
+	if !ok {
+		return
+	}
+	noteNewConsumer(c, key, o, group, name, false)
+	deliverAgain(c, key, o, after, limit)
+}
+
+// noteNewConsumer notes that a consumer has asked, and whether it is given something.
+func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, name []byte, given bool) {
+	now := c.Access.Now()
+	consumer := kind.ConsumerOf(o, group, name)
+	switch {
+	case consumer == nil:
+		consumer = &kind.Consumer{Active: -1}
+	case !given && now-consumer.Seen < seenInterval:
+		return
+	}
+	if consumer.Seen = now; given {
+		consumer.Active = now
+	}
+	kind.PutConsumer(c.Access.Edit(key), group, name, *consumer)
+}
+
+// deliver gives a consumer what its group was not given yet. Unless minIdle is negative it claims pending entries
+// first, and each entry is followed by its idle time and its number of earlier deliveries.
+func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minIdle int64, noAck bool) {
+	key, group, name := c.Key(1), c.Args[2], c.Args[3]
+	d := &kind.Delivery{}
+	n, found := gather(c, func(add func()) {
+		var numbers []int64
+		if minIdle >= 0 {
+			claimed := reclaim(c, o, minIdle, limit, add)
+			if limit > 0 && claimed == limit {
+				return
+			}
+			numbers, limit = []int64{0, 0}, max(0, limit-claimed)
+		}
+		d = kind.Deliver(o, g, limit, func(entry *kind.StreamEntry) { writeEntryWith(c, entry, add, numbers...) })
+	})
+	noteNewConsumer(c, key, o, group, name, n > 0)
+	if d.Changed() {
+		d.Put(c.Access.Edit(key), group)
+	}
+	if n == 0 {
+		c.Reply.NullArray()
+		return
+	}
+	if !noAck {
+		p := kind.Pending{Consumer: string(name), Delivered: c.Access.Now(), Deliveries: 1}
+		d.PutPending(c.Access.Edit(key), group, p)
+	}
+	c.Reply.Array(n)
+	c.Reply.Raw(found)
+}
+
+// deliverAgain gives a consumer what is pending for it behind an ID. An entry that is no longer there is null.
+func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.StreamID, limit int64) {
+	group, name := c.Args[2], string(c.Args[3])
+	from, more := after.Next()
+	n, found := gather(c, func(add func()) {
+		if !more {
+			return
+		}
+		for id, p := range kind.PendingEntries(o, group, from) {
+			if !p.OwnedBy(name) {
+				continue
+			}
+			entry, ok := kind.EntryOf(o, id)
+			if ok {
+				writeEntry(c, &entry, add)
+				p.Delivered = c.Access.Now()
+				p.CountDelivery()
+				kind.PutPending(c.Access.Edit(key), group, id, *p)
+			} else {
+				c.Reply.Array(2)
+				c.Reply.BulkString(id.String())
+				c.Reply.NullArray()
+				add()
+			}
+			if limit--; limit == 0 {
+				return
+			}
+		}
+	})
+	c.Reply.Array(n)
+	c.Reply.Raw(found)
+}
