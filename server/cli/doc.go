@@ -38,6 +38,7 @@ type Commands struct {
 	Replace ReplaceCommand `cmd:"" help:"Have a node that waits to join take the place of a node that is gone for good."`
 	Changes ChangesCommand `cmd:"" help:"Show how far the change of the ring under way is."`
 	Follow  FollowCommand  `cmd:"" help:"Have the cluster become a copy of a running Redis and take every change, show how far it is, and end it."`
+	Compare CompareCommand `cmd:"" help:"Compare the cluster with a running Redis. Exit code 2: they differ."`
 	Import  ImportCommand  `cmd:"" help:"Bring RDB and append-only files of a Redis into the cluster. Exit code 2: some of it was refused."`
 	Backup  BackupCommand  `cmd:"" help:"Write a consistent copy of the running cluster, of which only what has changed is copied."`
 	Restore RestoreCommand `cmd:"" help:"Bring a backup, or some keys of it, to a running cluster of any size."`

@@ -46,6 +46,7 @@ func TestPageJSON(t *testing.T) {
 		{"status", statusAnswer{}}, {"ring", ringAnswer{}}, {"where", whereAnswer{}}, {"hints", hintsAnswer{}}, {"hotkeys", hotkeysAnswer{}},
 		{"repair status", repairAnswer{}}, {"repair start", toldAnswer{}}, {"plan", planAnswer{}}, {"leave", ringDone{}},
 		{"changes", changesAnswer{}}, {"follow", followAnswer{}}, {"import", importAnswer{}}, {"health", healthAnswer{}},
+		{"compare", compareAnswer{}},
 		{"top", topAnswer{}}, {"latency", latencyAnswer{}}, {"doctor", doctorAnswer{}}, {"backup", backupAnswer{}}, {"backup --list", backupsAnswer{}}, {"backup --verify", archive.Checked{}}, {"restore", restoreAnswer{}},
 	} {
 		fmt.Fprintf(&table, "| `kindred %s` | `%s` |\n", row.command, shape(reflect.TypeOf(row.answer)))

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 )
@@ -37,6 +38,18 @@ func replyError(err error) string {
 	return string(reply)
 }
 
+// A read that lacks a quorum is repeated, so that a moment of overload does not end a long run.
+const (
+	quorumRetries = 5
+	quorumPause   = 500 * time.Millisecond
+)
+
+// lacksQuorum reports whether a cluster has refused a command because too few nodes answer.
+func lacksQuorum(err error) bool {
+	code, _, _ := strings.Cut(replyError(err), " ")
+	return code == "NOQUORUM" || code == "CLUSTERDOWN"
+}
+
 // selectDB selects a database, and reports whether the server has it.
 func (c *client) selectDB(db int) (exists bool, err error) {
 	_, err = c.do("SELECT", db)
@@ -50,6 +63,10 @@ func (c *client) selectDB(db int) (exists bool, err error) {
 func (c *client) scanKeys(count int, visit func(keys []string) error) error {
 	for cursor := "0"; ; {
 		next, keys, err := scanReply(c.slowly("SCAN", cursor, "COUNT", count))
+		for retries := 0; lacksQuorum(err) && retries < quorumRetries; retries++ {
+			time.Sleep(quorumPause)
+			next, keys, err = scanReply(c.slowly("SCAN", cursor, "COUNT", count))
+		}
 		if err != nil {
 			return err
 		}

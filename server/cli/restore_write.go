@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -98,9 +97,8 @@ func (r refusal) Error() string { return string(r) }
 
 // passes reports whether an error may be gone the next time: a node was lost, or there was no quorum.
 func passes(err error) bool {
-	var answer redis.Error
-	if errors.As(err, &answer) {
-		return strings.HasPrefix(string(answer), "CLUSTERDOWN") || strings.HasPrefix(string(answer), "NOQUORUM")
+	if replyError(err) != "" {
+		return lacksQuorum(err)
 	}
 	return errors.As(err, new(refusal)) || errors.As(err, new(nodeError))
 }

@@ -90,27 +90,46 @@ func (a *Asking) connectTo(address string) (*client, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, fmt.Errorf("%s is no HOST:PORT", address)
 	}
+	open, err := a.dialer()
+	if err != nil {
+		return nil, err
+	}
+	c, err := a.dial(open, address, a.password())
+	if err != nil {
+		return nil, explain(address, err)
+	}
+	return c, nil
+}
+
+// dialFunc opens a connection, with or without TLS.
+type dialFunc func(network, address string) (net.Conn, error)
+
+func (a *Asking) dialer() (dialFunc, error) {
+	dialer := &net.Dialer{Timeout: a.Timeout}
+	if !a.TLS {
+		return dialer.Dial, nil
+	}
+	trust, err := a.trust()
+	if err != nil {
+		return nil, err
+	}
+	return (&tls.Dialer{NetDialer: dialer, Config: trust}).Dial, nil
+}
+
+// dial connects to a server and logs in.
+func (a *Asking) dial(open dialFunc, address, password string) (*client, error) {
 	options := []redis.DialOption{
 		redis.DialConnectTimeout(a.Timeout), redis.DialReadTimeout(a.Timeout), redis.DialWriteTimeout(a.Timeout),
-		redis.DialUsername(a.User), redis.DialPassword(a.password()),
+		redis.DialUsername(a.User), redis.DialPassword(password),
 	}
 	c := &client{address: address}
-	dialer := &net.Dialer{Timeout: a.Timeout}
-	dial := dialer.Dial
-	if a.TLS {
-		trust, err := a.trust()
-		if err != nil {
-			return nil, err
-		}
-		dial = (&tls.Dialer{NetDialer: dialer, Config: trust}).Dial
-	}
 	options = append(options, redis.DialNetDial(func(network, address string) (_ net.Conn, err error) {
-		c.raw, err = dial(network, address)
+		c.raw, err = open(network, address)
 		return c.raw, err
 	}))
 	var err error
 	if c.conn, err = redis.Dial("tcp", address, options...); err != nil {
-		return nil, explain(address, err)
+		return nil, err
 	}
 	return c, nil
 }
