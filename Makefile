@@ -2,7 +2,7 @@
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 GO      ?= go
 
-.PHONY: help demo run build test race pages mutants sim pauses chaos lint bench clients dist distcheck manifest image
+.PHONY: help demo run build test race pages mutants sim pauses chaos lint bench clients releases dist distcheck manifest image
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z]+:.*## / {printf "  %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -63,6 +63,14 @@ bench: build ## measure against redis-server and a Redis Cluster; SHORT=1 for a 
 
 clients: build ## run real clients against one node and three
 	clients/run
+
+# The commits that count as released. Tests upgrade from the programs that KINDRED_RELEASES names.
+RELEASES := 27f1bdd 046e9a8
+releases: $(RELEASES:%=bin/releases/kindred-%) ## build the earlier releases from the history, for tests of upgrades
+
+bin/releases/kindred-%:
+	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
+		CGO_ENABLED=0 $(GO) build -C "$$source" -trimpath -o $(CURDIR)/$@ ./server/cmd/kindred
 
 dist: ## build tarballs and Debian packages into bin/dist; TARGETS="linux/arm64 darwin/arm64"
 	VERSION=$(VERSION) GO=$(GO) dist/build

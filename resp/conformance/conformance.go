@@ -27,11 +27,9 @@ type Case struct {
 	Skipped    bool   // by the suite itself
 }
 
-// Load reads the cases from the file that Variable names, or else from path.
-func Load(path string) ([]Case, error) {
-	if named := os.Getenv(Variable); named != "" {
-		path = named
-	}
+// Load reads the cases from the file that Variable names.
+func Load() ([]Case, error) {
+	path := os.Getenv(Variable)
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("the conformance cases are not here (set %s to their file): %w", Variable, err)

@@ -12,7 +12,7 @@ import (
 // TestConformance runs the cases against one node and three, by both personas.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	cases, err := conformance.Load("../../../../shared/conformance/cts.json")
+	cases, err := conformance.Load()
 	if err != nil {
 		t.Skip(err)
 	}
