@@ -20,7 +20,7 @@ var (
 	one     = flag.String("seed", "", "the seed that TestSeed runs")
 	short   = flag.Bool("brief", false, "runs of the length that make test has")
 	verbose = flag.Bool("tell", false, "print what is done to the nodes")
-	once    = flag.Bool("once", runsOnce, "ask that each command takes effect once, though processes stop in the middle of it")
+	once    = flag.Bool("once", true, "check that each command takes effect once, even when processes are paused")
 )
 
 // shortSeeds is how many seeds a plain go test runs.
