@@ -91,7 +91,7 @@ func flush(r *command.Request, db int) {
 		r.Fail(command.ErrSyntax)
 		return
 	}
-	if err := r.Handler.Cluster.Flush(r.Ctx, db); err != nil {
+	if err := r.Flush(db); err != nil {
 		r.FailErr(err)
 		return
 	}
@@ -115,7 +115,7 @@ func swapDB(r *command.Request) {
 	case first == second:
 		r.OK()
 	default:
-		if err := r.Handler.Cluster.SwapDatabases(r.Ctx, uint8(first), uint8(second)); err != nil {
+		if err := r.SwapDatabases(uint8(first), uint8(second)); err != nil {
 			r.FailErr(err)
 			return
 		}

@@ -96,14 +96,14 @@ func (p *pipeline) errandOf() [][][]byte {
 	}
 }
 
-// transactionErrand is the client's transaction, when it is one step.
+// transactionErrand is the client's transaction, when another node can run it.
 func (p *pipeline) transactionErrand() [][][]byte {
 	t := &p.s.Transaction
 	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 {
 		return nil
 	}
 	for _, args := range t.Commands {
-		if spec := p.h.table.Find(args); !spec.onKeys() && !spec.harmless() && !spec.publishes() {
+		if spec := p.h.table.Find(args); !spec.joinsStep() && !spec.publishes() && !spec.flushes() {
 			return nil
 		}
 	}

@@ -27,6 +27,8 @@ const (
 // errorText is the reply for an error of the cluster.
 func errorText(err error) string {
 	switch {
+	case errors.Is(err, errExecOOM):
+		return err.Error()
 	case errors.Is(err, cluster.ErrNoRoom):
 		return errNoRoom
 	case errors.Is(err, cluster.ErrClusterDown):

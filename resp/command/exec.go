@@ -5,12 +5,13 @@ import (
 	"math"
 	"strings"
 
-	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
 )
+
+var errLongExecReply = errors.New("the reply of the transaction would be too long, so nothing was changed")
 
 // EXEC
 func execMulti(r *Request) {
@@ -25,13 +26,22 @@ func execMulti(r *Request) {
 		r.Fail(ErrExecAbort)
 		return
 	}
-	e := execution{r: r, watched: watched}
+	admitted, refusal := r.Handler.admitTransaction(t.Commands)
+	if refusal == "" && r.Handler.lacksDisk(t.Commands) {
+		refusal = errNoRoom
+	}
+	if refusal != "" {
+		r.Fail(refusal)
+		return
+	}
+	e := execution{r: r, watched: watched, admission: admitted}
 	last := -1 // of the commands on keys
 	for i, args := range t.Commands {
 		if spec := r.Handler.table.Find(args); spec.onKeys() || spec.Inner != nil {
 			last = i
 		}
 	}
+	e.keyed = last >= 0
 	for i, args := range t.Commands {
 		e.add(args, i < last)
 	}
@@ -49,6 +59,9 @@ type execution struct {
 	out     resp.Writer
 	began   bool
 	failed  bool // nothing more is run
+	keyed   bool // some command is on keys
+
+	admission admission // of the next step
 }
 
 // queued is a command of a transaction with its row.
@@ -74,7 +87,8 @@ func (e *execution) add(args [][]byte, amid bool) {
 		e.stretch = append(e.stretch, queued{reply: own.Buf})
 		return
 	}
-	if spec.onKeys() || spec.harmless() || amid && spec.publishes() {
+	h.Stats.addCalls(callCount{spec: spec, calls: 1})
+	if spec.joinsStep() || amid && spec.publishes() || e.keyed && (spec.readsKeyspace() || spec.looksUpScripts()) {
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
 		return
 	}
@@ -125,6 +139,8 @@ func (e *execution) between(r *Request) {
 	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
 	mark := len(e.out.Buf)
 	r.runHere()
+	e.admission.committed = true
+	e.admission.granted = e.admission.granted || r.spec.Flags&WriteFlag != 0
 	r.Handler.show(r.Session, r.spec, r.Args)
 	if len(e.out.Buf) > mark { // CLIENT REPLY OFF has none
 		e.replies++
@@ -144,6 +160,9 @@ func (r *Request) runHere() {
 
 // publishes reports whether a command sends a message.
 func (s *Spec) publishes() bool { return s.fullName == "publish" || s.fullName == "spublish" }
+
+// joinsStep reports whether a command of a transaction is always part of a step.
+func (s *Spec) joinsStep() bool { return s.onKeys() || s.harmless() }
 
 // mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that fails.
 func (s *Spec) mayRunAhead() bool {
@@ -177,43 +196,61 @@ type stretchStep struct {
 	readOnly bool
 	may      func(*Step) bool // no watched key has changed
 	commands func(*Step)
+	last     deferred    // by the latest run
 	End      func(error) // what follows from how it has ended
 }
 
 // body runs the stretch, unless a script of it takes long.
 func (t *stretchStep) body(s *Step) {
-	if s.mayLeave = true; t.may(s) {
+	s.mayLeave = true
+	if t.may(s) {
 		t.commands(s)
 	}
+	t.last = s.last
 }
 
-// finish follows a run of body. It may wait only after errSlowScript.
+// waits reports whether finish may wait after a run with that outcome.
+func (t *stretchStep) waits(err error) bool {
+	return errors.Is(err, errSlowScript) || err == nil && !t.last.empty()
+}
+
+// finish follows a run of body.
 func (t *stretchStep) finish(r *Request, err error) {
 	if errors.Is(err, errSlowScript) {
-		_, err = r.bodyApart(t.keys, t.readOnly, t.may, t.commands)
+		t.last, err = r.bodyApart(t.keys, t.readOnly, t.may, t.commands)
+	}
+	if err == nil {
+		err = r.finish(t.last)
 	}
 	t.End(err)
+}
+
+// nameKeys adds the keys that commands name, and notes whether any writes.
+func (t *stretchStep) nameKeys(stretch []queued, r *Request) {
+	db, databases := r.Session.DB, r.Handler.Cluster.Databases()
+	var room [usualKeys][]byte
+	for _, q := range stretch {
+		if q.reply != nil {
+			continue
+		}
+		n, ok := ParseInt(q.args[len(q.args)-1])
+		if ok && q.spec.fullName == "select" && n >= 0 && n <= math.MaxUint8 {
+			db = uint8(n)
+		}
+		if q.spec.onKeys() {
+			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
+		}
+		t.readOnly = t.readOnly && q.spec.changesNothing()
+	}
 }
 
 // step makes a step of the commands on keys that were collected.
 func (e *execution) step() stretchStep {
 	stretch := e.stretch
 	e.stretch = nil
-	db, databases := e.r.Session.DB, e.r.Handler.Cluster.Databases()
+	db := e.r.Session.DB
 	out := stretchStep{readOnly: true, keys: make([]object.Key, 0, len(stretch)+len(e.watched))}
-	var room [usualKeys][]byte
-	for _, q := range stretch {
-		if q.reply != nil {
-			continue
-		}
-		if n, ok := ParseInt(q.args[len(q.args)-1]); ok && q.spec.fullName == "select" && n >= 0 && n <= math.MaxUint8 {
-			db = uint8(n)
-		}
-		if q.spec.onKeys() {
-			out.keys = appendKeys(out.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
-		}
-		out.readOnly = out.readOnly && q.spec.changesNothing()
-	}
+	out.nameKeys(stretch, e.r)
 	var watched []resp.Watched
 	if !e.began {
 		watched = e.watched
@@ -222,7 +259,7 @@ func (e *execution) step() stretchStep {
 	for _, w := range watched {
 		out.keys = append(out.keys, object.Key{DB: w.DB, Name: w.Name})
 	}
-	changed := false
+	changed, granted := false, false
 	mark, replies := len(e.out.Buf), e.replies
 	partly := replies > 0
 	out.may = func(s *Step) bool {
@@ -230,21 +267,27 @@ func (e *execution) step() stretchStep {
 		return !changed
 	}
 	out.commands = func(s *Step) {
-		s.queued = true
+		s.admission = e.admission
 		e.out.Buf, e.replies = e.out.Buf[:mark], replies
 		e.out.Proto = s.session.Out.Proto
 		for _, q := range stretch {
-			s.doQueued(&e.out, q)
+			if !s.doQueued(&e.out, q) {
+				return
+			}
 			e.replies++
 		}
-		db = s.session.DB
+		if s.admission.refused && s.admission.granted { // a script was refused, and later commands would write
+			s.Access.Refuse(errExecOOM)
+		}
+		db, granted = s.session.DB, s.admission.granted
 	}
 	out.End = func(err error) {
+		e.admission = admission{granted: granted, committed: true}
 		switch {
 		case err != nil:
 			e.failed = true
-			if partly && errors.Is(err, cluster.ErrClusterDown) {
-				err = cluster.ErrNoQuorum // which does not say that nothing was done
+			if partly {
+				err = inDoubt(err)
 			}
 			e.r.FailErr(err)
 		case changed:
@@ -257,23 +300,21 @@ func (e *execution) step() stretchStep {
 	return out
 }
 
-// doQueued runs a command of a transaction.
-func (s *Step) doQueued(w *resp.Writer, q queued) {
+// doQueued runs a command of a transaction. It reports false when the run is going to be dropped.
+func (s *Step) doQueued(w *resp.Writer, q queued) bool {
 	switch {
 	case q.reply != nil:
 		w.Raw(q.reply)
-	case q.spec.publishes():
-		s.publish(w, q.spec, q.args)
-	default:
-		mark := len(w.Buf)
-		s.Do(w, q.spec, q.args)
-		if s.record != nil && !q.spec.Steps { // a script notes its commands itself
-			s.record.add(q.spec, q.args, s.session.DB, &resp.Writer{Buf: w.Buf[mark:], Proto: w.Proto})
-		}
+	case !s.call(w, q.spec, q.args):
+		return false
 	}
 	if q.spec != nil {
 		s.showSent(q.spec, q.args)
 	}
+	if len(w.Buf) > s.h.LongestReply {
+		s.end(errLongExecReply)
+	}
+	return !s.stopped()
 }
 
 // flush runs the commands on keys that were collected, as one step.
@@ -297,12 +338,12 @@ func (e *execution) reply() {
 func (p *pipeline) exec() bool {
 	t := &p.s.Transaction
 	for _, args := range t.Commands {
-		if spec := p.h.table.Find(args); !spec.onKeys() && !spec.harmless() {
+		if spec := p.h.table.Find(args); !spec.joinsStep() {
 			go p.wait()
 			return false
 		}
 	}
-	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || !p.h.allowAll(p.s, t.Commands) {
+	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || p.h.Full() || !p.h.allowAll(p.s, t.Commands) {
 		go p.wait()
 		return false
 	}
@@ -310,6 +351,7 @@ func (p *pipeline) exec() bool {
 	r := p.request
 	r.Ctx = p.s.Context()
 	e := &execution{r: &r, watched: p.s.Watched, stretch: make([]queued, 0, len(t.Commands))}
+	e.admission.granted = true
 	for _, args := range t.Commands {
 		spec := p.h.table.Find(args)
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
@@ -329,14 +371,14 @@ func (p *pipeline) exec() bool {
 		p.goOn()
 	}
 	over, err := r.begin(s.keys, s.readOnly, s.body, func(err error) {
-		if errors.Is(err, errSlowScript) {
+		if s.waits(err) {
 			go later(err)
 		} else {
 			later(err)
 		}
 	})
 	switch {
-	case over && errors.Is(err, errSlowScript):
+	case over && s.waits(err):
 		go later(err)
 		return false
 	case over:

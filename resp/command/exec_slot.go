@@ -27,7 +27,7 @@ var execInSlot = []byte("kindred.exec")
 // inSlot gathers EXEC as such a command. It reports false, and does nothing, for a transaction that is another.
 func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool {
 	t, watched := p.s.Transaction, p.s.Watched
-	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || !p.h.allowAll(p.s, t.Commands) {
+	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || p.h.Full() || !p.h.allowAll(p.s, t.Commands) {
 		return false
 	}
 	var names [usualKeys][]byte
@@ -118,6 +118,11 @@ func ExecInSlot(c *Call) {
 		c.Fail(ErrSyntax)
 		return
 	}
+	admitted, refusal := c.Handler.admitTransaction(commands)
+	if refusal != "" {
+		c.Fail(refusal)
+		return
+	}
 	for i := range watched {
 		if changedSince(c.Access, c.Key(end-watched+i), plan[i*versionSize:][:versionSize]) {
 			c.Reply.NullArray()
@@ -126,6 +131,8 @@ func ExecInSlot(c *Call) {
 	}
 	run := slotSteps.Get().(*slotStep)
 	s := run.begin(c, c.Args[first:end])
+	s.admission = admitted
+	start := len(c.Reply.Buf)
 	c.Reply.Array(len(commands))
 	for _, args := range commands {
 		spec := c.Handler.table.Find(args)
@@ -134,6 +141,10 @@ func ExecInSlot(c *Call) {
 			return
 		}
 		s.Do(&c.Reply, spec, args)
+		if len(c.Reply.Buf)-start > c.Handler.LongestReply {
+			c.Access.Refuse(errLongExecReply)
+			break
+		}
 	}
 	if len(s.missed) > 0 {
 		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,6 +29,7 @@ type libraries struct {
 type loadedLibraries struct {
 	byName    map[string]*script.Library
 	functions map[string]function
+	folded    map[string]function // the same by names in lower case
 }
 
 type function struct {
@@ -64,7 +66,9 @@ func (s *scripts) refresh(host script.Host) *loadedLibraries {
 		return s.loaded.Load()
 	}
 	old := s.loaded.Load()
-	next := &loadedLibraries{byName: map[string]*script.Library{}, functions: map[string]function{}}
+	next := &loadedLibraries{
+		byName: map[string]*script.Library{}, functions: map[string]function{}, folded: map[string]function{},
+	}
 	for _, setting := range s.shared.List(functionPrefix) {
 		l := old.byName[setting.Name[len(functionPrefix):]]
 		if l == nil || l.Code != string(setting.Value) {
@@ -86,7 +90,18 @@ func (l *loadedLibraries) add(library *script.Library) {
 		if _, ok := l.functions[f.Name]; !ok {
 			l.functions[f.Name] = function{f, library}
 		}
+		if _, ok := l.folded[strings.ToLower(f.Name)]; !ok {
+			l.folded[strings.ToLower(f.Name)] = function{f, library}
+		}
 	}
+}
+
+// function finds a function whatever the case of its name. Of names that differ only in case the exact one counts.
+func (l *loadedLibraries) function(name []byte) (f function, ok bool) {
+	if f, ok = l.functions[string(name)]; !ok {
+		f, ok = l.folded[strings.ToLower(string(name))]
+	}
+	return f, ok
 }
 
 // take says why others can't be added, each instead of that of its name: no two may have functions of one name.
@@ -96,13 +111,22 @@ func (l *loadedLibraries) take(others []*script.Library) error {
 	for _, o := range others {
 		byName[o.Name] = o
 	}
-	owner := map[string]string{}
+	owner := map[string]*script.Library{}
 	for _, library := range byName {
+		if slices.Contains(others, library) {
+			continue
+		}
 		for _, f := range library.Functions {
-			if owner[f.Name] != "" {
+			owner[strings.ToLower(f.Name)] = library
+		}
+	}
+	for _, library := range others {
+		for _, f := range library.Functions {
+			name := strings.ToLower(f.Name)
+			if o := owner[name]; o != nil && o.Name != library.Name {
 				return errors.New("ERR Function " + f.Name + " already exists")
 			}
-			owner[f.Name] = library.Name
+			owner[name] = library
 		}
 	}
 	return nil
@@ -113,6 +137,9 @@ func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.by
 
 // addLibraries gives libraries to all nodes, when judge has no objection. With flush the others go in the same step.
 func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
+	if !r.queued && r.Handler.Full() {
+		return nil, errors.New(errOutOfMemory)
+	}
 	s.loading.Lock()
 	defer s.loading.Unlock()
 	host := &scriptHost{r: r}
@@ -147,7 +174,7 @@ func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge fun
 
 // FCALL function numkeys [key ...] [arg ...]
 func callFunction(r *Request) {
-	f, ok := r.Handler.scripts.known(&scriptHost{r: r}).functions[string(r.Args[1])]
+	f, ok := r.Handler.scripts.known(&scriptHost{r: r}).function(r.Args[1])
 	if !ok {
 		r.Fail("ERR Function not found")
 		return

@@ -122,7 +122,10 @@ func (h *Handler) Serve(s *resp.Session, batch [][][]byte, done func()) bool {
 }
 
 // Run runs a keyed command at its coordinator, as cluster.Runner says.
-func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
+func (h *Handler) Run(access *engine.Access, c *cluster.Command) { h.run(access, c, &admission{}) }
+
+// run is Run for a command that may be one of several with the same admission.
+func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admission) {
 	spec := h.table.Find(c.Args)
 	if spec == nil || spec.Run == nil || !spec.arityOK(len(c.Args)) {
 		// A node of another version sent what this one does not know.
@@ -131,13 +134,13 @@ func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
 		c.Reply = w.Buf
 		return
 	}
-	if spec.Flags&DenyOOM != 0 && h.Full() {
+	if !admitted.admit(h, spec) {
 		w := resp.Writer{Buf: c.Reply, Proto: c.Proto}
 		w.Error(errOutOfMemory)
 		c.Reply = w.Buf
 		return
 	}
-	if spec.Flags&DenyOOM != 0 && h.Short() {
+	if spec.Flags&DenyOOM != 0 && !admitted.committed && h.Short() {
 		access.Refuse(engine.ErrNoRoom) // another node may have room
 		return
 	}

@@ -13,7 +13,7 @@ type single struct {
 	r    Request
 	keys [usualKeys]object.Key
 	out  resp.Writer
-	last []*Request  // what a script has left for its end
+	last deferred    // what a script has left for its end
 	body func(*Step) // run, made once
 	done func(error) // goOn, made once
 }
@@ -47,7 +47,7 @@ func (c *single) goOn(err error) {
 
 // end replies. It reports false when there is more to do for a script; then a goroutine does that, and goes on.
 func (c *single) end(err error) bool {
-	if errors.Is(err, errSlowScript) || len(c.last) > 0 {
+	if errors.Is(err, errSlowScript) || !c.last.empty() {
 		go c.finishScript(err)
 		return false
 	}
@@ -60,7 +60,7 @@ func (c *single) finishScript(err error) {
 		err = c.r.apart(&c.out, &c.last)
 	}
 	if err == nil {
-		err = runAll(c.last)
+		err = c.r.finish(c.last)
 	}
 	c.reply(err)
 	c.p.goOn()
@@ -68,7 +68,7 @@ func (c *single) finishScript(err error) {
 
 func (c *single) reply(err error) {
 	c.p.ended(&c.r, c.out.Buf, err)
-	c.r, c.last = Request{}, nil
+	c.r, c.last = Request{}, deferred{}
 	if clear(c.keys[:]); cap(c.out.Buf) > keepReply {
 		c.out.Buf = nil
 	}

@@ -15,7 +15,6 @@ const (
 	ErrNegative    = "ERR Number of keys can't be negative"
 	ErrWritesInRO  = "ERR Can not execute a script with write flag using *_ro command."
 	ErrClusterFlag = "ERR Can not run script on cluster, 'no-cluster' flag is set."
-	errScriptOOM   = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
 	ErrScriptFlush = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
 )
 
@@ -42,7 +41,7 @@ func ScriptSpecs() []Spec {
 		run("evalsha_ro", "7.0.0", "Executes a read-only server-side Lua script by SHA1 digest.", evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
 		run("fcall", "7.0.0", "Invokes a function.", callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
 		run("fcall_ro", "7.0.0", "Invokes a read-only function.", callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
-		scriptSpec(), functionSpec(),
+		scriptSpec(), functionSpec(), peerScriptSpec(),
 	}
 }
 
@@ -62,7 +61,7 @@ func scriptSpec() Spec {
 				Summary: "Has the next EVAL run under a debugger. Its changes are kept with SYNC only.",
 			}),
 			sub(Spec{
-				Name: "exists", Arity: -3, Usage: "<sha1> ...", Since: "2.6.0", Local: scriptExists,
+				Name: "exists", Arity: -3, Usage: "<sha1> ...", Since: "2.6.0", MayWait: scriptExists,
 				Tips:       []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
 				Complexity: "O(N) with N being the number of scripts to check (so checking a single script is an O(1) operation).",
 				Summary:    "Determines whether server-side Lua scripts exist in the script cache.",
@@ -79,6 +78,10 @@ func scriptSpec() Spec {
 			sub(Spec{
 				Name: "load", Arity: 3, Usage: "<script>", Flags: Stale, Since: "2.6.0", Tips: everywhere, MayWait: scriptLoad,
 				Complexity: "O(N) with N being the length in bytes of the script body.", Summary: "Loads a server-side Lua script, for all nodes.",
+			}),
+			sub(Spec{
+				Name: "show", Arity: 3, Usage: "<sha1>", Flags: Stale, Since: "8.0.0", Complexity: "O(1)",
+				Summary: "Returns the text of a server-side Lua script.", MayWait: scriptShow,
 			}),
 			HelpSpec("5.0.0", "scripting", CatScripting),
 		},
@@ -99,7 +102,7 @@ func eval(r *Request) {
 // EVALSHA sha1 numkeys [key ...] [arg ...]
 func evalSHA(r *Request) {
 	r.evaluate(func() (s *script.Script, fault string) {
-		return r.Handler.scripts.find(r.Args[1]), ErrNoScript
+		return r.findScript(r.Args[1]), ErrNoScript
 	})
 }
 
@@ -140,11 +143,21 @@ func scriptExists(r *Request) {
 	r.Reply.Array(len(r.Args) - 2)
 	for _, sha := range r.Args[2:] {
 		n := int64(0)
-		if r.Handler.scripts.find(sha) != nil {
+		if r.findScript(sha) != nil {
 			n = 1
 		}
 		r.Reply.Int(n)
 	}
+}
+
+// SCRIPT SHOW sha1
+func scriptShow(r *Request) {
+	s := r.findScript(r.Args[2])
+	if s == nil {
+		r.Fail("NOSCRIPT No matching script.")
+		return
+	}
+	r.Reply.BulkString(s.Text)
 }
 
 // SCRIPT FLUSH [ASYNC|SYNC]

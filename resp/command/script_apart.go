@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/zeebo/xxh3"
 
@@ -36,30 +35,40 @@ type recording struct {
 	keys     []object.Key
 	commands []recorded
 	after    []func() // of the step, as last
-	last     []*Request
+	last     deferred
+	calls    scriptCalls
 }
 
 // recorded is a command with its database and the digest of its reply.
 type recorded struct {
-	spec   *Spec
-	args   [][]byte
-	db     uint8
-	proto  uint8
-	digest uint64
+	spec      *Spec
+	args      [][]byte
+	db        uint8
+	proto     uint8
+	admission admission // before the command
+	digest    uint64
+	effect    func(*Step) // in place of a command: see step_databases.go
 }
 
 // add notes a command that was run. Of too many none counts. An entry that was added to a stream keeps the ID that it has got.
-func (c *recording) add(spec *Spec, args [][]byte, db uint8, out *resp.Writer) {
-	if spec.harmless() || len(c.commands) > maxRecorded {
+func (c *recording) add(r recorded, reply []byte) {
+	if r.spec.harmless() || len(c.commands) > maxRecorded {
 		return
 	}
-	args = copyOf(args)
-	if at := automaticID(spec, args); at > 0 && bytes.HasPrefix(out.Buf, []byte("$")) {
-		if id, _, ok := BulkOf(out.Buf); ok {
-			args[at] = append([]byte(nil), id...)
+	r.args, r.digest = copyOf(r.args), xxh3.Hash(reply)
+	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
+		if id, _, ok := BulkOf(reply); ok {
+			r.args[at] = bytes.Clone(id)
 		}
 	}
-	c.commands = append(c.commands, recorded{spec, args, db, out.Proto, xxh3.Hash(out.Buf)})
+	c.commands = append(c.commands, r)
+}
+
+// addEffect notes a change that is no command on keys.
+func (c *recording) addEffect(effect func(*Step)) {
+	if len(c.commands) <= maxRecorded {
+		c.commands = append(c.commands, recorded{effect: effect})
+	}
 }
 
 // automaticID is the place of the ID in an XADD that leaves it to the store, and else 0.
@@ -92,7 +101,11 @@ func (c *recording) again(s *Step) bool {
 	}
 	var out resp.Writer
 	for _, r := range c.commands {
-		out.Buf, out.Proto, s.session.DB = out.Buf[:0], r.proto, r.db
+		if r.effect != nil {
+			r.effect(s)
+			continue
+		}
+		out.Buf, out.Proto, s.session.DB, s.admission = out.Buf[:0], r.proto, r.db, r.admission
 		if s.Do(&out, r.spec, r.args); xxh3.Hash(out.Buf) != r.digest {
 			return false
 		}
@@ -129,7 +142,7 @@ func (r *Request) try(body func(*Step)) error {
 }
 
 // apart runs a script that takes long.
-func (r *Request) apart(out *resp.Writer, last *[]*Request) (err error) {
+func (r *Request) apart(out *resp.Writer, last *deferred) (err error) {
 	*last, err = r.bodyApart(r.keys(), r.spec.changesNothing(), func(*Step) bool { return true }, func(s *Step) {
 		out.Buf = out.Buf[:0]
 		s.Do(out, r.spec, r.Args)
@@ -138,7 +151,9 @@ func (r *Request) apart(out *resp.Writer, last *[]*Request) (err error) {
 }
 
 // bodyApart runs a body that has such a script. may is asked in the step that counts, and has it do nothing by false. last is what the script has left for its end.
-func (r *Request) bodyApart(keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step)) (last []*Request, err error) {
+func (r *Request) bodyApart(
+	keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
+) (last deferred, err error) {
 	for range triesApart {
 		record := &recording{}
 		err := r.try(func(s *Step) {
@@ -146,9 +161,13 @@ func (r *Request) bodyApart(keys []object.Key, readOnly bool, may func(*Step) bo
 			s.record = record
 			body(s)
 			record.keys, record.after, record.last = slices.Concat(keys, s.missed), s.after, s.last
+			record.calls = s.scripting.calls
 		})
 		if err != nil {
-			return nil, err
+			return deferred{}, err
+		}
+		if len(record.commands) > maxRecorded {
+			break
 		}
 		if err = r.Atomically(record.keys, readOnly, func(s *Step) {
 			if !may(s) {
@@ -158,6 +177,7 @@ func (r *Request) bodyApart(keys []object.Key, readOnly bool, may func(*Step) bo
 				s.Access.Refuse(errOvertaken)
 			}
 			s.after, last = record.after, record.last
+			s.scripting.calls = append(s.scripting.calls, record.calls...)
 		}); !errors.Is(err, errOvertaken) {
 			return last, err
 		}
@@ -169,15 +189,4 @@ func (r *Request) bodyApart(keys []object.Key, readOnly bool, may func(*Step) bo
 		last = s.last
 	})
 	return last, err
-}
-
-// runAll runs the commands that a script has left for its end, up to the first that fails.
-func runAll(last []*Request) error {
-	for _, r := range last {
-		r.Reply = &resp.Writer{}
-		if r.spec.MayWait(r); r.Reply.Buf[0] == '-' {
-			return errors.New(strings.TrimSuffix(strings.TrimPrefix(string(r.Reply.Buf), "-ERR "), "\r\n"))
-		}
-	}
-	return nil
 }

@@ -3,33 +3,32 @@ package command
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
-	"github.com/kindredkv/kindred/engine/glob"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Some commands that scripts call ask other nodes: KEYS, SCAN, DBSIZE, PUBSUB and the like. A step that has keys must not wait for that. It holds
-// appliers, and may run on the very goroutine that has to read the answers. So such a run is dropped, and the body is rehearsed: it runs without keys, on a
-// goroutine of its own, and without effect. The answers that it gets are kept for the runs that follow.
+// Some commands of scripts and transactions ask other nodes: KEYS, SCAN, DBSIZE, PUBSUB and the like. A step that has
+// keys must not wait for that. It holds appliers, and may run on the very goroutine that has to read the answers. So
+// such a run is dropped, and the body is rehearsed: it runs without keys, on a goroutine of its own, and without
+// effect. The answers that it gets are kept for the runs that follow.
 
 // asksOthers reports whether a command may wait for other nodes, also within a step.
 func (s *Spec) asksOthers() bool { return s.MayWait != nil && !s.onKeys() }
 
-// answers are what the scripts of a step have been answered by other nodes.
+// answers are what a step has been answered by other nodes.
 type answers struct {
-	kept  map[asked][]byte
+	kept  map[asked]answer
 	bytes int            // about what they take
 	times map[string]int // how often the present run has asked each
 	open  *question      // that has ended the last run
 }
 
 const (
-	// mostAnswered bounds the bytes of answers that are kept: a script may ask in an endless loop. answerSize is what each takes besides its texts.
+	// mostAnswered bounds the bytes of answers that are kept: a script may ask in an endless loop.
 	mostAnswered = 256 << 20
-	answerSize   = 128
+	// answerSize is what an answer, or a key in it, takes besides its texts.
+	answerSize = 128
 )
 
 var errAsksMuch = errors.New("the script has asked other nodes for more than 256 MB")
@@ -40,66 +39,84 @@ type asked struct {
 	before int
 }
 
-// question is a call of such a command.
+// question is a request to other nodes. get waits for them.
 type question struct {
 	asked
-	spec      *Spec
-	args      [][]byte
-	db, proto uint8
+	get func(*Step) answer
 }
 
-// ask runs such a command for a script. It reports false when the run has to end instead.
+// answer is the reply to a command, or a list of keys.
+type answer struct {
+	reply []byte
+	keys  []object.Key
+	err   error
+}
+
+// ask runs such a command, and corrects its reply for what the step has changed. It reports false when the run has to
+// end instead.
 func (s *Step) ask(w *resp.Writer, spec *Spec, args [][]byte) bool {
-	switch {
-	case s.behind:
-		s.Access.Refuse(errSingly) // the command would not see what the client's last script has done
-		return false
-	case s.h.Cluster.Sole():
-		s.Do(w, spec, args)
-	default:
-		reply, ok := s.answerTo(question{spec: spec, args: copyOf(args), db: s.session.DB, proto: w.Proto})
-		if !ok {
-			return false
-		}
-		w.Raw(reply)
-	}
-	s.amend(w, spec, args)
-	return true
+	reply, ok := s.fetch(spec, args, w.Proto)
+	return ok && s.amend(w, spec, args, reply)
 }
 
-// answerTo finds an answer, or gets it if the run may wait.
-func (s *Step) answerTo(q question) (reply []byte, ok bool) {
+// fetch is the reply of such a command, which knows nothing of the step's changes.
+func (s *Step) fetch(spec *Spec, args [][]byte, proto uint8) (reply []byte, ok bool) {
+	if s.behind {
+		s.Access.Refuse(errSingly) // the command would not see what the client's last script has done
+		return nil, false
+	}
+	args = copyOf(args)
+	db, mapping := s.session.DB, s.databases()
+	get := func(s *Step) answer {
+		w := resp.Writer{Proto: proto}
+		s.session.DB = db
+		r := s.request(&w, spec, args)
+		r.Databases = mapping
+		spec.MayWait(r)
+		return answer{reply: w.Buf}
+	}
+	// A standalone node answers anew in each run. RANDOMKEY would lead each run to another key.
+	if s.h.Cluster.Sole() && spec.fullName != "randomkey" {
+		return get(s).reply, true
+	}
+	a, ok := s.answerTo(fmt.Sprintf("%d %d %d %q", db, mapping.Stored(db), proto, args), get)
+	return a.reply, ok
+}
+
+// answerTo finds the answer to the question with a text, or gets it if the run may wait.
+func (s *Step) answerTo(text string, get func(*Step) answer) (found answer, ok bool) {
 	a := &s.scripting.answers
 	if a.kept == nil {
-		a.kept, a.times = map[asked][]byte{}, map[string]int{}
+		a.kept, a.times = map[asked]answer{}, map[string]int{}
 	}
-	q.text = fmt.Sprintf("%d %d %q", q.db, q.proto, q.args)
-	q.before = a.times[q.text]
-	a.times[q.text]++
-	switch reply, ok = a.kept[q.asked]; {
+	q := question{asked{text, a.times[text]}, get}
+	a.times[text]++
+	switch found, ok = a.kept[q.asked]; {
 	case ok:
-		return reply, true
+		return found, true
 	case a.bytes > mostAnswered:
 		s.end(errAsksMuch)
-	case len(s.known) == 0:
+	case len(s.known) == 0 || s.h.Cluster.Sole():
 		return s.answer(&q), true
 	case a.open == nil:
 		a.open = &q
 	}
-	return nil, false
+	return answer{}, false
 }
 
 // answer asks the other nodes, and keeps what they say.
-func (s *Step) answer(q *question) []byte {
-	w := resp.Writer{Proto: q.proto}
-	s.session.DB = q.db
-	s.Do(&w, q.spec, q.args)
-	s.scripting.answers.kept[q.asked] = w.Buf
-	s.scripting.answers.bytes += answerSize + len(q.text) + cap(w.Buf)
-	return w.Buf
+func (s *Step) answer(q *question) answer {
+	got, a := q.get(s), &s.scripting.answers
+	a.kept[q.asked] = got
+	a.bytes += answerSize + len(q.text) + cap(got.reply)
+	for _, key := range got.keys {
+		a.bytes += answerSize + len(key.Name)
+	}
+	return got
 }
 
-// beginAsking begins a run. A rehearsal first answers what is open: it sees only what this store has, so it may take another way and never come to that.
+// beginAsking begins a run. A rehearsal first answers what is open: it sees only what this store has, so it may take
+// another way and never come to that.
 func (s *Step) beginAsking() {
 	a := &s.scripting.answers
 	if a.open != nil && len(s.known) == 0 {
@@ -107,39 +124,4 @@ func (s *Step) beginAsking() {
 	}
 	a.open = nil
 	clear(a.times)
-}
-
-// amend has the reply of KEYS or SCAN, which is all that w has, agree with what the step has done so far. Keys that it has removed go. KEYS gets those that
-// it has made, and has all in order, for a script to do the same in each run.
-func (s *Step) amend(w *resp.Writer, spec *Spec, args [][]byte) {
-	all := spec.fullName == "keys"
-	if !all && spec.fullName != "scan" || w.Buf[0] != '*' {
-		return
-	}
-	list := w.Buf
-	if !all {
-		_, list, _ = Header(list)
-		_, list, _ = BulkOf(list) // the cursor
-	}
-	db, names := s.StoredDB(), map[string]bool{}
-	n, rest, _ := Header(list)
-	for range n {
-		var name []byte
-		name, rest, _ = BulkOf(rest)
-		if key := (object.Key{DB: db, Name: string(name)}); !s.Access.Changed(key) || s.Access.Object(key) != nil {
-			names[key.Name] = true
-		}
-	}
-	if all {
-		for _, key := range slices.Concat(s.known, s.missed) {
-			if key.DB == db && s.Access.Changed(key) && glob.Match(string(args[1]), key.Name) && s.Access.Object(key) != nil {
-				names[key.Name] = true
-			}
-		}
-	}
-	w.Buf = w.Buf[:len(w.Buf)-len(list)]
-	w.Array(len(names))
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		w.BulkString(name)
-	}
 }

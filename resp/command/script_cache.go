@@ -104,6 +104,15 @@ func (s *scripts) keep(c *script.Script) {
 	s.bytes += len(c.Text)
 }
 
+// keepUnlessFlushed keeps a script unless all were forgotten since flushes had that value.
+func (s *scripts) keepUnlessFlushed(c *script.Script, flushes uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.flushes.Load() == flushes {
+		s.keep(c)
+	}
+}
+
 // compile returns the script of a text.
 func (s *scripts) compile(text []byte) (*script.Script, error) {
 	s.mu.RLock()
@@ -146,10 +155,9 @@ func (s *scripts) spread(known *knownScript) {
 	}()
 }
 
-// find returns the script of a hash, nil when no node was given it.
+// find returns the script of a hash, nil when it is neither cached nor shared.
 func (s *scripts) find(sha []byte) *script.Script {
-	const length = 40
-	if len(sha) != length {
+	if len(sha) != shaLength {
 		return nil
 	}
 	s.mu.RLock()
@@ -211,6 +219,11 @@ func (s *scripts) flush() error {
 	return err
 }
 
+// libraries are those of the cluster, for a caller without a request.
+func (h *Handler) libraries() *loadedLibraries {
+	return h.scripts.known(&scriptHost{r: &Request{Ctx: context.Background(), Handler: h, Session: &resp.Session{}}})
+}
+
 // ScriptStats is what a node has of scripts and functions.
 type ScriptStats struct {
 	Scripts, Libraries, Functions int
@@ -234,7 +247,7 @@ func (h *Handler) ScriptStats() (out ScriptStats) {
 		}
 	}
 	s.mu.RUnlock()
-	known := s.known(&scriptHost{r: &Request{Ctx: context.Background(), Handler: h, Session: &resp.Session{}}})
+	known := h.libraries()
 	out.Libraries, out.Functions = len(known.byName), len(known.functions)
 	for _, l := range known.byName {
 		out.FunctionBytes += int64(len(l.Code))

@@ -31,7 +31,8 @@ var (
 // debugging is a client's session with the debugger.
 type debugging struct {
 	scriptHost
-	keeps bool // what the script changes
+	keeps   bool // what the script changes
+	granted bool // its flags have passed maxmemory
 
 	client  Request // without a command
 	db      uint8
@@ -131,6 +132,7 @@ func (d *debugging) begin(r *Request) {
 		refused.Error(r.permitted(s.Flags))
 	default:
 		d.scriptHost = scriptHost{r: &d.client, out: &resp.Writer{}, readOnly: r.spec.Flags&ReadOnly != 0 || s.Flags&script.NoWrites != 0, slots: r.slotsOf(s.Flags)}
+		d.debugged, d.granted = true, grants(s.Flags)
 		d.run = &runningScript{run: r.Handler.scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
 		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}
 		d.next, d.stop = iter.Pull(func(show func([]string) bool) {
@@ -181,15 +183,11 @@ func (d *debugging) end(r *Request) {
 // keep has the script's commands take effect.
 func (d *debugging) keep(r *Request) error {
 	r.Handler.wrote.Store(true)
-	err := r.Atomically(nil, false, func(s *Step) {
+	return r.Atomically(nil, false, func(s *Step) {
 		if s.after = d.all.after; !d.all.again(s) {
 			s.Access.Refuse(errDebugOutdated)
 		}
 	})
-	if err != nil {
-		return err
-	}
-	return runAll(d.all.last)
 }
 
 // Call rehearses a command of the script.
@@ -198,13 +196,14 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	var db uint8
 	err := d.client.Atomically(nil, false, func(s *Step) {
 		for _, w := range d.writes {
-			s.session.DB = w.db
+			s.session.DB, s.admission = w.db, w.admission
 			s.Do(&resp.Writer{Proto: w.proto}, w.spec, w.args)
 		}
 		one, s.session.DB = recording{}, d.db
-		d.r, d.record, d.dropped = s.request(d.out, d.client.spec, d.client.Args), &one, false
+		s.admission.granted = s.admission.granted || d.granted
+		d.r, s.record, d.dropped = s.request(d.out, d.client.spec, d.client.Args), &one, false
 		d.scriptHost.Call(args, proto)
-		db, one.after, one.last = s.session.DB, s.after, s.last
+		db, one.after = s.session.DB, s.after
 		s.Access.Refuse(errRehearsed)
 	})
 	d.r = &d.client
@@ -215,8 +214,9 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	case len(d.writes)+len(writes) > mostDebugWrites:
 		return d.refusal(errDebugWrites)
 	}
-	if d.db, d.writes = db, append(d.writes, writes...); d.keeps && len(d.all.commands)+len(d.all.after)+len(d.all.last) <= maxRecorded {
-		d.all.commands, d.all.after, d.all.last = append(d.all.commands, one.commands...), append(d.all.after, one.after...), append(d.all.last, one.last...)
+	d.db, d.writes = db, append(d.writes, writes...)
+	if d.keeps && len(d.all.commands)+len(d.all.after) <= maxRecorded {
+		d.all.commands, d.all.after = append(d.all.commands, one.commands...), append(d.all.after, one.after...)
 	} else if d.keeps {
 		d.run.run.Stop("the script has run too many commands for the debugger")
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"log/slog"
 
 	"github.com/kindredkv/kindred/resp"
@@ -13,8 +14,7 @@ const (
 	errArityInScript   = "ERR Wrong number of args calling Redis command from script"
 	errNotInScript     = "ERR This Redis command is not allowed from script"
 	ErrWriteInRO       = "ERR Write commands are not allowed from read-only scripts."
-
-	errNotInTransaction = "ERR a script in a transaction can't call this command"
+	errNotDebugged     = "ERR a script can't call this command under the debugger"
 )
 
 // scriptHost runs the commands of a script as part of its step.
@@ -24,44 +24,63 @@ type scriptHost struct {
 	readOnly bool
 	dropped  bool // the script has been ended, to begin again
 	slots    scriptSlots
-	record   *recording // nil: nobody wants to know what is run
+	debugged bool
 }
 
 // Call runs a command.
 func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	h.out.Buf, h.out.Proto = h.out.Buf[:0], proto
-	handler := h.r.Handler
-	spec := handler.public.Find(args)
-	switch {
-	case spec == nil:
-		h.out.Error(errUnknownInScript)
-	case !spec.arityOK(len(args)):
-		h.out.Error(errArityInScript)
-	case !spec.inScripts():
-		h.out.Error(errNotInScript)
-	case h.readOnly && spec.Flags&WriteFlag != 0:
-		h.out.Error(ErrWriteInRO)
-	case h.slots.each && spec.crosses(args):
-		h.out.Error(errCallCrossSlot)
-	case h.slots.all && !h.slots.slot.admits(spec, args):
-		h.out.Error(errScriptCrossSlot)
-	default:
-		if fault := handler.permit(h.r.Session, spec, args, acl.Script); fault != "" {
-			h.out.Error("ERR ACL failure in script: " + fault)
-			break
+	s := h.r.Step
+	spec := s.h.public.Find(args)
+	if refusal := h.refuse(spec, args); refusal != "" {
+		if spec != nil {
+			s.scripting.calls.of(spec).rejected++
 		}
-		handler.ownName(spec, args)
-		if h.run(spec, args); h.dropped {
-			return nil
-		}
-		if why := h.r.Step.Access.Refused(); why != nil && len(h.out.Buf) == 0 { // a refused command has no reply, and the script none of its effects
-			h.out.Error(errorText(why))
-		}
-		if !spec.hidden(args) {
-			h.r.Step.show("lua", args)
-		}
+		h.out.Error(refusal)
+		return h.out.Buf
+	}
+	s.h.ownName(spec, args)
+	if !s.call(h.out, spec, args) {
+		h.dropped = true
+		return nil
+	}
+	// A refused command has no reply, and the script none of its effects.
+	if why := s.Access.Refused(); why != nil && len(h.out.Buf) == 0 {
+		h.out.Error(errorText(why))
+	}
+	count := s.scripting.calls.of(spec)
+	count.calls++
+	if bytes.HasPrefix(h.out.Buf, []byte("-")) {
+		count.failed++
+	}
+	if !spec.hidden(args) {
+		s.show("lua", args)
 	}
 	return h.out.Buf
+}
+
+// refuse is the error of a command that the script may not call; empty for none.
+func (h *scriptHost) refuse(spec *Spec, args [][]byte) string {
+	switch {
+	case spec == nil:
+		return errUnknownInScript
+	case !spec.fits(len(args)):
+		return errArityInScript
+	case !spec.inScripts():
+		return errNotInScript
+	case h.debugged && spec.changesDatabases():
+		return errNotDebugged
+	case h.readOnly && spec.Flags&WriteFlag != 0:
+		return ErrWriteInRO
+	case h.slots.each && spec.crosses(args):
+		return errCallCrossSlot
+	case h.slots.all && !h.slots.slot.admits(spec, args):
+		return errScriptCrossSlot
+	}
+	if refusal := h.r.Handler.permit(h.r.Session, spec, args, acl.Script); refusal != "" {
+		return "ERR ACL failure in script: " + refusal
+	}
+	return ""
 }
 
 // inScripts reports whether scripts may call a command. Those that wait elsewhere take what there is.
@@ -71,32 +90,6 @@ func (s *Spec) inScripts() bool {
 		return false
 	}
 	return s.Since != Kindred || s.onKeys()
-}
-
-func (h *scriptHost) run(spec *Spec, args [][]byte) {
-	s := h.r.Step
-	switch spec.fullName {
-	case "publish", "spublish":
-		s.publish(h.out, spec, args)
-	case "flushall", "flushdb", "swapdb":
-		if s.queued {
-			h.out.Error(errNotInTransaction)
-			return
-		}
-		s.last = append(s.last, &Request{
-			Ctx: h.r.Ctx, Handler: s.h, Session: &resp.Session{DB: s.session.DB}, Args: copyOf(args), Quorum: s.quorum, spec: spec, Databases: s.h.Cluster.Databases(),
-		})
-		h.out.SimpleString("OK")
-	default:
-		if spec.asksOthers() {
-			h.dropped = !s.ask(h.out, spec, args)
-			return
-		}
-		s.Do(h.out, spec, args)
-		if h.record != nil {
-			h.record.add(spec, args, s.session.DB, h.out)
-		}
-	}
 }
 
 // MayCall reports whether the user may run a command.

@@ -98,15 +98,15 @@ func (s *Step) scripts(all []Request, outs []resp.Writer) {
 	s.mayLeave = true
 	began, bytes := s.h.Now(), 0
 	for i := range all {
-		if i > 0 && (len(s.last) > 0 || s.Access.Refused() != nil || bytes > largeOutput || s.h.Now().Sub(began) > longestAtOnce) {
+		if i > 0 && (s.stopped() || bytes > largeOutput || s.h.Now().Sub(began) > longestAtOnce) {
 			s.Access.Refuse(errSingly)
 			return
 		}
-		outs[i].Buf, s.behind = outs[i].Buf[:0], i > 0
+		outs[i].Buf, s.behind, s.admission = outs[i].Buf[:0], i > 0, admission{}
 		s.Do(&outs[i], all[i].spec, all[i].Args)
 		bytes += len(outs[i].Buf)
-	}
-	if len(s.last) > 0 {
-		s.Access.Refuse(errSingly)
+		if !s.last.empty() {
+			s.Access.Refuse(errSingly)
+		}
 	}
 }

@@ -24,25 +24,31 @@ func (r *Request) permitted(flags script.Flags) string {
 		return ErrClusterFlag
 	case r.spec.Flags&ReadOnly != 0 && flags&script.NoWrites == 0:
 		return ErrWritesInRO
-	case flags&(script.AllowOOM|script.NoWrites) == 0 && r.Handler.Full():
-		return errScriptOOM
+	case needsMemory(flags) && (r.Step == nil || !r.Step.admission.granted) && r.Handler.Full():
+		return errOutOfMemory
 	}
 	return ""
 }
 
+// grants reports whether a script with these flags, once it is permitted, may write whatever memory there is.
+func grants(flags script.Flags) bool { return flags&(script.Undeclared|script.NoWrites) == 0 }
+
 // runScript runs a script or function in the request's step. Its result is the reply.
 func (r *Request) runScript(name string, flags script.Flags, keys, args [][]byte, run func(*script.Run, *script.Call, []byte) []byte) {
 	if fault := r.permitted(flags); fault != "" {
+		r.Step.admission.refused = r.Step.admission.refused || fault == errOutOfMemory
 		r.Fail(fault)
 		return
 	}
+	r.Step.admission.granted = r.Step.admission.granted || grants(flags)
 	h := r.Handler
 	memory := r.Step.scripting
 	running := &memory.running
 	*running = runningScript{
 		run: h.scripts.engine.Start(), name: name, eval: r.spec.Name[0] == 'e', args: r.Args, began: h.Now(), impatient: r.Step.mayLeave, holds: r.Step.record == nil,
 	}
-	running.host = scriptHost{r: r, readOnly: r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0, record: r.Step.record, out: &memory.reply, slots: r.slotsOf(flags)}
+	readOnly := r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0
+	running.host = scriptHost{r: r, readOnly: readOnly, out: &memory.reply, slots: r.slotsOf(flags)}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host, Room: &memory.args}
 	mark, db := len(r.Reply.Buf), r.Session.DB
 	h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
@@ -64,10 +70,14 @@ func (s *Step) end(why error) {
 	s.Access.Drop(why)
 }
 
+// stopped reports whether the run is going to be dropped for another reason than keys that it lacks.
+func (s *Step) stopped() bool { return s.Access.Refused() != nil || s.scripting.answers.open != nil }
+
 // scripting is the memory of a step's scripts, which run one after the other.
 type scripting struct {
 	running runningScript
 	answers answers
+	calls   scriptCalls
 	reply   resp.Writer // of the last command
 	args    script.Room // the store looks at values until it has committed them
 }

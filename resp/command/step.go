@@ -2,12 +2,11 @@ package command
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
@@ -38,11 +37,14 @@ type Step struct {
 	mayLeave bool       // a script that takes long is to run apart: see script_apart.go
 	behind   bool       // the script follows others of its pipeline
 	ended    bool       // a script was ended, for it was killed or took too much
-	queued   bool       // the commands are those of a transaction
 	named    bool       // the step has had all keys of its commands from the beginning
 	record   *recording // what scripts run; nil: nobody wants to know
 	after    []func()   // what is to be done when it has taken effect, at once
-	last     []*Request // the same for what takes time: commands on all keys
+	last     deferred   // the same for what takes time: see step_databases.go
+
+	admission admission
+	swapped   *databases.Mapping // after the swaps in last
+	flushed   flushes            // whose keys the step has removed
 }
 
 // Do runs a command and appends its reply.
@@ -53,6 +55,8 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 	switch {
 	case !spec.arityOK(len(args)):
 		w.Error(WrongArity(spec))
+	case !s.admission.admit(s.h, spec):
+		w.Error(errOutOfMemory)
 	case spec.Block != nil:
 		s.attempt(w, spec, args)
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
@@ -74,6 +78,29 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 	}
 }
 
+// call runs a command of a script or transaction. It reports false, without a reply, when the run has to end instead.
+func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
+	if len(s.last.flushes) > 0 && spec.onKeys() && !spec.Steps && !s.applyFlushes() {
+		return false
+	}
+	switch {
+	case spec.publishes():
+		s.publish(w, spec, args)
+	case spec.changesDatabases(), spec.Steps, spec.looksUpScripts():
+		s.Do(w, spec, args)
+	case spec.asksOthers():
+		return s.ask(w, spec, args)
+	case s.record != nil:
+		before, mark := s.admission, len(w.Buf)
+		s.Do(w, spec, args)
+		noted := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before}
+		s.record.add(noted, w.Buf[mark:])
+	default:
+		s.Do(w, spec, args)
+	}
+	return true
+}
+
 // publish has a message published when the step has taken effect. The reply is about how many clients will get it.
 func (s *Step) publish(w *resp.Writer, spec *Spec, args [][]byte) {
 	channels := s.h.Cluster.Channels()
@@ -83,12 +110,12 @@ func (s *Step) publish(w *resp.Writer, spec *Spec, args [][]byte) {
 }
 
 // StoredDB is the number that the keys of the selected database are stored under.
-func (s *Step) StoredDB() uint8 { return s.h.Cluster.Databases().Stored(s.session.DB) }
+func (s *Step) StoredDB() uint8 { return s.databases().Stored(s.session.DB) }
 
 func (s *Step) request(w *resp.Writer, spec *Spec, args [][]byte) *Request {
 	return &Request{
 		Ctx: s.ctx, Handler: s.h, Session: s.session, Args: args, Quorum: s.quorum, Reply: w, spec: spec,
-		Databases: s.h.Cluster.Databases(), Step: s,
+		Databases: s.databases(), Step: s,
 	}
 }
 
@@ -127,7 +154,7 @@ func (s *Step) run(c *cluster.Command) {
 	}
 	c.Leads = s.leads()
 	s.Access.Next()
-	s.h.Run(s.Access, c)
+	s.h.run(s.Access, c, &s.admission)
 	s.events = append(s.events, c.Events...)
 }
 
@@ -152,217 +179,6 @@ func (s *Step) attempt(w *resp.Writer, spec *Spec, args [][]byte) {
 		return
 	}
 	w.NullArray()
-}
-
-// stepBody is the body of a step as the store runs it.
-type stepBody struct {
-	Step
-	body  func(*Step)
-	db    uint8 // that it begins with
-	proto uint8
-	// aside are the keys of the step while the body is rehearsed without them: see script_ask.go.
-	aside []object.Key
-}
-
-// errMoreKeys ends a run that has met keys which the step does not have.
-var errMoreKeys = errors.New("a step has met more keys")
-
-// errRestless says that this did not end.
-var errRestless = errors.New("the commands come to other keys each time they are run")
-
-// Run runs the body once.
-func (b *stepBody) Run(access *engine.Access) {
-	b.run(access)
-	if len(b.missed) > 0 || !b.ended && (b.aside != nil || b.scripting.answers.open != nil) {
-		access.Drop(errMoreKeys)
-	}
-}
-
-// run runs the body anew.
-func (b *stepBody) run(access *engine.Access) {
-	b.Access, b.missed, b.noted, b.events, b.after, b.last = access, nil, nil, nil, nil, nil
-	b.ended = false
-	b.beginAsking()
-	b.session.DB = b.db
-	b.session.SetProto(b.proto)
-	b.body(&b.Step)
-}
-
-// A step that has not found all its keys ends after longestSearch, but not before it has run fewestRuns times: on many keys each run takes long.
-const (
-	longestSearch = 10 * time.Second
-	fewestRuns    = 5
-)
-
-// stepping is a body on its way to a run that has all its keys. It is used again, so that a step allocates little.
-type stepping struct {
-	r         *Request
-	step      cluster.Step
-	session   resp.Session
-	body      stepBody
-	many      map[object.Key]struct{} // the keys of step, once there are many
-	room      [usualKeys]object.Key   // for them, while there are few
-	scripting scripting
-	tell      func() // happened, made once
-	began     time.Time
-	runs      int // so far
-	done      func(error)
-	goOn      func() // ran, made once
-}
-
-func newStepping() *stepping {
-	a := &stepping{}
-	a.goOn = a.ran
-	a.body.has, a.body.leads = a.has, func() bool { return a.step.Leads }
-	a.tell = a.happened
-	return a
-}
-
-// begin runs a body whose commands take effect as one, on any keys. keys are those that are known before. The body may be run several times, and the last run
-// counts. An error says that none has taken effect, or, as that of a command, that it is not known whether all have. begin returns true when that is over;
-// otherwise done is called once, later, from another goroutine.
-func (r *Request) begin(keys []object.Key, readOnly bool, body func(*Step), done func(error)) (over bool, err error) {
-	a := r.stepping(body)
-	a.done, a.body.missed, a.step.ReadOnly = done, keys, readOnly
-	if over, err = a.run(); over {
-		a.release()
-	}
-	return over, err
-}
-
-// stepping is a body that is yet to run.
-func (r *Request) stepping(body func(*Step)) *stepping {
-	from := r.Session
-	a := r.Handler.steppings.Get().(*stepping)
-	a.r, a.began = r, time.Now()
-	a.session = resp.Session{
-		ID: from.ID, RemoteAddr: from.RemoteAddr, Persona: from.Persona, User: from.User, Account: from.Account, Tracker: from.Tracker, Authenticated: true,
-	}
-	b := &a.body
-	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
-	b.body, b.db, b.proto = body, from.DB, from.Out.Proto
-	a.step.Quorum, a.step.Body, a.step.By = r.Quorum, b, r.Handler.author(from)
-	a.step.Keys, a.step.Happened, b.scripting = a.room[:0], a.tell, &a.scripting
-	return a
-}
-
-// release gives the stepping back for another body.
-func (a *stepping) release() {
-	h := a.r.Handler
-	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, resp.Session{}
-	a.body = stepBody{Step: Step{has: a.body.has, leads: a.body.leads}}
-	a.step.Reset()
-	clear(a.room[:])
-	a.scripting.clear()
-	h.steppings.Put(a)
-}
-
-// happened follows the run that has taken effect.
-func (a *stepping) happened() {
-	a.r.Handler.Cluster.Happened(a.body.events)
-	for _, f := range a.body.after {
-		f()
-	}
-}
-
-// has reports whether the step has a key.
-func (a *stepping) has(key object.Key) bool {
-	if a.many == nil {
-		return slices.Contains(a.step.Keys, key)
-	}
-	_, ok := a.many[key]
-	return ok
-}
-
-// expect makes room for keys.
-func (a *stepping) expect(more int) {
-	if a.many != nil || more < manyKeys {
-		return
-	}
-	a.many = make(map[object.Key]struct{}, len(a.step.Keys)+more)
-	for _, key := range a.step.Keys {
-		a.many[key] = struct{}{}
-	}
-	a.step.Keys = slices.Grow(a.step.Keys, more)
-}
-
-// add has the step have a key.
-func (a *stepping) add(key object.Key) {
-	if a.has(key) {
-		return
-	}
-	a.step.Keys = append(a.step.Keys, key)
-	switch {
-	case a.many != nil:
-		a.many[key] = struct{}{}
-	case len(a.step.Keys) == manyKeys:
-		a.many = make(map[object.Key]struct{}, 2*manyKeys)
-		for _, key := range a.step.Keys {
-			a.many[key] = struct{}{}
-		}
-	}
-}
-
-// chooseKeys gives the next run all keys that have been met, or none when it has to ask other nodes.
-func (a *stepping) chooseKeys() {
-	b := &a.body
-	a.expect(len(b.aside) + len(b.missed))
-	for _, keys := range [...][]object.Key{b.aside, b.missed} {
-		for _, key := range keys {
-			a.add(key)
-		}
-	}
-	if b.aside = nil; a.scripting.answers.open != nil {
-		b.aside, a.step.Keys, a.many = a.step.Keys, nil, nil
-	}
-	b.known = a.step.Keys
-}
-
-// run runs the body until it has met no more keys.
-func (a *stepping) run() (over bool, err error) {
-	for {
-		a.chooseKeys()
-		if !a.r.Handler.Cluster.Together(a.r.Ctx, &a.step, a.goOn) {
-			return false, nil
-		}
-		if err, again := a.outcome(); !again {
-			return true, err
-		}
-	}
-}
-
-// ran goes on after a run that took its time.
-func (a *stepping) ran() {
-	err, again := a.outcome()
-	if again {
-		var over bool
-		if over, err = a.run(); !over {
-			return
-		}
-	}
-	done := a.done
-	a.release()
-	done(err)
-}
-
-func (a *stepping) outcome() (err error, again bool) {
-	a.runs++
-	switch {
-	case !errors.Is(a.step.Err, errMoreKeys):
-		return a.step.Err, false
-	case a.runs >= fewestRuns && time.Since(a.began) > longestSearch:
-		return errRestless, false
-	}
-	return nil, true
-}
-
-// Atomically is begin for a request that may wait.
-func (r *Request) Atomically(keys []object.Key, readOnly bool, body func(*Step)) error {
-	result := make(chan error, 1)
-	if over, err := r.begin(keys, readOnly, body, func(err error) { result <- err }); over {
-		return err
-	}
-	return <-result
 }
 
 // inStep reports whether a command that MayWait runs is to run as a step, so that what it does takes effect at once. MOVE sees to that itself.

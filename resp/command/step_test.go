@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
@@ -43,11 +42,9 @@ func TestAStepNotesEachKeyOnce(t *testing.T) {
 
 func TestTheAnswersOfAStepAreBounded(t *testing.T) {
 	reply := make([]byte, mostAnswered/16)
-	spec := &Spec{Arity: 1, MayWait: func(r *Request) { r.Reply.Buf = reply }}
-	h := &Handler{Options: Options{Cluster: unmapped{}, Settings: func() *Settings { return &Settings{} }}}
-	s := Step{h: h, Access: &engine.Access{}, session: &resp.Session{}, scripting: &scripting{}}
+	s := Step{Access: &engine.Access{}, session: &resp.Session{}, scripting: &scripting{}}
 	for i := range 17 {
-		if _, ok := s.answerTo(question{spec: spec, args: [][]byte{[]byte("ask")}}); ok != (i < 16) {
+		if _, ok := s.answerTo("ask", func(*Step) answer { return answer{reply: reply} }); ok != (i < 16) {
 			t.Fatalf("question %d is answered: %t", i, ok)
 		}
 	}
@@ -55,8 +52,3 @@ func TestTheAnswersOfAStepAreBounded(t *testing.T) {
 		t.Errorf("the step is refused for %v, and has ended: %t", err, s.ended)
 	}
 }
-
-// unmapped is a cluster for commands that use no database.
-type unmapped struct{ Cluster }
-
-func (unmapped) Databases() *databases.Mapping { return nil }

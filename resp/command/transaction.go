@@ -107,6 +107,10 @@ func (p *pipeline) queue(spec *Spec, args [][]byte) {
 	case t.Bytes+size > maxQueued:
 		p.fault()
 		p.s.Out.Error(errLongMulti)
+	case p.h.Full() && p.h.deniesOOM(args):
+		p.fault()
+		p.h.Stats.reject(spec)
+		p.s.Out.Error(errOutOfMemory)
 	default:
 		p.s.Update(func() {
 			if t.Commands == nil {

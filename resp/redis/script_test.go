@@ -221,7 +221,7 @@ func TestScriptsReadLargeCollections(t *testing.T) {
 		`eval 'return redis.call("blpop", KEYS[1], 0)' 1 l`, "{}",
 		`eval 'return redis.call("wait", 0, 0)' 0`,
 		"ERR This Redis command is not allowed from script script: 1eda5dd1a4b0f7470dc670a9e8ab2a46010c2255, on @user_script:1.",
-		`eval 'redis.call("set", "a", 1) redis.call("flushall") return redis.call("dbsize")' 0`, "2", "dbsize", "0",
+		`eval 'redis.call("set", "a", 1) redis.call("flushall") return redis.call("dbsize")' 0`, "0", "dbsize", "0",
 		`eval 'return redis.call("config", "get", "port")' 0`,
 		"ERR This Redis command is not allowed from script script: f169fa8b33fd162bfe5480d23d92bfd10a3ff870, on @user_script:1.",
 	)

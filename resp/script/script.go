@@ -1,6 +1,7 @@
 package script
 
 import (
+	"bytes"
 	"crypto/sha1"
 	"encoding/hex"
 	"errors"
@@ -77,6 +78,15 @@ func Compile(text string) (*Script, error) {
 		return nil, errors.New("ERR Error compiling script (new function): " + err.Error())
 	}
 	return &Script{SHA: SHA(text), Text: text, Flags: flags, program: p}, nil
+}
+
+// FlagsOf returns the flags of a script without compiling it; Undeclared for a text with an invalid first line.
+func FlagsOf(text []byte) Flags {
+	flags, _, err := shebang(string(text[:bytes.IndexByte(text, '\n')+1]))
+	if err != nil {
+		return Undeclared
+	}
+	return flags
 }
 
 // shebang reads the line #!lua flags=… of a script. What is behind it keeps its line numbers.

@@ -24,6 +24,12 @@ var askingScripts = []struct {
 	{"see own changes", `redis.call('del', 'p:1') redis.call('set', 'q:1', 1) redis.call('set', 'q:3', 1) return redis.call('keys', '?:[12]')`, "[p:2 q:1]", 21},
 	{"ask by what was read", `local n = 0 for i = 0, 19 do n = n + #redis.call('keys', redis.call('get', 'p:' .. i) or 'none') end return n`, "20", 20},
 	{"draw a key", `return redis.call('del', redis.call('randomkey'))`, "1", 19},
+	{"count own changes", `redis.call('del', 'p:1', 'p:2') redis.call('set', 'q', 1) redis.call('set', 'p:3', 1)
+		return redis.call('dbsize')`, "19", 19},
+	{"write after a flush", `redis.call('flushdb') redis.call('set', 'new', 1) redis.call('append', 'p:1', 'x')
+		return {redis.call('exists', 'p:2'), redis.call('get', 'p:1'), redis.call('dbsize')}`, "[0 x 2]", 2},
+	{"flush last", `redis.call('set', 'new', 1) redis.call('flushall') return redis.call('dbsize')`, "0", 0},
+	{"swap", `redis.call('swapdb', 0, 1) redis.call('set', 'new', 1) return redis.call('exists', 'p:1')`, "0", 1},
 	{"count subscribers", `return redis.call('pubsub', 'numsub', 'news')`, "[news 0]", 20},
 	{"catch errors", `for i = 1, 3 do local ok, n = pcall(redis.call, 'dbsize') if ok then return {i, n} end end`, "[1 20]", 20},
 }

@@ -1,0 +1,226 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/engine/glob"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp"
+)
+
+// KEYS, SCAN, DBSIZE and RANDOMKEY read committed keys. Within a step their replies are corrected for its own changes.
+
+// readsKeyspace reports whether a command is one of these.
+func (s *Spec) readsKeyspace() bool {
+	switch s.fullName {
+	case "keys", "scan", "dbsize", "randomkey":
+		return true
+	}
+	return false
+}
+
+// keyChanges is what a step has done so far to the keys of the selected database, in the slots that a command covers.
+type keyChanges struct {
+	s      *Step
+	db     uint8
+	slots  []cluster.SlotRange // nil: all
+	voided bool                // the step has flushed the database, so no committed key counts
+}
+
+// amend writes the reply of a command that has asked other nodes. It reports false when the run has to end instead.
+func (s *Step) amend(w *resp.Writer, spec *Spec, args [][]byte, reply []byte) bool {
+	if len(reply) == 0 || reply[0] == '-' {
+		w.Raw(reply)
+		return true
+	}
+	switch spec.fullName {
+	case "dbsize":
+		w.Int(s.keyChanges(s.ownSlots()).count(reply))
+	case "cluster|countkeysinslot":
+		w.Int(s.keyChanges(slotOfArg(args[2])).count(reply))
+	case "keys":
+		writeNames(w, s.keyChanges(s.ownSlots()).list(reply, string(args[1])))
+	case "cluster|getkeysinslot":
+		names := s.keyChanges(slotOfArg(args[2])).list(reply, "*")
+		most, _ := ParseInt(args[3])
+		writeNames(w, names[:min(int64(len(names)), most)])
+	case "scan":
+		s.keyChanges(s.ownSlots()).scan(w, args, reply)
+	case "randomkey":
+		return s.keyChanges(nil).random(w, spec, args, reply)
+	default:
+		w.Raw(reply)
+	}
+	return true
+}
+
+func (s *Step) keyChanges(slots []cluster.SlotRange) keyChanges {
+	db := s.StoredDB()
+	return keyChanges{s: s, db: db, slots: slots, voided: s.flushed.cover(db) || s.last.flushes.cover(db)}
+}
+
+// ownSlots are the slots that a command on all keys covers on cluster-port, and nil on port.
+func (s *Step) ownSlots() []cluster.SlotRange {
+	if s.session.Persona != resp.Cluster {
+		return nil
+	}
+	status := s.h.Cluster.Status()
+	return append([]cluster.SlotRange{}, status.Nodes[status.Self].Slots...)
+}
+
+func slotOfArg(arg []byte) []cluster.SlotRange {
+	n, _ := ParseInt(arg)
+	return []cluster.SlotRange{{First: object.Slot(n), Last: object.Slot(n)}}
+}
+
+// changed yields the keys that the step has changed, with what a client sees of each: nil for a removed key.
+func (c keyChanges) changed(yield func(object.Key, *object.Object) bool) {
+	if c.s.last.flushes.cover(c.db) {
+		return
+	}
+	for _, keys := range [...][]object.Key{c.s.known, c.s.missed} {
+		for _, key := range keys {
+			if key.DB == c.db && c.covers(key) && c.s.Access.Changed(key) && !yield(key, c.s.Access.Object(key)) {
+				return
+			}
+		}
+	}
+}
+
+func (c keyChanges) covers(key object.Key) bool {
+	if c.slots == nil {
+		return true
+	}
+	slot := key.Slot()
+	return slices.ContainsFunc(c.slots, func(r cluster.SlotRange) bool { return r.First <= slot && slot <= r.Last })
+}
+
+// gone reports whether the step has removed a committed key.
+func (c keyChanges) gone(name string) bool {
+	key := object.Key{DB: c.db, Name: name}
+	return c.voided || c.s.Access.Changed(key) && c.s.Access.Object(key) == nil
+}
+
+// count corrects a number of committed keys.
+func (c keyChanges) count(reply []byte) int64 {
+	var n int64
+	if !c.voided {
+		n, _ = ParseInt(reply[1 : len(reply)-len("\r\n")])
+	}
+	for key, o := range c.changed {
+		if o != nil {
+			n++
+		}
+		if before := c.s.Access.Before(key); !c.voided && before != nil && !before.Tombstone() {
+			n--
+		}
+	}
+	return max(0, n)
+}
+
+// list corrects a list of all committed keys that match a pattern. It is sorted, so each run of a script sees the same.
+func (c keyChanges) list(reply []byte, pattern string) []string {
+	names := slices.DeleteFunc(namesOf(reply), c.gone)
+	for key, o := range c.changed {
+		if o != nil && glob.Match(pattern, key.Name) {
+			names = append(names, key.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// scan corrects a page of SCAN. The keys that the step has created are on the last page.
+func (c keyChanges) scan(w *resp.Writer, args [][]byte, reply []byte) {
+	_, reply, _ = Header(reply)
+	cursor, reply, _ := BulkOf(reply)
+	pattern, kind := scanFilter(args)
+	fits := func(o *object.Object) bool { return o != nil && (kind == nil || EqualFold(kind, o.Kind().String())) }
+	names := slices.DeleteFunc(namesOf(reply), func(name string) bool {
+		key := object.Key{DB: c.db, Name: name}
+		return c.voided || c.s.Access.Changed(key) && !fits(c.s.Access.Object(key))
+	})
+	if c.voided {
+		cursor = []byte("0")
+	}
+	if string(cursor) == "0" {
+		for key, o := range c.changed {
+			listed := !c.voided && fits(c.s.Access.Shown(c.s.Access.Before(key)))
+			if fits(o) && !listed && glob.Match(pattern, key.Name) {
+				names = append(names, key.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	w.Array(2)
+	w.Bulk(cursor)
+	writeNames(w, slices.Compact(names))
+}
+
+// scanFilter reads MATCH and TYPE of a valid SCAN. kind is nil without TYPE.
+func scanFilter(args [][]byte) (pattern string, kind []byte) {
+	pattern = "*"
+	for i := 2; i+1 < len(args); i += 2 {
+		switch {
+		case EqualFold(args[i], "match"):
+			pattern = string(args[i+1])
+		case EqualFold(args[i], "type"):
+			kind = args[i+1]
+		}
+	}
+	return pattern, kind
+}
+
+// randomTries is how often RANDOMKEY may draw a key that the step has removed before all keys are listed.
+const randomTries = 16
+
+// random corrects RANDOMKEY. It reports false when the run has to end instead.
+func (c keyChanges) random(w *resp.Writer, spec *Spec, args [][]byte, reply []byte) (ok bool) {
+	for tries := 0; !c.voided; tries++ {
+		name, _, _ := BulkOf(reply)
+		if name == nil {
+			break
+		}
+		if !c.gone(string(name)) {
+			w.Bulk(name)
+			return true
+		}
+		if tries == randomTries {
+			all := [][]byte{[]byte("keys"), []byte("*")}
+			if reply, ok = c.s.fetch(c.s.h.table.Find(all), all, w.Proto); ok {
+				writeFirst(w, c.list(reply, "*"))
+			}
+			return ok
+		}
+		if reply, ok = c.s.fetch(spec, args, w.Proto); !ok {
+			return false
+		}
+	}
+	writeFirst(w, c.list(nil, "*"))
+	return true
+}
+
+func writeFirst(w *resp.Writer, names []string) {
+	if len(names) == 0 {
+		w.Null()
+		return
+	}
+	w.BulkString(names[0])
+}
+
+// namesOf are the strings of an array; none for any other reply.
+func namesOf(reply []byte) (names []string) {
+	if len(reply) == 0 || reply[0] != '*' {
+		return nil
+	}
+	n, rest, _ := Header(reply)
+	for range n {
+		var name []byte
+		name, rest, _ = BulkOf(rest)
+		names = append(names, string(name))
+	}
+	return names
+}
+
+func writeNames(w *resp.Writer, names []string) { WriteStrings(&Request{Reply: w}, names) }

@@ -1,0 +1,162 @@
+package redis
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// callsEach is a script that calls the commands in ARGV, each behind its length, and returns all their replies.
+const callsEach = `redis.setresp(tonumber(ARGV[1]))
+local replies, at = {}, 2
+while ARGV[at] do
+	local n = tonumber(ARGV[at])
+	local reply = redis.pcall(unpack(ARGV, at + 1, at + n))
+	replies[#replies + 1], at = reply == nil and "null" or reply, at + n + 1
+end
+return replies`
+
+func commandOf(words ...string) (args [][]byte) {
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	return args
+}
+
+// inScript is an EVAL that calls commands.
+func inScript(proto string, commands [][][]byte) [][]byte {
+	eval := commandOf("eval", callsEach, "0", proto)
+	for _, args := range commands {
+		eval = append(append(eval, []byte(strconv.Itoa(len(args)))), args...)
+	}
+	return eval
+}
+
+// TestCommandsInScriptsBehaveLikeRedis has a node and redis-server run the same random commands in scripts, and
+// compares what each command answers there.
+func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
+	redistest.Need(t)
+	rounds := 3000
+	if testing.Short() {
+		rounds /= 5
+	}
+	for i, proto := range []string{"2", "3"} {
+		t.Run("RESP"+proto, func(t *testing.T) {
+			t.Parallel()
+			n, seed := newKeyspace(t), seeds.Seed+uint64(i)
+			d := &differential{t: t, redis: startRedis(t), node: n, session: n.session()}
+			d.generator, d.name = newGenerator(seed, nil), fmt.Sprintf("seed %d, RESP%s", seed, proto)
+			d.compare(batchOf("hello " + proto))
+			for range rounds {
+				d.batch = 1 + d.generator.rng.IntN(8)
+				d.compareScript(proto, slices.DeleteFunc(d.draw(), func(args [][]byte) bool {
+					spec := n.Table().Find(args)
+					return spec != nil && differsInScripts(spec)
+				}))
+			}
+		})
+	}
+}
+
+func (d *differential) compareScript(proto string, commands [][][]byte) {
+	d.t.Helper()
+	eval, began := inScript(proto, commands), time.Now()
+	theirs, ours := d.redis.do(eval...), d.node.reply(d.t, d.session, [][][]byte{eval})
+	d.apart = max(d.apart, time.Since(began))
+	their, our := asList(theirs), asList(ours)
+	if len(their) != len(commands) || len(our) != len(commands) {
+		d.t.Fatalf("%s, %q\nours   %.500v\ntheirs %.500v", d.name, commands, ours, theirs)
+	}
+	for i, args := range commands {
+		d.trace = append(d.trace, args)
+		if !alike(string(args[0]), their[i], our[i], d.apart) {
+			d.t.Fatalf("%s, command %d of %q, after\n%sours   %#v\ntheirs %#v",
+				d.name, i, commands, d.recent(), our[i], their[i])
+		}
+	}
+}
+
+// Commands on whole databases take effect in their place, and see what was changed before them.
+func TestKeyspaceCommandsKeepTheirPlace(t *testing.T) {
+	look := []string{"dbsize", "keys *", "scan 0 count 100", "mget a b new"}
+	redis, n := startRedis(t), newKeyspace(t)
+	for _, lines := range [][]string{
+		{"flushdb", "set new 1", "exists a"},
+		{"get a", "set new 1", "flushdb", "get new", "incr a", "flushdb", "incr a"},
+		{"flushall", "dbsize", "keys *", "randomkey", "set new 1", "randomkey", "select 1", "dbsize", "get b"},
+		{"select 1", "flushdb", "set new 1", "dbsize", "select 0"},
+		{"flushdb now", "flushall sync async", "swapdb 0 99", "swapdb x 1", "set new 1"},
+		{"set new 1", "swapdb 0 1", "get new", "set a 7", "dbsize", "move b 1", "copy a c db 1"},
+		{"swapdb 0 1", "flushdb", "set new 1", "swapdb 0 1", "select 1"},
+		{"del a", "del b", "randomkey", "rpush new x", "randomkey", "scan 0 type list", "scan 0 match a*"},
+		{"del a", "randomkey", "rpush a x", "scan 0 type list", "scan 0 type string", "rename b new"},
+	} {
+		commands := batchOf(slices.Concat(lines, look)...)
+		ways := map[string][][][]byte{
+			"script":                {inScript("2", commands)},
+			"script in transaction": {commandOf("multi"), inScript("2", commands), commandOf("exec")},
+		}
+		if !slices.Contains(lines, "flushdb") { // the fake cluster flushes all databases
+			ways["transaction"] = slices.Concat(batchOf("multi"), commands, batchOf("exec"))
+		}
+		for way, batch := range ways {
+			s := n.session()
+			fill := batchOf("flushall", "select 1", "set b one", "select 0", "mset a 1 b 2")
+			redis.doAll(fill)
+			n.serve(s, fill)
+			batch = slices.Concat(batch, batchOf("select 0"), batchOf(look...), batchOf("select 1"), batchOf(look...))
+			theirs, ours := inOrder(redis.doAll(batch)), inOrder(n.replies(t, s, batch))
+			if !reflect.DeepEqual(theirs, ours) {
+				t.Errorf("%s %q\nours   %v\ntheirs %v", way, lines, ours, theirs)
+			}
+		}
+	}
+}
+
+// inOrder sorts the lists in a reply that have only strings.
+func inOrder(reply any) any {
+	list, ok := reply.([]any)
+	if !ok {
+		return reply
+	}
+	if !slices.ContainsFunc(list, func(v any) bool { _, text := v.(string); return !text }) {
+		return fmt.Sprint(sorted(list))
+	}
+	for i := range list {
+		list[i] = inOrder(list[i])
+	}
+	return list
+}
+
+// differsInScripts are the blocking commands that scripts may call from Redis 7.2 on, and WAIT and MIGRATE.
+func differsInScripts(spec *command.Spec) bool {
+	return spec.Block != nil && spec.Flags&command.NoScript != 0 || spec.Waits
+}
+
+// Scripts are refused the commands that Redis refuses them.
+func TestCommandsThatScriptsMayCall(t *testing.T) {
+	redis, n := startRedis(t), newKeyspace(t)
+	refused := func(reply any) bool { return strings.Contains(fmt.Sprint(reply), "not allowed from script") }
+	for _, spec := range Table().All {
+		if spec.Since == command.Kindred || spec.Since >= "7.1" || len(spec.Subcommands) > 0 || differsInScripts(spec) {
+			continue
+		}
+		words := strings.Split(spec.FullName(), "|")
+		for len(words) < max(spec.Arity, -spec.Arity) {
+			words = append(words, "1")
+		}
+		eval := inScript("2", [][][]byte{commandOf(words...)})
+		theirs, ours := redis.do(eval...), n.reply(t, n.session(), [][][]byte{eval})
+		if refused(theirs) != refused(ours) {
+			t.Errorf("%s: %.200v, Redis answers %.200v", spec.FullName(), ours, theirs)
+		}
+	}
+}
