@@ -10,9 +10,11 @@
 // bracket is the end of a range, and a backslash that ends the pattern stands for itself. Two are not: a star matches
 // the empty name here (Redis special-cases "*" where it lists keys), and bytes are unsigned in ranges.
 //
-// Time is at most len(pattern) × len(name) steps and nothing is allocated, so that a hostile pattern such as
-// "a*a*a*a*b" costs no more than its length: a star is retried only while no later star has been reached, as a match
-// of what lies between two stars is never improved by starting it later.
+// Time is linear in len(pattern) + len(name), and ordinary matches allocate nothing. A star is retried only while no
+// later star has been reached, as a match of what lies between two stars is never improved by starting it later.
+// The price of that bound: a stretch between two stars that has ? or brackets does not match when finding it would take
+// more than about 30 million steps. That takes a stretch of more than 1000 bytes on a name of more than 64 KB, or more
+// than 100 KB of such stretches. See long.go.
 package glob
 
 import "strings"
@@ -31,6 +33,7 @@ func match(pattern, name string, fold bool) bool {
 	p, n := 0, 0
 	// star is the pattern after the latest star, -1 before any; anchor is where in name its run of bytes ends so far.
 	star, anchor := -1, 0
+	steps := 1024 + 4*(len(pattern)+len(name)) // that backtracking may repeat
 	for n < len(name) {
 		if p < len(pattern) {
 			if pattern[p] == '*' {
@@ -38,13 +41,18 @@ func match(pattern, name string, fold bool) bool {
 				star, anchor = p, n
 				continue
 			}
-			if next, ok := matchOne(pattern, p, name[n], fold); ok {
+			next, ok := matchOne(pattern, p, name[n], fold)
+			steps -= next - p
+			if ok {
 				p, n = next, n+1
 				continue
 			}
 		}
 		if star < 0 {
 			return false
+		}
+		if steps < 0 {
+			return matchSegments(pattern[star:], name[anchor:], fold)
 		}
 		anchor++
 		p, n = star, anchor

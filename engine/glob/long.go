@@ -1,0 +1,182 @@
+package glob
+
+import "math/bits"
+
+// Backtracking takes len(pattern) × len(name) steps at worst. A match that has used up its linear share goes on here.
+//
+// The stars cut a pattern into segments, each of which matches a fixed number of bytes. The last must match the end of
+// the name, and each other is best taken at its first occurrence. A literal segment is found in linear time (Knuth,
+// Morris and Pratt). One with ? or brackets is found by Shift-And (Baeza-Yates and Gonnet), 64 elements a step.
+
+const (
+	// shortSegment is the length up to which a segment is tried at every position.
+	shortSegment = 16
+	// baseBudget and budgetPerByte of the name bound the steps of Shift-And in one match.
+	baseBudget    = 1 << 25
+	budgetPerByte = 16
+)
+
+// segment is a part of a pattern without stars.
+type segment struct {
+	text    string
+	size    int  // elements, each of which matches one byte
+	literal bool // without ? and brackets
+	fold    bool
+}
+
+// cutSegment returns the first segment of a pattern, and the rest from its next star on.
+func cutSegment(pattern string, fold bool) (s segment, rest string) {
+	s.literal, s.fold = true, fold
+	p := 0
+	for p < len(pattern) && pattern[p] != '*' {
+		s.literal = s.literal && pattern[p] != '?' && pattern[p] != '['
+		s.size++
+		p, _ = matchOne(pattern, p, 0, fold)
+	}
+	s.text = pattern[:p]
+	return s, pattern[p:]
+}
+
+// matchSegments matches a name against a star followed by pattern.
+func matchSegments(pattern, name string, fold bool) bool {
+	budget := baseBudget + budgetPerByte*len(name)
+	for {
+		s, rest := cutSegment(pattern, fold)
+		if s.size > len(name) {
+			return false
+		}
+		if rest == "" {
+			return s.begins(name[len(name)-s.size:])
+		}
+		var end int
+		switch {
+		case len(s.text) <= shortSegment:
+			end = s.findShort(name)
+		case s.literal:
+			end = s.findLiteral(name)
+		default:
+			end = s.findWild(name, &budget)
+		}
+		if end < 0 {
+			return false
+		}
+		pattern, name = rest[1:], name[end:]
+	}
+}
+
+// begins reports whether a name, which is long enough, begins with the segment.
+func (s segment) begins(name string) bool {
+	for p, n := 0, 0; p < len(s.text); n++ {
+		next, ok := matchOne(s.text, p, name[n], s.fold)
+		if !ok {
+			return false
+		}
+		p = next
+	}
+	return true
+}
+
+// findShort returns where the first occurrence of the segment ends, -1 for none. So do findLiteral and findWild.
+func (s segment) findShort(name string) int {
+	for n := 0; n+s.size <= len(name); n++ {
+		if s.begins(name[n:]) {
+			return n + s.size
+		}
+	}
+	return -1
+}
+
+func (s segment) findLiteral(name string) int {
+	word := make([]byte, 0, s.size)
+	for p := 0; p < len(s.text); {
+		p, _ = matchOne(s.text, p, 0, s.fold)
+		word = append(word, s.text[p-1])
+	}
+	border := make([]int32, len(word)) // of word[:i+1], the longest proper prefix that is also a suffix
+	advance := func(matched int32, c byte) int32 {
+		for matched > 0 && !equal(word[matched], c, s.fold) {
+			matched = border[matched-1]
+		}
+		if equal(word[matched], c, s.fold) {
+			matched++
+		}
+		return matched
+	}
+	for i := 1; i < len(word); i++ {
+		border[i] = advance(border[i-1], word[i])
+	}
+	var matched int32
+	for n := range len(name) {
+		matched = advance(matched, name[n])
+		if int(matched) == len(word) {
+			return n + 1
+		}
+	}
+	return -1
+}
+
+// findWild takes its steps from a budget, and finds nothing once that is used up.
+func (s segment) findWild(name string, budget *int) int {
+	words := (s.size + 63) / 64
+	*budget -= 256 * len(s.text) // for the masks
+	if *budget < 0 {
+		return -1
+	}
+	masks := s.masks(words)
+	state := make([]uint64, words) // bit i: the first i+1 elements match up to here
+	for n := range len(name) {
+		// Only prefixes that fit into name[:n+1], and leave room for the other elements, can matter.
+		low, high := max(0, s.size-(len(name)-n)-1)/64, min(n/64, words-1)+1
+		*budget -= high - low
+		if *budget < 0 {
+			return -1
+		}
+		carry := uint64(1)
+		if low > 0 {
+			carry = 0
+		}
+		active := state[low:high]
+		mask := masks[int(name[n])*words+low:][:len(active)]
+		for i, word := range active {
+			active[i], carry = (word<<1|carry)&mask[i], word>>63
+		}
+		if state[words-1]>>((s.size-1)%64)&1 != 0 {
+			return n + 1
+		}
+	}
+	return -1
+}
+
+// masks has, for each byte, so many words with a bit for each element that matches it.
+func (s segment) masks(words int) []uint64 {
+	masks := make([]uint64, 256*words)
+	sets := map[string]*byteSet{}
+	for p, i := 0, 0; p < len(s.text); i++ {
+		next, _ := matchOne(s.text, p, 0, s.fold)
+		element := s.text[p:next]
+		if sets[element] == nil {
+			sets[element] = setOf(element, s.fold)
+		}
+		for quarter, set := range sets[element] {
+			for ; set != 0; set &= set - 1 {
+				masks[(quarter*64+bits.TrailingZeros64(set))*words+i/64] |= 1 << (i % 64)
+			}
+		}
+		p = next
+	}
+	return masks
+}
+
+// byteSet has a bit for each byte.
+type byteSet [4]uint64
+
+// setOf is the bytes that an element matches.
+func setOf(element string, fold bool) *byteSet {
+	var set byteSet
+	for c := range 256 {
+		if _, ok := matchOne(element, 0, byte(c), fold); ok {
+			set[c/64] |= 1 << (c % 64)
+		}
+	}
+	return &set
+}
