@@ -30,6 +30,7 @@ type Access struct {
 	out     Outcome
 	many    map[object.Key]*object.Edit // the edits by their keys, where there are more than fewEdits; else nil
 	removed removals
+	meter   meter
 	spare   []*object.Edit // for reuse
 }
 
@@ -122,6 +123,7 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 		panic("txn: edit in a read-only task")
 	}
 	if e := access.find(key); e != nil {
+		access.meter.note(e)
 		return e
 	}
 	base := access.Raw(key)
@@ -131,6 +133,7 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 	}
 	e := access.newEdit()
 	e.Reset(base, dot)
+	access.meter.note(e)
 	if b := access.source.Batch(key); b != nil {
 		e.In(b.Arena())
 	}
@@ -225,6 +228,7 @@ func (access *Access) reset(base *Base, source Source, t Terms) {
 	access.out.reset()
 	access.many = nil
 	access.removed.reset()
+	access.meter.reset()
 	access.base, access.source, access.terms, access.failed, access.latest = base, source, t, nil, 0
 	access.out.Now, access.out.StandsIn = t.Now, t.StandsIn
 	access.walked, access.far = 0, false

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"cmp"
+
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -25,6 +27,8 @@ type Call struct {
 	// Gathering says that what is replied with goes behind something that is not known yet.
 	Gathering int
 	Pieces    [][]byte // of the reply, before Reply: see value
+
+	longestReply int
 }
 
 // Spec is the command's row.
@@ -66,7 +70,7 @@ func (c *Call) Int(i int) (n int64, ok bool) {
 
 // TooLong reports that the reply, which began at start, has become too long to be made in memory. The error is the reply then.
 func (c *Call) TooLong(start int) bool {
-	if len(c.Reply.Buf)-start <= c.Handler.LongestReply {
+	if len(c.Reply.Buf)-start <= cmp.Or(c.longestReply, c.Handler.LongestReply) {
 		return false
 	}
 	c.Reply.Buf = c.Reply.Buf[:start]

@@ -183,7 +183,7 @@ func callFunction(r *Request) {
 	if !ok {
 		return
 	}
-	r.runScript(f.Name, f.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
+	r.runScript(f.Name, f.library, f.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
 		return run.Function(f.library, f.Name, c, b)
 	})
 }

@@ -122,10 +122,12 @@ func (h *Handler) Serve(s *resp.Session, batch [][][]byte, done func()) bool {
 }
 
 // Run runs a keyed command at its coordinator, as cluster.Runner says.
-func (h *Handler) Run(access *engine.Access, c *cluster.Command) { h.run(access, c, &admission{}) }
+func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
+	h.run(access, c, &admission{}, h.LongestReply)
+}
 
 // run is Run for a command that may be one of several with the same admission.
-func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admission) {
+func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admission, longestReply int) {
 	spec := h.table.Find(c.Args)
 	if spec == nil || spec.Run == nil || !spec.arityOK(len(c.Args)) {
 		// A node of another version sent what this one does not know.
@@ -147,7 +149,7 @@ func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admis
 	call := h.calls.Get().(*Call)
 	*call = Call{
 		Access: access, Args: c.Args, DB: c.DB, Reply: resp.Writer{Buf: c.Reply, Proto: c.Proto},
-		Settings: h.Settings(), spec: spec, Handler: h, Command: c,
+		Settings: h.Settings(), spec: spec, Handler: h, Command: c, longestReply: longestReply,
 	}
 	call.run()
 	c.Reply = call.Reply.Buf

@@ -113,6 +113,7 @@ func (s *Step) show(from string, args [][]byte) {
 		return
 	}
 	line := s.h.monitorLine(s.session.DB, from, args)
+	s.footprint.other += commandOverhead + len(line)
 	s.after = append(s.after, func() { m.Tell(line) })
 }
 

@@ -27,16 +27,17 @@ type Request struct {
 	// Reply takes the reply: exactly one value. It is valid during the command only.
 	Reply *resp.Writer
 
-	spec      *Spec
-	Databases *databases.Mapping
-	waited    bool  // by Await
-	tried     bool  // by Quick
-	rest      any   // what Quick has left to MayWait
-	copied    int   // bytes of the copy of the batch, for Await
-	Step      *Step // what the command is part of; nil in most
-	queued    bool  // between MULTI and EXEC
-	shown     bool  // by MONITOR
-	debugged  bool  // it is for the debugger of scripts
+	spec       *Spec
+	Databases  *databases.Mapping
+	waited     bool  // by Await
+	tried      bool  // by Quick
+	rest       any   // what Quick has left to MayWait
+	copied     int   // bytes of the copy of the batch, for Await
+	innerBytes int   // of the replies that Execute has got in a step
+	Step       *Step // what the command is part of; nil in most
+	queued     bool  // between MULTI and EXEC
+	shown      bool  // by MONITOR
+	debugged   bool  // it is for the debugger of scripts
 }
 
 // Spec is the command's row.
@@ -93,7 +94,7 @@ func (r *Request) Command(args ...[]byte) *cluster.Command {
 func (r *Request) Execute(commands ...*cluster.Command) {
 	if r.Step != nil {
 		for _, c := range commands {
-			r.Step.run(c)
+			r.Step.runInner(c, &r.innerBytes)
 		}
 		return
 	}

@@ -117,7 +117,9 @@ func (r *Request) evaluate(find func() (s *script.Script, fault string)) {
 		r.Fail(fault)
 		return
 	}
-	r.runScript(s.SHA, s.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte { return run.Eval(s, c, b) })
+	r.runScript(s.SHA, nil, s.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
+		return run.Eval(s, c, b)
+	})
 }
 
 // scriptArgs are the keys and the other arguments of a script or function. When there are not as many keys as it says an error is the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
@@ -22,6 +23,8 @@ var (
 	errSlowScript = errors.New("the script takes long")
 	// errOvertaken says that a command has another reply than when its script ran.
 	errOvertaken = errors.New("the keys of the script are changed faster than it runs")
+	// errUnrecorded says that a script has run more commands than are noted.
+	errUnrecorded = errors.New("the script runs too many commands to run apart")
 )
 
 // triesApart is how often a script runs apart before others have to wait for it.
@@ -51,9 +54,14 @@ type recorded struct {
 }
 
 // add notes a command that was run. Of too many none counts. An entry that was added to a stream keeps the ID that it has got.
-func (c *recording) add(r recorded, reply []byte) {
+// It returns how many bytes that takes besides the arguments of a write, which the step has counted.
+func (c *recording) add(r recorded, reply []byte) (size int) {
 	if r.spec.harmless() || len(c.commands) > maxRecorded {
-		return
+		return 0
+	}
+	size = sizeOfCopy(r.args)
+	if r.spec.Flags&WriteFlag != 0 {
+		size -= sizeOf(r.args)
 	}
 	r.args, r.digest = copyOf(r.args), xxh3.Hash(reply)
 	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
@@ -62,6 +70,7 @@ func (c *recording) add(r recorded, reply []byte) {
 		}
 	}
 	c.commands = append(c.commands, r)
+	return size
 }
 
 // addEffect notes a change that is no command on keys.
@@ -127,7 +136,8 @@ func (b *trialBody) Run(access *engine.Access) {
 }
 
 // try runs a body on what the store has, without effect and without keeping anybody waiting.
-func (r *Request) try(body func(*Step)) error {
+// The caller ends the leases, also after an error.
+func (r *Request) try(body func(*Step)) (leases, error) {
 	a := r.stepping(body)
 	trial := &trialBody{stepBody: &a.body}
 	a.step.Body = trial
@@ -136,9 +146,9 @@ func (r *Request) try(body func(*Step)) error {
 		<-done
 	}
 	if !errors.Is(a.step.Err, errMoreKeys) {
-		return a.step.Err
+		return a.body.leases, a.step.Err
 	}
-	return trial.failed
+	return a.body.leases, trial.failed
 }
 
 // apart runs a script that takes long.
@@ -155,30 +165,11 @@ func (r *Request) bodyApart(
 	keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
 ) (last deferred, err error) {
 	for range triesApart {
-		record := &recording{}
-		err := r.try(func(s *Step) {
-			*record = recording{} // a body that walks far begins again
-			s.record = record
-			body(s)
-			record.keys, record.after, record.last = slices.Concat(keys, s.missed), s.after, s.last
-			record.calls = s.scripting.calls
-		})
-		if err != nil {
-			return deferred{}, err
-		}
-		if len(record.commands) > maxRecorded {
+		last, err = r.onceApart(keys, readOnly, may, body)
+		if errors.Is(err, errUnrecorded) {
 			break
 		}
-		if err = r.Atomically(record.keys, readOnly, func(s *Step) {
-			if !may(s) {
-				return
-			}
-			if !record.again(s) {
-				s.Access.Refuse(errOvertaken)
-			}
-			s.after, last = record.after, record.last
-			s.scripting.calls = append(s.scripting.calls, record.calls...)
-		}); !errors.Is(err, errOvertaken) {
+		if !errors.Is(err, errOvertaken) && !errors.Is(err, errLeaseFirst) {
 			return last, err
 		}
 	}
@@ -187,6 +178,39 @@ func (r *Request) bodyApart(
 			body(s)
 		}
 		last = s.last
+	})
+	return last, err
+}
+
+// onceApart runs a body without effect, and then its commands as a step.
+func (r *Request) onceApart(
+	keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
+) (last deferred, err error) {
+	record, counts := &recording{}, false
+	held, err := r.try(func(s *Step) {
+		*record = recording{} // a body that walks far begins again
+		s.record = record
+		body(s)
+		record.keys, record.after, record.last = slices.Concat(keys, s.missed), s.after, s.last
+		record.calls = s.scripting.calls
+	})
+	defer func() { held.end(counts && (err == nil || errors.Is(err, cluster.ErrNoQuorum))) }()
+	switch {
+	case err != nil:
+		return last, err
+	case len(record.commands) > maxRecorded:
+		return last, errUnrecorded
+	}
+	err = r.Atomically(record.keys, readOnly, func(s *Step) {
+		counts = may(s)
+		if !counts {
+			return
+		}
+		if !record.again(s) {
+			s.Access.Refuse(errOvertaken)
+		}
+		s.after, last = record.after, record.last
+		s.scripting.calls = append(s.scripting.calls, record.calls...)
 	})
 	return last, err
 }

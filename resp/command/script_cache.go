@@ -54,9 +54,6 @@ type knownScript struct {
 	again atomic.Bool // more than once
 }
 
-// scriptMemory is what a script may hold.
-const scriptMemory = 256 << 20
-
 func (s *scripts) init(h *Handler) {
 	s.engine, s.logger = script.NewEngine(scriptMemory), h.Logger
 	s.running.now, s.running.bound = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }

@@ -38,6 +38,7 @@ type debugging struct {
 	db      uint8
 	all     recording
 	writes  []recorded
+	held    int                     // bytes of both
 	run     *runningScript          // nil before EVAL
 	command [][]byte                // of the client, for the debugger
 	next    func() ([]string, bool) // runs the script until the debugger has lines to show
@@ -214,6 +215,9 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	case len(d.writes)+len(writes) > mostDebugWrites:
 		return d.refusal(errDebugWrites)
 	}
+	if d.keeps || len(writes) > 0 {
+		d.held += sizeOfCopy(args)
+	}
 	d.db, d.writes = db, append(d.writes, writes...)
 	if d.keeps && len(d.all.commands)+len(d.all.after) <= maxRecorded {
 		d.all.commands, d.all.after = append(d.all.commands, one.commands...), append(d.all.after, one.after...)
@@ -222,6 +226,9 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	}
 	return d.out.Buf
 }
+
+// Held is about how many bytes the commands take that are kept to be repeated.
+func (d *debugging) Held() int { return d.held }
 
 func (d *debugging) refusal(text string) []byte {
 	d.out.Buf = d.out.Buf[:0]

@@ -44,6 +44,13 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 		h.dropped = true
 		return nil
 	}
+	if s.mayLeave && bytes.HasPrefix(h.out.Buf, []byte("-"+ErrReplyTooLong)) {
+		s.end(errSlowScript) // apart it has more memory
+	}
+	if s.ended {
+		h.dropped = true
+		return nil
+	}
 	// A refused command has no reply, and the script none of its effects.
 	if why := s.Access.Refused(); why != nil && len(h.out.Buf) == 0 {
 		h.out.Error(errorText(why))

@@ -33,35 +33,51 @@ func (r *Request) permitted(flags script.Flags) string {
 // grants reports whether a script with these flags, once it is permitted, may write whatever memory there is.
 func grants(flags script.Flags) bool { return flags&(script.Undeclared|script.NoWrites) == 0 }
 
-// runScript runs a script or function in the request's step. Its result is the reply.
-func (r *Request) runScript(name string, flags script.Flags, keys, args [][]byte, run func(*script.Run, *script.Call, []byte) []byte) {
+// runScript runs a script, or a function of a library, in the request's step. Its result is the reply.
+func (r *Request) runScript(
+	name string, library *script.Library, flags script.Flags, keys, args [][]byte,
+	run func(*script.Run, *script.Call, []byte) []byte,
+) {
 	if fault := r.permitted(flags); fault != "" {
 		r.Step.admission.refused = r.Step.admission.refused || fault == errOutOfMemory
 		r.Fail(fault)
 		return
 	}
 	r.Step.admission.granted = r.Step.admission.granted || grants(flags)
+	started := r.Step.startRun(library)
+	if started == nil {
+		return
+	}
+	defer started.Close()
 	h := r.Handler
 	memory := r.Step.scripting
 	running := &memory.running
 	*running = runningScript{
-		run: h.scripts.engine.Start(), name: name, eval: r.spec.Name[0] == 'e', args: r.Args, began: h.Now(), impatient: r.Step.mayLeave, holds: r.Step.record == nil,
+		run: started, name: name, eval: library == nil, args: r.Args, began: h.Now(),
+		impatient: r.Step.mayLeave, holds: r.Step.record == nil,
 	}
 	readOnly := r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0
 	running.host = scriptHost{r: r, readOnly: readOnly, out: &memory.reply, slots: r.slotsOf(flags)}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host, Room: &memory.args}
+	r.Step.longestReply = min(scriptMemory, h.LongestReply)
+	if running.impatient {
+		running.call.Quick, r.Step.longestReply = quickMemory, min(quickMemory, h.LongestReply)
+	}
+	r.Step.Access.Written() // begins the count
 	mark, db := len(r.Reply.Buf), r.Session.DB
 	h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
 	r.Session.DB = db // what a script selects is for itself
-	if running.run.Ended() && !running.host.dropped {
+	r.Step.longestReply = 0
+	switch {
+	case running.host.dropped:
+	case started.Ended() && (running.slow || started.Outgrown()):
+		r.Step.end(errSlowScript)
+	case started.Ended():
 		text := r.Reply.Buf[mark+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
-		err := errors.New(string(text)) // the reply of the command, nothing of which takes effect
-		if running.slow {
-			err = errSlowScript
-		}
-		r.Step.end(err)
+		r.Step.end(errors.New(string(text))) // the reply of the command, nothing of which takes effect
+	case started.MustRepeat():
+		r.Step.Access.Drop(errLeaseFirst)
 	}
-	running.run.Close()
 }
 
 // end has the step fail for the sake of a script. It does not begin again with more keys.
@@ -103,7 +119,7 @@ type runningScript struct {
 	// ended for that.
 	impatient, slow bool
 	holds           bool // it has its keys for itself
-	seen            bool // watch has, at its last look
+	looks           int  // of watch that have found it
 }
 
 // runningScripts are those that run at this node.
@@ -148,27 +164,30 @@ func (s *runningScripts) remove(r *runningScript) {
 
 const (
 	// longestHeld is about how long a script may keep the keys that it works on from others.
-	longestHeld = 50 * time.Millisecond
+	longestHeld = 15 * time.Millisecond
+	// lookInterval is the time between two looks of watch.
+	lookInterval = 5 * time.Millisecond
 	// idleLooks is how often watch finds no script before it ends.
-	idleLooks = 100
+	idleLooks = 200
 )
 
 // watch has scripts that keep others waiting run apart, and ends those that cannot. It lasts while there are some now and then.
 func (s *runningScripts) watch() {
 	for idle, watched := 0, true; watched; {
-		time.Sleep(longestHeld)
+		time.Sleep(lookInterval)
 		s.mu.Lock()
 		idle++
 		bound := s.bound()
 		for _, r := range s.list {
 			switch {
-			case r.impatient && r.seen:
+			case r.impatient && r.looks*int(lookInterval) >= int(longestHeld):
 				r.slow = true
 				r.run.Stop(errSlowScript.Error())
 			case r.holds && bound > 0 && s.now().Sub(r.began) > bound:
 				r.run.Stop(ErrKeptWaiting)
 			}
-			idle, r.seen = 0, true
+			idle = 0
+			r.looks++
 		}
 		watched = idle < idleLooks
 		s.watched = watched // with the same look, or a script that begins in between is not watched

@@ -43,8 +43,12 @@ type Step struct {
 	last     deferred   // the same for what takes time: see step_databases.go
 
 	admission admission
-	swapped   *databases.Mapping // after the swaps in last
-	flushed   flushes            // whose keys the step has removed
+	footprint footprint
+	// longestReply bounds the reply to a command of a script; 0 outside scripts.
+	longestReply int
+	leases       leases
+	swapped      *databases.Mapping // after the swaps in last
+	flushed      flushes            // whose keys the step has removed
 }
 
 // Do runs a command and appends its reply.
@@ -83,6 +87,9 @@ func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
 	if len(s.last.flushes) > 0 && spec.onKeys() && !spec.Steps && !s.applyFlushes() {
 		return false
 	}
+	if spec.Flags&WriteFlag != 0 {
+		s.footprint.written += sizeOf(args)
+	}
 	switch {
 	case spec.publishes():
 		s.publish(w, spec, args)
@@ -94,7 +101,7 @@ func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
 		before, mark := s.admission, len(w.Buf)
 		s.Do(w, spec, args)
 		noted := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before}
-		s.record.add(noted, w.Buf[mark:])
+		s.footprint.other += s.record.add(noted, w.Buf[mark:])
 	default:
 		s.Do(w, spec, args)
 	}
@@ -106,6 +113,7 @@ func (s *Step) publish(w *resp.Writer, spec *Spec, args [][]byte) {
 	channels := s.h.Cluster.Channels()
 	m := (&Request{Args: copyOf(args), spec: spec}).message()
 	w.Int(channels.Receivers(m))
+	s.footprint.other += sizeOfCopy(args)
 	s.after = append(s.after, func() { channels.Publish(m, nil) })
 }
 
@@ -128,6 +136,7 @@ func (s *Step) Note(key object.Key) {
 		if slices.Contains(s.missed, key) {
 			return
 		}
+		s.footprint.names += len(key.Name)
 		if s.missed = append(s.missed, key); len(s.missed) == manyKeys {
 			s.noted = make(map[object.Key]struct{}, 2*manyKeys)
 			for _, key := range s.missed {
@@ -138,6 +147,7 @@ func (s *Step) Note(key object.Key) {
 	}
 	if _, ok := s.noted[key]; !ok {
 		s.noted[key] = struct{}{}
+		s.footprint.names += len(key.Name)
 		s.missed = append(s.missed, key)
 	}
 }
@@ -154,7 +164,7 @@ func (s *Step) run(c *cluster.Command) {
 	}
 	c.Leads = s.leads()
 	s.Access.Next()
-	s.h.run(s.Access, c, &s.admission)
+	s.h.run(s.Access, c, &s.admission, s.longestReply)
 	s.events = append(s.events, c.Events...)
 }
 

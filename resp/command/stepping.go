@@ -17,6 +17,7 @@ type stepBody struct {
 	body  func(*Step)
 	db    uint8 // that it begins with
 	proto uint8
+	names int // bytes of all keys that earlier runs have met
 	// aside are the keys of the step while the body is rehearsed without them: see script_ask.go.
 	aside []object.Key
 }
@@ -29,10 +30,12 @@ var errRestless = errors.New("the commands come to other keys each time they are
 
 // Run runs the body once.
 func (b *stepBody) Run(access *engine.Access) {
+	defer b.leases.end(false) // after a panic
 	b.run(access)
 	if len(b.missed) > 0 || !b.ended && (b.aside != nil || b.scripting.answers.open != nil) {
 		access.Drop(errMoreKeys)
 	}
+	b.leases.end(access.Refused() == nil)
 }
 
 // run runs the body anew.
@@ -40,6 +43,8 @@ func (b *stepBody) run(access *engine.Access) {
 	b.Access, b.missed, b.noted, b.events, b.after = access, nil, nil, nil, nil
 	b.ended, b.admission, b.last, b.flushed = false, admission{}, deferred{}, nil
 	b.scripting.calls = b.scripting.calls[:0]
+	b.footprint = footprint{names: b.names}
+	b.leases.end(false) // of a trial that begins again
 	b.beginAsking()
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
@@ -154,6 +159,7 @@ func (a *stepping) add(key object.Key) {
 		return
 	}
 	a.step.Keys = append(a.step.Keys, key)
+	a.body.names += len(key.Name)
 	switch {
 	case a.many != nil:
 		a.many[key] = struct{}{}
@@ -175,7 +181,7 @@ func (a *stepping) chooseKeys() {
 		}
 	}
 	if b.aside = nil; a.scripting.answers.open != nil {
-		b.aside, a.step.Keys, a.many = a.step.Keys, nil, nil
+		b.aside, a.step.Keys, a.many, b.names = a.step.Keys, nil, nil, 0
 	}
 	b.known = a.step.Keys
 }

@@ -10,6 +10,8 @@ type fixedHost struct{ reply []byte }
 
 func (h fixedHost) Call([][]byte, uint8) []byte { return h.reply }
 
+func (h fixedHost) Held() int { return 0 }
+
 func (h fixedHost) MayCall([][]byte) (may, known bool) { return true, true }
 
 func (h fixedHost) Log(int, string) {}

@@ -136,9 +136,10 @@ func (w *world) redisBreakpoint(t *lua.Thread, _ []lua.Value) []lua.Value {
 // redis.debug(value, …)
 func (w *world) redisDebug(_ *lua.Thread, args []lua.Value) []lua.Value {
 	if d := w.debugger; d != nil {
-		values := make([]string, len(args))
-		for i, v := range args {
-			values[i] = d.value(v)
+		var values []string
+		for i, bytes := 0, 0; i < len(args) && bytes <= mostUnsent; i++ {
+			values = append(values, strings.Clone(d.value(args[i])))
+			bytes += len(values[i])
 		}
 		d.say("<debug> line %d: %s", d.line, strings.Join(values, ", "))
 	}

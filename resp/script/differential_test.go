@@ -86,6 +86,8 @@ func (h *redisHost) Call(args [][]byte, proto uint8) []byte {
 	return h.do(args...)
 }
 
+func (h *redisHost) Held() int { return 0 }
+
 func (h *redisHost) MayCall([][]byte) (may, known bool) { return true, true }
 
 func (h *redisHost) Log(int, string) {}

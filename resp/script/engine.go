@@ -1,7 +1,6 @@
 package script
 
 import (
-	"errors"
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/arena"
@@ -13,6 +12,8 @@ type Host interface {
 	// Call runs a command and returns its reply, one value in that version of the protocol. A refusal is an error in it, as in "-ERR
 	// …". The arguments are in Call.Room. The reply is valid until the next call; a nil one ends the script at once.
 	Call(args [][]byte, proto uint8) []byte
+	// Held is how many bytes the host holds for the commands so far. They count against the memory of the script.
+	Held() int
 	// MayCall reports whether the script's user may run a command, and known whether there is such a command.
 	MayCall(args [][]byte) (may, known bool)
 	// Log writes a line of a script to the log; level is one of Redis's.
@@ -35,6 +36,8 @@ type Call struct {
 	Host  Host
 	// Room is where the arguments of the script's commands are put; nil for memory of their own.
 	Room *Room
+	// Quick, unless it is 0, ends the run early when it needs more than so many bytes: see Run.Outgrown.
+	Quick int
 }
 
 // Room is memory for the arguments of commands. They stay as they are until Clear.
@@ -52,6 +55,7 @@ func (r *Room) Clear() {
 // Engine keeps worlds for runs. Its methods may be called at any time.
 type Engine struct {
 	memory int
+	budget *lua.Budget
 
 	mu   sync.Mutex
 	idle []*world
@@ -60,8 +64,10 @@ type Engine struct {
 // maxIdle bounds the worlds that wait for a run.
 const maxIdle = 16
 
-// NewEngine returns an engine whose scripts may each hold so many bytes.
-func NewEngine(memory int) *Engine { return &Engine{memory: memory} }
+// NewEngine returns an engine whose scripts may each hold so many bytes, and all together twice that.
+func NewEngine(memory int) *Engine {
+	return &Engine{memory: memory, budget: &lua.Budget{Limit: 2 * memory}}
+}
 
 // Run is the use of a world. Stop may be called by any goroutine at any time, the other methods by one.
 type Run struct {
@@ -69,7 +75,8 @@ type Run struct {
 
 	mu    sync.Mutex // guards world against Stop
 	world *world
-	ended bool
+
+	ended, outgrown, repeat bool
 }
 
 // Start returns a run. It is to be closed.
@@ -81,7 +88,7 @@ func (e *Engine) Start() *Run {
 	}
 	e.mu.Unlock()
 	if w == nil {
-		w = newWorld(e.memory)
+		w = e.newWorld()
 	}
 	return &Run{engine: e, world: w}
 }
@@ -99,6 +106,13 @@ func (r *Run) Stop(text string) {
 // dropped.
 func (r *Run) Ended() bool { return r.ended }
 
+// Outgrown reports whether the latest script was ended for Call.Quick.
+func (r *Run) Outgrown() bool { return r.outgrown }
+
+// MustRepeat reports whether the latest function has changed variables of its library outside a Lease. What it has done
+// is to be dropped, and it is to be called again in one.
+func (r *Run) MustRepeat() bool { return r.repeat }
+
 // Close gives the world back.
 func (r *Run) Close() {
 	r.mu.Lock()
@@ -106,6 +120,9 @@ func (r *Run) Close() {
 	r.world = nil
 	r.mu.Unlock()
 	w.forget()
+	if w.own {
+		return
+	}
 	r.engine.mu.Lock()
 	defer r.engine.mu.Unlock()
 	if len(r.engine.idle) < maxIdle {
@@ -118,9 +135,13 @@ func (r *Run) Close() {
 func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 	w := r.world
 	w.begin(c)
-	keys, args := w.list(c.Keys), w.list(c.Args)
-	w.state.Globals.SetString(w.state, "KEYS", keys)
-	w.state.Globals.SetString(w.state, "ARGV", args)
+	w.state.SoftLimit(c.Quick)
+	if err := w.state.Guard(func() {
+		w.state.Globals.SetString(w.state, "KEYS", w.list(c.Keys))
+		w.state.Globals.SetString(w.state, "ARGV", w.list(c.Args))
+	}); err != nil {
+		return r.reply(b, lua.Nil, err, s.SHA)
+	}
 	result, err := w.state.Run(w.state.Load(s.program))
 	return r.reply(b, result, err, s.SHA)
 }
@@ -129,18 +150,27 @@ func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 	w := r.world
 	w.begin(c)
+	var keys, args lua.Value
 	f, err := w.callback(l, name)
+	if err == nil {
+		w.state.SoftLimit(c.Quick)
+		err = w.state.Guard(func() { keys, args = w.list(c.Keys), w.list(c.Args) })
+	}
 	if err != nil {
 		return r.reply(b, lua.Nil, err, name)
 	}
-	result, err := w.state.Run(f, w.list(c.Keys), w.list(c.Args))
-	if w.state.Changed() { // what the library keeps is to be as it was loaded
-		delete(w.libraries, l)
+	result, err := w.state.Run(f, keys, args)
+	b = r.reply(b, result, err, name)
+	r.repeat = !w.own && w.state.Changed()
+	if r.repeat {
+		w.state.Rollback()
+		l.home.stateful.Store(true)
 	}
-	return r.reply(b, result, err, name)
+	return b
 }
 
 func (r *Run) reply(b []byte, result lua.Value, err error, name string) []byte {
-	_, r.ended = errors.AsType[*lua.Stopped](err)
-	return r.world.reply(b, result, err, name)
+	b, r.ended = r.world.reply(b, result, err, name)
+	r.outgrown = r.world.outgrown || r.world.state.Outgrown()
+	return b
 }

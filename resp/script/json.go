@@ -22,6 +22,13 @@ var defaultJSON = jsonConfig{
 	decodeDepth: 1000, decodeInvalid: true,
 }
 
+const (
+	// maxJSONDepth bounds tables in each other whatever a script has configured, as the stack of Lua does in Redis.
+	maxJSONDepth = 8000
+	// shortItem is room for any value but a string, with the punctuation around it.
+	shortItem = 32
+)
+
 // openJSON fills the table cjson.
 func (w *world) openJSON(t *lua.Table) {
 	s, c := w.state, &w.json
@@ -126,7 +133,6 @@ type encoder struct {
 	c     *jsonConfig
 	b     []byte
 	depth int
-	steps int
 }
 
 func encodeJSON(t *lua.Thread, args []lua.Value, c *jsonConfig) []lua.Value {
@@ -135,20 +141,17 @@ func encodeJSON(t *lua.Thread, args []lua.Value, c *jsonConfig) []lua.Value {
 	}
 	e := encoder{t: t, c: c}
 	e.value(args[0])
-	t.CheckLength(len(e.b))
-	return t.Return(lua.String(string(e.b)))
+	return t.Return(t.Finish(e.b))
 }
 
 func (e *encoder) fail(v lua.Value, why string) { e.t.Errorf("Cannot serialise %s: %s", v.Kind(), why) }
 
 func (e *encoder) value(v lua.Value) {
-	if e.steps++; e.steps&0xfff == 0 {
-		e.t.CheckLength(len(e.b))
-		e.t.Tick()
-	}
+	e.t.Tick()
+	e.b = e.t.Grow(e.b, shortItem)
 	switch v.Kind() {
 	case lua.KindString:
-		e.b = appendJSONString(e.b, v.Str())
+		e.text(v.Str())
 	case lua.KindNumber:
 		e.number(v)
 	case lua.KindBool:
@@ -160,7 +163,8 @@ func (e *encoder) value(v lua.Value) {
 	case lua.KindNil, lua.KindNull:
 		e.b = append(e.b, "null"...)
 	case lua.KindTable:
-		if e.depth++; e.depth > e.c.encodeDepth {
+		e.depth++
+		if e.depth > min(e.c.encodeDepth, maxJSONDepth) {
 			e.t.Errorf("Cannot serialise, excessive nesting (%d)", e.depth)
 		}
 		if n := e.arrayLength(v); n > 0 {
@@ -218,13 +222,14 @@ func (e *encoder) array(t *lua.Table, n int) {
 		}
 		e.value(t.GetInt(i))
 	}
-	e.b = append(e.b, ']')
+	e.b = e.t.Append(e.b, "]")
 }
 
 func (e *encoder) object(t *lua.Table) {
 	e.b = append(e.b, '{')
 	first := true
 	for k, v := range t.All {
+		e.b = e.t.Grow(e.b, shortItem)
 		if !first {
 			e.b = append(e.b, ',')
 		}
@@ -235,21 +240,31 @@ func (e *encoder) object(t *lua.Table) {
 			e.number(k)
 			e.b = append(e.b, '"', ':')
 		case lua.KindString:
-			e.b = append(appendJSONString(e.b, k.Str()), ':')
+			e.text(k.Str())
+			e.b = append(e.b, ':')
 		default:
 			e.fail(k, "table key must be a number or string")
 		}
 		e.value(v)
 	}
-	e.b = append(e.b, '}')
+	e.b = e.t.Append(e.b, "}")
 }
 
 // jsonEscapes are the characters that strings have escaped; 0 stands for \u00XX.
 var jsonEscapes = map[byte]byte{'\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r', '"': '"', '/': '/', '\\': '\\'}
 
-func appendJSONString(b []byte, s string) []byte {
+// text appends a string, part by part.
+func (e *encoder) text(s string) {
+	const part = 1 << 10
+	e.b = append(e.b, '"')
+	for ; s != ""; s = s[min(len(s), part):] {
+		e.b = appendEscaped(e.t.Grow(e.b, min(len(s), part)*len(`\u0000`)+shortItem), s[:min(len(s), part)])
+	}
+	e.b = append(e.b, '"')
+}
+
+func appendEscaped(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
-	b = append(b, '"')
 	start := 0
 	for i := range len(s) {
 		c := s[i]
@@ -264,5 +279,5 @@ func appendJSONString(b []byte, s string) []byte {
 			b = append(b, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
 		}
 	}
-	return append(append(b, s[start:]...), '"')
+	return append(b, s[start:]...)
 }

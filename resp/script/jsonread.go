@@ -51,7 +51,7 @@ func decodeJSON(t *lua.Thread, args []lua.Value, c *jsonConfig) []lua.Value {
 	if len(d.s) >= 2 && (d.s[0] == 0 || d.s[1] == 0) {
 		t.Errorf("JSON parser does not support UTF-16 or UTF-32")
 	}
-	t.State.Reserve(len(d.s))
+	t.Build()
 	d.next()
 	v := d.value()
 	if d.next(); d.tok != jsonEnd {
@@ -143,7 +143,7 @@ func (d *decoder) text() {
 		switch c := d.char(d.pos); c {
 		case '"':
 			d.pos++
-			d.tok, d.val = jsonString, lua.String(string(b))
+			d.tok, d.val = jsonString, d.t.NewString(string(b))
 			return
 		case 0:
 			d.tok, d.start = "unexpected end of string", d.pos
@@ -234,7 +234,8 @@ func (d *decoder) value() lua.Value {
 	case jsonString, jsonNumber, jsonBool, jsonNull:
 		return d.val
 	case jsonObject, jsonArray:
-		if d.depth++; d.depth > d.c.decodeDepth {
+		d.depth++
+		if d.depth > min(d.c.decodeDepth, maxJSONDepth) {
 			d.t.Errorf("Found too many nested data structures (%d) at character %d", d.depth, d.pos)
 		}
 		defer func() { d.depth-- }()

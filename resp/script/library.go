@@ -16,6 +16,7 @@ type Library struct {
 	Functions []Function
 
 	program *lua.Program
+	home    home
 }
 
 // Function is a function of a library.
@@ -96,9 +97,12 @@ func (r *Run) Load(code string, host Host) (*Library, error) {
 	l := &Library{Name: name, Code: code, program: p}
 	w := r.world
 	w.begin(&Call{Host: host, Proto: 2})
+	before := w.state.Allocated()
 	if _, err := w.load(l); err != nil {
-		return nil, err
+		return nil, loadError(err)
 	}
+	l.home.busy = make(chan struct{}, 1)
+	l.home.stateful.Store(w.state.Allocated()-before > largeLibrary)
 	if len(l.Functions) == 0 {
 		return nil, errors.New("ERR No functions registered")
 	}
@@ -121,6 +125,11 @@ func (w *world) callback(l *Library, name string) (lua.Value, error) {
 			return lua.Nil, err
 		}
 		w.libraries[l] = functions
+		if w.own {
+			for _, f := range functions {
+				w.state.Retain(f)
+			}
+		}
 		w.state.Renew()
 	}
 	return functions[name], nil
@@ -130,15 +139,12 @@ func (w *world) callback(l *Library, name string) (lua.Value, error) {
 func (w *world) load(l *Library) (map[string]lua.Value, error) {
 	s := w.state
 	functions := map[string]lua.Value{}
-	main := s.LoadWith(l.program, w.libraryGlobals(l, functions))
+	var main lua.Value
+	if err := s.Guard(func() { main = s.LoadWith(l.program, w.libraryGlobals(l, functions)) }); err != nil {
+		return nil, err
+	}
 	if _, err := s.Run(main); err != nil {
-		var stopped *lua.Stopped
-		if errors.As(err, &stopped) {
-			return nil, errors.New("ERR Error registering functions: ERR " + stopped.Text)
-		}
-		var fault lua.Error
-		errors.As(err, &fault)
-		return nil, errors.New("ERR Error registering functions: " + errorText(fault.Value))
+		return nil, err
 	}
 	for _, f := range functions {
 		s.Keep(f, s.Globals)
@@ -146,10 +152,20 @@ func (w *world) load(l *Library) (map[string]lua.Value, error) {
 	return functions, nil
 }
 
+// loadError is what the client of FUNCTION LOAD is told of an error of the library's code.
+func loadError(err error) error {
+	if stopped, ok := errors.AsType[*lua.Stopped](err); ok {
+		return errors.New("ERR Error registering functions: ERR " + stopped.Text)
+	}
+	fault, _ := errors.AsType[lua.Error](err)
+	return errors.New("ERR Error registering functions: " + errorText(fault.Value))
+}
+
 // libraryGlobals are what there is while a library is loaded: the table redis, with little in it.
 func (w *world) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.Table {
 	s := w.state
 	redis, globals, meta := s.NewTable(0, 0), s.NewTable(0, 1), s.NewTable(0, 1)
+	registered := s.NewTable(0, 0) // so that it counts against the limit
 	s.Register(redis, lua.Functions{
 		"log": w.redisLog,
 		"register_function": func(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -161,12 +177,15 @@ func (w *world) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.
 				raise(t, "Function already exists in the library")
 			}
 			functions[f.Name] = callback
+			for _, v := range []lua.Value{callback, lua.String(f.Name), lua.String(f.Description)} {
+				registered.SetInt(s, registered.Len()+1, v)
+			}
 			l.Functions = append(l.Functions, f)
 			return nil
 		},
 	})
 	setConstants(s, redis)
-	meta.SetString(s, "__index", s.NewNative("__index", missingGlobal))
+	meta.SetString(s, "__index", s.NewNative("__index", missingGlobal, lua.TableValue(registered)))
 	redis.SetMetatable(meta)
 	globals.SetString(s, "redis", lua.TableValue(redis))
 	globals.SetMetatable(meta)

@@ -42,7 +42,7 @@ func TestLibraryErrors(t *testing.T) {
 	}
 }
 
-// TestFunctions runs functions of a library that keeps a count between them, which each call has to find as it was loaded.
+// TestFunctions runs functions of a library outside a lease, where each call finds its variables as they were loaded.
 func TestFunctions(t *testing.T) {
 	e := NewEngine(limited)
 	loader := e.Start()

@@ -29,9 +29,8 @@ func openMessagePack(s *lua.State) {
 }
 
 type packer struct {
-	t     *lua.Thread
-	b     []byte
-	steps int
+	t *lua.Thread
+	b []byte
 }
 
 func pack(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -42,8 +41,7 @@ func pack(t *lua.Thread, args []lua.Value) []lua.Value {
 	for _, v := range args {
 		p.value(v, 0)
 	}
-	t.CheckLength(len(p.b))
-	return t.Return(lua.String(string(p.b)))
+	return t.Return(t.Finish(p.b))
 }
 
 // header appends a length: in the first byte when it is below small, else behind one of the codes for 8, 16 and 32 bits. A code of 0 is
@@ -62,15 +60,13 @@ func (p *packer) header(n, small int, first, code8, code16, code32 byte) {
 }
 
 func (p *packer) value(v lua.Value, depth int) {
-	if p.steps++; p.steps&0xfff == 0 {
-		p.t.CheckLength(len(p.b))
-		p.t.Tick()
-	}
+	p.t.Tick()
+	p.b = p.t.Grow(p.b, shortItem)
 	switch v.Kind() {
 	case lua.KindString:
 		s := v.Str()
 		p.header(len(s), 32, 0xa0, 0xd9, 0xda, 0xdb)
-		p.b = append(p.b, s...)
+		p.b = p.t.Append(p.b, s)
 	case lua.KindBool:
 		if v.Truth() {
 			p.b = append(p.b, 0xc3)

@@ -28,6 +28,7 @@ func unpack(t *lua.Thread, args []lua.Value, limit, offset int) []lua.Value {
 	case all:
 		limit = math.MaxInt32
 	}
+	t.Build()
 	u.pos = offset
 	var results []lua.Value
 	if !all {

@@ -28,11 +28,9 @@ func (r *reader) length() int {
 }
 
 func (r *reader) bytes(n int) string {
+	r.t.State.Reserve(n)
 	s := string(r.b[:n])
 	r.b = r.b[n+2:]
-	if n > 1<<10 {
-		r.t.State.Reserve(n)
-	}
 	return s
 }
 
@@ -51,7 +49,7 @@ func (r *reader) value() lua.Value {
 		n, _ := strconv.ParseInt(string(line), 10, 64)
 		return lua.Number(float64(n))
 	case '+':
-		return r.single("ok", lua.String(string(r.line())))
+		return r.single("ok", r.t.NewString(string(r.line())))
 	case '-':
 		return r.fault()
 	case '*':

@@ -66,7 +66,7 @@ func setConstants(s *lua.State, t *lua.Table) {
 // errorTable is what redis.pcall returns for an error, and redis.call raises. A text without a code gets the code ERR.
 func errorTable(t *lua.Thread, text string) lua.Value {
 	e := t.State.NewTable(0, 1)
-	e.SetString(t.State, "err", lua.String(text))
+	e.SetString(t.State, "err", t.NewString(text))
 	return lua.TableValue(e)
 }
 
@@ -97,6 +97,8 @@ func (w *world) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) 
 		w.gone = true
 		t.End("the store has ended the script")
 	}
+	t.State.HoldOutside(w.call.Host.Held())
+	t.Build()
 	w.debugger.ran(command, reply)
 	r := reader{t: t, b: reply}
 	return r.value(), len(reply) > 0 && reply[0] == '-'
@@ -118,6 +120,7 @@ func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 	}
+	w.state.Reserve(total)
 	command, room := w.room.args.Take(len(args)), w.room.bytes.Take(total)[:0]
 	for i, v := range args {
 		start := len(room)
@@ -141,6 +144,9 @@ func appendNumber(b []byte, f float64) []byte {
 	return resp.AppendDouble(b, f)
 }
 
+// longestLog is where a line of the log is cut off.
+const longestLog = 64 << 10
+
 func (w *world) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) < 2 {
 		raise(t, "redis.log() requires two arguments or more.")
@@ -153,9 +159,11 @@ func (w *world) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {
 		raise(t, "Invalid debug level.")
 	}
 	var words []string
+	room := longestLog
 	for _, v := range args[1:] {
-		if s, ok := v.AsString(); ok {
-			words = append(words, s)
+		if s, ok := v.AsString(); ok && room > 0 {
+			words = append(words, s[:min(len(s), room)])
+			room -= len(s) + len(" ")
 		}
 	}
 	if w.call != nil && w.call.Host != nil {
@@ -192,7 +200,7 @@ func redisErrorReply(t *lua.Thread, args []lua.Value) []lua.Value {
 	if !strings.Contains(text, " ") {
 		text = "ERR " + text
 	}
-	return t.Return(errorTable(t, strings.TrimRight(text, "\r\n")))
+	return t.Return(errorTable(t, strings.Clone(strings.TrimRight(text, "\r\n"))))
 }
 
 func redisStatusReply(t *lua.Thread, args []lua.Value) []lua.Value {

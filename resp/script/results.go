@@ -2,6 +2,7 @@ package script
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/resp"
@@ -14,23 +15,31 @@ type results struct {
 	out   *resp.Writer
 	start int // of the reply in the buffer
 	depth int
-	steps int
 }
 
 // maxReplyDepth bounds tables in each other: Lua has that much room for them.
 const maxReplyDepth = 7990
 
-// write appends a value. It returns an error's text when the reply can't be made.
+// write appends a value. It returns why the script has to be ended when the reply can't be made.
 func (r *results) write(v lua.Value) (fault string) {
 	if r.depth >= maxReplyDepth {
 		r.out.Error("ERR reached lua stack limit")
 		return ""
 	}
-	if r.steps++; r.steps&0xfff == 0 && r.w.state.Stopping() {
-		return "ERR the script was ended while its result was written"
+	size := len(r.out.Buf) - r.start
+	if v.Kind() == lua.KindString {
+		size += len(v.Str())
 	}
-	if len(r.out.Buf)-r.start > r.w.memory {
-		return "ERR the result of the script is too large"
+	switch {
+	case r.w.state.Stopping():
+		return "the script was ended while its result was written"
+	case size > r.w.memory:
+		return "the result of the script is too large"
+	case r.w.call.Quick > 0 && size > r.w.call.Quick:
+		r.w.outgrown = true
+		return lua.NoMemory
+	case size+shortItem > cap(r.out.Buf)-r.start: // append would copy a long reply much more often
+		r.out.Buf = slices.Grow(r.out.Buf, min(2*size, r.w.memory)+shortItem+r.start-len(r.out.Buf))
 	}
 	switch v.Kind() {
 	case lua.KindString:

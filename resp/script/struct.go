@@ -126,11 +126,11 @@ func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	l := newLayout(t, args)
 	args = append(args[:len(args):len(args)], lua.Nil) // what is missing is nil
 	var b []byte
-	next := 1 << 20
 	at, arg := 0, 1 // at counts a byte more for each s than the text has: its size is the string's
 	for l.format != "" {
 		option, size, before := l.next(at)
-		b, at = append(b, make([]byte, before)...), at+before
+		t.Tick()
+		b, at = append(t.Grow(b, before+maxStructInt), make([]byte, before)...), at+before
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
 			b = l.appendInt(b, t.CheckNumber(args, arg), size)
@@ -152,7 +152,7 @@ func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 			if len(s) < size {
 				t.ArgError(arg, "string too short")
 			}
-			b = append(b, s[:size]...)
+			b = append(t.Grow(b, size+1), s[:size]...)
 			if option == 's' {
 				b = append(b, 0)
 				size++
@@ -161,9 +161,8 @@ func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 			l.control(option)
 		}
 		at += size
-		next = t.Growing(len(b), next)
 	}
-	return t.Return(lua.String(string(b)))
+	return t.Return(t.Finish(b))
 }
 
 func appendUint32(b []byte, order binary.ByteOrder, n uint32) []byte {
@@ -216,14 +215,14 @@ func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
 				results = results[:last]
 				room()
 			}
-			results = append(results, lua.String(data[at:at+size]))
+			results = append(results, t.Substring(data, at, at+size))
 		case 's':
 			end := strings.IndexByte(data[at:], 0)
 			if end < 0 {
 				t.Errorf("unfinished string in data")
 			}
 			size = end + 1
-			results = append(results, lua.String(data[at:at+end]))
+			results = append(results, t.Substring(data, at, at+end))
 		default:
 			l.control(option)
 		}

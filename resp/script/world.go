@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -16,17 +17,21 @@ type world struct {
 	libraries map[*Library]map[string]lua.Value // the functions of those that were loaded here
 	json      jsonConfig
 
+	own bool // it is that of one stateful library
+
 	debugger *debugger // nil in most runs
 
-	call  *Call
-	proto uint8 // what redis.call replies in
-	gone  bool  // the host has ended the script
-	room  *Room // for the commands of this run
+	call     *Call
+	proto    uint8 // what redis.call replies in
+	gone     bool  // the host has ended the script
+	outgrown bool  // the result is beyond Call.Quick
+	room     *Room // for the commands of this run
 }
 
-func newWorld(memory int) *world {
-	w := &world{state: lua.NewState(memory), memory: memory, libraries: map[*Library]map[string]lua.Value{}}
+func (e *Engine) newWorld() *world {
+	w := &world{state: lua.NewState(e.memory), memory: e.memory, libraries: map[*Library]map[string]lua.Value{}}
 	s := w.state
+	s.Share(e.budget)
 	s.OpenLibraries()
 	s.Globals.SetString(s, "pcall", s.NewNative("pcall", pcall))
 	w.openRedis()
@@ -75,7 +80,7 @@ func (w *world) begin(c *Call) {
 	if w.call != nil { // else it is as forget has left it
 		w.state.Renew()
 	}
-	w.call, w.proto, w.gone = c, 2, false
+	w.call, w.proto, w.gone, w.outgrown = c, 2, false, false
 	w.json = defaultJSON
 	if w.room = c.Room; w.room == nil {
 		w.room = &Room{}
@@ -86,17 +91,29 @@ func (w *world) begin(c *Call) {
 func (w *world) forget() {
 	w.state.Resume()
 	w.state.Renew()
-	w.state.Globals.SetString(w.state, "KEYS", lua.Nil)
-	w.state.Globals.SetString(w.state, "ARGV", lua.Nil)
+	if !w.state.Globals.GetString("KEYS").IsNil() {
+		w.state.Globals.SetString(w.state, "KEYS", lua.Nil)
+		w.state.Globals.SetString(w.state, "ARGV", lua.Nil)
+	}
 	w.call, w.room = nil, nil
 }
 
-// list makes a table of strings, which share their memory.
+// sharedList is how many bytes the strings of a list may have to share their memory: each keeps all of it.
+const sharedList = 1 << 10
+
+// list makes a table of strings.
 func (w *world) list(items [][]byte) lua.Value {
 	t := w.state.NewTable(len(items), 0)
 	total := 0
 	for _, b := range items {
 		total += len(b)
+	}
+	w.state.Reserve(total)
+	if total > sharedList {
+		for i, b := range items {
+			t.SetInt(w.state, i+1, lua.String(string(b)))
+		}
+		return lua.TableValue(t)
 	}
 	var all strings.Builder
 	all.Grow(total)
@@ -111,22 +128,23 @@ func (w *world) list(items [][]byte) lua.Value {
 	return lua.TableValue(t)
 }
 
-// reply appends what a run has come to.
-func (w *world) reply(b []byte, result lua.Value, err error, name string) []byte {
+// reply appends what a run has come to, and reports whether the script was ended.
+func (w *world) reply(b []byte, result lua.Value, err error, name string) (reply []byte, ended bool) {
 	if w.gone {
-		return b
+		return b, true
 	}
 	out := resp.Writer{Buf: b, Proto: w.call.Proto}
-	if err != nil {
-		out.Error(failure(err, name))
-		return out.Buf
+	if err == nil {
+		r := results{w: w, out: &out, start: len(b)}
+		text := r.write(result)
+		if text == "" {
+			return out.Buf, false
+		}
+		out.Buf, err = b, cmp.Or(w.state.Stopped(), &lua.Stopped{Text: text})
 	}
-	r := results{w: w, out: &out, start: len(b)}
-	if text := r.write(result); text != "" {
-		out.Buf = out.Buf[:len(b)]
-		out.Error(text)
-	}
-	return out.Buf
+	out.Error(failure(err, name))
+	_, ended = errors.AsType[*lua.Stopped](err)
+	return out.Buf, ended
 }
 
 // failure is the text of an error that ends a script: it names the script, and the place where it happened.

@@ -88,7 +88,7 @@ var baseFunctions = Functions{
 		v := arg(args, 0)
 		if level := t.OptInt(args, 1, 1); level > 0 {
 			if s, ok := v.AsString(); ok {
-				v = String(t.where(level) + s)
+				v = t.NewString(t.where(level) + s)
 			}
 		}
 		t.Throw(v)
@@ -279,11 +279,14 @@ func (t *Thread) load(src, chunk string) []Value {
 	if strings.HasPrefix(src, "\x1bLua") {
 		return t.Return2(Nil, String(chunkName(chunk)+": bad header in precompiled chunk"))
 	}
-	t.State.Reserve(16 * len(src))
+	t.State.Reserve(len(src) + min(len(src)/2, maxTokens)*treeBytes)
 	p, err := Compile(src, chunk)
 	if err != nil {
 		return t.Return2(Nil, err.(Error).Value)
 	}
+	loaded := &loadedText{bytes: 2*len(src) + len(chunk)}
+	loaded.add(p.main)
+	t.State.Reserve(loaded.bytes)
 	return t.Return((&Function{proto: p.main, env: t.env}).value())
 }
 
@@ -293,7 +296,7 @@ func baseLoad(t *Thread, args []Value) []Value {
 	if !arg(args, 1).IsNil() {
 		chunk = t.CheckString(args, 1)
 	}
-	var b strings.Builder
+	var b []byte
 	for {
 		v := t.first1(t.Call(reader))
 		if v.IsNil() {
@@ -306,8 +309,7 @@ func baseLoad(t *Thread, args []Value) []Value {
 		if s == "" {
 			break
 		}
-		t.CheckLength(b.Len() + len(s))
-		b.WriteString(s)
+		b = t.Append(b, s)
 	}
-	return t.load(b.String(), chunk)
+	return t.load(t.Finish(b).str(), chunk)
 }

@@ -10,7 +10,7 @@ func (t *Thread) ensure(n int) {
 		t.fault("stack overflow")
 	}
 	size := max(2*len(t.stack), n+window)
-	t.State.charge(size * valueBytes)
+	t.State.Reserve(size * valueBytes)
 	grown := make([]Value, size)
 	copy(grown, t.stack)
 	t.stack = grown
@@ -24,11 +24,12 @@ func (t *Thread) push() *frame {
 	t.depth++
 	f := t.frame.next
 	if f == nil {
+		t.State.total += frameBytes
 		f = &frame{prev: t.frame}
 		t.frame.next = f
 	}
 	t.frame = f
-	f.entry, f.tails = false, 0
+	f.entry, f.tails, f.buffer, f.builtFrom = false, 0, 0, 0
 	return f
 }
 
@@ -182,19 +183,26 @@ func (t *Thread) restore(err *error) func() {
 	}
 }
 
-// Run calls a function from outside, and returns its first result. The error is an Error or a *Stopped.
-func (s *State) Run(fn Value, args ...Value) (result Value, err error) {
-	t := s.main
+// Guard runs code of the embedder that counts against the limits, outside any call. The error is a *Stopped.
+func (s *State) Guard(f func()) (err error) {
 	defer func() {
 		r := recover()
-		stopped, ok := r.(*Stopped)
-		if ok {
-			result, err = Nil, stopped
+		if stopped, ok := r.(*Stopped); ok {
+			err = stopped
 		} else if r != nil {
 			panic(r) // a fault of ours
 		}
 	}()
-	results, err := t.Try(fn, args...)
+	f()
+	return nil
+}
+
+// Run calls a function from outside, and returns its first result. The error is an Error or a *Stopped.
+func (s *State) Run(fn Value, args ...Value) (result Value, err error) {
+	var results []Value
+	if stopped := s.Guard(func() { results, err = s.main.Try(fn, args...) }); stopped != nil {
+		return Nil, stopped
+	}
 	if err != nil || len(results) == 0 {
 		return Nil, err
 	}

@@ -25,7 +25,9 @@ func (t *Thread) resume(co *Thread, args []Value) (results []Value, err error) {
 	case s.nested >= maxNested:
 		t.fault("C stack overflow")
 	}
-	s.changed = s.changed || co.kept
+	if co.kept {
+		s.saveThread(co)
+	}
 	args = append([]Value(nil), args...)
 	co.resumer, s.running = t, co
 	nested := s.nested

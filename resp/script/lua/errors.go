@@ -92,12 +92,12 @@ func (t *Thread) position() (source string, line int) {
 
 // Errorf raises a message from a native function, with the place that has called it.
 func (t *Thread) Errorf(format string, args ...any) {
-	t.Throw(String(t.where(1) + fmt.Sprintf(format, args...)))
+	t.Throw(t.NewString(t.where(1) + fmt.Sprintf(format, args...)))
 }
 
 // fault raises a message of the machine, with its place in the function that runs. Native ones have none.
 func (t *Thread) fault(format string, args ...any) {
-	t.Throw(String(t.where(0) + fmt.Sprintf(format, args...)))
+	t.Throw(t.NewString(t.where(0) + fmt.Sprintf(format, args...)))
 }
 
 // typeError says that something can't be done to a value, by the name that the register has which it is from.
@@ -132,28 +132,4 @@ func (t *Thread) End(text string) {
 		source, line = from.position()
 	}
 	panic(&Stopped{text, source, line})
-}
-
-// maxString bounds the length of a string.
-const maxString = 512 << 20
-
-// CheckLength is called before a string of n bytes is made.
-func (t *Thread) CheckLength(n int) {
-	if n > maxString || n < 0 {
-		t.fault("string length overflow")
-	}
-	t.State.Reserve(n)
-}
-
-// firstCheck is from how many bytes on a string is watched that grows.
-const firstCheck = 1 << 20
-
-// Growing is CheckLength for a string that grows bit by bit: it does the work when there are more than next bytes, and returns the next
-// next.
-func (t *Thread) Growing(n, next int) int {
-	if n <= next {
-		return next
-	}
-	t.CheckLength(n)
-	return 2 * n
 }

@@ -16,9 +16,9 @@ type verb struct {
 
 func format(t *Thread, args []Value) []Value {
 	f := t.CheckString(args, 0)
-	var b []byte
-	next, check := 1, firstCheck
+	b, next := t.Grow(nil, len(f)), 1
 	for i := 0; i < len(f); i++ {
+		b = t.Grow(b, 1)
 		if f[i] != '%' {
 			b = append(b, f[i])
 			continue
@@ -34,9 +34,9 @@ func format(t *Thread, args []Value) []Value {
 		v, i = t.scanVerb(f, i)
 		b = t.item(b, v, args, next)
 		next++
-		check = t.Growing(len(b), check)
 	}
-	return t.Return(String(string(b)))
+	t.State.charge(len(b)) // short items extend the buffer themselves
+	return t.Return(t.Finish(b))
 }
 
 const formatFlags = "-+ #0"
@@ -88,11 +88,11 @@ func (t *Thread) item(b []byte, v verb, args []Value, i int) []byte {
 	case 'e', 'E', 'f', 'g', 'G':
 		return v.float(b, t.CheckNumber(args, i))
 	case 'q':
-		return appendQuoted(b, t.CheckString(args, i))
+		return t.appendQuoted(b, t.CheckString(args, i))
 	case 's':
 		s := t.CheckString(args, i)
 		if v.precision < 0 && len(s) >= 100 {
-			return append(b, s...)
+			return t.Append(b, s)
 		}
 		if zero := strings.IndexByte(s, 0); zero >= 0 { // a string of C ends there
 			s = s[:zero]
@@ -205,9 +205,10 @@ func (v verb) pad(b []byte, prefix, text string, zeros bool) []byte {
 	return append(b, text...)
 }
 
-func appendQuoted(b []byte, s string) []byte {
+func (t *Thread) appendQuoted(b []byte, s string) []byte {
 	b = append(b, '"')
 	for i := range len(s) {
+		b = t.Grow(b, len(`\000"`))
 		switch c := s[i]; c {
 		case '"', '\\', '\n':
 			b = append(b, '\\', c)

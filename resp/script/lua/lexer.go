@@ -67,10 +67,11 @@ func (t token) String() string {
 
 // lexer cuts a text into tokens. Its methods panic with a syntaxError.
 type lexer struct {
-	src   string
-	chunk string // how errors call the text
-	pos   int
-	line  int // of the token read last
+	src    string
+	chunk  string // how errors call the text
+	pos    int
+	line   int // of the token read last
+	tokens int // read so far
 
 	tok      token
 	start    int // where tok begins
@@ -107,6 +108,10 @@ func (l *lexer) next() {
 	}
 	l.lastLine = l.line
 	l.tok = l.scan()
+	l.tokens++
+	if l.tokens > maxTokens {
+		l.fail("chunk has too many tokens", 0)
+	}
 }
 
 // peek returns the token after the present one.

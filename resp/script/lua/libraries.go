@@ -133,12 +133,12 @@ var coroutineFunctions = Functions{
 			if err != nil {
 				v := err.(Error).Value
 				if s, ok := v.AsString(); ok {
-					v = String(t.where(1) + s)
+					v = t.NewString(t.where(1) + s)
 				}
 				t.Throw(v)
 			}
 			return results
-		}))
+		}, co.value()))
 	},
 	"resume": func(t *Thread, args []Value) []Value {
 		results, err := t.resume(t.checkThread(args), args[1:])

@@ -38,7 +38,7 @@ func (t *Thread) run() {
 			case opGetCell:
 				r[in.a] = r[in.b].cell().val
 			case opSetCell:
-				r[in.a].cell().val = r[in.b]
+				s.setCell(r[in.a].cell(), r[in.b])
 			case opGetGlobal:
 				if v := f.fn.env.getString(k[in.x], p.hashes[in.x]); !v.IsNil() {
 					r[in.a] = v
@@ -312,7 +312,9 @@ func (t *Table) setExisting(key, val Value) bool {
 }
 
 func (s *State) setCell(c *cell, v Value) {
-	s.changed = s.changed || c.kept
+	if c.kept {
+		s.saveCell(c)
+	}
 	c.val = v
 }
 

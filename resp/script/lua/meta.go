@@ -123,7 +123,9 @@ func (t *Thread) change(table *Table) {
 	if table.locked {
 		t.fault("Attempt to modify a readonly table")
 	}
-	t.State.changed = t.State.changed || table.kept
+	if table.kept {
+		t.State.saveTable(table)
+	}
 }
 
 func (t *Thread) arithmetic(op opcode, x, y Value, xReg, yReg int) Value {

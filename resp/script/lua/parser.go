@@ -9,6 +9,9 @@ const (
 	maxUpvalues = 60
 	// maxChain bounds what is nested without a level of its own, as a.b.c… and a+b+c… are.
 	maxChain = 10000
+	// maxTokens bounds the memory of compiling a text, which is about treeBytes for each token.
+	maxTokens = 2_000_000
+	treeBytes = 96
 )
 
 // parser makes a tree of a text. Its methods panic with a syntaxError.

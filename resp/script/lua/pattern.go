@@ -22,13 +22,6 @@ type matcher struct {
 	captures [maxCaptures]struct{ start, length int }
 	level    int
 	depth    int
-	steps    int
-}
-
-func (m *matcher) step() {
-	if m.steps++; m.steps&0xfff == 0 {
-		m.t.Tick()
-	}
 }
 
 // match matches the pattern from p on with the text from s on, and returns where the match ends, or -1.
@@ -38,7 +31,7 @@ func (m *matcher) match(s, p int) int {
 	}
 	defer func() { m.depth-- }()
 	for p < len(m.pat) {
-		m.step()
+		m.t.Tick()
 		switch m.pat[p] {
 		case '(':
 			if p+1 < len(m.pat) && m.pat[p+1] == ')' {
@@ -111,7 +104,7 @@ func (m *matcher) match(s, p int) int {
 func (m *matcher) most(s, p, end, least int) int {
 	n := 0
 	for m.single(s+n, p, end) {
-		m.step()
+		m.t.Tick()
 		n++
 	}
 	for ; n >= least; n-- {
@@ -325,7 +318,7 @@ func (m *matcher) capture(i, start, end int) Value {
 		if i > 0 {
 			m.t.Errorf("invalid capture index")
 		}
-		return substring(m.src, start, end)
+		return m.t.Substring(m.src, start, end)
 	}
 	switch c := m.captures[i]; c.length {
 	case captureOpen:
@@ -334,7 +327,7 @@ func (m *matcher) capture(i, start, end int) Value {
 	case capturePosition:
 		return Int(c.start + 1)
 	default:
-		return substring(m.src, c.start, c.start+c.length)
+		return m.t.Substring(m.src, c.start, c.start+c.length)
 	}
 }
 
@@ -347,18 +340,14 @@ func (m *matcher) all(start, end int, whole bool) []Value {
 	if n == 1 {
 		return m.t.Return(m.capture(0, start, end))
 	}
+	total := 0 // no script can reach the captures before all are made
+	for _, c := range m.captures[:n] {
+		total += max(0, c.length)
+	}
+	m.t.State.Reserve(total)
 	list := make([]Value, n)
 	for i := range list {
 		list[i] = m.capture(i, start, end)
 	}
 	return list
-}
-
-// substring returns a part of a string. A small part of a long one is copied, so that it does not keep the whole.
-func substring(s string, start, end int) Value {
-	part := s[start:end]
-	if len(s) >= longString && len(part) < len(s)/2 {
-		part = string(append([]byte(nil), part...))
-	}
-	return String(part)
 }

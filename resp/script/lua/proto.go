@@ -1,5 +1,7 @@
 package lua
 
+import "unsafe"
+
 // opcode is what an instruction does. R is a register, K a constant, U a variable of a function around; x is the instruction's.
 type opcode uint8
 
@@ -91,6 +93,20 @@ type proto struct {
 	scopes    [][]*local // of a traced function: see trace.go
 	firstLine int        // 0: a whole text
 	lastLine  int
+	loaded    *loadedText // nil unless a script has compiled it
+}
+
+// loadedText is a text that a script has compiled. It counts against the limit while any of its functions is in use.
+type loadedText struct{ bytes int }
+
+// add makes a function, with those in it, part of the text.
+func (l *loadedText) add(p *proto) {
+	p.loaded = l
+	l.bytes += int(unsafe.Sizeof(*p)) + cap(p.code)*int(unsafe.Sizeof(instr{})+4) + cap(p.k)*(valueBytes+4) +
+		cap(p.notes)*int(unsafe.Sizeof(note{})) + cap(p.ups)*int(unsafe.Sizeof(capture{}))
+	for _, inner := range p.protos {
+		l.add(inner)
+	}
 }
 
 // capture tells where a closure finds a variable of a function around: in a register of its maker, or among its maker's own.

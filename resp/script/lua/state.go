@@ -17,19 +17,18 @@ type State struct {
 	main    *Thread
 	running *Thread
 	// stop is why what runs has to end, nil while it may go on.
-	stop atomic.Pointer[Stopped]
-	// changed notes that a script changed something that was there before it.
-	changed bool
-	nested  int // runs of the machine within each other
+	stop   atomic.Pointer[Stopped]
+	nested int // runs of the machine within each other
 	// randomState is that of math.random, 0 before the first.
 	randomState uint64
 	memory
+	keeping
 }
 
 // Function is a function of Lua or of Go.
 type Function struct {
 	proto  *proto
-	cells  []*cell
+	cells  []*cell // of a native one: the values that it keeps alive
 	native Native
 	env    *Table
 	name   string // of a native one, for those that look at the stack
@@ -68,6 +67,9 @@ type frame struct {
 	top    int  // the end of what the call uses of the stack
 	entry  bool // the machine was started for it
 	tails  int  // calls that it took the place of
+
+	// Of a native function: the capacity of its buffer, and the state's total when it called Build, or 0.
+	buffer, builtFrom int
 
 	prev, next *frame
 }
@@ -110,6 +112,10 @@ func NewState(limit int) *State {
 
 func (s *State) newThread(stack int) *Thread {
 	s.charge(int(unsafe.Sizeof(Thread{})) + stack*valueBytes)
+	return s.makeThread(stack)
+}
+
+func (s *State) makeThread(stack int) *Thread {
 	return &Thread{State: s, stack: make([]Value, stack), env: s.Globals, frame: &frame{}}
 }
 
@@ -118,7 +124,7 @@ func (s *State) Main() *Thread { return s.main }
 
 // NewTable returns a table with room for the values of 1 to array, and for so many other keys.
 func (s *State) NewTable(array, keys int) *Table {
-	s.charge(tableBytes + array*valueBytes)
+	s.Reserve(tableBytes + array*valueBytes)
 	t := &Table{}
 	if array > 0 {
 		t.arr = make([]Value, array)
@@ -132,9 +138,14 @@ func (s *State) NewTable(array, keys int) *Table {
 // TableValue returns a table as a value.
 func TableValue(t *Table) Value { return t.value() }
 
-// NewNative returns a function of Go as a value. Traces show the name.
-func (s *State) NewNative(name string, f Native) Value {
-	return (&Function{native: f, name: name, env: s.Globals}).value()
+// NewNative returns a function of Go as a value. Traces show the name. holds are the values that f keeps alive.
+func (s *State) NewNative(name string, f Native, holds ...Value) Value {
+	s.charge(2 * functionBytes)
+	fn := &Function{native: f, name: name, env: s.Globals}
+	for _, v := range holds {
+		fn.cells = append(fn.cells, &cell{val: v})
+	}
+	return fn.value()
 }
 
 // Stopped is why a script was ended from outside or by a limit, and where it was. Scripts can't catch it.
@@ -154,17 +165,17 @@ func (s *State) Resume() { s.stop.Store(nil) }
 
 // Renew makes the state ready for the next run. It keeps the globals, and whether it is stopped.
 func (s *State) Renew() {
-	s.changed, s.nested, s.randomState = false, 0, 0
-	s.allocated, s.due = 0, firstWalk
+	s.nested, s.randomState = 0, 0
 	t := s.main
 	if len(t.stack) > 16*window || t.runs > 0 {
-		s.main = s.newThread(4 * window)
+		s.main = s.makeThread(4 * window)
 	} else {
 		t.frame, t.depth, t.env, t.top = t.first(), 0, s.Globals, 0
 		clear(t.stack[:t.high])
-		t.high = 0
+		t.high, t.results = 0, [len(t.results)]Value{}
 	}
 	s.running = s.main
+	s.renewMemory()
 }
 
 func (t *Thread) first() *frame {
@@ -175,9 +186,6 @@ func (t *Thread) first() *frame {
 	return f
 }
 
-// Changed reports that since Renew a script changed a table or variable that Keep has marked.
-func (s *State) Changed() bool { return s.changed }
-
 // Load makes a program a function of this state.
 func (s *State) Load(p *Program) Value {
 	return (&Function{proto: p.main, env: s.main.env}).value()
@@ -187,6 +195,9 @@ func (s *State) Load(p *Program) Value {
 func (s *State) LoadWith(p *Program, globals *Table) Value {
 	return (&Function{proto: p.main, env: globals}).value()
 }
+
+// Stopped is the error of Stop, nil while what runs may go on.
+func (s *State) Stopped() *Stopped { return s.stop.Load() }
 
 // Stopping reports whether what runs is to end.
 func (s *State) Stopping() bool { return s.stop.Load() != nil }

@@ -35,7 +35,7 @@ var stringFunctions = Functions{
 			}
 			b[i] = byte(c)
 		}
-		return t.Return(String(string(b)))
+		return t.Return(t.NewString(string(b)))
 	},
 	"dump": func(t *Thread, args []Value) []Value {
 		t.checkFunction(args, 0)
@@ -76,7 +76,7 @@ var stringFunctions = Functions{
 		t.State.Reserve(len(s))
 		b := []byte(s)
 		slices.Reverse(b)
-		return t.Return(String(string(b)))
+		return t.Return(t.Finish(b))
 	},
 	"sub": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
@@ -85,7 +85,7 @@ var stringFunctions = Functions{
 		if from > to {
 			return t.Return(String(""))
 		}
-		return t.Return(substring(s, from-1, to))
+		return t.Return(t.Substring(s, from-1, to))
 	},
 }
 
@@ -104,7 +104,7 @@ func (t *Thread) mapped(args []Value, f func(byte) byte) []Value {
 	for i, c := range b {
 		b[i] = f(c)
 	}
-	return t.Return(String(string(b)))
+	return t.Return(t.Finish(b))
 }
 
 // place1 is a place in a string, from 1 on: a negative one counts from the end.
@@ -120,7 +120,7 @@ func find(t *Thread, args []Value, places bool) []Value {
 	s, pattern := t.CheckString(args, 0), t.CheckString(args, 1)
 	from := min(max(place1(t.OptInt(args, 2, 1), len(s))-1, 0), len(s))
 	if places && (arg(args, 3).Truth() || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
-		at := strings.Index(s[from:], pattern)
+		at := t.indexOf(s[from:], pattern)
 		if at < 0 {
 			return t.Return(Nil)
 		}
@@ -149,6 +149,23 @@ func find(t *Thread, args []Value, places bool) []Value {
 	return t.Return(Nil)
 }
 
+// indexOf is strings.Index, which can take quadratic time for a long text, in steps between which the script can end.
+func (t *Thread) indexOf(s, text string) int {
+	head := text[:min(len(text), 64)]
+	for from := 0; from+len(text) <= len(s); from++ {
+		at := strings.Index(s[from:], head)
+		if at < 0 {
+			break
+		}
+		from += at
+		if strings.HasPrefix(s[from:], text) {
+			return from
+		}
+		t.Tick()
+	}
+	return -1
+}
+
 func gmatch(t *Thread, args []Value) []Value {
 	s, pattern := t.CheckString(args, 0), t.CheckString(args, 1)
 	from := 0
@@ -165,7 +182,7 @@ func gmatch(t *Thread, args []Value) []Value {
 			}
 		}
 		return t.Return(Nil)
-	}))
+	}, String(s), String(pattern)))
 }
 
 func gsub(t *Thread, args []Value) []Value {
@@ -184,15 +201,13 @@ func gsub(t *Thread, args []Value) []Value {
 	m := &matcher{t: t, src: s, pat: pattern}
 	var b []byte
 	count, at, kept := 0, 0, 0 // all before kept is in b
-	next := firstCheck
 	for count < most {
 		m.level = 0
 		end := m.match(at, 0)
 		if end >= 0 {
 			count++
-			b = m.replace(append(b, s[kept:at]...), with, at, end)
+			b = m.replace(t.Append(b, s[kept:at]), with, at, end)
 			kept = end
-			next = t.Growing(len(b), next)
 		}
 		switch {
 		case end > at:
@@ -209,8 +224,7 @@ func gsub(t *Thread, args []Value) []Value {
 	if count == 0 {
 		return t.Return2(String(s), Int(0))
 	}
-	t.CheckLength(len(b) + len(s) - kept)
-	return t.Return2(String(string(append(b, s[kept:]...))), Int(count))
+	return t.Return2(t.Finish(t.Append(b, s[kept:])), Int(count))
 }
 
 // replace appends what a match is replaced by.
@@ -227,20 +241,21 @@ func (m *matcher) replace(b []byte, with Value, start, end int) []byte {
 		return m.expand(b, text, start, end)
 	}
 	if !v.Truth() {
-		return append(b, m.src[start:end]...)
+		return t.Append(b, m.src[start:end])
 	}
 	s, ok := v.AsString()
 	if !ok {
 		t.Errorf("invalid replacement value (a %s)", v.Kind())
 	}
-	return append(b, s...)
+	return t.Append(b, s)
 }
 
 // expand appends a text in which %0 to %9 stand for the match and its captures.
 func (m *matcher) expand(b []byte, text string, start, end int) []byte {
 	for {
 		plain, rest, found := strings.Cut(text, "%")
-		b = append(b, plain...)
+		m.t.Tick()
+		b = append(m.t.Grow(b, len(plain)+1), plain...)
 		switch {
 		case !found:
 			return b
@@ -249,10 +264,10 @@ func (m *matcher) expand(b []byte, text string, start, end int) []byte {
 		case !isDigit(rest[0]):
 			b = append(b, rest[0])
 		case rest[0] == '0':
-			b = append(b, m.src[start:end]...)
+			b = m.t.Append(b, m.src[start:end])
 		default:
 			s, _ := m.capture(int(rest[0]-'1'), start, end).AsString()
-			b = append(b, s...)
+			b = m.t.Append(b, s)
 		}
 		text = rest[1:]
 	}

@@ -304,7 +304,7 @@ func (t *Table) resize(s *State, array, keys int) {
 	if keys > 0 {
 		slots = 1 << bits.Len(uint(keys-1))
 	}
-	s.charge(max(0, array-len(t.arr))*valueBytes + slots*nodeBytes)
+	s.Reserve(max(0, array-len(t.arr))*valueBytes + slots*nodeBytes)
 	if array > len(t.arr) {
 		grown := make([]Value, array)
 		copy(grown, t.arr)

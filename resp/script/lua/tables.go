@@ -1,7 +1,5 @@
 package lua
 
-import "strings"
-
 var tableFunctions = Functions{
 	"concat": func(t *Thread, args []Value) []Value {
 		separator := ""
@@ -15,8 +13,7 @@ var tableFunctions = Functions{
 		} else {
 			to = t.CheckInt(args, 3)
 		}
-		var b strings.Builder
-		next := firstCheck
+		var b []byte
 		for i := from; i <= to; i++ {
 			v := table.GetInt(i)
 			s, ok := v.AsString()
@@ -24,12 +21,11 @@ var tableFunctions = Functions{
 				t.Errorf("invalid value (%s) at index %d in table for 'concat'", v.Kind(), i)
 			}
 			if i > from {
-				b.WriteString(separator)
+				b = t.Append(b, separator)
 			}
-			next = t.Growing(b.Len()+len(s), next)
-			b.WriteString(s)
+			b = t.Append(b, s)
 		}
-		return t.Return(String(b.String()))
+		return t.Return(t.Finish(b))
 	},
 	"foreach": func(t *Thread, args []Value) []Value {
 		table, f := t.CheckTable(args, 0), t.checkFunction(args, 1)
@@ -118,13 +114,10 @@ type sorter struct {
 	t     *Thread
 	table *Table
 	less  Value
-	steps int
 }
 
 func (s *sorter) before(x, y Value) bool {
-	if s.steps++; s.steps&0xfff == 0 {
-		s.t.Tick()
-	}
+	s.t.Tick()
 	if s.less.IsNil() {
 		return s.t.ordered(opLt, x, y)
 	}

@@ -1,0 +1,18 @@
+package object
+
+// Cells is how many cells the edit has touched.
+func (e *Edit) Cells() int { return len(e.changed) }
+
+// SizeFrom is about the memory that the touched cells take, in the order of their first touch from one on.
+func (e *Edit) SizeFrom(first int) (size int) {
+	for _, c := range e.changed[min(first, len(e.changed)):] {
+		size += cellOverhead + len(c.Name)
+		for i := range c.Versions {
+			size += versionOverhead + len(c.Versions[i].Payload)
+			if t := c.Versions[i].Text; t != nil {
+				size += t.ToWrite()
+			}
+		}
+	}
+	return size
+}

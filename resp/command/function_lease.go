@@ -1,0 +1,53 @@
+package command
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/kindredkv/kindred/resp/script"
+)
+
+// A run of a step leases the stateful libraries that it calls until its end. Their variables keep the changes of the
+// run that takes effect, and of no other.
+
+var (
+	// errLeaseFirst drops a run that has found a library to be stateful. The next run leases it.
+	errLeaseFirst = fmt.Errorf("%w: a library has become stateful", errMoreKeys)
+	errLeased     = errors.New("another call has held the library for longer than busy-reply-threshold")
+)
+
+type leases []*script.Lease
+
+func (l *leases) end(commit bool) {
+	for _, lease := range *l {
+		lease.End(commit)
+	}
+	*l = nil
+}
+
+// startRun returns a run for a function of a library, or for a script when that is nil. It returns nil when it has
+// ended the step instead.
+func (s *Step) startRun(library *script.Library) *script.Run {
+	engine := s.h.scripts.engine
+	if library == nil || !library.Stateful() {
+		return engine.Start()
+	}
+	for _, lease := range s.leases {
+		if lease.Library == library {
+			return lease.Start()
+		}
+	}
+	timeout, late := cmp.Or(s.h.Settings().BusyReplyThreshold, time.Minute), errLeased
+	if s.mayLeave {
+		timeout, late = longestHeld, errSlowScript
+	}
+	lease := engine.Lease(library, timeout)
+	if lease == nil {
+		s.end(late)
+		return nil
+	}
+	s.leases = append(s.leases, lease)
+	return lease.Start()
+}

@@ -1,0 +1,71 @@
+package lua
+
+import (
+	"strings"
+	"unsafe"
+)
+
+// A native function makes a string of unknown length in a buffer that it extends by Grow or Append, and ends by Finish.
+// So the string counts against the limit before its memory is allocated.
+
+// maxString bounds the length of a string.
+const maxString = 512 << 20
+
+// CheckLength is called before a string of n bytes is made.
+func (t *Thread) CheckLength(n int) {
+	if n > maxString || n < 0 {
+		t.fault("string length overflow")
+	}
+	t.State.Reserve(n)
+}
+
+// largeBuffer is the size from which on a buffer grows by a quarter instead of doubling.
+const largeBuffer = 32 << 20
+
+// Grow returns the native function's buffer with room for n more bytes.
+func (t *Thread) Grow(b []byte, n int) []byte {
+	if n <= cap(b)-len(b) {
+		return b
+	}
+	t.Tick()
+	size := 2 * cap(b)
+	if cap(b) >= largeBuffer {
+		size = cap(b) + cap(b)/4
+	}
+	size = max(size, len(b)+n, 32)
+	t.frame.buffer = 0
+	t.CheckLength(size)
+	t.frame.buffer = size
+	return append(make([]byte, 0, size), b...)
+}
+
+// Append appends to the native function's buffer.
+func (t *Thread) Append(b []byte, s string) []byte { return append(t.Grow(b, len(s)), s...) }
+
+// Finish makes a string of the buffer, which must not be used afterwards.
+func (t *Thread) Finish(b []byte) Value {
+	t.frame.buffer = 0
+	if len(b) < cap(b)/2 || len(b) == 0 {
+		return String(string(b))
+	}
+	return String(unsafe.String(&b[0], len(b)))
+}
+
+// Build counts all that is allocated until the native function returns as held. It is for functions that make tables
+// which no script can reach yet.
+func (t *Thread) Build() { t.frame.builtFrom = t.State.total }
+
+// NewString counts a string that was just made, and is not much longer than one that the script holds.
+func (t *Thread) NewString(s string) Value {
+	t.State.Reserve(len(s))
+	return String(s)
+}
+
+// Substring returns a part of a string. That of a long string is copied, so that it does not keep the whole.
+func (t *Thread) Substring(s string, start, end int) Value {
+	if len(s) < longString || end-start == len(s) {
+		return String(s[start:end])
+	}
+	t.State.Reserve(end - start)
+	return String(strings.Clone(s[start:end]))
+}

@@ -1,0 +1,108 @@
+package lua
+
+import "slices"
+
+// Kept values outlive a run, as the local variables of a library do. The first change of one in a run saves its old
+// contents in an undo log and takes its mark off, so further changes cost nothing. Commit and Rollback empty the log.
+
+// keeping is what a state knows of its kept values.
+type keeping struct {
+	roots []Value // see Retain
+	undo  []saved
+}
+
+// saved is a kept value that has changed.
+type saved struct {
+	value   Value
+	restore func()
+}
+
+// Keep marks all that scripts can reach from a function as kept. The functions among it get other globals.
+func (s *State) Keep(f Value, globals *Table) {
+	w := s.newWalker()
+	w.add(f)
+	w.keep(globals)
+}
+
+// Retain counts what a kept function reaches against the limit, also in runs that do not call it.
+func (s *State) Retain(f Value) {
+	s.roots = append(s.roots, f)
+	s.dueAtRenewal = -1 // the next renewal measures
+}
+
+// keep marks what the walk reaches, up to values that are marked. With globals, functions get those.
+func (w *walker) keep(globals *Table) {
+	for v, ok := w.next(); ok; v, ok = w.next() {
+		var kept *bool
+		switch v.Kind() {
+		case KindTable:
+			kept = &v.table().kept
+		case kindCell:
+			kept = &v.cell().kept
+		case KindThread:
+			kept = &v.thread().kept
+		default:
+			if globals != nil {
+				v.function().env = globals
+			}
+			kept = new(bool)
+		}
+		if !*kept {
+			*kept = true
+			w.visit(v)
+		}
+	}
+}
+
+// Changed reports whether a kept value has changed since the last Commit or Rollback.
+func (s *State) Changed() bool { return len(s.undo) > 0 }
+
+// Commit keeps the changes of kept values, and what these reach by them.
+func (s *State) Commit() {
+	if !s.Changed() {
+		return
+	}
+	w := s.newWalker()
+	for _, u := range s.undo {
+		w.add(u.value)
+	}
+	w.keep(nil)
+	s.undo = nil
+}
+
+// Rollback undoes the changes of kept values.
+func (s *State) Rollback() {
+	for _, u := range s.undo {
+		u.restore()
+	}
+	s.undo = nil
+}
+
+func (s *State) saveTable(t *Table) {
+	old := *t
+	old.arr, old.nodes = slices.Clone(t.arr), slices.Clone(t.nodes)
+	s.undo, t.kept = append(s.undo, saved{t.value(), func() {
+		old.id = t.id
+		*t = old
+	}}), false
+}
+
+func (s *State) saveCell(c *cell) {
+	old := *c
+	s.undo, c.kept = append(s.undo, saved{c.value(), func() { *c = old }}), false
+}
+
+func (s *State) saveThread(t *Thread) {
+	old := *t
+	old.stack = slices.Clone(t.stack)
+	frames := map[*frame]frame{}
+	for f := t.frame; f != nil; f = f.prev {
+		frames[f] = *f
+	}
+	s.undo, t.kept = append(s.undo, saved{t.value(), func() {
+		*t = old
+		for at, f := range frames {
+			*at = f
+		}
+	}}), false
+}
