@@ -20,6 +20,8 @@ import (
 type libraries struct {
 	stale  atomic.Bool // the settings have changed
 	loaded atomic.Pointer[loadedLibraries]
+	// replaced has the names of changed settings. Their libraries begin anew, also with the same code.
+	replaced sync.Map
 
 	loading sync.Mutex // held while loaded is replaced, and while this node changes the settings
 	repeats repeats
@@ -71,7 +73,8 @@ func (s *scripts) refresh(host script.Host) *loadedLibraries {
 	}
 	for _, setting := range s.shared.List(functionPrefix) {
 		l := old.byName[setting.Name[len(functionPrefix):]]
-		if l == nil || l.Code != string(setting.Value) {
+		_, replaced := s.replaced.LoadAndDelete(setting.Name)
+		if l == nil || replaced || l.Code != string(setting.Value) {
 			var err error
 			if l, err = s.loadLibrary(string(setting.Value), host); err != nil {
 				s.logger.Error("a library of functions was not understood, and has none here", "setting", setting.Name, "error", err)

@@ -73,7 +73,12 @@ func (s *scripts) share(r *register.Register) {
 			}
 		}
 	})
-	r.Subscribe(functionPrefix, func([]register.Change) { s.stale.Store(true) })
+	r.Subscribe(functionPrefix, func(changes []register.Change) {
+		for _, c := range changes {
+			s.replaced.Store(c.Name, true)
+		}
+		s.stale.Store(true)
+	})
 }
 
 // forget lets go of all compiled scripts.

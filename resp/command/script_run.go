@@ -59,7 +59,7 @@ func (r *Request) runScript(
 	readOnly := r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0
 	running.host = scriptHost{r: r, readOnly: readOnly, out: &memory.reply, slots: r.slotsOf(flags)}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host, Room: &memory.args}
-	r.Step.longestReply = min(scriptMemory, h.LongestReply)
+	r.Step.longestReply = min(scriptMemory/2, h.LongestReply) // it exists twice while the script takes it
 	if running.impatient {
 		running.call.Quick, r.Step.longestReply = quickMemory, min(quickMemory, h.LongestReply)
 	}

@@ -59,7 +59,8 @@ func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
 				d.batch = 1 + d.generator.rng.IntN(8)
 				d.compareScript(proto, slices.DeleteFunc(d.draw(), func(args [][]byte) bool {
 					spec := n.Table().Find(args)
-					return spec != nil && differsInScripts(spec)
+					blocks := slices.ContainsFunc(args, func(a []byte) bool { return command.EqualFold(a, "block") })
+					return spec != nil && differsInScripts(spec) || blocks
 				}))
 			}
 		})

@@ -93,7 +93,7 @@ func TestLibrariesKeepToTheLimit(t *testing.T) {
 		`hoard(function() return struct.pack("c500000", big) end)`,
 		`hoard(function() return string.format("%s", big:sub(2^19)) end)`,
 		`local half = big:sub(2^19) hoard(function() return table.concat({half}) end)`,
-		`hoard(function() return select(2, pcall(error, big)) end)`,
+		`hoard(function() return select(2, pcall(function() error(big) end)) end)`,
 		`hoard(function() return select(2, pcall(assert, false, big)) end)`,
 		`hoard(function() return redis.error_reply(big) end)`,
 		`hoard(function(i) return (big .. i):gmatch("x") end)`,

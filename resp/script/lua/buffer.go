@@ -19,9 +19,6 @@ func (t *Thread) CheckLength(n int) {
 	t.State.Reserve(n)
 }
 
-// largeBuffer is the size from which on a buffer grows by a quarter instead of doubling.
-const largeBuffer = 32 << 20
-
 // Grow returns the native function's buffer with room for n more bytes.
 func (t *Thread) Grow(b []byte, n int) []byte {
 	if n <= cap(b)-len(b) {
@@ -29,8 +26,8 @@ func (t *Thread) Grow(b []byte, n int) []byte {
 	}
 	t.Tick()
 	size := 2 * cap(b)
-	if cap(b) >= largeBuffer {
-		size = cap(b) + cap(b)/4
+	if last := t.State.limit / 8 * 7; cap(b) < last { // the last size that may fit
+		size = min(size, last)
 	}
 	size = max(size, len(b)+n, 32)
 	t.frame.buffer = 0
