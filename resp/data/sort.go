@@ -289,6 +289,13 @@ func sortedValues(r *command.Request, elements []sortElement, gets [][]byte) (va
 		}
 		return values, true
 	}
+	// Many patterns multiply the reply.
+	const valueOverhead = 32
+	size := len(elements) * len(gets) * valueOverhead
+	if size > r.Handler.LongestReply {
+		r.Fail(command.ErrReplyTooLong)
+		return nil, false
+	}
 	values = make([][]byte, len(elements)*len(gets))
 	for g, pattern := range gets {
 		found, ok := lookUp(r, elements, pattern)
@@ -297,6 +304,11 @@ func sortedValues(r *command.Request, elements []sortElement, gets [][]byte) (va
 		}
 		for i, v := range found {
 			values[i*len(gets)+g] = v
+			size += len(v)
+		}
+		if size > r.Handler.LongestReply {
+			r.Fail(command.ErrReplyTooLong)
+			return nil, false
 		}
 	}
 	return values, true

@@ -10,17 +10,19 @@ import (
 func TestCommandsOfScriptsCountAgainstTheLimit(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.run(s, "set big "+strings.Repeat("x", 1<<20), "copy big biga", "rpush list a")
+	n.run(s, "set big "+strings.Repeat("x", 1<<20), "copy big biga", "rpush list a", "rpush long "+strings.Repeat("x", 1<<20))
 	for call, want := range map[string]string{
-		`"set", "k" .. i, big`:       "not enough memory",
-		`"publish", "c", big`:        "not enough memory",
-		`"copy", "big", "k" .. i`:    "not enough memory",
-		`"exists", big .. i`:         "not enough memory",
-		`"mget", unpack(names)`:      "too long",
-		`"sort", "list", unpack(by)`: "too long",
+		`"set", "k" .. i, big`:        "not enough memory",
+		`"publish", "c", big`:         "not enough memory",
+		`"copy", "big", "k" .. i`:     "not enough memory",
+		`"exists", big .. i`:          "not enough memory",
+		`"mget", unpack(names)`:       "too long",
+		`"sort", "list", unpack(by)`:  "too long",
+		`"sort", "long", unpack(own)`: "too long",
 	} {
-		text := `local big, names, by = string.rep("x", 2^20), {}, {"alpha"}
+		text := `local big, names, by, own = string.rep("x", 2^20), {}, {"alpha"}, {"alpha"}
 			for i = 1, 3000 do names[i], by[2 * i], by[2 * i + 1] = "big", "get", "big*" end
+			for i = 1, 3000 do own[2 * i], own[2 * i + 1] = "get", "#" end
 			for i = 1, 6000 do redis.call(` + call + `) end`
 		if got := fmt.Sprint(n.reply(t, s, [][][]byte{commandOf("eval", text, "0")})); !strings.Contains(got, want) {
 			t.Errorf("%s: %.200s", call, got)
