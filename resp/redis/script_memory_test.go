@@ -10,7 +10,8 @@ import (
 func TestCommandsOfScriptsCountAgainstTheLimit(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.run(s, "set big "+strings.Repeat("x", 1<<20), "copy big biga", "rpush list a", "rpush long "+strings.Repeat("x", 1<<20))
+	big := strings.Repeat("x", 1<<20)
+	n.run(s, "set big "+big, "copy big biga", "rpush list a", "rpush long "+big)
 	for call, want := range map[string]string{
 		`"set", "k" .. i, big`:        "not enough memory",
 		`"publish", "c", big`:         "not enough memory",
