@@ -52,6 +52,9 @@ func (t *Table) unknown(args [][]byte) string {
 	if container := lookupFold(t.ByName, args[0]); container != nil {
 		return "ERR unknown subcommand '" + Quoted(args[1]) + "'. Try " + strings.ToUpper(Quoted(args[0])) + " HELP."
 	}
+	if what := Unsupported(args[0]); what != "" { // clients know a missing module by the first words
+		return "ERR unknown command '" + Quoted(args[0]) + "': Kindred does not support " + what
+	}
 	var b strings.Builder
 	for _, arg := range args[1:] {
 		if b.Len() >= maxQuoted {
