@@ -56,20 +56,43 @@ func upToSeconds(ms int64) int64 { return (ms + 999) / 1000 }
 
 // hExpireMode: with a condition, HEXPIRE would judge by its own effect when run again.
 func hExpireMode(args [][]byte) cluster.Mode {
-	if command.EqualFold(args[3], "fields") {
+	if options, _, _ := fieldCondition(args); options == (expireOptions{}) {
 		return repeatable
 	}
 	return changes
 }
 
+// fieldCondition reads the condition of HEXPIRE and the like, which stands before FIELDS or behind the last field. What
+// is left of the arguments lies between from and to.
+func fieldCondition(args [][]byte) (options expireOptions, from, to int) {
+	condition := func(arg []byte) expireOptions {
+		is := func(word string) bool { return command.EqualFold(arg, word) }
+		return expireOptions{nx: is("nx"), xx: is("xx"), gt: is("gt"), lt: is("lt")}
+	}
+	last := len(args) - 1
+	if options = condition(args[3]); options != (expireOptions{}) {
+		return options, 4, len(args)
+	}
+	n, _ := command.ParseInt(args[4])
+	if options = condition(args[last]); options != (expireOptions{}) && n > 0 && n == int64(last-5) {
+		return options, 3, last
+	}
+	return expireOptions{}, 3, len(args)
+}
+
 // namedFields reads FIELDS numfields field [field ...] from argument i on. Without ok the error is the reply.
 func namedFields(c *command.Call, i int) (fields [][]byte, ok bool) {
-	if i+1 >= len(c.Args) || !c.Is(i, "fields") {
+	return fieldsWithin(c, i, len(c.Args))
+}
+
+// fieldsWithin is namedFields for the arguments from i up to end.
+func fieldsWithin(c *command.Call, i, end int) (fields [][]byte, ok bool) {
+	if i+1 >= end || !c.Is(i, "fields") {
 		c.Fail("ERR Mandatory argument FIELDS is missing or not at the right position")
 		return nil, false
 	}
 	n, ok := command.ParseInt(c.Args[i+1])
-	fields = c.Args[i+2:]
+	fields = c.Args[i+2 : end]
 	switch {
 	case (!ok || n < 1) && i == 2: // of all but HEXPIRE and its like
 		c.Fail("ERR Number of fields must be a positive integer")
@@ -104,20 +127,8 @@ func hExpireIn(unit timeUnit) func(*command.Call) {
 		if !ok {
 			return
 		}
-		options, i := expireOptions{}, 4
-		switch {
-		case c.Is(3, "nx"):
-			options.nx = true
-		case c.Is(3, "xx"):
-			options.xx = true
-		case c.Is(3, "gt"):
-			options.gt = true
-		case c.Is(3, "lt"):
-			options.lt = true
-		default:
-			i = 3
-		}
-		fields, ok := namedFields(c, i)
+		options, from, to := fieldCondition(c.Args)
+		fields, ok := fieldsWithin(c, from, to)
 		if !ok {
 			return
 		}

@@ -225,11 +225,16 @@ func (g *generator) fieldProbeWords(k string) []string {
 }
 
 func (g *generator) fieldExWords() []string {
-	k, name := g.pick("h", "i"), g.pick("hsetex", "hsetex", "hgetex", "hgetdel", "", "")
+	k, name := g.pick("h", "i"), g.pick("hsetex", "hsetex", "hgetex", "hgetdel", "hexpire", "", "")
 	if name == "" {
 		return g.fieldProbeWords(k)
 	}
 	fields := g.fieldList(name == "hsetex")
+	if name == "hexpire" {
+		g.times++
+		seconds := fmt.Sprint(1000 * (1 + g.times*7919%100_003)) // far from each other, for GT and LT
+		return append([]string{name, k, seconds}, g.shuffled(fields, g.maybe(2, g.pick("nx", "xx", "gt", "lt")))...)
+	}
 	if g.rng.IntN(20) == 0 {
 		fields[1] = g.count()
 	}
