@@ -2,6 +2,7 @@ package feed
 
 import (
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +54,7 @@ type Service struct {
 	mu       sync.Mutex // guards what follows. It is not held across calls of others.
 	followed bool       // changes are noted for other nodes
 	source   source
+	flushing bool // a timer is set to send deferred changes
 	peers    asking.Peers[known]
 
 	dedupMu   sync.Mutex // guards what follows. It is not held while Changed runs.
@@ -102,6 +104,7 @@ func (s *Service) tell(changes []Change, all bool) {
 			s.report(s.o.Self, changes)
 		}
 	}
+	urgent := slices.ContainsFunc(changes, s.isUrgent)
 	s.mu.Lock()
 	var answers []func()
 	switch {
@@ -109,10 +112,39 @@ func (s *Service) tell(changes []Change, all bool) {
 	case all:
 		answers = s.source.empty()
 	default:
-		answers = s.source.note(changes)
+		answers = s.source.note(changes, urgent)
+		s.scheduleFlush()
 	}
 	s.mu.Unlock()
 	call(answers)
+}
+
+// isUrgent reports whether followers are to get a change of this store at once. They drop or hold back what a replica
+// reports, and answering for that would leave no question waiting here when this node has a change as coordinator.
+func (s *Service) isUrgent(c Change) bool {
+	if s.o.Route == nil || c.Digest == 0 {
+		return true
+	}
+	coordinator := s.o.Route(c.Name).Coordinator
+	return coordinator == "" || coordinator == s.o.Self
+}
+
+// scheduleFlush sets the timer when changes have been deferred. mu is held.
+func (s *Service) scheduleFlush() {
+	if s.flushing || s.source.deferred == 0 {
+		return
+	}
+	s.flushing = true
+	time.AfterFunc(deferInterval, func() {
+		var answers []func()
+		s.mu.Lock()
+		s.flushing = false
+		if s.source.deferred > 0 {
+			answers = s.source.due()
+		}
+		s.mu.Unlock()
+		call(answers)
+	})
 }
 
 // Serve answers a request of another node. It does not wait.

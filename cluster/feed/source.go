@@ -16,6 +16,11 @@ const (
 	// mostChanges and mostBytes bound an answer. The rest goes with the next.
 	mostChanges = 1 << 14
 	mostBytes   = 1 << 20
+	// A change that is not urgent waits for an answer that is sent anyway: for up to deferInterval, and while such
+	// changes come to less than maxDeferred bytes, with changeOverhead for each.
+	deferInterval  = 20 * time.Millisecond
+	maxDeferred    = 64 << 10
+	changeOverhead = 16
 )
 
 // source is what has changed in this node's store lately. It belongs to the service's mu.
@@ -25,6 +30,9 @@ type source struct {
 	bytes   int      // of their names
 	until   time.Time
 	waiting []waiting
+	// urgent is the number of the latest change that followers are to get at once; deferred is the bytes of later ones.
+	urgent   uint64
+	deferred int
 }
 
 // waiting is a follower's question that waits for news.
@@ -37,14 +45,18 @@ type waiting struct {
 func newSource() source { return source{at: position{rand.Uint64() | 1, 1}} }
 
 // note takes changes, and returns the answers that are due for them.
-func (o *source) note(changes []Change) (answers []func()) {
+func (o *source) note(changes []Change, urgent bool) (answers []func()) {
 	for _, c := range changes {
 		o.bytes += len(c.Name)
+		o.deferred += len(c.Name) + changeOverhead
 	}
 	o.at.last += uint64(len(changes))
 	o.changes = append(o.changes, changes...)
 	if over := len(o.changes) - keptChanges; over > keptChanges || o.bytes > keptBytes {
 		o.trim(max(over, 0))
+	}
+	if !urgent && o.deferred < maxDeferred {
+		return nil
 	}
 	return o.due()
 }
@@ -70,7 +82,7 @@ func (o *source) empty() []func() {
 
 // ask answers a follower, now or when there is news.
 func (o *source) ask(knows position, now time.Time, reply func([]byte)) (answers []func()) {
-	if knows == o.at {
+	if knows.run == o.at.run && o.urgent <= knows.last && knows.last <= o.at.last {
 		o.waiting = append(o.waiting, waiting{knows, reply, now})
 		return nil
 	}
@@ -79,6 +91,7 @@ func (o *source) ask(knows position, now time.Time, reply func([]byte)) (answers
 
 // due are the answers to followers that wait, now that there is news.
 func (o *source) due() (answers []func()) {
+	o.urgent, o.deferred = o.at.last, 0
 	for _, w := range o.waiting {
 		answers = append(answers, o.answer(w.knows, w.reply))
 	}
