@@ -84,7 +84,28 @@ func (k *Keyspace) serveFlush(payload []byte) error {
 			return err
 		}
 	}
+	k.awaitReplicas()
 	return k.peers.Context().Err()
+}
+
+// awaitReplicas returns when the reachable nodes have applied what this one has sent them. The quorum of a delete need
+// not include the key's coordinator, which DBSIZE asks, and which may get the deleted write only after its own scan.
+func (k *Keyspace) awaitReplicas() {
+	nodes := k.peers.Ring().Nodes()
+	applied, asked := make(chan struct{}, len(nodes)), 0
+	for _, node := range nodes {
+		if node.ID != k.peers.Self && k.peers.Up(string(node.ID)) {
+			asked++
+			k.coordinator.Probe(node.ID, func(bool) { applied <- struct{}{} })
+		}
+	}
+	for range asked {
+		select {
+		case <-applied:
+		case <-k.peers.Context().Done():
+			return
+		}
+	}
 }
 
 // KeyCommand is a command on one key that the node gives itself.
