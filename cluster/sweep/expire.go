@@ -38,6 +38,14 @@ func (w *Sweeper) Expire() {
 	}
 }
 
+// HoldWhile has expired keys be left in the store while a condition holds.
+func (w *Sweeper) HoldWhile(holds func() bool) { w.held.Store(&holds) }
+
+func (w *Sweeper) isHeld() bool {
+	holds := w.held.Load()
+	return holds != nil && (*holds)()
+}
+
 // expirePause is how long to wait before the next look, and expireGrace for how long a key has to have expired.
 func (w *Sweeper) expirePause() time.Duration { return w.expireWithin(expireInterval) }
 
@@ -54,7 +62,7 @@ func (w *Sweeper) expireWithin(most time.Duration) time.Duration {
 // Where others need the processors it rests for twice as long.
 func (w *Sweeper) expireDue() (err error) {
 	var owed time.Duration
-	for place := engine.DuePlace(nil); w.peers.Context().Err() == nil && !w.paused(); {
+	for place := engine.DuePlace(nil); w.peers.Context().Err() == nil && !w.paused() && !w.isHeld(); {
 		begun := time.Now()
 		if place, err = w.expireSome(place); err != nil || place == nil {
 			return err

@@ -45,7 +45,8 @@ type Sweeper struct {
 	now      func() time.Time
 	logger   *slog.Logger
 
-	barren atomic.Bool // the store holds too much, and samples have shown nothing that may go
+	held   atomic.Pointer[func() bool] // see HoldWhile
+	barren atomic.Bool                 // the store holds too much, and samples have shown nothing that may go
 }
 
 // New returns a Sweeper. Expire and Evict do its work.

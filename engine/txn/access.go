@@ -27,6 +27,8 @@ type Access struct {
 	alone  *Alone      // nil in most bodies
 	far    bool        // see Far
 
+	replays bool // see Replay
+
 	out     Outcome
 	many    map[object.Key]*object.Edit // the edits by their keys, where there are more than fewEdits; else nil
 	removed removals
@@ -40,8 +42,24 @@ func (access *Access) ReadOnly() bool { return access.terms.Reads }
 // StandsIn reports whether the body runs on what this store keeps for others, in place of its own objects.
 func (access *Access) StandsIn() bool { return access.terms.StandsIn }
 
-// Now is the Unix millisecond that the task runs at: one reading for the whole task, by which keys expire.
+// Now is the Unix millisecond that the task runs at: one reading for the whole task.
 func (access *Access) Now() int64 { return access.out.Now }
+
+// Replay says that the rest of a body that may edit runs commands of a replicated stream. No key and no field has
+// expired for them: the stream says itself when something is removed.
+func (access *Access) Replay() { access.replays = !access.terms.Reads }
+
+// Replays reports whether Replay holds.
+func (access *Access) Replays() bool { return access.replays }
+
+// ExpiryTime is the Unix millisecond up to which deadlines have passed: Now, or 0 after Replay. A command
+// compares deadlines with it, and counts relative times from Now.
+func (access *Access) ExpiryTime() int64 {
+	if access.replays {
+		return 0
+	}
+	return access.out.Now
+}
 
 // Object is what a client sees of the key: nil when it does not exist, was removed, or has expired. Edits that this
 // task made before are included.
@@ -50,10 +68,10 @@ func (access *Access) Object(key object.Key) *object.Object { return access.Show
 // Shown is what a client sees of an object that Raw gave. A command that needs both reads once: in a view the key may change between
 // two reads.
 func (access *Access) Shown(o *object.Object) *object.Object {
-	if o == nil || o.Tombstone() || o.Expired(access.out.Now) {
+	if o == nil || o.Tombstone() || o.Expired(access.ExpiryTime()) {
 		return nil
 	}
-	if o = kind.Shown(o, access.out.Now); o.Tombstone() {
+	if o = kind.Shown(o, access.ExpiryTime()); o.Tombstone() {
 		return nil
 	}
 	return o
@@ -62,7 +80,7 @@ func (access *Access) Shown(o *object.Object) *object.Object {
 // Expired reports whether the key's deadline has passed and nobody has removed it yet.
 func (access *Access) Expired(key object.Key) bool {
 	o := access.Raw(key)
-	return o != nil && o.Expired(access.out.Now)
+	return o != nil && o.Expired(access.ExpiryTime())
 }
 
 // Raw is what this store knows of the key, tombstones and expired objects included; nil when it knows nothing.
@@ -187,7 +205,7 @@ func (access *Access) advance(e *object.Edit) {
 	if e.Dot().Time >= access.latest {
 		return
 	}
-	if e.Touched(object.ExpiryCell) && e.Object().Expired(access.out.Now) {
+	if e.Touched(object.ExpiryCell) && e.Object().Expired(access.ExpiryTime()) {
 		kind.Clear(e)
 	}
 	e.Later(access.latest)
@@ -231,7 +249,7 @@ func (access *Access) reset(base *Base, source Source, t Terms) {
 	access.meter.reset()
 	access.base, access.source, access.terms, access.failed, access.latest = base, source, t, nil, 0
 	access.out.Now, access.out.StandsIn = t.Now, t.StandsIn
-	access.walked, access.far = 0, false
+	access.walked, access.far, access.replays = 0, false, false
 }
 
 const maxSpareEdits = 16

@@ -79,6 +79,9 @@ func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool 
 	}
 	c := p.add(p.h.table.Find(all), all, slot, choice)
 	c.Mode = mode | c.Mode&cluster.Untouched
+	if p.s.Replay {
+		c.Mode |= cluster.Replay
+	}
 	if len(keys) <= usualKeys {
 		c.Known = appendKeys(p.scratch.keys.Take(len(keys))[:0], db, keys)
 	}

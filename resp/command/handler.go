@@ -146,6 +146,9 @@ func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admis
 		access.Refuse(engine.ErrNoRoom) // another node may have room
 		return
 	}
+	if c.Mode&cluster.Replay != 0 {
+		access.Replay()
+	}
 	call := h.calls.Get().(*Call)
 	*call = Call{
 		Access: access, Args: c.Args, DB: c.DB, Reply: resp.Writer{Buf: c.Reply, Proto: c.Proto},

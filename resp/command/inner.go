@@ -21,6 +21,9 @@ func (h *Handler) NewInner(name string) *Inner {
 	return &Inner{h, s}
 }
 
+// Replay has the client's transactions treat nothing as expired, as a replica treats those of its master.
+func (i *Inner) Replay() { i.s.Replay = true }
+
 // Select has the next commands be for a database.
 func (i *Inner) Select(db uint8) { i.s.DB = db }
 

@@ -48,6 +48,9 @@ func (b *stepBody) run(access *engine.Access) {
 	b.beginAsking()
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
+	if b.session.Replay {
+		access.Replay()
+	}
 	b.body(&b.Step)
 }
 
@@ -102,7 +105,7 @@ func (r *Request) stepping(body func(*Step)) *stepping {
 	a.r, a.began = r, time.Now()
 	a.session = resp.Session{
 		ID: from.ID, RemoteAddr: from.RemoteAddr, Persona: from.Persona, User: from.User, Account: from.Account,
-		Tracker: from.Tracker, Authenticated: true,
+		Tracker: from.Tracker, Replay: from.Replay, Authenticated: true,
 	}
 	b := &a.body
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum

@@ -191,7 +191,7 @@ func restore(c *command.Call) {
 
 // restoreValue makes a key a value with a deadline. When that has passed the key is gone, as in Redis.
 func restoreValue(c *command.Call, key object.Key, v *rdb.Value, at int64) {
-	passed := at != object.NoDeadline && at <= c.Access.Now() || v.Passed(c.Access.Now())
+	passed := at != object.NoDeadline && at <= c.Access.ExpiryTime() || v.Passed(c.Access.ExpiryTime())
 	if passed && c.Access.Object(key) == nil {
 		return
 	}
@@ -233,7 +233,7 @@ func restoreFields(c *command.Call, e *object.Edit, v *rdb.Value) {
 		if v.Deadlines != nil {
 			at = v.Deadlines[i/2]
 		}
-		if at != object.NoDeadline && at <= c.Access.Now() {
+		if at != object.NoDeadline && at <= c.Access.ExpiryTime() {
 			continue
 		}
 		kind.SetField(e, v.Elements[i], v.Elements[i+1])

@@ -162,7 +162,7 @@ func expireField(c *command.Call, key object.Key, o *object.Object, field []byte
 		return noField
 	case !options.allow(before, at):
 		return unmet
-	case at <= c.Access.Now():
+	case at <= c.Access.ExpiryTime():
 		kind.RemoveField(c.Access.Edit(key), field)
 		return fieldGone
 	default:

@@ -127,4 +127,6 @@ func parseFieldDeadline(name string, arg []byte, unit timeUnit, now int64) (at i
 }
 
 // removes reports whether the options give a time that has passed, which removes the fields.
-func (o *fieldOptions) removes(c *command.Call) bool { return o.expires && o.at <= c.Access.Now() }
+func (o *fieldOptions) removes(c *command.Call) bool {
+	return o.expires && o.at <= c.Access.ExpiryTime()
+}

@@ -33,7 +33,7 @@ func setFields(c *command.Call) (added int64, ok bool) {
 	}
 	e := begin(c, key)
 	for i := 2; i < len(c.Args); i += 2 {
-		kind.BeginField(e, c.Args[i], c.Access.Now())
+		kind.BeginField(e, c.Args[i], c.Access.ExpiryTime())
 		if kind.SetField(e, c.Args[i], c.Args[i+1]) {
 			added++
 		}
@@ -44,7 +44,7 @@ func setFields(c *command.Call) (added int64, ok bool) {
 // beginField is begin for a change of one field.
 func beginField(c *command.Call, key object.Key, field []byte) *object.Edit {
 	e := begin(c, key)
-	kind.BeginField(e, field, c.Access.Now())
+	kind.BeginField(e, field, c.Access.ExpiryTime())
 	return e
 }
 

@@ -72,7 +72,7 @@ func hSetEx(c *command.Call) {
 		if options.keepTTL {
 			at = kind.FieldDeadline(o, field)
 		}
-		kind.BeginField(e, field, c.Access.Now())
+		kind.BeginField(e, field, c.Access.ExpiryTime())
 		kind.SetField(e, field, options.fields[i+1])
 		if at != object.NoDeadline {
 			kind.SetFieldDeadline(e, field, at)

@@ -145,7 +145,7 @@ func expireIn(unit timeUnit) func(*command.Call) {
 		case o == nil || !options.allow(o.Deadline(), at):
 			c.Reply.Int(0)
 			return
-		case at <= c.Access.Now():
+		case at <= c.Access.ExpiryTime():
 			kind.Clear(c.Access.Edit(key))
 		default:
 			c.Access.Edit(key).SetDeadline(at)

@@ -270,7 +270,7 @@ func xSetID(c *command.Call) {
 	}
 	top, _ := kind.LastEntry(o)
 	switch {
-	case last.Before(kind.HeadOf(o).MaxDeleted):
+	case last.Before(kind.HeadOf(o).MaxDeleted) && !c.Access.Replays(): // Redis 7.0 takes and replicates it
 		c.Fail("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
 	case last.Before(top):
 		c.Fail("ERR The ID specified in XSETID is smaller than the target stream top item")

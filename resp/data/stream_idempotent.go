@@ -10,7 +10,6 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
@@ -218,4 +217,4 @@ func idempotenceInfo(c *command.Call, o *object.Object) {
 }
 
 // replayed reports whether a command comes from a master's replication stream or from an AOF.
-func replayed(c *command.Call) bool { return c.Command.Mode&cluster.Replay != 0 }
+func replayed(c *command.Call) bool { return c.Access.Replays() }

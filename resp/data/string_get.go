@@ -142,7 +142,7 @@ func getEx(c *command.Call) {
 	}
 	valueOrNull(c, o)
 	switch {
-	case options.unit.absolute() && at <= c.Access.Now():
+	case options.unit.absolute() && at <= c.Access.ExpiryTime():
 		kind.Clear(c.Access.Edit(key))
 	case options.unit != noUnit, options.persist && o.Deadline() != object.NoDeadline:
 		c.Access.Edit(key).SetDeadline(at)

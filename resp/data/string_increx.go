@@ -162,7 +162,7 @@ func incrEx(c *command.Call) {
 	addition, accepted := replyIncrement(c, o, &options)
 	switch {
 	case !accepted:
-	case setsDeadline && options.unit.absolute() && at <= c.Access.Now():
+	case setsDeadline && options.unit.absolute() && at <= c.Access.ExpiryTime():
 		if o != nil {
 			kind.Clear(c.Access.Edit(key))
 		}
