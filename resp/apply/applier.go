@@ -1,7 +1,8 @@
 package apply
 
 import (
-	"fmt"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,14 +19,16 @@ type Command struct {
 
 // Conn runs commands, in order. It is for one goroutine.
 type Conn interface {
-	// Run returns the error that each command has replied with, empty for none. Of EXEC it is the first of those within. An error says that nothing more can be run, and that it is
-	// not known what was.
+	// Run returns the error that each command has replied with, empty for none. An error within the reply of EXEC
+	// belongs to the queued command. err says that nothing more can be run, and that it is not known what was.
 	Run(commands []Command) (faults []string, err error)
 }
 
 // Options are what an Applier works with.
 type Options struct {
 	Table *command.Table
+	// Databases is how many the node has; commands for others are refused. 0: not checked.
+	Databases int
 	// Conns are one for each lane.
 	Conns []Conn
 	// Refused is told of units that the node refuses for good, with its words. Any goroutine may call it.
@@ -36,8 +39,10 @@ type Options struct {
 	Source string
 	// Marks are those that were found of the source.
 	Marks map[Mark]int64
-	// Settled is told that all up to an offset has taken effect, before anything behind it runs: what ran last cannot be marked. It may be nil.
-	Settled func(end int64) error
+	// Unmarked is called before a unit that no mark can cover, such as SWAPDB, and Settled after it, with its offset.
+	// In between it is unknown whether the unit has taken effect. Either may be nil.
+	Unmarked func() error
+	Settled  func(end int64) error
 }
 
 // Mark is what a mark is about: the keys of a slot in a database.
@@ -93,6 +98,13 @@ func New(o Options) *Applier {
 
 // Do has a unit carried out, later. It waits while too much is on its way. The error is that of the first lane that cannot go on.
 func (a *Applier) Do(u *files.Unit) error {
+	for i, args := range u.Commands {
+		u.Commands[i] = Rewrite(args)
+	}
+	u = a.supported(u)
+	if len(u.Commands) == 0 {
+		return a.Pass(u)
+	}
 	p := placeOf(a.o.Table, u)
 	if p.alone {
 		if parts := split(u); parts != nil {
@@ -128,6 +140,7 @@ func (a *Applier) queue(e *entry) error {
 	}
 	a.pending = append(a.pending, e)
 	if a.covered(e) {
+		e.bytes = 0
 		a.finish([]*entry{e})
 		return nil
 	}
@@ -220,13 +233,16 @@ func (a *Applier) alone(u *files.Unit) error {
 	if err := a.Wait(); err != nil {
 		return err
 	}
-	places := a.slots(u)
-	covered := a.o.Source != "" && len(places) > 0
-	for _, slot := range places {
-		covered = covered && u.End <= a.o.Marks[Mark{slot, u.Database}]
+	marks := marksOf(a.o.Table, u)
+	unmarked := len(marks) == 0 && u.End > 0
+	if unmarked && a.o.Unmarked != nil {
+		if err := a.o.Unmarked(); err != nil {
+			return err
+		}
 	}
+	covered := a.o.Source != "" && slices.ContainsFunc(marks, func(m Mark) bool { return u.End <= a.o.Marks[m] })
 	if !covered {
-		if err := a.lanes[0].runAlone(u, places); err != nil {
+		if err := a.lanes[0].runAlone(u, marks); err != nil {
 			a.fail(err)
 			return err
 		}
@@ -236,32 +252,10 @@ func (a *Applier) alone(u *files.Unit) error {
 		a.applied = u.End
 	}
 	a.mu.Unlock()
-	if len(places) == 0 && a.o.Settled != nil && u.End > 0 {
+	if unmarked && a.o.Settled != nil {
 		return a.o.Settled(u.End)
 	}
 	return nil
-}
-
-// slots are those of all keys of a unit; none when a command of it is on keys that it does not name.
-func (a *Applier) slots(u *files.Unit) (list []object.Slot) {
-	seen := map[object.Slot]bool{}
-	for _, args := range u.Commands {
-		spec := a.o.Table.Find(args)
-		if spec == nil {
-			return nil
-		}
-		places := spec.Places(args)
-		if len(places) == 0 && spec.Name != "select" {
-			return nil
-		}
-		for _, at := range places {
-			if slot := object.SlotOf(args[at]); !seen[slot] {
-				seen[slot] = true
-				list = append(list, slot)
-			}
-		}
-	}
-	return list
 }
 
 // retryPause is the time between two attempts at what a node refuses for now.
@@ -281,4 +275,7 @@ func (a *Applier) stopped() bool {
 	return a.closed || a.err != nil
 }
 
-var errClosed = fmt.Errorf("the applier is closed")
+var errClosed = errors.New("the applier is closed")
+
+// ErrInDoubt says that a unit without a mark may or may not have taken effect, so that the stream cannot go on.
+var ErrInDoubt = errors.New("it is unknown whether a command on whole databases has taken effect")

@@ -1,6 +1,7 @@
 package apply_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -81,8 +82,11 @@ func (s *store) do(commands []apply.Command) (fault string) {
 			s.values[key] += string(c.Args[2])
 		case "DEL":
 			delete(s.values, key)
-		case "RENAME":
+		case "RENAME", "MOVE":
 			to := fmt.Sprint(c.Database, string(c.Args[2]))
+			if name == "MOVE" {
+				to = string(c.Args[2]) + string(c.Args[1])
+			}
 			if value, ok := s.values[key]; ok {
 				delete(s.values, key)
 				s.values[to] = value
@@ -131,7 +135,7 @@ func (s *store) conns(n int) (list []apply.Conn) {
 func draw(rng *rand.Rand, n int) (units []*files.Unit) {
 	for i := range n {
 		key := func() string { return "k" + strconv.Itoa(rng.IntN(6)) }
-		line := fmt.Sprintf("APPEND %s %d,", key(), i)
+		db, line := rng.IntN(2), fmt.Sprintf("APPEND %s %d,", key(), i)
 		switch c := rng.IntN(100); {
 		case c < 30:
 			line = fmt.Sprintf("SET %s %d:", key(), i)
@@ -143,8 +147,10 @@ func draw(rng *rand.Rand, n int) (units []*files.Unit) {
 			line = "FLUSHDB"
 		case c < 50:
 			line = fmt.Sprintf("APPEND %s %d/;APPEND %s %d|", key(), i, key(), i)
+		case c < 56:
+			line = fmt.Sprintf("MOVE %s %d", key(), 1-db)
 		}
-		u := &files.Unit{Database: rng.IntN(2), Begin: int64(i) + 1, End: int64(i) + 2}
+		u := &files.Unit{Database: db, Begin: int64(i) + 1, End: int64(i) + 2}
 		for part := range strings.SplitSeq(line, ";") {
 			var args [][]byte
 			for word := range strings.FieldsSeq(part) {
@@ -252,4 +258,17 @@ func (refusing) Run(commands []apply.Command) (faults []string, err error) {
 		faults = append(faults, "BUSYKEY")
 	}
 	return faults, nil
+}
+
+func TestRewrite(t *testing.T) {
+	for line, want := range map[string]string{
+		"XTRIM s MAXLEN = 0 LIMIT 3":                  "XTRIM s MAXLEN = 0",
+		"XADD s NOMKSTREAM MINID = 1 limit 3 1-1 f v": "XADD s NOMKSTREAM MINID = 1 1-1 f v",
+		"XADD limit IDMP limit 1 1-1 limit 3":         "XADD limit IDMP limit 1 1-1 limit 3",
+		"RESTORE-ASKING k 0 payload":                  "RESTORE k 0 payload",
+	} {
+		if got := bytes.Join(apply.Rewrite(bytes.Fields([]byte(line))), []byte(" ")); string(got) != want {
+			t.Errorf("%s becomes %s, want %s", line, got, want)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"strconv"
 
@@ -11,43 +12,82 @@ import (
 // Inner is a Conn to the node that this is.
 type Inner struct {
 	client *command.Inner
+	table  *command.Table
 	db     int
 }
 
-// NewInner returns a connection that MONITOR shows by a name.
-func NewInner(h *command.Handler, name string) *Inner { return &Inner{client: h.NewInner(name)} }
+// NewInner returns a connection that MONITOR shows by a name. For its commands nothing has expired.
+func NewInner(h *command.Handler, name string) *Inner {
+	client := h.NewInner(name)
+	client.Replay()
+	return &Inner{client: client, table: h.Table()}
+}
 
 var errReplies = errors.New("the node has replied with something else")
 
 // Run is Conn's.
 func (c *Inner) Run(commands []Command) (faults []string, err error) {
+	// Expiry is suspended for transactions, so each command on keys runs in one.
+	var sent []Command
+	var of []int // the command that each is sent for
+	inside := false
+	for i, cmd := range commands {
+		name, spec := cmd.Args[0], c.table.Find(cmd.Args)
+		inside = command.EqualFold(name, "multi") || inside && !command.EqualFold(name, "exec")
+		if inside || spec == nil || len(spec.Places(cmd.Args)) == 0 {
+			sent, of = append(sent, cmd), append(of, i)
+			continue
+		}
+		sent = append(sent, Command{cmd.Database, word("MULTI")}, cmd, Command{cmd.Database, word("EXEC")})
+		of = append(of, i, i, i)
+	}
+	all, err := c.send(sent)
+	faults = make([]string, len(commands))
+	for i, fault := range all {
+		faults[of[i]] = cmp.Or(faults[of[i]], fault)
+	}
+	return faults, err
+}
+
+// send runs commands as they are.
+func (c *Inner) send(commands []Command) (faults []string, err error) {
 	batch, selects := Selecting(&c.db, commands)
 	replies := c.client.Run(batch)
-	faults = make([]string, 0, len(commands))
-	for i := range batch {
+	all := make([]string, len(batch))
+	for i, args := range batch {
 		reply, rest, ok := command.FirstReply(replies)
 		if !ok {
 			return nil, errReplies
 		}
-		replies = rest
-		fault := faultOf(reply)
-		if selects[i] {
-			if fault != "" {
-				c.db = -1 // it is selected anew
-				return append(faults, allOf(fault, len(commands)-len(faults))...), nil
-			}
-			continue
+		replies, all[i] = rest, faultOf(reply)
+		if reply[0] == '*' && command.EqualFold(args[0], "exec") {
+			queuedFaults(all[:i], reply)
 		}
-		faults = append(faults, fault)
+	}
+	for i, fault := range all {
+		if fault != "" {
+			c.db = -1 // a SELECT in a failed transaction has not run
+		}
+		switch {
+		case !selects[i]:
+			faults = append(faults, fault)
+		case fault != "":
+			return nil, errors.New("SELECT: " + fault)
+		}
 	}
 	return faults, nil
 }
 
-func allOf(fault string, n int) (list []string) {
-	for range n {
-		list = append(list, fault)
+// queuedFaults gives the errors in a reply of EXEC to the commands that it ran, which are the last of faults.
+func queuedFaults(faults []string, reply []byte) {
+	n, rest, _ := command.Header(reply)
+	for i := max(0, len(faults)-int(n)); i < len(faults); i++ {
+		element, behind, ok := command.FirstReply(rest)
+		if !ok {
+			return
+		}
+		faults[i], rest = faultOf(element), behind
 	}
-	return list
 }
 
 // ReadMark reads a key of the database of marks.
@@ -74,23 +114,10 @@ func Selecting(db *int, commands []Command) (batch [][][]byte, selects []bool) {
 	return batch, selects
 }
 
-// faultOf is the error in a reply, or the first in an array; empty for none.
+// faultOf is the error that a reply is; empty for any other reply.
 func faultOf(reply []byte) string {
-	switch reply[0] {
-	case '-':
-		return string(bytes.TrimSpace(reply[1:]))
-	case '*':
-		n, rest, _ := command.Header(reply)
-		for range max(0, n) {
-			element, behind, ok := command.FirstReply(rest)
-			if !ok {
-				break
-			}
-			rest = behind
-			if element[0] == '-' {
-				return string(bytes.TrimSpace(element[1:]))
-			}
-		}
+	if reply[0] != '-' {
+		return ""
 	}
-	return ""
+	return string(bytes.TrimSpace(reply[1:]))
 }

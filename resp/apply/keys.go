@@ -2,16 +2,25 @@ package apply
 
 import (
 	"bytes"
+	"strconv"
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/files"
 )
 
-// repeatable are commands that set what they name, whatever that was. To run one again does no harm, if all that ran behind it runs again, too.
-var repeatable = map[string]bool{
-	"set": true, "setex": true, "psetex": true, "setnx": true, "mset": true, "del": true, "unlink": true, "restore": true,
-	"hset": true, "hmset": true, "hdel": true, "sadd": true, "srem": true, "zadd": true, "zrem": true, "pexpireat": true, "persist": true,
+// overwrites reports whether a command makes its keys what it says, whatever they were. To run one again does no
+// harm, if all that ran behind it runs again too. That does not hold for a change of one element: an HDEL that
+// empties a later state of its hash also removes the deadline.
+func overwrites(name string, args [][]byte) bool {
+	switch name {
+	case "setex", "psetex", "mset", "del", "unlink":
+		return true
+	case "set":
+		return len(args) == 3 || len(args) == 5 && command.EqualFold(args[3], "pxat")
+	default:
+		return false
+	}
 }
 
 // place is where a unit takes effect.
@@ -27,11 +36,11 @@ func placeOf(t *command.Table, u *files.Unit) (p place) {
 	p.again, p.alone = len(u.Commands) == 1, true
 	for i, args := range u.Commands {
 		spec := t.Find(args)
-		if spec == nil || !spec.Keyed() {
+		if spec == nil || !spec.Keyed() || len(otherDatabases(args)) > 0 {
 			p.alone, p.again = true, false
 			return p
 		}
-		p.again = p.again && repeatable[spec.Name] && !adds(args)
+		p.again = p.again && overwrites(spec.Name, args)
 		places := spec.Places(args)
 		if len(places) == 0 {
 			p.alone = true
@@ -50,20 +59,61 @@ func placeOf(t *command.Table, u *files.Unit) (p place) {
 	return p
 }
 
-// adds reports whether ZADD adds to scores.
-func adds(args [][]byte) bool {
-	if !bytes.EqualFold(args[0], []byte("zadd")) {
-		return false
+// selected is the database that a SELECT names; ok is false for any other command.
+func selected(args [][]byte) (db int, ok bool) {
+	if len(args) != 2 || !command.EqualFold(args[0], "select") {
+		return 0, false
 	}
-	for _, arg := range args[2:] {
-		if bytes.EqualFold(arg, []byte("incr")) {
-			return true
-		}
-	}
-	return false
+	db, err := strconv.Atoi(string(args[1]))
+	return db, err == nil
 }
 
-// split cuts a command whose keys may as well go one by one, as Redis deletes many at once. It returns nil for others.
+// otherDatabases are those that MOVE or COPY writes to.
+func otherDatabases(args [][]byte) (list []int) {
+	add := func(arg []byte) {
+		if db, err := strconv.Atoi(string(arg)); err == nil {
+			list = append(list, db)
+		}
+	}
+	switch {
+	case len(args) == 3 && command.EqualFold(args[0], "move"):
+		add(args[2])
+	case command.EqualFold(args[0], "copy"):
+		for i := 3; i+1 < len(args); i++ {
+			if command.EqualFold(args[i], "db") {
+				add(args[i+1])
+			}
+		}
+	}
+	return list
+}
+
+// marksOf are the marks of all keys of a unit; none when one of its commands is on keys that it does not name.
+func marksOf(t *command.Table, u *files.Unit) (list []Mark) {
+	seen, current := map[Mark]bool{}, u.Database
+	for _, args := range u.Commands {
+		if db, ok := selected(args); ok {
+			current = db
+			continue
+		}
+		places := t.Find(args).Places(args)
+		if len(places) == 0 {
+			return nil
+		}
+		for _, db := range append(otherDatabases(args), current) {
+			for _, at := range places {
+				if m := (Mark{object.SlotOf(args[at]), db}); !seen[m] {
+					seen[m] = true
+					list = append(list, m)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// split cuts DEL or MSET into one command for each slot, so that no mark covers a part that has yet to run. It returns
+// nil for other commands.
 func split(u *files.Unit) (out []*files.Unit) {
 	if len(u.Commands) != 1 || len(u.Commands[0]) < 3 {
 		return nil
@@ -77,10 +127,15 @@ func split(u *files.Unit) (out []*files.Unit) {
 	default:
 		return nil
 	}
+	parts := map[object.Slot]*files.Unit{}
 	for i := 1; i < len(args); i += width {
-		part := *u
-		part.Commands = [][][]byte{append([][]byte{args[0]}, args[i:i+width]...)}
-		out = append(out, &part)
+		slot := object.SlotOf(args[i])
+		if parts[slot] == nil {
+			part := *u
+			part.Commands = [][][]byte{{args[0]}}
+			parts[slot], out = &part, append(out, &part)
+		}
+		parts[slot].Commands[0] = append(parts[slot].Commands[0], args[i:i+width]...)
 	}
 	return out
 }

@@ -2,10 +2,11 @@ package apply
 
 import (
 	"bytes"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/files"
 )
@@ -68,6 +69,9 @@ type group struct {
 	units  []*files.Unit
 	marked bool
 	from   int // of the commands of a run
+	// sent and faults are those of the last attempt, while it is to be repeated.
+	sent   []Command
+	faults []string
 }
 
 func (l *lane) run(batch []*entry) error {
@@ -124,7 +128,7 @@ func (l *lane) try(groups []*group) (fault string, left []*group, err error) {
 		}
 		of := faults[g.from:end]
 		if passing := firstPassing(of); passing != "" {
-			fault = passing
+			fault, g.sent, g.faults = passing, commands[g.from:end], of
 			left = append(left, g)
 			continue
 		}
@@ -166,7 +170,7 @@ func (l *lane) commands(g *group) (out []Command) {
 // tell tells of what was refused for good.
 func (l *lane) tell(g *group, commands []Command, faults []string) {
 	for i, fault := range faults {
-		if fault == "" {
+		if fault == "" || strings.HasPrefix(fault, "EXECABORT") && slices.ContainsFunc(faults[:i], isFault) {
 			continue
 		}
 		u := &files.Unit{Database: commands[i].Database, Commands: [][][]byte{commands[i].Args}}
@@ -180,8 +184,16 @@ func (l *lane) tell(g *group, commands []Command, faults []string) {
 	}
 }
 
+func isFault(fault string) bool { return fault != "" }
+
+// tellCommitted tells of the commands that have failed within a transaction whose mark was written. The error of EXEC
+// itself only said that the outcome was not known.
+func (l *lane) tellCommitted(commands []Command, faults []string) {
+	l.tell(&group{marked: true}, commands, faults[:len(faults)-1])
+}
+
 // passing are the beginnings of errors that end by themselves, or when somebody does something about them.
-var passing = []string{"CLUSTERDOWN", "NOQUORUM", "OOM", "LOADING", "BUSY ", "MISCONF", "TRYAGAIN", "MASTERDOWN", "EXECABORT"}
+var passing = []string{"CLUSTERDOWN", "NOQUORUM", "OOM", "LOADING", "BUSY ", "MISCONF", "TRYAGAIN", "MASTERDOWN"}
 
 // olderNode is in the words of a node that has yet to be upgraded.
 const olderNode = "the coordinator does not know"
@@ -209,6 +221,7 @@ func (l *lane) unmarked(groups []*group) (left []*group, err error) {
 				return nil, err
 			}
 			if reached >= g.units[len(g.units)-1].End {
+				l.tellCommitted(g.sent, g.faults)
 				continue
 			}
 		}
@@ -218,54 +231,60 @@ func (l *lane) unmarked(groups []*group) (left []*group, err error) {
 }
 
 // runAlone runs a unit on keys of several slots, or of none.
-func (l *lane) runAlone(u *files.Unit, slots []object.Slot) error {
-	marked := l.a.o.Source != "" && len(slots) > 0
-	commands := l.aloneCommands(u, slots, marked)
+func (l *lane) runAlone(u *files.Unit, marks []Mark) error {
+	if l.a.o.Source == "" {
+		marks = nil
+	}
+	commands := l.aloneCommands(u, marks)
 	for {
 		faults, err := l.conn.Run(commands)
 		if err != nil {
 			return err
 		}
 		fault := firstPassing(faults)
-		if fault == "" {
+		switch {
+		case fault == "":
 			l.tell(&group{marked: true}, commands, faults)
 			return nil
-		}
-		if l.a.stopped() {
+		case l.a.stopped():
 			return errClosed
+		case len(marks) == 0 && (len(u.Commands) > 1 || command.EqualFold(u.Commands[0][0], "swapdb")):
+			return fmt.Errorf("%w: %s", ErrInDoubt, fault)
 		}
 		l.a.waits(fault)
-		if marked {
-			reached, err := readMark(l.conn, l.a.o.Source, Mark{slots[0], u.Database})
-			if err != nil || reached >= u.End {
-				return err
-			}
+		if len(marks) == 0 {
+			continue
+		}
+		reached, err := readMark(l.conn, l.a.o.Source, marks[0])
+		if err != nil {
+			return err
+		}
+		if reached >= u.End {
+			l.tellCommitted(commands, faults)
+			return nil
 		}
 	}
 }
 
-func (l *lane) aloneCommands(u *files.Unit, slots []object.Slot, marked bool) (commands []Command) {
-	db := u.Database
-	if marked || len(u.Commands) > 1 {
-		commands = append(commands, Command{db, word("MULTI")})
-	}
+// aloneCommands are those of a unit, in one transaction with its marks.
+func (l *lane) aloneCommands(u *files.Unit, marks []Mark) (commands []Command) {
+	current := u.Database
 	for _, args := range u.Commands {
-		if bytes.EqualFold(args[0], []byte("select")) && len(args) == 2 {
-			db, _ = strconv.Atoi(string(args[1])) // package files has looked at it
-			continue
-		}
-		commands = append(commands, Command{db, args})
-	}
-	if marked {
-		for _, slot := range slots {
-			set := [][]byte{[]byte("SET"), []byte(command.MarkName(slot, u.Database)), markText(l.a.o.Source, u.End)}
-			commands = append(commands, Command{command.MarksDatabase, set})
+		if db, ok := selected(args); ok {
+			current = db
+		} else {
+			commands = append(commands, Command{current, args})
 		}
 	}
-	if marked || len(u.Commands) > 1 {
-		commands = append(commands, Command{db, word("EXEC")})
+	for _, m := range marks {
+		set := [][]byte{[]byte("SET"), []byte(command.MarkName(m.Slot, m.Database)), markText(l.a.o.Source, u.End)}
+		commands = append(commands, Command{command.MarksDatabase, set})
 	}
-	return commands
+	if len(commands) < 2 {
+		return commands
+	}
+	first, last := commands[0].Database, commands[len(commands)-1].Database
+	return slices.Concat([]Command{{first, word("MULTI")}}, commands, []Command{{last, word("EXEC")}})
 }
 
 // markText is what a mark says: of which stream it is, and how far that had come.

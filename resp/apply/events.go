@@ -1,0 +1,12 @@
+package apply
+
+import "github.com/kindredkv/kindred/resp/files"
+
+// Events are the notices of a replay of files. Read is called by one goroutine, the others by any.
+type Events struct {
+	// Read is told of each unit before it runs.
+	Read func(*files.Unit)
+	// Refused and Waits are those of Options.
+	Refused func(u *files.Unit, fault string)
+	Waits   func(fault string)
+}
