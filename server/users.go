@@ -17,6 +17,7 @@ const usersPatience = 2 * time.Second
 
 // shareUsers has clients be the users of the cluster, and gives it those of the configuration.
 func (n *Node) shareUsers(stop context.Context, c *config.Config) error {
+	n.holdExpiry() // before the wait for other nodes
 	users, err := configuredUsers(c)
 	if err != nil {
 		return err

@@ -1,8 +1,12 @@
 package admin
 
 import (
+	"context"
 	"errors"
+	"math"
+	"net"
 	"strconv"
+	"time"
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/following"
@@ -21,11 +25,18 @@ func followSpec() command.Spec {
 		Subcommands: []command.Spec{
 			sub(command.Spec{
 				Name: "start", Arity: -4, Complexity: "O(1)", Waits: true,
-				Usage:   "<host> <port> [AUTH <password>|AUTH2 (<username> <password>)] [TLS] [INSECURE] [CACERT <pem>] [CERT (<pem> <key>)] [REPLACE]",
+				Usage: "<host> <port> [AUTH <password>|AUTH2 (<username> <password>)] [TLS] [INSECURE] " +
+					"[CACERT <pem>] [CERT (<pem> <key>)] [REPLACE] [FORCE]",
 				Summary: "Has the cluster become a copy of a running Redis, and take every change.", MayWait: followStart,
 			}),
 			sub(command.Spec{
-				Name: "stop", Arity: 2, Complexity: "O(1)", Summary: "Ends that. The keys stay.", MayWait: followStop,
+				Name: "stop", Arity: -2, Usage: "[FORCE]", Complexity: "O(1)", MayWait: stopFollowing,
+				Summary: "Ends following, and keeps the keys. An incomplete copy needs FORCE.",
+			}),
+			sub(command.Spec{
+				Name: "wait", Arity: 3, Usage: "<milliseconds>", Complexity: "O(N) where N is the number of masters",
+				Summary: "Returns 1 when all that the Redis has written so far is applied in time, else 0.",
+				Waits:   true, MayWait: followWait,
 			}),
 			sub(command.Spec{
 				Name: "status", Arity: 2, Complexity: "O(N) where N is the number of masters", Summary: "Returns how far the copy of each master is.", MayWait: followStatus,
@@ -64,6 +75,8 @@ func followStart(r *command.Request) {
 			t.Key = next()
 		case r.Is(i, "replace"):
 			t.Replace = true
+		case r.Is(i, "force"):
+			t.Force = true
 		default:
 			r.Fail(command.ErrSyntax)
 			return
@@ -78,7 +91,7 @@ func follow(r *command.Request, t following.Target) {
 		return
 	}
 	if err := r.Handler.Follower.Begin(r.Ctx, t); err != nil {
-		r.Fail("ERR " + command.Quoted([]byte(err.Error())))
+		r.Fail("ERR " + err.Error())
 		return
 	}
 	r.OK()
@@ -86,16 +99,49 @@ func follow(r *command.Request, t following.Target) {
 
 const errNoFollower = "ERR this node cannot follow a Redis"
 
-func followStop(r *command.Request) {
+// FOLLOW STOP [FORCE]
+func stopFollowing(r *command.Request) {
+	force := len(r.Args) == 3 && r.Is(2, "force")
+	if len(r.Args) > 2 && !force {
+		r.Fail(command.ErrSyntax)
+		return
+	}
+	unfollow(r, force)
+}
+
+// followStop is REPLICAOF NO ONE.
+func followStop(r *command.Request) { unfollow(r, false) }
+
+func unfollow(r *command.Request, force bool) {
 	if r.Handler.Follower == nil {
 		r.Fail(errNoFollower)
 		return
 	}
-	if err := r.Handler.Follower.End(); err != nil {
+	if err := r.Handler.Follower.End(force); err != nil {
 		r.FailErr(err)
 		return
 	}
 	r.OK()
+}
+
+// FOLLOW WAIT milliseconds
+func followWait(r *command.Request) {
+	if r.Handler.Follower == nil {
+		r.Fail(errNoFollower)
+		return
+	}
+	ms, ok := command.ParseInt(r.Args[2])
+	if !ok || ms < 0 || ms > math.MaxInt32 {
+		r.Fail("ERR timeout is not an integer or out of range")
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Ctx, time.Duration(max(ms, 1))*time.Millisecond)
+	defer cancel()
+	if r.Handler.Follower.CaughtUp(ctx) {
+		r.Reply.Int(1)
+	} else {
+		r.Reply.Int(0)
+	}
 }
 
 // FOLLOW STATUS → [{address, node, phase, …}]: a map for each master.
@@ -115,7 +161,8 @@ func followStatus(r *command.Request) {
 			name  string
 			value any
 		}{
-			{"address", p.Address}, {"node", p.Node}, {"phase", p.Phase}, {"offset", p.Offset}, {"received", max(p.Received, p.Offset)}, {"lag", p.Lag},
+			{"address", p.Address}, {"node", p.Node}, {"phase", p.ShownPhase()}, {"offset", p.Offset},
+			{"received", max(p.Received, p.Offset)}, {"lag", p.Lag},
 			{"last-io", p.LastIO}, {"read", p.Read}, {"size", p.Size}, {"applied", p.Units}, {"refused", p.Refused}, {"reasons", p.Reasons}, {"error", p.Error},
 		}
 		r.Reply.Map(len(fields))
@@ -147,8 +194,10 @@ func replicaOfTarget(r *command.Request) (t following.Target, err error) {
 		}
 		return ""
 	}
+	secure := directive("tls-replication") == "yes"
 	return following.Target{
-		Host: string(r.Args[1]), Port: int(port), User: directive("masteruser"), Password: directive("masterauth"), TLS: directive("tls-replication") == "yes", Replace: true,
+		Host: string(r.Args[1]), Port: int(port), User: directive("masteruser"), Password: directive("masterauth"),
+		TLS: secure, NodeTLS: secure, Redirect: true,
 	}, nil
 }
 
@@ -158,6 +207,12 @@ func followed(h *command.Handler) (t *following.Target, p following.Progress) {
 		return nil, p
 	}
 	t, all := h.Follower.State()
+	if t != nil && len(all) == 1 { // a failover changes the address
+		if host, port, err := net.SplitHostPort(all[0].Address); err == nil {
+			t.Host = host
+			t.Port, _ = strconv.Atoi(port) // it was written from a number
+		}
+	}
 	p.Phase = following.Connecting
 	for i, other := range all {
 		if i == 0 || other.Phase != following.Stream || p.Phase == following.Stream && other.Lag > p.Lag {

@@ -10,8 +10,11 @@ import (
 type Follower interface {
 	// Begin follows a Redis in place of what is followed. Without an error that could be reached.
 	Begin(ctx context.Context, t following.Target) error
-	// End ends it.
-	End() error
+	// End ends it. Without force it refuses when something was skipped or has failed.
+	End(force bool) error
+	// CaughtUp waits until all that the masters have written so far is applied. It reports false when the context
+	// ends first, or a master cannot be asked.
+	CaughtUp(ctx context.Context) bool
 	// State is what is followed, nil for nothing, and how far each of its masters is.
 	State() (*following.Target, []following.Progress)
 }

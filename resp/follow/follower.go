@@ -11,98 +11,62 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/resp/apply"
-	"github.com/kindredkv/kindred/resp/files"
 	"github.com/kindredkv/kindred/resp/following"
 )
 
 // follower follows one master, at the node that does the work.
 type follower struct {
 	s      *Service
-	target *Target
-	name   string // of its progress
+	slots  slotRanges
+	latest atomic.Pointer[Target]
+	wake   chan struct{} // ends the pause between two attempts
+	stop   func()        // ends the follower, and waits for it
 
 	received atomic.Int64 // bytes from the master since the last connection
 	lastIO   atomic.Int64
 	stream   atomic.Int64 // where the stream begins in these bytes; 0: it has not yet
 
+	// changed is the offset of the last command that changed data. Only the goroutine of run uses it and sentinels.
+	changed   int64
+	sentinels sentinels
+
+	keeping sync.Mutex // held while the progress is saved, so that an older one does not overwrite a newer
+
 	mu      sync.Mutex // guards the rest
 	over    bool       // this node does it no more
 	at      Progress
-	base    int64 // the offset at which the stream began
+	hangUp  func()  // closes the present connection; nil without one
+	link    *master // the connection, once it carries a snapshot or the stream
+	base    int64   // the offset at which the stream began
 	applier *apply.Applier
 	marks   []reached    // for the lag
 	bases   []databaseAt // which database the stream is in
 	applied []reached    // what is not known to be on disk
-	here    bool         // this node has applied the stream up to its Offset, which is in database last
+	here    bool         // this node has applied the stream up to its Offset and no further; that is in database last
 	last    int
 	units   int64 // of earlier appliers
 }
 
-// reached is how far the stream had arrived at a time.
-type reached struct{ offset, at int64 }
+const lanes = 16
 
-// databaseAt is a database that the stream is in from an offset on.
-type databaseAt struct {
-	offset   int64
-	database int
-}
-
-const (
-	retryAfter = time.Second
-	beatEvery  = time.Second
-	lanes      = 16
-)
-
-// run follows until the context ends, whatever happens to the connection.
-func (f *follower) run(ctx context.Context) {
-	for said := ""; ctx.Err() == nil; {
-		err := f.once(ctx)
-		if ctx.Err() != nil {
-			break
-		}
-		if err == nil {
-			err = io.ErrUnexpectedEOF
-		}
-		text := err.Error()
-		if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-			text = "the connection is cut"
-		}
-		if text != said {
-			f.s.o.Logger.Warn("a followed Redis is away, and asked again and again", "address", f.address(), "error", text)
-		}
-		said = text
-		f.change(func(p *Progress) { p.Phase, p.Error = following.Connecting, text })
-		_ = f.s.keep(f) // it is told again
-		if errors.Is(err, errWritten) {
-			f.rest(ctx)
-			break
-		}
-		select {
-		case <-time.After(retryAfter):
-		case <-ctx.Done():
-		}
+func newFollower(s *Service, t *Target, p Progress) *follower {
+	p.Node, p.Beat = s.o.Cluster.ID(), time.Now().UnixMilli()
+	if p.Phase != following.Failed {
+		p.Phase = following.Connecting
 	}
-	f.change(func(*Progress) { f.over = true })
-	_ = f.settle(context.WithoutCancel(ctx)) // else another goes on after a while, and looks at the marks
+	f := &follower{s: s, slots: p.Slots, at: p, units: p.Units, wake: make(chan struct{}, 1), sentinels: sentinels{}}
+	f.latest.Store(t)
+	return f
 }
 
-// rest waits for somebody to decide.
-func (f *follower) rest(ctx context.Context) {
-	every := time.NewTicker(beatEvery)
-	defer every.Stop()
-	for ctx.Err() == nil {
-		_ = f.s.keep(f) // it is told again
-		select {
-		case <-every.C:
-		case <-ctx.Done():
-		}
-	}
-}
+func (f *follower) target() *Target { return f.latest.Load() }
 
-func (f *follower) address() string {
+func (f *follower) follows(s shard) bool { return slices.Equal(f.slots, s.slots) }
+
+func (f *follower) progress() Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.at.Address
+	return f.at
 }
 
 func (f *follower) change(do func(*Progress)) {
@@ -111,57 +75,204 @@ func (f *follower) change(do func(*Progress)) {
 	do(&f.at)
 }
 
-// once connects, and follows until the connection breaks and all that came over it is applied.
-func (f *follower) once(ctx context.Context) error {
-	m, err := connect(ctx, f.target, f.address())
-	if err != nil {
-		return err
+// start follows until the context ends, or stop is called.
+func (f *follower) start(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var work sync.WaitGroup
+	work.Go(func() { f.beat(ctx) })
+	work.Go(func() { f.run(ctx) })
+	f.stop = func() {
+		cancel()
+		work.Wait()
+		f.change(func(*Progress) { f.over = true })
+		_ = f.settle(context.WithoutCancel(ctx)) // else another goes on after a while, and looks at the marks
 	}
-	defer func() { _ = m.Close() }() // it is broken, or not wanted
-	f.mu.Lock()
-	replID, offset := f.at.ReplID, f.at.Safe
-	if f.here {
-		offset, f.at.Database = f.at.Offset, f.last
+}
+
+// retarget begins the target's next attempt.
+func (f *follower) retarget(t *Target) {
+	f.latest.Store(t)
+	f.change(func(p *Progress) {
+		streams := p.Phase == following.Stream || p.Phase == following.Snapshot
+		if streams && (p.Slots != nil || p.Address == t.Address()) {
+			p.Attempt = t.Attempt
+			return
+		}
+		*p = attempted(*p, t)
+		f.reconnect()
+	})
+}
+
+// relocate notes where the master is, unless the follower has left the address from meanwhile.
+func (f *follower) relocate(from, to string, peers []string) {
+	f.change(func(p *Progress) {
+		if p.Address != from {
+			return
+		}
+		p.Address, p.Peers = to, peers
+		if to != from {
+			f.s.o.Logger.Info("the followed Redis has failed over", "from", from, "to", to)
+			f.reconnect()
+		}
+	})
+}
+
+// reconnect ends the connection and the pause after it. What was received is applied first. mu is held.
+func (f *follower) reconnect() {
+	if f.hangUp != nil {
+		f.hangUp()
 	}
-	f.mu.Unlock()
-	answer, err := m.sync(replID, offset, f.s.o.Port)
-	if err != nil {
-		return err
+	select {
+	case f.wake <- struct{}{}:
+	default:
 	}
-	if answer.full {
-		if err := f.s.mayReplace(); err != nil {
-			return err
+}
+
+// run connects again and again, and rests after an error that cannot pass.
+func (f *follower) run(ctx context.Context) {
+	var failures backoff
+	for ctx.Err() == nil {
+		var retry <-chan time.Time
+		if before := f.progress(); before.Phase != following.Failed {
+			began := time.Now()
+			full, err := f.once(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+			after := f.progress()
+			advanced := after.Phase == following.Stream && after.Offset > f.base
+			f.report(before, err)
+			retry = time.After(failures.after(attempt{full: full, advanced: advanced, took: time.Since(began)}))
+		}
+		select {
+		case <-retry:
+		case <-f.wake:
+		case <-ctx.Done():
 		}
 	}
+}
+
+// report tells all nodes why an attempt has ended, which began with the progress before.
+func (f *follower) report(before Progress, err error) {
+	text := err.Error()
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+		text = "the connection is cut"
+	}
+	failed := false
+	f.change(func(p *Progress) {
+		if p.Attempt != before.Attempt || p.Address != before.Address {
+			p.Phase = following.Connecting
+			return
+		}
+		p.Phase, p.Error = following.Connecting, text
+		if failed = permanent(err); failed {
+			p.Phase = following.Failed
+		}
+	})
+	switch {
+	case failed:
+		f.s.o.Logger.Error("following a Redis has failed", "address", before.Address, "error", text)
+	case text != before.Error:
+		f.s.o.Logger.Warn("a followed Redis is away, and is tried again", "address", before.Address, "error", text)
+	}
+	_ = f.s.keep(f) // it is told again
+}
+
+// once connects, and follows until the connection breaks and all that came over it is applied. It always returns an
+// error, and whether the master was asked for a snapshot.
+func (f *follower) once(ctx context.Context) (full bool, err error) {
+	connected, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	address := ""
+	f.change(func(p *Progress) { address, f.hangUp = p.Address, hangUp })
+	defer f.change(func(*Progress) { f.hangUp, f.link = nil, nil })
+	m, err := f.s.connect(connected, f.target(), address)
+	if err != nil {
+		return false, err
+	}
+	context.AfterFunc(connected, func() { _ = m.Close() }) // it is broken, or not wanted
+	answer, err := f.handshake(connected, m, address)
+	if err != nil {
+		return answer.full, err
+	}
 	in := newSpool(f.s.o.Dir, f.s.o.Room)
-	defer in.close()
+	defer context.AfterFunc(ctx, in.close)() // what waits for it goes on
 	f.received.Store(0)
 	f.stream.Store(0)
 	f.lastIO.Store(time.Now().UnixMilli())
-	inner, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stop := context.AfterFunc(inner, func() { _ = m.Close(); in.close() }) // what waits for them goes on
-	defer stop()
+	f.change(func(*Progress) { f.link = m })
 	var work sync.WaitGroup
-	defer work.Wait()
-	defer cancel()
+	defer func() {
+		hangUp()
+		in.close()
+		work.Wait()
+	}()
 	work.Go(func() { in.end(f.receive(m, in)) })
-	work.Go(func() { f.beat(inner, m) })
 	var rest io.Reader = in
 	if answer.full {
-		if rest, err = f.snapshot(inner, in, answer); err != nil {
-			return fmt.Errorf("snapshot: %w", err)
+		if rest, err = f.snapshot(ctx, in, answer); err != nil {
+			return true, fmt.Errorf("snapshot: %w", err)
 		}
-	} else {
-		f.change(func(p *Progress) {
-			if answer.replID != "" {
-				p.ReplID = answer.replID
-			}
-			f.base = offset
-		})
 	}
-	f.s.o.Logger.Info("following a Redis", "address", f.address(), "full", answer.full, "offset", offset)
-	return f.follow(inner, m, rest)
+	f.s.o.Logger.Info("following a Redis", "address", address, "full", answer.full, "offset", answer.offset)
+	return answer.full, f.follow(ctx, rest)
+}
+
+// handshake asks for the stream from where the follower is, or for a snapshot where that is allowed.
+func (f *follower) handshake(ctx context.Context, m *master, address string) (answer synced, err error) {
+	info, err := m.bulk("INFO")
+	if err != nil {
+		return answer, err
+	}
+	source, err := serverOf(info, address)
+	if err != nil {
+		return answer, err
+	}
+	if err := f.check(ctx, m, infoFields(info)); err != nil {
+		return answer, err
+	}
+	var from position
+	f.change(func(p *Progress) { from = resumeAt(p, source, f.here, f.last, f.changed) })
+	if answer, err = m.sync(from.replID, from.offset); err != nil {
+		return answer, err
+	}
+	if answer.full {
+		return answer, f.s.mayReplace()
+	}
+	answer.offset = from.offset
+	f.change(func(p *Progress) {
+		if answer.replID != "" {
+			p.ReplID, p.History = answer.replID, answer.replID
+		}
+		if from.offset <= p.Safe {
+			p.Safe, p.Database = from.offset, from.database
+		}
+		p.Offset, f.last = from.offset, from.database
+	})
+	return answer, nil
+}
+
+// position is a place in a stream. Without a replID it asks for a snapshot.
+type position struct {
+	replID   string
+	offset   int64
+	database int
+}
+
+// resumeAt is where a stream goes on. exact says that nothing behind p.Offset was applied; database is the stream's
+// there, and changed the offset of the last change of data.
+func resumeAt(p *Progress, source server, exact bool, database int, changed int64) position {
+	promoted := source.formerID == p.ReplID
+	switch {
+	case p.InDoubt, promoted && !exact: // changes may have been applied that the promoted replica never got
+		return position{}
+	case !exact:
+		return position{p.ReplID, p.Safe, p.Database}
+	case promoted && changed <= source.branch && source.branch < p.Offset: // it has missed only pings and messages
+		return position{p.ReplID, source.branch, database}
+	default:
+		return position{p.ReplID, p.Offset, database}
+	}
 }
 
 // receive takes what the master sends, as fast as it comes.
@@ -182,129 +293,5 @@ func (f *follower) receive(m *master, in *spool) error {
 		if err != nil {
 			return err
 		}
-	}
-}
-
-// beat tells the master how far its stream is applied, and all nodes how far this one is.
-func (f *follower) beat(ctx context.Context, m *master) {
-	every := time.NewTicker(beatEvery)
-	defer every.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-every.C:
-		}
-		f.look()
-		_ = f.s.keep(f) // it is told again
-		if f.acknowledge(m) != nil {
-			return
-		}
-	}
-}
-
-func (f *follower) acknowledge(m *master) error {
-	f.mu.Lock()
-	offset := f.at.Offset
-	f.mu.Unlock()
-	if err := m.SetWriteDeadline(time.Now().Add(silence)); err != nil {
-		return err
-	}
-	_, err := m.Write(request("REPLCONF", "ACK", fmt.Sprint(offset)))
-	return err
-}
-
-// look brings the progress up to date.
-func (f *follower) look() {
-	now := time.Now().UnixMilli()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	p := &f.at
-	p.LastIO, p.Read = f.lastIO.Load(), f.received.Load()
-	if f.applier == nil {
-		return
-	}
-	offset, units := f.applier.Applied()
-	if p.Units = f.units + units; p.Phase != following.Stream {
-		return
-	}
-	if offset > p.Offset {
-		p.Offset, p.Error = offset, "" // it goes on
-	}
-	f.applied = append(f.applied, reached{p.Offset, now})
-	for len(f.applied) > 0 && now-f.applied[0].at > syncedAfter.Milliseconds() {
-		f.safe(f.applied[0].offset)
-		f.applied = f.applied[1:]
-	}
-	p.Received = f.base + f.received.Load() - f.stream.Load()
-	f.marks = append(f.marks, reached{p.Received, now})
-	for len(f.marks) > 0 && f.marks[0].offset <= p.Offset {
-		f.marks = f.marks[1:]
-	}
-	if p.Lag = 0; len(f.marks) > 0 {
-		p.Lag = now - f.marks[0].at + beatEvery.Milliseconds()
-	}
-}
-
-// syncedAfter is after how long a change is on disk, with appendfsync everysec.
-const syncedAfter = 2 * time.Second
-
-// safe notes up to where the stream need not be read again. mu is held.
-func (f *follower) safe(offset int64) {
-	f.at.Safe = max(f.at.Safe, offset)
-	for len(f.bases) > 1 && f.bases[1].offset <= f.at.Safe {
-		f.bases = f.bases[1:]
-	}
-	if len(f.bases) > 0 {
-		f.at.Database = f.bases[0].database
-	}
-}
-
-// settle has all that was applied be on disk, and notes it.
-func (f *follower) settle(ctx context.Context) error {
-	f.look()
-	f.mu.Lock()
-	offset := f.at.Offset
-	f.mu.Unlock()
-	if err := f.s.o.Handler.Cluster.Sync(ctx); err != nil {
-		return err
-	}
-	f.change(func(*Progress) { f.safe(offset) })
-	return f.s.keep(f)
-}
-
-// begin makes an applier for what follows.
-func (f *follower) begin(ctx context.Context, o apply.Options) (a *apply.Applier, end func()) {
-	o.Table, o.Refused, o.Waits = f.s.o.Handler.Table(), f.refused, func(fault string) { f.change(func(p *Progress) { p.Error = fault }) }
-	for range lanes {
-		o.Conns = append(o.Conns, apply.NewInner(f.s.o.Handler, "follow"))
-	}
-	a = apply.New(o)
-	f.mu.Lock()
-	f.applier = a
-	f.mu.Unlock()
-	stop := context.AfterFunc(ctx, a.Stop)
-	return a, func() {
-		stop()
-		a.Close()
-		f.look()
-		_, units := a.Applied()
-		f.mu.Lock()
-		f.units, f.applier = f.units+units, nil
-		f.mu.Unlock()
-	}
-}
-
-const mostReasons = 10
-
-func (f *follower) refused(u *files.Unit, fault string) {
-	reason, isNew := string(u.Commands[0][0])+": "+fault, false
-	f.change(func(p *Progress) {
-		if p.Refused++; len(p.Reasons) < mostReasons && !slices.Contains(p.Reasons, reason) {
-			p.Reasons, isNew = append(p.Reasons, reason), true
-		}
-	})
-	if isNew {
-		f.s.o.Logger.Warn("a change of the followed Redis was refused", "reason", reason)
 	}
 }

@@ -2,12 +2,10 @@ package follow
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -29,6 +27,8 @@ type Cluster interface {
 	ID() string
 	// Steward is the node that does what one node does for all. It is empty where this node reaches fewer than most members.
 	Steward() string
+	// Replays reports whether all connected nodes can apply commands without expiry.
+	Replays() bool
 }
 
 // Options are what a Service needs.
@@ -36,8 +36,8 @@ type Options struct {
 	Handler  *command.Handler
 	Register *register.Register
 	Cluster  Cluster
-	// Port is what this node tells a master of itself.
-	Port int
+	// TLS is the node's own configuration for connecting to a host, for Target.NodeTLS.
+	TLS func(host string) (*tls.Config, error)
 	// Dir is where what was received waits for its turn; empty: where temporary files are. Room says that the disk has some.
 	Dir    string
 	Room   func() bool
@@ -48,6 +48,8 @@ type Options struct {
 type Service struct {
 	o    Options
 	wake chan struct{}
+	// noting is held from taking the handler's flag of writes until the register has it.
+	noting sync.Mutex
 
 	mu      sync.Mutex // guards the rest
 	id      string     // of the Target that is followed here; empty: none is
@@ -58,8 +60,13 @@ type Service struct {
 // New returns a Service that does nothing before Run.
 func New(o Options) *Service {
 	s := &Service{o: o, wake: make(chan struct{}, 1)}
-	o.Register.Subscribe(targetName, func([]register.Change) {
-		o.Handler.Wrote()
+	known := s.targetID()
+	o.Register.Subscribe(targetName, func(changes []register.Change) {
+		var t Target
+		if json.Unmarshal(changes[len(changes)-1].Value, &t) == nil && t.ID != known {
+			known = t.ID
+			o.Handler.Wrote() // earlier writes do not count for a new following
+		}
 		select {
 		case s.wake <- struct{}{}:
 		default:
@@ -68,32 +75,11 @@ func New(o Options) *Service {
 	return s
 }
 
-// Errors that end a following until somebody decides.
-var (
-	errWritten   = errors.New("clients have written to this cluster, and a new snapshot would undo that: end it with kindred follow --stop, or begin anew with --replace")
-	errOccupied  = errors.New("the cluster has keys, and those that the Redis does not have would be lost: say REPLACE when that is meant")
-	errDatabases = fmt.Errorf("a node that follows a Redis has at most %d databases: see the directive databases", command.MarksDatabase)
-)
-
-// Begin has the cluster follow a Redis, in place of what it follows. Without an error that could be reached.
-func (s *Service) Begin(ctx context.Context, t following.Target) error {
-	if s.o.Handler.Settings().Databases > command.MarksDatabase {
-		return errDatabases
-	}
-	if _, err := shards(ctx, &t, t.Address()); err != nil {
-		return err
-	}
-	if !t.Replace {
-		if n, err := s.keys(); err != nil || n > 0 {
-			return errors.Join(err, errOccupied)
-		}
-	}
-	t.ID = fmt.Sprint(time.Now().UnixNano())
-	return s.o.Register.Replace(prefix, register.Change{Name: targetName, Value: encode(&t)})
+// Active reports whether the cluster follows a Redis. Removing expired keys is left to that Redis meanwhile.
+func Active(r *register.Register) bool {
+	_, ok := r.Get(targetName)
+	return ok
 }
-
-// End ends it. What was received and has not taken effect is dropped.
-func (s *Service) End() error { return s.o.Register.DeleteAll(prefix) }
 
 // State is what is followed, nil for nothing, and how far each of its masters is.
 func (s *Service) State() (*following.Target, []following.Progress) {
@@ -105,10 +91,29 @@ func (s *Service) State() (*following.Target, []following.Progress) {
 	for _, setting := range s.o.Register.List(progressName) {
 		var p following.Progress
 		if json.Unmarshal(setting.Value, &p) == nil {
-			all = append(all, p)
+			all = append(all, attempted(p, t))
 		}
 	}
 	return t, all
+}
+
+// attempted is a progress as it is once the target's latest attempt has begun.
+func attempted(p Progress, t *Target) Progress {
+	if p.Attempt == t.Attempt {
+		return p
+	}
+	p.Attempt, p.Phase, p.Error = t.Attempt, following.Connecting, ""
+	if p.Slots == nil {
+		p.Address, p.Peers = t.Address(), nil
+	}
+	return p
+}
+
+func (s *Service) targetID() string {
+	if t := s.target(); t != nil {
+		return t.ID
+	}
+	return ""
 }
 
 func (s *Service) target() *following.Target {
@@ -121,7 +126,7 @@ func (s *Service) target() *following.Target {
 }
 
 const (
-	tendEvery = time.Second
+	tendEvery = 200 * time.Millisecond
 	// goneAfter is for how long a node that follows may say nothing until another goes on.
 	goneAfter = 5 * time.Second
 )
@@ -145,12 +150,8 @@ func (s *Service) Run(ctx context.Context) {
 // tend begins or ends the work of this node as it is due.
 func (s *Service) tend(ctx context.Context) {
 	t, all := s.State()
-	if t != nil && s.o.Handler.Wrote() {
-		if _, known := s.o.Register.Get(writtenName); !known {
-			if err := s.o.Register.Set(writtenName, []byte{1}); err != nil {
-				s.o.Logger.Warn("that clients write was not noted", "error", err)
-			}
-		}
+	if t != nil {
+		s.noteWrites()
 	}
 	s.mu.Lock()
 	id := s.id
@@ -166,24 +167,7 @@ func (s *Service) tend(ctx context.Context) {
 		id = ""
 	}
 	if mine && id == "" {
-		if err := s.start(ctx, t, all); err != nil {
-			s.away(t, all, err)
-		}
-	}
-}
-
-// away tells all nodes why no master can be asked.
-func (s *Service) away(t *Target, all []Progress, why error) {
-	if len(all) == 0 {
-		all = []Progress{{Address: t.Address()}}
-	}
-	for _, p := range all {
-		if p.Phase == following.Connecting && p.Error == why.Error() {
-			continue
-		}
-		p.Phase, p.Error, p.Node, p.Beat = following.Connecting, why.Error(), s.o.Cluster.ID(), 0
-		_ = s.o.Register.Set(progressName+nameOf(p.Slots), encode(&p)) // it is told again
-		s.o.Logger.Warn("a followed Redis is away, and asked again and again", "address", p.Address, "error", why)
+		s.start(ctx, t, all)
 	}
 }
 
@@ -200,49 +184,12 @@ func (s *Service) leads(all []Progress) bool {
 }
 
 // start follows each master, from where the last node was.
-func (s *Service) start(ctx context.Context, t *Target, all []Progress) error {
-	known := []string{t.Address()}
-	for _, p := range all {
-		known = append(known, p.Address)
-	}
-	var masters []shard
-	var err error
-	for _, address := range known { // any of a Redis Cluster knows all
-		if masters, err = shards(ctx, t, address); err == nil {
-			break
-		}
-	}
-	if err != nil {
-		return err
-	}
-	for _, p := range all {
-		if !slices.ContainsFunc(masters, func(m shard) bool { return nameOf(m.slots) == nameOf(p.Slots) }) {
-			if err := s.o.Register.Delete(progressName + nameOf(p.Slots)); err != nil {
-				return err
-			}
-		}
-	}
+func (s *Service) start(ctx context.Context, t *Target, all []Progress) {
 	inner, cancel := context.WithCancel(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.id, s.stop = t.ID, cancel
-	for _, m := range masters {
-		f := &follower{s: s, target: t, name: nameOf(m.slots)}
-		if i := slices.IndexFunc(all, func(p Progress) bool { return nameOf(p.Slots) == f.name }); i >= 0 {
-			f.at = all[i]
-		}
-		f.at.Address, f.at.Slots, f.at.Phase, f.at.Node = m.address, m.slots, following.Connecting, s.o.Cluster.ID()
-		s.running.Go(func() { f.run(inner) })
-	}
-	return nil
-}
-
-// nameOf names the progress of a master by its slots, which stay when another takes its place.
-func nameOf(slots [][2]int) string {
-	if len(slots) == 0 {
-		return "all"
-	}
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(slots), "[]"), " ", "-")
+	s.running.Go(func() { supervise(inner, s, t, all) })
 }
 
 // halt ends the work of this node, and waits for it.
@@ -259,22 +206,39 @@ func (s *Service) halt() {
 
 // keep tells all nodes how far a follower is, while it is wanted.
 func (s *Service) keep(f *follower) error {
+	f.keeping.Lock()
+	defer f.keeping.Unlock()
 	f.mu.Lock()
 	if f.at.Beat = time.Now().UnixMilli(); f.over {
 		f.at.Beat = 0 // another may go on at once
 	}
 	text := encode(&f.at)
 	f.mu.Unlock()
-	if t := s.target(); t == nil || t.ID != f.target.ID {
+	if s.targetID() != f.target().ID {
 		return errNotWanted
 	}
-	return s.o.Register.Set(progressName+f.name, text)
+	return s.o.Register.Set(progressName+f.slots.name(), text)
 }
 
 var errNotWanted = errors.New("the Redis is not followed any more")
 
+// noteWrites tells all nodes when clients of this one have written.
+func (s *Service) noteWrites() {
+	s.noting.Lock()
+	defer s.noting.Unlock()
+	if _, known := s.o.Register.Get(writtenName); s.o.Handler.Wrote() && !known {
+		if err := s.o.Register.Set(writtenName, []byte{1}); err != nil {
+			s.o.Logger.Warn("that clients write was not noted", "error", err)
+		}
+	}
+}
+
+var errWritten = errors.New("clients have written to this cluster, and a new snapshot would undo that: " +
+	"end it with kindred follow --stop --force, or begin anew with --replace")
+
 // mayReplace reports why a new snapshot must not be taken.
 func (s *Service) mayReplace() error {
+	s.noteWrites()
 	if _, written := s.o.Register.Get(writtenName); written {
 		return errWritten
 	}

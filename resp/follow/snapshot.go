@@ -21,9 +21,14 @@ const markBytes = 40
 
 // snapshot takes a snapshot: $SIZE or $EOF:TEXT, an RDB file, and that text. It returns the stream behind it.
 func (f *follower) snapshot(ctx context.Context, in io.Reader, from synced) (io.Reader, error) {
+	var stale *sweep // nil: the cluster has nothing that the snapshot replaces
 	f.change(func(p *Progress) {
+		if p.Overwrites || p.Marks != "" || f.target().Replace {
+			stale = &sweep{s: f.s, slots: f.slots}
+		}
 		p.Phase, p.ReplID, p.Offset, p.Error, p.Size, p.Lag = following.Snapshot, "", from.offset, "", 0, 0
-		f.marks = nil
+		p.History, p.Overwrites, p.InDoubt, p.Refused, p.Reasons = from.replID, true, false, 0, nil
+		f.marks, f.here = nil, false
 	})
 	if err := f.s.keep(f); err != nil {
 		return nil, err
@@ -40,34 +45,9 @@ func (f *follower) snapshot(ctx context.Context, in io.Reader, from synced) (io.
 	} else if len(mark) != markBytes {
 		return nil, fmt.Errorf("it begins with %.60q", head)
 	}
-	a, end := f.begin(ctx, apply.Options{})
-	defer end()
-	seen, err := f.s.newSweep(f.slots())
-	if err != nil {
-		return nil, err
-	}
 	file := rdb.NewReader(r)
-	for {
-		record, err := file.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		u, err := files.FromRecord(record)
-		if err != nil {
-			return nil, err
-		}
-		if u.Sets {
-			seen.note(u.Database, u.Commands[0][1])
-		}
-		if err := a.Do(u); err != nil {
-			return nil, err
-		}
-	}
-	for module, n := range file.Skipped {
-		f.refused(&files.Unit{Commands: [][][]byte{{[]byte(module)}}}, fmt.Sprintf("%d values of this module are left out", n))
+	if err := f.load(ctx, file, stale); err != nil {
+		return nil, err
 	}
 	rest := file.Rest()
 	if got := make([]byte, len(mark)); mark != "" {
@@ -76,15 +56,62 @@ func (f *follower) snapshot(ctx context.Context, in io.Reader, from synced) (io.
 		}
 	}
 	f.stream.Store(before + file.Offset() + int64(len(mark)))
-	if err := errors.Join(a.Wait(), seen.sweep(ctx)); err != nil {
+	if err := f.removeStale(ctx, stale); err != nil {
 		return nil, err
 	}
+	// A replica passes on its master's stream, which need not begin with a SELECT.
+	db, _ := strconv.Atoi(file.Aux["repl-stream-db"]) // 0 without it
 	f.change(func(p *Progress) {
-		p.Safe, p.Database = from.offset, 0
+		p.Safe, p.Database = from.offset, max(0, db)
 		p.ReplID, p.Marks = from.replID, from.replID+"@"+strconv.FormatInt(from.offset, 10)
-		f.base = from.offset
 	})
 	return rest, nil
+}
+
+// load applies the keys and functions of a snapshot, and notes the keys in stale.
+func (f *follower) load(ctx context.Context, file *rdb.Reader, stale *sweep) error {
+	a, end := f.begin(ctx, apply.Options{})
+	defer end()
+	if stale != nil && f.slots == nil {
+		if err := a.Do(&files.Unit{Commands: [][][]byte{{[]byte("FUNCTION"), []byte("FLUSH")}}}); err != nil {
+			return err
+		}
+	}
+	for {
+		record, err := file.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if record.Library == nil && !f.slots.hasKey(record.Key) {
+			continue
+		}
+		u, err := files.FromRecord(record)
+		if err != nil {
+			return err
+		}
+		if u.Sets && stale != nil {
+			stale.note(u.Database, record.Key)
+		}
+		if err := a.Do(u); err != nil {
+			return err
+		}
+	}
+	for _, key := range file.SkippedKeys {
+		f.skip(key.String())
+	}
+	return a.Wait()
+}
+
+// removeStale removes the keys that the snapshot did not have, unless some may be clients'.
+func (f *follower) removeStale(ctx context.Context, stale *sweep) error {
+	if stale == nil {
+		return nil
+	}
+	stale.allowed = f.s.mayReplace
+	return stale.sweep(ctx)
 }
 
 // snapshotHead is the line before the file, without its $, and how many bytes stand before the file.

@@ -1,99 +1,144 @@
 package follow
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/kindredkv/kindred/resp/apply"
 	"github.com/kindredkv/kindred/resp/files"
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// follow applies the stream. What was received is applied when it returns.
-func (f *follower) follow(ctx context.Context, m *master, in io.Reader) error {
-	f.mu.Lock()
-	f.at.Phase, f.at.Error = following.Stream, ""
-	base, marks, db := f.base, f.at.Marks, f.at.Database
-	f.bases, f.applied = []databaseAt{{base, db}}, nil
-	f.mu.Unlock()
-	found, err := f.s.marksOf(ctx, marks)
+// follow applies the stream from the follower's offset on. What was received is applied when it returns.
+func (f *follower) follow(ctx context.Context, in io.Reader) error {
+	p := f.progress()
+	found, err := f.s.marksOf(ctx, p.Marks)
 	if err != nil {
 		return err
 	}
-	a, end := f.begin(ctx, apply.Options{Source: marks, Marks: found, Settled: func(int64) error { return f.settle(ctx) }})
+	base, db := p.Offset, p.Database
+	f.change(func(p *Progress) {
+		if f.here {
+			db = f.last
+		} else {
+			f.changed, f.bases = base, nil
+		}
+		p.Phase, p.Error = following.Stream, ""
+		f.base, f.here, f.applied, f.marks = base, false, nil, nil
+		f.bases = slices.DeleteFunc(f.bases, func(b databaseAt) bool { return b.offset >= base })
+		f.bases = append(f.bases, databaseAt{base, db})
+	})
+	settled := func(int64) error { return f.resolve(ctx) }
+	a, end := f.begin(ctx, apply.Options{Source: p.Marks, Marks: found, Unmarked: f.doubt, Settled: settled})
 	defer end()
-	f.change(func(*Progress) { f.here = false })
 	if err := f.s.keep(f); err != nil {
 		return err
 	}
-	told := apply.NewInner(f.s.o.Handler, "follow")
+	f.acknowledge() // after a diskless snapshot the master waits for it
+	to := stream{follower: f, applier: a, conn: apply.NewInner(f.s.o.Handler, "follow")}
 	units := &files.Units{Commands: files.NewCommands(in), Database: db}
 	for {
 		u, err := units.Next()
 		if err != nil {
-			if errors.Is(err, files.ErrFormat) {
-				f.change(func(p *Progress) { p.ReplID = "" }) // from the beginning
-			}
-			if waited := a.Wait(); waited != nil {
-				return waited
-			}
-			f.look()
-			f.change(func(*Progress) { f.here, f.last = true, units.Database })
-			return err
+			return to.end(err, db)
 		}
 		u.Begin, u.End = u.Begin+base, u.End+base
-		f.mu.Lock()
-		if last := f.bases[len(f.bases)-1]; last.database != units.Database {
-			f.bases = append(f.bases, databaseAt{u.End, units.Database})
+		if db != units.Database {
+			db = units.Database
+			f.change(func(*Progress) { f.bases = append(f.bases, databaseAt{u.End, db}) })
 		}
-		f.mu.Unlock()
-		switch word := bytes.ToLower(u.Commands[0][0]); string(word) {
-		case "ping":
-			err = a.Pass(u)
-		case "replconf": // GETACK
-			f.look()
-			err = errors.Join(a.Pass(u), f.acknowledge(m))
-		case "publish", "spublish":
-			if _, err = told.Run([]apply.Command{{Database: u.Database, Args: u.Commands[0]}}); err == nil {
-				err = a.Pass(u)
-			}
-		case "flushall", "flushdb":
-			if f.slots() == nil {
-				err = a.Do(u)
-				break
-			}
-			err = f.flushSlots(ctx, a, u)
-		default:
-			err = a.Do(u)
+		if err := to.apply(ctx, u); err != nil {
+			return err
 		}
+	}
+}
+
+// stream applies the units of one connection.
+type stream struct {
+	*follower
+	applier *apply.Applier
+	conn    *apply.Inner // for what does not go through the applier
+}
+
+// end waits for what was read before an error. db is the stream's database behind the last whole unit.
+func (s stream) end(cause error, db int) error {
+	if errors.Is(cause, files.ErrFormat) {
+		s.change(func(p *Progress) { p.ReplID = "" }) // from the beginning
+	}
+	if err := s.applier.Wait(); err != nil {
+		return err
+	}
+	s.look()
+	s.change(func(*Progress) { s.here, s.last = true, db })
+	return cause
+}
+
+// apply takes one unit.
+func (s stream) apply(ctx context.Context, u *files.Unit) (err error) {
+	parts := sortOut(s.s.o.Handler.Table(), s.slots, u.Commands)
+	u.Commands = parts.data
+	switch {
+	case len(u.Commands) == 0:
+		err = s.applier.Pass(u)
+	case parts.flushes:
+		s.changed, err = u.End, s.flushSlots(ctx, u)
+	default:
+		s.changed, err = u.End, s.applier.Do(u)
+	}
+	if err == nil && len(parts.messages) > 0 && len(parts.data) > 0 {
+		err = s.applier.Wait() // a subscriber may look at what the transaction has changed
+	}
+	if err != nil {
+		return err
+	}
+	if parts.wantsAck {
+		s.look()
+		s.acknowledge()
+	}
+	return s.publish(parts.messages)
+}
+
+// publish passes messages on to subscribers. Those of Sentinels tell where the master is.
+func (s stream) publish(messages [][][]byte) error {
+	for _, args := range messages {
+		if len(args) != 3 || string(args[1]) != helloChannel {
+			if _, err := s.conn.Run([]apply.Command{{Args: args}}); err != nil {
+				return err
+			}
+			continue
+		}
+		if to := s.sentinels.hello(string(args[2])); to != "" && !s.target().Replica {
+			p := s.progress()
+			s.relocate(p.Address, to, append(slices.Clone(p.Peers), p.Address))
+		}
+	}
+	return nil
+}
+
+// flushSlots applies a unit in which a master of a Redis Cluster empties slots, command by command and without marks.
+func (s stream) flushSlots(ctx context.Context, u *files.Unit) error {
+	if err := errors.Join(s.applier.Wait(), s.doubt()); err != nil {
+		return err
+	}
+	for _, args := range u.Commands {
+		if slots, ok := flushedSlots(s.slots, args); ok {
+			if err := (&sweep{s: s.s, slots: slots}).sweep(ctx); err != nil {
+				return err
+			}
+			continue
+		}
+		faults, err := s.conn.Run([]apply.Command{{Database: u.Database, Args: args}})
 		if err != nil {
 			return err
 		}
+		if faults[0] != "" {
+			s.refused(&files.Unit{Commands: [][][]byte{args}}, faults[0])
+		}
 	}
-}
-
-// flushSlots removes what one master of a Redis Cluster had.
-func (f *follower) flushSlots(ctx context.Context, a *apply.Applier, u *files.Unit) error {
-	if err := a.Wait(); err != nil {
+	if err := s.applier.Pass(u); err != nil {
 		return err
 	}
-	nothing, err := f.s.newSweep(f.slots())
-	if err == nil {
-		err = nothing.sweep(ctx)
-	}
-	if err == nil {
-		err = a.Pass(u)
-	}
-	if err == nil {
-		err = f.settle(ctx)
-	}
-	return err
-}
-
-func (f *follower) slots() [][2]int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.at.Slots
+	return s.resolve(ctx)
 }

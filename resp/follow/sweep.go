@@ -9,6 +9,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/apply"
 	"github.com/kindredkv/kindred/resp/command"
@@ -18,60 +19,63 @@ import (
 
 // sweep knows the keys of a snapshot by their hashes.
 type sweep struct {
-	s      *Service
-	slots  [][2]int
-	wanted bool // there is something to remove
-	seen   []uint64
-}
-
-func (s *Service) newSweep(slots [][2]int) (*sweep, error) {
-	n, err := s.keys()
-	return &sweep{s: s, slots: slots, wanted: n > 0}, err
+	s     *Service
+	slots slotRanges
+	seen  []uint64
+	// allowed is asked before keys are removed; nil allows it.
+	allowed func() error
 }
 
 func hashOf(db int, key []byte) uint64 { return xxh3.HashSeed(key, uint64(db)) }
 
 // note notes a key of the snapshot.
-func (w *sweep) note(db int, key []byte) {
-	if w.wanted {
-		w.seen = append(w.seen, hashOf(db, key))
-	}
-}
+func (w *sweep) note(db int, key []byte) { w.seen = append(w.seen, hashOf(db, key)) }
 
-// has reports whether a key is one of the master's slots.
-func (w *sweep) has(key []byte) bool {
-	slot := int(object.SlotOf(key))
-	return w.slots == nil || slices.ContainsFunc(w.slots, func(r [2]int) bool { return r[0] <= slot && slot <= r[1] })
-}
+const sweepBatch = 1000
 
-// sweep removes the other keys of the master's slots.
+// sweep removes the other keys of the master's slots. That includes expired keys, on which the stream would build.
 func (w *sweep) sweep(ctx context.Context) error {
-	if !w.wanted {
-		return nil
-	}
 	slices.Sort(w.seen)
-	conn := apply.NewInner(w.s.o.Handler, "follow")
-	for db := range w.s.o.Handler.Settings().Databases {
-		err := w.s.o.Handler.NewInner("follow").Scan(ctx, db, func(names [][]byte) error {
-			var gone []apply.Command
-			for _, name := range names {
-				if _, kept := slices.BinarySearch(w.seen, hashOf(db, name)); !kept && w.has(name) {
-					gone = append(gone, apply.Command{Database: db, Args: [][]byte{[]byte("DEL"), name}})
-				}
+	h := w.s.o.Handler
+	conn := apply.NewInner(h, "follow")
+	for db := range h.Settings().Databases {
+		request := keyspace.ScanRequest{DB: h.Cluster.Databases().Stored(uint8(db)), Count: sweepBatch, Expired: true}
+		for more := true; more; more = request.Cursor != 0 {
+			found, err := h.Cluster.Scan(ctx, request)
+			if err != nil {
+				return err
 			}
-			faults, err := conn.Run(gone)
-			for _, fault := range faults {
-				if fault != "" {
-					err = errors.Join(err, errors.New(fault))
-				}
+			if err := w.remove(conn, db, found.Keys); err != nil {
+				return err
 			}
-			return err
-		})
-		if err != nil {
-			return err
+			request.Cursor = found.Next
 		}
 	}
 	return nil
+}
+
+// remove removes those of some keys that the master does not have.
+func (w *sweep) remove(conn *apply.Inner, db int, names []string) error {
+	var gone []apply.Command
+	for _, name := range names {
+		key := []byte(name)
+		if _, kept := slices.BinarySearch(w.seen, hashOf(db, key)); !kept && w.slots.hasKey(key) {
+			gone = append(gone, apply.Command{Database: db, Args: [][]byte{[]byte("DEL"), key}})
+		}
+	}
+	if len(gone) == 0 {
+		return nil
+	}
+	if w.allowed != nil {
+		if err := w.allowed(); err != nil {
+			return err
+		}
+	}
+	faults, err := conn.Run(gone)
+	if i := slices.IndexFunc(faults, func(fault string) bool { return fault != "" }); i >= 0 {
+		return errors.New(faults[i])
+	}
+	return err
 }
 
 // keys counts those that clients see.

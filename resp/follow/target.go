@@ -16,7 +16,10 @@ type (
 )
 
 // trustOf is what TLS is spoken by.
-func trustOf(t *Target) (*tls.Config, error) {
+func (s *Service) trustOf(t *Target) (*tls.Config, error) {
+	if t.NodeTLS {
+		return s.o.TLS(t.Host)
+	}
 	c := &tls.Config{ServerName: t.Host, InsecureSkipVerify: t.Insecure, MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
 		c.RootCAs = x509.NewCertPool()

@@ -19,7 +19,7 @@ type master struct {
 }
 
 const (
-	dialPatience = 10 * time.Second
+	dialTimeout = 10 * time.Second
 	// silence is after how long without a byte a master counts as gone. It sends a PING every ten seconds, or a newline while it prepares a snapshot.
 	silence = 60 * time.Second
 )
@@ -29,43 +29,56 @@ type refusal string
 
 func (r refusal) Error() string { return "the Redis answers: " + string(r) }
 
-// connect connects to an address with what the target says of users and certificates.
-func connect(ctx context.Context, t *Target, address string) (*master, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialPatience)
-	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+// dial opens a connection to an address, with TLS where the target asks for it.
+func (s *Service) dial(ctx context.Context, t *Target, address string) (net.Conn, error) {
+	if !t.TLS {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	trust, err := s.trustOf(t)
 	if err != nil {
 		return nil, err
 	}
-	if t.TLS {
-		trust, err := trustOf(t)
-		if err != nil {
-			_ = conn.Close() // the first error is the one to tell
-			return nil, err
-		}
-		secure := tls.Client(conn, trust)
-		if err := secure.HandshakeContext(ctx); err != nil {
-			_ = conn.Close()
-			return nil, err
-		}
-		conn = secure
+	return (&tls.Dialer{Config: trust}).DialContext(ctx, "tcp", address)
+}
+
+// connect connects to an address, and logs in as the target says.
+func (s *Service) connect(ctx context.Context, t *Target, address string) (*master, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	conn, err := s.dial(ctx, t, address)
+	if err != nil {
+		return nil, err
 	}
 	m := &master{conn, bufio.NewReaderSize(conn, 64<<10)}
+	if err := m.within(ctx, func() error { return m.login(t) }); err != nil {
+		_ = conn.Close() // the first error is the one to tell
+		return nil, err
+	}
+	return m, nil
+}
+
+// within runs an exchange, and closes the connection when the context ends first.
+func (m *master) within(ctx context.Context, exchange func() error) error {
+	stop := context.AfterFunc(ctx, func() { _ = m.Close() })
+	err := exchange()
+	if !stop() {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (m *master) login(t *Target) error {
 	if t.Password != "" {
 		auth := []string{"AUTH", t.Password}
 		if t.User != "" {
 			auth = []string{"AUTH", t.User, t.Password}
 		}
-		_, err = m.ask(auth...)
+		if _, err := m.ask(auth...); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		_, err = m.ask("PING")
-	}
-	if err != nil {
-		_ = conn.Close()
-		return nil, err
-	}
-	return m, nil
+	_, err := m.ask("PING")
+	return err
 }
 
 func request(words ...string) []byte {
@@ -136,10 +149,15 @@ type synced struct {
 	offset int64  // of a full one: where the stream begins
 }
 
-// sync asks for the stream behind an offset, or for all.
-func (m *master) sync(replID string, offset int64, port int) (s synced, err error) {
+// valkeyVersion is the newest Valkey whose snapshots are read. Valkey sends deadlines of fields only to a replica that
+// names a version.
+const valkeyVersion = "9.1.0"
+
+// sync asks for the stream behind an offset, or for all. It announces no port: a Sentinel would take the node for one
+// of its replicas, send clients to it, and reconfigure it after the move.
+func (m *master) sync(replID string, offset int64) (s synced, err error) {
 	for _, words := range [][]string{
-		{"REPLCONF", "listening-port", strconv.Itoa(port)}, {"REPLCONF", "capa", "eof", "capa", "psync2"},
+		{"REPLCONF", "capa", "eof", "capa", "psync2"}, {"REPLCONF", "version", valkeyVersion},
 	} {
 		var refused refusal
 		if _, err := m.ask(words...); err != nil && !errors.As(err, &refused) { // an older one does not know it
@@ -167,62 +185,4 @@ func (m *master) sync(replID string, offset int64, port int) (s synced, err erro
 		err = fmt.Errorf("PSYNC is answered with %.60q", answer)
 	}
 	return s, err
-}
-
-// shard is a master of a Redis Cluster with its slots.
-type shard struct {
-	address string
-	slots   [][2]int
-}
-
-// shards are the masters behind an address: one without slots where there is no Redis Cluster.
-func shards(ctx context.Context, t *Target, address string) ([]shard, error) {
-	m, err := connect(ctx, t, address)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = m.Close() }() // nothing is under way
-	info, err := m.bulk("INFO", "cluster")
-	if err != nil || !strings.Contains(info, "cluster_enabled:1") {
-		return []shard{{address: address}}, err
-	}
-	nodes, err := m.bulk("CLUSTER", "NODES")
-	if err != nil {
-		return nil, err
-	}
-	return mastersOf(nodes, address)
-}
-
-// mastersOf reads CLUSTER NODES: id, host:port@bus, flags, master, two times, epoch, link and ranges of slots.
-func mastersOf(nodes, asked string) (list []shard, err error) {
-	for line := range strings.Lines(nodes) {
-		words := strings.Fields(line)
-		if len(words) < 9 || !strings.Contains(words[2], "master") || strings.Contains(words[2], "fail") && !strings.Contains(words[2], "fail?") {
-			continue
-		}
-		address, _, _ := strings.Cut(words[1], "@")
-		address, _, _ = strings.Cut(address, ",")
-		if host, port, err := net.SplitHostPort(address); err == nil && host == "" { // it has not met another yet
-			host, _, _ = net.SplitHostPort(asked)
-			address = net.JoinHostPort(host, port)
-		}
-		s := shard{address: address}
-		for _, part := range words[8:] {
-			first, last, isRange := strings.Cut(part, "-")
-			if !isRange {
-				last = first
-			}
-			from, err := strconv.Atoi(first)
-			to, err2 := strconv.Atoi(last)
-			if err != nil || err2 != nil { // a slot on its way
-				return nil, errors.New("slots of the Redis Cluster are on their way to other masters: follow it when that is done")
-			}
-			s.slots = append(s.slots, [2]int{from, to})
-		}
-		list = append(list, s)
-	}
-	if len(list) == 0 {
-		return nil, errors.New("the Redis Cluster has no masters with slots")
-	}
-	return list, nil
 }
