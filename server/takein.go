@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/resp/apply"
@@ -13,9 +13,6 @@ import (
 
 // metaTakingIn names the files of a Redis that a new node is taking in. It is empty when that is done.
 const metaTakingIn = "taking-in"
-
-// takeInLanes is how many parts of the keys are taken in side by side.
-const takeInLanes = 16
 
 // wasTakingIn reports whether the node was stopped while it took something in.
 func (n *Node) wasTakingIn() bool {
@@ -70,15 +67,6 @@ func (n *Node) takeInFiles(stop context.Context, name string) error {
 		return err
 	}
 	n.log.Info("taking in the data of a Redis: clients are told LOADING until that is done", "file", name, "bytes", set.Bytes)
-	options := apply.Options{Table: n.handler.Table(), Refused: func(u *redisfiles.Unit, fault string) {
-		n.log.Warn("something of the Redis was not taken in", "command", string(u.Commands[0][0]), "error", fault)
-	}, Waits: func(fault string) { n.log.Warn("taking in waits", "error", fault) }}
-	for range takeInLanes {
-		options.Conns = append(options.Conns, apply.NewInner(n.handler, "import"))
-	}
-	to := apply.New(options)
-	defer to.Close()
-	defer context.AfterFunc(stop, to.Stop)()
 	from := set.Open()
 	defer func() { _ = from.Close() }() // only read
 	summary, err := from.Verify(stop.Err)
@@ -88,36 +76,39 @@ func (n *Node) takeInFiles(stop context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	for _, k := range summary.SkippedKeys {
-		n.log.Warn("a key of an unsupported type is left out", "key", string(k.Key), "db", k.Database, "type", k.Type)
+	if len(summary.SkippedKeys) > 0 {
+		listed := summary.SkippedKeys[:min(len(summary.SkippedKeys), mostListedKeys)]
+		return fmt.Errorf("%v%s", listed, importTheRest)
 	}
-	units := 0
-	for next := time.Now().Add(takeInEvery); ; units++ {
-		u, err := from.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err == nil {
-			err = to.Do(u)
-		}
-		if stop.Err() != nil {
-			return errStopped
-		}
-		if err != nil {
-			return err
-		}
-		if units%1024 == 0 && time.Now().After(next) {
-			next = time.Now().Add(takeInEvery)
-			n.log.Info("taking in the data of a Redis", "bytes", from.Offset(), "of", set.Bytes, "units", units)
-		}
+	var refusal atomic.Pointer[string] // the first
+	units, next := 0, time.Now().Add(takeInEvery)
+	err = n.replay(stop, from, apply.Events{
+		Refused: func(u *redisfiles.Unit, fault string) {
+			reason := apply.Reason(u, fault)
+			refusal.CompareAndSwap(nil, &reason)
+		},
+		Waits: func(fault string) { n.log.Warn("taking in waits", "error", fault) },
+		Read: func(*redisfiles.Unit) {
+			if units++; units%1024 == 0 && time.Now().After(next) {
+				next = time.Now().Add(takeInEvery)
+				n.log.Info("taking in the data of a Redis", "bytes", from.Offset(), "of", set.Bytes, "units", units)
+			}
+		},
+	})
+	if err != nil {
+		return err
 	}
-	for name, keys := range from.Skipped {
-		n.log.Warn("keys of an unsupported type are left out", "type", name, "keys", keys)
+	if reason := refusal.Load(); reason != nil {
+		return errors.New(*reason + importTheRest)
 	}
 	if from.Cut > 0 {
 		n.log.Warn("the last command was not written to its end, and is left out", "bytes", from.Cut)
 	}
-	err = to.Wait()
 	n.log.Info("the data of a Redis is taken in", "file", name, "units", units)
-	return err
+	return nil
 }
+
+const (
+	mostListedKeys = 20
+	importTheRest  = " (kindred import brings the rest into a running node)"
+)

@@ -41,29 +41,24 @@ type importAnswer struct {
 // importLanes is how many connections take a file, each the keys of some slots.
 const importLanes = 8
 
-// Run verifies all files, and then imports them in their order.
-func (c *ImportCommand) Run(out io.Writer) error {
-	readers := make([]*files.Reader, len(c.Files))
-	sets := make([]*files.Set, len(c.Files))
-	for i, name := range c.Files {
-		var err error
-		if sets[i], err = files.Find(name); err != nil {
-			return err
-		}
-		readers[i] = sets[i].Open()
-		defer func() { _ = readers[i].Close() }() // only read
-		if err := c.verify(name, sets[i], readers[i]); err != nil {
+// Run verifies all files and replays those with commands, and then imports them in their order.
+func (c *ImportCommand) Run(out io.Writer, replayer Replayer) error {
+	var all []*importing
+	for _, name := range c.Files {
+		i := &importing{ImportCommand: c, replayer: replayer, answer: importAnswer{File: name, Reasons: []string{}}}
+		defer i.close()
+		if err := i.prepare(); err != nil {
 			return fmt.Errorf("%w. Nothing was imported", err)
 		}
+		all = append(all, i)
 	}
 	missing := false
-	for i, set := range sets {
-		answer, err := c.file(c.Files[i], set, readers[i])
-		if err != nil {
+	for _, i := range all {
+		if err := i.write(); err != nil {
 			return err
 		}
-		missing = missing || answer.Refused > 0 || len(answer.Modules) > 0
-		if err := c.show(out, answer, answer.write); err != nil {
+		missing = missing || i.answer.Refused > 0 || len(i.answer.Modules) > 0
+		if err := c.show(out, &i.answer, i.answer.write); err != nil {
 			return err
 		}
 	}
@@ -76,10 +71,11 @@ func (c *ImportCommand) Run(out io.Writer) error {
 // importing is one set of files on its way.
 type importing struct {
 	*ImportCommand
-	node   *client
+	replayer Replayer
+	// reader reads set, which has no commands once it is prepared.
+	set    *files.Set
 	reader *files.Reader
 	to     *apply.Applier
-	fresh  *fresher
 
 	mu     sync.Mutex // guards answer and incomplete, which lanes write
 	answer importAnswer
@@ -87,20 +83,19 @@ type importing struct {
 	incomplete []*files.Unit
 }
 
-func (c *ImportCommand) file(name string, set *files.Set, reader *files.Reader) (*importAnswer, error) {
-	node, err := c.connect()
-	if err != nil {
-		return nil, err
+func (i *importing) close() {
+	if i.reader != nil {
+		_ = i.reader.Close() // only read
 	}
-	defer node.close()
-	table := redistable.Table()
-	i := &importing{ImportCommand: c, node: node, reader: reader, fresh: &fresher{node: node, table: table}}
-	i.answer = importAnswer{File: name, Reasons: []string{}}
-	options := apply.Options{Table: table, Refused: i.refused, Waits: i.waits}
+}
+
+// write brings the keys of a prepared set into the cluster.
+func (i *importing) write() error {
+	options := apply.Options{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
 	for range importLanes {
-		conn, err := c.connect()
+		conn, err := i.connect()
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer conn.close()
 		options.Conns = append(options.Conns, &lane{client: conn})
@@ -108,8 +103,8 @@ func (c *ImportCommand) file(name string, set *files.Set, reader *files.Reader) 
 	i.to = apply.New(options)
 	defer i.to.Close()
 	began := time.Now()
-	watched := watchProgress(name, set.Bytes, i.reader, &i.answer)
-	err = i.all(watched)
+	watched := watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)
+	err := i.all(watched)
 	watched.end()
 	if err == nil {
 		err = i.to.Wait()
@@ -118,10 +113,10 @@ func (c *ImportCommand) file(name string, set *files.Set, reader *files.Reader) 
 		err = i.removeIncomplete()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w. What came before it is imported: the import may be repeated", err)
+		return fmt.Errorf("%w. What came before it is imported: the import may be repeated", err)
 	}
-	i.answer.Modules, i.answer.Cut, i.answer.Seconds = i.reader.Skipped, i.reader.Cut, time.Since(began).Seconds()
-	return &i.answer, nil
+	i.answer.Seconds += time.Since(began).Seconds()
+	return nil
 }
 
 // all hands on every unit of the files.
@@ -134,17 +129,10 @@ func (i *importing) all(p *progress) error {
 		if err != nil {
 			return err
 		}
-		switch {
-		case u.Sets:
+		if u.Sets {
 			if i.answer.Keys++; i.Keep {
 				restore := u.Commands[0]
 				u.Commands[0] = append(restore[:4:4], restore[5:]...) // without REPLACE
-			}
-			i.fresh.sets(u)
-		case u.Part == 0 && i.reader.Commands():
-			i.answer.Commands++
-			if err := i.fresh.clear(i.to, u); err != nil {
-				return err
 			}
 		}
 		if err := i.to.Do(u); err != nil {
@@ -168,9 +156,8 @@ func (i *importing) removeIncomplete() error {
 }
 
 const (
-	mostReasons  = 10
-	busyKey      = "BUSYKEY"
-	longestShown = 60
+	mostReasons = 10
+	busyKey     = "BUSYKEY"
 )
 
 func (i *importing) refused(u *files.Unit, fault string) {
@@ -180,19 +167,18 @@ func (i *importing) refused(u *files.Unit, fault string) {
 		i.answer.Kept++
 		return
 	}
-	i.answer.Refused++
-	words := u.Commands[0]
 	if u.Part > 0 {
-		del := [][][]byte{{[]byte("DEL"), words[1]}}
+		del := [][][]byte{{[]byte("DEL"), u.Commands[0][1]}}
 		i.incomplete = append(i.incomplete, &files.Unit{Database: u.Database, Commands: del})
 	}
-	key := ""
-	if len(words) > 1 {
-		key = fmt.Sprintf(" %q", words[1][:min(len(words[1]), longestShown)])
-	}
-	reason := fmt.Sprintf("%s%s: %s", plain(strings.ToUpper(string(words[0]))), key, plain(fault))
-	if len(i.answer.Reasons) < mostReasons && !slices.Contains(i.answer.Reasons, reason) {
-		i.answer.Reasons = append(i.answer.Reasons, reason)
+	i.answer.refuse(u, fault)
+}
+
+func (a *importAnswer) refuse(u *files.Unit, fault string) {
+	a.Refused++
+	reason := plain(apply.Reason(u, fault))
+	if len(a.Reasons) < mostReasons && !slices.Contains(a.Reasons, reason) {
+		a.Reasons = append(a.Reasons, reason)
 	}
 }
 
@@ -250,7 +236,7 @@ func (l *lane) Run(commands []apply.Command) (faults []string, err error) {
 		return nil, explain(l.address, err)
 	}
 	for i := range batch {
-		reply, err := l.conn.Receive()
+		_, err := l.conn.Receive()
 		fault := redis.Error("")
 		if err != nil && !errors.As(err, &fault) {
 			return nil, explain(l.address, err)
@@ -260,13 +246,6 @@ func (l *lane) Run(commands []apply.Command) (faults []string, err error) {
 				return nil, fmt.Errorf("database %s: %s. The directive databases says how many there are", batch[i][1], fault)
 			}
 			continue
-		}
-		if replies, ok := reply.([]any); ok {
-			for _, inner := range replies {
-				if of, isFault := inner.(redis.Error); isFault && fault == "" {
-					fault = of
-				}
-			}
 		}
 		faults = append(faults, string(fault))
 	}

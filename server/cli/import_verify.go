@@ -1,27 +1,90 @@
 package cli
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
+	"github.com/kindredkv/kindred/resp/apply"
 	"github.com/kindredkv/kindred/resp/files"
 )
 
-var errKeepWithCommands = errors.New("commands build on the keys that were there when they were written, " +
-	"so --keep is for RDB files only: redis-server makes one of its data by BGSAVE")
+// Replayer runs the files of a Redis in a store in an empty directory, and names an RDB file there with the result.
+type Replayer func(stop context.Context, from *files.Reader, dir string, events apply.Events) (string, error)
 
-// verify finds what would stop the import of a set, before anything is written. It tells on standard error which files
-// of a directory were chosen, and which keys will be left out.
-func (c *ImportCommand) verify(name string, set *files.Set, reader *files.Reader) error {
-	if set.Choice != "" {
-		fmt.Fprintf(os.Stderr, "%s: importing %s\n", name, set.Choice)
-	}
-	node, err := c.connect() // a wrong address is reported before a large file is read
+// prepare finds what would stop the import of a set, before anything is written, and replays a set with commands. It
+// tells on standard error which files of a directory were chosen, and which keys will be left out.
+func (i *importing) prepare() error {
+	node, err := i.connect() // a wrong address is reported before a large file is read
 	if err != nil {
 		return err
 	}
 	node.close()
+	summary, err := i.open(i.answer.File)
+	if err != nil {
+		return err
+	}
+	i.answer.Modules = summary.Skipped
+	for _, key := range summary.SkippedKeys {
+		fmt.Fprintf(os.Stderr, "%s: %v, and is left out\n", i.answer.File, key)
+	}
+	if summary.HasCommands {
+		if summary, err = i.replay(); err != nil {
+			return err
+		}
+	}
+	return i.checkDatabase(summary.Database)
+}
+
+// replay runs the set's commands in a temporary store, and puts an RDB file of the result in the set's place. Run in
+// the cluster, they would see and change keys that the files do not have.
+func (i *importing) replay() (*files.Summary, error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // the directory is removed
+	defer stop()
+	dir, err := os.MkdirTemp("", "kindred-import-")
+	if err != nil {
+		return nil, fmt.Errorf("%w: TMPDIR names the directory in which commands are replayed", err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // the reader keeps its file open
+	began, watched := time.Now(), watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)
+	watched.name = "replaying " + watched.name
+	name, err := i.replayer(ctx, i.reader, dir, apply.Events{
+		Waits: i.waits,
+		Refused: func(u *files.Unit, fault string) {
+			i.mu.Lock()
+			defer i.mu.Unlock()
+			i.answer.refuse(u, fault)
+		},
+		Read: func(*files.Unit) {
+			if i.reader.Commands() {
+				i.answer.Commands++
+			}
+			watched.look()
+		},
+	})
+	watched.end()
+	if err != nil {
+		return nil, fmt.Errorf("replay %s in %s: %w", i.answer.File, dir, err)
+	}
+	i.answer.Cut, i.answer.Seconds = i.reader.Cut, time.Since(began).Seconds()
+	return i.open(name)
+}
+
+// open makes the files that a name stands for the set to import, and verifies them.
+func (i *importing) open(name string) (*files.Summary, error) {
+	set, err := files.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	if set.Choice != "" {
+		fmt.Fprintf(os.Stderr, "%s: importing %s\n", name, set.Choice)
+	}
+	i.close()
+	reader := set.Open()
+	i.set, i.reader = set, reader
 	var read importAnswer
 	watched := watchProgress(name, set.Bytes, reader, &read)
 	watched.name = "verifying " + watched.name
@@ -35,16 +98,7 @@ func (c *ImportCommand) verify(name string, set *files.Set, reader *files.Reader
 		return nil
 	})
 	watched.end()
-	if err != nil {
-		return err
-	}
-	if c.Keep && summary.HasCommands {
-		return errKeepWithCommands
-	}
-	for _, key := range summary.SkippedKeys {
-		fmt.Fprintf(os.Stderr, "%s: %v, and is left out\n", name, key)
-	}
-	return c.checkDatabase(summary.Database)
+	return summary, err
 }
 
 func (c *ImportCommand) checkDatabase(db int) error {

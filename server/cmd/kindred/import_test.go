@@ -74,7 +74,8 @@ func TestImportRefuses(t *testing.T) {
 	wantText(t, n.ask(1, "import", file("REDIS0003\xfe\x07\x00\x01k\x01v\xff")).err, "databases")
 	wantText(t, n.ask(1, "import", "none.rdb").err, "no such file")
 	n.client().all("SET k v")
-	wantText(t, n.ask(1, "import", file(encode("FLUSHALL"))).err, "empties a database")
+	n.ask(0, "import", file(encode("FLUSHALL")))
+	n.client().want("v", "GET", "k")
 	got := answer[importJSON](n, 2, "import", file(encode("SET", "k", "v")+encode("INCR", "k")+encode("INCR", "n")[:9]))
 	if got.Refused != 1 || got.Cut != 9 || len(got.Reasons) != 1 {
 		t.Errorf("%+v", got)

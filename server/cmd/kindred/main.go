@@ -25,7 +25,7 @@ func main() {
 	os.Args = append(os.Args[:1:1], cli.Arrange(os.Args[1:])...)
 	ctx := kong.Parse(&program, kong.Name("kindred"), kong.UsageOnError(), kong.BindTo(os.Stdout, (*io.Writer)(nil)),
 		kong.Description("A Redis-protocol, leaderless, always-writable cache-store."))
-	ctx.FatalIfErrorf(ctx.Run())
+	ctx.FatalIfErrorf(ctx.Run(cli.Replayer(server.Replay)))
 }
 
 type serveCommand struct {

@@ -1,0 +1,80 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/resp/apply"
+	redisfiles "github.com/kindredkv/kindred/resp/files"
+	"github.com/kindredkv/kindred/server/config"
+)
+
+// replayLanes is how many parts of the keys are replayed side by side.
+const replayLanes = 16
+
+// Replay runs the files of a Redis in a node of its own, and returns the name of an RDB file with the result. The node
+// keeps its store and that file in the empty directory dir, and opens no port.
+func Replay(stop context.Context, from *redisfiles.Reader, dir string, events apply.Events) (name string, err error) {
+	const host, file = "127.0.0.1", "replayed.rdb"
+	loaded, err := config.Load([]string{
+		"--dir", dir, "--dbfilename", file, "--bind", host, "--databases", "256", "--appendfsync", "no",
+	}, nil)
+	if err != nil {
+		return "", err
+	}
+	stop, fail := context.WithCancelCause(stop)
+	defer fail(nil)
+	seams := SystemSeams()
+	seams.Network, seams.Gossip = memnet.New().Host(host), new(memberlist.MockNetwork).NewTransport(host)
+	seams.Fatal = fail
+	n, err := Start(stop, loaded, seams, slog.New(slog.DiscardHandler), "")
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, context.Cause(stop), n.stopNow()) }()
+	n.handler.Load(true)
+	if err := n.replay(stop, from, events); err != nil {
+		return "", err
+	}
+	if reply := n.handler.NewInner("import").Run([][][]byte{{[]byte("SAVE")}}); reply[0] == '-' {
+		return "", errors.New(string(bytes.TrimSpace(reply[1:])))
+	}
+	return filepath.Join(dir, file), nil
+}
+
+// replay applies all units of a reader. The node is loading, so that nothing expires meanwhile.
+func (n *Node) replay(stop context.Context, from *redisfiles.Reader, events apply.Events) error {
+	options := apply.Options{
+		Table: n.handler.Table(), Databases: n.handler.Settings().Databases,
+		Refused: events.Refused, Waits: events.Waits,
+	}
+	for range replayLanes {
+		options.Conns = append(options.Conns, apply.NewInner(n.handler, "import"))
+	}
+	to := apply.New(options)
+	defer to.Close()
+	defer context.AfterFunc(stop, to.Stop)()
+	for {
+		u, err := from.Next()
+		if errors.Is(err, io.EOF) {
+			return to.Wait()
+		}
+		if err == nil {
+			events.Read(u)
+			err = to.Do(u)
+		}
+		if stop.Err() != nil {
+			return errStopped
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
