@@ -85,7 +85,7 @@ func (a *addition) parseOption(c *command.Call, i int, adds bool) (last int, isI
 	}
 	if a.ID, a.automatic, ok = newID(c.Args[i]); !ok {
 		c.Fail(errStreamID)
-	} else if a.producer != nil && !replayed(c) { // a master replicates the ID that it has chosen
+	} else if a.producer != nil && !c.Access.Replays() { // a master replicates the ID that it has chosen
 		c.Fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
 		ok = false
 	}

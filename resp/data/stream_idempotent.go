@@ -69,7 +69,7 @@ func answerRepeat(c *command.Call, o *object.Object, a *addition) bool {
 	}
 	m, _ := kind.IdempotenceOf(o)
 	id, known := m.Recall(o, a.producer, a.iid, c.Access.Now())
-	if !known && !replayed(c) {
+	if !known && !c.Access.Replays() {
 		return false
 	}
 	m.Duplicates++
@@ -215,6 +215,3 @@ func idempotenceInfo(c *command.Call, o *object.Object) {
 	infoInt(c, "iids-added", int64(m.Added))
 	infoInt(c, "iids-duplicates", int64(m.Duplicates))
 }
-
-// replayed reports whether a command comes from a master's replication stream or from an AOF.
-func replayed(c *command.Call) bool { return c.Access.Replays() }

@@ -62,6 +62,17 @@ func TestMessagesOfProducersExpireAndAreRemoved(t *testing.T) {
 	})
 }
 
+// A master replicates a producer's new message with its ID, and a repeat with an asterisk. The repeat must add nothing,
+// however late it is replayed.
+func TestReplayedMessagesOfProducers(t *testing.T) {
+	n := newKeyspace(t)
+	s := n.session()
+	s.Replay = true
+	n.run(s, "multi", "xadd x idmp p old 1-1 f v", "xadd x idmp p old * f v",
+		"xadd x idmpauto p 99999999999999-0 f v", "exec")
+	n.expect(t, n.session(), "xlen x", "2", "xadd x idmpauto p * f v", "99999999999999-0")
+}
+
 func TestXinfoShowsNewFieldsOnlyWhereTheyAreUsed(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
