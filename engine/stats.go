@@ -16,6 +16,8 @@ type Stats struct {
 	DiskRefused uint64
 	// Batches counts commits since the store was opened.
 	Batches uint64
+	// Changes counts the writes and merges since then that have changed a key for clients.
+	Changes uint64
 	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
 	Stalls        uint64
 	LongestCommit time.Duration
@@ -40,6 +42,7 @@ func (s *Store) Stats() Stats {
 		DiskShort:         d.Short,
 		DiskRefused:       d.Refused,
 		Batches:           s.base.Sequence.Load(),
+		Changes:           s.base.Changes.Load(),
 		Stalls:            d.Stalls,
 		DirtyRows:         d.DirtyRows,
 		LongestCommit:     d.LongestCommit,
@@ -54,3 +57,6 @@ func (s *Store) Stats() Stats {
 	}
 	return out
 }
+
+// DataInMemory is about how many bytes of keys and values the store keeps in memory. It is cheap to ask.
+func (s *Store) DataInMemory() int64 { return s.cache.Bytes() + s.Held() }

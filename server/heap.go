@@ -58,9 +58,11 @@ func readHeap() heapFigures {
 	}
 }
 
-func keepHeap() *heap {
+// keepHeap starts to look after the heap. data returns how many bytes of data the store keeps in memory.
+func keepHeap(data func() int64) *heap {
 	h := &heap{stop: make(chan struct{})}
 	go h.run()
+	go h.followShrinking(data)
 	return h
 }
 

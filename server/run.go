@@ -74,7 +74,7 @@ func (p *process) run() (again bool, err error) {
 		return false, err
 	}
 	c := &p.loaded.Config
-	memory := keepHeap()
+	memory := keepHeap(n.store.DataInMemory)
 	defer memory.close()
 	memory.bound(c)
 	n.live.Subscribe(func(change config.Change) {

@@ -54,6 +54,8 @@ type Base struct {
 	// Sequence is the number of the last batch, and RunBytes bounds the runs for readers of one applier.
 	Sequence atomic.Uint64
 	RunBytes atomic.Int64
+	// Changes counts the writes and merges that have changed a key for clients, and the keys that Clear has removed.
+	Changes atomic.Uint64
 	// Underway are the commits that readers may see a part of.
 	Underway underway.Commits
 }

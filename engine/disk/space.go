@@ -33,6 +33,7 @@ type space struct {
 	refused atomic.Uint64 // tasks, since the store was opened
 	// removed is about what went while the store was short, and lacking how much more room it takes for that to end.
 	removed, lacking atomic.Int64
+	compacting       atomic.Bool // compactEmptied is at work
 
 	mu   sync.Mutex // guards held and looks
 	held int        // files of the reserve
@@ -184,7 +185,10 @@ func (d *Disk) NoteRefused() { d.space.refused.Add(1) }
 func (d *Disk) NoteRemoved(bytes int64) { d.space.removed.Add(bytes) }
 
 // NoteEmptied says that all rows went.
-func (d *Disk) NoteEmptied() { d.space.removed.Store(math.MaxInt64 / 2) }
+func (d *Disk) NoteEmptied() {
+	d.space.removed.Store(math.MaxInt64 / 2)
+	d.compactEmptied()
+}
 
 // full reports whether an error says that a disk has no room.
 func full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
