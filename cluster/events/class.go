@@ -10,22 +10,24 @@ type Class uint16
 
 // The classes, by the letters of notify-keyspace-events.
 const (
-	Generic   Class = 1 << iota // g: DEL, EXPIRE, RENAME …
-	String                      // $
-	List                        // l
-	Set                         // s
-	Hash                        // h
-	SortedSet                   // z
-	Stream                      // t
-	Module                      // d
-	Expired                     // x
-	Evicted                     // e
-	New                         // n: a key is made
-	Missed                      // m: a key is asked for that does not exist
-	Keyspace                    // K: on the channel of the key
-	Keyevent                    // E: on the channel of the event
+	Generic     Class = 1 << iota // g: DEL, EXPIRE, RENAME …
+	String                        // $
+	List                          // l
+	Set                           // s
+	Hash                          // h
+	SortedSet                     // z
+	Stream                        // t
+	Module                        // d
+	Expired                       // x
+	Evicted                       // e
+	New                           // n: a key is made
+	Missed                        // m: a key is asked for that does not exist
+	Overwritten                   // o: the value of a key is replaced
+	TypeChanged                   // c: by one of another type
+	Keyspace                      // K: on the channel of the key
+	Keyevent                      // E: on the channel of the event
 
-	letters = "g$lshztdxenmKE"
+	letters = "g$lshztdxenmocKE"
 	// all is A: what commands do to keys, and their end.
 	all = Generic | String | List | Set | Hash | SortedSet | Stream | Module | Expired | Evicted
 )
@@ -54,7 +56,7 @@ func (c Class) String() string {
 		b.WriteByte('A')
 		kinds &^= all
 	}
-	for _, letter := range "g$lshzxetdnKEm" {
+	for _, letter := range "g$lshzxetdnocKEm" {
 		if kinds&(1<<strings.IndexRune(letters, letter)) != 0 {
 			b.WriteRune(letter)
 		}

@@ -25,6 +25,8 @@ type Edit struct {
 	// attributes has the bit 1<<kind for each type that a touched cell belongs to without making the key exist.
 	attributes uint8
 
+	redundant, unwatched int // how many of touches were marked so: see Revision
+
 	folded *Object // what Object shows, but for the touches since; nil where nothing was folded: see Fold
 	since  []int   // places in changed of what was touched after the last Fold
 

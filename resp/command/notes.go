@@ -21,7 +21,7 @@ func (c *Call) run() {
 	n := Notes{Call: c}
 	first, last, step := c.spec.Keys(c.Args)
 	for i := first; i <= last && first > 0; i += step {
-		n.Keys = append(n.Keys, n.look(i))
+		n.Keys = append(n.Keys, n.look(c.Key(i)))
 	}
 	n.before = len(c.Reply.Buf)
 	c.spec.Run(c)
@@ -42,7 +42,7 @@ func (c *Call) noteMiss(key object.Key) {
 type Notes struct {
 	*Call
 	Keys   []*notedKey // a key that is named twice is there twice
-	places map[string]*notedKey
+	places map[object.Key]*notedKey
 	before int // where the reply begins
 }
 
@@ -52,30 +52,37 @@ type notedKey struct {
 	Before  *object.Object
 	Was     bool // it was there
 	Expired bool // it had expired, and nobody had removed it yet
+	Lapsed  bool // it was a hash whose fields had all expired, and nobody had removed them yet
 	touches int  // of its edit
 	told    bool // something was told of it
+
+	kind object.Kind // of the value that Replaced reports as overwritten
 }
 
-func (n *Notes) look(i int) *notedKey {
-	k := n.places[string(n.Args[i])]
+func (n *Notes) look(key object.Key) *notedKey {
+	k := n.places[key]
 	if k != nil {
 		return k
 	}
-	k = &notedKey{Key: n.Key(i)}
+	k = &notedKey{Key: key}
 	if n.places == nil {
-		n.places = map[string]*notedKey{}
+		n.places = map[object.Key]*notedKey{}
 	}
-	n.places[k.Key.Name] = k
+	n.places[key] = k
 	raw := n.Access.Raw(k.Key)
 	k.Before = n.Access.Shown(raw)
 	k.Was, k.Expired = k.Before != nil, raw != nil && !raw.Tombstone() && raw.Expired(n.Access.Now())
+	k.Lapsed = raw != nil && !raw.Tombstone() && !k.Was && !k.Expired
+	if k.Was {
+		k.kind = k.Before.Kind()
+	}
 	k.touches = n.touches(k.Key)
 	return k
 }
 
 func (n *Notes) touches(key object.Key) int {
 	if e := n.Access.Edited(key); e != nil {
-		return e.Touches()
+		return e.Effects()
 	}
 	return 0
 }
@@ -108,6 +115,12 @@ func (n *Notes) Begin(i int) {
 	if k.Expired {
 		n.add(events.Expired, "expired", k.Key)
 	}
+	if k.Lapsed {
+		n.add(events.Hash, "hexpired", k.Key)
+	}
+	if k.Lapsed && (n.There(i) || n.removed(k)) {
+		n.add(events.Generic, "del", k.Key)
+	}
 	if o := n.Access.Raw(k.Key); !k.Was && (n.There(i) || o != nil && o.Expired(n.Access.Now())) { // it may have been made with a deadline that has passed
 		n.add(events.New, "new", k.Key)
 	}
@@ -119,10 +132,37 @@ func (n *Notes) add(class events.Class, name string, key object.Key) {
 	}
 }
 
-// Emptied notes that a key is gone that was there.
+// removed reports whether nothing is left of a key, not even an expired value.
+func (n *Notes) removed(k *notedKey) bool {
+	raw := n.Access.Raw(k.Key)
+	return raw == nil || raw.Tombstone()
+}
+
+// Emptied notes that a key is gone that was there, or that had expired.
 func (n *Notes) Emptied(i int) {
-	if n.Keys[i].Was && !n.There(i) {
+	switch k := n.Keys[i]; {
+	case k.Was && !n.There(i):
 		n.Tell(i, events.Generic, "del")
-		n.Keys[i].Was = false
+		k.Was = false
+	case (k.Expired || k.Lapsed) && n.removed(k):
+		n.Begin(i)
+	}
+}
+
+// Replaced notes that the command has replaced the whole value of a key, if it had one.
+func (n *Notes) Replaced(i int) {
+	n.Begin(i)
+	k := n.Keys[i]
+	o := n.Access.Object(k.Key)
+	if o == nil {
+		return
+	}
+	before := k.kind
+	if k.kind = o.Kind(); before == object.None {
+		return
+	}
+	n.add(events.Overwritten, "overwritten", k.Key)
+	if before != k.kind {
+		n.add(events.TypeChanged, "type_changed", k.Key)
 	}
 }

@@ -2,9 +2,11 @@ package data
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -24,14 +26,17 @@ func WithEvents(specs []command.Spec) []command.Spec {
 	return specs
 }
 
-// eventRules tell what the events of a command are, in the order of Redis 7.2, by what it did to its keys. A command without one has none.
+// eventRules tell what the events of a command are, in the order of Redis 8, by what it did to its keys. A command
+// without one has none.
 func eventRules() map[string]func(*command.Notes) {
 	rules := map[string]func(*command.Notes){
 		"set": noteSet, "setex": noteSetWithin, "psetex": noteSetWithin, "mset": noteEachSet, "msetnx": noteEachSet, "getex": noteGetEx,
 		"pfadd": noteAdded(events.String, "pfadd"), "setbit": noteBits, "bitfield": noteBitField, "bitop": noteStored(events.String, "set"),
 		"del": noteRemoved, "unlink": noteRemoved, "getdel": noteRemoved,
 		"expire": noteExpire, "pexpire": noteExpire, "expireat": noteExpire, "pexpireat": noteExpire,
-		"rename": noteRename, "renamenx": noteRename, "copy": noteMade(1, events.Generic, "copy_to"), "restore": noteMade(0, events.Generic, "restore"),
+		"rename": noteRename, "renamenx": noteRename, "copy": noteMade(1, "copy_to"),
+		"restore": noteMade(0, "restore"), "restore-asking": noteMade(0, "restore"),
+		"setnx": noteEachSet, "getset": noteEachSet,
 		"lmove": noteListMove, "rpoplpush": noteListMove, "lmpop": notePops(events.List, "lpop", "rpop", listSides), "ltrim": noteTrim,
 		"sadd": noteAdded(events.Set, "sadd"), "smove": noteSetMove, "sunionstore": noteStored(events.Set, "sunionstore"), "sinterstore": noteStored(events.Set, "sinterstore"),
 		"sdiffstore": noteStored(events.Set, "sdiffstore"),
@@ -41,12 +46,12 @@ func eventRules() map[string]func(*command.Notes) {
 		"xadd": noteAddition, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
 		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes, "hpexpireat": noteFieldTimes,
 		"kindred.ranked": noteSteps, "kindred.items": noteSteps,
-		"kindred.expire": noteExpired,
+		"kindred.expire": noteExpired, "kindred.move": noteMoved,
 	}
 	// These have one name for whatever they do to their key.
 	for class, names := range map[events.Class]map[string][]string{
 		events.String: {
-			"set": {"setnx", "getset"}, "append": {"append"}, "setrange": {"setrange"}, "incrby": {"incr", "decr", "incrby", "decrby"},
+			"append": {"append"}, "setrange": {"setrange"}, "incrby": {"incr", "decr", "incrby", "decrby"},
 			"incrbyfloat": {"incrbyfloat"}, "pfadd": {"pfmerge"},
 		},
 		events.List: {
@@ -88,6 +93,7 @@ func noteChange(class events.Class, name string) func(*command.Notes) {
 func noteStored(class events.Class, name string) func(*command.Notes) {
 	return func(n *command.Notes) {
 		if n.There(0) {
+			n.Replaced(0)
 			n.Tell(0, class, name)
 		} else {
 			n.Emptied(0)
@@ -96,13 +102,23 @@ func noteStored(class events.Class, name string) func(*command.Notes) {
 }
 
 // noteMade is for commands that say by 1, or OK, that they have made one of their keys.
-func noteMade(i int, class events.Class, name string) func(*command.Notes) {
+func noteMade(i int, name string) func(*command.Notes) {
 	return func(n *command.Notes) {
-		if !answered(n, ":0") && n.There(i) {
-			n.Keys[i].Was = false // what was there is removed first
-			n.Tell(i, class, name)
+		switch {
+		case answered(n, ":0"):
+		case n.There(i):
+			noteArrival(n, i, name)
+		default: // its deadline has passed
+			n.Emptied(i)
 		}
 	}
+}
+
+// noteArrival notes that a key has been given a value from elsewhere. What was there is removed first, so it is new.
+func noteArrival(n *command.Notes, i int, name string) {
+	n.Keys[i].Was = false
+	n.Tell(i, events.Generic, name)
+	n.Replaced(i)
 }
 
 // answered reports whether the reply is a line.
@@ -127,6 +143,13 @@ func noteSet(n *command.Notes) {
 	if !n.Changed(0) {
 		return
 	}
+	if !n.There(0) { // its deadline has passed
+		if n.Keys[0].Was {
+			n.Emptied(0)
+		}
+		return
+	}
+	n.Replaced(0)
 	n.Tell(0, events.String, "set")
 	if len(n.Args) > 3 {
 		if o, _ := parseSet(n.Args, 3, forSet); o.unit != noUnit {
@@ -136,6 +159,7 @@ func noteSet(n *command.Notes) {
 }
 
 func noteSetWithin(n *command.Notes) {
+	n.Replaced(0)
 	n.Tell(0, events.String, "set")
 	n.Tell(0, events.Generic, "expire")
 }
@@ -143,6 +167,7 @@ func noteSetWithin(n *command.Notes) {
 func noteEachSet(n *command.Notes) {
 	for i := range n.Keys {
 		if n.Changed(i) {
+			n.Replaced(i)
 			n.Tell(i, events.String, "set")
 		}
 	}
@@ -201,7 +226,26 @@ func noteRename(n *command.Notes) {
 	n.Keys[1].Was = false // what was there is removed first
 	n.Begin(1)
 	n.Tell(0, events.Generic, "rename_from")
-	n.Tell(1, events.Generic, "rename_to")
+	noteArrival(n, 1, "rename_to")
+}
+
+// noteMoved is for MOVE on a standalone node. Its second argument is the database that the key is stored under.
+func noteMoved(n *command.Notes) {
+	if !answered(n, ":1") {
+		return
+	}
+	db, _ := command.ParseInt(n.Args[2])
+	from := n.Keys[0].Key
+	to := object.Key{DB: uint8(db), Name: from.Name}
+	n.Command.Events = append(n.Command.Events, movedEvents(from, to, n.Settings.Events)...)
+}
+
+func movedEvents(from, to object.Key, wanted events.Class) []events.Event {
+	return slices.DeleteFunc([]events.Event{
+		{Class: events.New, Name: "new", Key: to},
+		{Class: events.Generic, Name: "move_from", Key: from},
+		{Class: events.Generic, Name: "move_to", Key: to},
+	}, func(e events.Event) bool { return e.Class&wanted == 0 })
 }
 
 func noteListMove(n *command.Notes) {
@@ -256,13 +300,7 @@ func noteSetMove(n *command.Notes) {
 }
 
 func noteScores(n *command.Notes) {
-	changed := made(string(bytes.TrimRight(n.Text(), "\r\n"))) // a member that is named twice may be what it was
-	for i := len(n.Args) - 1; i > 2 && !changed; i -= 2 {      // the members, and perhaps some options
-		before, had := kind.Score(n.Keys[0].Before, n.Args[i])
-		now, has := kind.Score(n.Access.Object(n.Keys[0].Key), n.Args[i])
-		changed = had != has || before != now
-	}
-	if !changed {
+	if !n.Changed(0) {
 		return
 	}
 	name := "zadd"
@@ -304,23 +342,24 @@ func noteConsumer(n *command.Notes) {
 // noteSteps is for what other commands are made of.
 func noteSteps(n *command.Notes) {
 	if n.Changed(0) {
-		n.Begin(0)
+		n.Replaced(0)
 		n.Emptied(0)
 	}
 }
 
 func noteFieldTimes(n *command.Notes) {
-	if n.Changed(0) {
-		n.Tell(0, events.Hash, "hexpire")
-		n.Emptied(0)
+	name := "hexpire"
+	if bytes.Contains(n.Text(), []byte(":2\r\n")) { // fieldGone
+		name = "hdel"
 	}
+	noteChange(events.Hash, name)(n)
 }
 
 // noteExpired is for what removes keys whose time is up, and fields.
 func noteExpired(n *command.Notes) {
 	switch {
 	case !n.Changed(0) && !answered(n, ":1"):
-	case n.Keys[0].Expired:
+	case n.Keys[0].Expired || n.Keys[0].Lapsed:
 		n.Begin(0)
 	default:
 		n.Tell(0, events.Hash, "hexpired")

@@ -23,9 +23,7 @@ var slowRules = map[string]func(r *command.Request, reply string) []events.Event
 			return nil
 		}
 		to := object.Key{DB: storedIn(r, r.Args[2]), Name: string(r.Args[1])}
-		return []events.Event{
-			{Class: events.New, Name: "new", Key: to}, {Class: events.Generic, Name: "move_from", Key: r.Key(1)}, {Class: events.Generic, Name: "move_to", Key: to},
-		}
+		return movedEvents(r.Key(1), to, r.Settings().Events)
 	},
 	"sort": func(r *command.Request, reply string) []events.Event {
 		if at := sortTarget(r.Args); at > 0 && made(reply) {

@@ -74,6 +74,7 @@ func noteMSetEx(n *command.Notes) {
 	}
 	_, options, _ := parseMSetEx(n.Args)
 	for i := range n.Keys {
+		n.Replaced(i)
 		if options.unit != noUnit {
 			n.Tell(i, events.Generic, "expire")
 		}

@@ -87,17 +87,13 @@ func (r *redisServer) events() (list []string) {
 }
 
 // unlikeEvents are commands of which Redis 7.0 does not tell what is told here: it makes a consumer only when there is something for it, trims
-// other streams a little, and tells of a score that ZADD has changed and put back.
+// other streams a little, and makes a key that has expired already.
 func unlikeEvents(args [][]byte) bool {
 	switch strings.ToLower(string(args[0])) {
 	case "xclaim", "xautoclaim", "xreadgroup", "xgroup":
 		return true
-	case "zadd":
-		members := map[string]bool{}
-		for i := len(args) - 1; i > 2; i -= 2 {
-			members[string(args[i])] = true
-		}
-		return len(members) < (len(args)-2)/2
+	case "set": // a deadline that has passed
+		return slices.ContainsFunc(args[min(3, len(args)):], func(arg []byte) bool { return string(arg) == "1" })
 	case "xadd", "xtrim":
 		return slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "~" })
 	default:
@@ -116,7 +112,7 @@ func TestEvents(t *testing.T) {
 		{"hexpire h 100 fields 1 a", "hexpire h"},
 		{"hpersist h fields 2 a b", "hpersist h"},
 		{"hpersist h fields 1 a", ""},
-		{"hexpireat h 1 fields 2 a b", "hexpire h, del h"},
+		{"hexpireat h 1 fields 2 a b", "hdel h, del h"},
 		{"xgroup create x g $ mkstream", "new x, xgroup-create x"},
 		{"xgroup createconsumer x g c", "xgroup-createconsumer x"},
 		{"xgroup createconsumer x g c", ""},
@@ -129,13 +125,19 @@ func TestEvents(t *testing.T) {
 		{"xgroup destroy x g", "xgroup-destroy x"},
 		{"get nothing", "keymiss nothing"},
 		{"bitfield full overflow fail incrby u8 0 -1", "new full"}, // as Redis 7.0 does
-		{"set past v exat 1", "new past, set past, expire past"},
+		{"set past v exat 1", ""},
 		{"bitfield past get u8 0", ""},
 		{"set k v px 1", "new k, set k, expire k"},
 		{"kindred.expire k", "expired k"},
 		{"hset h a 1 b 2", "new h, hset h"},
 		{"hpexpire h 1 fields 1 a", "hexpire h"},
 		{"kindred.expire h", "hexpired h"},
+		{"hpexpire h 1 fields 1 b", "hexpire h"},
+		{"kindred.expire h", "hexpired h, del h"},
+		{"del past", "expired past"},
+		{"set m v", "new m, set m"},
+		{"move m 1", "new m, move_from m, move_to m"},
+		{"move m 1", ""},
 	} {
 		if strings.HasPrefix(c.command, "kindred.expire ") {
 			time.Sleep(5 * time.Millisecond) // until it has expired

@@ -85,7 +85,7 @@ func checkPercent(s string) error {
 func parseEvents(s string) (events.Class, error) {
 	c, err := events.Parse(s)
 	if err != nil {
-		err = valueError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+		err = valueError("Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.")
 	}
 	return c, err
 }
