@@ -22,6 +22,11 @@ func (s *Store) DueRange() (first, last int64, ok bool, err error) { return expi
 // yet removed count.
 func (s *Store) Expiring(slots *object.SlotSet, db uint8) int64 { return s.expiring.Of(slots, db) }
 
+// ExpiringFields is Expiring for the hashes that have a field with a deadline.
+func (s *Store) ExpiringFields(slots *object.SlotSet, db uint8) int64 {
+	return s.expiring.WithFields(slots, db)
+}
+
 // Due returns at most limit keys whose deadlines, or the first of whose fields, have passed at a Unix millisecond, in the order of the rows that
 // tell so from a place on, and the place behind them; nil when there are no more. A key whose deadline became later has the row of an earlier one.
 func (s *Store) Due(now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {

@@ -12,12 +12,15 @@ import (
 	"github.com/kindredkv/kindred/engine/seeds"
 )
 
-// expiringSeen counts the keys with a deadline by looking at all.
-func expiringSeen(t *testing.T, s *Store) (n [2]int64) {
+// expiringSeen counts the keys with a deadline in two databases, and those with one of a field, by looking at all.
+func expiringSeen(t *testing.T, s *Store) (n [3]int64) {
 	t.Helper()
 	err := s.Scan(wholeStore(), Place{}, func(_ Place, key object.Key, o *object.Object) bool {
 		if !o.Tombstone() && o.Deadline() != object.NoDeadline {
 			n[key.DB]++
+		}
+		if whole, err := s.Get(key); err == nil && kind.NextDue(whole) != object.NoDeadline {
+			n[2]++
 		}
 		return true
 	})
@@ -75,8 +78,9 @@ func TestExpiringFollowsDeadlines(t *testing.T) {
 				s = open(t, o)
 			}
 			want := expiringSeen(t, s)
-			some = some || want[0] > 0 && want[1] > 0
-			if got := [2]int64{s.Expiring(wholeStore(), 0), s.Expiring(wholeStore(), 1)}; got != want {
+			some = some || want[0] > 0 && want[1] > 0 && want[2] > 0
+			fields := s.ExpiringFields(wholeStore(), 0) + s.ExpiringFields(wholeStore(), 1)
+			if got := [3]int64{s.Expiring(wholeStore(), 0), s.Expiring(wholeStore(), 1), fields}; got != want {
 				t.Fatalf("seed %d, round %d: %d keys with a deadline, want %d", seed, round, got, want)
 			}
 		}
@@ -101,7 +105,9 @@ func changeDeadline(t *testing.T, s *Store, rng *rand.Rand) {
 		case action == 2:
 			e.SetDeadline(object.NoDeadline)
 		case hash:
-			kind.SetField(e, []byte("f"), []byte("v"))
+			for _, field := range []string{"f", "g", "h"} { // enough to go into rows
+				kind.SetField(e, []byte(field), []byte("v"))
+			}
 			if action == 3 {
 				kind.SetFieldDeadline(e, []byte("f"), at)
 			}

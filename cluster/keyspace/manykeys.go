@@ -101,6 +101,8 @@ type KeyCount struct {
 	Keys int64
 	// Expiring is how many of them have a deadline. Nodes of the first versions count none.
 	Expiring int64
+	// ExpiringFields is how many have a field with a deadline. Nodes of earlier releases count none.
+	ExpiringFields int64
 }
 
 // Count counts the keys of a database. Slot is that of OneSlot. The choice is completed by the node's own.
@@ -114,10 +116,10 @@ func (k *Keyspace) Count(ctx context.Context, db uint8, scope Scope, slot object
 		return sum, err
 	}
 	for _, a := range answers {
-		keys, size := binary.Uvarint(a)
-		expiring, _ := binary.Uvarint(a[max(0, size):])
-		sum.Keys += int64(keys)
-		sum.Expiring += int64(expiring)
+		for _, total := range []*int64{&sum.Keys, &sum.Expiring, &sum.ExpiringFields} {
+			n, size := binary.Uvarint(a)
+			*total, a = *total+int64(n), a[max(0, size):]
+		}
 	}
 	return sum, nil
 }
@@ -132,7 +134,8 @@ func (k *Keyspace) serveCount(hints bool, payload []byte) ([]byte, error) {
 		return binary.AppendUvarint(nil, uint64(count)), err
 	}
 	out := binary.AppendUvarint(nil, uint64(max(0, k.store.Count(set, rest[0]))))
-	return binary.AppendUvarint(out, uint64(k.store.Expiring(set, rest[0]))), nil
+	out = binary.AppendUvarint(out, uint64(k.store.Expiring(set, rest[0])))
+	return binary.AppendUvarint(out, uint64(k.store.ExpiringFields(set, rest[0]))), nil
 }
 
 // RandomKey is some key of a database; false when there is none.

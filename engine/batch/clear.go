@@ -30,6 +30,9 @@ func (b *Batch) Clear() error {
 	if err := b.base.Disk.Apply(out); err != nil {
 		return err
 	}
+	for slot := first; slot < end; slot++ {
+		b.base.Changes.Add(uint64(max(0, b.Summaries.Keys(object.Slot(slot)))))
+	}
 	b.Summaries.Reset()
 	b.Reading.Clear()
 	b.Offers.Clear(b.base.Sequence.Add(1)) // a reader that read before this must not offer what it read

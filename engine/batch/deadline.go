@@ -52,6 +52,7 @@ func (b *Batch) staysDue(k *Key, at, after int64) bool {
 // alike says that the row of the key's own deadline has not changed.
 func (b *Batch) stageFieldDue(out *disk.Batch, k *Key, alike bool) error {
 	next := kind.NextDue(k.Object.OrNone())
+	b.base.Expiring.NoteFields(k.Key.DB, k.place.Slot(), k.hadFieldDeadlines, next != object.NoDeadline)
 	if next == object.NoDeadline || alike && k.Before != nil && k.Before.Outline == nil && kind.NextDue(k.Before) == next {
 		return nil
 	}

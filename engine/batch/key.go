@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/cache"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
@@ -33,6 +34,9 @@ type Key struct {
 	found   bool             // Before and Object are known
 	changed bool
 	loaded  bool // read from the store, not the cache
+
+	writes            int  // how often Put was called
+	hadFieldDeadlines bool // of Before, whose rows are not known any more once the key is changed
 }
 
 // Whole is the encoding of the object, made once.
@@ -137,7 +141,11 @@ func (b *Batch) Put(key object.Key, o *object.Object, room *object.OutlineRoom, 
 	if k.changed && k.by != by {
 		by = 0
 	}
+	if !k.changed {
+		k.hadFieldDeadlines = kind.NextDue(k.Before) != object.NoDeadline
+	}
 	k.by = by
+	k.writes++
 	k.Object, k.changed = b.Keep(k, o, room), true
 	return k
 }

@@ -10,6 +10,7 @@ import (
 
 // account takes note of a batch that was committed.
 func (b *Batch) account() {
+	b.countChanges()
 	if b.base.Watched.Any() {
 		b.woken = b.base.Watched.AppendWatched(b.woken, b.changedKeys)
 	}
@@ -40,7 +41,7 @@ func (b *Batch) changedKeys(yield func(object.Key) bool) {
 // noteObserved remembers what the batch has changed, until it is forgotten. That a store lets go of what it knew of a removed key is no change.
 func (b *Batch) noteObserved() {
 	for _, k := range b.order {
-		if k.changed && !(nothing(k.Before) && nothing(k.Object)) {
+		if k.changedForClients() {
 			b.observed = append(b.observed, watch.Change{Key: k.Key, Digest: k.digest, By: k.by})
 		}
 	}
@@ -49,6 +50,22 @@ func (b *Batch) noteObserved() {
 			b.observed = append(b.observed, watch.Change{Key: h.state.Key})
 		}
 	}
+}
+
+// changedForClients reports whether the batch has changed what a command can read of the key.
+func (k *Key) changedForClients() bool {
+	return k.changed && !(nothing(k.Before) && nothing(k.Object)) && !object.SameContent(k.Before, k.Object)
+}
+
+// countChanges adds the batch's writes to Base.Changes.
+func (b *Batch) countChanges() {
+	n := 0
+	for _, k := range b.order {
+		if k.changedForClients() {
+			n += k.writes
+		}
+	}
+	b.base.Changes.Add(uint64(n))
 }
 
 func nothing(o *object.Object) bool { return o.OrNone() == nil || o.Tombstone() }

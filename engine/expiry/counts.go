@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/disk"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
 )
@@ -18,8 +19,9 @@ import (
 // Counts counts the keys that have a deadline, by database and slot. The appliers change the counts with each write, and
 // the store keeps them when it is closed. After a run that did not keep them, the keys are counted by the rows of deadlines.
 type Counts struct {
-	counts [256]atomic.Pointer[[object.Slots]atomic.Int32] // by database; nil where no key has had a deadline
-	whole  atomic.Bool                                     // all keys are counted
+	keys   table       // those with a deadline of their own
+	fields table       // hashes that have a field with a deadline
+	whole  atomic.Bool // all keys are counted
 
 	mu     sync.Mutex // guards clears, and counts against walks that count keys of before a clear
 	clears int
@@ -37,20 +39,12 @@ func Deadline(o *object.Object) int64 {
 func (c *Counts) Note(db uint8, slot object.Slot, before, after *object.Object) {
 	was := Deadline(before) != object.NoDeadline && !before.Tombstone()
 	is := Deadline(after) != object.NoDeadline && !after.Tombstone()
-	switch {
-	case is && !was:
-		c.add(db, slot, 1)
-	case was && !is:
-		c.add(db, slot, -1)
-	}
+	c.keys.note(db, slot, was, is)
 }
 
-func (c *Counts) add(db uint8, slot object.Slot, n int32) {
-	of := &c.counts[db]
-	if of.Load() == nil {
-		of.CompareAndSwap(nil, new([object.Slots]atomic.Int32))
-	}
-	of.Load()[slot].Add(n)
+// NoteFields takes note of whether a key had a field with a deadline before a write, and has one after it.
+func (c *Counts) NoteFields(db uint8, slot object.Slot, had, has bool) {
+	c.fields.note(db, slot, had, has)
 }
 
 // Clear forgets all keys. No applier may be at work.
@@ -58,69 +52,54 @@ func (c *Counts) Clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.clears++
-	for db := range c.counts {
-		c.counts[db].Store(nil)
-	}
+	c.keys.clear()
+	c.fields.clear()
 }
 
 // Of is the number of keys of a database, in the slots of the set, that have a deadline. Keys that have expired and are not
 // yet removed count.
-func (c *Counts) Of(slots *object.SlotSet, db uint8) (n int64) {
-	if of := c.counts[db].Load(); of != nil {
-		for slot := range slots.All() {
-			n += int64(of[slot].Load())
-		}
-	}
-	return max(0, n)
-}
+func (c *Counts) Of(slots *object.SlotSet, db uint8) int64 { return c.keys.sum(slots, db) }
 
-// metaCounts names the counts of the last run that was closed: its epoch, then slot, database and count of each.
-const metaCounts = "expiring"
+// WithFields is Of for the hashes that have a field with a deadline.
+func (c *Counts) WithFields(slots *object.SlotSet, db uint8) int64 { return c.fields.sum(slots, db) }
+
+// These name the counts of the last run that was closed: its epoch, then a table.
+const (
+	metaCounts      = "expiring"
+	metaFieldCounts = "expiring-fields"
+)
 
 // Save keeps the counts, for the next run of the store. The appliers have ended.
 func (c *Counts) Save(d *disk.Disk) error {
 	if d.InMemory() || !c.whole.Load() {
 		return nil
 	}
-	stored := binary.AppendUvarint(nil, d.Epoch())
-	for db := range c.counts {
-		of := c.counts[db].Load()
-		for slot := 0; of != nil && slot < object.Slots; slot++ {
-			if n := of[slot].Load(); n > 0 {
-				stored = append(binary.BigEndian.AppendUint16(stored, uint16(slot)), byte(db))
-				stored = binary.AppendUvarint(stored, uint64(n))
-			}
-		}
-	}
 	b := d.NewBatch()
 	defer b.Close()
-	if err := b.Set(row.MetaKey(metaCounts), stored); err != nil {
-		return err
+	for name, t := range map[string]*table{metaCounts: &c.keys, metaFieldCounts: &c.fields} {
+		if err := b.Set(row.MetaKey(name), t.append(binary.AppendUvarint(nil, d.Epoch()))); err != nil {
+			return err
+		}
 	}
 	return d.ApplyLazily(b)
 }
 
 // Load takes the counts that the run before has kept, or counts by the rows of deadlines. Of many rows most are left, for rest, which is nil when there are none.
 func (c *Counts) Load(d *disk.Disk) (rest *Walk, err error) {
-	stored, err := d.Get(row.MetaKey(metaCounts))
-	if err != nil {
+	var tables [2][]byte
+	for i, name := range [...]string{metaCounts, metaFieldCounts} {
+		stored, err := d.Get(row.MetaKey(name))
+		if err != nil {
+			return nil, err
+		}
+		epoch, n := binary.Uvarint(stored)
+		if n <= 0 || epoch+1 != d.Epoch() {
+			return c.begin(d, countedAtOnce)
+		}
+		tables[i] = stored[n:]
+	}
+	if err := errors.Join(c.keys.load(tables[0]), c.fields.load(tables[1])); err != nil {
 		return nil, err
-	}
-	epoch, n := binary.Uvarint(stored)
-	if n <= 0 || epoch+1 != d.Epoch() {
-		return c.begin(d, countedAtOnce)
-	}
-	for stored = stored[n:]; len(stored) > 0; {
-		if len(stored) < 4 {
-			return nil, fmt.Errorf("%w: counts of deadlines", row.ErrCorrupt)
-		}
-		slot, db := object.Slot(binary.BigEndian.Uint16(stored)), stored[2]
-		count, n := binary.Uvarint(stored[3:])
-		if n <= 0 || slot >= object.Slots {
-			return nil, fmt.Errorf("%w: counts of deadlines", row.ErrCorrupt)
-		}
-		c.add(db, slot, int32(count))
-		stored = stored[3+n:]
 	}
 	c.whole.Store(true)
 	return nil, nil
@@ -190,7 +169,7 @@ func (w *Walk) some(limit int) error {
 	return errors.Join(err, iter.Error(), iter.Close())
 }
 
-// look counts the key of a row, if it is that of the key's own deadline and not of a field's.
+// look counts the key of a row, if the row is that of the key's own deadline or of the first of its fields'.
 func (w *Walk) look(stored []byte) error {
 	if len(stored) < row.DuePrefix {
 		return fmt.Errorf("%w: deadline %x", row.ErrCorrupt, stored)
@@ -203,18 +182,35 @@ func (w *Walk) look(stored []byte) error {
 	if err != nil {
 		return err
 	}
-	if o.Tombstone() || cmp.Or(row.DueIn(value), o.Deadline()) != row.DeadlineIn(stored) {
-		return nil
-	}
 	slot, _, key, err := row.SplitKey(stored[row.DuePrefix:])
 	if err != nil {
 		return err
 	}
-	c := w.counts
+	firstField, err := w.nextDue(o, slot)
+	if err != nil {
+		return err
+	}
+	c, at := w.counts, row.DeadlineIn(stored)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.clears == 0 { // else the key of the moment is gone
-		c.add(key.DB, slot, 1)
+		c.keys.note(key.DB, slot, false, !o.Tombstone() && cmp.Or(row.DueIn(value), o.Deadline()) == at)
+		c.fields.note(key.DB, slot, false, firstField == at)
 	}
 	return nil
+}
+
+// nextDue is kind.NextDue of an object as of the walk's moment.
+func (w *Walk) nextDue(o *object.Object, slot object.Slot) (at int64, err error) {
+	if o.Outline == nil || !o.HasAttributes(object.Hash) {
+		return kind.NextDue(o), nil
+	}
+	iter, err := w.from.Iter(nil, nil)
+	if err != nil {
+		return 0, err
+	}
+	generation := row.Generation{Slot: slot, At: o.Outline.Generation}
+	o.Outline.Rows = disk.Frozen{Of: iter, Generation: generation, Fail: func(failed error) { err = failed }}
+	at = kind.NextDue(o)
+	return at, errors.Join(err, iter.Close())
 }

@@ -102,7 +102,7 @@ func TestCountsAreKept(t *testing.T) {
 	}
 	w.set("k", 1000)
 	w.counts.Note(0, 7, nil, &object.Object{}) // no deadline
-	w.counts.add(0, 7, 1)                      // a key without a row tells whether the counts are those that were kept
+	w.counts.keys.add(0, 7, 1)                 // a key without a row tells whether the counts are those that were kept
 	for run, want := range []int64{2, 1} {
 		if run == 0 {
 			if err := w.counts.Save(d); err != nil {

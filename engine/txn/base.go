@@ -32,6 +32,8 @@ type Base struct {
 	sole     atomic.Bool   // no other store has anything of what this one holds
 	removals atomic.Uint64 // counts bodies that have had keys forgotten
 	removed  absences
+
+	noRevisions atomic.Bool // see SetRevisions
 }
 
 // Sole reports whether no other store has anything of what this one holds.

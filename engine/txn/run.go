@@ -84,6 +84,7 @@ func (r *Run) Do(body Body) (err error) {
 	}()
 	body.Run(&r.access)
 	r.access.settle()
+	r.access.settleRedundant()
 	return nil
 }
 

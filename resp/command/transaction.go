@@ -178,8 +178,8 @@ func unwatch(r *Request) {
 	r.OK()
 }
 
-// versionSize is the length of a version: whether the key exists, and the digest of what is known of it. Of a key that the store has forgotten it is
-// forgotten and Access.Absence.
+// versionSize is the length of a version: whether the key exists, and its revision. Of a key that the store has
+// forgotten it is forgotten and Access.Absence.
 const versionSize = 9
 
 const forgotten = 2
@@ -194,7 +194,7 @@ func versionOf(access *engine.Access, key object.Key) []byte {
 		version[0] = 1
 	}
 	if o != nil {
-		binary.BigEndian.PutUint64(version[1:], uint64(o.Context.Digest()))
+		binary.BigEndian.PutUint64(version[1:], uint64(o.Revision().Watched))
 	} else if n := access.Absence(key); n > 0 {
 		version[0] = forgotten
 		binary.BigEndian.PutUint64(version[1:], uint64(n))

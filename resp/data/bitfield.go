@@ -130,6 +130,7 @@ func bitField(c *command.Call) {
 	if !ok {
 		return
 	}
+	changed, untouched := !hasBit(o, last), touches(c, key)
 	e := c.Access.Edit(key)
 	bits, start := window(o, last, last) // the string grows also where no number fits
 	kind.Overwrite(e, int(start>>3), bits)
@@ -138,7 +139,11 @@ func bitField(c *command.Call) {
 		bits, start := s.window(e.Object())
 		if takeBitStep(c, bits, s, s.at-start) {
 			kind.Overwrite(e, int(start>>3), bits)
+			changed = true
 		}
+	}
+	if !changed {
+		e.MarkRedundant(untouched)
 	}
 }
 

@@ -99,9 +99,16 @@ func setBit(c *command.Call) {
 	bits, start := window(o, at, at)
 	before := kind.Bit(bits, at-start)
 	kind.SetBit(bits, at-start, byte(bit))
+	redundant, untouched := before == byte(bit) && hasBit(o, at), touches(c, key)
 	kind.Overwrite(c.Access.Edit(key), int(start>>3), bits)
+	if redundant {
+		markRedundant(c, key, untouched)
+	}
 	c.Reply.Int(int64(before))
 }
+
+// hasBit reports whether a string, which may be nil, is long enough to have a bit.
+func hasBit(o *object.Object, at int64) bool { return o != nil && at>>3 < int64(kind.Length(o)) }
 
 // GETBIT key offset
 func getBit(c *command.Call) {

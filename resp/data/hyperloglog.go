@@ -79,8 +79,12 @@ func pfAdd(c *command.Call) {
 		c.Fail(sketchFault(err))
 		return
 	}
+	before := touches(c, key)
 	if changed || o == nil || len(c.Args) > 2 {
 		kind.Set(c.Access.Edit(key), text, true)
+	}
+	if !changed && o != nil {
+		markRedundant(c, key, before)
 	}
 	truth(c, changed || o == nil)
 }

@@ -15,12 +15,15 @@ func sAdd(c *command.Call) {
 	if _, ok := look(c, key, object.Set); !ok {
 		return
 	}
-	e := begin(c, key)
+	before, e := touches(c, key), begin(c, key)
 	added := int64(0)
 	for _, member := range c.Args[2:] {
 		if kind.AddMember(e, member) {
 			added++
 		}
+	}
+	if added == 0 {
+		e.MarkRedundant(before)
 	}
 	c.Reply.Int(added)
 }
@@ -189,7 +192,10 @@ func sMove(c *command.Call) {
 	if there && from != to {
 		kind.RemoveMember(c.Access.Edit(from), member)
 		End(c, from)
-		kind.AddMember(begin(c, to), member)
+		before := touches(c, to)
+		if !kind.AddMember(begin(c, to), member) {
+			markRedundant(c, to, before)
+		}
 	}
 	truth(c, there)
 }

@@ -105,6 +105,7 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 		return
 	}
 	added, changed, shown, done := int64(0), int64(0), 0.0, false
+	untouched := touches(c, key)
 	for _, m := range list {
 		member, score := m.member, m.score
 		before, there := scoreBefore(c, key, o, member)
@@ -131,6 +132,9 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 		case before != after:
 			changed++
 		}
+	}
+	if added+changed == 0 {
+		markRedundant(c, key, untouched)
 	}
 	switch {
 	case rules.incr && done:

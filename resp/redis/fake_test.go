@@ -277,7 +277,10 @@ func (c *fakeCluster) Count(
 	_ context.Context, db uint8, scope keyspace.Scope, slot object.Slot, _ quorum.Choice,
 ) (keyspace.KeyCount, error) {
 	slots := c.slots(scope, slot)
-	return keyspace.KeyCount{Keys: c.store.Count(slots, db), Expiring: c.store.Expiring(slots, db)}, nil
+	return keyspace.KeyCount{
+		Keys: c.store.Count(slots, db), Expiring: c.store.Expiring(slots, db),
+		ExpiringFields: c.store.ExpiringFields(slots, db),
+	}, nil
 }
 
 func (c *fakeCluster) RandomKey(context.Context, uint8, quorum.Choice) (string, bool, error) {

@@ -13,10 +13,10 @@ func Table() *command.Table { return command.NewTable(families()) }
 
 // families are the rows of the table, a family of commands at a time.
 func families() []command.Spec {
-	return data.WithEvents(slices.Concat(
+	return data.WithWatchRules(data.WithEvents(slices.Concat(
 		command.ConnectionSpecs(), command.TransactionSpecs(), command.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
 		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(), data.ZsetSpecs(), data.GeoSpecs(),
 		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), command.PubsubSpecs(), []command.Spec{command.MonitorSpec()}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
 		data.Redis8StreamSpecs(),
-	))
+	)))
 }

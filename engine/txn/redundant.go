@@ -1,0 +1,25 @@
+package txn
+
+import "slices"
+
+// SetRevisions says whether edits keep the revision of an object: see object.Revision. They must not while a node of
+// an earlier release may compare a revision with the digest of a context.
+func (b *Base) SetRevisions(on bool) { b.noRevisions.Store(!on) }
+
+// settleRedundant ends the edits that have changed nothing for clients. They exist to win over concurrent removals on
+// other replicas, so a store without other replicas drops them.
+func (access *Access) settleRedundant() {
+	out := &access.out
+	if len(out.Edits) == 0 {
+		return
+	}
+	if access.base.Sole() && !access.terms.StandsIn {
+		out.Edits = slices.DeleteFunc(out.Edits, func(e Edited) bool { return e.Edit.Redundant() })
+	}
+	if access.base.noRevisions.Load() {
+		return
+	}
+	for i := range out.Edits {
+		out.Edits[i].Edit.KeepRevision()
+	}
+}

@@ -1,0 +1,62 @@
+package redis
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// A write that changes nothing neither aborts WATCH nor is reported as a change. With other replicas it still wins over
+// a concurrent removal.
+func TestRedundantWrites(t *testing.T) {
+	for _, c := range []struct{ fill, same, other string }{
+		{"sadd k a b c", "sadd k a", "sadd k a d"},
+		{"zadd k 1 a 2 b 3 c", "zadd k 1 a", "zadd k 2 a"},
+		{"zadd k 1 a", "zincrby k 0 a", "zincrby k 1 a"},
+		{"geoadd k 1 1 a", "geoadd k 1 1 a", "geoadd k 1 2 a"},
+		{"pfadd k a", "pfadd k a", "pfadd k b"},
+		{"setbit k 100000 1", "setbit k 7 0", "setbit k 200000 0"},
+		{"bitfield k set u8 0 5", "bitfield k set u8 0 5", "bitfield k set u8 0 6"},
+	} {
+		overStores(t, func(t *testing.T, n *node) {
+			store, s := n.cluster.store, n.session()
+			var observed atomic.Int64
+			store.SetObserver(func(changed []engine.Observed, _ bool) { observed.Add(int64(len(changed))) })
+			store.Observe(true)
+			check := func(want string, lines ...string) {
+				t.Helper()
+				n.run(s, "watch k")
+				changes := store.Stats().Changes
+				observed.Store(0)
+				n.run(n.session(), lines...)
+				n.run(s, "multi")
+				got := fmt.Sprint(n.run(s, "exec") == "*0\r\n", observed.Load() > 0, store.Stats().Changes > changes)
+				if got != want {
+					t.Errorf("%q: EXEC runs, observed, counted: %s, want %s", lines, got, want)
+				}
+			}
+			for _, sole := range []bool{true, false} {
+				store.SetSole(sole)
+				n.run(s, "del k", c.fill)
+				check("true false false", c.same, c.same)
+				check("true false false", "multi", c.same, c.same, "set elsewhere 1 xx", "exec")
+				check("false true true", c.same, c.other, c.other)
+			}
+			n.run(s, "del k", c.fill)
+			removal := object.NewEdit(&object.Object{Context: n.object(t, "k").Context}, foreignDot(n.object(t, "k")))
+			removal.Clear()
+			n.run(s, c.same)
+			if object.Join(removal.Result(), n.object(t, "k")).Tombstone() {
+				t.Errorf("%s loses to a concurrent DEL", c.same)
+			}
+		})
+	}
+}
+
+func foreignDot(o *object.Object) causal.Dot {
+	return causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: o.Context.Newest() + 1}
+}
