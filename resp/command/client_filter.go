@@ -8,7 +8,8 @@ import (
 )
 
 // clientFilterUsage is the syntax of the filters that CLIENT LIST and CLIENT KILL share.
-const clientFilterUsage = "ID <id> ...|TYPE <type>|USER <user>|ADDR <ip:port>|LADDR <ip:port>|SKIPME (YES|NO)|" +
+const clientFilterUsage = "ID <id> ...|TYPE (NORMAL|MASTER|PRIMARY|REPLICA|SLAVE|PUBSUB)|" +
+	"USER <user>|ADDR <ip:port>|LADDR <ip:port>|SKIPME (YES|NO)|" +
 	"MAXAGE <seconds>|NAME <name>|IDLE <seconds>|FLAGS <flags>|LIB-NAME <name>|LIB-VER <version>|DB <db>|" +
 	"CAPA <capa>|IP <ip>|NOT-ID <id> ...|NOT-TYPE <type>|NOT-USER <user>|NOT-ADDR <ip:port>|NOT-LADDR <ip:port>|" +
 	"NOT-NAME <name>|NOT-FLAGS <flags>|NOT-LIB-NAME <name>|NOT-LIB-VER <version>|NOT-DB <db>|NOT-CAPA <capa>|" +

@@ -1,6 +1,8 @@
 package data
 
 import (
+	"strings"
+
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
@@ -28,7 +30,7 @@ func BitmapSpecs() []command.Spec {
 			Complexity: "O(1) for each operation", Summary: "Reads integers of any width at any bit of a string.",
 		},
 		{
-			Name: "bitop", Usage: "(AND|OR|XOR|NOT) <destkey> <key> ...",
+			Name: "bitop", Usage: "(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE) <destkey> <key> ...",
 			Arity: -4, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 2, LastKey: -1, Step: 1, Since: "2.6.0", Complexity: "O(N)",
 			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess}, Mode: changes, Run: bitOp,
 			Summary: "Combines strings bit by bit and stores the result.",
@@ -255,21 +257,24 @@ func findBit(c *command.Call, o *object.Object, bit byte, part bitRange, ended b
 	}
 }
 
+var bitOperations = map[string]kind.BitOperation{
+	"AND": kind.BitAnd, "OR": kind.BitOr, "XOR": kind.BitXor, "NOT": kind.BitNot,
+	"DIFF": kind.BitDiff, "DIFF1": kind.BitDiff1, "ANDOR": kind.BitAndOr, "ONE": kind.BitOne,
+}
+
 // bitOperation reads the name of an operation and checks how many strings it is for. Empty when all is well.
 func bitOperation(args [][]byte) (how kind.BitOperation, fault string) {
-	switch name := args[1]; {
-	case command.EqualFold(name, "and"):
-		return kind.BitAnd, ""
-	case command.EqualFold(name, "or"):
-		return kind.BitOr, ""
-	case command.EqualFold(name, "xor"):
-		return kind.BitXor, ""
-	case !command.EqualFold(name, "not"):
+	name, sources := strings.ToUpper(command.Quoted(args[1])), len(args)-3
+	how, known := bitOperations[name]
+	switch {
+	case !known:
 		return 0, command.ErrSyntax
-	case len(args) != 4:
+	case how == kind.BitNot && sources != 1:
 		return 0, "ERR BITOP NOT must be called with a single source key."
+	case (how == kind.BitDiff || how == kind.BitDiff1 || how == kind.BitAndOr) && sources < 2:
+		return 0, "ERR BITOP " + name + " must be called with at least two source keys."
 	default:
-		return kind.BitNot, ""
+		return how, ""
 	}
 }
 

@@ -33,6 +33,7 @@ func TestRecentCommandsBehaveLikeTheirServers(t *testing.T) {
 		{"counters", redistest.Redis8, (*generator).incrExWords, nil},
 		{"hashes", redistest.Redis8, (*generator).fieldExWords, nil},
 		{"hashes", redistest.Valkey, (*generator).valkeyHashWords, nil},
+		{"bitmaps", redistest.Redis8, (*generator).bitOpWords, nil},
 		{"sorted sets", redistest.Redis8, (*generator).aggregateWords, nil},
 		{"scans", redistest.Valkey, (*generator).noScoresWords, stateless(inAnyOrder)},
 		{"polygons", redistest.Valkey, (*generator).polygonWords, nil},
@@ -263,6 +264,21 @@ func (g *generator) valkeyHashWords() []string {
 		return append([]string{"hgetdel", k}, g.fieldList(false)...)
 	default:
 		return g.fieldProbeWords(k)
+	}
+}
+
+func (g *generator) bitOpWords() []string {
+	switch g.rng.IntN(6) {
+	case 0, 1:
+		return []string{"set", g.stringKey(), g.value()}
+	case 2, 3:
+		words := []string{"bitop", g.pick("diff", "DIFF1", "andor", "one", "not", "xor", "and", "or", "diff2")}
+		for range 2 + g.rng.IntN(4) {
+			words = append(words, g.stringKey())
+		}
+		return words
+	default:
+		return g.probeWords(g.stringKey())
 	}
 }
 

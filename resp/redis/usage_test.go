@@ -41,7 +41,7 @@ func TestArgumentsAreThoseOfRedis(t *testing.T) {
 		{redistest.Redis7, `append blmove blmpop blpop copy decrby expire geoadd getex hincrby hrandfield hset lcs
 			linsert lmpop lpos mset restore scan setrange sintercard sort spop xpending xread zadd zmpop zrange
 			zrangestore`},
-		{redistest.Redis8, `digest hgetdel hgetex increx msetex xackdel xadd xcfgset xdelex xidmprecord
+		{redistest.Redis8, `bitop digest hgetdel hgetex increx msetex xackdel xadd xcfgset xdelex xidmprecord
 			xnack xreadgroup xtrim zunion zunionstore`},
 		{redistest.Valkey, `delifeq hsetex zscan`},
 	} {
