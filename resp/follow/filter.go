@@ -102,8 +102,8 @@ type announcement struct {
 }
 
 // hello takes a message: host, port, id and epoch of a Sentinel, then name, host, port and epoch of its master. It
-// returns the master's address when a failover has changed it.
-func (s sentinels) hello(message string) (moved string) {
+// returns the master's address when a failover has changed it. The first message tells of one by naming a replica.
+func (s sentinels) hello(message string, replicas []string) (moved string) {
 	parts := strings.Split(message, ",")
 	if len(parts) != 8 {
 		return ""
@@ -115,7 +115,7 @@ func (s sentinels) hello(message string) (moved string) {
 	}
 	address := net.JoinHostPort(parts[5], parts[6])
 	s[parts[4]] = announcement{address, epoch}
-	if !known || address == before.address {
+	if address == before.address || !known && !slices.Contains(replicas, address) {
 		return ""
 	}
 	return address

@@ -79,7 +79,7 @@ func FuzzTopology(f *testing.F) {
 			}
 		}
 		_, _ = serverOf(text, "127.0.0.1:7001")
-		if moved := (sentinels{}).hello(text); moved != "" {
+		if moved := (sentinels{}).hello(text, nil); moved != "" {
 			t.Errorf("the first message moves the master to %s", moved)
 		}
 	})

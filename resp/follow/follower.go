@@ -45,9 +45,14 @@ type follower struct {
 	here    bool         // this node has applied the stream up to its Offset and no further; that is in database last
 	last    int
 	units   int64 // of earlier appliers
+	// seenPeers are the latest peers, also those that have left the master since.
+	seenPeers []string
 }
 
-const lanes = 16
+const (
+	lanes         = 16
+	mostSeenPeers = 64
+)
 
 func newFollower(s *Service, t *Target, p Progress) *follower {
 	p.Node, p.Beat = s.o.Cluster.ID(), time.Now().UnixMilli()
@@ -108,6 +113,11 @@ func (f *follower) relocate(from, to string, peers []string) {
 	f.change(func(p *Progress) {
 		if p.Address != from {
 			return
+		}
+		for _, peer := range p.Peers {
+			if !slices.Contains(f.seenPeers, peer) {
+				f.seenPeers = append(f.seenPeers[max(0, len(f.seenPeers)-mostSeenPeers):], peer)
+			}
 		}
 		p.Address, p.Peers = to, peers
 		if to != from {
@@ -228,6 +238,9 @@ func (f *follower) handshake(ctx context.Context, m *master, address string) (an
 	if err != nil {
 		return answer, err
 	}
+	if f.superseded(ctx, source) {
+		return answer, errSuperseded
+	}
 	if err := f.check(ctx, m, infoFields(info)); err != nil {
 		return answer, err
 	}
@@ -250,6 +263,27 @@ func (f *follower) handshake(ctx context.Context, m *master, address string) (an
 		p.Offset, f.last = from.offset, from.database
 	})
 	return answer, nil
+}
+
+var errSuperseded = errors.New("another server has taken the master's place")
+
+// superseded reports whether a server that cannot continue the stream has a successor, which spares a snapshot.
+func (f *follower) superseded(ctx context.Context, source server) bool {
+	p := f.progress()
+	switch {
+	case p.ReplID == "" || source.continues(p.ReplID) && (source.master || f.target().Replica):
+		return false
+	case f.slots != nil:
+		return !source.master // the supervisor finds the master of the slots
+	}
+	ask := f.s.newSurvey(f.target(), surveyTimeout)
+	defer ask.close()
+	next, err := ask.successor(ctx, p)
+	if err != nil || next.address == source.address {
+		return false
+	}
+	f.relocate(source.address, next.address, next.peers)
+	return true
 }
 
 // position is a place in a stream. Without a replID it asks for a snapshot.

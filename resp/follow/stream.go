@@ -109,7 +109,9 @@ func (s stream) publish(messages [][][]byte) error {
 			}
 			continue
 		}
-		if to := s.sentinels.hello(string(args[2])); to != "" && !s.target().Replica {
+		var replicas []string
+		s.change(func(*Progress) { replicas = slices.Concat(s.seenPeers, s.at.Peers) })
+		if to := s.sentinels.hello(string(args[2]), replicas); to != "" && !s.target().Replica {
 			p := s.progress()
 			s.relocate(p.Address, to, append(slices.Clone(p.Peers), p.Address))
 		}
