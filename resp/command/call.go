@@ -48,10 +48,12 @@ func (c *Call) Lookup(key object.Key) *object.Object {
 func (c *Call) LookupRaw(key object.Key) (o, raw *object.Object) {
 	raw = c.Access.Raw(key)
 	o = c.Access.Shown(raw)
-	if o == nil {
+	switch {
+	case c.Command.Silent: // no client has asked for the key
+	case o == nil:
 		c.Handler.Stats.Misses.Add(1)
 		c.noteMiss(key)
-	} else {
+	default:
 		c.Handler.Stats.Hits.Add(1)
 	}
 	return o, raw
