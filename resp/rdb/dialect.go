@@ -1,6 +1,9 @@
 package rdb
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // Dialect is the newest RDB version that a server reads. Redis and Valkey share the versions up to 11. After that they
 // give different meanings to the same type numbers, and neither reads the other's.
@@ -48,6 +51,18 @@ func (d Dialect) Encode(v *Value) []byte {
 	default:
 		return Encode(&Value{Kind: Hash, Elements: v.Elements})
 	}
+}
+
+// Convert makes a payload that Encode has written one for a server of the dialect.
+func (d Dialect) Convert(payload []byte) ([]byte, error) {
+	if len(payload) >= footer && binary.LittleEndian.Uint16(payload[len(payload)-footer:]) <= versionStream {
+		return payload, nil
+	}
+	v, err := Decode(payload, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	return d.Encode(v), nil
 }
 
 // streamForms are the type and the RDB version of each stream encoding that is written.

@@ -3,7 +3,6 @@ package rdb
 import (
 	"bufio"
 	"encoding/binary"
-	"fmt"
 	"hash/crc64"
 	"io"
 	"strconv"
@@ -29,15 +28,23 @@ type File struct {
 }
 
 // NewFile begins a file.
-func NewFile(w io.Writer, now time.Time) *File { return newFile(w, now, versionPlain) }
+func NewFile(w io.Writer, now time.Time) *File { return newFile(w, now, "REDIS0009") }
 
 // NewSnapshot begins a file for a replica. It names the version of Redis 7: an older redis-server refuses it and goes on, where an encoding that
 // it does not know would end it.
-func NewSnapshot(w io.Writer, now time.Time) *File { return newFile(w, now, versionStream) }
+func NewSnapshot(w io.Writer, now time.Time) *File { return newFile(w, now, "REDIS0010") }
 
-func newFile(w io.Writer, now time.Time, version int) *File {
+// NewSnapshot begins a file for a replica of the dialect. Valkey reads its own types only behind its own magic.
+func (d Dialect) NewSnapshot(w io.Writer, now time.Time) *File {
+	if d == Valkey9 {
+		return newFile(w, now, "VALKEY080")
+	}
+	return NewSnapshot(w, now)
+}
+
+func newFile(w io.Writer, now time.Time, head string) *File {
 	f := &File{w: bufio.NewWriterSize(w, 1<<16), database: -1}
-	f.write(fmt.Appendf(nil, "REDIS%04d", version))
+	f.write([]byte(head))
 	f.buf = appendString(append(f.buf[:0], opAux), []byte("ctime"))
 	f.write(appendString(f.buf, strconv.AppendInt(nil, now.Unix(), 10)))
 	return f

@@ -1,0 +1,164 @@
+package rdb
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/kindredkv/kindred/engine/redistest"
+)
+
+// peer is a running Redis or Valkey.
+type peer struct {
+	t    *testing.T
+	conn redis.Conn
+	dir  string
+}
+
+func startPeer(t *testing.T, server redistest.Server, flags ...string) *peer {
+	socket := server.Start(t, flags...)
+	conn, err := redis.Dial("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return &peer{t, conn, filepath.Dir(socket)}
+}
+
+func (p *peer) do(line string, more ...any) any {
+	p.t.Helper()
+	words := strings.Fields(line)
+	reply, err := p.conn.Do(words[0], redis.Args{}.AddFlat(words[1:]).Add(more...)...)
+	if err != nil {
+		p.t.Fatalf("%s: %v", line, err)
+	}
+	return reply
+}
+
+// saved has the server write its RDB file, and reads that.
+func (p *peer) saved() (*Reader, map[string]*Value) {
+	p.t.Helper()
+	p.do("SAVE")
+	file, err := os.ReadFile(filepath.Join(p.dir, "dump.rdb"))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	r := NewReader(bytes.NewReader(file))
+	records, values, err := read(r)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	byKey := map[string]*Value{}
+	for i, record := range records {
+		byKey[string(record.Key)] = values[i]
+	}
+	return r, byKey
+}
+
+func TestReadRedis8Streams(t *testing.T) {
+	p := startPeer(t, redistest.Redis8)
+	for _, line := range []string{
+		"XADD s 1-1 a b", "XADD s 2-1 a b", "XADD s 3-1 a b", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >",
+		"XNACK s g FAIL IDS 1 3-1", "XNACK s g SILENT IDS 1 1-1",
+		"XADD p 99999999999999-0 a b", "XCFGSET p IDMP-DURATION 900 IDMP-MAXSIZE 7",
+		"XADD p IDMP alice first * a b", "XADD p IDMP alice first * a b", "XADD p IDMP alice second * a b",
+	} {
+		p.do(line)
+	}
+	_, values := p.saved()
+	g := values["s"].Stream.Groups[0]
+	owners := []int{g.Pending[0].Consumer, g.Pending[1].Consumer, g.Pending[2].Consumer}
+	if !slices.Equal(g.Nacked, []ID{{3, 1}, {1, 1}}) || !slices.Equal(owners, []int{NoConsumer, 0, NoConsumer}) {
+		t.Errorf("group: %+v", g)
+	}
+	want := &Idempotence{Duration: 900, MaxSize: 7, Added: 2, Duplicates: 1, Producers: []Producer{{
+		[]byte("alice"), []Message{{[]byte("first"), ID{99999999999999, 1}}, {[]byte("second"), ID{99999999999999, 2}}},
+	}}}
+	if got := values["p"].Stream.Idempotence; !reflect.DeepEqual(got, want) {
+		t.Errorf("producers: %+v", got)
+	}
+	for key, v := range values {
+		p.do("RESTORE copy 0", Encode(v), "REPLACE")
+		if got, err := Decode(p.do("DUMP copy").([]byte), 1<<20); err != nil || !reflect.DeepEqual(got, v) {
+			t.Errorf("%s came back as %+v, %v", key, got, err)
+		}
+	}
+}
+
+func TestUnsupportedTypesAreNamed(t *testing.T) {
+	p := startPeer(t, redistest.Redis8)
+	for _, line := range []string{
+		"ARSET sparse 100000 x 5 1.5 a-string-that-is-not-short", "ARINSERT cursor a b", "VADD vectors VALUES 2 1 1 e",
+		"SET plain v",
+	} {
+		p.do(line)
+	}
+	r, values := p.saved()
+	if len(values) != 1 || values["plain"] == nil || len(r.SkippedKeys) != 3 {
+		t.Fatalf("read %v, skipped %v", values, r.SkippedKeys)
+	}
+	for _, k := range r.SkippedKeys {
+		var refused *TypeError
+		_, err := Decode(p.do("DUMP", k.Key).([]byte), 1<<20)
+		if want := p.do("TYPE", k.Key); k.Type != want || !errors.As(err, &refused) || refused.Type != want {
+			t.Errorf("%v, and its payload: %v; want %s", k, err, want)
+		}
+	}
+}
+
+func TestKeyMetadataInPayload(t *testing.T) {
+	v, err := Decode(sealed("\xf3\x01kmet\x02\x05\x00\x00\x01v", 13), 100)
+	if err != nil || string(v.Elements[0]) != "v" {
+		t.Errorf("%v, %v", v, err)
+	}
+}
+
+func TestExpiryAtZeroHasPassed(t *testing.T) {
+	file := closed("REDIS0011\xfc\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01k\x01v")
+	all, _, err := read(NewReader(bytes.NewReader(file)))
+	if err != nil || all[0].Expires != 1 {
+		t.Errorf("%v, %v", all, err)
+	}
+}
+
+// Each server restores what its dialect writes, and its own file then reads as the same value.
+func TestDialects(t *testing.T) {
+	const soon, far = 1 << 45, 1 << 60
+	hash := &Value{Kind: Hash, Elements: bytes.Fields([]byte("a 1 b 2 c 3")), Deadlines: []int64{soon, 0, far}}
+	stream := &Value{Kind: StreamKind, Stream: &Stream{
+		Entries: []Entry{{ID{1, 1}, hash.Elements}}, Last: ID{1, 1}, Added: 1, Idempotence: &defaultIdempotence,
+		Groups: []Group{{Name: []byte("g"), Pending: []Pending{{ID{1, 1}, 0, 3, NoConsumer}}, Nacked: []ID{{1, 1}}}},
+	}}
+	for _, c := range []struct {
+		server    redistest.Server
+		dialect   Dialect
+		deadlines []int64
+		nacked    int
+	}{
+		{redistest.Redis7, Redis70, nil, 0},
+		{redistest.Redis8, Redis88, []int64{0, soon, MaxFieldDeadline}, 1},
+		{redistest.Valkey, Valkey9, []int64{0, soon, far}, 0},
+	} {
+		t.Run(fmt.Sprint(c.server), func(t *testing.T) {
+			p := startPeer(t, c.server)
+			p.do("RESTORE h 0", c.dialect.Encode(hash))
+			p.do("RESTORE s 0", c.dialect.Encode(stream))
+			_, values := p.saved()
+			h, g := values["h"], values["s"].Stream.Groups[0]
+			if slices.Sort(h.Deadlines); len(h.Elements) != 6 || !slices.Equal(h.Deadlines, c.deadlines) {
+				t.Errorf("hash: %+v", h)
+			}
+			if len(g.Pending) != 1 || g.Pending[0].Deliveries != 3 || len(g.Nacked) != c.nacked {
+				t.Errorf("group: %+v", g)
+			}
+		})
+	}
+}
