@@ -59,6 +59,7 @@ func (s *Store) clear(may func(*summary.Shard) bool) (cleared bool, err error) {
 		s.disk.Fail(err)
 		return false, err
 	}
+	s.logClear()
 	s.generations.Void()
 	s.cache.Clear()
 	s.present.Clear()

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/engine/batch"
+	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/object"
@@ -39,6 +40,8 @@ type Appliers struct {
 	besides  atomic.Int32
 	returned chan struct{}
 	running  sync.WaitGroup
+
+	changeLog changelog.Log
 }
 
 // New returns so many appliers. base is complete when the first task comes.

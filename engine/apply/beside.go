@@ -198,6 +198,7 @@ func (sh *shard) takeBack(b *detour) {
 			c.Await(sh.batch.Of(c.Key))
 			t.Changes = append(t.Changes, c)
 		}
+		sh.writes.add(done.record)
 		if sh.all.logs.Load() {
 			sh.batch.Log(done.applied...)
 		}

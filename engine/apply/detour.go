@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/engine/backlog"
 	"github.com/kindredkv/kindred/engine/batch"
 	"github.com/kindredkv/kindred/engine/cache"
+	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/object"
@@ -37,6 +38,7 @@ type besideTask struct {
 	err     error
 	changes []txn.Change
 	applied []backlog.Entry
+	record  *changelog.Record
 }
 
 // besideKey is a key as the body found it.
@@ -75,7 +77,7 @@ func (b *detour) begin() {
 func (b *detour) runTask(t *Task, now int64) error {
 	s := b.sh.all
 	b.run.Begin(s.base, (*aside)(b), txn.Terms{Now: now})
-	err := b.run.Do(t.Body)
+	record, err := b.run.DoLogged(t.Body, &s.changeLog)
 	if refused := b.run.Refused(); refused != nil {
 		return refused
 	}
@@ -88,7 +90,7 @@ func (b *detour) runTask(t *Task, now int64) error {
 	if err := s.base.CheckRoom(out, func(key object.Key) *object.Object { o, _ := (*aside)(b).Load(key); return o }); err != nil {
 		return err
 	}
-	done := besideTask{applied: slices.Clone(out.Applied)}
+	done := besideTask{applied: slices.Clone(out.Applied), record: record}
 	for i := range out.Edits {
 		e := &out.Edits[i]
 		o := e.Result(s.base, nil)

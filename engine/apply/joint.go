@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/batch"
+	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/object"
@@ -23,6 +24,7 @@ type joint struct {
 	part    txn.Outcome // what it has done for one of its tasks
 	edits   groups[txn.Edited]
 	merges  groups[txn.Merged]
+	writes  writes        // of the steps
 	batches []*disk.Batch // of the shards that have something to write
 }
 
@@ -74,13 +76,18 @@ func (j *joint) run(patience int) {
 	j.refuse(disk.ErrFailed) // should storage end the goroutine: it may have been committed
 	j.expect()
 	for _, step := range j.steps {
-		if err := j.runBody(step, patience); err != nil {
-			step.refuse(err)
-		} else {
-			step.refuse(j.distribute(step))
+		record, err := j.runBody(step, patience)
+		if err == nil {
+			err = j.distribute(step)
 		}
+		if err == nil {
+			j.writes.add(record)
+		}
+		step.refuse(err)
 	}
-	if err := j.commitAll(); err != nil {
+	err := j.commitAll()
+	j.all.logCommit(&j.writes, err, j.shards...)
+	if err != nil {
 		j.all.base.Disk.Fail(fmt.Errorf("write: %w", err))
 		j.refuse(disk.ErrFailed)
 	}
@@ -108,17 +115,18 @@ func (j *joint) refuse(err error) {
 	}
 }
 
-func (j *joint) runBody(step *Step, patience int) error {
+func (j *joint) runBody(step *Step, patience int) (*changelog.Record, error) {
 	j.body.Begin(j.all.base, (*joined)(step), txn.Terms{
 		Now: j.all.base.Now().UnixMilli(), Several: true, Patience: patience,
 		Forgets: !slices.ContainsFunc(step.Tasks, func(t *Task) bool { return t.StandsFor != nil }),
 	})
-	if err := j.body.Do(step.Body); err != nil {
+	record, err := j.body.DoLogged(step.Body, &j.all.changeLog)
+	if err != nil {
 		j.all.base.Logger.Error("a step failed", "error", err)
-		return err
+		return nil, err
 	}
 	step.long = j.body.Refused() == lookup.ErrAgain
-	return j.body.Refused()
+	return record, j.body.Refused()
 }
 
 // distribute makes what a body has done part of the batches of the shards, or nothing of it. Those of the hints that it has changed are of tasks that stand in.

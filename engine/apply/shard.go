@@ -37,6 +37,7 @@ type shard struct {
 
 	// The rest belongs to the drainer.
 	run      txn.Run
+	writes   writes                // of the batch
 	expected func(object.Key) bool // names a key to the batch; made once
 	besides  []*detour             // tasks that run beside the applier, with those that wait for them
 	leaving  []*detour             // those that begin when the batch is committed
@@ -185,6 +186,7 @@ func (sh *shard) runBatch(tasks []*Task) {
 		sh.joined = sh.joined[:0]
 	}
 	err := sh.commit(tasks)
+	sh.all.logCommit(&sh.writes, err, sh)
 	if err != nil {
 		sh.all.base.Disk.Fail(fmt.Errorf("write: %w", err))
 	}
@@ -261,7 +263,8 @@ func (sh *shard) runTask(t *Task, now int64) {
 		sh.run.Begin(base, (*applied)(sh), txn.Terms{Now: now, In: sh.batch, Forgets: true})
 	}
 	sh.batch.Begin(leaves)
-	t.Err = sh.run.Do(t.Body)
+	record, err := sh.run.DoLogged(t.Body, &sh.all.changeLog)
+	t.Err = err
 	sh.batch.Begin(false)
 	refused, out := sh.run.Refused(), sh.run.Outcome()
 	if leaves && (refused == batch.ErrBeside || t.Err == nil && refused == nil && sh.makesLong(out)) {
@@ -280,6 +283,7 @@ func (sh *shard) runTask(t *Task, now int64) {
 	}
 	sh.run.ForgetRemoved(t.By)
 	sh.take(t, out)
+	sh.writes.add(record)
 }
 
 // take makes what the body of a task has done part of the batch.

@@ -17,6 +17,9 @@ type Delta struct {
 	Patch *Patch
 }
 
+// Base is the object that the edit changes, the empty one for a key without any.
+func (e *Edit) Base() *Object { return e.base }
+
 // Context is the context of the object after the change.
 func (d *Delta) Context() causal.Context { return d.Base.With(d.Dot) }
 

@@ -1,0 +1,32 @@
+package engine
+
+import "github.com/kindredkv/kindred/engine/changelog"
+
+// ChangeLog is the log of the store's commits. It is off until somebody starts it.
+func (s *Store) ChangeLog() *changelog.Log { return s.appliers.ChangeLog() }
+
+// LogMessage adds a command that changes no key to the change log, after all writes that were committed before.
+func (s *Store) LogMessage(command []byte) {
+	s.logNow(changelog.Record{Kind: changelog.Message, Changes: []changelog.Change{{Effect: command}}})
+}
+
+// logClear logs that the store was emptied. Only a sole store has removed keys by that; any other has left its cluster.
+func (s *Store) logClear() {
+	if s.Sole() {
+		s.logNow(changelog.Record{Kind: changelog.Flush})
+	} else {
+		s.ChangeLog().Break()
+	}
+}
+
+func (s *Store) logNow(r changelog.Record) {
+	if !s.ChangeLog().On() {
+		return
+	}
+	var err error
+	if r.Time, err = s.disk.Clock().Now(); err != nil {
+		s.disk.Fail(err)
+		return
+	}
+	s.ChangeLog().Append(r.Encode())
+}

@@ -1,0 +1,125 @@
+package kind
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// These functions tell which parts of a value the touched cells of a delta stand for.
+
+// TouchedElement is a member or field that a change may have added, altered or removed.
+type TouchedElement struct {
+	Name []byte
+	// OnlyDeadline says that it is a field of which only the deadline was touched.
+	OnlyDeadline bool
+}
+
+// TouchedElements are those of a hash, set or sorted set, each once.
+func TouchedElements(d *object.Delta, of object.Kind) (all []TouchedElement) {
+	at := make(map[object.CellName]int, len(d.Touched))
+	for i := range d.Touched {
+		name, start, deadline := d.Touched[i].Name, elementAt, false
+		if name.Owner() != of || strings.HasPrefix(string(name), string(dueMarks)) {
+			continue
+		}
+		if name.Kind() == object.None {
+			start, deadline = attributeAt+placeSize, len(name) >= attributeAt && name[attributeAt-1] == fieldDeadline
+		}
+		if len(name) < start {
+			continue
+		}
+		if n, seen := at[name[start:]]; seen {
+			all[n].OnlyDeadline = all[n].OnlyDeadline && deadline
+			continue
+		}
+		at[name[start:]] = len(all)
+		all = append(all, TouchedElement{[]byte(name[start:]), deadline})
+	}
+	return all
+}
+
+// TouchedItem is a position of a list that a change has touched.
+type TouchedItem struct {
+	Spot    Spot
+	Value   []byte // after the change
+	Removed bool
+}
+
+// TouchedItems are those of a list, from left to right.
+func TouchedItems(d *object.Delta) (all []TouchedItem) {
+	for i := range d.Touched {
+		c := &d.Touched[i]
+		if c.Name.Kind() != object.List {
+			continue
+		}
+		item := TouchedItem{Spot: Spot(c.Name[1:]), Removed: len(c.Versions) == 0}
+		if !item.Removed {
+			item.Value = c.Newest().Payload
+		}
+		all = append(all, item)
+	}
+	return all
+}
+
+// TouchedStream is what a change has touched of a stream, besides its head. IDs ascend within a group.
+type TouchedStream struct {
+	Entries   []StreamID
+	Groups    [][]byte
+	Consumers []TouchedConsumer
+	Pending   []TouchedPending
+}
+
+// TouchedConsumer names a consumer of a group.
+type TouchedConsumer struct{ Group, Name []byte }
+
+// TouchedPending names an entry in the pending list of a group.
+type TouchedPending struct {
+	Group []byte
+	ID    StreamID
+}
+
+// TouchedOfStream sorts the touched cells of a stream by what they stand for.
+func TouchedOfStream(d *object.Delta) (t TouchedStream) {
+	for i := range d.Touched {
+		c := &d.Touched[i]
+		if id, ok := entryID(c); ok {
+			t.Entries = append(t.Entries, id)
+		}
+		if c.Name.Kind() != object.None || c.Name.Owner() != object.Stream || len(c.Name) < attributeAt {
+			continue
+		}
+		what, rest := c.Name[attributeAt-1], []byte(c.Name[attributeAt:])
+		group, within, inGroup := cutGroup(rest)
+		id, isID := idOf(string(within))
+		switch {
+		case what == groupCells:
+			t.Groups = append(t.Groups, rest)
+		case what == consumerCells && inGroup:
+			t.Consumers = append(t.Consumers, TouchedConsumer{group, within})
+		case what == pendingCells && isID:
+			t.Pending = append(t.Pending, TouchedPending{group, id})
+		}
+	}
+	return t
+}
+
+// cutGroup undoes withinGroup.
+func cutGroup(b []byte) (group, rest []byte, ok bool) {
+	n, size := binary.Uvarint(b)
+	if size <= 0 || n > uint64(len(b)-size) {
+		return nil, nil, false
+	}
+	return b[size : size+int(n)], b[size+int(n):], true
+}
+
+// PatchOf is the parts that a change has written over the string that before shows. It reports false if the change is
+// not known in parts.
+func PatchOf(d *object.Delta, before *object.Object) ([]object.PatchPart, bool) {
+	cells := before.Prefixed(stringPrefix)
+	if d.Patch == nil || len(cells) != 1 || len(cells[0].Versions) != 1 || cells[0].Versions[0].Dot != d.Patch.From {
+		return nil, false
+	}
+	return d.Patch.Parts, true
+}

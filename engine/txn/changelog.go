@@ -1,0 +1,100 @@
+package txn
+
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// DoLogged is Do for a body that may write. While the log is on it returns the record of what the body has written.
+// That is made under the body's terms, so a walk over many rows moves beside the applier like one of its own.
+func (r *Run) DoLogged(body Body, log *changelog.Log) (*changelog.Record, error) {
+	err := r.Do(body)
+	describe := log.Describer()
+	if err != nil || describe == nil || r.access.failed != nil {
+		return nil, err
+	}
+	last := &recorder{describe: describe}
+	err = r.Do(last)
+	return last.record, err
+}
+
+// recorder is a body that describes what the body before it has written.
+type recorder struct {
+	describe changelog.Describer
+	record   *changelog.Record
+}
+
+func (r *recorder) Run(access *Access) {
+	out, describe := &access.out, r.describe
+	changes := access.replacements(describe)
+	for i := range out.Edits {
+		e := &out.Edits[i]
+		before, after := e.Edit.Base(), e.Result(access.base, access.source.Batch(e.Key))
+		c := changelog.Change{Key: e.Key, After: changelog.VersionOf(after), Large: changelog.IsLarge(after)}
+		c.Effect, c.Partial = describe(e.Key.Name, before, after, e.Edit.Delta(after))
+		if access.isRemoved(e.Key) {
+			before = access.stored(e.Key)
+		}
+		c.Before = changelog.VersionOf(before).Digest
+		changes = append(changes, c)
+	}
+	if len(changes) == 0 {
+		return
+	}
+	// The earliest time: whoever builds on one of the changes has seen only the time of that one.
+	r.record = &changelog.Record{Kind: changelog.Write, Time: changes[0].After.Time, Changes: changes}
+	for i := range changes {
+		r.record.Time = min(r.record.Time, changes[i].After.Time)
+	}
+}
+
+// replacements are the writes that a sole store makes without an edit: it forgets keys, and moves objects as they are.
+func (access *Access) replacements(describe changelog.Describer) (changes []changelog.Change) {
+	var all []Merged
+	if access.base.Sole() {
+		all = slices.Clip(access.out.Merged)
+	}
+	for _, removed := range access.removed.keys {
+		all = append(all, Merged{Key: removed.key.Key, Object: &object.Object{}})
+	}
+	for _, m := range all {
+		c := changelog.Change{Key: m.Key, After: changelog.VersionOf(m.Object), Large: changelog.IsLarge(m.Object)}
+		c.Before = changelog.VersionOf(access.stored(m.Key)).Digest
+		if c.Before == c.After.Digest || access.find(m.Key) != nil {
+			continue
+		}
+		if c.After.Time == 0 {
+			dot, err := access.base.Mint(nil, access.out.Now)
+			if err != nil {
+				access.fail(err)
+			}
+			c.After.Time = dot.Time
+		}
+		if m.Object.Outline == nil { // rows that come with an object cannot be read before the commit
+			c.Effect, _ = describe(m.Key.Name, nil, m.Object, nil)
+		}
+		changes = append(changes, c)
+	}
+	return changes
+}
+
+// stored is a key as it was before the body.
+func (access *Access) stored(key object.Key) *object.Object {
+	o, err := access.source.Load(key)
+	if err != nil {
+		access.fail(err)
+	}
+	return o
+}
+
+// RawSnapshot is Raw with a context and rows that are of one moment. A view gets that only as a long read, so it starts
+// again as one.
+func (access *Access) RawSnapshot(key object.Key) *object.Object {
+	o := access.Raw(key)
+	if access.terms.Reads && inRows(o) && !(*Reader)(access).MayWalk() {
+		return nil
+	}
+	return o
+}
