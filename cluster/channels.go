@@ -26,7 +26,7 @@ func (n *Node) newChannels(d Deliveries) *channels.Service {
 		d.Deliver = func(*interest.Topic, channels.Message) {}
 	}
 	return channels.New(channels.Options{
-		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger,
+		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger, Published: n.logPublished,
 		Self:         n.peers.Self,
 		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
 		// The transport is made later.

@@ -29,10 +29,12 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/route"
 	"github.com/kindredkv/kindred/cluster/sweep"
+	"github.com/kindredkv/kindred/cluster/tail"
 	"github.com/kindredkv/kindred/cluster/transact"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/cluster/watch"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/usage"
 )
 
@@ -80,6 +82,8 @@ type Options struct {
 	Deliveries Deliveries
 	// Caches are told of keys that change; the zero value: nobody is.
 	Caches Caches
+	// Describe makes the effects of writes that Redis replicas are sent. nil: there can be none.
+	Describe changelog.Describer
 	// Monitor is told of the commands that are run: see monitor.Options. nil: nobody is.
 	Monitor func(lines []byte, here bool)
 	// Errand runs commands of a user for another node, within the timeout: see Errand. nil: they are refused.
@@ -109,6 +113,7 @@ type Node struct {
 	waiting     *watch.Service           // clients that wait for keys
 	channels    *channels.Service        // published messages
 	feed        *feed.Service            // keys that change, for clients that cache them
+	tail        *tail.Service            // the change logs, for Redis replicas
 	monitor     *monitor.Service         // commands, for clients that watch them
 	events      *events.Announcer        // what happens to keys
 	databases   *databases.Exchanger
@@ -221,6 +226,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.waiting = n.newWaiting()
 	n.channels = n.newChannels(o.Deliveries)
 	n.feed = n.newFeed(o.Caches)
+	n.tail = n.newTail(o.Describe)
 	n.monitor = n.newMonitor(o.Monitor)
 	n.databases = databases.New(n.peers, databases.Hooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
 	n.lead = n.newLead()

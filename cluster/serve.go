@@ -38,6 +38,8 @@ func (n *Node) serve(request *transport.Request) {
 		out = n.guard.ServeDuplicate(request)
 	case peers.KindErrand:
 		out, err = n.serveErrand(request)
+	case peers.KindTail:
+		out, err = n.tail.Serve(ring.NodeID(request.From), request.Payload)
 	case peers.KindWhere:
 		out, err = n.inspector.ServeWhere(request.Payload)
 	default:

@@ -26,6 +26,8 @@ type Message struct {
 type Options struct {
 	// Deliver gives a message to the subscribers of a topic. It must not wait, nor call the service.
 	Deliver func(to *interest.Topic, m Message)
+	// Published is told of each message that a client of this node publishes. It must not wait. It may be nil.
+	Published func(m Message)
 	// Begin and End enclose deliveries, and are called without a lock. nil: nothing is to be done.
 	Begin, End func()
 	// Call sends a request to another node, as transport.CallParts does.
@@ -54,6 +56,9 @@ type Service struct {
 func New(o Options) *Service {
 	if o.Begin == nil || o.End == nil {
 		o.Begin, o.End = func() {}, func() {}
+	}
+	if o.Published == nil {
+		o.Published = func(Message) {}
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -135,6 +140,7 @@ func (s *Service) Known(done func()) bool {
 // Publish delivers a message to all subscribers. It returns how many have got it, and true; or false, and then done is called once, later, with
 // their number. nil: nobody wants to know it. The message may change when Publish returns.
 func (s *Service) Publish(m Message, done func(receivers int64)) (receivers int64, all bool) {
+	s.o.Published(m)
 	receivers = s.deliver(m)
 	peers := *s.peers.Load()
 	if len(peers) == 0 {
@@ -167,6 +173,7 @@ func (s *Service) PublishHere(m Message) (receivers int64, here bool) {
 			return 0, false
 		}
 	}
+	s.o.Published(m)
 	return s.deliver(m), true
 }
 

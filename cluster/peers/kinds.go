@@ -45,4 +45,6 @@ const (
 	KindErrand uint8 = 65
 	// KindLead carries the messages of package lead. Peers know it from transport.VersionLead on.
 	KindLead uint8 = 67
+	// KindTail polls the change log of a node: see package tail.
+	KindTail uint8 = 90
 )

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/channels"
+	"github.com/kindredkv/kindred/cluster/interest"
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/tail"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine/changelog"
+)
+
+// Tail reads the change logs of all nodes, for Redis replicas.
+func (n *Node) Tail() *tail.Service { return n.tail }
+
+func (n *Node) newTail(describe changelog.Describer) *tail.Service {
+	return tail.New(tail.Options{
+		Self: n.peers.Self, Log: n.store.ChangeLog(), Describe: describe, Nodes: n.reachableNodes,
+		Ask: func(id ring.NodeID, request []byte) ([]byte, error) {
+			if n.peers.Reaches(id) && !n.peers.Speaks(string(id), transport.VersionClusterAdmin) {
+				return nil, tail.ErrOldNode
+			}
+			return n.peers.Ask(id, peers.KindTail, request, n.peers.Settings().Timeout)
+		},
+	})
+}
+
+// reachableNodes are this node and the members that it is connected to, sorted.
+func (n *Node) reachableNodes() []ring.NodeID {
+	ids := []ring.NodeID{n.peers.Self}
+	for _, r := range n.peers.Records() {
+		if r.ID != n.peers.Self && r.State != ring.Removed && n.peers.Reaches(r.ID) {
+			ids = append(ids, r.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// logPublished has a client's message reach the Redis replicas.
+func (n *Node) logPublished(m channels.Message) {
+	if !n.store.ChangeLog().On() {
+		return
+	}
+	name := "PUBLISH"
+	if m.Kind == interest.Shard {
+		name = "SPUBLISH"
+	}
+	command := []byte("*3\r\n")
+	for _, word := range [][]byte{[]byte(name), m.Channel, m.Payload} {
+		command = fmt.Appendf(command, "$%d\r\n%s\r\n", len(word), word)
+	}
+	n.store.LogMessage(command)
+}
