@@ -30,6 +30,7 @@ import (
 	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/data"
 	"github.com/kindredkv/kindred/resp/redis"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -207,6 +208,7 @@ func (n *Node) apply(c *config.Config) {
 	n.settings.Store(&command.Settings{
 		RequirePass: string(c.RequirePass), ACLPubSubAll: c.ACLPubSubDefault == "allchannels", ACLLogMaxLen: c.ACLLogMaxLen, TrackingTableMaxKeys: c.TrackingTableMaxKeys,
 		Databases: c.Databases, ProtoMaxBulkLen: c.ProtoMaxBulkLen,
+		MinReplicas: c.MinReplicasToWrite, MinReplicasMaxLag: c.MinReplicasMaxLag,
 		Replicas: c.Replicas, ReadQuorum: c.ReadQuorum, WriteQuorum: c.WriteQuorum,
 		LastWriteWins:     c.ConflictPolicy == config.ConflictLWW,
 		OneSlot:           !c.CrossSlotKeys,
@@ -300,6 +302,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		RepairRate:   func() int64 { return n.live.Config().RepairRate },
 		HandoffRate:  func() int64 { return n.live.Config().HandoffRate },
 		Deliveries:   cluster.Deliveries{Deliver: n.handler.Deliver, Begin: n.clients.BeginPushes, End: n.clients.EndPushes},
+		Describe:     data.Effect,
 		Caches:       cluster.Caches{Changed: n.handler.Changed, Lost: n.handler.Lost},
 		Monitor:      n.handler.Monitored,
 		Errand:       n.errand,

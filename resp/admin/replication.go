@@ -86,7 +86,11 @@ func replConf(r *command.Request) {
 	}
 	if len(r.Args) > 2 && r.Is(1, "ack") { // which has no reply
 		if offset, ok := command.ParseInt(r.Args[2]); ok && r.Handler.Replicas != nil {
-			r.Handler.Replicas.Acknowledge(r.Session, offset)
+			synced := int64(-1)
+			if len(r.Args) > 4 && r.Is(3, "fack") {
+				synced, _ = command.ParseInt(r.Args[4]) // 0 confirms nothing
+			}
+			r.Handler.Replicas.Acknowledge(r.Session, offset, synced)
 		}
 		return
 	}

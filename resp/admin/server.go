@@ -149,8 +149,18 @@ func role(r *command.Request) {
 	}
 	r.Reply.Array(3)
 	r.Reply.BulkString("master")
-	r.Reply.Int(0)
-	r.Reply.Array(0)
+	var state command.ReplicasState
+	if r.Handler.Replicas != nil {
+		state = r.Handler.Replicas.State()
+	}
+	online := slices.DeleteFunc(state.Replicas, func(s command.ReplicaState) bool {
+		return s.State != command.ReplicaOnline
+	})
+	r.Reply.Int(state.Offset)
+	r.Reply.Array(len(online))
+	for _, s := range online {
+		command.WriteStrings(r, []string{s.Host, strconv.Itoa(s.Port), strconv.FormatInt(s.Offset, 10)})
+	}
 }
 
 // SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] has no reply when the node stops: the connection is closed. The data is

@@ -19,6 +19,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/tail"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
@@ -49,6 +50,8 @@ type Cluster interface {
 	// Changes has the handler told of keys that change, while it wants to know. HearsOf reports whether it hears of every acknowledged write to a slot.
 	Changes() *feed.Service
 	HearsOf(slot object.Slot) bool
+	// Tail reads the change logs of all nodes, for Redis replicas.
+	Tail() *tail.Service
 	// Monitor tells clients of the commands that are run.
 	Monitor() *monitor.Service
 	Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanResult, error)
@@ -140,6 +143,9 @@ type Settings struct {
 	TrackingTableMaxKeys int
 	// Databases is the number of databases that SELECT knows, at most 256.
 	Databases int
+	// MinReplicas is min-replicas-to-write, and MinReplicasMaxLag min-replicas-max-lag in seconds.
+	MinReplicas       int
+	MinReplicasMaxLag int64
 	// ProtoMaxBulkLen bounds a string value, in bytes.
 	ProtoMaxBulkLen int64
 	// Replicas, ReadQuorum and WriteQuorum are N, R and W.

@@ -1,46 +1,63 @@
 package command
 
 import (
-	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/cluster/tail"
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Replicas are the redis-servers that follow this node. *master.Service implements it.
+// Replicas are the Redis and Valkey servers that replicate the cluster. *master.Service implements it.
 type Replicas interface {
 	// Sync answers PSYNC and SYNC.
 	Sync(r *Request)
-	// Configure takes what a replica says of itself, in pairs, and Acknowledge how far it has come.
+	// Configure takes what a replica says of itself, in pairs.
 	Configure(s *resp.Session, pairs [][]byte)
-	Acknowledge(s *resp.Session, offset int64)
-	// Changed, Lost and Closed are told what the handler is: keys that have changed, that some may have been missed, and the end of a connection.
-	Changed(changes []feed.Change)
-	Lost()
+	// Acknowledge takes the offset that a replica has applied, and the one in its append-only file, -1 for none.
+	Acknowledge(s *resp.Session, offset, synced int64)
+	// Closed takes the end of a connection.
 	Closed(s *resp.Session)
-	// State is for INFO.
+	// Barrier returns a function that tells how many replicas have the writes that were acknowledged before the call.
+	Barrier() func() tail.Progress
+	// Good counts what min-replicas-to-write counts: other nodes, and replicas that lag by maxLag seconds at most.
+	Good(maxLag int64) int
+	// State is for INFO and ROLE.
 	State() ReplicasState
 }
 
-// ReplicasState is the stream that replicas are sent, and the replicas.
+// ReplicasState is the replication stream, and the replicas at all nodes.
 type ReplicasState struct {
 	ReplID                   string
 	Offset, First, BacklogOf int64 // First is the offset of the first byte that is kept, and BacklogOf how many may be
 	Replicas                 []ReplicaState
 }
 
-// ReplicaState is a redis-server that follows.
+// ReplicaState is a Redis or Valkey that replicates the cluster.
 type ReplicaState struct {
 	Host   string
 	Port   int
-	State  string // as in INFO: wait_bgsave, send_bulk or online
+	State  string // as in INFO: send_bulk or ReplicaOnline
 	Offset int64
 	Lag    int64 // seconds since it said so
 }
 
-// Hear has the node hear of changed keys while replicas or clients that cache want to know.
-func (h *Handler) Hear(replicas bool) {
-	t := &h.Caches
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.replicas = replicas
-	h.Cluster.Changes().Follow(replicas || t.table.Clients() > 0)
+// ReplicaOnline is the state of a replica that has its snapshot.
+const ReplicaOnline = "online"
+
+const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
+
+// lacksReplicas reports whether min-replicas-to-write refuses a client's writes.
+func (h *Handler) lacksReplicas(s *resp.Session) bool {
+	settings := h.Settings()
+	return settings.MinReplicas > 0 && settings.MinReplicasMaxLag > 0 && h.Replicas != nil &&
+		s.Account != h.Accounts.inner && h.Replicas.Good(settings.MinReplicasMaxLag) < settings.MinReplicas
+}
+
+// Libraries is the code of each library of functions, by its name. The code must not be changed.
+func (h *Handler) Libraries() (codes map[string][]byte) {
+	for _, setting := range h.scripts.shared.List(functionPrefix) {
+		if codes == nil {
+			codes = map[string][]byte{}
+		}
+		codes[setting.Name[len(functionPrefix):]] = setting.Value
+	}
+	return codes
 }

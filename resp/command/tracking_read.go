@@ -15,8 +15,6 @@ type caches struct {
 	mu    sync.Mutex // guards the rest. It is not held while anything is pushed.
 	table tracking.Table
 	own   authors
-	// replicas says that some want to know what changes, too.
-	replicas bool
 
 	relays relays // has a lock of its own
 }
@@ -45,7 +43,7 @@ func (h *Handler) endTracking(s *resp.Session) {
 	}
 	t.table.End(c)
 	s.Update(func() { s.Tracking = resp.Tracking{} })
-	h.Cluster.Changes().Follow(t.replicas || t.table.Clients() > 0)
+	h.Cluster.Changes().Follow(t.table.Clients() > 0)
 }
 
 // author is what changes are marked with that a client makes; 0 when nobody needs to know.

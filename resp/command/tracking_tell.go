@@ -128,9 +128,6 @@ func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 
 // Changed tells clients of keys that have changed.
 func (h *Handler) Changed(changes []feed.Change) {
-	if h.Replicas != nil {
-		h.Replicas.Changed(changes)
-	}
 	var out pushes
 	t := &h.Caches
 	t.mu.Lock()
@@ -171,9 +168,6 @@ func (p *pushes) broadcast(_ string, changes []tracking.Change, to []*tracking.C
 
 // Lost tells all clients to forget everything.
 func (h *Handler) Lost() {
-	if h.Replicas != nil {
-		h.Replicas.Lost()
-	}
 	var all []*tracking.Client
 	var out pushes
 	t := &h.Caches

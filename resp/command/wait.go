@@ -5,13 +5,15 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/kindredkv/kindred/cluster/tail"
 )
 
 // WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as waiting.
 const WaitRetry = 100 * time.Millisecond
 
-// Wait numreplicas timeout answers how many other nodes have all that this node sent them before. A write that was
-// acknowledged is known to W nodes without it.
+// Wait numreplicas timeout answers how many other nodes have all that this node sent them before, plus the Redis
+// replicas that have all acknowledged writes. A write that was acknowledged is known to W nodes without it.
 func Wait(r *Request) {
 	want, ok := r.Int(1)
 	if !ok {
@@ -21,21 +23,7 @@ func Wait(r *Request) {
 	if !ok {
 		return
 	}
-	var got int
-	var err error
-	for {
-		ctx, cancel := context.WithTimeout(c.ctx, WaitRetry)
-		if c.holds {
-			ctx = c.ctx
-		}
-		got, err = r.Handler.Cluster.WaitReplicas(ctx, int(min(want, math.MaxInt32)))
-		cancel()
-		if err != nil || int64(got) >= want || c.ctx.Err() != nil {
-			break
-		}
-		c.hold()
-		Sleep(c.ctx, WaitRetry)
-	}
+	got, err := c.replicas(int(min(want, math.MaxInt32)))
 	c.leave()
 	switch {
 	case c.ended():
@@ -46,33 +34,85 @@ func Wait(r *Request) {
 	}
 }
 
-// WaitAOF numlocal numreplicas timeout answers [1, 0] when this node's disk has all that it acknowledged, and [0, 0] when the time
-// is up before. Other nodes' disks cannot be waited for: numreplicas must be 0.
+// barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
+func (h *Handler) barrier() func() tail.Progress {
+	if h.Replicas == nil {
+		return func() tail.Progress { return tail.Progress{} }
+	}
+	return h.Replicas.Barrier()
+}
+
+// replicas waits until so many nodes and Redis replicas have confirmed, or the time is up, and counts them.
+func (c *confirming) replicas(want int) (int, error) {
+	progress := c.r.Handler.barrier()
+	if want <= 0 || c.inTransaction() {
+		return c.census(progress)
+	}
+	for nodes := 0; ; {
+		p := progress()
+		if nodes+p.Acked >= want || c.ctx.Err() != nil {
+			return nodes + p.Acked, nil
+		}
+		// An attempt ends early when a Redis replica confirms, for fewer nodes are needed then.
+		ctx, cancel := c.attempt(p.Changed)
+		got, err := c.r.Handler.Cluster.WaitReplicas(ctx, want-p.Acked)
+		nodes = max(nodes, got)
+		if err == nil && nodes+p.Acked < want {
+			c.hold()
+			Sleep(ctx, WaitRetry)
+		}
+		cancel()
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// inTransaction reports whether the command is part of a transaction or script, where it waits for no replica.
+func (c *confirming) inTransaction() bool { return c.r.queued || c.r.InStep() }
+
+// attempt returns a context that also ends when changed is closed, and when it is time to count the client as waiting.
+func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	soon := c.soon()
+	go func() {
+		select {
+		case <-changed:
+		case <-soon:
+		case <-ctx.Done():
+		}
+		cancel()
+	}()
+	return ctx, cancel
+}
+
+// census answers a client that does not wait: it counts those who confirm within WaitRetry.
+func (c *confirming) census(progress func() tail.Progress) (int, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, WaitRetry)
+	defer cancel()
+	nodes, err := c.r.Handler.Cluster.WaitReplicas(ctx, math.MaxInt32)
+	p := progress()
+	for ; p.Acked < p.Online && ctx.Err() == nil; p = progress() {
+		select {
+		case <-p.Changed:
+		case <-ctx.Done():
+		}
+	}
+	return nodes + p.Acked, err
+}
+
+// WaitAOF numlocal numreplicas timeout answers whether this node's disk has all that it acknowledged, and how many
+// Redis replicas have all acknowledged writes in their append-only files. Other nodes' disks cannot be waited for.
 func WaitAOF(r *Request) {
-	if !r.waitsForDisk() {
+	want, ok := r.replicasOfWaitAOF()
+	if !ok {
 		return
 	}
 	c, ok := r.confirm(3)
 	if !ok {
 		return
 	}
-	synced, local := make(chan error, 1), 1
-	if r.Handler.Store().InMemory {
-		synced, local = nil, 0
-	} else {
-		go func() { synced <- r.Handler.Cluster.Sync(c.ctx) }()
-	}
-	var err error
-	for waits := synced != nil; waits; {
-		select {
-		case err = <-synced:
-			waits = false
-		case <-c.ctx.Done():
-			waits, local = false, 0
-		case <-c.soon():
-			c.hold()
-		}
-	}
+	local, replicas, err := c.disks(want)
 	c.leave()
 	switch {
 	case c.ended():
@@ -81,33 +121,62 @@ func WaitAOF(r *Request) {
 	default:
 		r.Reply.Array(2)
 		r.Reply.Int(int64(local))
-		r.Reply.Int(0)
+		r.Reply.Int(int64(replicas))
 	}
 }
 
-// waitsForDisk checks the first arguments of WAITAOF. When they are wrong the error is the reply.
-func (r *Request) waitsForDisk() bool {
+// disks waits until this node's disk, if it has one, and so many Redis replicas have synced, or the time is up.
+func (c *confirming) disks(want int64) (local, replicas int, err error) {
+	h := c.r.Handler
+	progress := h.barrier()
+	if c.inTransaction() {
+		want = 0
+	}
+	var synced chan error
+	if !h.Store().InMemory {
+		result := make(chan error, 1)
+		go func() { result <- h.Cluster.Sync(c.ctx) }()
+		synced = result
+	}
+	for {
+		p := progress()
+		if err != nil || synced == nil && int64(p.Synced) >= want || c.ctx.Err() != nil {
+			return local, p.Synced, err
+		}
+		select {
+		case err = <-synced:
+			synced, local = nil, 1
+		case <-p.Changed:
+		case <-c.ctx.Done():
+		case <-c.soon():
+			c.hold()
+		}
+	}
+}
+
+// replicasOfWaitAOF checks the first arguments of WAITAOF. When they are wrong the error is the reply.
+func (r *Request) replicasOfWaitAOF() (replicas int64, ok bool) {
 	local, ok := r.Int(1)
 	switch {
 	case !ok:
-		return false
+		return 0, false
 	case local < 0 || local > 1:
 		r.Fail("ERR value is out of range, value must between 0 and 1")
-		return false
+		return 0, false
 	}
-	replicas, ok := r.Int(2)
+	replicas, ok = r.Int(2)
 	switch {
 	case !ok:
 	case replicas < 0:
 		r.Fail(ErrPositive)
-	case replicas > 0:
+	case replicas > 0 && r.Handler.Replicas == nil:
 		r.Fail("ERR WAITAOF is about the disk of this node only, numreplicas must be 0")
 	case local > 0 && r.Handler.Store().InMemory:
 		r.Fail("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
 	default:
-		return true
+		return replicas, true
 	}
-	return false
+	return 0, false
 }
 
 // confirming is a client that waits until something is confirmed, on its goroutine: by WAIT or WAITAOF.

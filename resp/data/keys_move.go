@@ -43,6 +43,11 @@ func InternalSpecs() []command.Spec {
 			Mode: reads, Run: exportKey, Summary: "A step of RENAME, COPY and MOVE: returns a context token and the encoded object of a key.",
 		}),
 		row(command.Spec{
+			Name: "replicate", Arity: 2, Flags: command.ReadOnly, Complexity: "O(N) with the size of the value",
+			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Mode: reads, Run: replicate,
+			Summary: "A step of PSYNC: returns the version and the value of a key.",
+		}),
+		row(command.Spec{
 			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
 			Complexity: "Depends on commands in the transaction", Mode: changes, Run: command.ExecInSlot, WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "EXEC of a transaction on keys of one slot.",

@@ -1,276 +1,222 @@
 package master
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
-	"time"
 
-	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// Service is the stream of one node, and its replicas. Its methods may be called from any goroutine.
+// Service implements command.Replicas for one node. Its methods may be called from any goroutine.
 type Service struct {
 	h   *command.Handler
 	dir string // for snapshots whose size has to be known
 	log *slog.Logger
 
-	mu       sync.Mutex // guards the rest. It is not held while anything is sent or read.
-	wake     chan struct{}
-	replicas map[*resp.Session]*replica
-	stream   stream
-	changed  map[string]bool // names of keys whose values are to be sent
-	used     map[int]bool    // databases that have had keys
-	hears    bool
-	idle     time.Time // since when there is no replica
+	life    context.Context
+	stop    context.CancelFunc
+	running sync.WaitGroup // the streams
+
+	mu         sync.Mutex // guards the rest. It comes before the locks of streams.
+	handshakes map[*resp.Session]*handshake
+	attached   map[*resp.Session]*stream
+	streams    map[string]*stream // by replication ID
+	idleID     string             // the replication ID while there is no replica
+	offset     int64              // the highest of all streams so far
 }
 
-// replica is a redis-server, or a client that wants a snapshot alone.
-type replica struct {
-	port   int
-	sized  bool   // it wants to be told how long the snapshot is
-	only   bool   // it wants nothing behind the snapshot
-	filter string // what of it, when filtered
-	parted bool   // filtered
-	state  state
-	from   int64 // the offset at which its stream begins
-	acked  int64
-	last   time.Time
-}
-
-type state uint8
-
-const (
-	told    state = iota // it has said something of itself
-	waiting              // a snapshot is being sent, or loaded
-	online
-)
-
-// stream is what all replicas are sent.
-type stream struct {
-	id       string
-	offset   int64 // behind all that was sent
-	latest   []byte
-	database int // that is selected in it; -1: none
-}
-
-const (
-	// keptBytes is how much of the stream is kept for replicas that come back, and keptFor for how long when there is none.
-	keptBytes = 16 << 20
-	keptFor   = time.Minute
-	// pingEvery is how often a silent stream gives a sign of life, and usedEvery how often it is looked for databases that have come into use.
-	pingEvery = 10 * time.Second
-	usedEvery = time.Second
-	// window is how far a replica may be behind until the others wait for it.
-	window = 64 << 20
-)
-
-// New returns a Service that sends nothing before Run.
+// New returns a Service without replicas.
 func New(h *command.Handler, dir string, log *slog.Logger) *Service {
-	s := &Service{h: h, dir: dir, log: log, wake: make(chan struct{}, 1), replicas: map[*resp.Session]*replica{}, changed: map[string]bool{}, used: map[int]bool{}}
-	s.stream = newStream()
+	s := &Service{
+		h: h, dir: dir, log: log, idleID: newID(), handshakes: map[*resp.Session]*handshake{},
+		attached: map[*resp.Session]*stream{}, streams: map[string]*stream{},
+	}
+	s.life, s.stop = context.WithCancel(context.Background())
 	return s
 }
 
-func newStream() stream {
-	var id [20]byte
-	_, _ = rand.Read(id[:]) // it never fails
-	return stream{id: hex.EncodeToString(id[:]), database: -1}
-}
-
-func (s *Service) ring() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
-
-// Changed is command.Replicas'.
-func (s *Service) Changed(changes []feed.Change) {
+// Run ends all streams when the context ends.
+func (s *Service) Run(ctx context.Context) {
+	<-ctx.Done()
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.hears {
-		return
-	}
-	for _, c := range changes {
-		s.changed[c.Name] = true
-	}
-	s.ring()
-}
-
-// Lost is command.Replicas'. The replicas come again, and find another stream.
-func (s *Service) Lost() {
-	s.mu.Lock()
-	var ids []uint64
-	for session, r := range s.replicas {
-		if r.state != told {
-			ids = append(ids, session.ID)
-		}
-	}
-	s.stream = newStream()
-	clear(s.changed)
+	s.stop()
 	s.mu.Unlock()
-	if len(ids) > 0 {
-		s.log.Info("changes may have been missed: replicas are to take a new snapshot", "replicas", len(ids))
-		go s.h.Clients.Kill(resp.Filter{IDs: ids}, nil)
-	}
+	s.running.Wait()
 }
 
-// Closed is command.Replicas'.
-func (s *Service) Closed(session *resp.Session) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, known := s.replicas[session]; !known {
-		return
+// handshakeOf needs mu.
+func (s *Service) handshakeOf(session *resp.Session) *handshake {
+	if s.handshakes[session] == nil {
+		s.handshakes[session] = &handshake{dialect: rdb.Redis70}
 	}
-	delete(s.replicas, session)
-	s.idle = s.h.Now()
-	s.ring()
+	return s.handshakes[session]
 }
 
-// of is what is known of a replica. mu is held.
-func (s *Service) of(session *resp.Session) *replica {
-	r := s.replicas[session]
-	if r == nil {
-		r = &replica{sized: true}
-		s.replicas[session] = r
-	}
-	return r
-}
-
-// Configure is command.Replicas'.
+// Configure takes the options of REPLCONF.
 func (s *Service) Configure(session *resp.Session, pairs [][]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.of(session)
+	h := s.handshakeOf(session)
 	for i := 0; i+1 < len(pairs); i += 2 {
-		value := string(pairs[i+1])
-		switch string(bytes.ToLower(pairs[i])) {
-		case "listening-port":
-			r.port, _ = strconv.Atoi(value) // it is only shown
-		case "capa":
-			r.sized = r.sized && value != "eof"
-		case "rdb-only":
-			r.only = value == "1"
-		case "rdb-filter-only":
-			r.parted, r.filter = true, value
-		}
+		h.set(string(pairs[i]), string(pairs[i+1]))
 	}
 }
 
-// Acknowledge is command.Replicas'. With the first the replica says that it has loaded its snapshot.
-func (s *Service) Acknowledge(session *resp.Session, offset int64) {
+// Sync answers PSYNC, which has a replication ID and the next offset that the replica wants, and SYNC.
+func (s *Service) Sync(r *command.Request) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.replicas[session]
-	if r == nil {
-		return
-	}
-	if r.acked, r.last = offset, s.h.Now(); r.state == waiting && !r.only {
-		r.state = online
-	}
-	s.ring()
-}
-
-// State is command.Replicas'.
-func (s *Service) State() command.ReplicasState {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	out := command.ReplicasState{ReplID: s.stream.id, Offset: s.stream.offset, First: s.stream.offset - int64(len(s.stream.latest)) + 1, BacklogOf: keptBytes}
-	for session, r := range s.replicas {
-		if r.state == told {
-			continue
-		}
-		host, _, _ := net.SplitHostPort(session.RemoteAddr)
-		name := map[state]string{waiting: "send_bulk", online: "online"}[r.state]
-		out.Replicas = append(out.Replicas, command.ReplicaState{Host: host, Port: r.port, State: name, Offset: r.acked, Lag: int64(s.h.Now().Sub(r.last) / time.Second)})
-	}
-	return out
-}
-
-// Run sends what changes until the context ends.
-func (s *Service) Run(ctx context.Context) {
-	ping, look := time.NewTicker(pingEvery), time.NewTicker(usedEvery)
-	defer ping.Stop()
-	defer look.Stop()
-	inner := s.h.NewInner("replicas")
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ping.C:
-			s.publish([][][]byte{{[]byte("PING")}})
-		case <-look.C:
-			s.look(ctx, inner)
-		case <-s.wake:
-		}
-		for ctx.Err() == nil {
-			names := s.take()
-			if len(names) == 0 {
-				break
-			}
-			s.send(inner, names)
-		}
-	}
-}
-
-const mostNames = 512
-
-// take takes names of changed keys. There are none while a replica has yet to take its snapshot, or is far behind.
-func (s *Service) take() (names []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range s.replicas {
-		if r.state == waiting && !r.only || r.state == online && s.stream.offset-max(r.acked, r.from) > window {
-			return nil
-		}
-	}
-	for name := range s.changed {
-		if delete(s.changed, name); len(names) == mostNames {
-			s.changed[name] = true
-			break
-		}
-		names = append(names, name)
-	}
-	return names
-}
-
-// publish adds commands to the stream.
-func (s *Service) publish(commands [][][]byte) {
-	var w resp.Writer
-	for _, args := range commands {
-		w.Array(len(args))
-		for _, arg := range args {
-			w.Bulk(arg)
-		}
-	}
-	s.mu.Lock()
-	var to []*resp.Session
-	for session, r := range s.replicas {
-		if r.state == online {
-			to = append(to, session)
-		}
-	}
-	if len(to) == 0 && !s.hears || len(w.Buf) == 0 {
-		s.mu.Unlock()
-		return
-	}
-	s.stream.offset += int64(len(w.Buf))
-	s.stream.latest = append(s.stream.latest, w.Buf...)
-	if over := len(s.stream.latest) - keptBytes; over > keptBytes/4 {
-		s.stream.latest = append([]byte(nil), s.stream.latest[over:]...)
-	}
-	s.h.Clients.BeginPushes()
-	for _, session := range to {
-		session.Push(w.Buf)
-	}
+	h, attached := *s.handshakeOf(r.Session), s.attached[r.Session] != nil
 	s.mu.Unlock()
-	s.h.Clients.EndPushes()
+	host, _, _ := net.SplitHostPort(r.Session.RemoteAddr)
+	h.host = cmp.Or(h.host, host)
+	if attached || len(r.Args) == 3 && s.resume(r, &h) {
+		return
+	}
+	snap := s.newSnapshot(&h)
+	id, offset := newID(), s.State().Offset
+	if !h.only {
+		var err error
+		if snap.stream, err = s.open(r.Session, snap, id, offset); err != nil {
+			r.Fail("NOMASTERLINK replicas cannot be served now: " + strings.ReplaceAll(err.Error(), "\n", "; "))
+			return
+		}
+	}
+	first := ""
+	if len(r.Args) > 1 {
+		first = fmt.Sprintf("+FULLRESYNC %s %d\r\n", id, offset)
+	}
+	s.log.Info("a replica takes a snapshot", "replica", r.Session.RemoteAddr)
+	err := snap.send(r, first)
+	switch st := snap.stream; {
+	case err != nil:
+		s.log.Warn("a replica has not got its snapshot", "replica", r.Session.RemoteAddr, "error", err)
+		r.Session.Close = true
+	case st != nil && !h.diskless: // a diskless replica looks for the end mark until it has acknowledged
+		st.linkMu.Lock()
+		st.link.online = true
+		st.linkMu.Unlock()
+	}
+}
+
+// open starts a stream that has all changes which a snapshot may lack that begins afterwards.
+func (s *Service) open(session *resp.Session, snap *snapshot, id string, offset int64) (*stream, error) {
+	now := s.h.Now()
+	st := &stream{
+		h: s.h, pollSoon: make(signal, 1), polled: make(signal, 1), mirror: newMirror(), flushed: now,
+		out: output{
+			dialect: snap.dialect, databases: snap.databases, mapping: snap.mapping, libraries: snap.libraries,
+			selected: -1,
+		},
+		link: link{
+			id: id, offset: offset, acked: offset, synced: -1,
+			session: session, host: snap.host, port: snap.port, lastHeard: now,
+		},
+	}
+	var err error
+	if st.cursor, err = s.h.Cluster.Tail().Open(st.link.replica(now)); err != nil {
+		return nil, err
+	}
+	ctx, end := context.WithCancelCause(s.life)
+	st.end = end
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.life.Err() != nil {
+		return nil, s.life.Err() // the nodes end the cursor's lease
+	}
+	s.streams[id], s.attached[session] = st, st
+	s.running.Go(func() { s.ended(st, st.run(ctx)) })
+	return st, nil
+}
+
+// ended disconnects the replica of a stream that has ended. It comes again, and takes a new snapshot.
+func (s *Service) ended(st *stream, why error) {
+	s.mu.Lock()
+	st.linkMu.Lock()
+	session := st.link.session
+	delete(s.streams, st.link.id)
+	st.linkMu.Unlock()
+	s.mu.Unlock()
+	if session != nil && s.life.Err() == nil {
+		s.log.Info("a replica has to take a new snapshot", "replica", session.RemoteAddr, "reason", why)
+		s.h.Clients.Kill(resp.Filter{IDs: []uint64{session.ID}}, nil)
+	}
+	st.cursor.Close()
+}
+
+// resume continues the stream of a replica that reconnects, if the backlog has what it lacks.
+func (s *Service) resume(r *command.Request, h *handshake) bool {
+	next, err := strconv.ParseInt(string(r.Args[2]), 10, 64)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	st := s.streams[string(r.Args[1])]
+	if st == nil || err != nil {
+		return false
+	}
+	st.linkMu.Lock()
+	defer st.linkMu.Unlock()
+	l := &st.link
+	missing, ok := l.since(next - 1)
+	if taken := l.session != nil && (l.host != h.host || l.port != h.port); taken {
+		return false // by a replica whose own replica this one was
+	}
+	if !ok || !l.online || st.out.dialect != h.dialect {
+		st.end(errFarBehind)
+		return false
+	}
+	if old := l.session; old != nil { // its end has not been noticed yet
+		delete(s.attached, old)
+		s.running.Go(func() { s.h.Clients.Kill(resp.Filter{IDs: []uint64{old.ID}}, nil) })
+	}
+	s.attached[r.Session] = st
+	l.session, l.host, l.port, l.acked, l.lastHeard = r.Session, h.host, h.port, next-1, s.h.Now()
+	r.Reply.SimpleString("CONTINUE " + l.id)
+	r.Reply.Raw(missing)
+	st.pollSoon.raise()
+	return true
+}
+
+// withLink calls a function with the link that a connection is attached to, if any.
+func (s *Service) withLink(session *resp.Session, do func(*stream, *link)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st := s.attached[session]; st != nil {
+		st.linkMu.Lock()
+		defer st.linkMu.Unlock()
+		do(st, &st.link)
+		st.link.lastHeard = s.h.Now()
+		st.pollSoon.raise()
+	}
+}
+
+// Acknowledge takes REPLCONF ACK. With the first a replica says that it has loaded its snapshot.
+func (s *Service) Acknowledge(session *resp.Session, offset, synced int64) {
+	s.withLink(session, func(_ *stream, l *link) {
+		l.acked, l.synced, l.online = max(l.acked, offset), synced, true
+		l.confirm()
+	})
+}
+
+var errDisconnected = errors.New("the replica has disconnected before it had its snapshot")
+
+// Closed takes the end of a connection.
+func (s *Service) Closed(session *resp.Session) {
+	s.withLink(session, func(st *stream, l *link) {
+		delete(s.attached, session)
+		l.session = nil
+		if !l.online {
+			st.end(errDisconnected)
+		}
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.handshakes, session)
 }

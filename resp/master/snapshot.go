@@ -8,62 +8,34 @@ import (
 	"io"
 	"maps"
 	"os"
-	"strconv"
+	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/cluster/databases"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// Sync is command.Replicas'. PSYNC has the name of a stream and the next offset that the replica wants; SYNC wants a snapshot.
-func (s *Service) Sync(r *command.Request) {
-	if len(r.Args) == 3 && s.goOn(r) {
-		return
-	}
-	s.mu.Lock()
-	of := s.of(r.Session)
-	of.state, of.last = waiting, s.h.Now() // from here on nothing is sent that the snapshot may lack
-	hears := s.hears
-	s.hears = true
-	s.mu.Unlock()
-	if !hears {
-		s.h.Hear(true)
-	}
-	settled := make(chan struct{})
-	if !s.h.Cluster.Changes().Settled(func() { close(settled) }) {
-		<-settled
-	}
-	s.mu.Lock()
-	s.stream.database = -1
-	of.from, of.acked = s.stream.offset, s.stream.offset
-	first := fmt.Sprintf("+FULLRESYNC %s %d\r\n", s.stream.id, s.stream.offset)
-	s.mu.Unlock()
-	if len(r.Args) == 1 {
-		first = ""
-	}
-	libraries := r.LibraryCodes()
-	s.log.Info("a replica takes a snapshot", "replica", r.Session.RemoteAddr)
-	if err := s.snapshot(r, of, first, libraries); err != nil {
-		s.log.Warn("a replica has not got its snapshot", "replica", r.Session.RemoteAddr, "error", err)
-		r.Session.Close = true
-	}
+// snapshot is an RDB file of the whole cluster on its way to a replica. Each key is as of the moment it is read; the
+// stream that follows has the writes since the snapshot began.
+type snapshot struct {
+	*handshake
+	h         *command.Handler
+	dir       string
+	databases int
+	mapping   *databases.Mapping
+	libraries map[string][]byte
+	stream    *stream // nil if none follows
 }
 
-// goOn continues the stream of a replica that comes back, if it is this one and what it lacks is kept.
-func (s *Service) goOn(r *command.Request) bool {
-	next, err := strconv.ParseInt(string(r.Args[2]), 10, 64)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	lacks := s.stream.offset - (next - 1)
-	if err != nil || !s.hears || string(r.Args[1]) != s.stream.id || lacks < 0 || lacks > int64(len(s.stream.latest)) {
-		return false
+func (s *Service) newSnapshot(of *handshake) *snapshot {
+	h := s.h
+	return &snapshot{
+		handshake: of, h: h, dir: s.dir,
+		databases: h.Settings().Databases, mapping: h.Cluster.Databases(), libraries: h.Libraries(),
 	}
-	of := s.of(r.Session)
-	of.state, of.from, of.acked, of.last = online, next-1, next-1, s.h.Now()
-	r.Reply.SimpleString("CONTINUE " + s.stream.id)
-	r.Reply.Raw(s.stream.latest[int64(len(s.stream.latest))-lacks:])
-	return true
 }
 
 // toClient writes to the connection of a request.
@@ -80,14 +52,14 @@ func (w toClient) Write(b []byte) (int, error) {
 
 const sendBytes = 256 << 10
 
-// snapshot sends a snapshot, behind its first line, in the form that the replica understands.
-func (s *Service) snapshot(r *command.Request, of *replica, first string, libraries []string) error {
+// send sends the snapshot after its first line, in the form that the replica understands.
+func (s *snapshot) send(r *command.Request, first string) error {
 	out := bufio.NewWriterSize(toClient{r}, sendBytes)
-	if !of.sized {
-		mark := newStream().id // 40 characters that nobody can foresee
+	if s.diskless {
+		mark := newID() // 40 characters that nobody can foresee
 		_, err := out.WriteString(first + "$EOF:" + mark + "\r\n")
 		if err == nil {
-			err = s.write(r.Ctx, out, of, libraries)
+			err = s.write(r.Ctx, out)
 		}
 		if err == nil {
 			_, err = out.WriteString(mark)
@@ -102,7 +74,7 @@ func (s *Service) snapshot(r *command.Request, of *replica, first string, librar
 	if err := os.Remove(file.Name()); err != nil {
 		return err
 	}
-	if err := s.write(r.Ctx, file, of, libraries); err != nil {
+	if err := s.write(r.Ctx, file); err != nil {
 		return err
 	}
 	size, err := file.Seek(0, io.SeekEnd)
@@ -118,53 +90,69 @@ func (s *Service) snapshot(r *command.Request, of *replica, first string, librar
 	return errors.Join(err, out.Flush())
 }
 
-// write writes an RDB file of all keys of the cluster.
-func (s *Service) write(ctx context.Context, w io.Writer, of *replica, libraries []string) error {
-	inner := s.h.NewInner("replicas")
-	reader := s.h.NewInner("replicas")
-	f := rdb.NewSnapshot(w, s.h.Now())
-	if !of.parted || strings.Contains(of.filter, "functions") {
-		f.Libraries(libraries)
+func (s *snapshot) write(ctx context.Context, w io.Writer) error {
+	f := s.dialect.NewSnapshot(w, s.h.Now())
+	if !s.filtered || strings.Contains(s.filter, "functions") {
+		for _, name := range slices.Sorted(maps.Keys(s.libraries)) {
+			f.Libraries([]string{string(s.libraries[name])})
+		}
 	}
-	if of.parted {
-		return f.End()
-	}
-	s.newlyUsed(inner)
-	for db := range s.h.Settings().Databases {
-		once := once{}
-		err := inner.Scan(ctx, db, func(names [][]byte) error {
-			keys, ok := read(reader, db, once.of(names))
-			if !ok {
-				return errors.New("too few nodes answer")
-			}
-			for _, k := range keys {
-				if k.dump == nil {
-					continue
-				}
-				if err := f.AddPayload(db, k.name, k.expires, k.dump); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		if err != nil {
+	for db := 0; db < s.databases && !s.filtered; db++ {
+		if err := s.writeDatabase(ctx, f, db); err != nil {
 			return err
 		}
 	}
 	return f.End()
 }
 
-// once leaves out names that SCAN gives again: redis-server loads no file with a key twice. SCAN goes slot by slot, so those of the last one are enough to know.
+func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error {
+	scan := keyspace.ScanRequest{DB: s.mapping.Stored(uint8(db)), Count: readBatch, Scope: keyspace.Whole}
+	for seen := (once{}); ; {
+		found, err := s.h.Cluster.Scan(ctx, scan)
+		if err != nil {
+			return err
+		}
+		for _, v := range read(s.h.Cluster, seen.of(scan.DB, found.Keys)) {
+			if err := s.writeKey(f, db, &v); err != nil {
+				return fmt.Errorf("key %.100q: %w", v.Key.Name, err)
+			}
+		}
+		if scan.Cursor = found.Next; scan.Cursor == 0 || ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func (s *snapshot) writeKey(f *rdb.File, db int, v *value) (err error) {
+	if v.err != nil || len(v.payload) == 0 {
+		return v.err
+	}
+	if st := s.stream; st != nil { // a file that is only saved keeps all that the values have
+		if v.payload, err = s.dialect.Convert(v.payload); err != nil {
+			return err
+		}
+		if v.Large {
+			st.mirrorMu.Lock()
+			st.mirror.held.set(&v.Change)
+			st.mirrorMu.Unlock()
+		}
+	}
+	return f.AddPayload(db, []byte(v.Key.Name), v.deadline, v.payload)
+}
+
+// once leaves out names that a scan gives again: Redis loads no file with a key twice. A scan goes slot by slot, so it
+// is enough to know those of the last one.
 type once map[string]bool
 
-func (o once) of(names [][]byte) (list [][]byte) {
+func (o once) of(db uint8, names []string) (keys []object.Key) {
 	last := object.Slot(0)
 	for _, name := range names {
-		if last = max(last, object.SlotOf(name)); !o[string(name)] {
-			o[string(name)] = true
-			list = append(list, name)
+		last = max(last, object.SlotOf(name))
+		if !o[name] {
+			o[name] = true
+			keys = append(keys, object.Key{DB: db, Name: name})
 		}
 	}
 	maps.DeleteFunc(o, func(name string, _ bool) bool { return object.SlotOf(name) < last })
-	return list
+	return keys
 }

@@ -125,8 +125,6 @@ func inertList() []inert {
 		{name: "maxmemory-clients", value: "0", kind: percent, misses: "all connections together have a bound of their own"},
 		{name: "maxmemory-eviction-tenacity", value: "10", kind: num(0, 100)},
 		{name: "maxmemory-samples", value: "5", kind: num(1, maxInt)},
-		{name: "min-replicas-max-lag", value: "10", kind: count, alias: "min-slaves-max-lag"},
-		{name: "min-replicas-to-write", value: "0", kind: count, alias: "min-slaves-to-write", misses: "use write-quorum"},
 		{name: "mptcp", value: "no", kind: yn, fixed: true},
 		{name: "no-appendfsync-on-rewrite", value: "no", kind: yn},
 		{name: "oom-score-adj", value: "no", kind: enum("no", "yes", "relative", "absolute")},

@@ -1,0 +1,100 @@
+package data
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/kind"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// listParts writes the change of a list: first what happened in the middle, then at the ends. Only the middle needs
+// indexes. It reports false if no element is left of those before.
+func (e *effect) listParts(touched []kind.TouchedItem) bool {
+	first, left, ok := e.keptEnd(kind.Left, touched)
+	if !ok {
+		return false
+	}
+	last, right, _ := e.keptEnd(kind.Right, touched)
+	var middle []kind.TouchedItem
+	var lefts, rights [][]byte
+	for _, item := range touched {
+		switch {
+		case first <= item.Spot && item.Spot <= last:
+			middle = append(middle, item)
+		case item.Removed:
+		case item.Spot < first:
+			lefts = append(lefts, item.Value)
+		default:
+			rights = append(rights, item.Value)
+		}
+	}
+	e.listMiddle(middle)
+	if left+right > 0 {
+		e.command("LTRIM", digitsOf(left), digitsOf(-1-right))
+	}
+	slices.Reverse(lefts)
+	e.variadic("LPUSH", lefts)
+	e.variadic("RPUSH", rights)
+	return true
+}
+
+// keptEnd finds the outermost element at one end of the list that the change has kept, and counts those beyond it.
+func (e *effect) keptEnd(side kind.Side, touched []kind.TouchedItem) (kept kind.Spot, removed int, ok bool) {
+	for item := range kind.Items(e.before, side, "") {
+		i, found := slices.BinarySearchFunc(touched, item.Spot, func(t kind.TouchedItem, spot kind.Spot) int {
+			return cmp.Compare(t.Spot, spot)
+		})
+		if !found || !touched[i].Removed {
+			return kind.Spot([]byte(item.Spot)), removed, true
+		}
+		removed++
+	}
+	return "", removed, false
+}
+
+// listMiddle goes from right to left, so that the indexes of before stay valid. Redis inserts and removes by value, so
+// the element at an index is replaced by a random marker for that. A replica gets the commands in one transaction.
+func (e *effect) listMiddle(touched []kind.TouchedItem) {
+	if len(touched) == 0 {
+		return
+	}
+	pivot, gone := []byte(rand.Text()), []byte(rand.Text())
+	removed := 0
+	lastIndex, lastValue := int64(-1), []byte(nil) // what the previous step has left at an index
+	for _, item := range slices.Backward(touched) {
+		index := kind.RankOf(e.before, object.List, item.Spot)
+		next, existed := e.itemFrom(item.Spot)
+		if index == lastIndex && !existed {
+			next = lastValue
+		}
+		switch {
+		case item.Removed && !existed:
+			continue
+		case item.Removed:
+			item.Value = gone
+			removed++
+			fallthrough
+		case existed:
+			e.command("LSET", digitsOf(index), item.Value)
+		default:
+			e.command("LSET", digitsOf(index), pivot)
+			e.command("LINSERT", []byte("BEFORE"), pivot, item.Value)
+			e.command("LSET", digitsOf(index+1), next)
+		}
+		lastIndex, lastValue = index, item.Value
+	}
+	if removed > 0 {
+		e.command("LREM", digitsOf(removed), gone)
+	}
+}
+
+// itemFrom is the value that the list had at a spot, or else the next one to the right.
+func (e *effect) itemFrom(spot kind.Spot) (value []byte, atSpot bool) {
+	for item := range kind.Items(e.before, kind.Left, spot) {
+		return bytes.Clone(item.Value()), item.Spot == spot
+	}
+	return nil, false
+}

@@ -1,0 +1,46 @@
+package master
+
+import (
+	"github.com/kindredkv/kindred/cluster/tail"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// State describes the Redis replicas of the whole cluster. Each has a stream of its own, and clients expect one. So the
+// longest stands for all, and a replica's offset is shown as far behind that as it is behind its own.
+func (s *Service) State() command.ReplicasState {
+	replicas := s.h.Cluster.Tail().Replicas()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	state := command.ReplicasState{ReplID: s.idleID, Offset: s.offset, First: s.offset + 1, BacklogOf: backlogBytes}
+	for i, r := range replicas {
+		if i == 0 || r.Offset > state.Offset {
+			state.ReplID, state.Offset, state.First = r.ReplID, r.Offset, r.First
+		}
+	}
+	s.offset = max(s.offset, state.Offset)
+	for _, r := range replicas {
+		shown := command.ReplicaState{Host: r.Host, Port: r.Port, State: "send_bulk", Lag: r.Lag}
+		if r.Online {
+			shown.State, shown.Offset = command.ReplicaOnline, state.Offset-(r.Offset-r.Acked)
+		}
+		state.Replicas = append(state.Replicas, shown)
+	}
+	return state
+}
+
+// Good counts the other nodes that are connected, and the Redis replicas that have acknowledged within maxLag seconds.
+func (s *Service) Good(maxLag int64) int {
+	n := s.h.Cluster.Tail().Others()
+	for _, r := range s.h.Cluster.Tail().Replicas() {
+		if r.Online && r.Lag <= maxLag {
+			n++
+		}
+	}
+	return n
+}
+
+// Barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
+func (s *Service) Barrier() func() tail.Progress {
+	barrier := s.h.Cluster.Tail().Barrier()
+	return func() tail.Progress { return s.h.Cluster.Tail().Progress(barrier) }
+}

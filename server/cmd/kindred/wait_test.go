@@ -1,0 +1,78 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/kindredkv/kindred/engine/redistest"
+)
+
+var roleNumbers = regexp.MustCompile(`(\[master|\[127\.0\.0\.1 \d+) \d+`)
+
+// countedReplicas is what a server answers as it gets two replicas, one with an append-only file, and loses them.
+func countedReplicas(t *testing.T, master *node) (transcript []string) {
+	c := master.client()
+	ask := func(lines ...string) {
+		for _, line := range lines {
+			reply := c.do(strings.Fields(line)...)
+			switch line {
+			case "ROLE": // its ports and offsets differ
+				reply = roleNumbers.ReplaceAllString(reply, "[")
+			case "CLIENT LIST TYPE replica":
+				reply = strconv.Itoa(strings.Count(reply, " flags=S "))
+			}
+			transcript = append(transcript, line+": "+reply)
+		}
+		transcript = append(transcript, "connected: "+strconv.Itoa(c.infoNumber("connected_slaves")))
+	}
+	const long, script = " 50000", "EVAL return(redis.pcall('SET','k','v')) 0"
+	ask("SET k v", "WAIT 0 0", "WAIT 1 20", "WAITAOF 0 1 20", "ROLE", "CLIENT LIST TYPE replica")
+	ask("CONFIG SET min-replicas-to-write 1", "SET k v", "GET k", script, "MULTI", "SET k v", "EXEC")
+	plain := startReplica(t, redistest.Redis8, master)
+	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "WAITAOF 0 1 20", "ROLE", script)
+	ask("MULTI", "WAIT 2 0", "DISCARD", "CONFIG SET min-replicas-to-write 0")
+	logging := startReplica(t, redistest.Redis8, master, "--appendonly", "yes", "--appendfsync", "always")
+	ask("SET k v", "WAIT 2"+long, "WAIT 3 1000", "ROLE", "CLIENT LIST TYPE replica")
+	plain.signal(syscall.SIGSTOP)
+	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "ROLE")
+	plain.kill()
+	await(t, "one replica is left", func() bool { return c.infoNumber("connected_slaves") == 1 })
+	ask("SET k v", "WAITAOF 0 1"+long, "ROLE")
+	logging.kill()
+	await(t, "no replica is left", func() bool { return c.infoNumber("connected_slaves") == 0 })
+	ask("SET k v", "WAIT 1 20", "ROLE", "MULTI", "WAIT 1 0", "WAITAOF 0 1 0", "EXEC")
+	return transcript
+}
+
+// WAIT, WAITAOF, ROLE, INFO, CLIENT LIST and min-replicas-to-write count Redis replicas as a Redis does.
+func TestReplicasAreCountedAsByRedis(t *testing.T) {
+	t.Parallel()
+	want := countedReplicas(t, startServer(t, redistest.Redis8, "--repl-diskless-sync-delay", "0"))
+	got := countedReplicas(t, serve(t, "")) // in memory, as that Redis is
+	if !slices.Equal(got, want) {
+		for i := range want {
+			if got[i] != want[i] {
+				t.Errorf("step %d: %s; Redis has %s", i, got[i], want[i])
+			}
+		}
+	}
+}
+
+// Other nodes count beside a Redis replica, at whichever node that is, and also when the time is up.
+func TestWaitCountsNodesAndReplicas(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 3)
+	c := nodes[0].client()
+	c.all("CONFIG SET min-replicas-to-write 2\nSET k v")
+	c.replicated(2)
+	c.want("2", "WAIT", "3", "1500")
+	replica := startReplica(t, redistest.Redis7, nodes[1])
+	c.all("SET k new")
+	c.replicated(3)
+	replica.client().want("new", "GET", "k")
+	wantText(t, c.do("ROLE"), "[127.0.0.1 "+strconv.Itoa(replica.port)+" ")
+}
