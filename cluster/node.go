@@ -339,5 +339,6 @@ func (n *Node) peerDown(id string) {
 	n.monitor.Down(peer)
 	n.peers.Moved()
 	n.waiting.Kick()
+	n.peers.Tell()
 	n.logger.Warn("peer lost", "peer", id)
 }

@@ -146,6 +146,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		return fail(err)
 	}
 	n.shareConfig()
+	n.keepAnnouncing()
 	n.followOthers(c)
 	n.wantShare(c)
 	n.live.Guard(n.check)
@@ -216,6 +217,8 @@ func (n *Node) apply(c *config.Config) {
 		SlowlogSlowerThan: c.SlowlogLogSlowerThan, SlowlogMaxLen: c.SlowlogMaxLen, BusyReplyThreshold: c.BusyReplyThreshold,
 		LatencyTracking: c.LatencyTracking, LatencyPercentiles: c.LatencyPercentiles,
 		EnableDebugCommand: c.EnableDebugCommand, Events: c.NotifyKeyspaceEvents.Told(),
+		EndpointType: c.Announce.EndpointType, MasterNames: c.Announce.MasterNames,
+		Meters: command.MeterSettings(c.Meters),
 	})
 	n.quorums.Store(&coordinator.Settings{
 		Quorum:     quorum.Choice{R: uint8(c.ReadQuorum), W: uint8(c.WriteQuorum)},
@@ -275,7 +278,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		GossipPort: uint16(c.GossipPort()), HTTPPort: uint16(c.HTTPPort()),
 		Weight: uint16(c.Weight), Zone: c.Zone, State: ring.Member,
 		Replicas: uint16(c.Replicas), Vnodes: uint16(c.Vnodes), Software: n.version,
-		Databases: uint16(c.Databases),
+		Databases: uint16(c.Databases), Started: n.started.UnixMilli(), Announced: announced(c),
 	}
 	if len(n.seeds) > 0 {
 		self.State = ring.Joining

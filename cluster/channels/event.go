@@ -1,6 +1,9 @@
 package channels
 
-import "github.com/kindredkv/kindred/cluster/ring"
+import (
+	"github.com/kindredkv/kindred/cluster/interest"
+	"github.com/kindredkv/kindred/cluster/ring"
+)
 
 // PublishEvent publishes a keyspace event of a key whose slot has a master. All other nodes deliver it as Foreign, so
 // that a cluster client, which subscribes at every master, gets it once. The publisher decides who the master is:
@@ -16,4 +19,13 @@ func (s *Service) PublishEvent(m Message, master ring.NodeID) {
 			peer.post(newPublication(at(master != peer.id && s.o.KnowsForeign(peer.id)), 0, nil))
 		}
 	}
+}
+
+// EachWanted calls f with the topics of this node that match a channel. f must not wait, nor call the service.
+func (s *Service) EachWanted(channel []byte, f func(*interest.Topic)) {
+	s.o.Begin()
+	defer s.o.End()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	s.table.Wanted(interest.Channel, channel, f)
 }

@@ -54,6 +54,10 @@ type Record struct {
 	Version uint64 `json:"version"`
 	// Software is the version that the node runs.
 	Software string `json:"software,omitempty"`
+	// Started is when the node's process began, in Unix milliseconds. It and Announced are missing in the records of
+	// nodes below transport.VersionClusterAdmin, and in those that such nodes pass on.
+	Started   int64     `json:"started,omitempty"`
+	Announced Announced `json:"announced,omitzero"`
 }
 
 // PeerAddress is where other nodes connect for data.
@@ -129,6 +133,9 @@ func (r *Record) newer(o *Record) bool {
 	}
 	if *r == *o {
 		return false
+	}
+	if complete := r.Started != 0; complete != (o.Started != 0) {
+		return complete
 	}
 	a, _ := json.Marshal(r)
 	b, _ := json.Marshal(o)
@@ -257,7 +264,7 @@ func (r *Record) validate() error {
 	if _, err := ring.ParseNodeID(string(r.ID)); err != nil {
 		return fmt.Errorf("%w: %w", ErrRecords, err)
 	}
-	if r.Host == "" || len(r.Host) > maxText || len(r.Software) > maxText {
+	if r.Host == "" || len(r.Host) > maxText || len(r.Software) > maxText || r.Announced.longestText() > maxText {
 		return fmt.Errorf("%w: node %s: a text is missing or too long", ErrRecords, r.ID)
 	}
 	if _, err := ring.ParseNodeID(string(r.Replaces)); r.Replaces != "" && (err != nil || r.Replaces == r.ID) {

@@ -148,7 +148,7 @@ func (p *Peers) ChangingSince() time.Time {
 	return p.changing
 }
 
-// News is closed when records change, or a peer can be reached again.
+// News is closed when records change, or a peer comes or goes.
 func (p *Peers) News() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()

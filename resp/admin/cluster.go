@@ -39,6 +39,7 @@ func ClusterSpecs() []command.Spec {
 	help := command.HelpSpec("5.0.0", "cluster", 0)
 	help.Local = onCluster(help.Local)
 	specs := []command.Spec{
+		clusterScanSpec(),
 		mode("readonly", "Does nothing: every node serves reads.", command.Loading|command.Stale),
 		mode("readwrite", "Does nothing: every node serves writes.", command.Loading|command.Stale),
 		mode("asking", "Does nothing: slots are never in migration for a client.", 0),
@@ -109,6 +110,7 @@ func ClusterSpecs() []command.Spec {
 					Summary:    "Returns the ranges of slots and their nodes.", MayWait: clusterSlots,
 					Deprecated: "`CLUSTER SHARDS`", DeprecatedSince: "7.0.0",
 				}),
+				sub(slotStatsSpec()),
 				help,
 			},
 		},
@@ -161,11 +163,7 @@ func clusterSlots(r *command.Request) {
 		r.Reply.Array(3)
 		r.Reply.Int(int64(slots.First))
 		r.Reply.Int(int64(slots.Last))
-		r.Reply.Array(4)
-		r.Reply.BulkString(slots.node.Host)
-		r.Reply.Int(int64(slots.node.ClusterPort))
-		r.Reply.BulkString(slots.node.ID)
-		r.Reply.Map(0)
+		endpointOf(slots.node, r).writeNode(r.Reply, slots.node.ID, r.Settings().EndpointType)
 	}
 }
 
@@ -185,15 +183,20 @@ func clusterShards(r *command.Request) {
 		}
 		w.BulkString("nodes")
 		w.Array(1)
-		w.Map(7)
+		e := endpointOf(n, r)
+		w.Map(7 + flag(e.hostname != ""))
 		w.BulkString("id")
 		w.BulkString(n.ID)
 		w.BulkString("port")
-		w.Int(int64(n.ClusterPort))
+		w.Int(int64(e.port))
 		w.BulkString("ip")
-		w.BulkString(n.Host)
+		w.BulkString(e.ip)
 		w.BulkString("endpoint")
-		w.BulkString(n.Host)
+		w.BulkString(e.preferred(r.Settings().EndpointType))
+		if e.hostname != "" {
+			w.BulkString("hostname")
+			w.BulkString(e.hostname)
+		}
 		w.BulkString("role")
 		w.BulkString("master")
 		w.BulkString("replication-offset")
@@ -227,8 +230,13 @@ func clusterNodes(r *command.Request) {
 		if !n.Alive {
 			flags, link = flags+",fail", "disconnected"
 		}
+		e := endpointOf(n, r)
+		address := fmt.Sprintf("%s:%d@%d", e.ip, e.port, n.GossipPort)
+		if e.hostname != "" {
+			address += "," + e.hostname
+		}
 		// The epoch is distinct for each node, as tools expect: its place in the order of ids.
-		fmt.Fprintf(&b, "%s %s:%d@%d %s - 0 0 %d %s", n.ID, n.Host, n.ClusterPort, n.GossipPort, flags, i+1, link)
+		fmt.Fprintf(&b, "%s %s %s - 0 0 %d %s", n.ID, address, flags, i+1, link)
 		for _, slots := range n.Slots {
 			if slots.First == slots.Last {
 				fmt.Fprintf(&b, " %d", slots.First)

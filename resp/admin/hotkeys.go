@@ -9,6 +9,7 @@ func hotkeysSpec() command.Spec {
 	return command.Spec{
 		Name: "hotkeys", Usage: "[<count>]", Arity: -1, Flags: command.Admin | command.Stale, Group: "server", Since: command.Kindred,
 		Complexity: "O(1)", Summary: "Returns the keys that this node has coordinated most commands on lately, from a sample.", MayWait: hotkeys,
+		Subcommands: hotkeysSessionSpecs(),
 	}
 }
 
@@ -20,19 +21,20 @@ const defaultHotkeys = 20
 // The most used key is the first. One command of sample is looked at, and the numbers are of those, of the latest milliseconds. uses is of all keys.
 func hotkeys(r *command.Request) {
 	most := int64(defaultHotkeys)
+	isNumber := true
+	if len(r.Args) > 1 {
+		most, isNumber = command.ParseInt(r.Args[1])
+	}
 	switch {
+	case !isNumber:
+		r.Fail("ERR unknown subcommand '" + command.Quoted(r.Args[1]) + "'. Try HOTKEYS HELP.")
+		return
 	case len(r.Args) > 2:
 		r.Fail(command.ErrSyntax)
 		return
-	case len(r.Args) == 2:
-		var ok bool
-		if most, ok = r.Int(1); !ok {
-			return
-		}
-		if most < 0 {
-			r.Fail("ERR count must not be negative")
-			return
-		}
+	case most < 0:
+		r.Fail("ERR count must not be negative")
+		return
 	}
 	top, uses, over := r.Handler.Hot.Top(int(min(most, 1000)), r.Handler.Now().UnixMilli())
 	databases := r.Handler.Cluster.Databases()

@@ -2,7 +2,10 @@ package admin
 
 import "github.com/kindredkv/kindred/resp/command"
 
-// OwnSpecs are the commands that Redis does not have, but for those on keys.
+// OwnSpecs are the commands that a server of Redis 7 does not have, but for those on keys.
 func OwnSpecs() []command.Spec {
-	return []command.Spec{command.QuorumSpec(), ringSpec(), repairSpec(), hintsSpec(), hotkeysSpec(), followSpec(), backupSpec()}
+	return []command.Spec{
+		command.QuorumSpec(), ringSpec(), repairSpec(), hintsSpec(), hotkeysSpec(), followSpec(), backupSpec(),
+		sentinelSpec(), command.CommandlogSpec(),
+	}
 }

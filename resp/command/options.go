@@ -64,6 +64,7 @@ type Cluster interface {
 	// Flush empties a database, all of them when db is negative.
 	Flush(ctx context.Context, StoredDB int) error
 	Status() cluster.Status
+	Presence(node string) cluster.Presence
 	// Preference is the preference list of a slot, as node ids.
 	Preference(slot object.Slot) (primaries, fallbacks []string)
 	// Where asks every node of the key's preference list what it holds.
@@ -168,6 +169,11 @@ type Settings struct {
 	LatencyPercentiles []float64
 	// Events are the classes of what commands do to keys that is to be told.
 	Events events.Class
+	// EndpointType is cluster-preferred-endpoint-type.
+	EndpointType string
+	// MasterNames are the names that SENTINEL knows the cluster by.
+	MasterNames []string
+	Meters      MeterSettings
 	// EnableDebugCommand is yes, no, or local: DEBUG only from loopback.
 	EnableDebugCommand string
 }

@@ -46,11 +46,12 @@ type pipeline struct {
 	waited  bool    // the present stretch has waited for room
 	muted   bool    // the reply of the present command is not wanted
 	clock   time.Time
-	counts  counts // the commands that were run since clock
-	copied  int    // bytes of batch when it is a copy
-	singly  int    // scripts to come that run by themselves: see script_pipeline.go
-	large   int64  // bytes of a large batch, which runs on goroutines of its own; 0 for others
-	taken   int64  // of the budget, for the present stretch
+	counts  counts    // the commands that were run since clock
+	metered []metered // those of them that meters have yet to count
+	copied  int       // bytes of batch when it is a copy
+	singly  int       // scripts to come that run by themselves: see script_pipeline.go
+	large   int64     // bytes of a large batch, which runs on goroutines of its own; 0 for others
+	taken   int64     // of the budget, for the present stretch
 }
 
 // item is the reply of one command of a stretch.
@@ -166,6 +167,7 @@ func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	switch {
 	case p.s.Multi && !spec.runsInMulti():
 		p.queue(spec, args)
+		p.meter(spec, args, 0)
 	case spec.fullName == "exec" && (p.discardAcross(spec) || p.inSlot(spec, args, choice)):
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
 		p.keyed(spec, args, choice)
@@ -335,6 +337,7 @@ func (p *pipeline) replied(spec *Spec, mark int) {
 	}
 	if spec != nil {
 		args := p.request.Args
+		p.meter(spec, args, len(reply))
 		if p.request.shown {
 			args = nil
 		}
@@ -371,6 +374,7 @@ func (p *pipeline) settle() bool {
 			go p.sendPages(c)
 			return false
 		}
+		p.meter(it.spec, it.command.Args, len(it.command.Reply))
 		if p.sendLong(it) {
 			continue
 		}
@@ -395,6 +399,7 @@ func (p *pipeline) settle() bool {
 func (p *pipeline) count() {
 	now := p.h.Now()
 	p.h.observe(p, now.Sub(p.clock), now)
+	p.countMetered(now)
 	p.clock = now
 	p.settled = p.next
 	p.counts = p.counts[:0]
@@ -417,6 +422,7 @@ const (
 func (p *pipeline) release() {
 	p.keepQueued()
 	p.scratch.clear()
+	p.metered = nil
 	if len(p.commands) > keepCommands {
 		p.commands = p.commands[:keepCommands:keepCommands]
 		p.items, p.counts = nil, nil

@@ -13,8 +13,9 @@ func (p *pipeline) sendPages(c *cluster.Command) {
 	begun := p.h.Now()
 	before := p.s.Out.Buf
 	p.s.Out.Buf = nil
-	ok := p.s.Send(before)
+	ok, bytes := p.s.Send(before), 0
 	for page := c.Reply; ok; {
+		bytes += len(page)
 		if ok = p.s.Send(page); !ok {
 			break
 		}
@@ -26,6 +27,7 @@ func (p *pipeline) sendPages(c *cluster.Command) {
 			ok = false
 		}
 	}
+	p.meter(p.items[p.sent].spec, c.Args, bytes)
 	c.Drop()
 	c.Reply = nil
 	p.clock = p.clock.Add(p.h.Now().Sub(begun))

@@ -27,6 +27,22 @@ func (h *Handler) Deliver(to *interest.Topic, m channels.Message) {
 	}
 }
 
+// PushHere sends the subscribers of a channel at this node a message each, unless its payload is empty. patterns says
+// whether subscribers of matching patterns get one, too.
+func (h *Handler) PushHere(channel string, patterns bool, payload func(*resp.Session) string) {
+	h.Cluster.Channels().EachWanted([]byte(channel), func(to *interest.Topic) {
+		if to.Kind == interest.Pattern && !patterns {
+			return
+		}
+		for _, c := range to.Subscribers {
+			s := c.To.(*resp.Session)
+			if m := (channels.Message{Channel: []byte(channel), Payload: []byte(payload(s))}); len(m.Payload) > 0 {
+				s.Push(encodeMessage(to, m, s.Version()))
+			}
+		}
+	})
+}
+
 // messageHeads is more than the bytes of a message besides its channel, pattern and payload.
 const messageHeads = 80
 

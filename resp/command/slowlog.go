@@ -7,9 +7,11 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/kindredkv/kindred/resp"
 )
 
-// slowlog keeps the latest commands that took long, the newest last.
+// slowlog keeps the latest commands that took long, or for COMMANDLOG those that were large. The newest is the last.
 type slowlog struct {
 	mu      sync.Mutex // guards the fields below
 	entries []slowEntry
@@ -17,12 +19,12 @@ type slowlog struct {
 }
 
 type slowEntry struct {
-	ID       int64
-	at       time.Time
-	duration time.Duration
-	args     [][]byte
-	address  string
-	name     string
+	ID      int64
+	at      time.Time
+	amount  int64 // microseconds, or bytes
+	args    [][]byte
+	address string
+	name    string
 }
 
 const (
@@ -39,12 +41,22 @@ func (l *slowlog) add(p *pipeline, duration time.Duration, now time.Time, limit 
 	l.nextID += int64(from - p.settled)
 	for _, args := range p.batch[from:p.next] {
 		if spec := p.h.table.Find(args); spec != nil && spec.Flags&SkipSlowlog == 0 {
-			l.entries = append(l.entries, slowEntry{
-				ID: l.nextID, at: now, duration: duration, args: p.h.slowArgs(args), address: p.s.RemoteAddr, name: p.s.Name,
-			})
-			l.nextID++
+			l.keep(p, args, duration.Microseconds(), now)
 		}
 	}
+	l.trim(limit)
+}
+
+// keep adds an entry. mu is held.
+func (l *slowlog) keep(p *pipeline, args [][]byte, amount int64, now time.Time) {
+	l.entries = append(l.entries, slowEntry{
+		ID: l.nextID, at: now, amount: amount, args: p.h.slowArgs(args), address: p.s.RemoteAddr, name: p.s.Name,
+	})
+	l.nextID++
+}
+
+// trim drops the oldest entries beyond a limit. mu is held.
+func (l *slowlog) trim(limit int) {
 	if over := len(l.entries) - max(0, limit); over > 0 {
 		l.entries = slices.Delete(l.entries, 0, over)
 	}
@@ -135,7 +147,7 @@ func (h *Handler) Slow() Slow {
 	entries := h.slowlog.latest(-1)
 	out := Slow{Length: len(entries)}
 	if len(entries) > 0 {
-		out.LastID, out.Last = entries[0].ID, entries[0].duration
+		out.LastID, out.Last = entries[0].ID, time.Duration(entries[0].amount)*time.Microsecond
 	}
 	return out
 }
@@ -175,19 +187,33 @@ func slowlogGet(r *Request) {
 	}
 	if len(r.Args) == 3 {
 		var ok bool
-		if count, ok = ParseInt(r.Args[2]); !ok || count < -1 {
-			r.Fail("ERR count should be greater than or equal to -1")
+		count, ok = logCount(r)
+		if !ok {
 			return
 		}
 	}
-	entries := r.Handler.slowlog.latest(count)
-	w := r.Reply
+	r.Handler.slowlog.write(r.Reply, count)
+}
+
+// logCount reads how many entries are wanted. When argument 2 is no such number the error is the reply.
+func logCount(r *Request) (count int64, ok bool) {
+	count, ok = ParseInt(r.Args[2])
+	if !ok || count < -1 {
+		r.Fail("ERR count should be greater than or equal to -1")
+		return 0, false
+	}
+	return count, true
+}
+
+// write replies with the newest entries.
+func (l *slowlog) write(w *resp.Writer, count int64) {
+	entries := l.latest(count)
 	w.Array(len(entries))
 	for _, e := range entries {
 		w.Array(6)
 		w.Int(e.ID)
 		w.Int(e.at.Unix())
-		w.Int(e.duration.Microseconds())
+		w.Int(e.amount)
 		w.Array(len(e.args))
 		for _, arg := range e.args {
 			w.Bulk(arg)
@@ -200,9 +226,12 @@ func slowlogGet(r *Request) {
 func slowlogLen(r *Request) { r.Reply.Int(int64(len(r.Handler.slowlog.latest(math.MaxInt64)))) }
 
 func slowlogReset(r *Request) {
-	l := &r.Handler.slowlog
-	l.mu.Lock()
-	l.entries = nil
-	l.mu.Unlock()
+	r.Handler.slowlog.reset()
 	r.OK()
+}
+
+func (l *slowlog) reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.entries = nil
 }

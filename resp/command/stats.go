@@ -19,6 +19,7 @@ type stats struct {
 	Processed    atomic.Int64
 	Hits, Misses atomic.Int64
 	Siblings     atomic.Int64 // commands that found several values of a string
+	Meters       meters
 
 	mu       sync.Mutex // guards the fields below
 	errors   map[string]int64
@@ -214,6 +215,7 @@ func (s *stats) Reset(now time.Time) {
 		c.Histogram = nil
 		c.Mu.Unlock()
 	}
+	s.Meters.resetSlots()
 	s.Processed.Store(0)
 	s.Hits.Store(0)
 	s.Misses.Store(0)

@@ -67,7 +67,10 @@ func (t *Table) Find(args [][]byte) *Spec {
 	if s == nil || s.children == nil || len(args) < 2 {
 		return s
 	}
-	return lookupFold(s.children, args[1])
+	if child := lookupFold(s.children, args[1]); child != nil || s.Usage == "" {
+		return child
+	}
+	return s // it has arguments of its own
 }
 
 // shortNames finds most commands of up to seven letters by one comparison: such a name is a number.

@@ -17,7 +17,7 @@ func keys(r *command.Request) {
 	names := map[string]bool{} // a scan may name a key twice
 	request := keyspace.ScanRequest{DB: r.StoredDB(), Count: ScanStep, Scope: r.Scope(), Quorum: r.Quorum}
 	for {
-		result, err := scanFor(r, request, r.Args[1])
+		result, err := ScanFor(r, request, r.Args[1])
 		if err != nil {
 			r.FailErr(err)
 			return
@@ -35,8 +35,8 @@ func keys(r *command.Request) {
 	}
 }
 
-// scanFor is a step of a scan for a pattern. To Scan an empty pattern means all names, but to a client the empty name.
-func scanFor(r *command.Request, request keyspace.ScanRequest, pattern []byte) (keyspace.ScanResult, error) {
+// ScanFor is a step of a scan for a pattern. To Scan an empty pattern means all names, but to a client the empty name.
+func ScanFor(r *command.Request, request keyspace.ScanRequest, pattern []byte) (keyspace.ScanResult, error) {
 	request.Match = string(pattern)
 	result, err := r.Handler.Cluster.Scan(r.Ctx, request)
 	if pattern != nil && len(pattern) == 0 {
@@ -45,17 +45,17 @@ func scanFor(r *command.Request, request keyspace.ScanRequest, pattern []byte) (
 	return result, err
 }
 
-// noKind is a type that no key has.
-const noKind object.Kind = 255
+// NoKind is a type that no key has.
+const NoKind object.Kind = 255
 
-// kindOf is the type that a client names, noKind for an unknown name.
-func kindOf(name []byte) object.Kind {
+// KindOf is the type that a client names, NoKind for an unknown name.
+func KindOf(name []byte) object.Kind {
 	for _, k := range []object.Kind{object.String, object.Hash, object.Set, object.ZSet, object.List, object.Stream} {
 		if command.EqualFold(name, k.String()) {
 			return k
 		}
 	}
-	return noKind
+	return NoKind
 }
 
 const ErrCursor = "ERR invalid cursor"
@@ -94,7 +94,7 @@ func scan(r *command.Request) {
 	var result keyspace.ScanResult
 	var err error
 	if request.Cursor <= lastCursor {
-		result, err = scanFor(r, request, pattern)
+		result, err = ScanFor(r, request, pattern)
 	}
 	if err != nil {
 		r.FailErr(err)
@@ -129,7 +129,7 @@ func parseScan(r *command.Request, request *keyspace.ScanRequest) (pattern []byt
 		case more && r.Is(i, "match"):
 			pattern = r.Args[i+1]
 		case more && r.Is(i, "type"):
-			request.Kind = kindOf(r.Args[i+1])
+			request.Kind = KindOf(r.Args[i+1])
 		default:
 			r.Fail(command.ErrSyntax)
 			return nil, false

@@ -28,6 +28,9 @@ var atomicExamples = [][2]string{
 
 // severalKeys reports whether a command may have several keys, or be run in several steps.
 func severalKeys(s *command.Spec) bool {
+	if len(s.KeyFlags) > 0 && s.KeyFlags[0]&command.KeyNotKey != 0 {
+		return false
+	}
 	several := s.NumKeys > 0 || s.Keyword != "" || s.StoreFrom > 0 || s.FirstKey > 0 && s.LastKey != s.FirstKey
 	return (several || s.MayWait != nil && s.FirstKey > 0) && !strings.HasPrefix(s.FullName(), internalPrefix)
 }

@@ -20,6 +20,8 @@ func (c *fakeCluster) AskNode(string, []byte) ([]byte, error) { return nil, erro
 
 func (c *fakeCluster) AskNodes([]byte) []cluster.Answer { return nil }
 
+func (c *fakeCluster) Presence(string) cluster.Presence { return cluster.Presence{} }
+
 // dialers connect to a real server and to a handler.
 func dialers(t *testing.T, server redistest.Server) (theirs, ours func() *client) {
 	dialer := func(network, address string) func() *client {

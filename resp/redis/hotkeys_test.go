@@ -23,7 +23,10 @@ func TestHotkeys(t *testing.T) {
 	if reads := key[2].(int64); key[0] != "hot" || key[1] != int64(3) || reads < 50 || reads > 400 || key[3] != int64(0) {
 		t.Errorf("the key is %v", key)
 	}
-	for text, want := range map[string]string{"hotkeys 0": "*0\r\n", "hotkeys -1": "-ERR count must not be negative\r\n", "hotkeys x": "-ERR value is not an integer", "hotkeys 1 2": "-ERR syntax error\r\n"} {
+	for text, want := range map[string]string{
+		"hotkeys 0": "*0\r\n", "hotkeys -1": "-ERR count must not be negative\r\n",
+		"hotkeys x": "-ERR unknown subcommand", "hotkeys 1 2": "-ERR syntax error\r\n",
+	} {
 		if got := n.run(s, text); !strings.Contains(got, want) {
 			t.Errorf("%s answers %q", text, got)
 		}

@@ -34,6 +34,10 @@ type Config struct {
 	NodeID string
 	// Advertise is the host name or address under which clients and peers reach this node; empty: found from Bind.
 	Advertise string
+	// Announce is what cluster and Sentinel clients are told instead.
+	Announce Announce
+	// Meters says what is recorded of commands.
+	Meters Meters
 	// Zone is the failure domain of this node; replicas go to distinct zones first. Empty is a zone too.
 	Zone string
 	// Weight multiplies Vnodes: the share of data relative to other nodes.

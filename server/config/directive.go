@@ -94,7 +94,7 @@ func (d *Directive) line(c *Config) string {
 
 // table holds every directive, sorted by name. It is never written to.
 var table = func() []Directive {
-	all := slices.Concat(ownRows(), redisRows(), tlsRows(), inertRows())
+	all := slices.Concat(ownRows(), redisRows(), tlsRows(), announceRows(), meterRows(), inertRows())
 	slices.SortFunc(all, func(a, b Directive) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }()

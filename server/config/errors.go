@@ -16,7 +16,7 @@ const (
 	errNotOctal      valueError = "argument couldn't be parsed as an octal number"
 	errNotDuration   valueError = "argument must be a duration such as 20ms or 2s"
 	errTwoPlaces     valueError = "users are defined by user lines or in an aclfile, not both"
-	errSentinel      valueError = "nodes need no Sentinel: others take over at once, and clients connect to any node"
+	errSentinel      valueError = "nodes need no Sentinel: they answer its clients themselves, see sentinel-master-name"
 	errWordCount     valueError = "wrong number of arguments"
 	errSaveWords     valueError = "Invalid save parameters"
 	errNotAddress    valueError = "argument must be host names or IP addresses"

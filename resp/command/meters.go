@@ -1,0 +1,140 @@
+package command
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/usage"
+)
+
+// MeterSettings say what is recorded of commands besides their durations.
+type MeterSettings struct {
+	// RequestLargerThan and ReplyLargerThan are the least sizes that COMMANDLOG keeps, in bytes; negative: none.
+	RequestLargerThan, ReplyLargerThan int64
+	// RequestMaxLen and ReplyMaxLen bound its entries.
+	RequestMaxLen, ReplyMaxLen int
+	// SlotStats counts the cost of commands for each slot.
+	SlotStats bool
+}
+
+// meters record what the commands of this node's clients cost, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS. As for
+// SLOWLOG, a command's time is its share of the time that its part of a pipeline took.
+type meters struct {
+	requests, replies slowlog
+	profiling         atomic.Bool // profile is active
+
+	mu      sync.Mutex     // guards what follows, and what they point to
+	profile *usage.Profile // of HOTKEYS START; nil when there is none
+	slots   map[object.Slot]usage.Cost
+}
+
+// metered is a command on keys that has been answered.
+type metered struct {
+	keys []object.Key
+	cost usage.Cost
+}
+
+// meter records a command whose reply has so many bytes.
+func (p *pipeline) meter(spec *Spec, args [][]byte, reply int) {
+	settings, m := &p.h.Settings().Meters, &p.h.Stats.Meters
+	if least := settings.RequestLargerThan; least >= 0 && p.s.QueryBytes() >= least {
+		if size := requestSize(args); size >= least {
+			p.logLarge(&m.requests, spec, args, size, settings.RequestMaxLen)
+		}
+	}
+	if least := settings.ReplyLargerThan; least >= 0 && int64(reply) >= least {
+		p.logLarge(&m.replies, spec, args, int64(reply), settings.ReplyMaxLen)
+	}
+	if !settings.SlotStats && !m.profiling.Load() || !spec.onKeys() {
+		return
+	}
+	var keys []object.Key
+	for _, i := range spec.places(args) {
+		keys = append(keys, object.Key{Name: string(args[i])})
+	}
+	if len(keys) > 0 {
+		p.metered = append(p.metered, metered{keys, usage.Cost{In: requestSize(args), Out: int64(reply)}})
+	}
+}
+
+func (p *pipeline) logLarge(l *slowlog, spec *Spec, args [][]byte, bytes int64, limit int) {
+	if limit == 0 || spec.Flags&SkipSlowlog != 0 || spec.Inner != nil || len(args) == 0 {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keep(p, args, bytes, p.h.Now())
+	l.trim(limit)
+}
+
+// requestSize is the length of a command in RESP.
+func requestSize(args [][]byte) int64 {
+	header := func(n int) int64 {
+		size := int64(len("*0\r\n"))
+		for ; n >= 10; n /= 10 {
+			size++
+		}
+		return size
+	}
+	size := header(len(args))
+	for _, arg := range args {
+		size += header(len(arg)) + int64(len(arg)+len("\r\n"))
+	}
+	return size
+}
+
+// countMetered shares the time since p.clock among the commands that were metered meanwhile, and counts them.
+func (p *pipeline) countMetered(now time.Time) {
+	if len(p.metered) == 0 {
+		return
+	}
+	share, bySlot := max(0, now.Sub(p.clock))/time.Duration(len(p.metered)), p.h.Settings().Meters.SlotStats
+	p.h.WithProfile(func(profile *usage.Profile) *usage.Profile {
+		for _, c := range p.metered {
+			c.cost.Time = share
+			if profile != nil {
+				profile.Note(c.keys, c.cost)
+			}
+			if bySlot {
+				p.h.Stats.Meters.noteSlot(c.keys[0].Slot(), c.cost)
+			}
+		}
+		return profile
+	})
+	p.metered = p.metered[:0]
+}
+
+// WithProfile runs f with exclusive access to the profile of HOTKEYS, nil for none, and keeps the one that f returns.
+func (h *Handler) WithProfile(f func(*usage.Profile) *usage.Profile) {
+	m := &h.Stats.Meters
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.profile != nil {
+		m.profile.Advance(h.Now())
+	}
+	m.profile = f(m.profile)
+	m.profiling.Store(m.profile != nil && m.profile.Active)
+}
+
+// noteSlot needs mu.
+func (m *meters) noteSlot(slot object.Slot, cost usage.Cost) {
+	if m.slots == nil {
+		m.slots = map[object.Slot]usage.Cost{}
+	}
+	m.slots[slot] = m.slots[slot].Plus(cost)
+}
+
+// SlotCost is what the commands on a slot have cost since CONFIG RESETSTAT, while MeterSettings.SlotStats was on.
+func (m *meters) SlotCost(slot object.Slot) usage.Cost {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.slots[slot]
+}
+
+func (m *meters) resetSlots() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.slots = nil
+}

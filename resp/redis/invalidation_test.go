@@ -1,0 +1,34 @@
+package redis
+
+import (
+	"maps"
+	"testing"
+)
+
+// A write invalidates a key when it does in Redis: one that changes nothing does not, and a transaction or a script
+// does once. Client 1 has read the key, and client 3 is told of all keys.
+func TestInvalidationsAgreeWithRedis(t *testing.T) {
+	theirs, ours := talkersAtBoth(t)
+	for _, line := range []string{"1: hello 3", "1: client tracking on", "3: hello 3", "3: client tracking on bcast"} {
+		theirs.say(line)
+		ours.say(line)
+	}
+	for _, write := range []string{
+		"del k", "expire k 100", "set k 1 xx", "lpop k", "lpushx k a", "srem k a", "hdel k f", "zrem k a", "getdel k",
+		"set k 1", "set k 1", "set k 2 nx", "setnx k 2", "incrby k 0", "decr k", "persist k", "getex k", "touch k",
+		"expire k 100", "expire k 50 gt", "persist k", "lpush k a", "rename k k", "copy none k", "del k",
+		"sadd k a", "sadd k a", "srem k b", "smove k k a", "spop k 0", "srem k a",
+		"hset k f 1", "hset k f 1", "hsetnx k f 2", "hdel k g", "hdel k f",
+		"zadd k 1 a", "zadd k 1 a", "zadd k nx 2 a", "zadd k 2 a", "zremrangebyscore k 5 6", "zrem k a",
+		"rpush k a", "lrem k 0 b", "linsert k before b c", "lset k 0 a", "lpop k 0", "lpop k",
+		"pfadd k a", "pfadd k a", "del k", "xadd k 1 f v", "xdel k 2", "xtrim k maxlen 5", "xdel k 1", "del k",
+		"multi; set k 1; incr k; incr k; exec", "multi; incr k; discard",
+		`eval 'redis.call("incr", KEYS[1]) redis.call("incr", KEYS[1])' 1 k`, "eval 'return 1' 1 k", "flushdb",
+	} {
+		for _, line := range []string{"1: exists k", "2: " + write} {
+			if got, want := heard(ours.say(line)), heard(theirs.say(line)); !maps.Equal(got, want) {
+				t.Errorf("%s\nours:   %q\ntheirs: %q", line, got, want)
+			}
+		}
+	}
+}

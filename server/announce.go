@@ -1,0 +1,32 @@
+package server
+
+import (
+	"cmp"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/resp/admin"
+	"github.com/kindredkv/kindred/server/config"
+)
+
+// announced are the addresses that clients are told for this node.
+func announced(c *config.Config) cluster.Announced {
+	a := &c.Announce
+	return cluster.Announced{
+		IP: a.IP, IPv4: a.ClientIPv4, IPv6: a.ClientIPv6, Hostname: a.Hostname,
+		ClusterPort:    uint16(cmp.Or(a.ClientPort, a.Port)),
+		ClusterTLSPort: uint16(cmp.Or(a.ClientTLSPort, a.TLSPort)),
+		Host:           a.ReplicaIP,
+		Port:           uint16(a.ReplicaPort),
+		TLSPort:        uint16(cmp.Or(a.ReplicaPort, c.TLS.Port)),
+	}
+}
+
+// keepAnnouncing tells other nodes of addresses that CONFIG SET changes, and Sentinel clients of a new master.
+func (n *Node) keepAnnouncing() {
+	n.live.Subscribe(func(change config.Change) {
+		if err := n.cluster.Announce(announced(change.Config)); err != nil {
+			n.log.Error("the announced addresses could not be changed", "error", err)
+		}
+	})
+	n.running.Go(func() { admin.PublishSwitches(n.life, n.handler, n.cluster.News) })
+}

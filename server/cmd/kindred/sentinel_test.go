@@ -1,0 +1,67 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// masterAt is how SENTINEL GET-MASTER-ADDR-BY-NAME names a node.
+func masterAt(n *node) string { return fmt.Sprintf("[127.0.0.1 %d]", n.port) }
+
+func awaitMaster(t *testing.T, want string, sentinels ...*node) {
+	t.Helper()
+	for _, n := range sentinels {
+		c := n.client()
+		await(t, "the master is "+want, func() bool {
+			return c.do("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "shop") == want
+		})
+	}
+}
+
+func TestSentinelClients(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t, "sentinel-master-name shop\n")
+	first, second, third := nodes[0], nodes[1], nodes[2]
+	awaitMaster(t, masterAt(first), nodes...)
+	first.client().want("(nil)", "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "other")
+	first.client().want("-ERR No such master with that name", "SENTINEL", "MASTER", "other")
+	library := redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: "shop", SentinelAddrs: []string{first.address(0), second.address(0), third.address(0)},
+	})
+	defer library.Close()
+	if err := library.Set(t.Context(), "k", "before", 0).Err(); err != nil {
+		t.Fatal(err)
+	}
+	subscriber := third.client()
+	subscriber.do("SUBSCRIBE", "+switch-master")
+
+	first.kill()
+	want := fmt.Sprintf("[message +switch-master shop 127.0.0.1 %d 127.0.0.1 %d]", first.port, second.port)
+	if got := subscriber.next(); got != want {
+		t.Errorf("the subscriber gets %s, want %s", got, want)
+	}
+	awaitMaster(t, masterAt(second), second, third)
+	await(t, "the library goes on", func() bool { return library.Get(t.Context(), "k").Val() == "before" })
+	if flags := third.client().do("SENTINEL", "SENTINELS", "shop"); strings.Count(flags, "s_down") != 1 {
+		t.Errorf("the other Sentinels are %s", flags)
+	}
+
+	// A node that restarts does not draw the clients back.
+	first = launch(t, first.port, "", first.cmd.Args[2:]...)
+	first.ready()
+	awaitMembers(t, first, second, third)
+	awaitMaster(t, masterAt(second), first, second, third)
+
+	second.client().want("OK", "CONFIG", "SET", "replica-announce-ip", "db.example", "replica-announce-port", "7")
+	awaitMaster(t, "[db.example 7]", first, second, third)
+
+	// A node that cannot serve sends its clients to the next Sentinel.
+	first.kill()
+	second.kill()
+	awaitMaster(t, "(nil)", third)
+	wantText(t, third.client().do("SENTINEL", "MASTERS"), "s_down")
+	wantText(t, third.client().do("SENTINEL", "CKQUORUM", "shop"), "-NOQUORUM 1 usable")
+}

@@ -1,0 +1,31 @@
+package config
+
+import "math"
+
+// Meters says what is recorded of commands besides their durations.
+type Meters struct {
+	// RequestLargerThan and ReplyLargerThan are the thresholds of COMMANDLOG, in bytes; -1: nothing is kept.
+	RequestLargerThan, ReplyLargerThan int64
+	// RequestMaxLen and ReplyMaxLen bound its entries.
+	RequestMaxLen, ReplyMaxLen int
+	// SlotStats counts time and traffic for each slot.
+	SlotStats bool
+}
+
+func meterRows() []Directive {
+	threshold, length := integer[int64](-1, math.MaxInt64), integer[int](0, math.MaxInt64)
+	return []Directive{
+		mutable(row("commandlog-request-larger-than", "1048576", threshold,
+			func(c *Config) *int64 { return &c.Meters.RequestLargerThan },
+			"COMMANDLOG keeps requests from this many bytes on; -1: none.")),
+		mutable(row("commandlog-reply-larger-than", "1048576", threshold,
+			func(c *Config) *int64 { return &c.Meters.ReplyLargerThan },
+			"COMMANDLOG keeps commands with replies from this many bytes on; -1: none.")),
+		mutable(row("commandlog-large-request-max-len", "128", length,
+			func(c *Config) *int { return &c.Meters.RequestMaxLen }, "Most large requests in COMMANDLOG.")),
+		mutable(row("commandlog-large-reply-max-len", "128", length,
+			func(c *Config) *int { return &c.Meters.ReplyMaxLen }, "Most large replies in COMMANDLOG.")),
+		mutable(row("cluster-slot-stats-enabled", "no", yesNo(), func(c *Config) *bool { return &c.Meters.SlotStats },
+			"Counts time and traffic of commands for CLUSTER SLOT-STATS.")),
+	}
+}
