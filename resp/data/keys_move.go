@@ -299,12 +299,20 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 }
 
 // beginTransfer makes a key of a database what the request's first key is, and removes that when it moves, as part of the request's step.
-func beginTransfer(r *command.Request, db uint8, name []byte, nx, moves bool) transfer {
-	s, from, to := r.Step, r.Key(1), object.Key{DB: r.Databases.Stored(db), Name: string(name)}
-	s.Note(from)
-	s.Note(to)
-	s.Access.Next()
-	return copyTo((&command.Call{Access: s.Access, Handler: r.Handler}), from, to, nx, moves)
+func beginTransfer(r *command.Request, db uint8, name []byte, nx, moves bool) (result transfer) {
+	keys := []object.Key{r.Key(1), {DB: r.Databases.Stored(db), Name: string(name)}}
+	r.Step.Call(r, keys, func(c *command.Call) {
+		c.Noting(keys, func() { result = copyTo(c, keys[0], keys[1], nx, moves) }, func(n *command.Notes) {
+			switch {
+			case result != copied:
+			case moves:
+				noteMoved(n)
+			default:
+				noteArrival(n, 1, "copy_to")
+			}
+		})
+	})
+	return result
 }
 
 // copyOptions are those of COPY.
@@ -387,11 +395,21 @@ func moveHere(c *command.Call) {
 	switch {
 	case c.Access.Object(from) == nil || c.Access.Object(to) != nil:
 		c.Reply.Int(0)
-	case c.Access.Rename(from, to):
+	case renameNoted(c, from, to):
 		c.Reply.Int(1)
 	default:
 		c.Reply.Int(-1)
 	}
+}
+
+// renameNoted is Access.Rename with the events of MOVE.
+func renameNoted(c *command.Call, from, to object.Key) (moved bool) {
+	c.Noting([]object.Key{from, to}, func() { moved = c.Access.Rename(from, to) }, func(n *command.Notes) {
+		if moved {
+			noteMoved(n)
+		}
+	})
+	return moved
 }
 
 // moveAlone is MOVE of a node that is alone. It reports false where there are others.

@@ -2,11 +2,9 @@ package data
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine/kind"
-	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -46,7 +44,7 @@ func eventRules() map[string]func(*command.Notes) {
 		"xadd": noteAddition, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
 		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes, "hpexpireat": noteFieldTimes,
 		"kindred.ranked": noteSteps, "kindred.items": noteSteps,
-		"kindred.expire": noteExpired, "kindred.move": noteMoved,
+		"kindred.expire": noteExpired,
 	}
 	// These have one name for whatever they do to their key.
 	for class, names := range map[events.Class]map[string][]string{
@@ -229,23 +227,11 @@ func noteRename(n *command.Notes) {
 	noteArrival(n, 1, "rename_to")
 }
 
-// noteMoved is for MOVE on a standalone node. Its second argument is the database that the key is stored under.
+// noteMoved is for MOVE, with the key in both databases.
 func noteMoved(n *command.Notes) {
-	if !answered(n, ":1") {
-		return
-	}
-	db, _ := command.ParseInt(n.Args[2])
-	from := n.Keys[0].Key
-	to := object.Key{DB: uint8(db), Name: from.Name}
-	n.Command.Events = append(n.Command.Events, movedEvents(from, to, n.Settings.Events)...)
-}
-
-func movedEvents(from, to object.Key, wanted events.Class) []events.Event {
-	return slices.DeleteFunc([]events.Event{
-		{Class: events.New, Name: "new", Key: to},
-		{Class: events.Generic, Name: "move_from", Key: from},
-		{Class: events.Generic, Name: "move_to", Key: to},
-	}, func(e events.Event) bool { return e.Class&wanted == 0 })
+	n.Begin(1)
+	n.Tell(0, events.Generic, "move_from")
+	noteArrival(n, 1, "move_to")
 }
 
 func noteListMove(n *command.Notes) {

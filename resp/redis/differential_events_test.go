@@ -147,6 +147,11 @@ func TestEvents(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.command, got, c.want)
 		}
 	}
+	n.settings.Events, _ = events.Parse("Koc")
+	n.run(s, "sadd m v", "copy m m db 1 replace")
+	if got := strings.Join(n.cluster.events(), ", "); got != "overwritten m, type_changed m" {
+		t.Errorf("COPY over a string: %q", got)
+	}
 	n.settings.Events, _ = events.Parse("Kg")
 	for _, c := range [][2]string{{"set other v ex 100", "expire other"}, {"get nothing", ""}, {"del other", "del other"}} {
 		n.run(s, c[0])
