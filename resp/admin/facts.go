@@ -27,7 +27,7 @@ func Facts(ctx context.Context, h *command.Handler) string {
 			break // too few nodes can be reached to tell
 		}
 		if n.Keys > 0 {
-			w.field(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n.Keys, min(n.Expiring, n.Keys)))
+			w.database(db, n)
 		}
 	}
 	w.section("Cluster Info")
@@ -60,4 +60,10 @@ func Latencies(h *command.Handler) (out []Latency) {
 		out = append(out, l)
 	}
 	return out
+}
+
+// database writes the line of a database in the section Keyspace.
+func (w *infoWriter) database(db int, n keyspace.KeyCount) {
+	w.field(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=%d",
+		n.Keys, min(n.Expiring, n.Keys), min(n.ExpiringFields, n.Keys)))
 }

@@ -206,7 +206,7 @@ func infoPersistence(w *infoWriter) {
 	store := w.h.Store()
 	w.section("Persistence")
 	w.field("loading", flag(w.h.Loading()))
-	w.zeros("async_loading", "rdb_changes_since_last_save",
+	w.zeros("async_loading",
 		"rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded", "current_cow_peak", "current_cow_size",
 		"current_cow_size_age", "current_fork_perc", "current_save_keys_processed", "current_save_keys_total")
 	writeSaves(&w.h.Saves, w)
@@ -361,7 +361,7 @@ func infoKeyspace(w *infoWriter) {
 			return // too few nodes can be reached to tell
 		}
 		if n.Keys > 0 {
-			w.field(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n.Keys, min(n.Expiring, n.Keys)))
+			w.database(db, n)
 		}
 	}
 }

@@ -90,24 +90,24 @@ func beginSave(r *command.Request, done func(error)) (ok bool) {
 		return false
 	}
 	s.Running, s.Began = true, h.Now()
-	libraries := r.LibraryCodes()
+	libraries, changes := r.LibraryCodes(), h.Store().Changes
 	h.Dumps.Go(func(stop context.Context) {
 		err := h.Dumps.Write(func(w io.Writer) error { return dump(h, stop, w, libraries) })
 		if err != nil {
 			h.Logger.Error("no RDB file was written", "error", err)
 		}
-		endSave(s, h.Now(), err)
+		endSave(s, h.Now(), changes, err)
 		done(err)
 	})
 	return true
 }
 
-func endSave(s *command.Saves, now time.Time, err error) {
+func endSave(s *command.Saves, now time.Time, changes uint64, err error) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	s.Running, s.Failed, s.Took = false, err != nil, now.Sub(s.Began)
 	if err == nil {
-		s.Last = now
+		s.Last, s.Changes = now, changes
 		s.Written++
 	}
 }
@@ -167,6 +167,7 @@ func writeSaves(s *command.Saves, w *infoWriter) {
 	if s.Running {
 		current = int64(w.h.Now().Sub(s.Began) / time.Second)
 	}
+	w.field("rdb_changes_since_last_save", w.h.Store().Changes-s.Changes)
 	w.field("rdb_bgsave_in_progress", flag(s.Running))
 	w.field("rdb_saves", s.Written)
 	w.field("rdb_last_save_time", last)

@@ -264,6 +264,8 @@ type StoreFacts struct {
 	// Commits counts those of the store, and Stalls the slow ones. LongestCommit is the slowest without a sync.
 	Commits, Stalls uint64
 	LongestCommit   time.Duration
+	// Changes counts the writes that have changed a key of this node since it started.
+	Changes uint64
 	// DirtyRows is how many keys the store has yet to write to its tables.
 	DirtyRows int
 	// MaxMemory and Policy are the directives.

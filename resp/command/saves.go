@@ -14,4 +14,6 @@ type Saves struct {
 	Took    time.Duration
 	Written int
 	Failed  bool // the last
+	// Changes is StoreFacts.Changes at the start of the last save that succeeded.
+	Changes uint64
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // A write that changes nothing neither aborts WATCH nor is reported as a change. With other replicas it still wins over
@@ -59,4 +60,19 @@ func TestRedundantWrites(t *testing.T) {
 
 func foreignDot(o *object.Object) causal.Dot {
 	return causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: o.Context.Newest() + 1}
+}
+
+func TestInfoCountsChangesSinceSave(t *testing.T) {
+	n, _ := newSaving(t)
+	n.Store = func() command.StoreFacts { return command.StoreFacts{Changes: n.cluster.store.Stats().Changes} }
+	s := n.session()
+	for _, c := range [][2]string{
+		{"set a 1", "1"}, {"set a 2", "2"}, {"sadd s m", "3"}, {"sadd s m", "3"}, {"get a", "3"},
+		{"save", "0"}, {"set b 1", "1"}, {"flushall", "4"},
+	} {
+		n.run(s, c[0])
+		if fields, _ := infoOf(t, n, s, "info persistence"); fields["rdb_changes_since_last_save"] != c[1] {
+			t.Errorf("after %s: %s changes, want %s", c[0], fields["rdb_changes_since_last_save"], c[1])
+		}
+	}
 }

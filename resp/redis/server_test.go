@@ -122,7 +122,8 @@ func TestInfo(t *testing.T) {
 	for name, want := range map[string]string{
 		"redis_version": "7.4.0", "redis_mode": "standalone", "tcp_port": "6379", "connected_clients": "3", "role": "master",
 		"keyspace_hits": "1", "keyspace_misses": "1", "total_error_replies": "3", "errorstat_ERR": "count=2",
-		"errorstat_WRONGTYPE": "count=1", "db0": "keys=1,expires=0,avg_ttl=0", "members_known": "3", "members_alive": "2",
+		"errorstat_WRONGTYPE": "count=1", "db0": "keys=1,expires=0,avg_ttl=0,subexpiry=0",
+		"members_known": "3", "members_alive": "2",
 		"total_commands_processed": "4", "kindred_version": "test", "cluster_enabled": "0", "maxmemory_policy": "noeviction",
 	} {
 		if fields[name] != want {
@@ -181,7 +182,8 @@ func TestInfoForAgents(t *testing.T) {
 	n := newKeyspace(t)
 	n.Store = func() command.StoreFacts { return command.StoreFacts{} }
 	s := n.session()
-	n.run(s, "set a 1 ex 100", "set b 1", "hset h f v", "expire h 100", "select 1", "set c 1 ex 5", "persist c")
+	n.run(s, "set a 1 ex 100", "set b 1", "hset h f v", "expire h 100", "hexpire h 50 fields 1 f")
+	n.run(s, "select 1", "set c 1 ex 5", "persist c")
 	fields, _ := infoOf(t, n, s, "info")
 	for _, name := range []string{"lru_clock", "expired_stale_perc", "expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds",
 		"aof_buffer_length", "aof_pending_rewrite", "aof_pending_bio_fsync", "aof_delayed_fsync"} {
@@ -189,7 +191,8 @@ func TestInfoForAgents(t *testing.T) {
 			t.Errorf("%s is %q", name, fields[name])
 		}
 	}
-	if got := fields["db0"] + " " + fields["db1"]; got != "keys=3,expires=2,avg_ttl=0 keys=1,expires=0,avg_ttl=0" {
+	const want = "keys=3,expires=2,avg_ttl=0,subexpiry=1 keys=1,expires=0,avg_ttl=0,subexpiry=0"
+	if got := fields["db0"] + " " + fields["db1"]; got != want {
 		t.Errorf("keyspace: %s", got)
 	}
 }
