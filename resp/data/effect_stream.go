@@ -125,7 +125,8 @@ func (e *effect) pending(touched []kind.TouchedPending) bool {
 			return false
 		default:
 			e.command("XCLAIM", t.Group, []byte(p.Consumer), []byte("0"), idText(t.ID),
-				[]byte("TIME"), digitsOf(p.Delivered), []byte("RETRYCOUNT"), strconv.AppendUint(nil, p.Deliveries, 10),
+				[]byte("TIME"), digitsOf(p.DeliveredAt()),
+				[]byte("RETRYCOUNT"), strconv.AppendUint(nil, p.Deliveries, 10),
 				[]byte("FORCE"), []byte("JUSTID"))
 		}
 	}
