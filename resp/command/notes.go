@@ -71,7 +71,8 @@ func (n *Notes) look(key object.Key) *notedKey {
 	n.places[key] = k
 	raw := n.Access.Raw(k.Key)
 	k.Before = n.Access.Shown(raw)
-	k.Was, k.Expired = k.Before != nil, raw != nil && !raw.Tombstone() && raw.Expired(n.Access.Now())
+	k.Was = k.Before != nil
+	k.Expired = raw != nil && !raw.Tombstone() && raw.Expired(n.Access.ExpiryTime())
 	k.Lapsed = raw != nil && !raw.Tombstone() && !k.Was && !k.Expired
 	if k.Was {
 		k.kind = k.Before.Kind()
@@ -121,7 +122,8 @@ func (n *Notes) Begin(i int) {
 	if k.Lapsed && (n.There(i) || n.removed(k)) {
 		n.add(events.Generic, "del", k.Key)
 	}
-	if o := n.Access.Raw(k.Key); !k.Was && (n.There(i) || o != nil && o.Expired(n.Access.Now())) { // it may have been made with a deadline that has passed
+	if o := n.Access.Raw(k.Key); !k.Was && (n.There(i) || o != nil && o.Expired(n.Access.ExpiryTime())) {
+		// It may have been made with a deadline that has passed.
 		n.add(events.New, "new", k.Key)
 	}
 }
