@@ -1,0 +1,189 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/engine/seeds"
+)
+
+var moveCommands = flag.Int("move.commands", 16_000, "how many commands TestMove gives each server")
+
+// moveRound is how many commands come between two comparisons: most keys are overwritten within a few thousand.
+const moveRound = 2000
+
+// move is a Redis that is followed by a cluster, by a replica that will be promoted, and by the oracle: a replica with
+// an append-only file.
+type move struct {
+	t                      *testing.T
+	kind                   redistest.Server
+	draw                   *drawer
+	master, spare, oracle  *node
+	oracleDir              string
+	relay                  *relay
+	nodes                  []*node
+	importer               *node
+	writer, truth, cluster redis.Conn
+}
+
+// After random commands of a server's own table, Kindred holds what a real replica holds: by following, from an RDB
+// file, and from an append-only file. And a real replica of Kindred holds what Kindred does.
+func TestMove(t *testing.T) {
+	t.Parallel()
+	for i, kind := range redistest.All {
+		t.Run(kind.String(), func(t *testing.T) {
+			t.Parallel()
+			m := newMove(t, kind, rand.New(rand.NewPCG(seeds.Seed, uint64(i))))
+			m.write(m.writer, moveRound)
+			m.imports("appendonlydir")
+			m.begin()
+			rounds := max(*moveCommands/moveRound-2, 6)
+			for round := range rounds {
+				m.round(round, round == rounds*2/3)
+			}
+			m.nodes[2].ask(0, "follow", "--stop")
+			wantSame(t, "after follow --stop", m.cluster, m.truth)
+			m.wayBack(max(1, rounds/10))
+		})
+	}
+}
+
+func newMove(t *testing.T, kind redistest.Server, rng *rand.Rand) *move {
+	m := &move{t: t, kind: kind, oracleDir: t.TempDir()}
+	m.master, m.spare = source(t, kind, t.TempDir()), source(t, kind, t.TempDir())
+	m.oracle = source(t, kind, m.oracleDir, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
+	m.spare.replicate(m.master)
+	m.oracle.replicate(m.master)
+	m.relay, m.nodes, m.importer = relayTo(m.master), moveCluster(t), serve(t, t.TempDir())
+	m.writer, m.truth, m.cluster = m.master.conn(), m.oracle.conn(), m.nodes[1].conn()
+	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer)}
+	c := m.master.client()
+	c.all(everyType)
+	for _, key := range []string{"string", "list", "ints", "hash", "zset", "stream"} {
+		m.draw.payloads = append(m.draw.payloads, c.do("DUMP", key))
+	}
+	c.all("FLUSHALL")
+	return m
+}
+
+// begin has the cluster and both replicas take a snapshot of the same state. A master has some consumers that its
+// stream does not tell of.
+func (m *move) begin() {
+	for _, replica := range []*node{m.spare, m.oracle} {
+		replica.client().all("REPLICAOF NO ONE")
+		replica.replicate(m.master)
+	}
+	m.follow(0, m.relay.url)
+}
+
+// follow waits until the cluster has caught up, through one of its nodes.
+func (m *move) follow(node int, url ...string) {
+	if r := m.nodes[node].ask(0, append([]string{"follow", "--wait"}, url...)...); r.code != 0 {
+		m.t.FailNow()
+	}
+}
+
+// awaitOracle waits until the oracle has caught up, and is not rewriting its file.
+func (m *move) awaitOracle() {
+	master, oracle := m.master.client(), m.oracle.client()
+	defer master.Close()
+	defer oracle.Close()
+	awaitOffset(oracle, master)
+	await(m.t, "the append-only file is rewritten", func() bool {
+		return oracle.field("aof_rewrite_in_progress") == "0" && oracle.field("aof_rewrite_scheduled") == "0"
+	})
+}
+
+// write gives a server about so many commands. Many of them fail, as they would for a client.
+func (m *move) write(to redis.Conn, count int) {
+	for count > 0 {
+		var batch [][]string
+		for len(batch) < min(count, 50) {
+			batch = append(batch, m.draw.next()...)
+		}
+		pipelined(m.t, to, batch)
+		count -= len(batch)
+	}
+}
+
+// round writes while something happens to the follower's connection, and compares.
+func (m *move) round(n int, failover bool) {
+	c := m.master.client()
+	defer c.Close()
+	m.write(m.writer, moveRound/2)
+	switch {
+	case failover:
+		m.failover()
+		m.write(m.writer, moveRound/2)
+	case n%2 == 0:
+		m.relay.holding(func() {
+			m.write(m.writer, moveRound/2)
+			c.outlive(shortTTL.Milliseconds())
+		})
+	default:
+		c.all("CLIENT KILL TYPE replica")
+		m.write(m.writer, moveRound/2)
+	}
+	m.follow(n % len(m.nodes))
+	m.awaitOracle()
+	wantSame(m.t, fmt.Sprint("following, in round ", n), m.cluster, m.truth)
+	switch n % 10 {
+	case 0: // an RDB file as the base, and commands
+		m.imports("appendonlydir")
+		must(m.t, m.truth, "CONFIG", "SET", "aof-use-rdb-preamble", "no")
+		must(m.t, m.truth, "BGREWRITEAOF")
+	case 1: // commands as the base
+		m.imports("appendonlydir")
+	case 2:
+		must(m.t, m.truth, "SAVE")
+		m.imports("dump.rdb")
+	case 9:
+		must(m.t, m.truth, "CONFIG", "SET", "aof-use-rdb-preamble", "yes")
+		must(m.t, m.truth, "BGREWRITEAOF")
+	}
+}
+
+// failover kills the master when its replicas have all that clients wrote, and promotes one.
+func (m *move) failover() {
+	c := m.master.client()
+	c.all("CLIENT PAUSE 600000 WRITE") // nothing expires either
+	awaitOffset(m.spare.client(), c)
+	m.master.kill()
+	m.spare.client().all("REPLICAOF NO ONE")
+	m.oracle.replicate(m.spare)
+	m.master, m.writer = m.spare, m.spare.conn()
+}
+
+// imports imports a file of the oracle into an empty node, and compares.
+func (m *move) imports(name string) {
+	m.awaitOracle()
+	c := m.importer.conn()
+	pipelined(m.t, c, [][]string{{"FLUSHALL"}, {"FUNCTION", "FLUSH"}})
+	m.importer.ask(0, "import", filepath.Join(m.oracleDir, name))
+	wantSame(m.t, "after importing "+name, c, m.truth)
+}
+
+// wayBack makes a real server the replica of the cluster, and writes to the cluster.
+func (m *move) wayBack(rounds int) {
+	back := source(m.t, m.kind, m.t.TempDir())
+	back.replicate(m.nodes[0])
+	replica, writer := back.conn(), m.nodes[2].conn()
+	for round := range rounds {
+		m.write(writer, moveRound)
+		list := differences(m.t, replica, m.cluster)
+		for began := time.Now(); len(list) > 0 && time.Since(began) < patience; time.Sleep(50 * time.Millisecond) {
+			list = differences(m.t, replica, m.cluster)
+		}
+		if len(list) > 0 {
+			m.t.Fatalf("the way back, in round %d:\n%s", round, strings.Join(list[:min(len(list), 8)], "\n"))
+		}
+	}
+}
