@@ -21,7 +21,7 @@ func (n *Node) Status() Status {
 	slices.SortFunc(records, func(a, b membership.Record) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	assigned := n.keyspace.Assignment()
 	s := Status{RingVersion: n.peers.Ring().Version(), Stats: n.Stats(), WithoutQuorum: assigned.WithoutQuorum(n.peers.Settings().Quorum)}
-	s.Serves = n.reachesQuorum() == nil
+	s.Serves, s.Settling = n.reachesQuorum() == nil, n.settling()
 	for _, r := range records {
 		if r.State == ring.Removed && r.ID != n.peers.Self {
 			continue
@@ -180,10 +180,13 @@ func (n *Node) reachesQuorum() error {
 }
 
 // Ready is stricter than Serving: it also reports a slot that is degraded, with too few reachable primaries for the
-// configured quorums.
+// configured quorums, and a restart that is not over.
 func (n *Node) Ready() error {
 	if err := n.Serving(); err != nil {
 		return err
+	}
+	if n.settling() {
+		return errors.New("a node is taking its slots back after a restart")
 	}
 	table := n.peers.Ring()
 	for slot := range object.Slot(object.Slots) {

@@ -38,3 +38,15 @@ const mostTakeover = 3
 
 // leads reports whether this node coordinates a slot, as far as it knows.
 func (n *Node) leads(slot object.Slot) bool { return n.writtenAt(slot) == n.peers.Self }
+
+// settling reports whether a restart, of this node or a peer, is not over: the node does not coordinate its slots yet,
+// or this one is rolling back writes of its last run. Stopping another node now could stall clients.
+func (n *Node) settling() bool {
+	self := n.peers.Self
+	for _, node := range n.peers.Ring().Nodes() {
+		if node.ID != self && n.peers.Reaches(node.ID) && !(n.peers.Leading(node.ID) && n.peers.Leading(self)) {
+			return true
+		}
+	}
+	return n.coordinator.RollingBack()
+}

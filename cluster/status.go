@@ -20,7 +20,9 @@ type Status struct {
 	WithoutQuorum int
 	// Serves says that this node reaches enough nodes for sloppy quorums, so those slots are degraded but available.
 	Serves bool
-	Stats  Stats
+	// Settling says that a restart is not over, so that no other node should be stopped yet.
+	Settling bool
+	Stats    Stats
 }
 
 // NodeStatus is one member.

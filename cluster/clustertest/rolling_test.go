@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
 // Three nodes are killed and restarted one after the other, a second apart. The two survivors have then both started a
@@ -44,6 +46,7 @@ func TestRollingRestartsInQuickSuccession(t *testing.T) {
 			time.Sleep(300 * time.Millisecond)
 			c.Start(victim)
 			c.AwaitConnected()
+			c.Await("the node is healthy", func() bool { return c.Nodes[victim].Ready() == nil })
 			time.Sleep(200 * time.Millisecond)
 			over.Store(true)
 			clients.Wait()
@@ -54,5 +57,25 @@ func TestRollingRestartsInQuickSuccession(t *testing.T) {
 				t.Errorf("counter%d is %s, want %s", i, got, want)
 			}
 		}
+	})
+}
+
+// A restarted node that reaches only one of two peers has its quorums. It is not healthy, though: that peer must stay.
+func TestNotHealthyUntilTheRestartIsOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := DefaultConfig()
+		config.Nodes = 3
+		c := newClients(t, config)
+		defer c.Close()
+		c.Crash(2)
+		c.Net.Cut(c.Nodes[1].Host, c.Nodes[2].Host, memnet.Reset)
+		c.Start(2)
+		restarted := c.Nodes[2]
+		c.Await("the node serves", func() bool { return restarted.Serving() == nil })
+		if restarted.Ready() == nil || !restarted.Status().Settling {
+			t.Error("the node is healthy before it coordinates its slots")
+		}
+		c.Net.HealAll()
+		c.Await("the node is healthy", func() bool { return restarted.Ready() == nil })
 	})
 }

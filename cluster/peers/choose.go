@@ -44,6 +44,9 @@ func (p *Peers) SetLeading(id ring.NodeID, leads bool) {
 	p.leading.Store(&leading)
 }
 
+// Leading reports whether a node coordinates the slots that it is the first primary of.
+func (p *Peers) Leading(id ring.NodeID) bool { return (*p.leading.Load())[id] }
+
 // FirstOf is the first of some nodes that can be reached and is not among those tried. A node that does not lead yet, or is silent for longer than is
 // to be borne, comes after the others. Nodes that lack data are passed by.
 func (p *Peers) FirstOf(nodes, tried []ring.NodeID, bear time.Duration) (first ring.NodeID) {

@@ -17,6 +17,7 @@ type HealthCommand struct {
 	URL    string `env:"KINDRED_HEALTH_URL" placeholder:"URL" help:"The node's /readyz or /healthz. Without it, that of the node which runs here."`
 	Server string `short:"s" placeholder:"HOST:PORT" help:"Ask this node over its client port instead, and say what is missing. KINDRED_SERVER names one where no URL is given."`
 	Watch  bool   `short:"w" help:"Wait until it is healthy."`
+	All    bool   `help:"Healthy only when all members are up, so that any one may stop. Needs -p or -s."`
 	Asking
 }
 
@@ -44,6 +45,9 @@ func (c *HealthCommand) Run(out io.Writer) error {
 	}
 	if c.Server != "" || c.Host != "" || c.Port != 0 {
 		c.Server = address(c.Server, c.Host, c.Port)
+	}
+	if c.All && c.Server == "" {
+		return errors.New("--all asks over the client port: name it with -p or -s")
 	}
 	answer, err := c.ask()
 	for c.Watch && mayHeal(answer, err) {
@@ -113,9 +117,13 @@ func (c *HealthCommand) overRESP() (*healthAnswer, error) {
 		Server: c.Server, State: info["node_state"], Members: &members, Alive: &alive, SlotsWithoutQuorum: &without,
 		Reason: fmt.Sprintf("%d of %s reachable, %s without a quorum", alive, plural(members, "node"), plural(without, "slot")),
 	}
-	answer.Healthy = answer.State == "member" && without == 0
-	if answer.State != "member" {
+	switch {
+	case answer.State != "member":
 		answer.Reason = "the node is " + answer.State + ", " + answer.Reason
+	case info["restart_settling"] == "1":
+		answer.Reason = "a node is taking its slots back after a restart, " + answer.Reason
+	default:
+		answer.Healthy = without == 0 && (!c.All || alive == members)
 	}
 	return answer, nil
 }
