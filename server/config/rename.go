@@ -10,8 +10,7 @@ import (
 )
 
 // elsewhere are commands of Redis and Valkey that nodes need not have. To rename an absent command changes nothing.
-var elsewhere = strings.Fields(`
-	clusterscan commandlog delex delifeq digest hgetdel hgetex hsetex msetex xackdel xcfgset xdelex`)
+var elsewhere = []string{"trimslots"}
 
 // rename takes rename-command. Renames hold one upon the other, as in Redis.
 func (l *loader) rename(s statement) {

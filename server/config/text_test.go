@@ -103,7 +103,8 @@ func TestIncludeIsFoundInBothPlaces(t *testing.T) {
 
 func TestRenameCommand(t *testing.T) {
 	load := func(text string) (*Loaded, error) { return Load([]string{"-"}, strings.NewReader(text)) }
-	loaded, err := load("rename-command FLUSHALL \"\"\nrename-command CONFIG c\nrename-command c d\nrename-command MSETEX \"\"\n")
+	loaded, err := load("rename-command FLUSHALL \"\"\nrename-command CONFIG c\nrename-command c d\n" +
+		"rename-command TRIMSLOTS \"\"\n")
 	if err != nil {
 		t.Fatal(err)
 	}
