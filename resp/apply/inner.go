@@ -2,7 +2,6 @@ package apply
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"strconv"
 
@@ -12,7 +11,6 @@ import (
 // Inner is a Conn to the node that this is.
 type Inner struct {
 	client *command.Inner
-	table  *command.Table
 	db     int
 }
 
@@ -20,37 +18,13 @@ type Inner struct {
 func NewInner(h *command.Handler, name string) *Inner {
 	client := h.NewInner(name)
 	client.Replay()
-	return &Inner{client: client, table: h.Table()}
+	return &Inner{client: client}
 }
 
 var errReplies = errors.New("the node has replied with something else")
 
 // Run is Conn's.
 func (c *Inner) Run(commands []Command) (faults []string, err error) {
-	// Expiry is suspended for transactions, so each command on keys runs in one.
-	var sent []Command
-	var of []int // the command that each is sent for
-	inside := false
-	for i, cmd := range commands {
-		name, spec := cmd.Args[0], c.table.Find(cmd.Args)
-		inside = command.EqualFold(name, "multi") || inside && !command.EqualFold(name, "exec")
-		if inside || spec == nil || len(spec.Places(cmd.Args)) == 0 {
-			sent, of = append(sent, cmd), append(of, i)
-			continue
-		}
-		sent = append(sent, Command{cmd.Database, word("MULTI")}, cmd, Command{cmd.Database, word("EXEC")})
-		of = append(of, i, i, i)
-	}
-	all, err := c.send(sent)
-	faults = make([]string, len(commands))
-	for i, fault := range all {
-		faults[of[i]] = cmp.Or(faults[of[i]], fault)
-	}
-	return faults, err
-}
-
-// send runs commands as they are.
-func (c *Inner) send(commands []Command) (faults []string, err error) {
 	batch, selects := Selecting(&c.db, commands)
 	replies := c.client.Run(batch)
 	all := make([]string, len(batch))

@@ -78,10 +78,7 @@ func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool 
 		all = append(all, queued...)
 	}
 	c := p.add(p.h.table.Find(all), all, slot, choice)
-	c.Mode = mode | c.Mode&cluster.Untouched
-	if p.s.Replay {
-		c.Mode |= cluster.Replay
-	}
+	c.Mode = mode | c.Mode&(cluster.Untouched|cluster.Replay)
 	if len(keys) <= usualKeys {
 		c.Known = appendKeys(p.scratch.keys.Take(len(keys))[:0], db, keys)
 	}

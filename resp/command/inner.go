@@ -21,7 +21,7 @@ func (h *Handler) NewInner(name string) *Inner {
 	return &Inner{h, s}
 }
 
-// Replay has the client's transactions treat nothing as expired, as a replica treats those of its master.
+// Replay has the client's writes treat nothing as expired, as a replica treats those of its master.
 func (i *Inner) Replay() { i.s.Replay = true }
 
 // Select has the next commands be for a database.

@@ -289,6 +289,9 @@ func (p *pipeline) add(spec *Spec, args [][]byte, slot object.Slot, choice quoru
 		c.By = p.h.author(p.s)
 	}
 	c.Mode |= p.untouched(spec)
+	if p.s.Replay {
+		c.Mode |= cluster.Replay
+	}
 	c.MayBeNear = spec.Near
 	return c
 }
