@@ -57,7 +57,8 @@ func (access *Access) Remove(keys []object.Key) (seen int64) {
 func (access *Access) remove(key object.Key, forgets bool) bool {
 	o := access.Raw(key)
 	seen := access.Shown(o) != nil
-	if !seen && (o == nil || !o.Expired(access.out.Now)) {
+	// A hash whose fields have all expired goes too: a replayed command would build on it.
+	if !seen && (o == nil || o.Tombstone() && !o.Expired(access.out.Now)) {
 		return false
 	}
 	if b := access.source.Batch(key); b != nil && forgets {

@@ -53,6 +53,18 @@ func TestFollowReplacesExpiredKeys(t *testing.T) {
 	to.want("[new]", "LRANGE", "list", "0", "-1")
 }
 
+func TestFollowFlushesHashesWithExpiredFields(t *testing.T) {
+	t.Parallel()
+	from, nodes := source(t, redistest.Redis8, t.TempDir(), "--enable-debug-command", "local"), moveCluster(t)
+	c, to := from.client(), nodes[1].client()
+	nodes[0].ask(0, "follow", from.url(), "--wait")
+	c.all("DEBUG SET-ACTIVE-EXPIRE 0\nHSETEX key PX 50 FIELDS 1 f v")
+	c.outlive(50)
+	c.all("FLUSHALL\nRPUSH key new")
+	nodes[0].ask(0, "follow", "--wait")
+	to.want("[new]", "LRANGE", "key", "0", "-1")
+}
+
 func TestReplicaOfKeepsWhatClientsWrote(t *testing.T) {
 	t.Parallel()
 	from, other := source(t, redistest.Redis7, t.TempDir()), source(t, redistest.Redis7, t.TempDir())
