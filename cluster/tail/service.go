@@ -54,9 +54,6 @@ func New(o Options) *Service {
 	return &Service{o: o, readers: map[uint64]*reader{}, progress: make(chan struct{})}
 }
 
-// Others counts the other nodes that can be reached.
-func (s *Service) Others() int { return len(s.o.Nodes()) - 1 }
-
 // Serve answers a poll. It does not wait.
 func (s *Service) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	var q request

@@ -144,9 +144,6 @@ type Settings struct {
 	TrackingTableMaxKeys int
 	// Databases is the number of databases that SELECT knows, at most 256.
 	Databases int
-	// MinReplicas is min-replicas-to-write, and MinReplicasMaxLag min-replicas-max-lag in seconds.
-	MinReplicas       int
-	MinReplicasMaxLag int64
 	// ProtoMaxBulkLen bounds a string value, in bytes.
 	ProtoMaxBulkLen int64
 	// Replicas, ReadQuorum and WriteQuorum are N, R and W.

@@ -212,8 +212,6 @@ func (p *pipeline) refuse(spec *Spec, args [][]byte) string {
 		return errNoAuth
 	case p.h.loading.Load() && spec.Flags&Loading == 0 && p.s.Account != p.h.Accounts.inner:
 		return errLoading
-	case spec.Flags&WriteFlag != 0 && p.h.lacksReplicas(p.s):
-		return errNoReplicas
 	case p.s.Subscriptions() > 0 && p.s.Out.Proto == 2 && !spec.runsSubscribed():
 		return errSubscribed(spec)
 	case p.s.Monitor && spec.barredFromMonitor():

@@ -17,8 +17,6 @@ type Replicas interface {
 	Closed(s *resp.Session)
 	// Barrier returns a function that tells how many replicas have the writes that were acknowledged before the call.
 	Barrier() func() tail.Progress
-	// Good counts what min-replicas-to-write counts: other nodes, and replicas that lag by maxLag seconds at most.
-	Good(maxLag int64) int
 	// State is for INFO and ROLE.
 	State() ReplicasState
 }
@@ -41,15 +39,6 @@ type ReplicaState struct {
 
 // ReplicaOnline is the state of a replica that has its snapshot.
 const ReplicaOnline = "online"
-
-const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
-
-// lacksReplicas reports whether min-replicas-to-write refuses a client's writes.
-func (h *Handler) lacksReplicas(s *resp.Session) bool {
-	settings := h.Settings()
-	return settings.MinReplicas > 0 && settings.MinReplicasMaxLag > 0 && h.Replicas != nil &&
-		s.Account != h.Accounts.inner && h.Replicas.Good(settings.MinReplicasMaxLag) < settings.MinReplicas
-}
 
 // Libraries is the code of each library of functions, by its name. The code must not be changed.
 func (h *Handler) Libraries() (codes map[string][]byte) {

@@ -79,8 +79,6 @@ func (h *scriptHost) refuse(spec *Spec, args [][]byte) string {
 		return errNotDebugged
 	case h.readOnly && spec.Flags&WriteFlag != 0:
 		return ErrWriteInRO
-	case spec.Flags&WriteFlag != 0 && h.r.Handler.lacksReplicas(h.r.Session):
-		return errNoReplicas
 	case h.slots.each && spec.crosses(args):
 		return errCallCrossSlot
 	case h.slots.all && !h.slots.slot.admits(spec, args):

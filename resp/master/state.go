@@ -28,17 +28,6 @@ func (s *Service) State() command.ReplicasState {
 	return state
 }
 
-// Good counts the other nodes that are connected, and the Redis replicas that have acknowledged within maxLag seconds.
-func (s *Service) Good(maxLag int64) int {
-	n := s.h.Cluster.Tail().Others()
-	for _, r := range s.h.Cluster.Tail().Replicas() {
-		if r.Online && r.Lag <= maxLag {
-			n++
-		}
-	}
-	return n
-}
-
 // Barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
 func (s *Service) Barrier() func() tail.Progress {
 	barrier := s.h.Cluster.Tail().Barrier()

@@ -118,10 +118,6 @@ type Config struct {
 	LogLevel LogLevel
 	// LogFile is where logs go; empty: standard error.
 	LogFile string
-	// MinReplicasToWrite is how many other nodes and Redis replicas a write needs, 0 for none. MinReplicasMaxLag is
-	// the seconds since its last acknowledgement for which a Redis replica counts.
-	MinReplicasToWrite int
-	MinReplicasMaxLag  int64
 	// ProtoMaxBulkLen bounds one argument, in bytes.
 	ProtoMaxBulkLen int64
 	// ClientOutputBufferLimit bounds the replies that wait for a client.

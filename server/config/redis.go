@@ -67,12 +67,6 @@ func redisRows() []Directive {
 			"Where the log goes. A file that is moved away is begun anew, without a signal. Empty: standard error."),
 		mutable(row("proto-max-bulk-len", "512mb", memory(1<<20, math.MaxInt64), func(c *Config) *int64 { return &c.ProtoMaxBulkLen },
 			"Longest argument of a command.")),
-		aliased("min-slaves-to-write", mutable(row("min-replicas-to-write", "0", integer[int](0, math.MaxInt32),
-			func(c *Config) *int { return &c.MinReplicasToWrite },
-			"Refuses writes while fewer other nodes and Redis replicas are connected. 0: never."))),
-		aliased("min-slaves-max-lag", mutable(row("min-replicas-max-lag", "10", integer[int64](0, math.MaxInt32),
-			func(c *Config) *int64 { return &c.MinReplicasMaxLag },
-			"Seconds after its last acknowledgement for which a Redis replica counts for min-replicas-to-write."))),
 		mutable(row("client-output-buffer-limit", "normal 0 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60", outputLimits(),
 			func(c *Config) *OutputLimits { return &c.ClientOutputBufferLimit },
 			"Disconnects a client whose waiting replies exceed the hard limit, or the soft limit for so many seconds. pubsub is for "+

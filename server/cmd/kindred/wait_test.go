@@ -29,12 +29,11 @@ func countedReplicas(t *testing.T, master *node) (transcript []string) {
 		}
 		transcript = append(transcript, "connected: "+strconv.Itoa(c.infoNumber("connected_slaves")))
 	}
-	const long, script = " 50000", "EVAL return(redis.pcall('SET','k','v')) 0"
+	const long = " 50000"
 	ask("SET k v", "WAIT 0 0", "WAIT 1 20", "WAITAOF 0 1 20", "ROLE", "CLIENT LIST TYPE replica")
-	ask("CONFIG SET min-replicas-to-write 1", "SET k v", "GET k", script, "MULTI", "SET k v", "EXEC")
 	plain := startReplica(t, redistest.Redis8, master)
-	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "WAITAOF 0 1 20", "ROLE", script)
-	ask("MULTI", "WAIT 2 0", "DISCARD", "CONFIG SET min-replicas-to-write 0")
+	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "WAITAOF 0 1 20", "ROLE")
+	ask("MULTI", "WAIT 2 0", "DISCARD")
 	logging := startReplica(t, redistest.Redis8, master, "--appendonly", "yes", "--appendfsync", "always")
 	ask("SET k v", "WAIT 2"+long, "WAIT 3 1000", "ROLE", "CLIENT LIST TYPE replica")
 	plain.signal(syscall.SIGSTOP)
@@ -48,7 +47,7 @@ func countedReplicas(t *testing.T, master *node) (transcript []string) {
 	return transcript
 }
 
-// WAIT, WAITAOF, ROLE, INFO, CLIENT LIST and min-replicas-to-write count Redis replicas as a Redis does.
+// WAIT, WAITAOF, ROLE, INFO and CLIENT LIST count Redis replicas as a Redis does.
 func TestReplicasAreCountedAsByRedis(t *testing.T) {
 	t.Parallel()
 	want := countedReplicas(t, startServer(t, redistest.Redis8, "--repl-diskless-sync-delay", "0"))
@@ -67,7 +66,7 @@ func TestWaitCountsNodesAndReplicas(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	c := nodes[0].client()
-	c.all("CONFIG SET min-replicas-to-write 2\nSET k v")
+	c.all("SET k v")
 	c.replicated(2)
 	c.want("2", "WAIT", "3", "1500")
 	replica := startReplica(t, redistest.Redis7, nodes[1])
