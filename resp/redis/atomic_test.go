@@ -11,6 +11,7 @@ import (
 var atomicExamples = [][2]string{
 	{"set K v", "del K L"}, {"set K v", "exists K L"}, {"set K v", "mget K L"}, {"set K v", "mset K v L v"}, {"set K v", "touch K L"}, {"set K v", "unlink K L"},
 	{"set K v", "bitop or L K L"}, {"set K v", "copy K L"}, {"del K", "msetnx K v L v"}, {"set K v", "rename K L"}, {"set K v", "renamenx K L"},
+	{"del K", "msetex 2 K v L v nx"},
 	{"geoadd K 1 1 m", "georadius K 1 1 1 km store L"}, {"geoadd K 1 1 m", "georadiusbymember K m 1 km store L"},
 	{"geoadd K 1 1 m", "geosearchstore L K fromlonlat 1 1 byradius 1 km"},
 	{"rpush K a b", "lmove K L left right"}, {"rpush L a b", "lmpop 2 K L left"}, {"rpush K a b", "rpoplpush K L"},
