@@ -10,7 +10,10 @@
 //     for each slot, and Merge puts the replies together.
 //   - Local: a command about the connection or this node. It runs at once and never waits.
 //   - MayWait: a command that may wait, such as SCAN over the cluster. It runs on a goroutine of its own when all before it
-//     in the pipeline is done. Beside Run it takes the case of keys in several slots.
+//     in the pipeline is done. Beside Run it takes the case of keys in several slots. Quick may answer without a
+//     goroutine, WaitsOf sends a command to it although the keys are in one slot, and Steps runs it as a transaction.
+//   - Block: a command that waits for other clients, such as BLPOP.
+//   - Inner: a prefix of another command, such as QUORUM.
 //
 // A Handler runs batches, the commands that one read of a connection brought. Runs of keyed commands go to the cluster
 // in one call, so that a pipeline costs one round trip to the replicas; commands that only concern the connection are run

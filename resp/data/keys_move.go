@@ -11,16 +11,11 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// RENAME and COPY within a slot are one keyed command and happen at once. Across slots, and to another database, they
-// are three, each at the coordinator of its key:
+// RENAME and COPY are one keyed command within a slot, and a transaction on both keys across slots or databases. They
+// take along all siblings, and all types of a key that has several.
 //
-//	kindred.export source           the object and a token of it
-//	kindred.import target object    makes target that object, with NX only when it does not exist; restored keys come so, too
-//	kindred.forget source token     removes what was exported
-//
-// Between them others may see both keys. When a step fails the source is still there. A write of the source after the
-// export is not covered by the token and stays: nothing that was acknowledged is lost. Concurrent values are all taken along, in
-// either case, and so are all types of a key that has several.
+// Nodes of protocol version 4 send a move as three commands: kindred.export, kindred.import and kindred.forget.
+// Restored keys also arrive by kindred.import.
 
 const (
 	ErrNoKey      = "ERR no such key"

@@ -6,14 +6,8 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// LMOVE and RPOPLPUSH within a slot are one keyed command. Across slots they are three:
-//
-//	kindred.end source side            the element at an end, and its spot
-//	kindred.push target side element   adds it, and tells the spot that it has there
-//	kindred.take source spot           removes it, and tells whether it was still there
-//
-// So others may see it in both lists, it is in both when the last step fails, and it is never in none. Where somebody else has
-// taken it meanwhile it is taken back from the target, and the next one moves.
+// LMOVE and RPOPLPUSH are one keyed command within a slot, and a transaction on both lists across slots. Only nodes of
+// protocol version 4 send kindred.end, kindred.push and kindred.take, the three parts of a move.
 
 // ends reads which end a command takes from and which it adds to. Without ok the arguments are none.
 func ends(args [][]byte) (from, to kind.Side, ok bool) {
