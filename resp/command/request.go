@@ -87,6 +87,9 @@ func (r *Request) Command(args ...[]byte) *cluster.Command {
 	first, _, _ := spec.Keys(args)
 	prepare(c, spec, args, object.SlotOf(args[first]))
 	c.DB, c.Proto, c.Quorum = r.StoredDB(), 2, r.Quorum
+	if r.Session.Replay {
+		c.Mode |= cluster.Replay
+	}
 	return c
 }
 

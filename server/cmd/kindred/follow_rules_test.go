@@ -216,7 +216,7 @@ func TestImportReplaysApart(t *testing.T) {
 	var log strings.Builder
 	for line := range strings.SplitSeq("SET session v PXAT 1000;PERSIST session;SET gone v PXAT 1000;RPUSH l a;"+
 		"MOVE l 1;SADD s x;SUNIONSTORE u s theirs;SET other 1;DEL other;COPY u c DB 1;SELECT 2;FLUSHDB;SET swapped 1;"+
-		"SWAPDB 2 3;SELECT 1;RPUSH l b", ";") {
+		"SWAPDB 2 3;SET late v PXAT 1000;MOVE late 1;SELECT 1;PERSIST late;RPUSH l b", ";") {
 		log.WriteString(encode(strings.Fields(line)...))
 	}
 	dir := t.TempDir()
@@ -236,6 +236,7 @@ func TestImportReplaysApart(t *testing.T) {
 	}
 	c.all("SELECT 1")
 	c.want("[a b]", "LRANGE", "l", "0", "-1")
+	c.want("v", "GET", "late")
 	c.want("[x]", "SMEMBERS", "c")
 	serve(t, dir, "--appendonly", "yes").client().want("[v (nil)]", "MGET", "session", "gone")
 }

@@ -107,6 +107,8 @@ type drawer struct {
 	*rand.Rand
 	commands []commandDoc
 	payloads []string // for RESTORE
+	// Redis 7.0 does not replicate a key that BITFIELD OVERFLOW FAIL creates, so its own replicas diverge.
+	redis7 bool
 	// Of the command being drawn: its row, and the count that an argument such as numkeys has announced.
 	doc       commandDoc
 	announced int
@@ -180,6 +182,9 @@ func (d *drawer) single() []string {
 	words := d.arguments(strings.Split(d.doc.name, "|"), d.doc.arguments)
 	// The last digit of a distance depends on the library of sines, and SORT gives equal texts in no defined order.
 	if slices.Contains(words, "STOREDIST") || slices.Contains(words, "BY") && slices.Contains(words, "ALPHA") {
+		return d.single()
+	}
+	if d.redis7 && slices.Contains(words, "FAIL") {
 		return d.single()
 	}
 	return words

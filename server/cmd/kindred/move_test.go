@@ -64,7 +64,7 @@ func newMove(t *testing.T, kind redistest.Server, rng *rand.Rand) *move {
 	m.oracle.replicate(m.master)
 	m.relay, m.nodes, m.importer = relayTo(m.master), moveCluster(t), serve(t, t.TempDir())
 	m.writer, m.truth, m.cluster = m.master.conn(), m.oracle.conn(), m.nodes[1].conn()
-	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer)}
+	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer), redis7: kind == redistest.Redis7}
 	c := m.master.client()
 	c.all(everyType)
 	for _, key := range []string{"string", "list", "ints", "hash", "zset", "stream"} {
