@@ -135,6 +135,7 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if edit := access.Edited(key); edit != nil {
+		edit.KeepRevision() // as the store does when the body has returned
 		ch.compare(before, edit)
 		if token := tokenOf(c.Args); token != "" {
 			ch.killed = append(ch.killed, w.tokens[token]...)
