@@ -78,11 +78,30 @@ func (d *differential) compareScript(proto string, commands [][][]byte) {
 	}
 	for i, args := range commands {
 		d.trace = append(d.trace, args)
-		if !alike(string(args[0]), their[i], our[i], d.apart) {
+		if !alike(string(args[0]), shortestDoubles(their[i]), shortestDoubles(our[i]), d.apart) {
 			d.t.Fatalf("%s, command %d of %q, after\n%sours   %#v\ntheirs %#v",
 				d.name, i, commands, d.recent(), our[i], their[i])
 		}
 	}
+}
+
+// shortestDoubles rewrites the RESP3 doubles of a reply, whose values stay exact. Redis 7.0 prints those of a script
+// with 17 digits, later versions with as few as it takes.
+func shortestDoubles(reply any) any {
+	switch r := reply.(type) {
+	case []any:
+		list := slices.Clone(r)
+		for i := range list {
+			list[i] = shortestDoubles(list[i])
+		}
+		return list
+	case string:
+		text, isDouble := strings.CutPrefix(r, ",")
+		if f, err := strconv.ParseFloat(text, 64); isDouble && err == nil {
+			return "," + strconv.FormatFloat(f, 'g', -1, 64)
+		}
+	}
+	return reply
 }
 
 // Commands on whole databases take effect in their place, and see what was changed before them.
