@@ -4,7 +4,9 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,7 +52,7 @@ func TestMove(t *testing.T) {
 				m.round(round, round == rounds*2/3)
 			}
 			m.nodes[2].ask(0, "follow", "--stop")
-			wantSame(t, "after follow --stop", m.cluster, m.truth)
+			m.wantFollowed("after follow --stop")
 			m.wayBack(max(1, rounds/10))
 		})
 	}
@@ -134,7 +136,7 @@ func (m *move) round(n int, failover bool) {
 	}
 	m.follow(n % len(m.nodes))
 	m.awaitOracle()
-	wantSame(m.t, fmt.Sprint("following, in round ", n), m.cluster, m.truth)
+	m.wantFollowed(fmt.Sprint("following, in round ", n))
 	switch n % 10 {
 	case 0: // an RDB file as the base, and commands
 		m.imports("appendonlydir")
@@ -168,7 +170,43 @@ func (m *move) imports(name string) {
 	c := m.importer.conn()
 	pipelined(m.t, c, [][]string{{"FLUSHALL"}, {"FUNCTION", "FLUSH"}})
 	m.importer.ask(0, "import", filepath.Join(m.oracleDir, name))
-	wantSame(m.t, "after importing "+name, c, m.truth)
+	if name == "dump.rdb" {
+		wantSame(m.t, "after importing "+name, c, m.truth)
+		return
+	}
+	// A file that was rewritten as commands lacks the pending entries of deleted messages, for a real server too.
+	m.wantReplicaOr("after importing "+name, c, func() *node {
+		dir := m.t.TempDir()
+		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(m.oracleDir, name))); err != nil {
+			m.t.Fatal(err)
+		}
+		return source(m.t, m.kind, dir, "--appendonly", "yes")
+	})
+}
+
+// wantFollowed compares the cluster with the oracle. A key that the oracle itself has wrong must be as the master has
+// it: Redis 8.8 drops a field when it replays an HPERSIST after the field's deadline.
+func (m *move) wantFollowed(when string) {
+	m.t.Helper()
+	m.wantReplicaOr(when, m.cluster, func() *node { return m.master })
+}
+
+// wantReplicaOr compares with the oracle. Where real servers differ among themselves, a key may be as a second one has
+// it. That server is asked only when there is a difference.
+func (m *move) wantReplicaOr(when string, got redis.Conn, second func() *node) {
+	m.t.Helper()
+	list := differences(m.t, got, m.truth)
+	if len(list) == 0 {
+		return
+	}
+	others := differences(m.t, got, second().conn())
+	for _, difference := range list {
+		item, _, _ := strings.Cut(difference, "\n")
+		if slices.ContainsFunc(others, func(other string) bool { return strings.HasPrefix(other, item+"\n") }) {
+			m.t.Fatalf("%s, %d differences, among them:\n%s", when, len(list), difference)
+		}
+		m.t.Logf("%s, the real servers differ in %s", when, item)
+	}
 }
 
 // wayBack makes a real server the replica of the cluster, and writes to the cluster.
