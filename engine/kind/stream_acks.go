@@ -108,7 +108,7 @@ func (a *acks) voids(id StreamID, c *object.Cell) bool {
 // concurrentWith reports whether another replica has written the key since a: only then can pending cells be void.
 func (a *acks) concurrentWith(now causal.Context) bool {
 	return slices.ContainsFunc(now, func(e causal.Entry) bool {
-		return e.Actor != a.actor && !a.context.Covers(causal.Dot{Actor: e.Actor, Time: e.Time})
+		return e.Actor != a.actor && !a.context.Covers(causal.Dot(e))
 	})
 }
 

@@ -20,10 +20,9 @@ type Revision struct {
 }
 
 // revisionCell holds the digest of the context for which it is valid, Content and Watched, 8 bytes each.
-const (
-	revisionCell CellName = "\x00v"
-	revisionSize          = 24
-)
+const revisionCell CellName = "\x00v"
+
+const revisionSize = 3 * 8
 
 // Revision returns the revision of the object.
 func (o *Object) Revision() Revision {

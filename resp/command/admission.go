@@ -1,7 +1,6 @@
 package command
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -18,7 +17,7 @@ import (
 // A nearly full disk refuses a step as a whole, so only a transaction of several steps has to check it in advance.
 
 // errExecOOM aborts a transaction at EXEC.
-var errExecOOM = errors.New("EXECABORT Transaction discarded because of: " + errOutOfMemory)
+var errExecOOM = replyError("EXECABORT Transaction discarded because of: " + errOutOfMemory)
 
 // admission records what was decided about memory for a command, script or transaction.
 type admission struct {

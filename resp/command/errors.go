@@ -24,6 +24,11 @@ const (
 	ErrWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
 )
 
+// replyError is an error whose text is an error reply of Redis, word for word.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+
 // errorText is the reply for an error of the cluster.
 func errorText(err error) string {
 	switch {
