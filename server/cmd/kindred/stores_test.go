@@ -50,6 +50,11 @@ func TestStoresOfEarlierVersions(t *testing.T) {
 				c.want("1", "GETBIT", "bits", "1000000")
 				c.want("changed", "GETRANGE", "long", "700000", "700006")
 			}
+			if filepath.Base(store) == "5.tgz" { // insertion order, and an entry that XNACK has released
+				c.want("[red green zinc amber]", "SMEMBERS", "colours")
+				c.want("0", "XACK", "events", "g", "1-1")
+				c.want("1", "XACK", "events", "g", "2-1")
+			}
 			c.want("OK", "SELECT", "3")
 			c.want("x", "GET", "elsewhere")
 		})
