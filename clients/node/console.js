@@ -100,6 +100,7 @@ async function checkKeyboard(page, client) {
   await page.waitForSelector("dialog[open]");
   await press(page, "Delete");
   await until("the key is gone", async () => (await client.exists(hostile[0])) === 0);
+  await shows(page, "5 keys shown."); // the page goes back to the list, which would replace the next check's address
 }
 
 // The value of a key far down the list is in view.
