@@ -46,7 +46,10 @@ type parts struct {
 // was replaced or removed is mostly above the lowest level, which is why the others are small. A compaction has its tables twice until it ends.
 func partsOf(o *Options) parts {
 	p := parts{memTableBytes, blockCacheBytes, baseLevelBytes, 0, level0Layers, 64}
-	if o.Dir != "" || o.MemoryBytes == 0 {
+	if o.Dir != "" {
+		return p.withinHeadroom(o)
+	}
+	if o.MemoryBytes == 0 {
 		return p
 	}
 	return parts{
@@ -56,6 +59,20 @@ func partsOf(o *Options) parts {
 		table:     min(max(o.MemoryBytes/128, 512<<10), 2<<20),
 		level0:    2, level0Stop: 20,
 	}
+}
+
+// withinHeadroom shrinks level 0 and the base level on a small disk. A compaction of both must fit into the headroom:
+// one that does not is retried for ever, and holds up those that would free space.
+func (p parts) withinHeadroom(o *Options) parts {
+	usage, err := o.FS.GetDiskUsage(o.Dir)
+	if err != nil {
+		return p
+	}
+	if headroom, _ := spaceOf(int64(usage.TotalBytes)); headroom < mostHeadroom {
+		p.level0 = max(2, int(level0Layers*headroom/mostHeadroom))
+		p.baseLevel = max(headroom/4, 4<<20)
+	}
+	return p
 }
 
 func openPebble(d *Disk) (*pebble.DB, error) {
