@@ -88,6 +88,7 @@ func (q *question) count(err error) (questions []*question, last bool) {
 		if counts {
 			state = o.tally.Yes()
 		} else {
+			o.noteReadError(err)
 			questions = b.askNext(o, questions)
 			state = o.tally.No()
 		}

@@ -218,7 +218,7 @@ func (b *batch) patience(peer ring.NodeID) time.Duration {
 }
 
 // hedge asks one more replica for every command that is still waiting for answers, or has changes that are not confirmed kept
-// by one more fallback. It returns after which time to do so again; 0 when there is nobody left. A blind write that all are late for goes on.
+// by one more fallback. It returns after which time to do so again; 0 when there is nobody left. A best-effort read that all are late for ends.
 func (b *batch) hedge() (again time.Duration) {
 	b.mu.Lock()
 	var questions []*question
@@ -228,14 +228,14 @@ func (b *batch) hedge() (again time.Duration) {
 		last = b.giveUpNear()
 		for i := range b.ops {
 			if o := &b.ops[i]; o.asks() && !o.command.Near && o.tally.State() == quorum.Open {
-				if o.isBlind() && !o.canAsk() {
+				if o.read == readBestEffort && !o.canAsk() {
 					o.tally = quorum.NewTally(0, 0)
 					last = b.decided() || last
 					continue
 				}
 				before := o.next
 				questions = b.askNext(o, questions)
-				more = more || o.canAsk() || o.isBlind()
+				more = more || o.canAsk() || o.read == readBestEffort
 				if o.next > before {
 					b.c.Stats.Hedges.Add(1)
 				}

@@ -305,11 +305,12 @@ func (l *claim) settle() {
 
 // consulted is how many other stores a command asks before it runs. A further attempt asks those alone that have promised to refuse the earlier ones.
 func (l *claim) consulted(table *ring.Table, command *Command) int {
-	if command.Mode&Read == 0 {
+	primaries := table.Primaries(command.Slot)
+	choice := command.Quorum.Or(l.settings.Quorum).Within(len(primaries))
+	if ruleFor(command.Mode, choice, len(l.fallbacks(table, command)), true) < readAwaited {
 		return 0
 	}
-	primaries := table.Primaries(command.Slot)
-	need := int(command.Quorum.Or(l.settings.Quorum).Within(len(primaries)).R)
+	need := int(choice.R)
 	if slices.Contains(primaries, l.c.Self) {
 		need--
 	}

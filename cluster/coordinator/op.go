@@ -30,11 +30,12 @@ type op struct {
 	tally     quorum.Tally
 	// coming is the tally among future.
 	coming   quorum.Tally
-	next     int      // the first candidate that has not been asked
-	asked    int      // how many fallbacks have been
-	away     bool     // some primary cannot be reached
-	spare    int      // the first of fallbacks that has got no change
-	spent    int      // how many have
+	next     int  // the first candidate that has not been asked
+	asked    int  // how many fallbacks have been
+	away     bool // some primary cannot be reached
+	spare    int  // the first of fallbacks that has got no change
+	spent    int  // how many have
+	read     readRule
 	consults bool     // other replicas are asked before it runs; a change of the ring leaves that as it is
 	guest    bool     // a step runs here though all primaries answer: a quorum with this store need not meet the next
 	lacking  bool     // too few primaries for R can be reached: only hints can make up for them
@@ -132,8 +133,8 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 		}
 	}
 	o.place(table)
-	// A blind write of a node that is behind has to see what it replaces.
-	o.consults = o.choice.R > 1 && (command.Mode&Read != 0 || o.writes && b.behind)
+	o.read = ruleFor(command.Mode, o.choice, len(o.fallbacks), o.writes && o.mayBeStale())
+	o.consults = o.choice.R > 1 && o.read != readSkipped
 	if !slices.Contains(o.primaries, b.c.Self) {
 		o.standIn()
 		o.guest = b.step != nil && !b.troubled(o.primaries)
@@ -229,12 +230,9 @@ func (o *op) fail(err error) {
 	o.finished, o.failed = true, true
 }
 
-// isBlind reports whether a command does not depend on what its keys hold.
-func (o *op) isBlind() bool { return o.command.Mode&Read == 0 }
-
-// lacked ends a command that too few replicas could be asked for, before it ran. A blind write goes on: it has asked only to see more.
+// lacked ends a command that too few replicas could be asked for, before it ran, unless its read is optional.
 func (o *op) lacked() {
-	if o.isBlind() {
+	if o.read != readRequired {
 		return
 	}
 	if !o.lacking {

@@ -1,0 +1,74 @@
+package clustertest
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/transport/memnet"
+)
+
+// A plain SET replaces what its client has written before, also at a coordinator that a short partition kept from
+// seeing that. Otherwise the two writes are concurrent: the key loses its TTL, or an increment is added to the value.
+func TestBlindWriteReplacesWhatItsCoordinatorMissed(t *testing.T) {
+	tests := []struct {
+		name    string
+		nodes   int
+		strict  bool
+		lagging int // index in the preference list
+	}{
+		{"first primary, strict", 5, true, 0},
+		{"second primary, strict", 5, true, 1},
+		{"third primary, strict", 5, true, 2},
+		{"second primary, no fallbacks", 3, false, 1},
+		{"third primary, no fallbacks", 3, false, 2},
+	}
+	sequences := []struct {
+		earlier, blind, read []string
+		want                 string
+	}{
+		{[]string{"SET", "k", "1"}, []string{"SET", "k", "2", "EXAT", "4000000000"}, []string{"EXPIRETIME", "k"},
+			"(integer) 4000000000"},
+		{[]string{"INCR", "k"}, []string{"SET", "k", "7"}, []string{"GET", "k"}, "7"},
+	}
+	for _, tt := range tests {
+		for _, s := range sequences {
+			t.Run(tt.name+", after "+s.earlier[0], func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					config := DefaultConfig()
+					config.Nodes = tt.nodes
+					c := newClients(t, config)
+					defer c.Close()
+					do := func(node int, args []string) string {
+						commands := [][]string{args}
+						if tt.strict {
+							commands = slices.Insert(commands, 0, []string{"QUORUM", "STRICT"})
+						}
+						replies := c.pipeline(node, commands)
+						return replies[len(replies)-1]
+					}
+					time.Sleep(time.Minute) // nodes that have just met read before every write
+					list := c.preferred("k")
+					lagging, other := list[tt.lagging], list[(tt.lagging+1)%3]
+					var majority []string
+					for i, n := range c.Nodes {
+						if i != lagging {
+							majority = append(majority, n.Host)
+						}
+					}
+					c.Net.Partition(memnet.Silent, []string{c.Nodes[lagging].Host}, majority)
+					do(other, s.earlier)
+					time.AfterFunc(20*config.Settings.HedgeDelay, c.Net.HealAll)
+					if got := do(lagging, s.blind); got != "OK" {
+						t.Fatalf("%s: %s", s.blind, got)
+					}
+					time.Sleep(10 * time.Second)
+					if got := do(other, s.read); got != s.want {
+						t.Errorf("%s: %s, want %s", s.read, got, s.want)
+					}
+				})
+			})
+		}
+	}
+}
