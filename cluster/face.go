@@ -63,7 +63,7 @@ func (n *Node) Evicting() bool { return n.sweeper.Evicting() }
 func (n *Node) Happened(list []events.Event) { n.events.Happened(list) }
 
 // Databases leads to the numbers that databases are stored under.
-func (n *Node) Databases() *databases.Mapping { return n.databases.Mapping() }
+func (n *Node) Databases() *databases.Databases { return n.databases.Mapping() }
 
 // SwapDatabases exchanges two databases, by the numbers that clients know.
 func (n *Node) SwapDatabases(ctx context.Context, a, b uint8) error {

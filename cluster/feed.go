@@ -9,17 +9,17 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Caches are what clients of this node keep of what they have read: see feed.Options.
+// Caches are what clients of this node keep of what they have read: see feed.KeysOptions.
 type Caches struct {
 	Changed func([]feed.Change)
 	Lost    func()
 }
 
-func (n *Node) newFeed(c Caches) *feed.Service {
+func (n *Node) newFeed(c Caches) *feed.Keys {
 	if c.Changed == nil {
 		c.Changed, c.Lost = func([]feed.Change) {}, func() {}
 	}
-	return feed.New(feed.Options{
+	return feed.NewKeys(feed.KeysOptions{
 		Changed: c.Changed, Lost: c.Lost, Store: n.store, Logger: n.logger,
 		Self: n.peers.Self, Route: n.routeOf,
 		// The transport is made later.
@@ -40,7 +40,7 @@ func (n *Node) routeOf(name string) feed.Route {
 }
 
 // Changes has Caches told of keys that change, while they want to know.
-func (n *Node) Changes() *feed.Service { return n.feed }
+func (n *Node) Changes() *feed.Keys { return n.feed }
 
 // HearsOf reports whether Caches are told of every acknowledged write to a slot: fewer of its primaries than a write needs are not heard of.
 func (n *Node) HearsOf(slot object.Slot) bool {

@@ -8,9 +8,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-func (n *Node) newLead() *lead.Service {
+func (n *Node) newLead() *lead.Handover {
 	understands := func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionLead) }
-	return lead.New(lead.Options{
+	return lead.NewHandover(lead.HandoverOptions{
 		Self: n.peers.Self, Understands: understands, Writes: n.coordinator.Underway.Over, Steps: n.steps.Underway.Over,
 		Others: func() (others []ring.NodeID) {
 			for _, node := range n.peers.Ring().Nodes() {

@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-func (n *Node) newMonitor(show func(lines []byte, here bool)) *monitor.Service {
+func (n *Node) newMonitor(show func(lines []byte, here bool)) *monitor.Monitor {
 	if show == nil {
 		show = func([]byte, bool) {}
 	}
-	return monitor.New(monitor.Options{
+	return monitor.NewMonitor(monitor.MonitorOptions{
 		Show: show, Logger: n.logger,
 		// The transport is made later.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
@@ -22,4 +22,4 @@ func (n *Node) newMonitor(show func(lines []byte, here bool)) *monitor.Service {
 }
 
 // Monitor tells clients of the commands that are run.
-func (n *Node) Monitor() *monitor.Service { return n.monitor }
+func (n *Node) Monitor() *monitor.Monitor { return n.monitor }

@@ -84,7 +84,7 @@ type Options struct {
 	Caches Caches
 	// Describe makes the effects of writes that Redis replicas are sent. nil: there can be none.
 	Describe changelog.Describer
-	// Monitor is told of the commands that are run: see monitor.Options. nil: nobody is.
+	// Monitor is told of the commands that are run: see monitor.MonitorOptions. nil: nobody is.
 	Monitor func(lines []byte, here bool)
 	// Errand runs commands of a user for another node, within the timeout: see Errand. nil: they are refused.
 	Errand func(user string, commands []byte, timeout time.Duration) ([]byte, error)
@@ -112,12 +112,12 @@ type Node struct {
 	sweeper     *sweep.Sweeper           // expired and evicted keys
 	waiting     *watch.Service           // clients that wait for keys
 	channels    *channels.Service        // published messages
-	feed        *feed.Service            // keys that change, for clients that cache them
-	tail        *tail.Service            // the change logs, for Redis replicas
-	monitor     *monitor.Service         // commands, for clients that watch them
+	feed        *feed.Keys               // keys that change, for clients that cache them
+	tail        *tail.ChangeLog          // the change logs, for Redis replicas
+	monitor     *monitor.Monitor         // commands, for clients that watch them
 	events      *events.Announcer        // what happens to keys
-	databases   *databases.Exchanger
-	lead        *lead.Service      // from when on nodes coordinate
+	databases   *databases.Swapper
+	lead        *lead.Handover     // from when on nodes coordinate
 	register    *register.Register // settings that all nodes share
 
 	hints      *hint.Replayer        // delivers what is kept for others
@@ -207,7 +207,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.keyspace = keyspace.New(keyspace.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
 		Flushing: func() { n.feed.Forget() }, // at once, rather than key by key
 	})
-	n.sweeper = sweep.New(sweep.Options{
+	n.sweeper = sweep.NewSweeper(sweep.SweeperOptions{
 		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage, Now: o.Now, Logger: o.Logger,
 		Paused: o.Paused,
 	})
@@ -228,17 +228,17 @@ func (n *Node) build(o *Options) (err error) {
 	n.feed = n.newFeed(o.Caches)
 	n.tail = n.newTail(o.Describe)
 	n.monitor = n.newMonitor(o.Monitor)
-	n.databases = databases.New(n.peers, databases.Hooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
+	n.databases = databases.NewSwapper(n.peers, databases.SwapHooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
 	n.lead = n.newLead()
-	n.planner = reshape.New(n.peers, o.Store, o.Logger)
+	n.planner = reshape.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies, Founder: o.Founder, Removed: o.Removed,
 		Logger: o.Logger,
 	})
-	n.guard = identity.New(identity.Options{
+	n.guard = identity.NewGuard(identity.GuardOptions{
 		Peers: n.peers, Store: o.Store, MaxDrift: o.Transport.MaxClockDrift, Duplicate: o.Duplicate, Logger: o.Logger,
 	})
-	n.inspector = inspect.New(n.peers, o.Store)
+	n.inspector = inspect.NewInspector(n.peers, o.Store)
 	return nil
 }
 

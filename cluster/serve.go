@@ -85,11 +85,11 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 			n.channels.Serve(ring.NodeID(from), r)
 			continue
 		}
-		if feed.Handles(r.Kind) {
+		if feed.KeysHandles(r.Kind) {
 			n.feed.Serve(ring.NodeID(from), r)
 			continue
 		}
-		if monitor.Handles(r.Kind) {
+		if monitor.MonitorHandles(r.Kind) {
 			n.monitor.Serve(ring.NodeID(from), r)
 			continue
 		}

@@ -14,10 +14,10 @@ import (
 )
 
 // Tail reads the change logs of all nodes, for Redis replicas.
-func (n *Node) Tail() *tail.Service { return n.tail }
+func (n *Node) Tail() *tail.ChangeLog { return n.tail }
 
-func (n *Node) newTail(describe changelog.Describer) *tail.Service {
-	return tail.New(tail.Options{
+func (n *Node) newTail(describe changelog.Describer) *tail.ChangeLog {
+	return tail.NewChangeLog(tail.ChangeLogOptions{
 		Self: n.peers.Self, Log: n.store.ChangeLog(), Describe: describe, Nodes: n.reachableNodes,
 		Ask: func(id ring.NodeID, request []byte) ([]byte, error) {
 			if n.peers.Reaches(id) && !n.peers.Speaks(string(id), transport.VersionClusterAdmin) {

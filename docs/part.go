@@ -17,8 +17,8 @@ import (
 // rewrite is the variable of the environment by which tests write parts in place of comparing them.
 const rewrite = "KINDRED_PAGES"
 
-// Path is where a document is, named as from the folder of the module. Tests run in the folder of their package, which is within it.
-func Path(name string) string {
+// PagePath is where a document is, named as from the folder of the module. Tests run in the folder of their package, which is within it.
+func PagePath(name string) string {
 	root := "."
 	for range 10 {
 		if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
@@ -29,20 +29,20 @@ func Path(name string) string {
 	return filepath.Join(root, filepath.FromSlash(name))
 }
 
-// Read returns a document.
-func Read(t testing.TB, name string) string {
+// ReadPage returns a document.
+func ReadPage(t testing.TB, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(Path(name))
+	text, err := os.ReadFile(PagePath(name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(text)
 }
 
-// Part fails the test when a part of a page is not what the code makes of it.
-func Part(t testing.TB, page, part, made string) {
+// PagePart fails the test when a part of a page is not what the code makes of it.
+func PagePart(t testing.TB, page, part, made string) {
 	t.Helper()
-	text := Read(t, page)
+	text := ReadPage(t, page)
 	begin, end := "<!-- made from the code: "+part+" -->\n", "<!-- end -->"
 	before, rest, found := strings.Cut(text, begin)
 	told, after, ended := strings.Cut(rest, end)
@@ -53,7 +53,7 @@ func Part(t testing.TB, page, part, made string) {
 	case os.Getenv(rewrite) == "":
 		t.Errorf("%s tells something else of %s than the code: `make pages` writes it anew", page, part)
 	default:
-		if err := os.WriteFile(Path(page), []byte(before+begin+made+end+after), 0o644); err != nil {
+		if err := os.WriteFile(PagePath(page), []byte(before+begin+made+end+after), 0o644); err != nil {
 			t.Error(err)
 		}
 	}

@@ -28,28 +28,28 @@ func (b *batch) clear() {
 func (b *batch) reusable() bool { return cap(b.args) <= keptArgs }
 
 // collect takes complete commands from in. A fault behind them is returned with them.
-func (b *batch) collect(in *input, limits *Limits, authenticated bool) fault {
-	allowed := bounds{maxBulk: limits.MaxBulk, stranger: limits.NeedsAuth && !authenticated}
+func (b *batch) collect(in *input, limits *Limits, authenticated bool) ProtocolError {
+	allowed := Bounds{MaxBulk: limits.MaxBulk, Unauthenticated: limits.NeedsAuth && !authenticated}
 	most := maxBatch
-	if allowed.stranger {
+	if allowed.Unauthenticated {
 		most = 1 // the next command may be allowed more
 	}
 	for size := len(in.data); len(b.commands) < most && size-len(in.data) < maxBatchBytes; {
 		start := len(b.args)
 		args, v, f := in.take(allowed, b.args)
-		if v == faulty {
+		if v == Invalid {
 			return f
 		}
-		if v == incomplete {
+		if v == Incomplete {
 			break
 		}
 		if isHTTP(args[start]) {
-			return faultSmuggled
+			return ErrCrossProtocol
 		}
 		b.args = args
 		b.commands = append(b.commands, args[start:len(args):len(args)])
 	}
-	return noFault
+	return NoError
 }
 
 // isHTTP reports the first word of a line of HTTP. Browsers can be made to send such to a local server, with commands in

@@ -43,9 +43,9 @@ type conn struct {
 
 	in      input
 	out     output
-	running *batch // not nil while a batch is made or runs
-	fault   fault  // found behind the commands of running
-	closing bool   // nothing is read any more; the connection ends when out is empty
+	running *batch        // not nil while a batch is made or runs
+	fault   ProtocolError // found behind the commands of running
+	closing bool          // nothing is read any more; the connection ends when out is empty
 
 	chargedIn, chargedOut int64 // what Server.memory holds for in and out
 	chargedBatch          int64 // and for the handler's copy of a batch
@@ -131,7 +131,7 @@ func (c *conn) readAhead(b []byte) {
 
 // collect makes the next batch. It reports false when there is none.
 func (c *conn) collect() bool {
-	if c.closing || c.fault != noFault || len(c.in.data) == 0 {
+	if c.closing || c.fault != NoError || len(c.in.data) == 0 {
 		return false
 	}
 	if c.running == nil {
@@ -180,8 +180,8 @@ func (c *conn) settle() {
 		c.link.takeBatch(c.running)
 		c.running = nil
 	}
-	if c.fault != noFault && !c.closing {
-		if c.fault != faultSmuggled {
+	if c.fault != NoError && !c.closing {
+		if c.fault != ErrCrossProtocol {
 			if c.Out.Buf == nil {
 				c.Out.Buf = c.link.lendBuffer()
 			}

@@ -16,7 +16,7 @@ const (
 type input struct {
 	data  []byte // starts at the first byte of a command
 	own   []byte // what data is in, from its first byte to its capacity; nil when the driver lent it, or it is empty
-	parse parser
+	parse Parser
 }
 
 // add takes bytes that the driver lends until keep.
@@ -54,7 +54,7 @@ func (in *input) filled(n int) {
 }
 
 // argumentArrived reports that the argument that was coming in is complete, so that more can be known of the command.
-func (in *input) argumentArrived() bool { return len(in.data) >= in.parse.need() }
+func (in *input) argumentArrived() bool { return len(in.data) >= in.parse.Need() }
 
 // grow makes place for n more bytes: the capacity doubles, but stops at the end of the argument that is coming in when
 // that is nearer.
@@ -64,7 +64,7 @@ func (in *input) grow(n int) {
 		return
 	}
 	size := max(least, 2*len(in.data))
-	if room := in.parse.room(); room >= least && room < size {
+	if room := in.parse.Room(); room >= least && room < size {
 		size = room
 	}
 	grown := bulk.Room(size)[:len(in.data)]
@@ -73,14 +73,14 @@ func (in *input) grow(n int) {
 }
 
 // take parses the command at the start of what came. After faulty, it must not be called again.
-func (in *input) take(b bounds, argv [][]byte) ([][]byte, verdict, fault) {
+func (in *input) take(b Bounds, argv [][]byte) ([][]byte, Status, ProtocolError) {
 	for {
 		var n int
-		var v verdict
-		var f fault
-		argv, n, v, f = in.parse.next(in.data, b, argv)
+		var v Status
+		var f ProtocolError
+		argv, n, v, f = in.parse.Next(in.data, b, argv)
 		in.data = in.data[n:]
-		if v != empty {
+		if v != Empty {
 			return argv, v, f
 		}
 	}
@@ -89,9 +89,7 @@ func (in *input) take(b bounds, argv [][]byte) ([][]byte, verdict, fault) {
 // keep is called when nothing is left to take and the arguments taken are no longer in use: the driver's buffer is free
 // afterwards.
 func (in *input) keep() {
-	if cap(in.parse.args) > keptSpans && in.parse.missing == 0 {
-		in.parse.args = nil
-	}
+	in.parse.Shrink(keptSpans)
 	switch {
 	case len(in.data) == 0:
 		in.data, in.own = nil, nil
@@ -110,12 +108,12 @@ const minOwn = 64
 
 // size is the memory that the connection itself holds.
 func (in *input) size() int64 {
-	return int64(cap(in.own)) + int64(cap(in.parse.args))*spanSize
+	return int64(cap(in.own)) + in.parse.Held()
 }
 
 // query is what the command in progress has cost so far.
 func (in *input) query() int64 {
-	return int64(len(in.data)) + int64(len(in.parse.args))*spanSize
+	return int64(len(in.data)) + in.parse.Used()
 }
 
 // drop forgets everything.

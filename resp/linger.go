@@ -21,7 +21,7 @@ var lingerQuiet = 250 * time.Millisecond
 
 // lingers reports whether the connection ends without the client's doing, so that there may be more to come.
 func (c *conn) lingers() bool {
-	return (c.stopping.Load() || c.fault != noFault) && !c.doomed.Load()
+	return (c.stopping.Load() || c.fault != NoError) && !c.doomed.Load()
 }
 
 // linger ends the sending side and discards what still comes.

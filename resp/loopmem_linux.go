@@ -3,7 +3,6 @@ package resp
 import "sync/atomic"
 
 const (
-	chunkSize = 64 << 10
 	// chunkRoom is the least room that a read is offered.
 	chunkRoom = 16 << 10
 	// keptChunks, keptBatches and keptBuffers bound what a loop keeps for reuse.

@@ -1,5 +1,8 @@
 package resp
 
+// chunkSize is the size of an event loop's shared read buffers.
+const chunkSize = 64 << 10
+
 const (
 	// blockSize is what small replies that wait are gathered in.
 	blockSize = 16 << 10

@@ -7,21 +7,21 @@ import (
 
 // Bounds of the protocol, which are Redis's.
 const (
-	maxLine           = 64 << 10      // bytes of an inline command, or of a line that announces a length
-	maxArgs           = math.MaxInt32 // arguments of a command; MaxQuery bounds their memory
-	maxStrangerArgs   = 10            // the same before authentication
-	maxStrangerLength = 16 << 10      // bytes of an argument before authentication
+	MaxLine                  = 64 << 10      // bytes of an inline command, or of a line that announces a length
+	MaxArgs                  = math.MaxInt32 // arguments of a command; MaxQuery bounds their memory
+	maxUnauthenticatedArgs   = 10            // the same before authentication
+	maxUnauthenticatedLength = 16 << 10      // bytes of an argument before authentication
 )
 
 // span is an argument as offsets from the start of its command: the buffer may move while the command comes in.
 type span struct{ start, end int }
 
-// spanSize is the memory of a span, and of the slice that it becomes.
-const spanSize = 16 + 24
+// ArgOverhead is the memory of a span, and of the slice that it becomes.
+const ArgOverhead = 16 + 24
 
-// parser finds commands in bytes. Of a command that is not complete it remembers how far it came, so that every byte is
+// Parser finds commands in bytes. Of a command that is not complete it remembers how far it came, so that every byte is
 // looked at once however it arrives. The zero parser is at the start of a command.
-type parser struct {
+type Parser struct {
 	pos     int    // all before it is parsed, from the start of the command
 	scanned int    // from pos on, how much is known to hold no line end
 	missing int    // arguments still to come; 0: the command's head is to come
@@ -30,72 +30,72 @@ type parser struct {
 	args    []span // the complete arguments
 }
 
-// bounds are what a parser allows.
-type bounds struct {
-	maxBulk  int64
-	stranger bool // the client has to authenticate first
+// Bounds are what a parser allows.
+type Bounds struct {
+	MaxBulk         int64
+	Unauthenticated bool // the client has to authenticate first
 }
 
-// verdict is what a parser makes of bytes.
-type verdict uint8
+// Status is what a parser makes of bytes.
+type Status uint8
 
 const (
-	incomplete verdict = iota
-	complete           // a command with at least one argument
-	empty              // a command without any, which is ignored
-	faulty
+	Incomplete Status = iota
+	Complete          // a command with at least one argument
+	Empty             // a command without any, which is ignored
+	Invalid
 )
 
-// next parses the command at the start of data, which holds the same bytes as at the last call and perhaps more. When
+// Next parses the command at the start of data, which holds the same bytes as at the last call and perhaps more. When
 // the verdict is complete or empty, n is the command's length; when complete, its arguments are appended to argv and point
 // into data, which an inline command's quotes may have changed.
-func (p *parser) next(data []byte, b bounds, argv [][]byte) (_ [][]byte, n int, v verdict, f fault) {
+func (p *Parser) Next(data []byte, b Bounds, argv [][]byte) (_ [][]byte, n int, v Status, f ProtocolError) {
 	if p.missing == 0 {
 		if len(data) == 0 {
-			return argv, 0, incomplete, noFault
+			return argv, 0, Incomplete, NoError
 		}
 		if data[0] != '*' {
 			return p.inline(data, argv)
 		}
-		if v, f = p.head(data, b); v != complete {
+		if v, f = p.head(data, b); v != Complete {
 			n = p.pos
 			p.reset(v)
 			return argv, n, v, f
 		}
 	}
-	if v, f = p.arguments(data, b); v != complete {
+	if v, f = p.arguments(data, b); v != Complete {
 		return argv, 0, v, f
 	}
 	for _, a := range p.args {
 		argv = append(argv, data[a.start:a.end:a.end])
 	}
 	n = p.pos
-	p.reset(complete)
-	return argv, n, complete, noFault
+	p.reset(Complete)
+	return argv, n, Complete, NoError
 }
 
 // reset begins a new command unless the present one is incomplete. The spans' memory is kept.
-func (p *parser) reset(v verdict) {
-	if v != incomplete {
-		*p = parser{args: p.args[:0]}
+func (p *Parser) reset(v Status) {
+	if v != Incomplete {
+		*p = Parser{args: p.args[:0]}
 	}
 }
 
-// need is the length of the command as far as it is known, in bytes.
-func (p *parser) need() int {
+// Need is the length of the command as far as it is known, in bytes.
+func (p *Parser) Need() int {
 	if p.inBulk {
 		return p.pos + p.bulk + 2
 	}
 	return p.pos
 }
 
-// room is need with a little for the arguments behind that which comes in, so that the options behind a large value do not make its memory
+// Room is need with a little for the arguments behind that which comes in, so that the options behind a large value do not make its memory
 // grow once more.
-func (p *parser) room() int {
+func (p *Parser) Room() int {
 	if !p.inBulk {
 		return p.pos
 	}
-	return p.need() + optionRoom*min(p.missing-1, maxOptions)
+	return p.Need() + optionRoom*min(p.missing-1, maxOptions)
 }
 
 const (
@@ -104,72 +104,72 @@ const (
 )
 
 // head parses the number of arguments. Complete means that arguments follow.
-func (p *parser) head(data []byte, b bounds) (verdict, fault) {
+func (p *Parser) head(data []byte, b Bounds) (Status, ProtocolError) {
 	line, ok := p.line(data)
 	if !ok {
-		if len(data) > maxLine {
-			return faulty, faultMultibulkLine
+		if len(data) > MaxLine {
+			return Invalid, ErrMultibulkLine
 		}
-		return incomplete, noFault
+		return Incomplete, NoError
 	}
 	count, ok := parseLength(line[1:])
 	switch {
-	case !ok || count > maxArgs:
-		return faulty, faultMultibulk
-	case count > maxStrangerArgs && b.stranger:
-		return faulty, faultStrangerCount
+	case !ok || count > MaxArgs:
+		return Invalid, ErrMultibulkLength
+	case count > maxUnauthenticatedArgs && b.Unauthenticated:
+		return Invalid, ErrUnauthenticatedCount
 	case count <= 0:
-		return empty, noFault
+		return Empty, NoError
 	}
 	p.missing = int(count)
-	return complete, noFault
+	return Complete, NoError
 }
 
 // arguments parses the arguments that are missing.
-func (p *parser) arguments(data []byte, b bounds) (verdict, fault) {
+func (p *Parser) arguments(data []byte, b Bounds) (Status, ProtocolError) {
 	for p.missing > 0 {
 		if !p.inBulk {
-			if v, f := p.length(data, b); v != complete {
+			if v, f := p.length(data, b); v != Complete {
 				return v, f
 			}
 		}
 		if len(data)-p.pos < p.bulk+2 {
-			return incomplete, noFault
+			return Incomplete, NoError
 		}
 		p.args = append(p.args, span{p.pos, p.pos + p.bulk})
 		p.pos += p.bulk + 2 // Redis does not look at the line end either
 		p.inBulk = false
 		p.missing--
 	}
-	return complete, noFault
+	return Complete, NoError
 }
 
 // length parses the line before an argument.
-func (p *parser) length(data []byte, b bounds) (verdict, fault) {
+func (p *Parser) length(data []byte, b Bounds) (Status, ProtocolError) {
 	start := p.pos
-	if n, size := shortLength(data[start:]); size > 0 && int64(n) <= b.maxBulk {
+	if n, size := shortLength(data[start:]); size > 0 && int64(n) <= b.MaxBulk {
 		p.pos, p.scanned, p.bulk, p.inBulk = start+size, 0, n, true
-		return complete, noFault
+		return Complete, NoError
 	}
 	line, ok := p.line(data)
 	if !ok {
-		if len(data)-start > maxLine {
-			return faulty, faultBulkLine
+		if len(data)-start > MaxLine {
+			return Invalid, ErrBulkLine
 		}
-		return incomplete, noFault
+		return Incomplete, NoError
 	}
 	if line[0] != '$' {
-		return faulty, faultDollar(line[0])
+		return Invalid, errExpectedDollar(line[0])
 	}
 	n, ok := parseLength(line[1:])
 	switch {
-	case !ok || n < 0 || n > b.maxBulk:
-		return faulty, faultBulk
-	case n > maxStrangerLength && b.stranger:
-		return faulty, faultStrangerLength
+	case !ok || n < 0 || n > b.MaxBulk:
+		return Invalid, ErrBulkLength
+	case n > maxUnauthenticatedLength && b.Unauthenticated:
+		return Invalid, ErrUnauthenticatedLength
 	}
 	p.bulk, p.inBulk = int(n), true
-	return complete, noFault
+	return Complete, NoError
 }
 
 // shortLength reads the line before an argument of 1 to 999 bytes, as nearly all are, and tells its size. That is 0 for anything else.
@@ -188,7 +188,7 @@ func shortLength(b []byte) (n, size int) {
 
 // line takes the line at pos, without its end: a carriage return and whatever byte follows. Like Redis it is content with
 // that. An empty line is one byte long, so that there is always a byte to judge.
-func (p *parser) line(data []byte) ([]byte, bool) {
+func (p *Parser) line(data []byte) ([]byte, bool) {
 	rest := data[p.pos:]
 	i := bytes.IndexByte(rest[p.scanned:], '\r')
 	if i < 0 {
@@ -206,17 +206,17 @@ func (p *parser) line(data []byte) ([]byte, bool) {
 }
 
 // inline parses a command that is a line of words, as a person types it.
-func (p *parser) inline(data []byte, argv [][]byte) (_ [][]byte, n int, v verdict, f fault) {
+func (p *Parser) inline(data []byte, argv [][]byte) (_ [][]byte, n int, v Status, f ProtocolError) {
 	i := bytes.IndexByte(data[p.scanned:], '\n')
 	if i < 0 {
-		if p.scanned = len(data); p.scanned > maxLine {
-			return argv, 0, faulty, faultInline
+		if p.scanned = len(data); p.scanned > MaxLine {
+			return argv, 0, Invalid, ErrInlineTooBig
 		}
-		return argv, 0, incomplete, noFault
+		return argv, 0, Incomplete, NoError
 	}
 	i += p.scanned
-	if i > maxLine { // as if it had come byte by byte
-		return argv, 0, faulty, faultInline
+	if i > MaxLine { // as if it had come byte by byte
+		return argv, 0, Invalid, ErrInlineTooBig
 	}
 	line := data[:i]
 	if i > 0 && line[i-1] == '\r' {
@@ -226,11 +226,11 @@ func (p *parser) inline(data []byte, argv [][]byte) (_ [][]byte, n int, v verdic
 	argv, ok := splitWords(line, argv)
 	switch {
 	case !ok:
-		v, f = faulty, faultQuotes
+		v, f = Invalid, ErrQuotes
 	case len(argv) == before:
-		v = empty
+		v = Empty
 	default:
-		v = complete
+		v = Complete
 	}
 	p.reset(v)
 	return argv, i + 1, v, f
@@ -261,4 +261,17 @@ func parseLength(b []byte) (int64, bool) {
 		return -int64(n), n <= math.MaxInt64+1
 	}
 	return int64(n), n <= math.MaxInt64
+}
+
+// Used is the memory in bytes that the arguments of the incomplete command need, without their contents.
+func (p *Parser) Used() int64 { return int64(len(p.args)) * ArgOverhead }
+
+// Held is the memory in bytes that the parser keeps for arguments.
+func (p *Parser) Held() int64 { return int64(cap(p.args)) * ArgOverhead }
+
+// Shrink releases that memory if it has room for more than keep arguments and no command is incomplete.
+func (p *Parser) Shrink(keep int) {
+	if cap(p.args) > keep && p.missing == 0 {
+		p.args = nil
+	}
 }

@@ -13,10 +13,10 @@ import (
 )
 
 // parseAll feeds chunks to an input as a driver does and returns the commands and the fault at the end.
-func parseAll(chunks [][]byte, l Limits, authenticated bool) (commands [][]string, f fault) {
+func parseAll(chunks [][]byte, l Limits, authenticated bool) (commands [][]string, f ProtocolError) {
 	var in input
 	for _, chunk := range chunks {
-		for len(chunk) > 0 && f == noFault {
+		for len(chunk) > 0 && f == NoError {
 			n := len(chunk)
 			if room := in.room(); room != nil {
 				n = copy(room, chunk)
@@ -26,7 +26,7 @@ func parseAll(chunks [][]byte, l Limits, authenticated bool) (commands [][]strin
 				in.add(lent[:n:n])
 			}
 			chunk = chunk[n:]
-			for more := true; more && f == noFault; {
+			for more := true; more && f == NoError; {
 				var b batch
 				f = b.collect(&in, &l, authenticated)
 				for _, c := range b.commands {
@@ -34,7 +34,7 @@ func parseAll(chunks [][]byte, l Limits, authenticated bool) (commands [][]strin
 				}
 				more = len(b.commands) > 0
 			}
-			if f == noFault {
+			if f == NoError {
 				in.keep()
 			}
 		}
@@ -51,11 +51,11 @@ func texts(args [][]byte) []string {
 }
 
 func TestParser(t *testing.T) {
-	long := strings.Repeat("a", maxLine)
+	long := strings.Repeat("a", MaxLine)
 	for _, c := range []struct {
 		name, in string
 		want     [][]string
-		fault    fault
+		fault    ProtocolError
 	}{
 		{"one", "*1\r\n$4\r\nPING\r\n", [][]string{{"PING"}}, ""},
 		{"pipeline", "*1\r\n$4\r\nPING\r\nPING\r\n*2\r\n$4\r\nECHO\r\n$0\r\n\r\n", [][]string{{"PING"}, {"PING"}, {"ECHO", ""}}, ""},
@@ -63,33 +63,33 @@ func TestParser(t *testing.T) {
 		{"incomplete", "*2\r\n$1\r\na\r\n$4\r\nab", nil, ""},
 		{"ignored", "*0\r\n*-1\r\n\r\n\n  \r\n*-9223372036854775808\r\nPING\r\n", [][]string{{"PING"}}, ""},
 		{"line ends are not looked at", "*1\rx$1\ryaxyPING\n", [][]string{{"a"}, {"PING"}}, ""},
-		{"no count", "*\r\n", nil, faultMultibulk},
-		{"count is no number", "*a\r\n", nil, faultMultibulk},
-		{"count with plus", "*+1\r\n", nil, faultMultibulk},
-		{"count with zeros", "*01\r\n", nil, faultMultibulk},
-		{"minus zero", "*-0\r\n", nil, faultMultibulk},
-		{"count of redcon's spin", "*4000000000\r\n", nil, faultMultibulk},
-		{"count beyond the limit", fmt.Sprintf("*%d\r\n", maxArgs+1), nil, faultMultibulk},
-		{"count at the limit", fmt.Sprintf("*%d\r\n", maxArgs), nil, ""},
-		{"count beyond 64 bits", "*99999999999999999999\r\n", nil, faultMultibulk},
-		{"length of redcon's panic", "*1\r\n$9223372036854775807\r\nPING\r\n", nil, faultBulk},
-		{"length beyond 64 bits", "*1\r\n$18446744073709551620\r\nPING\r\n", nil, faultBulk},
-		{"negative length", "*1\r\n$-1\r\n", nil, faultBulk},
-		{"length is no number", "*1\r\n$x\r\n", nil, faultBulk},
-		{"length beyond the limit", "*1\r\n$536870913\r\n", nil, faultBulk},
+		{"no count", "*\r\n", nil, ErrMultibulkLength},
+		{"count is no number", "*a\r\n", nil, ErrMultibulkLength},
+		{"count with plus", "*+1\r\n", nil, ErrMultibulkLength},
+		{"count with zeros", "*01\r\n", nil, ErrMultibulkLength},
+		{"minus zero", "*-0\r\n", nil, ErrMultibulkLength},
+		{"count of redcon's spin", "*4000000000\r\n", nil, ErrMultibulkLength},
+		{"count beyond the limit", fmt.Sprintf("*%d\r\n", MaxArgs+1), nil, ErrMultibulkLength},
+		{"count at the limit", fmt.Sprintf("*%d\r\n", MaxArgs), nil, ""},
+		{"count beyond 64 bits", "*99999999999999999999\r\n", nil, ErrMultibulkLength},
+		{"length of redcon's panic", "*1\r\n$9223372036854775807\r\nPING\r\n", nil, ErrBulkLength},
+		{"length beyond 64 bits", "*1\r\n$18446744073709551620\r\nPING\r\n", nil, ErrBulkLength},
+		{"negative length", "*1\r\n$-1\r\n", nil, ErrBulkLength},
+		{"length is no number", "*1\r\n$x\r\n", nil, ErrBulkLength},
+		{"length beyond the limit", "*1\r\n$536870913\r\n", nil, ErrBulkLength},
 		{"length at the limit", "*1\r\n$536870912\r\n", nil, ""},
 		{"not a length", "PING\r\n*1\r\n:1\r\n", [][]string{{"PING"}}, "expected '$', got ':'"},
 		{"no line", "*1\r\n\r\n", nil, "expected '$', got '\r'"},
-		{"long count", "*" + long, nil, faultMultibulkLine},
-		{"long length", "*1\r\n$" + long, nil, faultBulkLine},
-		{"long line", long + "a", nil, faultInline},
-		{"long line with its end", long + "a\n", nil, faultInline},
+		{"long count", "*" + long, nil, ErrMultibulkLine},
+		{"long length", "*1\r\n$" + long, nil, ErrBulkLine},
+		{"long line", long + "a", nil, ErrInlineTooBig},
+		{"long line with its end", long + "a\n", nil, ErrInlineTooBig},
 		{"line at the limit", long, nil, ""},
 		{"line at the limit with its end", long + "\n", [][]string{{long}}, ""},
-		{"quotes", "SET 'a b' \"c\\x41\"\r\n'\r\n", [][]string{{"SET", "a b", "cA"}}, faultQuotes},
-		{"HTTP", "PING\r\npost / HTTP/1.1\r\nPING\r\n", [][]string{{"PING"}}, faultSmuggled},
-		{"HTTP header", "hOsT: here\r\n", nil, faultSmuggled},
-		{"HTTP in an array", "*1\r\n$4\r\nPOST\r\n", nil, faultSmuggled},
+		{"quotes", "SET 'a b' \"c\\x41\"\r\n'\r\n", [][]string{{"SET", "a b", "cA"}}, ErrQuotes},
+		{"HTTP", "PING\r\npost / HTTP/1.1\r\nPING\r\n", [][]string{{"PING"}}, ErrCrossProtocol},
+		{"HTTP header", "hOsT: here\r\n", nil, ErrCrossProtocol},
+		{"HTTP in an array", "*1\r\n$4\r\nPOST\r\n", nil, ErrCrossProtocol},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, f := parseAll([][]byte{[]byte(c.in)}, DefaultLimits(), true)
@@ -107,48 +107,19 @@ func TestParser(t *testing.T) {
 func TestParserOfStrangers(t *testing.T) {
 	l := DefaultLimits()
 	l.NeedsAuth = true
-	for in, want := range map[string]fault{
-		"*10\r\n":              noFault,
-		"*11\r\n":              faultStrangerCount,
-		"*1\r\n$16384\r\n":     noFault,
-		"*1\r\n$16385\r\n":     faultStrangerLength,
-		"*2147483648\r\n":      faultMultibulk,
-		"*1\r\n$536870913\r\n": faultBulk,
+	for in, want := range map[string]ProtocolError{
+		"*10\r\n":              NoError,
+		"*11\r\n":              ErrUnauthenticatedCount,
+		"*1\r\n$16384\r\n":     NoError,
+		"*1\r\n$16385\r\n":     ErrUnauthenticatedLength,
+		"*2147483648\r\n":      ErrMultibulkLength,
+		"*1\r\n$536870913\r\n": ErrBulkLength,
 	} {
 		if _, f := parseAll([][]byte{[]byte(in)}, l, false); f != want {
 			t.Errorf("%q: %q, want %q", in, f, want)
 		}
-		if _, f := parseAll([][]byte{[]byte("*11\r\n")}, l, true); f != noFault {
+		if _, f := parseAll([][]byte{[]byte("*11\r\n")}, l, true); f != NoError {
 			t.Errorf("%q authenticated: %q", in, f)
-		}
-	}
-}
-
-func TestSplitWords(t *testing.T) {
-	for in, want := range map[string][]string{
-		``:                        nil,
-		" \t\v\f\r ":              nil,
-		`a  b	c`:                  {"a", "b", "c"},
-		`a` + "\v" + `b`:          {"a\vb"},
-		`"a b" ''  ""`:            {"a b", "", ""},
-		`foo"bar" x`:              {"foobar", "x"},
-		`foo'b"r'`:                {`foob"r`},
-		`"\n\r\t\b\a\\\"\q\x4g"`:  {"\n\r\t\b\a\\\"qx4g"},
-		`"\x00\xfF"`:              {"\x00\xff"},
-		`'\n\'\x41'`:              {`\n'\x41`},
-		`back\slash \"`:           nil, // unbalanced
-		`"a`:                      nil,
-		`'a`:                      nil,
-		`"a"b`:                    nil,
-		`'a'b`:                    nil,
-		`"a\`:                     nil,
-		`"a\"`:                    nil,
-		`back\slash`:              {`back\slash`},
-		strings.Repeat("x ", 300): strings.Fields(strings.Repeat("x ", 300)),
-	} {
-		got, ok := splitWords([]byte(in), nil)
-		if ok != (want != nil || strings.TrimSpace(in) == "") || ok && !reflect.DeepEqual(texts(got), want) {
-			t.Errorf("%q: got %q %v, want %q", in, got, ok, want)
 		}
 	}
 }
@@ -177,7 +148,7 @@ func TestParserOfPieces(t *testing.T) {
 			rest = rest[n:]
 		}
 		got, f := parseAll(chunks, DefaultLimits(), true)
-		if f != noFault || !reflect.DeepEqual(got, want) {
+		if f != NoError || !reflect.DeepEqual(got, want) {
 			t.Fatalf("%d commands and %q, want %d", len(got), f, len(want))
 		}
 	})
@@ -204,10 +175,10 @@ func TestDribble(t *testing.T) {
 				in.add(p[:n:n])
 			}
 			p = p[n:]
-			if f := b.collect(&in, &l, true); f != noFault {
+			if f := b.collect(&in, &l, true); f != NoError {
 				t.Fatal(f)
 			}
-			if got := in.size(); len(b.commands) == 0 && got > 2*int64(len(in.data))+spanSize*8+minOwn {
+			if got := in.size(); len(b.commands) == 0 && got > 2*int64(len(in.data))+ArgOverhead*8+minOwn {
 				t.Fatalf("%d bytes are held for %d that came", got, len(in.data))
 			}
 			if len(b.commands) == 0 {
@@ -238,7 +209,7 @@ func TestManyArguments(t *testing.T) {
 	whole := fmt.Appendf(nil, "*%d\r\n", many)
 	whole = append(whole, bytes.Repeat([]byte("$0\r\n\r\n"), many)...)
 	got, f := parseAll(split(whole, 1000), DefaultLimits(), true)
-	if f != noFault || len(got) != 1 || len(got[0]) != many {
+	if f != NoError || len(got) != 1 || len(got[0]) != many {
 		t.Fatalf("%d commands, %q", len(got), f)
 	}
 }
@@ -255,11 +226,11 @@ func TestBatchIsBounded(t *testing.T) {
 		var in input
 		var b batch
 		in.add(bytes.Repeat(c.command, c.most+10))
-		if f := b.collect(&in, &l, true); f != noFault || len(b.commands) != c.most {
+		if f := b.collect(&in, &l, true); f != NoError || len(b.commands) != c.most {
 			t.Errorf("%s: %d commands, %q", name, len(b.commands), f)
 		}
 		b.clear()
-		if f := b.collect(&in, &l, true); f != noFault || len(b.commands) != min(10, c.most) {
+		if f := b.collect(&in, &l, true); f != NoError || len(b.commands) != min(10, c.most) {
 			t.Errorf("%s: then %d commands, %q", name, len(b.commands), f)
 		}
 	}

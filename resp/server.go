@@ -155,7 +155,7 @@ func (s *Server) awaitIdle(ctx context.Context) error {
 // noteFault counts and logs a connection that ends for what it sent.
 func (s *Server) noteFault(c *conn) {
 	s.faults.Add(1)
-	if c.fault != faultSmuggled {
+	if c.fault != ErrCrossProtocol {
 		s.logger.Debug("protocol error from client", "client", c.RemoteAddr, "error", string(c.fault))
 		return
 	}

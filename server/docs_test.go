@@ -36,8 +36,8 @@ func TestPageMetrics(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | %s | %s |\n", name, kind, text[2])
 	}
-	docs.Part(t, "docs/monitoring.md", "metrics", table.String())
-	rules, _, _ := strings.Cut(docs.Read(t, "docs/monitoring.md"), "\n## Metrics\n")
+	docs.PagePart(t, "docs/monitoring.md", "metrics", table.String())
+	rules, _, _ := strings.Cut(docs.ReadPage(t, "docs/monitoring.md"), "\n## Metrics\n")
 	for _, name := range inRule.FindAllString(rules, -1) {
 		if !strings.Contains(table.String(), "`"+name+"`") {
 			t.Errorf("the page names %s, which is no metric", name)

@@ -10,8 +10,8 @@ import (
 )
 
 // newFollower prepares this node's part in following a Redis.
-func (n *Node) newFollower(c *config.Config) *follow.Service {
-	return follow.New(follow.Options{
+func (n *Node) newFollower(c *config.Config) *follow.Follower {
+	return follow.NewFollower(follow.FollowerOptions{
 		Handler: n.handler, Register: n.cluster.Register(), Cluster: n.cluster, TLS: n.replicationTLS, Dir: c.Dir,
 		Room: func() bool { return !n.store.Short() }, Logger: n.log,
 	})
@@ -63,7 +63,7 @@ func (n *Node) replicationTLS(host string) (out *tls.Config, err error) {
 
 // followOthers has the node take part in following a Redis, and redis-servers follow it.
 func (n *Node) followOthers(c *config.Config) {
-	follower, replicas := n.newFollower(c), master.New(n.handler, c.Dir, n.log)
+	follower, replicas := n.newFollower(c), master.NewMaster(n.handler, c.Dir, n.log)
 	n.handler.Follower, n.handler.Replicas = follower, replicas
 	n.running.Go(func() { follower.Run(n.life) })
 	n.running.Go(func() { replicas.Run(n.life) })

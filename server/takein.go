@@ -62,7 +62,7 @@ func (n *Node) stopNow() error {
 const takeInEvery = 10 * time.Second
 
 func (n *Node) takeInFiles(stop context.Context, name string) error {
-	set, err := redisfiles.Find(name)
+	set, err := redisfiles.FindFiles(name)
 	if err != nil {
 		return err
 	}

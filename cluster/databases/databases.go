@@ -6,14 +6,14 @@ import "slices"
 // changes nothing but this, so it costs the same whatever the databases hold. nil: each has its own number.
 //
 // The protocol layer translates, once for each command; all below it knows stored numbers only.
-type Mapping struct{ stored, shown [256]uint8 }
+type Databases struct{ stored, shown [256]uint8 }
 
 // mappingOf makes the mapping of membership.Databases.Stored.
-func mappingOf(stored []byte) *Mapping {
+func mappingOf(stored []byte) *Databases {
 	if len(stored) == 0 {
 		return nil
 	}
-	d := &Mapping{}
+	d := &Databases{}
 	for i := range d.stored {
 		d.stored[i] = uint8(i)
 		if i < len(stored) {
@@ -25,7 +25,7 @@ func mappingOf(stored []byte) *Mapping {
 }
 
 // Stored is the number under which the keys of a database are stored.
-func (d *Mapping) Stored(db uint8) uint8 {
+func (d *Databases) Stored(db uint8) uint8 {
 	if d == nil {
 		return db
 	}
@@ -33,23 +33,23 @@ func (d *Mapping) Stored(db uint8) uint8 {
 }
 
 // Shown is the database whose keys are stored under a number.
-func (d *Mapping) Shown(stored uint8) uint8 {
+func (d *Databases) Shown(stored uint8) uint8 {
 	if d == nil {
 		return stored
 	}
 	return d.shown[stored]
 }
 
-func (d *Mapping) same(other *Mapping) bool {
+func (d *Databases) same(other *Databases) bool {
 	return slices.Equal(d.exchanged(0, 0), other.exchanged(0, 0))
 }
 
 // Exchange is the mapping after two databases have been exchanged.
-func (d *Mapping) Exchange(a, b uint8) *Mapping { return mappingOf(d.exchanged(a, b)) }
+func (d *Databases) Exchange(a, b uint8) *Databases { return mappingOf(d.exchanged(a, b)) }
 
 // exchanged is Exchange in the form of membership.Databases.Stored.
-func (d *Mapping) exchanged(a, b uint8) []byte {
-	stored := make([]byte, len(Mapping{}.stored))
+func (d *Databases) exchanged(a, b uint8) []byte {
+	stored := make([]byte, len(Databases{}.stored))
 	for i := range stored {
 		stored[i] = d.Stored(uint8(i))
 	}

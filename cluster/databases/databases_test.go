@@ -12,7 +12,7 @@ import (
 // Whatever is exchanged, each database is stored under a number of its own, and two exchanges of one pair are none.
 func TestDatabases(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var d *Mapping
+		var d *Databases
 		var model [256]uint8
 		for i := range model {
 			model[i] = uint8(i)

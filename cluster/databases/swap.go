@@ -53,7 +53,7 @@ var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members,
 
 // Swap exchanges two databases, by the numbers that clients know. Without an error all nodes that can be reached show it.
 // ErrClusterDown says that nothing was done.
-func (e *Exchanger) Swap(ctx context.Context, a, b uint8) error {
+func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 	id := e.peers.Steward(e.peers.Ring())
 	if id == e.peers.Self {
 		return e.exchange(a, b)
@@ -79,7 +79,7 @@ func (e *Exchanger) Swap(ctx context.Context, a, b uint8) error {
 }
 
 // exchange makes an exchange, after those that this node is at.
-func (e *Exchanger) exchange(a, b uint8) error {
+func (e *Swapper) exchange(a, b uint8) error {
 	patience := time.NewTimer(e.peers.Settings().Timeout / 2)
 	defer patience.Stop()
 	select {
@@ -122,7 +122,7 @@ type polled struct {
 }
 
 // poll takes a step at all nodes that can be reached. Members that lack data may have lost what they accepted, and do not count.
-func (e *Exchanger) poll(step []byte) (p polled) {
+func (e *Swapper) poll(step []byte) (p polled) {
 	nodes := e.peers.Ring().Nodes()
 	answers := map[ring.NodeID]func() ([]byte, error){e.peers.Self: func() ([]byte, error) { return e.Serve(step) }}
 	for _, node := range nodes {
@@ -173,7 +173,7 @@ func (p *polled) take(answer []byte, err error) error {
 }
 
 // Serve answers kindDatabases.
-func (e *Exchanger) Serve(payload []byte) ([]byte, error) {
+func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 	if !e.peers.Started() {
 		return nil, peers.ErrNotYet
 	}
@@ -208,7 +208,7 @@ func (e *Exchanger) Serve(payload []byte) ([]byte, error) {
 }
 
 // promise answers stepPromise.
-func (e *Exchanger) promise(version uint64) []byte {
+func (e *Swapper) promise(version uint64) []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	held := e.peers.Members.Databases()
@@ -221,7 +221,7 @@ func (e *Exchanger) promise(version uint64) []byte {
 }
 
 // accept answers stepAccept. The mapping is kept, and in force, when it returns.
-func (e *Exchanger) accept(d membership.Databases) []byte {
+func (e *Swapper) accept(d membership.Databases) []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	answer := no
@@ -235,7 +235,7 @@ func (e *Exchanger) accept(d membership.Databases) []byte {
 }
 
 // Tell tells a node that has just been connected of the mapping, unless there was never another.
-func (e *Exchanger) Tell(id ring.NodeID) {
+func (e *Swapper) Tell(id ring.NodeID) {
 	if !e.peers.Started() {
 		return
 	}

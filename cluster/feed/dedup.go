@@ -104,7 +104,7 @@ func (d *dedup) release() (overdue []Change) {
 }
 
 // report passes on what a store has reported, without duplicates.
-func (s *Service) report(from ring.NodeID, changes []Change) {
+func (s *Keys) report(from ring.NodeID, changes []Change) {
 	if s.o.Route == nil {
 		s.o.Changed(changes)
 		return
@@ -128,7 +128,7 @@ func (s *Service) report(from ring.NodeID, changes []Change) {
 }
 
 // scheduleRelease sets the timer while reports are held back. dedupMu is held.
-func (s *Service) scheduleRelease() {
+func (s *Keys) scheduleRelease() {
 	if s.releasing || !s.dedup.holding() {
 		return
 	}

@@ -19,7 +19,7 @@ import (
 type world struct {
 	mu    sync.Mutex // guards all of it
 	rng   *rand.Rand
-	nodes []*Service
+	nodes []*Keys
 	down  map[[2]int]bool
 	cuts  int
 	mute  int // this node answers nothing, though it has its connections
@@ -35,7 +35,7 @@ func newWorld(seed uint64, nodes int) *world {
 	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, mute: -1, observed: make([]bool, nodes), tell: make([]func([]engine.Observed, bool), nodes)}
 	for i := range nodes {
 		w.stale = append(w.stale, map[string]bool{})
-		w.nodes = append(w.nodes, New(Options{
+		w.nodes = append(w.nodes, NewKeys(KeysOptions{
 			Changed: func(changes []Change) {
 				w.mu.Lock()
 				defer w.mu.Unlock()

@@ -30,10 +30,10 @@ type known struct {
 type peer = asking.Peer[known]
 
 // begin has a node asked. mu is held.
-func (s *Service) begin(p *peer, turn uint64) { go s.ask(p, turn) }
+func (s *Keys) begin(p *peer, turn uint64) { go s.ask(p, turn) }
 
 // Follow says whether this node wants to know what changes.
-func (s *Service) Follow(on bool) {
+func (s *Keys) Follow(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.following.Load() == on {
@@ -46,17 +46,17 @@ func (s *Service) Follow(on bool) {
 }
 
 // Settled reports whether all nodes that can be reached have been asked since Follow. Otherwise done, if not nil, is called once, later, when they have.
-func (s *Service) Settled(done func()) bool {
+func (s *Keys) Settled(done func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.peers.Settled(done)
 }
 
 // Hears reports whether all changes of another node's store arrive here.
-func (s *Service) Hears(id ring.NodeID) bool { return (*s.heard.Load())[id] }
+func (s *Keys) Hears(id ring.NodeID) bool { return (*s.heard.Load())[id] }
 
 // hear notes whether all changes of a node arrive. mu is held.
-func (s *Service) hear(id ring.NodeID, does bool) {
+func (s *Keys) hear(id ring.NodeID, does bool) {
 	heard := maps.Clone(*s.heard.Load())
 	if does {
 		heard[id] = true
@@ -67,14 +67,14 @@ func (s *Service) hear(id ring.NodeID, does bool) {
 }
 
 // Up says that a node can be reached that understands this package's requests. Of one node Up and Down alternate.
-func (s *Service) Up(id ring.NodeID) {
+func (s *Keys) Up(id ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peers.Up(id, known{late: true}, s.begin)
 }
 
 // Down says that a node cannot be reached any more.
-func (s *Service) Down(id ring.NodeID) {
+func (s *Keys) Down(id ring.NodeID) {
 	s.mu.Lock()
 	lost := s.Hears(id) && !mutant.KeepsCaches
 	if lost {
@@ -88,7 +88,7 @@ func (s *Service) Down(id ring.NodeID) {
 }
 
 // ask asks a node for what has changed.
-func (s *Service) ask(p *peer, turn uint64) {
+func (s *Keys) ask(p *peer, turn uint64) {
 	s.mu.Lock()
 	current, at := s.peers.Current(p, turn), p.State.at
 	s.mu.Unlock()
@@ -99,7 +99,7 @@ func (s *Service) ask(p *peer, turn uint64) {
 }
 
 // learn takes an answer, and has the next question asked.
-func (s *Service) learn(p *peer, turn uint64, r transport.Reply) {
+func (s *Keys) learn(p *peer, turn uint64, r transport.Reply) {
 	var n news
 	err := r.Err
 	if err == nil && r.Status != statusOK {

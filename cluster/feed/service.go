@@ -28,8 +28,8 @@ type Store interface {
 	Observe(on bool)
 }
 
-// Options are the parts of a service.
-type Options struct {
+// KeysOptions are the parts of a service.
+type KeysOptions struct {
 	// Changed is told of keys that have changed, in any store, while the node follows. It must not wait; the slice is valid until it returns.
 	Changed func([]Change)
 	// Lost is told that changes may have been missed. It must not wait either.
@@ -45,9 +45,9 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Service is the following of one node, both sides of it. Its methods may be called from any goroutine.
-type Service struct {
-	o         Options
+// Keys is the following of one node, both sides of it. Its methods may be called from any goroutine.
+type Keys struct {
+	o         KeysOptions
 	following atomic.Bool                          // written with mu held
 	heard     atomic.Pointer[map[ring.NodeID]bool] // the nodes whose changes all arrive, replaced as a whole with mu held
 
@@ -62,22 +62,22 @@ type Service struct {
 	releasing bool // a timer is set to release held reports
 }
 
-// New returns a service of its parts.
-func New(o Options) *Service {
+// NewKeys returns a service of its parts.
+func NewKeys(o KeysOptions) *Keys {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{o: o, source: newSource()}
+	s := &Keys{o: o, source: newSource()}
 	s.heard.Store(&map[ring.NodeID]bool{})
 	o.Store.SetObserver(s.note)
 	return s
 }
 
 // note takes changes of this node's store.
-func (s *Service) note(changed []engine.Observed, all bool) {
+func (s *Keys) note(changed []engine.Observed, all bool) {
 	changes := make([]Change, len(changed))
 	for i, c := range changed {
 		changes[i] = Change{Name: c.Key.Name, Digest: uint64(c.Digest), By: c.By}
@@ -86,17 +86,17 @@ func (s *Service) note(changed []engine.Observed, all bool) {
 }
 
 // Forget has all clients forget everything, those of the nodes that follow this one, too.
-func (s *Service) Forget() { s.tell(nil, true) }
+func (s *Keys) Forget() { s.tell(nil, true) }
 
 // ForgetHere has the clients of this node do so.
-func (s *Service) ForgetHere() {
+func (s *Keys) ForgetHere() {
 	if s.following.Load() {
 		s.o.Lost()
 	}
 }
 
 // tell tells of changes here; all says that everything has changed.
-func (s *Service) tell(changes []Change, all bool) {
+func (s *Keys) tell(changes []Change, all bool) {
 	if s.following.Load() {
 		if all {
 			s.o.Lost()
@@ -121,7 +121,7 @@ func (s *Service) tell(changes []Change, all bool) {
 
 // isUrgent reports whether followers are to get a change of this store at once. They drop or hold back what a replica
 // reports, and answering for that would leave no question waiting here when this node has a change as coordinator.
-func (s *Service) isUrgent(c Change) bool {
+func (s *Keys) isUrgent(c Change) bool {
 	if s.o.Route == nil || c.Digest == 0 {
 		return true
 	}
@@ -130,7 +130,7 @@ func (s *Service) isUrgent(c Change) bool {
 }
 
 // scheduleFlush sets the timer when changes have been deferred. mu is held.
-func (s *Service) scheduleFlush() {
+func (s *Keys) scheduleFlush() {
 	if s.flushing || s.source.deferred == 0 {
 		return
 	}
@@ -148,7 +148,7 @@ func (s *Service) scheduleFlush() {
 }
 
 // Serve answers a request of another node. It does not wait.
-func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
+func (s *Keys) Serve(from ring.NodeID, r *transport.Request) {
 	if err := s.serve(r.Payload, func(payload []byte) { r.Respond(statusOK, payload) }); err != nil {
 		s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind, "error", err)
 		r.Respond(statusRefused)
@@ -156,7 +156,7 @@ func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 }
 
 // serve calls reply once, perhaps later, or returns an error.
-func (s *Service) serve(payload []byte, reply func([]byte)) error {
+func (s *Keys) serve(payload []byte, reply func([]byte)) error {
 	knows, rest, err := decodePosition(payload)
 	if err != nil || len(rest) > 0 {
 		return ErrMalformed
@@ -176,7 +176,7 @@ func (s *Service) serve(payload []byte, reply func([]byte)) error {
 }
 
 // wake has questions answered that have waited long enough, and ends the noting when nobody has asked for long. mu is held.
-func (s *Service) wake(after time.Duration) {
+func (s *Keys) wake(after time.Duration) {
 	time.AfterFunc(after, func() {
 		now := s.o.Now()
 		s.mu.Lock()

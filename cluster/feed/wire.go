@@ -8,8 +8,8 @@ import (
 // KindChanges asks a node for what has changed in its store. It is part of the peer protocol.
 const KindChanges uint8 = 83
 
-// Handles reports whether requests of a kind are for Serve.
-func Handles(kind uint8) bool { return kind == KindChanges }
+// KeysHandles reports whether requests of a kind are for Serve.
+func KeysHandles(kind uint8) bool { return kind == KindChanges }
 
 const (
 	statusOK uint8 = iota

@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Options are the parts of a Guard.
-type Options struct {
+// GuardOptions are the parts of a Guard.
+type GuardOptions struct {
 	Peers *peers.Peers
 	Store *engine.Store
 	// MaxDrift is by how much the clocks of nodes may differ.
@@ -32,8 +32,8 @@ type Guard struct {
 	refusers  refusers
 }
 
-// New returns a Guard.
-func New(o Options) *Guard {
+// NewGuard returns a Guard.
+func NewGuard(o GuardOptions) *Guard {
 	return &Guard{
 		peers: o.Peers, store: o.Store, maxDrift: o.MaxDrift, duplicate: o.Duplicate, logger: o.Logger,
 		lineages: lineages{begun: time.Now()},

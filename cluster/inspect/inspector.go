@@ -12,5 +12,7 @@ type Inspector struct {
 	store *engine.Store
 }
 
-// New returns an Inspector.
-func New(p *peers.Peers, store *engine.Store) *Inspector { return &Inspector{peers: p, store: store} }
+// NewInspector returns an Inspector.
+func NewInspector(p *peers.Peers, store *engine.Store) *Inspector {
+	return &Inspector{peers: p, store: store}
+}

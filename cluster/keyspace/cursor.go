@@ -26,13 +26,13 @@ type foundKey struct {
 // step ends where the first of them stopped.
 func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err error) {
 	begin := placeShown(r.Cursor)
-	for from := begin; from < place.End; {
+	for from := begin; from < place.EndOfKeys; {
 		keys, end, err := k.scanFrom(ctx, r, from)
 		if err != nil {
 			return ScanResult{}, err
 		}
 		all.Keys = append(all.Keys, keys...)
-		if end == place.End {
+		if end == place.EndOfKeys {
 			break
 		}
 		// A node of an earlier version may stop among keys that the client's cursor does not tell apart.
@@ -61,7 +61,7 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 		return nil, 0, err
 	}
 	var found []foundKey
-	end = place.End
+	end = place.EndOfKeys
 	for _, a := range answers {
 		stopped, keys, err := decodeScan(a)
 		if err != nil {
@@ -97,7 +97,7 @@ func compare(found []foundKey, end uint64, readers parts, db uint8) (keys []stri
 		}
 		found = found[shown:]
 		for _, set := range readers {
-			if set.Has(place.Of(f.cursor).Slot) {
+			if set.Has(place.PositionOf(f.cursor).Slot) {
 				asked++
 			}
 		}
@@ -139,7 +139,7 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 		return nil, coordinator.ErrMalformed
 	}
 	db, kind := b[0], object.Kind(b[1])
-	from := place.Of(binary.BigEndian.Uint64(b[2:]))
+	from := place.PositionOf(binary.BigEndian.Uint64(b[2:]))
 	budget := int(binary.BigEndian.Uint32(b[10:]))
 	match := string(b[scanHeader:])
 	now := k.now().UnixMilli()
@@ -147,11 +147,11 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 		kind, now = object.None, 0
 	}
 
-	out := binary.BigEndian.AppendUint64(nil, place.End)
-	last := uint64(place.End)
+	out := binary.BigEndian.AppendUint64(nil, place.EndOfKeys)
+	last := uint64(place.EndOfKeys)
 	others := max(scanOthers, budget)
 	err = k.walk(hints)(set, from, func(p engine.Place, key object.Key, o *object.Object) bool {
-		cursor := place.Cursor(p)
+		cursor := place.CursorAt(p)
 		if (budget <= 0 || others <= 0) && cursor>>untoldBits != last>>untoldBits {
 			// All keys that a client's cursor does not tell apart belong to one step.
 			binary.BigEndian.PutUint64(out, cursor)

@@ -7,9 +7,9 @@ import (
 )
 
 // SlotOfCursor is the slot in which an iteration goes on.
-func SlotOfCursor(cursor uint64) object.Slot { return place.Of(placeShown(cursor)).Slot }
+func SlotOfCursor(cursor uint64) object.Slot { return place.PositionOf(placeShown(cursor)).Slot }
 
 // CursorOfSlot is the cursor of an iteration that begins with a slot.
 func CursorOfSlot(slot object.Slot) uint64 {
-	return shownCursor(place.Cursor(engine.Place{Slot: slot}))
+	return shownCursor(place.CursorAt(engine.Place{Slot: slot}))
 }

@@ -12,7 +12,7 @@ import (
 func TestClientsCursors(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 100_000 {
-		place := rng.Uint64N(place.End)
+		place := rng.Uint64N(place.EndOfKeys)
 		cursor := shownCursor(place)
 		if cursor >= 1<<53 {
 			t.Fatalf("the cursor of %#x is %d", place, cursor)
@@ -31,7 +31,7 @@ func TestClientsCursors(t *testing.T) {
 func TestCursorsOfOlderNodes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for range 100_000 {
-		place := rng.Uint64N(place.End)
+		place := rng.Uint64N(place.EndOfKeys)
 		if back := placeShown(place); back > place || place-back > 1<<10 {
 			t.Fatalf("the cursor %#x leads to %#x", place, back)
 		}

@@ -24,8 +24,8 @@ const (
 	longestSilence = 2 * longestWait
 )
 
-// Options are what a Service works with.
-type Options struct {
+// HandoverOptions are what a Service works with.
+type HandoverOptions struct {
 	Self ring.NodeID
 	// Others are the nodes that are to ask.
 	Others func() []ring.NodeID
@@ -48,9 +48,9 @@ const (
 	leadOver             // says that all is over that the sender had begun when it heard of a node, which follows, that it leads or is lost
 )
 
-// Service is a node's part in it. Its methods may be called from any goroutine.
-type Service struct {
-	options Options
+// Handover is a node's part in it. Its methods may be called from any goroutine.
+type Handover struct {
+	options HandoverOptions
 
 	mu     sync.Mutex // guards the rest
 	leads  bool
@@ -71,16 +71,16 @@ type debt struct {
 	over func()
 }
 
-// New returns the Service of a node that does not lead yet.
-func New(o Options) *Service {
-	return &Service{
+// NewHandover returns the Service of a node that does not lead yet.
+func NewHandover(o HandoverOptions) *Handover {
+	return &Handover{
 		options: o, up: map[ring.NodeID]*peer{}, asking: map[ring.NodeID]bool{}, debts: map[ring.NodeID]*debt{},
 		early: map[ring.NodeID][]ring.NodeID{},
 	}
 }
 
 // Up is called when a peer can be reached.
-func (s *Service) Up(id ring.NodeID) {
+func (s *Handover) Up(id ring.NodeID) {
 	s.mu.Lock()
 	p := &peer{}
 	s.up[id] = p
@@ -97,7 +97,7 @@ func (s *Service) Up(id ring.NodeID) {
 }
 
 // note notes that a peer leads, unless the connection is gone by which that is known.
-func (s *Service) note(id ring.NodeID, p *peer) {
+func (s *Handover) note(id ring.NodeID, p *peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p != nil && s.up[id] == p && !p.leads {
@@ -107,7 +107,7 @@ func (s *Service) note(id ring.NodeID, p *peer) {
 }
 
 // follow notes that a peer has said that it leads. What this node has begun is counted first, for writes that the peer gets from then on wait for that.
-func (s *Service) follow(id ring.NodeID) {
+func (s *Handover) follow(id ring.NodeID) {
 	s.options.Writes(func() { s.tell(id, id) })
 	s.mu.Lock()
 	p := s.up[id]
@@ -116,10 +116,10 @@ func (s *Service) follow(id ring.NodeID) {
 }
 
 // tell tells a peer that all is over that this node had begun when it heard of a node.
-func (s *Service) tell(peer, of ring.NodeID) { s.options.Tell(peer, append([]byte{leadOver}, of...)) }
+func (s *Handover) tell(peer, of ring.NodeID) { s.options.Tell(peer, append([]byte{leadOver}, of...)) }
 
 // Down is called when a peer can be reached no more. What it coordinated comes to others, this node perhaps.
-func (s *Service) Down(id ring.NodeID) {
+func (s *Handover) Down(id ring.NodeID) {
 	s.mu.Lock()
 	delete(s.up, id)
 	s.options.Leads(id, false)
@@ -147,14 +147,14 @@ func (s *Service) Down(id ring.NodeID) {
 }
 
 // settle notes that this node has told of another.
-func (s *Service) settle(of ring.NodeID) {
+func (s *Handover) settle(of ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pay(of, s.options.Self)
 }
 
 // owe has this node take over, and wait until some have told of a node. mu is held.
-func (s *Service) owe(of ring.NodeID, by []ring.NodeID) {
+func (s *Handover) owe(of ring.NodeID, by []ring.NodeID) {
 	if earlier := s.debts[of]; earlier != nil {
 		earlier.over()
 	}
@@ -166,7 +166,7 @@ func (s *Service) owe(of ring.NodeID, by []ring.NodeID) {
 }
 
 // pay notes that a node has told of another, or never will. mu is held.
-func (s *Service) pay(of, by ring.NodeID) {
+func (s *Handover) pay(of, by ring.NodeID) {
 	d := s.debts[of]
 	if d == nil {
 		return
@@ -178,7 +178,7 @@ func (s *Service) pay(of, by ring.NodeID) {
 }
 
 // Take takes a message of a peer.
-func (s *Service) Take(from ring.NodeID, message []byte) {
+func (s *Handover) Take(from ring.NodeID, message []byte) {
 	switch {
 	case len(message) == 0:
 	case message[0] == leadAsk:
@@ -191,7 +191,7 @@ func (s *Service) Take(from ring.NodeID, message []byte) {
 }
 
 // told notes that a peer has told of a node.
-func (s *Service) told(from, of ring.NodeID) {
+func (s *Handover) told(from, of ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.up[of] != nil && !slices.Contains(s.early[of], from) {
@@ -201,7 +201,7 @@ func (s *Service) told(from, of ring.NodeID) {
 }
 
 // asked notes that a peer wants to know whether this node leads.
-func (s *Service) asked(from ring.NodeID) {
+func (s *Handover) asked(from ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.beginWaiting()
@@ -210,7 +210,7 @@ func (s *Service) asked(from ring.NodeID) {
 }
 
 // beginWaiting bounds how long this node waits for others to ask, from the first that it hears of. mu is held.
-func (s *Service) beginWaiting() {
+func (s *Handover) beginWaiting() {
 	if s.waits {
 		return
 	}
@@ -224,7 +224,7 @@ func (s *Service) beginWaiting() {
 }
 
 // allAsk reports whether every other node has asked, and can be answered. mu is held.
-func (s *Service) allAsk() bool {
+func (s *Handover) allAsk() bool {
 	for _, id := range s.options.Others() {
 		if !s.asking[id] || s.up[id] == nil {
 			return false
@@ -235,7 +235,7 @@ func (s *Service) allAsk() bool {
 
 // answer has this node lead if it is ready, and answers those that have asked and can be reached. Older nodes ask nothing, and have it coordinate
 // all the same. mu is held.
-func (s *Service) answer() {
+func (s *Handover) answer() {
 	if s.ready = s.ready || s.allAsk(); !s.ready {
 		return
 	}

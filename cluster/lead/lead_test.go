@@ -14,7 +14,7 @@ import (
 
 // node is one of some nodes that hear each other at once.
 type node struct {
-	*Service
+	*Handover
 	mu         sync.Mutex // guards the rest
 	leading    map[ring.NodeID]bool
 	takeovers  int      // that are not over
@@ -37,7 +37,7 @@ func nodes(ids ...ring.NodeID) map[ring.NodeID]*node {
 				done()
 			}
 		}
-		n.Service = New(Options{
+		n.Handover = NewHandover(HandoverOptions{
 			Self: id, Writes: over, Steps: over,
 			Others: func() []ring.NodeID {
 				return slices.DeleteFunc(slices.Clone(ids), func(other ring.NodeID) bool { return other == id })

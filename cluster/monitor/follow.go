@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	// silence is how long an answer may take beyond patience.
-	silence = time.Second
-	// again is the time until a node that did not answer is asked anew.
-	again = 100 * time.Millisecond
+	// monitorSilence is how long an answer may take beyond patience.
+	monitorSilence = time.Second
+	// monitorRetry is the time until a node that did not answer is asked anew.
+	monitorRetry = 100 * time.Millisecond
 )
 
-// peer is another node that can be reached. There is nothing to know of it.
-type peer = asking.Peer[struct{}]
+// monitorPeer is another node that can be reached. There is nothing to know of it.
+type monitorPeer = asking.Peer[struct{}]
 
 // begin has a node asked. mu is held.
-func (s *Service) begin(p *peer, turn uint64) { go s.ask(p, turn) }
+func (s *Monitor) begin(p *monitorPeer, turn uint64) { go s.ask(p, turn) }
 
 // Follow says whether clients of this node want to know what is run: here, and at all nodes.
-func (s *Service) Follow(here, everywhere bool) {
+func (s *Monitor) Follow(here, everywhere bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shows = here || everywhere
@@ -32,28 +32,28 @@ func (s *Service) Follow(here, everywhere bool) {
 }
 
 // Settled reports whether all nodes that can be reached tell of what they run. Otherwise done, if not nil, is called once, later, when they do.
-func (s *Service) Settled(done func()) bool {
+func (s *Monitor) Settled(done func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.peers.Settled(done)
 }
 
 // Up says that a node can be reached that understands this package's requests.
-func (s *Service) Up(id ring.NodeID) {
+func (s *Monitor) Up(id ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peers.Up(id, struct{}{}, s.begin)
 }
 
 // Down says that a node cannot be reached any more.
-func (s *Service) Down(id ring.NodeID) {
+func (s *Monitor) Down(id ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peers.Down(id)
 }
 
 // ask asks a node for its commands. One question is under way at a time, so lines stay in order.
-func (s *Service) ask(p *peer, turn uint64) {
+func (s *Monitor) ask(p *monitorPeer, turn uint64) {
 	s.mu.Lock()
 	current, question := s.peers.Current(p, turn), goesOn
 	if !p.Asked() {
@@ -61,12 +61,12 @@ func (s *Service) ask(p *peer, turn uint64) {
 	}
 	s.mu.Unlock()
 	if current {
-		s.o.Call(p.ID, KindCommands, []byte{question}, patience+silence, func(r transport.Reply) { s.learn(p, turn, r) })
+		s.o.Call(p.ID, KindCommands, []byte{question}, monitorPoll+monitorSilence, func(r transport.Reply) { s.learn(p, turn, r) })
 	}
 }
 
 // learn takes an answer, and has the next question asked.
-func (s *Service) learn(p *peer, turn uint64, r transport.Reply) {
+func (s *Monitor) learn(p *monitorPeer, turn uint64, r transport.Reply) {
 	s.mu.Lock()
 	current := s.peers.Current(p, turn)
 	if current {
@@ -76,8 +76,8 @@ func (s *Service) learn(p *peer, turn uint64, r transport.Reply) {
 	switch {
 	case !current:
 		return
-	case r.Err != nil || r.Status != statusOK:
-		time.AfterFunc(again, func() { s.ask(p, turn) })
+	case r.Err != nil || r.Status != monitorOK:
+		time.AfterFunc(monitorRetry, func() { s.ask(p, turn) })
 		return
 	case len(r.Payload) > 0:
 		s.o.Show(bytes.Clone(r.Payload), false) // clients may keep it for long

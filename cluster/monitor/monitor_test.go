@@ -13,11 +13,11 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// world is some services with connections that take their time, and break.
-type world struct {
+// monitorWorld is some services with connections that take their time, and break.
+type monitorWorld struct {
 	mu    sync.Mutex // guards what follows
 	rng   *rand.Rand
-	nodes []*Service
+	nodes []*Monitor
 	cuts  int
 	down  map[[2]int]bool
 	seen  [][]int // the latest number that each node's clients have seen of each node
@@ -25,13 +25,13 @@ type world struct {
 	gaps  int
 }
 
-func id(i int) ring.NodeID { return ring.NodeID(fmt.Sprint(i)) }
+func monitorID(i int) ring.NodeID { return ring.NodeID(fmt.Sprint(i)) }
 
-func newWorld(t *testing.T, seed uint64, nodes int) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, fault: t.Errorf}
+func newMonitorWorld(t *testing.T, seed uint64, nodes int) *monitorWorld {
+	w := &monitorWorld{rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, fault: t.Errorf}
 	for i := range nodes {
 		w.seen = append(w.seen, make([]int, nodes))
-		w.nodes = append(w.nodes, New(Options{
+		w.nodes = append(w.nodes, NewMonitor(MonitorOptions{
 			Show: func(lines []byte, here bool) { w.show(i, string(lines), here) },
 			Call: func(to ring.NodeID, _ uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 				w.call(i, int(to[0]-'0'), payload, timeout, done)
@@ -41,14 +41,14 @@ func newWorld(t *testing.T, seed uint64, nodes int) *world {
 	for i := range nodes {
 		for j := range nodes {
 			if i != j {
-				w.nodes[i].Up(id(j))
+				w.nodes[i].Up(monitorID(j))
 			}
 		}
 	}
 	return w
 }
 
-func (w *world) show(at int, lines string, here bool) {
+func (w *monitorWorld) show(at int, lines string, here bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for line := range strings.Lines(lines) {
@@ -66,7 +66,7 @@ func (w *world) show(at int, lines string, here bool) {
 	}
 }
 
-func (w *world) call(from, to int, payload []byte, timeout time.Duration, done func(transport.Reply)) {
+func (w *monitorWorld) call(from, to int, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 	w.mu.Lock()
 	cuts, there, back := w.cuts, time.Duration(w.rng.IntN(2000))*time.Microsecond, time.Duration(w.rng.IntN(2000))*time.Microsecond
 	w.mu.Unlock()
@@ -82,7 +82,7 @@ func (w *world) call(from, to int, payload []byte, timeout time.Duration, done f
 		if !whole() {
 			return
 		}
-		w.nodes[to].serve(id(from), payload[0] == begins, func(lines []byte) {
+		w.nodes[to].serve(monitorID(from), payload[0] == begins, func(lines []byte) {
 			time.AfterFunc(back, func() {
 				if whole() {
 					finish(transport.Reply{Payload: lines})
@@ -93,7 +93,7 @@ func (w *world) call(from, to int, payload []byte, timeout time.Duration, done f
 }
 
 // run has a node run its next command.
-func (w *world) run(node int, numbers []int) {
+func (w *monitorWorld) run(node int, numbers []int) {
 	numbers[node]++
 	if s := w.nodes[node]; s.Wanted() {
 		s.Tell(fmt.Appendf(nil, "+%d:%d\r\n", node, numbers[node]))
@@ -104,7 +104,7 @@ func (w *world) run(node int, numbers []int) {
 func TestCommandsAreShownOnce(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, seed, 3)
+			w := newMonitorWorld(t, seed, 3)
 			breaks := seed%2 == 1
 			rng, numbers := rand.New(rand.NewPCG(seed, 1)), make([]int, 3)
 			w.nodes[0].Follow(true, true)
@@ -127,9 +127,9 @@ func TestCommandsAreShownOnce(t *testing.T) {
 					down := w.down[link]
 					w.mu.Unlock()
 					if down {
-						w.nodes[0].Down(id(peer))
+						w.nodes[0].Down(monitorID(peer))
 					} else {
-						w.nodes[0].Up(id(peer))
+						w.nodes[0].Up(monitorID(peer))
 					}
 				}
 			}
@@ -155,7 +155,7 @@ func TestCommandsAreShownOnce(t *testing.T) {
 // A follower that does not ask for long misses commands, and what it is sent is whole.
 func TestLinesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Options{})
+		s := NewMonitor(MonitorOptions{})
 		line := append(make([]byte, 700<<10), '\r', '\n')
 		ask := func(first bool) []byte {
 			answer := make(chan []byte, 1)
@@ -173,7 +173,7 @@ func TestLinesAreBounded(t *testing.T) {
 		}
 		whole := 0
 		for got := ask(false); got != nil; got = ask(false) {
-			if len(got)%len(line) != 0 || len(got) > 2*mostBytes {
+			if len(got)%len(line) != 0 || len(got) > 2*maxMonitorBytes {
 				t.Fatalf("%d bytes are sent at once", len(got))
 			}
 			whole += len(got) / len(line)

@@ -15,22 +15,22 @@ import (
 // KindCommands asks a node for the commands that it has run. It is part of the peer protocol.
 const KindCommands uint8 = 84
 
-// Handles reports whether requests of a kind are for Serve.
-func Handles(kind uint8) bool { return kind == KindCommands }
+// MonitorHandles reports whether requests of a kind are for Serve.
+func MonitorHandles(kind uint8) bool { return kind == KindCommands }
 
 const (
-	// patience is how long a follower waits for an answer when no commands are run.
-	patience = 500 * time.Millisecond
-	// lease is for how long commands are kept for a follower after its latest question.
-	lease = 4 * patience
+	// monitorPoll is how long a follower waits for an answer when no commands are run.
+	monitorPoll = 500 * time.Millisecond
+	// monitorLease is for how long commands are kept for a follower after its latest question.
+	monitorLease = 4 * monitorPoll
 	// mostKept bounds the bytes of lines that are kept for a follower. It misses what comes beyond them.
 	mostKept = 16 << 20
-	// mostBytes is about how long an answer is at most.
-	mostBytes = 1 << 20
+	// maxMonitorBytes is about how long an answer is at most.
+	maxMonitorBytes = 1 << 20
 )
 
-// Options are the parts of a service.
-type Options struct {
+// MonitorOptions are the parts of a service.
+type MonitorOptions struct {
 	// Show gives lines to the clients of this node. here says that they are of its own commands. It must not wait, and nobody may change the lines.
 	Show func(lines []byte, here bool)
 	// Call sends a request to another node, as transport.Call does.
@@ -40,9 +40,9 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Service is the telling of one node, both sides of it. Its methods may be called from any goroutine.
-type Service struct {
-	o      Options
+// Monitor is the telling of one node, both sides of it. Its methods may be called from any goroutine.
+type Monitor struct {
+	o      MonitorOptions
 	wanted atomic.Bool // clients of this node or of others want to know; written with mu held
 
 	mu        sync.Mutex // guards what follows. It is not held across calls of others.
@@ -60,25 +60,25 @@ type follower struct {
 	asked  time.Time    // when that came
 }
 
-// New returns a service of its parts.
-func New(o Options) *Service {
+// NewMonitor returns a service of its parts.
+func NewMonitor(o MonitorOptions) *Monitor {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Service{o: o, followers: map[ring.NodeID]*follower{}}
+	return &Monitor{o: o, followers: map[ring.NodeID]*follower{}}
 }
 
 // Wanted reports whether anybody wants to know what is run.
-func (s *Service) Wanted() bool { return s.wanted.Load() }
+func (s *Monitor) Wanted() bool { return s.wanted.Load() }
 
 // decide sets wanted. mu is held.
-func (s *Service) decide() { s.wanted.Store(s.shows || len(s.followers) > 0) }
+func (s *Monitor) decide() { s.wanted.Store(s.shows || len(s.followers) > 0) }
 
 // Tell tells of a command of this node: a whole line, which nobody changes from here on.
-func (s *Service) Tell(line []byte) {
+func (s *Monitor) Tell(line []byte) {
 	s.mu.Lock()
 	shows := s.shows
 	var answers []func()
@@ -96,17 +96,17 @@ func (s *Service) Tell(line []byte) {
 	if shows {
 		s.o.Show(line, true)
 	}
-	call(answers)
+	monitorCall(answers)
 }
 
 // take answers the question that waits with what there is.
 func (f *follower) take() func() {
 	answer, lines := f.answer, f.lines
 	f.answer, f.lines = nil, nil
-	if len(lines) > mostBytes {
-		end := bytes.LastIndex(lines[:mostBytes], lineEnd) // no line has another
+	if len(lines) > maxMonitorBytes {
+		end := bytes.LastIndex(lines[:maxMonitorBytes], lineEnd) // no line has another
 		if end < 0 {
-			end = mostBytes + bytes.Index(lines[mostBytes-1:], lineEnd) - 1
+			end = maxMonitorBytes + bytes.Index(lines[maxMonitorBytes-1:], lineEnd) - 1
 		}
 		end += len(lineEnd)
 		lines, f.lines = lines[:end:end], lines[end:]
@@ -117,8 +117,8 @@ func (f *follower) take() func() {
 var lineEnd = []byte("\r\n")
 
 const (
-	statusOK uint8 = iota
-	statusRefused
+	monitorOK uint8 = iota
+	monitorRefused
 )
 
 // A question is one byte: whether it is the first.
@@ -128,17 +128,17 @@ const (
 )
 
 // Serve answers a question of another node. It does not wait.
-func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
+func (s *Monitor) Serve(from ring.NodeID, r *transport.Request) {
 	if len(r.Payload) != 1 || r.Payload[0] > begins {
 		s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind)
-		r.Respond(statusRefused)
+		r.Respond(monitorRefused)
 		return
 	}
-	s.serve(from, r.Payload[0] == begins, func(lines []byte) { r.Respond(statusOK, lines) })
+	s.serve(from, r.Payload[0] == begins, func(lines []byte) { r.Respond(monitorOK, lines) })
 }
 
 // serve calls answer once, perhaps later. The first question is answered at once: from then on the follower is told.
-func (s *Service) serve(from ring.NodeID, first bool, answer func([]byte)) {
+func (s *Monitor) serve(from ring.NodeID, first bool, answer func([]byte)) {
 	now := s.o.Now()
 	s.mu.Lock()
 	f := s.followers[from]
@@ -156,7 +156,7 @@ func (s *Service) serve(from ring.NodeID, first bool, answer func([]byte)) {
 		s.decide()
 	}
 	lost := f.lost
-	f.until, f.answer, f.asked, f.lost = now.Add(lease), answer, now, 0
+	f.until, f.answer, f.asked, f.lost = now.Add(monitorLease), answer, now, 0
 	if first || len(f.lines) > 0 {
 		answers = append(answers, f.take())
 	}
@@ -164,17 +164,17 @@ func (s *Service) serve(from ring.NodeID, first bool, answer func([]byte)) {
 	if lost > 0 {
 		s.o.Logger.Warn("a node that monitors was too slow for some commands", "peer", string(from), "commands", lost)
 	}
-	call(answers)
+	monitorCall(answers)
 }
 
 // wake answers questions that have waited long enough, and forgets followers that ask no more, while there are some.
-func (s *Service) wake() {
-	time.AfterFunc(patience/4, func() {
+func (s *Monitor) wake() {
+	time.AfterFunc(monitorPoll/4, func() {
 		now := s.o.Now()
 		var answers []func()
 		s.mu.Lock()
 		for id, f := range s.followers {
-			if f.answer != nil && now.Sub(f.asked) >= patience {
+			if f.answer != nil && now.Sub(f.asked) >= monitorPoll {
 				answers = append(answers, f.take())
 			}
 			if !now.Before(f.until) {
@@ -185,11 +185,11 @@ func (s *Service) wake() {
 			s.wake()
 		}
 		s.mu.Unlock()
-		call(answers)
+		monitorCall(answers)
 	})
 }
 
-func call(all []func()) {
+func monitorCall(all []func()) {
 	for _, f := range all {
 		f()
 	}

@@ -10,20 +10,20 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Cursor is a place as one number: the slot above 48 bits of position. It means the same on every node and through every change of the
+// CursorAt is a place as one number: the slot above 48 bits of position. It means the same on every node and through every change of the
 // membership, and no node remembers anything of an iteration. Clients are shown shorter ones: see package keyspace.
-func Cursor(p engine.Place) uint64 { return uint64(p.Slot)<<merkle.PositionBits | uint64(p.At) }
+func CursorAt(p engine.Place) uint64 { return uint64(p.Slot)<<merkle.PositionBits | uint64(p.At) }
 
-// Of is the place of a cursor.
-func Of(cursor uint64) engine.Place {
+// PositionOf is the place of a cursor.
+func PositionOf(cursor uint64) engine.Place {
 	return engine.Place{
 		Slot: object.Slot(cursor >> merkle.PositionBits),
 		At:   merkle.Position(cursor & (1<<merkle.PositionBits - 1)),
 	}
 }
 
-// End is past every place.
-const End = uint64(object.Slots) << merkle.PositionBits
+// EndOfKeys is past every place.
+const EndOfKeys = uint64(object.Slots) << merkle.PositionBits
 
 // AppendSlots appends a set of slots.
 func AppendSlots(b []byte, set *engine.SlotSet) []byte {

@@ -140,7 +140,7 @@ func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet
 		}
 	}
 	out := &engine.SlotSet{}
-	for slot := place.Of(f.cursor[id]).Slot; slot < object.Slots; slot++ {
+	for slot := place.PositionOf(f.cursor[id]).Slot; slot < object.Slots; slot++ {
 		if set.Has(slot) && f.blank.Has(slot) {
 			out.Add(slot)
 		}
@@ -150,7 +150,7 @@ func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet
 
 // came notes which of the pages have come: those before the cursor of the primary.
 func (f *filling) came(id ring.NodeID, pages *engine.SlotSet) {
-	for slot := range min(place.Of(f.cursor[id]).Slot, object.Slots) {
+	for slot := range min(place.PositionOf(f.cursor[id]).Slot, object.Slots) {
 		if pages.Has(slot) {
 			f.blank[slot/64] &^= 1 << (slot % 64)
 		}

@@ -31,7 +31,7 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 		}
 		cursor := f.cursor[id]
 		next, items, err := handoff.DecodePage(page)
-		if err == nil && next <= cursor && cursor < place.End {
+		if err == nil && next <= cursor && cursor < place.EndOfKeys {
 			err = coordinator.ErrMalformed
 		}
 		if err != nil {
@@ -41,16 +41,16 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 		merged := make(chan error, 1)
 		b.peers.Go(func() { merged <- b.takePage(f, id, max(next, cursor), items, large, len(page)) })
 		paid := b.handoff.Spend(b.peers.Context(), len(page))
-		if next < place.End && paid == nil && len(large) == 0 {
+		if next < place.EndOfKeys && paid == nil && len(large) == 0 {
 			asked = b.askPage(f.id, id, set, next)
 		}
 		if err := <-merged; err != nil {
 			return err
 		}
-		if next < place.End && paid == nil && len(large) > 0 {
+		if next < place.EndOfKeys && paid == nil && len(large) > 0 {
 			asked = b.askPage(f.id, id, set, next)
 		}
-		if paid != nil || f.cursor[id] >= place.End {
+		if paid != nil || f.cursor[id] >= place.EndOfKeys {
 			return paid
 		}
 	}
@@ -66,7 +66,7 @@ func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*
 		return err
 	}
 	f.cursor[id] = next
-	b.transfers.took(id, place.Of(next).Slot, len(items)+len(large), size)
+	b.transfers.took(id, place.PositionOf(next).Slot, len(items)+len(large), size)
 	mutant.Reach(mutant.AmidHandoff, uint64(b.store.Node()))
 	return nil
 }
@@ -113,9 +113,9 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 		return nil, peers.ErrNotYet
 	}
 	cursor := binary.BigEndian.Uint64(rest)
-	page, stints := handoff.NewPage(place.End), b.stints(change)
+	page, stints := handoff.NewPage(place.EndOfKeys), b.stints(change)
 	var failed error
-	err = b.store.Scan(set, place.Of(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
+	err = b.store.Scan(set, place.PositionOf(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
 		stints.Step(b.peers.Context())
 		switch {
 		case b.store.InPages(o):
@@ -128,7 +128,7 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 				return failed == nil // it has just been forgotten
 			}
 		}
-		return page.Add(place.Cursor(p), key, o)
+		return page.Add(place.CursorAt(p), key, o)
 	})
 	if err = errors.Join(err, failed); err != nil {
 		return nil, fmt.Errorf("read: %w", err)

@@ -28,12 +28,12 @@ type Transfer struct {
 // transfers keeps account of the filling of this node by the change under way.
 type transfers struct {
 	mu  sync.Mutex // guards all
-	all map[ring.NodeID]*transfer
+	all map[ring.NodeID]*slotTransfer
 	// keys and bytes are those of all changes since the node started.
 	keys, bytes int64
 }
 
-type transfer struct {
+type slotTransfer struct {
 	set      engine.SlotSet
 	paged    engine.SlotSet // those that come page by page
 	begun    time.Time
@@ -55,10 +55,10 @@ func (t *transfers) begin(from ring.NodeID, set, paged *engine.SlotSet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.all == nil {
-		t.all = map[ring.NodeID]*transfer{}
+		t.all = map[ring.NodeID]*slotTransfer{}
 	}
 	if x := t.all[from]; x == nil || x.bytes == 0 { // the source may have had to know of the change for longer
-		t.all[from] = &transfer{set: *set, paged: *paged, begun: time.Now()}
+		t.all[from] = &slotTransfer{set: *set, paged: *paged, begun: time.Now()}
 	}
 }
 
@@ -103,7 +103,7 @@ func (t *transfers) list() []Transfer {
 	return out
 }
 
-func (x *transfer) describe(id ring.NodeID, took time.Duration) Transfer {
+func (x *slotTransfer) describe(id ring.NodeID, took time.Duration) Transfer {
 	out := Transfer{From: string(id), Keys: x.keys, Bytes: x.bytes}
 	for slot := range object.Slot(object.Slots) {
 		if x.set.Has(slot) {

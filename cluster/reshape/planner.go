@@ -21,8 +21,8 @@ type Planner struct {
 	staged chan []Change
 }
 
-// New returns a Planner.
-func New(p *peers.Peers, store *engine.Store, logger *slog.Logger) *Planner {
+// NewPlanner returns a Planner.
+func NewPlanner(p *peers.Peers, store *engine.Store, logger *slog.Logger) *Planner {
 	planner := &Planner{peers: p, store: store, logger: logger, staged: make(chan []Change, 1)}
 	planner.staged <- nil
 	return planner

@@ -14,8 +14,8 @@ import (
 	"github.com/kindredkv/kindred/engine/usage"
 )
 
-// Options are the parts of a Sweeper.
-type Options struct {
+// SweeperOptions are the parts of a Sweeper.
+type SweeperOptions struct {
 	Peers    *peers.Peers
 	Store    *engine.Store
 	Keyspace *keyspace.Keyspace
@@ -49,8 +49,8 @@ type Sweeper struct {
 	barren atomic.Bool                 // the store holds too much, and samples have shown nothing that may go
 }
 
-// New returns a Sweeper. Expire and Evict do its work.
-func New(o Options) *Sweeper {
+// NewSweeper returns a Sweeper. Expire and Evict do its work.
+func NewSweeper(o SweeperOptions) *Sweeper {
 	s := &Sweeper{
 		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage, now: o.Now, logger: o.Logger,
 		paused: o.Paused,

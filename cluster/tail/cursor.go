@@ -19,14 +19,14 @@ var (
 
 // Cursor is a position in the change log of every node. One goroutine at a time may use it.
 type Cursor struct {
-	s         *Service
+	s         *ChangeLog
 	id        uint64
 	nodes     []ring.NodeID
 	positions []uint64
 }
 
 // Open returns a cursor that will read all that is committed from now on. It must be closed.
-func (s *Service) Open(replica *Replica) (*Cursor, error) {
+func (s *ChangeLog) Open(replica *Replica) (*Cursor, error) {
 	c := &Cursor{s: s, id: rand.Uint64(), nodes: s.o.Nodes()}
 	c.positions = make([]uint64, len(c.nodes))
 	err := c.each(func(i int) error {

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// lease is how long a node keeps its log for a cursor that does not poll.
-	lease = 30 * time.Second
+	// changeLogLease is how long a node keeps its log for a cursor that does not poll.
+	changeLogLease = 30 * time.Second
 	// answerBytes is about the size of the longest answer. One record may exceed it.
 	answerBytes = 1 << 20
 )
 
-// Options are the parts of a Service.
-type Options struct {
+// ChangeLogOptions are the parts of a Service.
+type ChangeLogOptions struct {
 	Self ring.NodeID
 	Log  *changelog.Log
 	// Describe makes the effects of writes. Without it no cursor can be opened.
@@ -32,9 +32,9 @@ type Options struct {
 	Ask func(id ring.NodeID, request []byte) (answer []byte, err error)
 }
 
-// Service serves the change log of one node, and opens cursors. Its methods may be called from any goroutine.
-type Service struct {
-	o Options
+// ChangeLog serves the change log of one node, and opens cursors. Its methods may be called from any goroutine.
+type ChangeLog struct {
+	o ChangeLogOptions
 
 	mu       sync.Mutex         // guards the rest
 	readers  map[uint64]*reader // by cursor
@@ -49,13 +49,13 @@ type reader struct {
 	expiry *time.Timer
 }
 
-// New returns a Service whose log is off.
-func New(o Options) *Service {
-	return &Service{o: o, readers: map[uint64]*reader{}, progress: make(chan struct{})}
+// NewChangeLog returns a Service whose log is off.
+func NewChangeLog(o ChangeLogOptions) *ChangeLog {
+	return &ChangeLog{o: o, readers: map[uint64]*reader{}, progress: make(chan struct{})}
 }
 
 // Serve answers a poll. It does not wait.
-func (s *Service) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
+func (s *ChangeLog) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	var q request
 	if err := json.Unmarshal(payload, &q); err != nil {
 		return nil, fmt.Errorf("poll of the change log: %w", err)
@@ -79,7 +79,7 @@ func (s *Service) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 		s.progress = make(chan struct{})
 	}
 	r.last = q
-	r.expiry.Reset(lease)
+	r.expiry.Reset(changeLogLease)
 	s.trim()
 	end := s.o.Log.End()
 	records, ok := s.o.Log.Read(q.Position, answerBytes)
@@ -90,17 +90,17 @@ func (s *Service) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 }
 
 // add, remove and trim need mu.
-func (s *Service) add(from ring.NodeID, cursor uint64) {
+func (s *ChangeLog) add(from ring.NodeID, cursor uint64) {
 	s.remove(cursor)
 	s.o.Log.Start(s.o.Describe)
-	s.readers[cursor] = &reader{node: from, expiry: time.AfterFunc(lease, func() {
+	s.readers[cursor] = &reader{node: from, expiry: time.AfterFunc(changeLogLease, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.remove(cursor)
 	})}
 }
 
-func (s *Service) remove(cursor uint64) {
+func (s *ChangeLog) remove(cursor uint64) {
 	if r := s.readers[cursor]; r != nil {
 		r.expiry.Stop()
 		delete(s.readers, cursor)
@@ -110,7 +110,7 @@ func (s *Service) remove(cursor uint64) {
 	}
 }
 
-func (s *Service) trim() {
+func (s *ChangeLog) trim() {
 	read := uint64(math.MaxUint64)
 	for _, r := range s.readers {
 		read = min(read, r.last.Position)
@@ -119,7 +119,7 @@ func (s *Service) trim() {
 }
 
 // connected returns the latest polls for the replicas that are connected to a node that can be reached.
-func (s *Service) connected() (polls []request, progress <-chan struct{}) {
+func (s *ChangeLog) connected() (polls []request, progress <-chan struct{}) {
 	nodes := s.o.Nodes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +132,7 @@ func (s *Service) connected() (polls []request, progress <-chan struct{}) {
 }
 
 // Replicas are the Redis replicas of the cluster, by address.
-func (s *Service) Replicas() (all []Replica) {
+func (s *ChangeLog) Replicas() (all []Replica) {
 	polls, _ := s.connected()
 	for _, q := range polls {
 		all = append(all, *q.Replica)
@@ -142,7 +142,7 @@ func (s *Service) Replicas() (all []Replica) {
 }
 
 // Barrier returns the number of a new barrier. It stands behind all writes that any node has acknowledged so far.
-func (s *Service) Barrier() uint64 {
+func (s *ChangeLog) Barrier() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.barrier++
@@ -158,7 +158,7 @@ type Progress struct {
 }
 
 // Progress tells how many replicas have passed a barrier of this node.
-func (s *Service) Progress(barrier uint64) Progress {
+func (s *ChangeLog) Progress(barrier uint64) Progress {
 	polls, changed := s.connected()
 	p := Progress{Changed: changed}
 	for _, q := range polls {

@@ -20,11 +20,11 @@ type run struct {
 	later   func() // ends the run and calls done; made once
 
 	// The memory of the parts.
-	lists    arena.Of[*coordinator.Command]
-	commands arena.Of[coordinator.Command]
-	keys     arena.Of[object.Key]
-	args     arena.Of[[]byte]
-	names    arena.Of[byte]
+	lists    arena.Arena[*coordinator.Command]
+	commands arena.Arena[coordinator.Command]
+	keys     arena.Arena[object.Key]
+	args     arena.Arena[[]byte]
+	names    arena.Arena[byte]
 }
 
 // run runs a body on the keys of a step. It returns true when that is over, like Start.

@@ -4,9 +4,9 @@ import "github.com/kindredkv/kindred/engine/arena"
 
 // groups divide what a body has done among the parts of its step.
 type groups[T any] struct {
-	numbers arena.Of[int]
-	sorted  arena.Of[T]
-	parts   arena.Of[[]T]
+	numbers arena.Arena[int]
+	sorted  arena.Arena[T]
+	parts   arena.Arena[[]T]
 }
 
 // divide divides what there is among parts, in its order. What is of no part is left out. The result is valid until clear.

@@ -6,8 +6,8 @@ package arena
 
 import "unsafe"
 
-// Of is an arena of values of one type, for one goroutine at a time. The zero value is ready.
-type Of[T any] struct {
+// Arena is an arena of values of one type, for one goroutine at a time. The zero value is ready.
+type Arena[T any] struct {
 	chunk []T
 	used  int
 }
@@ -21,7 +21,7 @@ const (
 )
 
 // Take returns n zero values, which are the caller's until Clear. The slice has no capacity beyond them.
-func (a *Of[T]) Take(n int) []T {
+func (a *Arena[T]) Take(n int) []T {
 	size := int(unsafe.Sizeof(*new(T)))
 	if n*size >= largeBytes || n > len(a.chunk)-a.used && !a.grow(n, size) {
 		return make([]T, n)
@@ -31,7 +31,7 @@ func (a *Of[T]) Take(n int) []T {
 }
 
 // grow begins a larger chunk, unless there is the largest. The full one is in use until the end, and is left to the collector.
-func (a *Of[T]) grow(n, size int) bool {
+func (a *Arena[T]) grow(n, size int) bool {
 	length := min(max(leastBytes/size, 2*len(a.chunk), n), mostBytes/size)
 	if length == len(a.chunk) {
 		return false
@@ -41,10 +41,10 @@ func (a *Of[T]) grow(n, size int) bool {
 }
 
 // New returns one zero value, which is the caller's until Clear.
-func (a *Of[T]) New() *T { return &a.Take(1)[0] }
+func (a *Arena[T]) New() *T { return &a.Take(1)[0] }
 
 // Clear ends the lives of all values.
-func (a *Of[T]) Clear() {
+func (a *Arena[T]) Clear() {
 	clear(a.chunk[:a.used])
 	a.used = 0
 }

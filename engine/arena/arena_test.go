@@ -7,7 +7,7 @@ import (
 )
 
 func TestWhatIsTakenIsZeroAndTheCallersAlone(t *testing.T) {
-	var a Of[int]
+	var a Arena[int]
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, longest := range []int{1, 3, 100, 5000, 3} {
 		var taken [][]int
@@ -34,7 +34,7 @@ func TestWhatIsTakenIsZeroAndTheCallersAlone(t *testing.T) {
 }
 
 func TestBatchesOfOneSizeAllocateNothing(t *testing.T) {
-	var a Of[string]
+	var a Arena[string]
 	batch := func() {
 		for range 1000 {
 			*a.New() = a.Take(2)[1]
@@ -49,7 +49,7 @@ func TestBatchesOfOneSizeAllocateNothing(t *testing.T) {
 
 // Stores keep a large argument without a copy.
 func TestLargeSlicesOutliveClear(t *testing.T) {
-	var a Of[byte]
+	var a Arena[byte]
 	for range mostBytes {
 		a.New()
 	}

@@ -8,11 +8,11 @@ import (
 // Arena is where the objects of a batch or a view live, with their cells and versions, for as long as that does. Names and payloads are never in it.
 // A nil arena is the heap.
 type Arena struct {
-	rooms    arena.Of[Room]
-	outlines arena.Of[OutlineRoom]
-	objects  arena.Of[Object]
-	cells    arena.Of[Cell]
-	versions arena.Of[causal.Version]
+	rooms    arena.Arena[Room]
+	outlines arena.Arena[OutlineRoom]
+	objects  arena.Arena[Object]
+	cells    arena.Arena[Cell]
+	versions arena.Arena[causal.Version]
 }
 
 // Room is room for one object. What does not fit into it is in the arena, too.

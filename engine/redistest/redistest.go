@@ -44,14 +44,14 @@ func (s Server) Path(t testing.TB) string {
 	return path
 }
 
-// Need skips a test where no redis-server is installed.
-func Need(t testing.TB) {
+// NeedRedis skips a test where no redis-server is installed.
+func NeedRedis(t testing.TB) {
 	t.Helper()
 	Redis7.Path(t)
 }
 
-// Start is Redis7.Start.
-func Start(t testing.TB, flags ...string) (socket string) {
+// StartRedis is Redis7.Start.
+func StartRedis(t testing.TB, flags ...string) (socket string) {
 	t.Helper()
 	return Redis7.Start(t, flags...)
 }

@@ -24,8 +24,8 @@ type Conn interface {
 	Run(commands []Command) (faults []string, err error)
 }
 
-// Options are what an Applier works with.
-type Options struct {
+// ApplierOptions are what an Applier works with.
+type ApplierOptions struct {
 	Table *command.Table
 	// Databases is how many the node has; commands for others are refused. 0: not checked.
 	Databases int
@@ -53,7 +53,7 @@ type Mark struct {
 
 // Applier carries out units. Do, Pass, Wait and Close are for one goroutine, the others for any.
 type Applier struct {
-	o     Options
+	o     ApplierOptions
 	lanes []*lane
 
 	mu      sync.Mutex // guards the rest
@@ -79,13 +79,13 @@ const (
 	// mostBytes and mostUnits bound what waits in all lanes.
 	mostBytes = 128 << 20
 	mostUnits = 1 << 15
-	// batchUnits and batchBytes bound what a lane runs at once.
-	batchUnits = 256
-	batchBytes = 4 << 20
+	// batchUnits and applyBatchBytes bound what a lane runs at once.
+	batchUnits      = 256
+	applyBatchBytes = 4 << 20
 )
 
-// New returns an Applier whose lanes run until Close.
-func New(o Options) *Applier {
+// NewApplier returns an Applier whose lanes run until Close.
+func NewApplier(o ApplierOptions) *Applier {
 	a := &Applier{o: o}
 	a.changed = sync.NewCond(&a.mu)
 	for _, conn := range o.Conns {
@@ -258,14 +258,14 @@ func (a *Applier) alone(u *files.Unit) error {
 	return nil
 }
 
-// retryPause is the time between two attempts at what a node refuses for now.
-const retryPause = 200 * time.Millisecond
+// applyRetryPause is the time between two attempts at what a node refuses for now.
+const applyRetryPause = 200 * time.Millisecond
 
 func (a *Applier) waits(fault string) {
 	if a.o.Waits != nil {
 		a.o.Waits(fault)
 	}
-	time.Sleep(retryPause)
+	time.Sleep(applyRetryPause)
 }
 
 // stopped reports whether the lanes are to end.

@@ -191,7 +191,7 @@ func TestOnce(t *testing.T) {
 				if attempt > 40 {
 					t.Fatalf("seed %d: stuck at %d", seed, reached)
 				}
-				a := apply.New(apply.Options{
+				a := apply.NewApplier(apply.ApplierOptions{
 					Table: table, Conns: s.conns(3), Source: "x", Marks: s.marks("x"), Refused: func(*files.Unit, string) {},
 					Settled: func(end int64) error { reached = end; return nil },
 				})
@@ -232,7 +232,7 @@ func each(args [][]byte) (out [][][]byte) {
 func TestRefused(t *testing.T) {
 	var told []string
 	conn := refusing{}
-	a := apply.New(apply.Options{Table: redis.Table(), Conns: []apply.Conn{conn}, Refused: func(u *files.Unit, fault string) {
+	a := apply.NewApplier(apply.ApplierOptions{Table: redis.Table(), Conns: []apply.Conn{conn}, Refused: func(u *files.Unit, fault string) {
 		told = append(told, fmt.Sprintf("%s %s", u.Commands[0][0], fault))
 	}})
 	defer a.Close()

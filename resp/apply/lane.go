@@ -32,7 +32,7 @@ func (l *lane) take() (batch []*entry) {
 		return nil
 	}
 	n, size := 0, 0
-	for n < len(l.waiting) && n < batchUnits && (n == 0 || size+l.waiting[n].bytes <= batchBytes) {
+	for n < len(l.waiting) && n < batchUnits && (n == 0 || size+l.waiting[n].bytes <= applyBatchBytes) {
 		if u := l.waiting[n].unit; u.More || u.Part > 0 {
 			n = max(n, 1)
 			break

@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// Follower has the cluster follow a Redis. *follow.Service implements it.
+// Follower has the cluster follow a Redis. *follow.Follower implements it.
 type Follower interface {
 	// Begin follows a Redis in place of what is followed. Without an error that could be reached.
 	Begin(ctx context.Context, t following.Target) error

@@ -48,18 +48,18 @@ type Cluster interface {
 	// Channels has what clients are subscribed to, and publishes messages.
 	Channels() *channels.Service
 	// Changes has the handler told of keys that change, while it wants to know. HearsOf reports whether it hears of every acknowledged write to a slot.
-	Changes() *feed.Service
+	Changes() *feed.Keys
 	HearsOf(slot object.Slot) bool
 	// Tail reads the change logs of all nodes, for Redis replicas.
-	Tail() *tail.Service
+	Tail() *tail.ChangeLog
 	// Monitor tells clients of the commands that are run.
-	Monitor() *monitor.Service
+	Monitor() *monitor.Monitor
 	Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanResult, error)
 	Count(ctx context.Context, StoredDB uint8, scope keyspace.Scope, slot object.Slot, choice quorum.Choice) (keyspace.KeyCount, error)
 	RandomKey(ctx context.Context, StoredDB uint8, choice quorum.Choice) (string, bool, error)
 	// Databases leads to the numbers that databases are stored under. The other methods and Commands take these. SwapDatabases exchanges
 	// two databases by the numbers that clients know, as Waiters have them, too.
-	Databases() *databases.Mapping
+	Databases() *databases.Databases
 	SwapDatabases(ctx context.Context, a, b uint8) error
 	// Flush empties a database, all of them when db is negative.
 	Flush(ctx context.Context, StoredDB int) error

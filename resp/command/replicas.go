@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Replicas are the Redis and Valkey servers that replicate the cluster. *master.Service implements it.
+// Replicas are the Redis and Valkey servers that replicate the cluster. *master.Master implements it.
 type Replicas interface {
 	// Sync answers PSYNC and SYNC.
 	Sync(r *Request)

@@ -28,7 +28,7 @@ type Request struct {
 	Reply *resp.Writer
 
 	spec       *Spec
-	Databases  *databases.Mapping
+	Databases  *databases.Databases
 	waited     bool  // by Await
 	tried      bool  // by Quick
 	rest       any   // what Quick has left to MayWait

@@ -9,10 +9,10 @@ import (
 
 // scratch is memory for what a pipeline makes of the commands of its batch. It is valid as long as the batch.
 type scratch struct {
-	bytes    arena.Of[byte]
-	args     arena.Of[[]byte]
-	commands arena.Of[[][]byte]
-	keys     arena.Of[object.Key]
+	bytes    arena.Arena[byte]
+	args     arena.Arena[[]byte]
+	commands arena.Arena[[][]byte]
+	keys     arena.Arena[object.Key]
 }
 
 func (s *scratch) clear() {

@@ -47,8 +47,8 @@ type Step struct {
 	// longestReply bounds the reply to a command of a script; 0 outside scripts.
 	longestReply int
 	leases       leases
-	swapped      *databases.Mapping // after the swaps in last
-	flushed      flushes            // whose keys the step has removed
+	swapped      *databases.Databases // after the swaps in last
+	flushed      flushes              // whose keys the step has removed
 }
 
 // Do runs a command and appends its reply.

@@ -101,7 +101,7 @@ func (r *Request) SwapDatabases(a, b uint8) error {
 }
 
 // databases is the mapping that the next command of the step uses.
-func (s *Step) databases() *databases.Mapping {
+func (s *Step) databases() *databases.Databases {
 	if len(s.last.swaps) > 0 {
 		return s.swapped
 	}

@@ -12,11 +12,11 @@ import (
 	"strings"
 )
 
-// Variable names the environment variable that has the path of the cases.
-const Variable = "KINDRED_CONFORMANCE"
+// ConformanceVariable names the environment variable that has the path of the cases.
+const ConformanceVariable = "KINDRED_CONFORMANCE"
 
-// Case is some commands and their replies.
-type Case struct {
+// ConformanceCase is some commands and their replies.
+type ConformanceCase struct {
 	Name       string
 	Command    []string // as lines, whose words may be in quotes
 	Result     []any    // strings, numbers, nil and lists
@@ -27,14 +27,14 @@ type Case struct {
 	Skipped    bool   // by the suite itself
 }
 
-// Load reads the cases from the file that Variable names.
-func Load() ([]Case, error) {
-	path := os.Getenv(Variable)
+// LoadConformance reads the cases from the file that Variable names.
+func LoadConformance() ([]ConformanceCase, error) {
+	path := os.Getenv(ConformanceVariable)
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("the conformance cases are not here (set %s to their file): %w", Variable, err)
+		return nil, fmt.Errorf("the conformance cases are not here (set %s to their file): %w", ConformanceVariable, err)
 	}
-	var cases []Case
+	var cases []ConformanceCase
 	numbers := json.NewDecoder(bytes.NewReader(data))
 	numbers.UseNumber() // a float64 would be printed in another form
 	if err := numbers.Decode(&cases); err != nil {
@@ -44,7 +44,7 @@ func Load() ([]Case, error) {
 }
 
 // For reports whether the case is for a server that clients take for a cluster, or for a single one.
-func (c *Case) For(cluster bool) bool {
+func (c *ConformanceCase) For(cluster bool) bool {
 	return !c.Skipped && (c.Tags != "cluster" || cluster) && (c.Tags != "standalone" || !cluster)
 }
 
@@ -57,7 +57,7 @@ var needs = map[string][]string{
 }
 
 // NotYet tells what the case needs that Kindred does not have yet; empty when it has all.
-func (c *Case) NotYet() string {
+func (c *ConformanceCase) NotYet() string {
 	for i := range c.Command {
 		name := strings.ToLower(string(c.Args(i)[0]))
 		for what, commands := range needs {
@@ -70,7 +70,7 @@ func (c *Case) NotYet() string {
 }
 
 // Args are the words of the i-th command. Quotes keep blanks together and are taken off.
-func (c *Case) Args(i int) (args [][]byte) {
+func (c *ConformanceCase) Args(i int) (args [][]byte) {
 	line := c.Command[i]
 	var word []byte
 	quote, in := byte(0), false
@@ -104,7 +104,7 @@ func (c *Case) Args(i int) (args [][]byte) {
 
 // Differs tells how a reply to the i-th command is not what it must be; empty when it is. The reply has the form that it has in
 // JSON, but numbers may be of any type.
-func (c *Case) Differs(i int, reply any) string {
+func (c *ConformanceCase) Differs(i int, reply any) string {
 	got, want := reply, c.Result[i]
 	if c.SortResult {
 		got, want = Sorted(got), Sorted(want)

@@ -12,9 +12,9 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// Reader reads the units of a set, file by file.
-type Reader struct {
-	set *Set
+// FileReader reads the units of a set, file by file.
+type FileReader struct {
+	set *FileSet
 	// files stay open until Close, so that Verify and Next read the same ones even if a Redis replaces them.
 	files  []*os.File
 	next   int   // index of the next file to begin
@@ -33,10 +33,10 @@ type Reader struct {
 }
 
 // Open begins to read a set.
-func (s *Set) Open() *Reader { return &Reader{set: s, Skipped: map[string]int{}} }
+func (s *FileSet) Open() *FileReader { return &FileReader{set: s, Skipped: map[string]int{}} }
 
 // Close ends reading.
-func (r *Reader) Close() (err error) {
+func (r *FileReader) Close() (err error) {
 	for _, file := range r.files {
 		err = errors.Join(err, file.Close())
 	}
@@ -45,10 +45,10 @@ func (r *Reader) Close() (err error) {
 }
 
 // Offset is how many bytes of all files were read from disk. It runs ahead of the units by a buffer.
-func (r *Reader) Offset() int64 { return r.offset }
+func (r *FileReader) Offset() int64 { return r.offset }
 
 // Commands reports whether the reader is at commands, which build on what was there, and not at values.
-func (r *Reader) Commands() bool { return r.commands != nil }
+func (r *FileReader) Commands() bool { return r.commands != nil }
 
 // Summary is what Verify found in a set.
 type Summary struct {
@@ -62,7 +62,7 @@ type Summary struct {
 
 // Verify reads all files to their end, which checks their checksums and the encoding of every value and command, and
 // rewinds. It must come before Next. step is called for each unit, and its error ends the reading.
-func (r *Reader) Verify(step func() error) (*Summary, error) {
+func (r *FileReader) Verify(step func() error) (*Summary, error) {
 	r.verifies = true
 	sum := &Summary{}
 	for {
@@ -79,12 +79,12 @@ func (r *Reader) Verify(step func() error) (*Summary, error) {
 		sum.HasCommands, sum.Database = sum.HasCommands || r.Commands(), max(sum.Database, u.Database)
 	}
 	sum.Skipped, sum.SkippedKeys = r.Skipped, r.SkippedKeys
-	*r = Reader{set: r.set, files: r.files, Skipped: map[string]int{}}
+	*r = FileReader{set: r.set, files: r.files, Skipped: map[string]int{}}
 	return sum, nil
 }
 
 // Next is the next unit, and io.EOF behind the last. Other errors name the file.
-func (r *Reader) Next() (*Unit, error) {
+func (r *FileReader) Next() (*Unit, error) {
 	for {
 		if r.rdb == nil && r.commands == nil {
 			if r.next == len(r.set.Names) {
@@ -107,7 +107,7 @@ func (r *Reader) Next() (*Unit, error) {
 }
 
 // begin starts on the next file.
-func (r *Reader) begin() error {
+func (r *FileReader) begin() error {
 	for _, name := range r.set.Names[len(r.files):] {
 		file, err := os.Open(name)
 		if err != nil {
@@ -138,7 +138,7 @@ func (r *Reader) begin() error {
 }
 
 // read reads on in the present file, up to io.EOF.
-func (r *Reader) read() (*Unit, error) {
+func (r *FileReader) read() (*Unit, error) {
 	if r.rdb != nil {
 		record, err := r.rdb.Next()
 		if err == nil {
@@ -163,7 +163,7 @@ func (r *Reader) read() (*Unit, error) {
 	return u, err
 }
 
-func (r *Reader) unit(record *rdb.Record) (*Unit, error) {
+func (r *FileReader) unit(record *rdb.Record) (*Unit, error) {
 	if !r.verifies {
 		return FromRecord(record)
 	}

@@ -130,7 +130,7 @@ func TestSets(t *testing.T) {
 
 // all is what a name stands for. Of RESTORE it has the first words.
 func all(name string) (lines []string, cut int64, err error) {
-	set, err := Find(name)
+	set, err := FindFiles(name)
 	if err != nil {
 		return nil, 0, err
 	}

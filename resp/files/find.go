@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// Set is what one name stands for: an RDB file, an append-only file, or the parts of one in their manifest's order.
-type Set struct {
+// FileSet is what one name stands for: an RDB file, an append-only file, or the parts of one in their manifest's order.
+type FileSet struct {
 	Names []string
 	// Bytes is how long all are together, on disk.
 	Bytes int64
@@ -20,14 +20,14 @@ type Set struct {
 	Choice string
 }
 
-// Find finds the files that a name stands for: itself, those that a manifest names, or those that a Redis would load
+// FindFiles finds the files that a name stands for: itself, those that a manifest names, or those that a Redis would load
 // from a directory. Any of them may be compressed with gzip.
-func Find(name string) (*Set, error) {
+func FindFiles(name string) (*FileSet, error) {
 	about, err := os.Stat(name)
 	if err != nil {
 		return nil, err
 	}
-	s := &Set{}
+	s := &FileSet{}
 	if about.IsDir() {
 		dir := name
 		if name, s.Choice, err = choose(os.DirFS(dir)); err != nil {

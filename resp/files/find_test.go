@@ -73,8 +73,8 @@ func TestCompressedDirectory(t *testing.T) {
 	}
 }
 
-func verified(t *testing.T, name string) (*Reader, *Summary, error) {
-	set, err := Find(name)
+func verified(t *testing.T, name string) (*FileReader, *Summary, error) {
+	set, err := FindFiles(name)
 	if err != nil {
 		t.Fatal(err)
 	}

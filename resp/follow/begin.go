@@ -23,7 +23,7 @@ var (
 
 // Begin has the cluster follow a Redis, which could be reached when there is no error. Only a target with Replace
 // discards keys. Without it, naming the Redis that is being followed starts another attempt with the same progress.
-func (s *Service) Begin(ctx context.Context, t Target) error {
+func (s *Follower) Begin(ctx context.Context, t Target) error {
 	switch {
 	case s.o.Handler.Settings().Databases > command.MarksDatabase:
 		return errDatabases
@@ -72,7 +72,7 @@ func follows(t *Target, all []Progress, address string) bool {
 }
 
 // End ends following. What was received and has not taken effect is dropped.
-func (s *Service) End(force bool) error {
+func (s *Follower) End(force bool) error {
 	_, all := s.State()
 	if missing := incomplete(all); missing != "" && !force {
 		return fmt.Errorf("the copy is incomplete, so only FOLLOW STOP FORCE ends it: %s", missing)

@@ -12,7 +12,7 @@ const caughtUpPause = 20 * time.Millisecond
 
 // CaughtUp waits until all that the masters have written so far is applied. It reports false when the context ends
 // first, or when a master cannot be asked or is not the one that is being followed.
-func (s *Service) CaughtUp(ctx context.Context) bool {
+func (s *Follower) CaughtUp(ctx context.Context) bool {
 	t, all := s.State()
 	notStreaming := func(p Progress) bool { return p.Phase != following.Stream }
 	if len(all) == 0 || slices.ContainsFunc(all, notStreaming) {
@@ -39,7 +39,7 @@ func hasReached(p Progress, goal server) bool {
 }
 
 // positions asks the master of each progress how far its stream is. ok is false unless they are the source's masters.
-func (s *Service) positions(ctx context.Context, t *Target, all []Progress) (goals []server, ok bool) {
+func (s *Follower) positions(ctx context.Context, t *Target, all []Progress) (goals []server, ok bool) {
 	ask := s.newSurvey(t, dialTimeout)
 	defer ask.close()
 	var followed []shard

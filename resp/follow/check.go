@@ -35,7 +35,7 @@ func mayHaveOtherTypes(info map[string]string) bool {
 
 // check lists the master's keys of unsupported types before the first snapshot. Where the user may not list keys, the
 // snapshot tells of them.
-func (f *follower) check(ctx context.Context, m *master, info map[string]string) error {
+func (f *sourceFollower) check(ctx context.Context, m *master, info map[string]string) error {
 	if p := f.progress(); f.target().Force || p.Overwrites || p.Marks != "" || !mayHaveOtherTypes(info) {
 		return nil
 	}

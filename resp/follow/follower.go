@@ -14,9 +14,9 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// follower follows one master, at the node that does the work.
-type follower struct {
-	s      *Service
+// sourceFollower follows one master, at the node that does the work.
+type sourceFollower struct {
+	s      *Follower
 	slots  slotRanges
 	latest atomic.Pointer[Target]
 	wake   chan struct{} // ends the pause between two attempts
@@ -54,34 +54,34 @@ const (
 	mostSeenPeers = 64
 )
 
-func newFollower(s *Service, t *Target, p Progress) *follower {
+func newFollower(s *Follower, t *Target, p Progress) *sourceFollower {
 	p.Node, p.Beat = s.o.Cluster.ID(), time.Now().UnixMilli()
 	if p.Phase != following.Failed {
 		p.Phase = following.Connecting
 	}
-	f := &follower{s: s, slots: p.Slots, at: p, units: p.Units, wake: make(chan struct{}, 1), sentinels: sentinels{}}
+	f := &sourceFollower{s: s, slots: p.Slots, at: p, units: p.Units, wake: make(chan struct{}, 1), sentinels: sentinels{}}
 	f.latest.Store(t)
 	return f
 }
 
-func (f *follower) target() *Target { return f.latest.Load() }
+func (f *sourceFollower) target() *Target { return f.latest.Load() }
 
-func (f *follower) follows(s shard) bool { return slices.Equal(f.slots, s.slots) }
+func (f *sourceFollower) follows(s shard) bool { return slices.Equal(f.slots, s.slots) }
 
-func (f *follower) progress() Progress {
+func (f *sourceFollower) progress() Progress {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.at
 }
 
-func (f *follower) change(do func(*Progress)) {
+func (f *sourceFollower) change(do func(*Progress)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	do(&f.at)
 }
 
 // start follows until the context ends, or stop is called.
-func (f *follower) start(ctx context.Context) {
+func (f *sourceFollower) start(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	work.Go(func() { f.beat(ctx) })
@@ -95,7 +95,7 @@ func (f *follower) start(ctx context.Context) {
 }
 
 // retarget begins the target's next attempt.
-func (f *follower) retarget(t *Target) {
+func (f *sourceFollower) retarget(t *Target) {
 	f.latest.Store(t)
 	f.change(func(p *Progress) {
 		streams := p.Phase == following.Stream || p.Phase == following.Snapshot
@@ -109,7 +109,7 @@ func (f *follower) retarget(t *Target) {
 }
 
 // relocate notes where the master is, unless the follower has left the address from meanwhile.
-func (f *follower) relocate(from, to string, peers []string) {
+func (f *sourceFollower) relocate(from, to string, peers []string) {
 	f.change(func(p *Progress) {
 		if p.Address != from {
 			return
@@ -128,7 +128,7 @@ func (f *follower) relocate(from, to string, peers []string) {
 }
 
 // reconnect ends the connection and the pause after it. What was received is applied first. mu is held.
-func (f *follower) reconnect() {
+func (f *sourceFollower) reconnect() {
 	if f.hangUp != nil {
 		f.hangUp()
 	}
@@ -139,7 +139,7 @@ func (f *follower) reconnect() {
 }
 
 // run connects again and again, and rests after an error that cannot pass.
-func (f *follower) run(ctx context.Context) {
+func (f *sourceFollower) run(ctx context.Context) {
 	var failures backoff
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
@@ -163,7 +163,7 @@ func (f *follower) run(ctx context.Context) {
 }
 
 // report tells all nodes why an attempt has ended, which began with the progress before.
-func (f *follower) report(before Progress, err error) {
+func (f *sourceFollower) report(before Progress, err error) {
 	text := err.Error()
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
 		text = "the connection is cut"
@@ -190,7 +190,7 @@ func (f *follower) report(before Progress, err error) {
 
 // once connects, and follows until the connection breaks and all that came over it is applied. It always returns an
 // error, and whether the master was asked for a snapshot.
-func (f *follower) once(ctx context.Context) (full bool, err error) {
+func (f *sourceFollower) once(ctx context.Context) (full bool, err error) {
 	connected, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	address := ""
@@ -229,7 +229,7 @@ func (f *follower) once(ctx context.Context) (full bool, err error) {
 }
 
 // handshake asks for the stream from where the follower is, or for a snapshot where that is allowed.
-func (f *follower) handshake(ctx context.Context, m *master, address string) (answer synced, err error) {
+func (f *sourceFollower) handshake(ctx context.Context, m *master, address string) (answer synced, err error) {
 	info, err := m.bulk("INFO")
 	if err != nil {
 		return answer, err
@@ -268,7 +268,7 @@ func (f *follower) handshake(ctx context.Context, m *master, address string) (an
 var errSuperseded = errors.New("another server has taken the master's place")
 
 // superseded reports whether a server that cannot continue the stream has a successor, which spares a snapshot.
-func (f *follower) superseded(ctx context.Context, source server) bool {
+func (f *sourceFollower) superseded(ctx context.Context, source server) bool {
 	p := f.progress()
 	switch {
 	case p.ReplID == "" || source.continues(p.ReplID) && (source.master || f.target().Replica):
@@ -310,7 +310,7 @@ func resumeAt(p *Progress, source server, exact bool, database int, changed int6
 }
 
 // receive takes what the master sends, as fast as it comes.
-func (f *follower) receive(m *master, in *spool) error {
+func (f *sourceFollower) receive(m *master, in *spool) error {
 	b := make([]byte, 64<<10)
 	for {
 		if err := m.SetReadDeadline(time.Now().Add(silence)); err != nil {

@@ -30,7 +30,7 @@ const (
 
 // beat tells the master how far its stream is applied, and all nodes how far this one is: every second, and sooner
 // when the follower has just caught up.
-func (f *follower) beat(ctx context.Context) {
+func (f *sourceFollower) beat(ctx context.Context) {
 	every := time.NewTicker(lookEvery)
 	defer every.Stop()
 	var told Progress
@@ -52,7 +52,7 @@ func (f *follower) beat(ctx context.Context) {
 }
 
 // acknowledge tells the master the applied offset. Where that fails the connection is given up.
-func (f *follower) acknowledge() {
+func (f *sourceFollower) acknowledge() {
 	f.mu.Lock()
 	m, offset := f.link, f.at.Offset
 	f.mu.Unlock()
@@ -66,7 +66,7 @@ func (f *follower) acknowledge() {
 }
 
 // look brings the progress up to date.
-func (f *follower) look() {
+func (f *sourceFollower) look() {
 	now := time.Now().UnixMilli()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -101,7 +101,7 @@ func (f *follower) look() {
 const syncedAfter = 2 * time.Second
 
 // safe notes up to where the stream need not be read again. mu is held.
-func (f *follower) safe(offset int64) {
+func (f *sourceFollower) safe(offset int64) {
 	f.at.Safe = max(f.at.Safe, offset)
 	for len(f.bases) > 1 && f.bases[1].offset <= f.at.Safe {
 		f.bases = f.bases[1:]
@@ -112,7 +112,7 @@ func (f *follower) safe(offset int64) {
 }
 
 // settle has all that was applied be on disk, and notes it.
-func (f *follower) settle(ctx context.Context) error {
+func (f *sourceFollower) settle(ctx context.Context) error {
 	f.look()
 	f.mu.Lock()
 	offset := f.at.Offset
@@ -125,13 +125,13 @@ func (f *follower) settle(ctx context.Context) error {
 }
 
 // doubt saves that a command is about to run which no mark covers.
-func (f *follower) doubt() error {
+func (f *sourceFollower) doubt() error {
 	f.change(func(p *Progress) { p.InDoubt = true })
 	return f.s.keep(f)
 }
 
 // resolve saves that such a command has taken effect, and is on disk.
-func (f *follower) resolve(ctx context.Context) error {
+func (f *sourceFollower) resolve(ctx context.Context) error {
 	if err := f.settle(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
@@ -140,14 +140,14 @@ func (f *follower) resolve(ctx context.Context) error {
 }
 
 // begin makes an applier for what follows.
-func (f *follower) begin(ctx context.Context, o apply.Options) (a *apply.Applier, end func()) {
+func (f *sourceFollower) begin(ctx context.Context, o apply.ApplierOptions) (a *apply.Applier, end func()) {
 	h := f.s.o.Handler
 	o.Table, o.Databases, o.Refused = h.Table(), h.Settings().Databases, f.refused
 	o.Waits = func(fault string) { f.change(func(p *Progress) { p.Error = fault }) }
 	for range lanes {
 		o.Conns = append(o.Conns, apply.NewInner(h, "follow"))
 	}
-	a = apply.New(o)
+	a = apply.NewApplier(o)
 	f.change(func(*Progress) { f.applier = a })
 	stop := context.AfterFunc(ctx, a.Stop)
 	return a, func() {
@@ -161,7 +161,7 @@ func (f *follower) begin(ctx context.Context, o apply.Options) (a *apply.Applier
 
 const mostReasons = 10
 
-func (f *follower) refused(u *files.Unit, fault string) {
+func (f *sourceFollower) refused(u *files.Unit, fault string) {
 	// Each master of a Redis Cluster is given the same functions, and replicates that.
 	repeated := strings.Contains(fault, "already exists") || strings.Contains(fault, "not found")
 	if f.slots != nil && repeated && command.EqualFold(u.Commands[0][0], "function") {
@@ -171,7 +171,7 @@ func (f *follower) refused(u *files.Unit, fault string) {
 }
 
 // skip notes that the cluster lacks something of the master's.
-func (f *follower) skip(reason string) {
+func (f *sourceFollower) skip(reason string) {
 	isNew := false
 	f.change(func(p *Progress) {
 		p.Refused++

@@ -31,8 +31,8 @@ type Cluster interface {
 	Replays() bool
 }
 
-// Options are what a Service needs.
-type Options struct {
+// FollowerOptions are what a Service needs.
+type FollowerOptions struct {
 	Handler  *command.Handler
 	Register *register.Register
 	Cluster  Cluster
@@ -44,9 +44,9 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Service is the following as one node sees it. Its methods may be called from any goroutine.
-type Service struct {
-	o    Options
+// Follower is the following as one node sees it. Its methods may be called from any goroutine.
+type Follower struct {
+	o    FollowerOptions
 	wake chan struct{}
 	// noting is held from taking the handler's flag of writes until the register has it.
 	noting sync.Mutex
@@ -57,9 +57,9 @@ type Service struct {
 	running sync.WaitGroup
 }
 
-// New returns a Service that does nothing before Run.
-func New(o Options) *Service {
-	s := &Service{o: o, wake: make(chan struct{}, 1)}
+// NewFollower returns a Service that does nothing before Run.
+func NewFollower(o FollowerOptions) *Follower {
+	s := &Follower{o: o, wake: make(chan struct{}, 1)}
 	known := s.targetID()
 	o.Register.Subscribe(targetName, func(changes []register.Change) {
 		var t Target
@@ -82,7 +82,7 @@ func Active(r *register.Register) bool {
 }
 
 // State is what is followed, nil for nothing, and how far each of its masters is.
-func (s *Service) State() (*following.Target, []following.Progress) {
+func (s *Follower) State() (*following.Target, []following.Progress) {
 	t := s.target()
 	if t == nil {
 		return nil, nil
@@ -109,14 +109,14 @@ func attempted(p Progress, t *Target) Progress {
 	return p
 }
 
-func (s *Service) targetID() string {
+func (s *Follower) targetID() string {
 	if t := s.target(); t != nil {
 		return t.ID
 	}
 	return ""
 }
 
-func (s *Service) target() *following.Target {
+func (s *Follower) target() *following.Target {
 	text, ok := s.o.Register.Get(targetName)
 	t := &following.Target{}
 	if !ok || json.Unmarshal(text, t) != nil {
@@ -132,7 +132,7 @@ const (
 )
 
 // Run does this node's part until the context ends.
-func (s *Service) Run(ctx context.Context) {
+func (s *Follower) Run(ctx context.Context) {
 	every := time.NewTicker(tendEvery)
 	defer every.Stop()
 	for {
@@ -148,7 +148,7 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 // tend begins or ends the work of this node as it is due.
-func (s *Service) tend(ctx context.Context) {
+func (s *Follower) tend(ctx context.Context) {
 	t, all := s.State()
 	if t != nil {
 		s.noteWrites()
@@ -172,7 +172,7 @@ func (s *Service) tend(ctx context.Context) {
 }
 
 // leads reports whether the work is this node's: it has it, or the node that has it is gone and this one is the steward.
-func (s *Service) leads(all []Progress) bool {
+func (s *Follower) leads(all []Progress) bool {
 	now, self := time.Now(), s.o.Cluster.ID()
 	for _, p := range all {
 		if p.Beat == 0 || now.Sub(time.UnixMilli(p.Beat)) > goneAfter {
@@ -184,7 +184,7 @@ func (s *Service) leads(all []Progress) bool {
 }
 
 // start follows each master, from where the last node was.
-func (s *Service) start(ctx context.Context, t *Target, all []Progress) {
+func (s *Follower) start(ctx context.Context, t *Target, all []Progress) {
 	inner, cancel := context.WithCancel(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,7 +193,7 @@ func (s *Service) start(ctx context.Context, t *Target, all []Progress) {
 }
 
 // halt ends the work of this node, and waits for it.
-func (s *Service) halt() {
+func (s *Follower) halt() {
 	s.mu.Lock()
 	stop := s.stop
 	s.id, s.stop = "", nil
@@ -205,7 +205,7 @@ func (s *Service) halt() {
 }
 
 // keep tells all nodes how far a follower is, while it is wanted.
-func (s *Service) keep(f *follower) error {
+func (s *Follower) keep(f *sourceFollower) error {
 	f.keeping.Lock()
 	defer f.keeping.Unlock()
 	f.mu.Lock()
@@ -223,7 +223,7 @@ func (s *Service) keep(f *follower) error {
 var errNotWanted = errors.New("the Redis is not followed any more")
 
 // noteWrites tells all nodes when clients of this one have written.
-func (s *Service) noteWrites() {
+func (s *Follower) noteWrites() {
 	s.noting.Lock()
 	defer s.noting.Unlock()
 	if _, known := s.o.Register.Get(writtenName); s.o.Handler.Wrote() && !known {
@@ -237,7 +237,7 @@ var errWritten = errors.New("clients have written to this cluster, and a new sna
 	"end it with kindred follow --stop --force, or begin anew with --replace")
 
 // mayReplace reports why a new snapshot must not be taken.
-func (s *Service) mayReplace() error {
+func (s *Follower) mayReplace() error {
 	s.noteWrites()
 	if _, written := s.o.Register.Get(writtenName); written {
 		return errWritten

@@ -20,7 +20,7 @@ import (
 const markBytes = 40
 
 // snapshot takes a snapshot: $SIZE or $EOF:TEXT, an RDB file, and that text. It returns the stream behind it.
-func (f *follower) snapshot(ctx context.Context, in io.Reader, from synced) (io.Reader, error) {
+func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from synced) (io.Reader, error) {
 	var stale *sweep // nil: the cluster has nothing that the snapshot replaces
 	f.change(func(p *Progress) {
 		if p.Overwrites || p.Marks != "" || f.target().Replace {
@@ -69,8 +69,8 @@ func (f *follower) snapshot(ctx context.Context, in io.Reader, from synced) (io.
 }
 
 // load applies the keys and functions of a snapshot, and notes the keys in stale.
-func (f *follower) load(ctx context.Context, file *rdb.Reader, stale *sweep) error {
-	a, end := f.begin(ctx, apply.Options{})
+func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *sweep) error {
+	a, end := f.begin(ctx, apply.ApplierOptions{})
 	defer end()
 	if stale != nil && f.slots == nil {
 		if err := a.Do(&files.Unit{Commands: [][][]byte{{[]byte("FUNCTION"), []byte("FLUSH")}}}); err != nil {
@@ -106,7 +106,7 @@ func (f *follower) load(ctx context.Context, file *rdb.Reader, stale *sweep) err
 }
 
 // removeStale removes the keys that the snapshot did not have, unless some may be clients'.
-func (f *follower) removeStale(ctx context.Context, stale *sweep) error {
+func (f *sourceFollower) removeStale(ctx context.Context, stale *sweep) error {
 	if stale == nil {
 		return nil
 	}

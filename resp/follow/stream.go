@@ -12,7 +12,7 @@ import (
 )
 
 // follow applies the stream from the follower's offset on. What was received is applied when it returns.
-func (f *follower) follow(ctx context.Context, in io.Reader) error {
+func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 	p := f.progress()
 	found, err := f.s.marksOf(ctx, p.Marks)
 	if err != nil {
@@ -31,13 +31,13 @@ func (f *follower) follow(ctx context.Context, in io.Reader) error {
 		f.bases = append(f.bases, databaseAt{base, db})
 	})
 	settled := func(int64) error { return f.resolve(ctx) }
-	a, end := f.begin(ctx, apply.Options{Source: p.Marks, Marks: found, Unmarked: f.doubt, Settled: settled})
+	a, end := f.begin(ctx, apply.ApplierOptions{Source: p.Marks, Marks: found, Unmarked: f.doubt, Settled: settled})
 	defer end()
 	if err := f.s.keep(f); err != nil {
 		return err
 	}
 	f.acknowledge() // after a diskless snapshot the master waits for it
-	to := stream{follower: f, applier: a, conn: apply.NewInner(f.s.o.Handler, "follow")}
+	to := sourceStream{sourceFollower: f, applier: a, conn: apply.NewInner(f.s.o.Handler, "follow")}
 	units := &files.Units{Commands: files.NewCommands(in), Database: db}
 	for {
 		u, err := units.Next()
@@ -55,15 +55,15 @@ func (f *follower) follow(ctx context.Context, in io.Reader) error {
 	}
 }
 
-// stream applies the units of one connection.
-type stream struct {
-	*follower
+// sourceStream applies the units of one connection.
+type sourceStream struct {
+	*sourceFollower
 	applier *apply.Applier
 	conn    *apply.Inner // for what does not go through the applier
 }
 
 // end waits for what was read before an error. db is the stream's database behind the last whole unit.
-func (s stream) end(cause error, db int) error {
+func (s sourceStream) end(cause error, db int) error {
 	if errors.Is(cause, files.ErrFormat) {
 		s.change(func(p *Progress) { p.ReplID = "" }) // from the beginning
 	}
@@ -76,7 +76,7 @@ func (s stream) end(cause error, db int) error {
 }
 
 // apply takes one unit.
-func (s stream) apply(ctx context.Context, u *files.Unit) (err error) {
+func (s sourceStream) apply(ctx context.Context, u *files.Unit) (err error) {
 	parts := sortOut(s.s.o.Handler.Table(), s.slots, u.Commands)
 	u.Commands = parts.data
 	switch {
@@ -101,7 +101,7 @@ func (s stream) apply(ctx context.Context, u *files.Unit) (err error) {
 }
 
 // publish passes messages on to subscribers. Those of Sentinels tell where the master is.
-func (s stream) publish(messages [][][]byte) error {
+func (s sourceStream) publish(messages [][][]byte) error {
 	for _, args := range messages {
 		if len(args) != 3 || string(args[1]) != helloChannel {
 			if _, err := s.conn.Run([]apply.Command{{Args: args}}); err != nil {
@@ -120,7 +120,7 @@ func (s stream) publish(messages [][][]byte) error {
 }
 
 // flushSlots applies a unit in which a master of a Redis Cluster empties slots, command by command and without marks.
-func (s stream) flushSlots(ctx context.Context, u *files.Unit) error {
+func (s sourceStream) flushSlots(ctx context.Context, u *files.Unit) error {
 	if err := errors.Join(s.applier.Wait(), s.doubt()); err != nil {
 		return err
 	}

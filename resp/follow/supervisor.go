@@ -18,9 +18,9 @@ const (
 
 // supervisor runs a follower for each master of the source.
 type supervisor struct {
-	s         *Service
+	s         *Follower
 	ask       *survey
-	followers []*follower
+	followers []*sourceFollower
 	// seen are the shards at the last look, unchanged since seenAt. informant told of them, and is asked first.
 	seen      []shard
 	seenAt    time.Time
@@ -28,7 +28,7 @@ type supervisor struct {
 }
 
 // supervise follows a target, from the progress of its masters, until the context ends.
-func supervise(ctx context.Context, s *Service, t *Target, all []Progress) {
+func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
 	v := &supervisor{s: s, ask: s.newSurvey(t, surveyTimeout), informant: t.Address()}
 	defer v.ask.close()
 	for _, p := range all {
@@ -115,7 +115,7 @@ func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []sha
 
 // reshard replaces the followers whose slots have changed. A master that has only lost slots keeps its progress.
 func (v *supervisor) reshard(ctx context.Context, shards []shard) {
-	var kept, gone, added []*follower
+	var kept, gone, added []*sourceFollower
 	for _, f := range v.followers {
 		if slices.ContainsFunc(shards, f.follows) {
 			kept = append(kept, f)
@@ -126,7 +126,7 @@ func (v *supervisor) reshard(ctx context.Context, shards []shard) {
 	}
 	t := v.ask.target
 	for _, s := range shards {
-		if slices.ContainsFunc(kept, func(f *follower) bool { return f.follows(s) }) {
+		if slices.ContainsFunc(kept, func(f *sourceFollower) bool { return f.follows(s) }) {
 			continue
 		}
 		p := Progress{Address: s.address, Attempt: t.Attempt, Phase: following.Connecting, Overwrites: true}
@@ -144,10 +144,10 @@ func (v *supervisor) reshard(ctx context.Context, shards []shard) {
 }
 
 // launch saves the progress of new followers in place of that of stopped ones, in one change, and starts them.
-func (v *supervisor) launch(ctx context.Context, added []*follower) {
+func (v *supervisor) launch(ctx context.Context, added []*sourceFollower) {
 	var changes []register.Change
 	for _, setting := range v.s.o.Register.List(progressName) {
-		isOwn := func(f *follower) bool { return progressName+f.slots.name() == setting.Name }
+		isOwn := func(f *sourceFollower) bool { return progressName+f.slots.name() == setting.Name }
 		if !slices.ContainsFunc(v.followers, isOwn) {
 			changes = append(changes, register.Change{Name: setting.Name, Deleted: true})
 		}

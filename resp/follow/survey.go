@@ -8,13 +8,13 @@ import (
 
 // survey asks servers about themselves, over connections that it keeps. It is for one goroutine.
 type survey struct {
-	s       *Service
+	s       *Follower
 	target  *Target
 	timeout time.Duration // of one question
 	conns   map[string]*master
 }
 
-func (s *Service) newSurvey(t *Target, timeout time.Duration) *survey {
+func (s *Follower) newSurvey(t *Target, timeout time.Duration) *survey {
 	return &survey{s: s, target: t, timeout: timeout, conns: map[string]*master{}}
 }
 

@@ -19,17 +19,17 @@ import (
 
 // sweep knows the keys of a snapshot by their hashes.
 type sweep struct {
-	s     *Service
+	s     *Follower
 	slots slotRanges
 	seen  []uint64
 	// allowed is asked before keys are removed; nil allows it.
 	allowed func() error
 }
 
-func hashOf(db int, key []byte) uint64 { return xxh3.HashSeed(key, uint64(db)) }
+func hashOfKey(db int, key []byte) uint64 { return xxh3.HashSeed(key, uint64(db)) }
 
 // note notes a key of the snapshot.
-func (w *sweep) note(db int, key []byte) { w.seen = append(w.seen, hashOf(db, key)) }
+func (w *sweep) note(db int, key []byte) { w.seen = append(w.seen, hashOfKey(db, key)) }
 
 const sweepBatch = 1000
 
@@ -59,7 +59,7 @@ func (w *sweep) remove(conn *apply.Inner, db int, names []string) error {
 	var gone []apply.Command
 	for _, name := range names {
 		key := []byte(name)
-		if _, kept := slices.BinarySearch(w.seen, hashOf(db, key)); !kept && w.slots.hasKey(key) {
+		if _, kept := slices.BinarySearch(w.seen, hashOfKey(db, key)); !kept && w.slots.hasKey(key) {
 			gone = append(gone, apply.Command{Database: db, Args: [][]byte{[]byte("DEL"), key}})
 		}
 	}
@@ -79,7 +79,7 @@ func (w *sweep) remove(conn *apply.Inner, db int, names []string) error {
 }
 
 // keys counts those that clients see.
-func (s *Service) keys() (total int64, err error) {
+func (s *Follower) keys() (total int64, err error) {
 	client := s.o.Handler.NewInner("follow")
 	for db := range s.o.Handler.Settings().Databases {
 		n, err := client.Keys(db)
@@ -92,7 +92,7 @@ func (s *Service) keys() (total int64, err error) {
 }
 
 // clearMarks removes all marks.
-func (s *Service) clearMarks(ctx context.Context) error {
+func (s *Follower) clearMarks(ctx context.Context) error {
 	conn := apply.NewInner(s.o.Handler, "follow")
 	return s.o.Handler.NewInner("follow").Scan(ctx, command.MarksDatabase, func(names [][]byte) error {
 		var gone []apply.Command
@@ -105,7 +105,7 @@ func (s *Service) clearMarks(ctx context.Context) error {
 }
 
 // marksOf are the marks of a stream.
-func (s *Service) marksOf(ctx context.Context, source string) (map[apply.Mark]int64, error) {
+func (s *Follower) marksOf(ctx context.Context, source string) (map[apply.Mark]int64, error) {
 	found := map[apply.Mark]int64{}
 	conn := apply.NewInner(s.o.Handler, "follow")
 	err := s.o.Handler.NewInner("follow").Scan(ctx, command.MarksDatabase, func(names [][]byte) error {

@@ -16,7 +16,7 @@ type (
 )
 
 // trustOf is what TLS is spoken by.
-func (s *Service) trustOf(t *Target) (*tls.Config, error) {
+func (s *Follower) trustOf(t *Target) (*tls.Config, error) {
 	if t.NodeTLS {
 		return s.o.TLS(t.Host)
 	}

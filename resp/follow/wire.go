@@ -30,7 +30,7 @@ type refusal string
 func (r refusal) Error() string { return "the Redis answers: " + string(r) }
 
 // dial opens a connection to an address, with TLS where the target asks for it.
-func (s *Service) dial(ctx context.Context, t *Target, address string) (net.Conn, error) {
+func (s *Follower) dial(ctx context.Context, t *Target, address string) (net.Conn, error) {
 	if !t.TLS {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
@@ -42,7 +42,7 @@ func (s *Service) dial(ctx context.Context, t *Target, address string) (net.Conn
 }
 
 // connect connects to an address, and logs in as the target says.
-func (s *Service) connect(ctx context.Context, t *Target, address string) (*master, error) {
+func (s *Follower) connect(ctx context.Context, t *Target, address string) (*master, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, err := s.dial(ctx, t, address)

@@ -22,7 +22,7 @@ type output struct {
 	databases int
 
 	// What the replica has once it has run the commands so far.
-	mapping   *databases.Mapping
+	mapping   *databases.Databases
 	libraries map[string][]byte // the code by the name
 	selected  int               // -1: no database
 
@@ -112,7 +112,7 @@ func (e *replyError) Error() string {
 }
 
 // setMapping writes the SWAPDB commands that bring the replica to a mapping of databases.
-func (o *output) setMapping(to *databases.Mapping) {
+func (o *output) setMapping(to *databases.Databases) {
 	for n := 0; to != o.mapping && n < o.databases; n++ {
 		db := uint8(n)
 		if other := o.mapping.Shown(to.Stored(db)); other != db && int(other) < o.databases {

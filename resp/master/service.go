@@ -16,8 +16,8 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// Service implements command.Replicas for one node. Its methods may be called from any goroutine.
-type Service struct {
+// Master implements command.Replicas for one node. Its methods may be called from any goroutine.
+type Master struct {
 	h   *command.Handler
 	dir string // for snapshots whose size has to be known
 	log *slog.Logger
@@ -34,9 +34,9 @@ type Service struct {
 	offset     int64              // the highest of all streams so far
 }
 
-// New returns a Service without replicas.
-func New(h *command.Handler, dir string, log *slog.Logger) *Service {
-	s := &Service{
+// NewMaster returns a Service without replicas.
+func NewMaster(h *command.Handler, dir string, log *slog.Logger) *Master {
+	s := &Master{
 		h: h, dir: dir, log: log, idleID: newID(), handshakes: map[*resp.Session]*handshake{},
 		attached: map[*resp.Session]*stream{}, streams: map[string]*stream{},
 	}
@@ -45,7 +45,7 @@ func New(h *command.Handler, dir string, log *slog.Logger) *Service {
 }
 
 // Run ends all streams when the context ends.
-func (s *Service) Run(ctx context.Context) {
+func (s *Master) Run(ctx context.Context) {
 	<-ctx.Done()
 	s.mu.Lock()
 	s.stop()
@@ -54,7 +54,7 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 // handshakeOf needs mu.
-func (s *Service) handshakeOf(session *resp.Session) *handshake {
+func (s *Master) handshakeOf(session *resp.Session) *handshake {
 	if s.handshakes[session] == nil {
 		s.handshakes[session] = &handshake{dialect: rdb.Redis70}
 	}
@@ -62,7 +62,7 @@ func (s *Service) handshakeOf(session *resp.Session) *handshake {
 }
 
 // Configure takes the options of REPLCONF.
-func (s *Service) Configure(session *resp.Session, pairs [][]byte) {
+func (s *Master) Configure(session *resp.Session, pairs [][]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.handshakeOf(session)
@@ -72,7 +72,7 @@ func (s *Service) Configure(session *resp.Session, pairs [][]byte) {
 }
 
 // Sync answers PSYNC, which has a replication ID and the next offset that the replica wants, and SYNC.
-func (s *Service) Sync(r *command.Request) {
+func (s *Master) Sync(r *command.Request) {
 	s.mu.Lock()
 	h, attached := *s.handshakeOf(r.Session), s.attached[r.Session] != nil
 	s.mu.Unlock()
@@ -108,7 +108,7 @@ func (s *Service) Sync(r *command.Request) {
 }
 
 // open starts a stream that has all changes which a snapshot may lack that begins afterwards.
-func (s *Service) open(session *resp.Session, snap *snapshot, id string, offset int64) (*stream, error) {
+func (s *Master) open(session *resp.Session, snap *snapshot, id string, offset int64) (*stream, error) {
 	now := s.h.Now()
 	st := &stream{
 		h: s.h, pollSoon: make(signal, 1), polled: make(signal, 1), mirror: newMirror(), flushed: now,
@@ -138,7 +138,7 @@ func (s *Service) open(session *resp.Session, snap *snapshot, id string, offset 
 }
 
 // ended disconnects the replica of a stream that has ended. It comes again, and takes a new snapshot.
-func (s *Service) ended(st *stream, why error) {
+func (s *Master) ended(st *stream, why error) {
 	s.mu.Lock()
 	st.linkMu.Lock()
 	session := st.link.session
@@ -153,7 +153,7 @@ func (s *Service) ended(st *stream, why error) {
 }
 
 // resume continues the stream of a replica that reconnects, if the backlog has what it lacks.
-func (s *Service) resume(r *command.Request, h *handshake) bool {
+func (s *Master) resume(r *command.Request, h *handshake) bool {
 	next, err := strconv.ParseInt(string(r.Args[2]), 10, 64)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +185,7 @@ func (s *Service) resume(r *command.Request, h *handshake) bool {
 }
 
 // withLink calls a function with the link that a connection is attached to, if any.
-func (s *Service) withLink(session *resp.Session, do func(*stream, *link)) {
+func (s *Master) withLink(session *resp.Session, do func(*stream, *link)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if st := s.attached[session]; st != nil {
@@ -198,7 +198,7 @@ func (s *Service) withLink(session *resp.Session, do func(*stream, *link)) {
 }
 
 // Acknowledge takes REPLCONF ACK. With the first a replica says that it has loaded its snapshot.
-func (s *Service) Acknowledge(session *resp.Session, offset, synced int64) {
+func (s *Master) Acknowledge(session *resp.Session, offset, synced int64) {
 	s.withLink(session, func(_ *stream, l *link) {
 		l.acked, l.synced, l.online = max(l.acked, offset), synced, true
 		l.confirm()
@@ -208,7 +208,7 @@ func (s *Service) Acknowledge(session *resp.Session, offset, synced int64) {
 var errDisconnected = errors.New("the replica has disconnected before it had its snapshot")
 
 // Closed takes the end of a connection.
-func (s *Service) Closed(session *resp.Session) {
+func (s *Master) Closed(session *resp.Session) {
 	s.withLink(session, func(st *stream, l *link) {
 		delete(s.attached, session)
 		l.session = nil

@@ -25,12 +25,12 @@ type snapshot struct {
 	h         *command.Handler
 	dir       string
 	databases int
-	mapping   *databases.Mapping
+	mapping   *databases.Databases
 	libraries map[string][]byte
 	stream    *stream // nil if none follows
 }
 
-func (s *Service) newSnapshot(of *handshake) *snapshot {
+func (s *Master) newSnapshot(of *handshake) *snapshot {
 	h := s.h
 	return &snapshot{
 		handshake: of, h: h, dir: s.dir,

@@ -7,7 +7,7 @@ import (
 
 // State describes the Redis replicas of the whole cluster. Each has a stream of its own, and clients expect one. So the
 // longest stands for all, and a replica's offset is shown as far behind that as it is behind its own.
-func (s *Service) State() command.ReplicasState {
+func (s *Master) State() command.ReplicasState {
 	replicas := s.h.Cluster.Tail().Replicas()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -29,7 +29,7 @@ func (s *Service) State() command.ReplicasState {
 }
 
 // Barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
-func (s *Service) Barrier() func() tail.Progress {
+func (s *Master) Barrier() func() tail.Progress {
 	barrier := s.h.Cluster.Tail().Barrier()
 	return func() tail.Progress { return s.h.Cluster.Tail().Progress(barrier) }
 }

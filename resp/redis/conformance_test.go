@@ -11,7 +11,7 @@ import (
 // TestConformance runs the cases against a node without a network. Those against three processes are in the tests of the
 // binary.
 func TestConformance(t *testing.T) {
-	cases, err := conformance.Load()
+	cases, err := conformance.LoadConformance()
 	if err != nil {
 		t.Skip(err)
 	}

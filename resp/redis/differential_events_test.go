@@ -18,7 +18,7 @@ const eventsPerType = 3_000
 
 // TestEventsAgreeWithRedis sends the same random commands to a node and to redis-server, and compares what both say has happened to keys.
 func TestEventsAgreeWithRedis(t *testing.T) {
-	redistest.Need(t)
+	redistest.NeedRedis(t)
 	for _, f := range commandFamilies() {
 		t.Run(f.name, func(t *testing.T) { compareEvents(t, &f, eventsPerType) })
 	}

@@ -24,7 +24,7 @@ const (
 // TestCommandsBehaveLikeRedis sends the same random commands to a node and to redis-server, and compares every reply: those of one type
 // among few others, and then of all types.
 func TestCommandsBehaveLikeRedis(t *testing.T) {
-	redistest.Need(t)
+	redistest.NeedRedis(t)
 	for _, f := range commandFamilies() {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()

@@ -47,5 +47,5 @@ func TestPageCommands(t *testing.T) {
 	for name := range lines {
 		t.Errorf("the page has no place for commands of the group %q", name)
 	}
-	docs.Part(t, "docs/reference.md", "commands", page.String())
+	docs.PagePart(t, "docs/reference.md", "commands", page.String())
 }

@@ -3,4 +3,4 @@ package redis
 import "github.com/kindredkv/kindred/cluster/tail"
 
 // Tail is for the handler's Replicas, and these tests have none.
-func (c *fakeCluster) Tail() *tail.Service { return nil }
+func (c *fakeCluster) Tail() *tail.ChangeLog { return nil }

@@ -59,10 +59,10 @@ type fakeCluster struct {
 	synced chan struct{}
 	// waiting is made when the first client waits.
 	waiting   func() *watch.Service
-	databases atomic.Pointer[databases.Mapping]
+	databases atomic.Pointer[databases.Databases]
 	channels  *channels.Service
-	feed      *feed.Service
-	monitor   *monitor.Service
+	feed      *feed.Keys
+	monitor   *monitor.Monitor
 	deaf      bool // changes of other nodes are not heard of
 	running   sync.WaitGroup
 
@@ -143,11 +143,11 @@ func (c *fakeCluster) WaitedKeys() int { return c.waiting().Keys() }
 
 func (c *fakeCluster) Channels() *channels.Service { return c.channels }
 
-func (c *fakeCluster) Changes() *feed.Service { return c.feed }
+func (c *fakeCluster) Changes() *feed.Keys { return c.feed }
 
 func (c *fakeCluster) HearsOf(object.Slot) bool { return !c.deaf }
 
-func (c *fakeCluster) Monitor() *monitor.Service { return c.monitor }
+func (c *fakeCluster) Monitor() *monitor.Monitor { return c.monitor }
 
 func (c *fakeCluster) Watch(key object.Key) { c.store.Watch(key) }
 
@@ -287,7 +287,7 @@ func (c *fakeCluster) RandomKey(context.Context, uint8, quorum.Choice) (string, 
 	return "", false, nil
 }
 
-func (c *fakeCluster) Databases() *databases.Mapping { return c.databases.Load() }
+func (c *fakeCluster) Databases() *databases.Databases { return c.databases.Load() }
 
 func (c *fakeCluster) SwapDatabases(_ context.Context, a, b uint8) error {
 	c.databases.Store(c.Databases().Exchange(a, b))

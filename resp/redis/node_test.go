@@ -154,8 +154,8 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 	n.Handler = command.New(parts)
 	n.cluster.handler = n.Handler
 	n.cluster.channels = channels.New(channels.Options{Deliver: n.Deliver})
-	n.cluster.monitor = monitor.New(monitor.Options{Show: n.Monitored})
-	n.cluster.feed = feed.New(feed.Options{Store: store, Changed: n.Changed, Lost: n.Lost})
+	n.cluster.monitor = monitor.NewMonitor(monitor.MonitorOptions{Show: n.Monitored})
+	n.cluster.feed = feed.NewKeys(feed.KeysOptions{Store: store, Changed: n.Changed, Lost: n.Lost})
 	return n
 }
 

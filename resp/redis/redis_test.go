@@ -28,7 +28,7 @@ type redisServer struct {
 
 func startRedis(t testing.TB, flags ...string) *redisServer {
 	t.Helper()
-	return connectRedis(t, redistest.Start(t, flags...))
+	return connectRedis(t, redistest.StartRedis(t, flags...))
 }
 
 func connectRedis(t testing.TB, socket string) *redisServer {

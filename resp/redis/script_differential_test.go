@@ -43,7 +43,7 @@ func inScript(proto string, commands [][][]byte) [][]byte {
 // TestCommandsInScriptsBehaveLikeRedis has a node and redis-server run the same random commands in scripts, and
 // compares what each command answers there.
 func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
-	redistest.Need(t)
+	redistest.NeedRedis(t)
 	rounds := 3000
 	if testing.Short() {
 		rounds /= 5

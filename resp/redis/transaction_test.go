@@ -63,7 +63,7 @@ func TestKeyThatExpiresInATransaction(t *testing.T) {
 
 // TestTransactionsBehaveLikeRedis sends the same random transactions to a node and to redis-server, and compares each reply within. Keys are of any slots.
 func TestTransactionsBehaveLikeRedis(t *testing.T) {
-	redistest.Need(t)
+	redistest.NeedRedis(t)
 	rounds := 4000
 	if testing.Short() {
 		rounds /= 10

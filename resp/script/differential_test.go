@@ -24,7 +24,7 @@ type redis struct {
 
 func startRedis(t testing.TB) *redis {
 	t.Helper()
-	conn, err := net.DialTimeout("unix", redistest.Start(t), 10*time.Second)
+	conn, err := net.DialTimeout("unix", redistest.StartRedis(t), 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}

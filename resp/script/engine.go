@@ -42,8 +42,8 @@ type Call struct {
 
 // Room is memory for the arguments of commands. They stay as they are until Clear.
 type Room struct {
-	args  arena.Of[[]byte]
-	bytes arena.Of[byte]
+	args  arena.Arena[[]byte]
+	bytes arena.Arena[byte]
 }
 
 // Clear has the memory be used again.

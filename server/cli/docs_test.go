@@ -51,5 +51,5 @@ func TestPageJSON(t *testing.T) {
 	} {
 		fmt.Fprintf(&table, "| `kindred %s` | `%s` |\n", row.command, shape(reflect.TypeOf(row.answer)))
 	}
-	docs.Part(t, "docs/operating.md", "JSON", table.String())
+	docs.PagePart(t, "docs/operating.md", "JSON", table.String())
 }

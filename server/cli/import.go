@@ -73,8 +73,8 @@ type importing struct {
 	*ImportCommand
 	replayer Replayer
 	// reader reads set, which has no commands once it is prepared.
-	set    *files.Set
-	reader *files.Reader
+	set    *files.FileSet
+	reader *files.FileReader
 	to     *apply.Applier
 
 	mu     sync.Mutex // guards answer and incomplete, which lanes write
@@ -91,7 +91,7 @@ func (i *importing) close() {
 
 // write brings the keys of a prepared set into the cluster.
 func (i *importing) write() error {
-	options := apply.Options{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
+	options := apply.ApplierOptions{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
 	for range importLanes {
 		conn, err := i.connect()
 		if err != nil {
@@ -100,7 +100,7 @@ func (i *importing) write() error {
 		defer conn.close()
 		options.Conns = append(options.Conns, &lane{client: conn})
 	}
-	i.to = apply.New(options)
+	i.to = apply.NewApplier(options)
 	defer i.to.Close()
 	began := time.Now()
 	watched := watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)

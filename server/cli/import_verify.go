@@ -13,7 +13,7 @@ import (
 )
 
 // Replayer runs the files of a Redis in a store in an empty directory, and names an RDB file there with the result.
-type Replayer func(stop context.Context, from *files.Reader, dir string, events apply.Events) (string, error)
+type Replayer func(stop context.Context, from *files.FileReader, dir string, events apply.Events) (string, error)
 
 // prepare finds what would stop the import of a set, before anything is written, and replays a set with commands. It
 // tells on standard error which files of a directory were chosen, and which keys will be left out.
@@ -75,7 +75,7 @@ func (i *importing) replay() (*files.Summary, error) {
 
 // open makes the files that a name stands for the set to import, and verifies them.
 func (i *importing) open(name string) (*files.Summary, error) {
-	set, err := files.Find(name)
+	set, err := files.FindFiles(name)
 	if err != nil {
 		return nil, err
 	}

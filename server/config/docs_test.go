@@ -32,7 +32,7 @@ func TestPageDirectives(t *testing.T) {
 			}
 			fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", d.Name, literal(d.Syntax), value, live, literal(d.Doc))
 		}
-		docs.Part(t, "docs/configuration.md", part, table.String())
+		docs.PagePart(t, "docs/configuration.md", part, table.String())
 	}
 }
 
@@ -45,7 +45,7 @@ func TestPageWithoutEffect(t *testing.T) {
 			fmt.Fprintf(&table, "| `%s` | %s |\n", d.Name, literal(d.misses))
 		}
 	}
-	docs.Part(t, "docs/from-redis.md", "directives without effect", table.String())
+	docs.PagePart(t, "docs/from-redis.md", "directives without effect", table.String())
 }
 
 // The help of serve has the same directives.

@@ -59,7 +59,7 @@ func awaits(command []string) bool { return strings.HasPrefix(command[0], "b") &
 
 func startRedis(t *testing.T) redis.Conn {
 	t.Helper()
-	conn, err := redis.Dial("unix", redistest.Start(t))
+	conn, err := redis.Dial("unix", redistest.StartRedis(t))
 	if err != nil {
 		t.Fatal(err)
 	}

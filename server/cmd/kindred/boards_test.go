@@ -86,7 +86,7 @@ func TestBoardsAndAlertsHaveMetrics(t *testing.T) {
 		}
 	}
 	for _, file := range []string{"dist/grafana.json", "dist/alerts.yml"} {
-		names := nameInExpression.FindAllString(docs.Read(t, file), -1)
+		names := nameInExpression.FindAllString(docs.ReadPage(t, file), -1)
 		if len(names) == 0 {
 			t.Errorf("%s has no metric", file)
 		}

@@ -12,7 +12,7 @@ import (
 // TestConformance runs the cases against one node and three, by both personas.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	cases, err := conformance.Load()
+	cases, err := conformance.LoadConformance()
 	if err != nil {
 		t.Skip(err)
 	}
@@ -49,7 +49,7 @@ func TestConformance(t *testing.T) {
 }
 
 // conform runs a case against an empty server.
-func conform(t *testing.T, address string, c *conformance.Case) {
+func conform(t *testing.T, address string, c *conformance.ConformanceCase) {
 	conn, err := redis.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
