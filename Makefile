@@ -26,7 +26,7 @@ test: ## run the tests, which need only Go; LONG=1 for all that they can try
 	$(if $(LONG),$(GO) test -timeout 10m -run '$(FILLS)' ./server/cmd/kindred)
 
 # Where goroutines share state, which takes package sync. It needs a C compiler. The detector would sleep for a second whenever a process ends.
-SHARE := $(GO) list -f '{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./resp/... ./engine/... ./cluster/... | awk '/ sync/ { print $$1 }'
+SHARE := $(GO) list -f '{{.ImportPath}} {{join .Imports " "}} {{join .TestImports " "}} {{join .XTestImports " "}}' ./resp/... ./engine/... ./cluster/... ./internal/... | awk '/ sync/ { print $$1 }'
 # Whole clusters on fake time get one processor. The timers of a bubble share one state of the detector, which crashes when two run at once: golang/go#78156.
 RACE := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -timeout 30m -race -short
 race: ## run the shorter tests under the race detector, where goroutines share state

@@ -4,28 +4,28 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/interest"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Deliveries give published messages to clients of this node: see channels.Options.
 type Deliveries struct {
-	Deliver    func(to *interest.Topic, m channels.Message)
+	Deliver    func(to *subscription.Topic, m pubsub.Message)
 	Begin, End func()
 }
 
 // Channels has what clients are subscribed to, and publishes messages.
-func (n *Node) Channels() *channels.Service { return n.channels }
+func (n *Node) Channels() *pubsub.Service { return n.channels }
 
-func (n *Node) newChannels(d Deliveries) *channels.Service {
+func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 	if d.Deliver == nil {
-		d.Deliver = func(*interest.Topic, channels.Message) {}
+		d.Deliver = func(*subscription.Topic, pubsub.Message) {}
 	}
-	return channels.New(channels.Options{
+	return pubsub.New(pubsub.Options{
 		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger, Published: n.logPublished,
 		Self:         n.peers.Self,
 		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
@@ -43,5 +43,5 @@ func (n *Node) newChannels(d Deliveries) *channels.Service {
 // publishEvent publishes what happened to a key.
 func (n *Node) publishEvent(slot object.Slot, channel, message []byte) {
 	master := cmp.Or(n.peers.PrimaryOf(n.peers.Ring(), slot, nil), n.peers.Self)
-	n.channels.PublishEvent(channels.Message{Kind: interest.Channel, Channel: channel, Payload: message}, master)
+	n.channels.PublishEvent(pubsub.Message{Kind: subscription.Channel, Channel: channel, Payload: message}, master)
 }

@@ -4,13 +4,11 @@ import (
 	"context"
 	"iter"
 
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/events"
-	"github.com/kindredkv/kindred/cluster/inspect"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/rebalance"
-	"github.com/kindredkv/kindred/cluster/reshape"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -63,7 +61,7 @@ func (n *Node) Evicting() bool { return n.sweeper.Evicting() }
 func (n *Node) Happened(list []events.Event) { n.events.Happened(list) }
 
 // Databases leads to the numbers that databases are stored under.
-func (n *Node) Databases() *databases.Databases { return n.databases.Mapping() }
+func (n *Node) Databases() *metadata.Databases { return n.databases.Mapping() }
 
 // SwapDatabases exchanges two databases, by the numbers that clients know.
 func (n *Node) SwapDatabases(ctx context.Context, a, b uint8) error {
@@ -71,7 +69,7 @@ func (n *Node) SwapDatabases(ctx context.Context, a, b uint8) error {
 }
 
 // Where asks every node of a key's preference list what it holds of it.
-func (n *Node) Where(ctx context.Context, key object.Key) []inspect.Replica {
+func (n *Node) Where(ctx context.Context, key object.Key) []keyspace.Replica {
 	return n.inspector.Where(ctx, key)
 }
 
@@ -96,16 +94,16 @@ func (n *Node) Ring() *ring.Table { return n.peers.Ring() }
 func (n *Node) Tokens(node string) ([]uint64, error) { return n.planner.Tokens(node) }
 
 // RingStage adds a change to those that RingCommit begins together.
-func (n *Node) RingStage(change reshape.Change) error { return n.planner.Stage(change) }
+func (n *Node) RingStage(change rebalance.Change) error { return n.planner.Stage(change) }
 
 // RingClear forgets the staged changes.
 func (n *Node) RingClear() { n.planner.Clear() }
 
 // RingPlan tells what the staged changes would come to.
-func (n *Node) RingPlan() (reshape.Plan, error) { return n.planner.Plan() }
+func (n *Node) RingPlan() (rebalance.Plan, error) { return n.planner.Plan() }
 
 // RingCommit begins changes of the ring, all together. Without any it begins those that are staged.
-func (n *Node) RingCommit(changes ...reshape.Change) error { return n.planner.Commit(changes...) }
+func (n *Node) RingCommit(changes ...rebalance.Change) error { return n.planner.Commit(changes...) }
 
 // RingStatus tells how far the change of the ring under way has come.
 func (n *Node) RingStatus() rebalance.Status { return n.rebalancer.Status() }

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/hint"
+	"github.com/kindredkv/kindred/cluster/hints"
 )
 
 // HintSettings are what a node can change of the replay of hints while it runs.
@@ -15,12 +15,12 @@ type HintSettings struct {
 }
 
 // newReplayer makes what delivers the hints of this node's store.
-func (n *Node) newReplayer(settings func() HintSettings) *hint.Replayer {
-	return hint.New(hint.Options{
+func (n *Node) newReplayer(settings func() HintSettings) *hints.Replayer {
+	return hints.New(hints.Options{
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
-		Settings: func() hint.Settings {
+		Settings: func() hints.Settings {
 			s, h := n.peers.Settings(), settings()
-			return hint.Settings{Rate: h.Rate, MaxAge: h.MaxAge, Timeout: s.Timeout, W: int(s.Quorum.W)}
+			return hints.Settings{Rate: h.Rate, MaxAge: h.MaxAge, Timeout: s.Timeout, W: int(s.Quorum.W)}
 		},
 	})
 }
@@ -39,7 +39,7 @@ type HintOwner struct {
 	Keys, Bytes int64
 	// Oldest is the age of the oldest hint, to the second.
 	Oldest time.Duration
-	hint.Status
+	hints.Status
 }
 
 // HintStatus tells what this node keeps for others.

@@ -1,16 +1,16 @@
 package cluster
 
 import (
-	"github.com/kindredkv/kindred/cluster/lead"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/route"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-func (n *Node) newLead() *lead.Handover {
+func (n *Node) newLead() *route.Handover {
 	understands := func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionLead) }
-	return lead.NewHandover(lead.HandoverOptions{
+	return route.NewHandover(route.HandoverOptions{
 		Self: n.peers.Self, Understands: understands, Writes: n.coordinator.Underway.Over, Steps: n.steps.Underway.Over,
 		Others: func() (others []ring.NodeID) {
 			for _, node := range n.peers.Ring().Nodes() {

@@ -3,16 +3,16 @@ package cluster
 import (
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/monitor"
+	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-func (n *Node) newMonitor(show func(lines []byte, here bool)) *monitor.Monitor {
+func (n *Node) newMonitor(show func(lines []byte, here bool)) *feed.Monitor {
 	if show == nil {
 		show = func([]byte, bool) {}
 	}
-	return monitor.NewMonitor(monitor.MonitorOptions{
+	return feed.NewMonitor(feed.MonitorOptions{
 		Show: show, Logger: n.logger,
 		// The transport is made later.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
@@ -22,4 +22,4 @@ func (n *Node) newMonitor(show func(lines []byte, here bool)) *monitor.Monitor {
 }
 
 // Monitor tells clients of the commands that are run.
-func (n *Node) Monitor() *monitor.Monitor { return n.monitor }
+func (n *Node) Monitor() *feed.Monitor { return n.monitor }

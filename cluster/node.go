@@ -9,30 +9,22 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
-	"github.com/kindredkv/kindred/cluster/channels"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/feed"
-	"github.com/kindredkv/kindred/cluster/handoff"
-	"github.com/kindredkv/kindred/cluster/hint"
-	"github.com/kindredkv/kindred/cluster/identity"
-	"github.com/kindredkv/kindred/cluster/inspect"
+	"github.com/kindredkv/kindred/cluster/hints"
 	"github.com/kindredkv/kindred/cluster/keyspace"
-	"github.com/kindredkv/kindred/cluster/lead"
 	"github.com/kindredkv/kindred/cluster/membership"
-	"github.com/kindredkv/kindred/cluster/monitor"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/rebalance"
-	"github.com/kindredkv/kindred/cluster/register"
-	"github.com/kindredkv/kindred/cluster/reshape"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/route"
-	"github.com/kindredkv/kindred/cluster/sweep"
-	"github.com/kindredkv/kindred/cluster/tail"
-	"github.com/kindredkv/kindred/cluster/transact"
+	"github.com/kindredkv/kindred/cluster/transaction"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/cluster/watch"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/changelog"
 	"github.com/kindredkv/kindred/engine/usage"
@@ -75,7 +67,7 @@ type Options struct {
 	// lasts, and must not wait for the node's end. nil: nobody is.
 	Duplicate func(error)
 	// Eviction is what happens when a store in memory holds too much; nil: nothing.
-	Eviction func() sweep.Eviction
+	Eviction func() keyspace.Eviction
 	// Usage is what is known of the uses of keys; nil: nothing.
 	Usage *usage.Tracker
 	// Deliveries take what is published; the zero value: nobody does.
@@ -107,27 +99,27 @@ type Node struct {
 	peers       *peers.Peers             // what is known of the others
 	coordinator *coordinator.Coordinator // runs commands under their quorums
 	router      *route.Router            // brings them to their coordinators
-	steps       *transact.Runner         // what works on several keys at once
+	steps       *transaction.Runner      // what works on several keys at once
 	keyspace    *keyspace.Keyspace       // what is about many keys
-	sweeper     *sweep.Sweeper           // expired and evicted keys
-	waiting     *watch.Service           // clients that wait for keys
-	channels    *channels.Service        // published messages
+	sweeper     *keyspace.Sweeper        // expired and evicted keys
+	waiting     *blocking.Service        // clients that wait for keys
+	channels    *pubsub.Service          // published messages
 	feed        *feed.Keys               // keys that change, for clients that cache them
-	tail        *tail.ChangeLog          // the change logs, for Redis replicas
-	monitor     *monitor.Monitor         // commands, for clients that watch them
+	tail        *feed.ChangeLog          // the change logs, for Redis replicas
+	monitor     *feed.Monitor            // commands, for clients that watch them
 	events      *events.Announcer        // what happens to keys
-	databases   *databases.Swapper
-	lead        *lead.Handover     // from when on nodes coordinate
-	register    *register.Register // settings that all nodes share
+	databases   *metadata.Swapper
+	lead        *route.Handover    // from when on nodes coordinate
+	register    *metadata.Register // settings that all nodes share
 
-	hints      *hint.Replayer        // delivers what is kept for others
+	hints      *hints.Replayer       // delivers what is kept for others
 	repair     *antientropy.Repairer // among replicas of one ring
 	repairRate func() int64
-	copies     *handoff.Copies // objects that are too large for a message
-	planner    *reshape.Planner
+	copies     *transfer.Copies // objects that are too large for a message
+	planner    *rebalance.Planner
 	rebalancer *rebalance.Rebalancer
-	guard      *identity.Guard
-	inspector  *inspect.Inspector
+	guard      *peers.Guard
+	inspector  *keyspace.Inspector
 	errand     func(user string, commands []byte, timeout time.Duration) ([]byte, error)
 }
 
@@ -165,7 +157,7 @@ func (n *Node) meet(o *Options) error {
 	if self.State == ring.Joining && self.Change == 0 && !o.Standby {
 		self.Change = peers.StampAt(o.Now())
 	}
-	oddities := &identity.Oddities{Self: self.ID, Logger: o.Logger}
+	oddities := &peers.Oddities{Self: self.ID, Logger: o.Logger}
 	n.peers = peers.New(peers.Options{
 		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, Lacks: lacks, Now: o.Now, Logger: o.Logger,
 		News: func(records []membership.Record) {
@@ -189,7 +181,7 @@ func (n *Node) build(o *Options) (err error) {
 	if o.Events == nil {
 		n.events.Classes = func() events.Class { return 0 }
 	}
-	n.copies = handoff.NewCopies(n.peers.Context(), handoff.Options{
+	n.copies = transfer.NewCopies(n.peers.Context(), transfer.Options{
 		Store: o.Store, Peers: n.peers, Kind: peers.KindCopies, Takes: n.peers.Holds, Go: n.peers.Go, Logger: o.Logger,
 	})
 	n.coordinator = coordinator.New(coordinator.Options{
@@ -207,7 +199,7 @@ func (n *Node) build(o *Options) (err error) {
 	n.keyspace = keyspace.New(keyspace.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
 		Flushing: func() { n.feed.Forget() }, // at once, rather than key by key
 	})
-	n.sweeper = sweep.NewSweeper(sweep.SweeperOptions{
+	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
 		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage, Now: o.Now, Logger: o.Logger,
 		Paused: o.Paused,
 	})
@@ -228,17 +220,17 @@ func (n *Node) build(o *Options) (err error) {
 	n.feed = n.newFeed(o.Caches)
 	n.tail = n.newTail(o.Describe)
 	n.monitor = n.newMonitor(o.Monitor)
-	n.databases = databases.NewSwapper(n.peers, databases.SwapHooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
+	n.databases = metadata.NewSwapper(n.peers, metadata.SwapHooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
 	n.lead = n.newLead()
-	n.planner = reshape.NewPlanner(n.peers, o.Store, o.Logger)
+	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
 		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies, Founder: o.Founder, Removed: o.Removed,
 		Logger: o.Logger,
 	})
-	n.guard = identity.NewGuard(identity.GuardOptions{
+	n.guard = peers.NewGuard(peers.GuardOptions{
 		Peers: n.peers, Store: o.Store, MaxDrift: o.Transport.MaxClockDrift, Duplicate: o.Duplicate, Logger: o.Logger,
 	})
-	n.inspector = inspect.NewInspector(n.peers, o.Store)
+	n.inspector = keyspace.NewInspector(n.peers, o.Store)
 	return nil
 }
 

@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
-	"github.com/kindredkv/kindred/cluster/handoff"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // newRepairer makes the node's part in anti-entropy, or in handoff, which goes at a rate of its own, and is not among replicas of one ring.
@@ -16,7 +16,7 @@ func (n *Node) newRepairer(o *Options, rate func() int64, catchUp func(ring.Node
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
 		ReapPause: o.ReapPause, Without: brokenRules(),
 		Doubts:  n.coordinator.Doubts,
-		CatchUp: catchUp, Copies: handoff.Large{Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push},
+		CatchUp: catchUp, Copies: transfer.Large{Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push},
 		// A long message may be under way for longer than the oldest of the others, and so may a large object.
 		Hints: func(slot object.Slot) bool {
 			return n.store.HintsOf(slot) > 0 || n.coordinator.Entrusted(slot) || n.copies.Fetching(slot) || n.peers.Lingering(2*n.oldestMessage())

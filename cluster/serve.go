@@ -5,14 +5,13 @@ import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
-	"github.com/kindredkv/kindred/cluster/channels"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/feed"
-	"github.com/kindredkv/kindred/cluster/monitor"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/cluster/watch"
 )
 
 // serve answers a request to a part that may wait, or reads many rows. It runs on a goroutine of its own.
@@ -70,18 +69,18 @@ func passing(err error) bool {
 func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 	start := 0
 	for i, r := range batch {
-		if r.Kind < peers.KindManyKeys && !watch.Handles(r.Kind) || r.Kind == coordinator.KindReserve || r.Kind == coordinator.KindNear {
+		if r.Kind < peers.KindManyKeys && !blocking.Handles(r.Kind) || r.Kind == coordinator.KindReserve || r.Kind == coordinator.KindNear {
 			continue
 		}
 		if start < i {
 			n.coordinator.ServeBatch(from, batch[start:i])
 		}
 		start = i + 1
-		if watch.Handles(r.Kind) {
+		if blocking.Handles(r.Kind) {
 			n.waiting.Serve(ring.NodeID(from), r)
 			continue
 		}
-		if channels.Handles(r.Kind) {
+		if pubsub.Handles(r.Kind) {
 			n.channels.Serve(ring.NodeID(from), r)
 			continue
 		}
@@ -89,7 +88,7 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 			n.feed.Serve(ring.NodeID(from), r)
 			continue
 		}
-		if monitor.MonitorHandles(r.Kind) {
+		if feed.MonitorHandles(r.Kind) {
 			n.monitor.Serve(ring.NodeID(from), r)
 			continue
 		}

@@ -3,18 +3,18 @@ package cluster
 import (
 	"context"
 
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/register"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 )
 
 // Register has the settings that all nodes of the cluster share.
-func (n *Node) Register() *register.Register { return n.register }
+func (n *Node) Register() *metadata.Register { return n.register }
 
-func (n *Node) newRegister() (*register.Register, error) {
-	return register.Open(register.Options{
+func (n *Node) newRegister() (*metadata.Register, error) {
+	return metadata.Open(metadata.Options{
 		Storage: registerRows{n.store}, Peers: registerPeers{n}, Stamp: n.peers.Stamp, Go: n.peers.Go, Logger: n.logger,
 	})
 }

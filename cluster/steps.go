@@ -6,13 +6,13 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transact"
+	"github.com/kindredkv/kindred/cluster/transaction"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Step is a body that works on several keys at once: see package transact.
-type Step = transact.Step
+type Step = transaction.Step
 
 // Together runs a step on keys of any slots. It returns true when that is over; otherwise done is called once, later, from another goroutine.
 func (n *Node) Together(ctx context.Context, s *Step, done func()) bool {
@@ -28,8 +28,8 @@ func (n *Node) Steps(slot object.Slot) bool {
 	return id == "" || id == n.peers.Self || n.peers.Speaks(string(id), transport.VersionTurns)
 }
 
-func (n *Node) newSteps() *transact.Runner {
-	return &transact.Runner{Options: transact.Options{
+func (n *Node) newSteps() *transaction.Runner {
+	return &transaction.Runner{Options: transaction.Options{
 		Self: n.peers.Self, Coordinator: n.coordinator, Alone: n.peers.Alone, Now: n.now,
 		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
 		Leader: func(slot object.Slot) (ring.NodeID, bool) {

@@ -4,24 +4,24 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/interest"
+	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/tail"
+	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/changelog"
 )
 
 // Tail reads the change logs of all nodes, for Redis replicas.
-func (n *Node) Tail() *tail.ChangeLog { return n.tail }
+func (n *Node) Tail() *feed.ChangeLog { return n.tail }
 
-func (n *Node) newTail(describe changelog.Describer) *tail.ChangeLog {
-	return tail.NewChangeLog(tail.ChangeLogOptions{
+func (n *Node) newTail(describe changelog.Describer) *feed.ChangeLog {
+	return feed.NewChangeLog(feed.ChangeLogOptions{
 		Self: n.peers.Self, Log: n.store.ChangeLog(), Describe: describe, Nodes: n.reachableNodes,
 		Ask: func(id ring.NodeID, request []byte) ([]byte, error) {
 			if n.peers.Reaches(id) && !n.peers.Speaks(string(id), transport.VersionClusterAdmin) {
-				return nil, tail.ErrOldNode
+				return nil, feed.ErrOldNode
 			}
 			return n.peers.Ask(id, peers.KindTail, request, n.peers.Settings().Timeout)
 		},
@@ -41,12 +41,12 @@ func (n *Node) reachableNodes() []ring.NodeID {
 }
 
 // logPublished has a client's message reach the Redis replicas.
-func (n *Node) logPublished(m channels.Message) {
+func (n *Node) logPublished(m pubsub.Message) {
 	if !n.store.ChangeLog().On() {
 		return
 	}
 	name := "PUBLISH"
-	if m.Kind == interest.Shard {
+	if m.Kind == subscription.Shard {
 		name = "SPUBLISH"
 	}
 	command := []byte("*3\r\n")

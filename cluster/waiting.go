@@ -4,15 +4,15 @@ import (
 	"math"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/cluster/watch"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
 // Waiter is a client that waits for keys, or is about to.
-type Waiter = watch.Waiter
+type Waiter = blocking.Waiter
 
 // Wait has a client attempt its keys, and wait when they have nothing: see package watch.
 func (n *Node) Wait(w *Waiter) { n.waiting.Wait(w) }
@@ -23,8 +23,8 @@ func (n *Node) Leave(w *Waiter) { n.waiting.Leave(w) }
 // WaitedKeys is the number of keys that clients of this node wait for.
 func (n *Node) WaitedKeys() int { return n.waiting.Keys() }
 
-func (n *Node) newWaiting() *watch.Service {
-	s := watch.New(watch.Options{
+func (n *Node) newWaiting() *blocking.Service {
+	s := blocking.New(blocking.Options{
 		Self: n.peers.Self, Store: waitingStore{n}, Logger: n.logger, Coordinator: func(key object.Key) ring.NodeID { return n.writtenAt(key.Slot()) },
 		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
 		Stored:  func(db uint8) uint8 { return n.Databases().Stored(db) },
@@ -69,4 +69,4 @@ func (s waitingStore) Elements(key object.Key) (object.Kind, int64) {
 	return kind, o.Count(kind)
 }
 
-var _ watch.Store = waitingStore{}
+var _ blocking.Store = waitingStore{}

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 var (
@@ -33,7 +35,7 @@ func TestLinks(t *testing.T) {
 	}
 	for _, page := range append(pages, "../README.md", "../CHANGELOG.md") {
 		name := filepath.Join("docs", page)
-		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(ReadPage(t, name), ""), -1) {
+		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(testkit.ReadPage(t, name), ""), -1) {
 			file, anchor, _ := strings.Cut(m[1], "#")
 			if strings.Contains(file, "://") {
 				continue
@@ -42,9 +44,9 @@ func TestLinks(t *testing.T) {
 			if file != "" {
 				to = filepath.Join(filepath.Dir(name), file)
 			}
-			if _, err := os.Stat(PagePath(to)); err != nil {
+			if _, err := os.Stat(testkit.PagePath(to)); err != nil {
 				t.Errorf("%s links to %s: %v", name, m[1], err)
-			} else if anchor != "" && !anchors(ReadPage(t, to))[anchor] {
+			} else if anchor != "" && !anchors(testkit.ReadPage(t, to))[anchor] {
 				t.Errorf("%s links to %s, which has no such heading", name, m[1])
 			}
 		}
@@ -53,12 +55,12 @@ func TestLinks(t *testing.T) {
 
 // The page for contributors names files and packages that there are.
 func TestNamedFiles(t *testing.T) {
-	all := named.FindAllStringSubmatch(ReadPage(t, "docs/how-it-works.md"), -1)
+	all := named.FindAllStringSubmatch(testkit.ReadPage(t, "docs/how-it-works.md"), -1)
 	if len(all) == 0 {
 		t.Fatal("the page names no files")
 	}
 	for _, m := range all {
-		if _, err := os.Stat(PagePath(m[1])); err != nil {
+		if _, err := os.Stat(testkit.PagePath(m[1])); err != nil {
 			t.Error(err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/expiry"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // dueRowsOf are the deadlines that the store has rows of, by the names of keys.
@@ -97,7 +97,7 @@ func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 // Whatever is done to keys, each has one row if it expires, and that is found in time.
 func TestEveryDeadlineHasOneRow(t *testing.T) {
 	for _, sole := range []bool{false, true} {
-		rng := rand.New(rand.NewPCG(seeds.Seed, 7))
+		rng := rand.New(rand.NewPCG(testkit.Seed, 7))
 		o, now := clockedStore(t)
 		s := open(t, o)
 		s.SetSole(sole)
@@ -130,7 +130,7 @@ func TestEveryDeadlineHasOneRow(t *testing.T) {
 				name := fmt.Sprint("k", i)
 				at := expiry.Deadline(raw(t, s, object.Key{Name: name}))
 				if got := rows[name]; at == object.NoDeadline && len(got) > 0 || at != object.NoDeadline && (len(got) != 1 || got[0] > at) {
-					t.Fatalf("seed %d, round %d: %s expires at %d and has rows under %d", seeds.Seed, round, name, at, got)
+					t.Fatalf("seed %d, round %d: %s expires at %d and has rows under %d", testkit.Seed, round, name, at, got)
 				}
 			}
 		}

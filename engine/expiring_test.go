@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // expiringSeen counts the keys with a deadline in two databases, and those with one of a field, by looking at all.
@@ -42,7 +42,7 @@ func wholeStore() *object.SlotSet {
 // does not count.
 func TestExpiringFollowsDeadlines(t *testing.T) {
 	for _, inline := range []int{2048, 0} {
-		seed := seeds.Seed
+		seed := testkit.Seed
 		rng := rand.New(rand.NewPCG(seed, 0))
 		fs := disktest.NewCrashable()
 		o := testOptions(t, fs)

@@ -12,8 +12,8 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
-	"github.com/kindredkv/kindred/engine/seeds"
 	"github.com/kindredkv/kindred/engine/text"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // textEdit is a random change of a string: mostly of a part, sometimes of all, or of the deadline.
@@ -111,7 +111,7 @@ func bring(t *testing.T, from, to *Store, c *Change) {
 // TestTextsAreLikeStrings changes strings at two stores by turns. Each store tells the other, or the other gets the whole string later. Both
 // show what a string in memory would be, also after a restart.
 func TestTextsAreLikeStrings(t *testing.T) {
-	rng := rand.New(rand.NewPCG(seeds.Seed, 2))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 2))
 	var files [2]*disktest.Mem
 	var stores [2]*Store
 	start := func(i int) {
@@ -186,7 +186,7 @@ func checkBlocks(t *testing.T, s *Store, of map[object.Key][]byte) {
 // TestConcurrentTextsBecomeEqual changes one string at two stores that hear of each other only now and then. After they have exchanged all, they show
 // the same values.
 func TestConcurrentTextsBecomeEqual(t *testing.T) {
-	rng := rand.New(rand.NewPCG(seeds.Seed, 3))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 3))
 	o := testOptions(t, disktest.New())
 	o.WholeCells = 2
 	a := open(t, o)
@@ -233,7 +233,7 @@ func TestConcurrentTextsBecomeEqual(t *testing.T) {
 
 // TestTextsSurviveCrashes changes strings in parts and crashes. Each is then as it was after a change since the last sync, and nothing else is left.
 func TestTextsSurviveCrashes(t *testing.T) {
-	rng := rand.New(rand.NewPCG(seeds.Seed, 4))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 4))
 	fs := disktest.NewCrashable()
 	may := map[object.Key][][]byte{} // the states since the last sync, newest last
 	for i := range 4 {

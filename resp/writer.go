@@ -5,7 +5,7 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	"github.com/kindredkv/kindred/engine/bulk"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Writer encodes replies in one version of the protocol. Types that RESP2 lacks are sent in the form that Redis gives
@@ -34,7 +34,7 @@ func (w *Writer) Bulk(b []byte) {
 		return
 	}
 	w.BulkHead(len(b))
-	w.Buf = append(bulk.Append(w.Buf, b), "\r\n"...)
+	w.Buf = append(mem.Append(w.Buf, b), "\r\n"...)
 }
 
 // longBulk is from how many bytes on a string is copied in pieces.

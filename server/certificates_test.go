@@ -15,14 +15,14 @@ import (
 
 	"github.com/youmark/pkcs8"
 
-	"github.com/kindredkv/kindred/cluster/seal/sealtest"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/server/config"
 )
 
 // files writes a certificate and its key, and returns the directives that name them.
 func writeCertificate(t *testing.T, dir, name string) config.TLS {
 	t.Helper()
-	cert, key := sealtest.PEM(t, name)
+	cert, key := testkit.PEM(t, name)
 	of := config.TLS{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem"), AuthClients: "no"}
 	for file, text := range map[string][]byte{of.CertFile: cert, of.KeyFile: key} {
 		if err := os.WriteFile(file, text, 0o600); err != nil {

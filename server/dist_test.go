@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 func TestDebianVersionsSortAsReleasesDo(t *testing.T) {
@@ -18,7 +18,7 @@ func TestDebianVersionsSortAsReleasesDo(t *testing.T) {
 	}
 	previous := "0~0"
 	for _, described := range ascending {
-		out, err := exec.Command(docs.PagePath("dist/debian/version"), described).Output()
+		out, err := exec.Command(testkit.PagePath("dist/debian/version"), described).Output()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // described is what a description of a metric says when it is printed, which is all that it gives away.
@@ -36,8 +36,8 @@ func TestPageMetrics(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | %s | %s |\n", name, kind, text[2])
 	}
-	docs.PagePart(t, "docs/monitoring.md", "metrics", table.String())
-	rules, _, _ := strings.Cut(docs.ReadPage(t, "docs/monitoring.md"), "\n## Metrics\n")
+	testkit.PagePart(t, "docs/monitoring.md", "metrics", table.String())
+	rules, _, _ := strings.Cut(testkit.ReadPage(t, "docs/monitoring.md"), "\n## Metrics\n")
 	for _, name := range inRule.FindAllString(rules, -1) {
 		if !strings.Contains(table.String(), "`"+name+"`") {
 			t.Errorf("the page names %s, which is no metric", name)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/server/console"
 )
 
@@ -21,10 +21,10 @@ func (c comer) RemoteAddr() net.Addr { return c.from }
 
 // converse has the client server serve a connection in memory, and returns what it replies to commands in RESP. So rules for users, limits and
 // statistics are those of any client. begin may change the session first.
-func (n *Node) converse(from net.Addr, commands []byte, timeout time.Duration, begin func(*resp.Session)) ([]byte, error) {
+func (n *Node) converse(from net.Addr, commands []byte, timeout time.Duration, begin func(*frontend.Session)) ([]byte, error) {
 	near, far := net.Pipe()
 	defer near.Close()
-	go n.clients.ServeAs(comer{far, from}, resp.Single, begin)
+	go n.clients.ServeAs(comer{far, from}, frontend.Single, begin)
 	return console.Converse(near, commands, timeout)
 }
 
@@ -33,7 +33,7 @@ var errNoUser = errors.New("there is no such user at this node")
 // runAs runs commands of a user that has authenticated elsewhere.
 func (n *Node) runAs(user string, from net.Addr, commands []byte, timeout time.Duration) ([]byte, error) {
 	known := false
-	replies, err := n.converse(from, commands, timeout, func(s *resp.Session) {
+	replies, err := n.converse(from, commands, timeout, func(s *frontend.Session) {
 		if known = n.handler.Assume(s, user); !known {
 			s.Close = true
 		}

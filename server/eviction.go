@@ -1,27 +1,27 @@
 package server
 
 import (
-	"github.com/kindredkv/kindred/cluster/sweep"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/server/config"
 )
 
 // evictions are what the values of maxmemory-policy mean.
-var evictions = map[string]sweep.Eviction{
+var evictions = map[string]keyspace.Eviction{
 	"noeviction":      {},
-	"allkeys-lru":     {Evicts: true, By: sweep.LeastRecent},
-	"allkeys-lfu":     {Evicts: true, By: sweep.LeastFrequent},
-	"allkeys-random":  {Evicts: true, By: sweep.AtRandom},
-	"volatile-lru":    {Evicts: true, Volatile: true, By: sweep.LeastRecent},
-	"volatile-lfu":    {Evicts: true, Volatile: true, By: sweep.LeastFrequent},
-	"volatile-random": {Evicts: true, Volatile: true, By: sweep.AtRandom},
-	"volatile-ttl":    {Evicts: true, Volatile: true, By: sweep.SoonestDeadline},
+	"allkeys-lru":     {Evicts: true, By: keyspace.LeastRecent},
+	"allkeys-lfu":     {Evicts: true, By: keyspace.LeastFrequent},
+	"allkeys-random":  {Evicts: true, By: keyspace.AtRandom},
+	"volatile-lru":    {Evicts: true, Volatile: true, By: keyspace.LeastRecent},
+	"volatile-lfu":    {Evicts: true, Volatile: true, By: keyspace.LeastFrequent},
+	"volatile-random": {Evicts: true, Volatile: true, By: keyspace.AtRandom},
+	"volatile-ttl":    {Evicts: true, Volatile: true, By: keyspace.SoonestDeadline},
 }
 
 // memoryBound is what a node with its store in memory goes by.
 type memoryBound struct {
 	bytes    int64 // of keys and their objects; 0: no bound
-	eviction sweep.Eviction
+	eviction keyspace.Eviction
 	// slack is how much more may be held while keys are being evicted, so that writes need not wait for that.
 	slack int64
 }
@@ -95,9 +95,9 @@ func usageTable(b memoryBound, now int64) *usage.Table {
 	switch {
 	case b.bytes == 0:
 		return nil
-	case b.eviction.By == sweep.LeastRecent:
+	case b.eviction.By == keyspace.LeastRecent:
 		return usage.New(usage.Recency, keys, now)
-	case b.eviction.By == sweep.LeastFrequent:
+	case b.eviction.By == keyspace.LeastFrequent:
 		return usage.New(usage.Frequency, keys, now)
 	default:
 		return nil

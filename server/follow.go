@@ -4,14 +4,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 
-	"github.com/kindredkv/kindred/resp/follow"
-	"github.com/kindredkv/kindred/resp/master"
+	"github.com/kindredkv/kindred/resp/replication"
 	"github.com/kindredkv/kindred/server/config"
 )
 
 // newFollower prepares this node's part in following a Redis.
-func (n *Node) newFollower(c *config.Config) *follow.Follower {
-	return follow.NewFollower(follow.FollowerOptions{
+func (n *Node) newFollower(c *config.Config) *replication.Follower {
+	return replication.NewFollower(replication.FollowerOptions{
 		Handler: n.handler, Register: n.cluster.Register(), Cluster: n.cluster, TLS: n.replicationTLS, Dir: c.Dir,
 		Room: func() bool { return !n.store.Short() }, Logger: n.log,
 	})
@@ -19,7 +18,7 @@ func (n *Node) newFollower(c *config.Config) *follow.Follower {
 
 // holdExpiry keeps expired keys while a stream of a Redis is being applied, which may renew them.
 func (n *Node) holdExpiry() {
-	n.cluster.HoldExpiryWhile(func() bool { return n.handler.Loading() || follow.Active(n.cluster.Register()) })
+	n.cluster.HoldExpiryWhile(func() bool { return n.handler.Loading() || replication.Active(n.cluster.Register()) })
 }
 
 // replicationTLS is how the node connects to a Redis under tls-replication: with tls-client-cert-file or else its own
@@ -63,7 +62,7 @@ func (n *Node) replicationTLS(host string) (out *tls.Config, err error) {
 
 // followOthers has the node take part in following a Redis, and redis-servers follow it.
 func (n *Node) followOthers(c *config.Config) {
-	follower, replicas := n.newFollower(c), master.NewMaster(n.handler, c.Dir, n.log)
+	follower, replicas := n.newFollower(c), replication.NewMaster(n.handler, c.Dir, n.log)
 	n.handler.Follower, n.handler.Replicas = follower, replicas
 	n.running.Go(func() { follower.Run(n.life) })
 	n.running.Go(func() { replicas.Run(n.life) })

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 
-	"github.com/kindredkv/kindred/cluster/seal"
+	"github.com/kindredkv/kindred/internal/tlsstream"
 	"github.com/kindredkv/kindred/server/config"
 	"github.com/kindredkv/kindred/server/console"
 )
@@ -68,13 +68,13 @@ type connKey struct{}
 
 // sealed reports whether a request came over TLS.
 func sealed(r *http.Request) bool {
-	c, ok := r.Context().Value(connKey{}).(*seal.Conn)
+	c, ok := r.Context().Value(connKey{}).(*tlsstream.Conn)
 	return ok && c.Sealed()
 }
 
 // shown are the certificates that a request came with.
 func shown(r *http.Request) []*x509.Certificate {
-	if c, ok := r.Context().Value(connKey{}).(*seal.Conn); ok {
+	if c, ok := r.Context().Value(connKey{}).(*tlsstream.Conn); ok {
 		return c.Shown()
 	}
 	return nil
@@ -122,7 +122,7 @@ func (n *Node) refusesConsole(r *http.Request) string {
 
 // limited bounds the connections of a listener. What may speak TLS is bounded below it, so that a connection tells whether it does.
 func limited(l net.Listener, most int) net.Listener {
-	if sealing, ok := l.(*seal.Listener); ok {
+	if sealing, ok := l.(*tlsstream.Listener); ok {
 		sealing.Listener = netutil.LimitListener(sealing.Listener, most)
 		return sealing
 	}

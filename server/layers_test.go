@@ -17,36 +17,29 @@ const module = "github.com/kindredkv/kindred/"
 var floors = []string{
 	"bench bench/chaos",
 
+	"docs",
+
 	"server/cmd/kindred",
 	"server/demo",
 	"server server/cli",
 	"server/archive server/config server/console",
 
-	"resp/conformance",
 	"resp/redis",
 	"resp/admin",
-	"resp/data",
-	"resp/follow resp/master",
-	"resp/apply",
+	"resp/data resp/replication",
 	"resp/command",
-	"resp/script",
-	"resp",
-	"resp/files",
-	"resp/acl resp/following resp/rdb resp/script/lua resp/tracking",
+	"resp/frontend resp/script",
+	"resp resp/acl resp/following resp/rdb resp/tracking",
 
-	"cluster/clustertest/sim",
 	"cluster/clustertest",
 	"cluster",
-	"cluster/rebalance cluster/sweep",
-	"cluster/databases cluster/identity cluster/inspect cluster/keyspace cluster/reshape",
-	"cluster/route",
-	"cluster/peers cluster/place",
-	"cluster/antientropy cluster/backup cluster/hint cluster/transact",
-	"cluster/channels cluster/coordinator cluster/feed cluster/handoff cluster/lead cluster/membership cluster/monitor cluster/watch",
-	"cluster/asking cluster/tail",
-	"cluster/events cluster/interest cluster/once cluster/pace cluster/quorum cluster/register cluster/ring cluster/turns",
-	"cluster/transport cluster/transport/memnet cluster/clustertest/solo",
-	"cluster/seal cluster/seal/sealtest",
+	"cluster/keyspace",
+	"cluster/metadata cluster/rebalance cluster/route",
+	"cluster/antientropy cluster/hints cluster/peers cluster/transaction",
+	"cluster/blocking cluster/coordinator cluster/feed cluster/membership cluster/pubsub cluster/transfer",
+	"cluster/backup cluster/clustertest/model cluster/clustertest/sim cluster/dedup cluster/events " +
+		"cluster/locks cluster/quorum cluster/ring cluster/subscription cluster/transport " +
+		"cluster/transport/memnet",
 
 	"engine",
 	"engine/view",
@@ -54,16 +47,18 @@ var floors = []string{
 	"engine/txn",
 	"engine/batch",
 	"engine/lookup engine/scan",
-	"engine/expiry engine/generation engine/hint engine/ranks engine/runs engine/summary engine/disk/disktest",
+	"engine/disk/disktest engine/expiry engine/generation engine/hint engine/ranks engine/runs engine/summary",
 	"engine/disk",
-	"engine/dirty engine/overlay engine/underway",
-	"engine/row",
-	"engine/backlog engine/cache engine/kind engine/merkle engine/quota engine/usage engine/watch",
-	"engine/changelog",
+	"engine/dirty engine/overlay",
+	"engine/row engine/underway",
+	"engine/backlog engine/cache engine/changelog engine/kind engine/merkle engine/quota engine/usage " +
+		"engine/watch",
 	"engine/object",
 	"engine/causal",
-	"engine/text",
-	"engine/arena engine/bulk engine/geo engine/glob engine/hyperloglog engine/mutant engine/presence engine/rank engine/redistest engine/seeds docs",
+	"engine/presence engine/rank engine/text",
+
+	"internal/geo internal/glob internal/hyperloglog internal/lua internal/mem internal/mutant " +
+		"internal/testkit internal/throttle internal/tlsstream",
 }
 
 // pure packages do no I/O, read no clock and start no goroutine; what they may import shows it.
@@ -71,25 +66,24 @@ var pure = map[string][]string{
 	"cluster/ring":   {"engine/object", "engine/causal"},
 	"cluster/quorum": {},
 	"engine/causal":  {"engine/text"},
-	"engine/text":    {"engine/bulk"},
+	"engine/text":    {"internal/mem"},
 	"engine/rank":    {},
-	"engine/bulk":    {},
-	"engine/arena":   {},
-	"engine/object":  {"engine/arena", "engine/causal", "engine/rank", "engine/bulk", "engine/text"},
+	"internal/mem":   {},
+	"engine/object":  {"engine/causal", "engine/rank", "internal/mem", "engine/text"},
 	"engine/merkle":  {"engine/object", "engine/causal"},
-	"engine/geo":     {},
-	"engine/glob":    {},
-	"engine/kind":    {"engine/object", "engine/causal", "engine/hyperloglog", "engine/rank", "engine/bulk"},
+	"internal/geo":   {},
+	"internal/glob":  {},
+	"engine/kind":    {"engine/object", "engine/causal", "internal/hyperloglog", "engine/rank", "internal/mem"},
 	"engine/usage":   {"engine/object"},
 	"engine/overlay": {"engine/object", "engine/causal", "engine/kind", "engine/rank", "engine/row"},
-	"engine/row":     {"engine/object", "engine/causal", "engine/merkle", "engine/mutant"},
+	"engine/row":     {"engine/object", "engine/causal", "engine/merkle", "internal/mutant"},
 	"resp/rdb":       {},
-	"resp/acl":       {"engine/glob"},
+	"resp/acl":       {"internal/glob"},
 	"resp/tracking":  {},
 
-	"engine/hyperloglog": {},
+	"internal/hyperloglog": {},
 
-	"cluster/interest": {"engine/glob"},
+	"cluster/subscription": {"internal/glob"},
 }
 
 // places are the packages that alone know a library, in their tests too. The benchmark measures Pebble without a store.

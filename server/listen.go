@@ -9,15 +9,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/kindredkv/kindred/cluster/seal"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/tlsstream"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/server/config"
 )
 
 // port is a listener with what it serves.
 type port struct {
 	net.Listener
-	persona resp.Persona
+	persona frontend.Persona
 	web     bool
 }
 
@@ -27,13 +27,13 @@ func (n *Node) listen(c *config.Config) ([]port, error) {
 	var out []port
 	wanted := []struct {
 		number  int
-		persona resp.Persona
+		persona frontend.Persona
 		web     bool
 		sealed  bool // clients in the clear are refused
 	}{
-		{number: c.Port, persona: resp.Single},
-		{number: c.TLS.Port, persona: resp.Single, sealed: true},
-		{number: c.ClusterPort(), persona: resp.Cluster, sealed: c.Port == 0},
+		{number: c.Port, persona: frontend.Single},
+		{number: c.TLS.Port, persona: frontend.Single, sealed: true},
+		{number: c.ClusterPort(), persona: frontend.Cluster, sealed: c.Port == 0},
 		{number: c.HTTPPort(), web: true},
 	}
 	for _, w := range wanted {
@@ -71,7 +71,7 @@ func (n *Node) listen(c *config.Config) ([]port, error) {
 			return out, err
 		}
 		n.file = file
-		out = append(out, port{Listener: file.Listener, persona: resp.Single})
+		out = append(out, port{Listener: file.Listener, persona: frontend.Single})
 	}
 	return out, nil
 }
@@ -82,7 +82,7 @@ func (n *Node) seal(l net.Listener, must, web bool) net.Listener {
 	if web {
 		by = n.certificates.Web
 	}
-	return &seal.Listener{Listener: l, Config: by, Must: must, Patience: handshakePatience}
+	return &tlsstream.Listener{Listener: l, Config: by, Must: must, Patience: handshakePatience}
 }
 
 func closeAll(ports []port) {
@@ -104,7 +104,7 @@ func (n *Node) serve(ports []port) {
 			continue
 		}
 		n.running.Go(func() {
-			if err := n.clients.Serve(p.Listener, p.persona); !errors.Is(err, resp.ErrServerClosed) {
+			if err := n.clients.Serve(p.Listener, p.persona); !errors.Is(err, frontend.ErrServerClosed) {
 				n.log.Error("a client port failed", "address", p.Addr(), "error", err)
 			}
 		})

@@ -21,16 +21,16 @@ import (
 	"github.com/kindredkv/kindred/cluster/backup"
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/sweep"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/usage"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/redis"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -52,7 +52,7 @@ type Node struct {
 	moments *backup.Moments
 	cluster *cluster.Node
 	handler *command.Handler
-	clients *resp.Server
+	clients *frontend.Server
 	web     *http.Server
 	file    *socketFile // nil: there is none
 
@@ -132,9 +132,9 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		Process: n.process(c, loaded.File), Store: n.storeFacts, Now: seams.Now, Logger: log,
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
-	n.clients = resp.NewServer(resp.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,
+	n.clients = frontend.NewServer(frontend.Options{Handler: n.handler, Limits: n.limits(c), Logger: log,
 		Hold: func() { n.cluster.Hold() }, Release: func() { n.cluster.Release() },
-		NodeNumber: func() int { return n.cluster.Number(resp.NodeNumbers) },
+		NodeNumber: func() int { return n.cluster.Number(frontend.NodeNumbers) },
 	})
 	n.handler.Clients, n.live.Users = n.clients, n.handler.RewrittenUsers
 	if n.cluster, err = n.join(c); err != nil {
@@ -243,14 +243,14 @@ var syncPolicies = map[config.Fsync]engine.SyncPolicy{
 }
 
 // limits are what clients may cost.
-func (n *Node) limits(c *config.Config) resp.Limits {
-	l := resp.DefaultLimits()
+func (n *Node) limits(c *config.Config) frontend.Limits {
+	l := frontend.DefaultLimits()
 	l.MaxClients, l.Timeout, l.KeepAlive = c.MaxClients, c.Timeout, c.TCPKeepAlive
 	l.NeedsAuth, l.ProtectedMode = !n.handler.Open(), c.ProtectedMode
 	l.MaxBulk, l.MaxQuery = c.ProtoMaxBulkLen, c.ClientQueryBufferLimit
 	out := c.ClientOutputBufferLimit.Normal
 	l.OutputHard, l.OutputSoft, l.OutputSoftFor = out.Hard, out.Soft, out.SoftFor
-	l.Subscribers = resp.OutputLimit(c.ClientOutputBufferLimit.PubSub)
+	l.Subscribers = frontend.OutputLimit(c.ClientOutputBufferLimit.PubSub)
 	return l
 }
 
@@ -299,7 +299,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	}
 	return cluster.Start(cluster.Options{
 		Store: n.store, Runner: n.handler, Founder: n.founder, Now: n.seams.Now, Logger: n.log,
-		Eviction: func() sweep.Eviction { return n.bound.Load().eviction }, Usage: &n.usage,
+		Eviction: func() keyspace.Eviction { return n.bound.Load().eviction }, Usage: &n.usage,
 		Settings:     func() coordinator.Settings { return *n.quorums.Load() },
 		RepairRate:   func() int64 { return n.live.Config().RepairRate },
 		HandoffRate:  func() int64 { return n.live.Config().HandoffRate },
@@ -308,7 +308,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		Caches:       cluster.Caches{Changed: n.handler.Changed, Lost: n.handler.Lost},
 		Monitor:      n.handler.Monitored,
 		Errand:       n.errand,
-		Paused:       func() bool { return n.clients.Paused() != resp.NotPaused },
+		Paused:       func() bool { return n.clients.Paused() != frontend.NotPaused },
 		Events:       func() events.Class { return n.settings.Load().Events },
 		Standby:      c.Standby,
 		Removed:      func() { n.leave(nil) },

@@ -11,8 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
-	"github.com/kindredkv/kindred/resp/apply"
-	redisfiles "github.com/kindredkv/kindred/resp/files"
+	"github.com/kindredkv/kindred/resp/replication"
 	"github.com/kindredkv/kindred/server/config"
 )
 
@@ -21,7 +20,7 @@ const replayLanes = 16
 
 // Replay runs the files of a Redis in a node of its own, and returns the name of an RDB file with the result. The node
 // keeps its store and that file in the empty directory dir, and opens no port.
-func Replay(stop context.Context, from *redisfiles.FileReader, dir string, events apply.Events) (name string, err error) {
+func Replay(stop context.Context, from *replication.FileReader, dir string, events replication.Events) (name string, err error) {
 	const host, file = "127.0.0.1", "replayed.rdb"
 	loaded, err := config.Load([]string{
 		"--dir", dir, "--dbfilename", file, "--bind", host, "--databases", "256", "--appendfsync", "no",
@@ -50,15 +49,15 @@ func Replay(stop context.Context, from *redisfiles.FileReader, dir string, event
 }
 
 // replay applies all units of a reader. The node is loading, so that nothing expires meanwhile.
-func (n *Node) replay(stop context.Context, from *redisfiles.FileReader, events apply.Events) error {
-	options := apply.ApplierOptions{
+func (n *Node) replay(stop context.Context, from *replication.FileReader, events replication.Events) error {
+	options := replication.ApplierOptions{
 		Table: n.handler.Table(), Databases: n.handler.Settings().Databases,
 		Refused: events.Refused, Waits: events.Waits,
 	}
 	for range replayLanes {
-		options.Conns = append(options.Conns, apply.NewInner(n.handler, "import"))
+		options.Conns = append(options.Conns, replication.NewInner(n.handler, "import"))
 	}
-	to := apply.NewApplier(options)
+	to := replication.NewApplier(options)
 	defer to.Close()
 	defer context.AfterFunc(stop, to.Stop)()
 	for {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/server/config"
 )
 
@@ -81,12 +81,12 @@ func (n *Node) changeShare(c *config.Config, names []string) error {
 	has.weight, has.zone = n.cluster.Share()
 	wanted := has
 	wanted.take(c, names)
-	var changes []reshape.Change
+	var changes []rebalance.Change
 	if wanted.weight != has.weight {
-		changes = append(changes, reshape.Change{Kind: reshape.Weight, Node: n.cluster.ID(), Weight: wanted.weight})
+		changes = append(changes, rebalance.Change{Kind: rebalance.Weight, Node: n.cluster.ID(), Weight: wanted.weight})
 	}
 	if wanted.zone != has.zone {
-		changes = append(changes, reshape.Change{Kind: reshape.Zone, Node: n.cluster.ID(), Zone: wanted.zone})
+		changes = append(changes, rebalance.Change{Kind: rebalance.Zone, Node: n.cluster.ID(), Zone: wanted.zone})
 	}
 	if len(changes) > 0 {
 		if err := n.cluster.RingCommit(changes...); err != nil {

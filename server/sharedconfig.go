@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/server/config"
 )
 
@@ -25,10 +25,10 @@ func (s sharedConfig) Set(pairs ...string) error {
 	if err := s.Live.Set(pairs...); err != nil {
 		return err
 	}
-	var changes []register.Change
+	var changes []metadata.Change
 	for i := 0; i < len(pairs); i += 2 {
 		if name := strings.ToLower(pairs[i]); slices.Contains(sharedDirectives, name) {
-			changes = append(changes, register.Change{Name: configPrefix + name, Value: []byte(s.Get(name)[1])})
+			changes = append(changes, metadata.Change{Name: configPrefix + name, Value: []byte(s.Get(name)[1])})
 		}
 	}
 	if len(changes) == 0 {
@@ -42,7 +42,7 @@ func (s sharedConfig) Set(pairs ...string) error {
 
 // shareConfig has this node go by what was changed through any node.
 func (n *Node) shareConfig() {
-	n.cluster.Register().Subscribe(configPrefix, func(changes []register.Change) {
+	n.cluster.Register().Subscribe(configPrefix, func(changes []metadata.Change) {
 		for _, c := range changes {
 			name, value := strings.TrimPrefix(c.Name, configPrefix), string(c.Value)
 			if c.Deleted || !slices.Contains(sharedDirectives, name) || n.live.Get(name)[1] == value {

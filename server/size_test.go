@@ -15,7 +15,7 @@ const (
 
 // oversized are files, and functions of files, that may be longer, with the reason.
 var oversized = map[string]string{
-	"resp/script/lua/machine.go run":           "the loop of an interpreter has a case for each instruction",
+	"internal/lua/machine.go run":           "the loop of an interpreter has a case for each instruction",
 	"cluster/clustertest/script_test.go event": "the loop of scenarios has a case for each word",
 }
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // stopper is SHUTDOWN. A stop has two phases:
@@ -59,7 +59,7 @@ var (
 )
 
 // Shutdown is command.Stopper's.
-func (s *stopper) Shutdown(ctx context.Context, session *resp.Session, mode command.ShutdownMode) error {
+func (s *stopper) Shutdown(ctx context.Context, session *frontend.Session, mode command.ShutdownMode) error {
 	w := s.begin(session, mode)
 	if w == nil {
 		return nil
@@ -73,7 +73,7 @@ func (s *stopper) Shutdown(ctx context.Context, session *resp.Session, mode comm
 }
 
 // begin returns the waiting that is under way now, nil when the stop is certain already.
-func (s *stopper) begin(session *resp.Session, mode command.ShutdownMode) *waiting {
+func (s *stopper) begin(session *frontend.Session, mode command.ShutdownMode) *waiting {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -106,7 +106,7 @@ func (s *stopper) AbortShutdown() bool {
 }
 
 // wait is the first phase.
-func (s *stopper) wait(w *waiting, session *resp.Session) {
+func (s *stopper) wait(w *waiting, session *frontend.Session) {
 	n, o := s.node, s.node.order(command.ShutdownMode{})
 	limit, cancel := context.WithDeadline(w.ctx, o.limit)
 	_ = n.clients.Settle(limit, session) // what takes longer is cut off in the second phase

@@ -7,8 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/resp/apply"
-	redisfiles "github.com/kindredkv/kindred/resp/files"
+	"github.com/kindredkv/kindred/resp/replication"
 )
 
 // metaTakingIn names the files of a Redis that a new node is taking in. It is empty when that is done.
@@ -62,7 +61,7 @@ func (n *Node) stopNow() error {
 const takeInEvery = 10 * time.Second
 
 func (n *Node) takeInFiles(stop context.Context, name string) error {
-	set, err := redisfiles.FindFiles(name)
+	set, err := replication.FindFiles(name)
 	if err != nil {
 		return err
 	}
@@ -82,13 +81,13 @@ func (n *Node) takeInFiles(stop context.Context, name string) error {
 	}
 	var refusal atomic.Pointer[string] // the first
 	units, next := 0, time.Now().Add(takeInEvery)
-	err = n.replay(stop, from, apply.Events{
-		Refused: func(u *redisfiles.Unit, fault string) {
-			reason := apply.Reason(u, fault)
+	err = n.replay(stop, from, replication.Events{
+		Refused: func(u *replication.Unit, fault string) {
+			reason := replication.Reason(u, fault)
 			refusal.CompareAndSwap(nil, &reason)
 		},
 		Waits: func(fault string) { n.log.Warn("taking in waits", "error", fault) },
-		Read: func(*redisfiles.Unit) {
+		Read: func(*replication.Unit) {
 			if units++; units%1024 == 0 && time.Now().After(next) {
 				next = time.Now().Add(takeInEvery)
 				n.log.Info("taking in the data of a Redis", "bytes", from.Offset(), "of", set.Bytes, "units", units)

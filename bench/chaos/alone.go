@@ -11,7 +11,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/kindredkv/kindred/cluster/clustertest/solo"
+	"github.com/kindredkv/kindred/cluster/clustertest/model"
 )
 
 // runsOnce says whether runs ask that each command takes effect once, though nodes are silent in the middle of it.
@@ -30,9 +30,9 @@ type alone struct {
 
 // played is a script with what came of it.
 type played struct {
-	*solo.Script
+	*model.Script
 	name  string
-	steps []solo.Step
+	steps []model.Step
 }
 
 func newAlone(w *world, index int) *alone {
@@ -47,7 +47,7 @@ func (c *alone) run(ctx context.Context, index int) {
 		if c.rng.IntN(2) == 0 {
 			a, b = "{"+name+"}a", "{"+name+"}b" // in one slot
 		}
-		s := &played{Script: solo.NewScript(c.rng, a, b), name: name}
+		s := &played{Script: model.NewScript(c.rng, a, b), name: name}
 		c.scripts = append(c.scripts, s)
 		doubt := false
 		for range 3 + c.rng.IntN(10) {
@@ -60,36 +60,36 @@ func (c *alone) run(ctx context.Context, index int) {
 				break
 			}
 			s.steps = append(s.steps, step)
-			doubt = doubt || step.Outcome == solo.Doubtful
+			doubt = doubt || step.Outcome == model.Doubtful
 		}
 		time.Sleep(time.Duration(c.rng.Int64N(int64(2 * thinking))))
 	}
 }
 
 // do gives a command to some node that is not stopped. It reports false when none takes connections.
-func (c *alone) do(args []string) (solo.Step, bool) {
+func (c *alone) do(args []string) (model.Step, bool) {
 	n, conn := c.connect()
 	if conn == nil {
-		return solo.Step{}, false
+		return model.Step{}, false
 	}
 	rest := make([]any, len(args)-1)
 	for i := range rest {
 		rest[i] = args[i+1]
 	}
-	step := solo.Step{Args: args, Node: n.index, From: c.w.elapsed()}
+	step := model.Step{Args: args, Node: n.index, From: c.w.elapsed()}
 	reply, err := conn.Do(args[0], rest...)
 	step.To = c.w.elapsed()
 	var answer redis.Error
 	switch {
 	case err == nil:
-		step.Reply = solo.Text(reply)
+		step.Reply = model.Text(reply)
 	case errors.As(err, &answer):
-		step.Reply = solo.Text(err)
-		step.Outcome = solo.Judged(step.Reply)
+		step.Reply = model.Text(err)
+		step.Outcome = model.Judged(step.Reply)
 	default:
 		_ = conn.Close() // it is broken
 		c.conns[n.index] = nil
-		step.Reply, step.Outcome = err.Error(), solo.Doubtful
+		step.Reply, step.Outcome = err.Error(), model.Doubtful
 	}
 	return step, true
 }
@@ -126,8 +126,8 @@ func (c *alone) judge() {
 				s.steps = append(s.steps, step)
 			}
 		}
-		if wrong := solo.Check(s.steps); wrong != "" {
-			c.w.violate(violation{Rule: "a client that is alone is not told what Redis says", Text: s.name + ": " + wrong + "\n" + solo.Story(s.steps)})
+		if wrong := model.Check(s.steps); wrong != "" {
+			c.w.violate(violation{Rule: "a client that is alone is not told what Redis says", Text: s.name + ": " + wrong + "\n" + model.Story(s.steps)})
 		}
 	}
 	for _, conn := range c.conns {

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kindredkv/kindred/cluster/handoff"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -43,7 +43,7 @@ func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Differenc
 		if err := r.pace.Wait(ctx); err != nil {
 			return err
 		}
-		page, added := handoff.NewPage(0), uint64(0)
+		page, added := transfer.NewPage(0), uint64(0)
 		for ; len(found) > 0; found = found[1:] {
 			own, err := r.o.Store.Whole(found[0].Key)
 			if errors.Is(err, engine.ErrTooLarge) && r.o.Copies != nil {
@@ -106,7 +106,7 @@ func (r *Repairer) serveCover(payload []byte, set *engine.SlotSet) error {
 		return err
 	}
 	r.stats.received.Add(uint64(len(items)))
-	return handoff.Merge(r.o.Store, items)
+	return transfer.Merge(r.o.Store, items)
 }
 
 // DropSlot forgets all that this store holds of a slot, if the slot has not changed since changed was its Store.Changed.

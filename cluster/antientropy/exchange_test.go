@@ -12,7 +12,6 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // replica is a View of keys in memory.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/handoff"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -17,7 +17,7 @@ func FuzzServe(f *testing.F) {
 		items = appendItem(items, i.key, i.digest)
 	}
 	w := newWorld(f, 2, false)
-	page := handoff.NewPage(0)
+	page := transfer.NewPage(0)
 	page.Add(1, object.Key{Name: "k"}, w.nodes[0].set("k", "v"))
 	f.Add(kindGroups, appendSlots(nil, everySlot()))
 	f.Add(kindRoots, appendSlots(nil, everySlot()))

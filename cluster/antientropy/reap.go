@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/pace"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Tombstones are reaped by the first primary of their slot, for all nodes:
@@ -39,7 +39,7 @@ const (
 
 // reapLoop reaps for ever.
 func (r *Repairer) reapLoop(ctx context.Context) {
-	for pace.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.pace.Wait(ctx) == nil {
+	for throttle.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.pace.Wait(ctx) == nil {
 		if err := r.reapAll(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Debug("reaping broke off", "error", err)
 		}
@@ -153,7 +153,7 @@ func (w *reaping) reap(ctx context.Context, items []item) error {
 		return nil
 	}
 	if w.r.o.Without&RuleLate == 0 {
-		if err := pace.Sleep(ctx, lateFactor*oldestOf(before)); err != nil {
+		if err := throttle.Sleep(ctx, lateFactor*oldestOf(before)); err != nil {
 			return err
 		}
 		after, err := w.ask(ctx, agreed)
@@ -259,7 +259,7 @@ func (w *reaping) forget(ctx context.Context, items []item) error {
 	for _, id := range w.nodes {
 		var err error
 		for try := range forgetTries {
-			if try > 0 && pace.Sleep(ctx, forgetPause) != nil {
+			if try > 0 && throttle.Sleep(ctx, forgetPause) != nil {
 				return ctx.Err()
 			}
 			if _, err = w.r.call(ctx, id, kindForget, message); err == nil {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/handoff"
-	"github.com/kindredkv/kindred/cluster/pace"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // exchange compares slots with a peer and joins what differs.
@@ -27,7 +27,7 @@ func (r *Repairer) exchange(ctx context.Context, j *job) error {
 			return err
 		}
 		if x.Early() {
-			if err := pace.Sleep(ctx, recheckPause); err != nil {
+			if err := throttle.Sleep(ctx, recheckPause); err != nil {
 				return err
 			}
 		}
@@ -78,7 +78,7 @@ func (r *Repairer) settle(ctx context.Context, j *job, found []Difference) error
 	if len(found) == 0 {
 		return nil
 	}
-	if err := pace.Sleep(ctx, recheckPause); err != nil {
+	if err := throttle.Sleep(ctx, recheckPause); err != nil {
 		return err
 	}
 	for len(found) > 0 {
@@ -193,11 +193,11 @@ func (r *Repairer) join(ctx context.Context, peer ring.NodeID, keys []Difference
 }
 
 // takeAll merges what a peer has answered about keys, and fetches what is too large for an answer. It returns the objects of the answer.
-func (r *Repairer) takeAll(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) ([]*handoff.Item, error) {
-	var items []*handoff.Item
+func (r *Repairer) takeAll(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) ([]*transfer.Item, error) {
+	var items []*transfer.Item
 	for i, f := range theirs {
 		if f.state == objectHere {
-			items = append(items, &handoff.Item{Key: keys[i].Key, Object: f.object})
+			items = append(items, &transfer.Item{Key: keys[i].Key, Object: f.object})
 		}
 	}
 	if err := r.merge(peer, items); err != nil {
@@ -216,8 +216,8 @@ func (r *Repairer) takeAll(ctx context.Context, peer ring.NodeID, keys []Differe
 }
 
 // merge merges objects of a peer. Those that are refused for a time far ahead stay as they are, and stop nothing else.
-func (r *Repairer) merge(peer ring.NodeID, items []*handoff.Item) error {
-	if err := handoff.Merge(r.o.Store, items); err == nil {
+func (r *Repairer) merge(peer ring.NodeID, items []*transfer.Item) error {
+	if err := transfer.Merge(r.o.Store, items); err == nil {
 		return nil
 	}
 	for _, i := range items {
@@ -238,7 +238,7 @@ func (r *Repairer) give(ctx context.Context, peer ring.NodeID, keys []Difference
 		if err := r.pace.Wait(ctx); err != nil {
 			return err
 		}
-		page, added := handoff.NewPage(0), uint64(0)
+		page, added := transfer.NewPage(0), uint64(0)
 		for ; i < len(theirs); i++ {
 			if theirs[i].state == objectMoved {
 				continue

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/pace"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Repairer keeps this node's replicas equal to those of its peers. Run works until its context ends; the other methods may
@@ -16,7 +16,7 @@ import (
 type Repairer struct {
 	o      Options
 	view   View
-	pace   pace.Pace
+	pace   throttle.Pace
 	shared sharedSlots
 	stats  counters
 	paused atomic.Bool

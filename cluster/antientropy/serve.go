@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/handoff"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -88,8 +88,8 @@ func (r *Repairer) serveMerge(from ring.NodeID, payload []byte, set *engine.Slot
 }
 
 // decodeMerge reads a page of objects, all of slots of the set.
-func decodeMerge(payload []byte, set *engine.SlotSet) ([]*handoff.Item, error) {
-	_, items, err := handoff.DecodePage(payload)
+func decodeMerge(payload []byte, set *engine.SlotSet) ([]*transfer.Item, error) {
+	_, items, err := transfer.DecodePage(payload)
 	if err != nil {
 		return nil, err
 	}

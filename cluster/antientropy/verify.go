@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/pace"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // verifyPause is the mean pause between two slots of the verification that never ends: it comes around in an hour.
@@ -14,7 +14,7 @@ const verifyPause = 200 * time.Millisecond
 // verifyLoop verifies the trees of all slots, over and over, from a random slot on.
 func (r *Repairer) verifyLoop(ctx context.Context) {
 	slot := object.Slot(r.o.Jitter() * object.Slots)
-	for pace.Sleep(ctx, r.jittered(verifyPause)) == nil {
+	for throttle.Sleep(ctx, r.jittered(verifyPause)) == nil {
 		if err := r.verify(ctx, slot); err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("a slot could not be verified", "slot", slot, "error", err)
 		}

@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/interest"
+	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
 // listener takes note of the numbered messages of one publisher.
 type listener struct {
-	interest.Subscriber
+	subscription.Subscriber
 	t *testing.T
 
 	mu   sync.Mutex // guards what follows
@@ -47,7 +47,7 @@ func listen(t *testing.T) *listening {
 	config := DefaultConfig()
 	config.Nodes = 3
 	config.Runner = func(*Node) cluster.Runner { return registers{} }
-	config.Deliveries.Deliver = func(to *interest.Topic, m channels.Message) {
+	config.Deliveries.Deliver = func(to *subscription.Topic, m pubsub.Message) {
 		for _, s := range to.Subscribers {
 			s.To.(*listener).hear(m.Payload)
 		}
@@ -65,7 +65,7 @@ func listen(t *testing.T) *listening {
 // subscribe returns when the subscriber of a node would have its reply.
 func (c *listening) subscribe(node int) {
 	service, known := c.Nodes[node].Channels(), make(chan struct{})
-	service.Subscribe(&c.listeners[node].Subscriber, interest.Channel, "news")
+	service.Subscribe(&c.listeners[node].Subscriber, subscription.Channel, "news")
 	if !service.Known(func() { close(known) }) {
 		<-known
 	}
@@ -78,7 +78,7 @@ func (c *listening) post(node int, done func(int64)) {
 	if c.published%8 == 0 {
 		payload = append(payload, bytes.Repeat([]byte(" "), 2*transport.Short)...)
 	}
-	if n, all := c.Nodes[node].Channels().Publish(channels.Message{Kind: interest.Channel, Channel: []byte("news"), Payload: payload}, done); all {
+	if n, all := c.Nodes[node].Channels().Publish(pubsub.Message{Kind: subscription.Channel, Channel: []byte("news"), Payload: payload}, done); all {
 		done(n)
 	}
 }
@@ -94,7 +94,7 @@ func (c *listening) publish(node int) int64 {
 func (c *listening) loseNothing(t *testing.T) {
 	t.Helper()
 	for i, l := range c.listeners {
-		c.Nodes[i].Channels().Unsubscribe(&l.Subscriber, interest.Channel, "news")
+		c.Nodes[i].Channels().Unsubscribe(&l.Subscriber, subscription.Channel, "news")
 		time.Sleep(time.Second)
 		c.subscribe(i)
 		before := l.got
@@ -126,7 +126,7 @@ func TestMessagesAmongFaults(t *testing.T) {
 					c.Crash(node)
 					heal = func() {
 						c.Start(node)
-						c.listeners[node].Subscriber = interest.Subscriber{To: c.listeners[node]} // the client connects anew
+						c.listeners[node].Subscriber = subscription.Subscriber{To: c.listeners[node]} // the client connects anew
 					}
 				case 1:
 					c.Stall(node, time.Minute)

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
@@ -33,7 +34,7 @@ func newClients(t testing.TB, config Config) *clients {
 					SlowlogSlowerThan: -1,
 				}
 			},
-			Clients: resp.NewServer(resp.Options{Limits: resp.DefaultLimits()}),
+			Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
 			Short:   func() bool { return n.Store.Short() },
 			Now:     n.now, Logger: slog.New(slog.DiscardHandler),
 		})
@@ -68,7 +69,7 @@ func (c *clients) pipeline(node int, commands [][]string) []string {
 
 // client is a connection to a node that stays open.
 type client struct {
-	*resp.Session
+	*frontend.Session
 	handler *command.Handler
 }
 
@@ -76,7 +77,7 @@ func (c *clients) session(node int) *client { return c.sessionOf(c.Nodes[node]) 
 
 func (c *clients) sessionOf(n *Node) *client {
 	handler, _ := c.handlers.Load(n)
-	s := &client{&resp.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}, handler.(*command.Handler)}
+	s := &client{&frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}, handler.(*command.Handler)}
 	s.handler.Opened(s.Session)
 	return s
 }

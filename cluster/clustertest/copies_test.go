@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -91,7 +91,7 @@ func TestLargeCollectionsFillNodes(t *testing.T) {
 					c.AwaitConnected()
 					c.Crash(primaries[2])
 					time.Sleep(5 * time.Second) // of the bubble's fake clock: it is known to be away
-					change := reshape.Change{Kind: reshape.Replace, Node: string(c.Nodes[primaries[2]].ID), By: string(c.Nodes[3].ID)}
+					change := rebalance.Change{Kind: rebalance.Replace, Node: string(c.Nodes[primaries[2]].ID), By: string(c.Nodes[3].ID)}
 					(&script{c: c}).change(primaries[0], change)
 					c.Nodes[primaries[2]].started.Store(false)
 				}
@@ -147,7 +147,7 @@ func TestLargeCollectionsAreHandedOver(t *testing.T) {
 		}
 		time.Sleep(time.Second) // of the bubble's fake clock: all has arrived
 		s := &script{c: c}
-		s.change(1, reshape.Change{Kind: reshape.Leave, Node: string(c.Nodes[0].ID)})
+		s.change(1, rebalance.Change{Kind: rebalance.Leave, Node: string(c.Nodes[0].ID)})
 		s.left(0)
 		c.Await("settled", c.settled)
 		for k := range keys {

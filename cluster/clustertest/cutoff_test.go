@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
@@ -27,8 +27,8 @@ func TestANodeThatIsCutOffRemovesNobody(t *testing.T) {
 		// Gossip of five nodes has given up all others well within a minute.
 		for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(50 * time.Millisecond) {
 			for _, n := range c.Nodes[1:] {
-				err := c.Nodes[0].RingCommit(reshape.Change{Kind: reshape.Remove, Node: string(n.ID)})
-				if !errors.Is(err, reshape.ErrChange) {
+				err := c.Nodes[0].RingCommit(rebalance.Change{Kind: rebalance.Remove, Node: string(n.ID)})
+				if !errors.Is(err, rebalance.ErrChange) {
 					t.Fatalf("after %s: %v", time.Since(start), err)
 				}
 			}

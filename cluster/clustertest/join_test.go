@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 )
 
 // TestJoiningNodesLoseNothing lets two nodes join another that holds data, while clients write. Afterwards every quorum of
@@ -128,7 +128,7 @@ func TestLeftNodesCallNobody(t *testing.T) {
 		var log bytes.Buffer
 		config.Log = slog.NewTextHandler(&log, nil)
 		c := newClients(t, config)
-		(&script{c: c}).change(1, reshape.Change{Kind: reshape.Leave, Node: string(c.Nodes[0].ID)})
+		(&script{c: c}).change(1, rebalance.Change{Kind: rebalance.Leave, Node: string(c.Nodes[0].ID)})
 		c.Await("left", func() bool {
 			_, known := c.Nodes[1].Ring().Index(c.Nodes[0].ID)
 			return !known

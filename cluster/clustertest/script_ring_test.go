@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/rebalance"
-	"github.com/kindredkv/kindred/cluster/reshape"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
@@ -38,19 +37,19 @@ func (s *script) ringEvent(words []string) bool {
 		n := s.c.Nodes[s.node(words[1])]
 		s.c.Await("a member", func() bool { return !n.Joining() })
 	case "leave":
-		var leave []reshape.Change
+		var leave []rebalance.Change
 		for _, word := range words[1 : len(words)-1] {
-			leave = append(leave, reshape.Change{Kind: reshape.Leave, Node: s.id(word)})
+			leave = append(leave, rebalance.Change{Kind: rebalance.Leave, Node: s.id(word)})
 		}
 		s.change(s.node(words[len(words)-1]), leave...)
 	case "remove":
-		s.change(s.node(words[2]), reshape.Change{Kind: reshape.Remove, Node: s.id(words[1])})
+		s.change(s.node(words[2]), rebalance.Change{Kind: rebalance.Remove, Node: s.id(words[1])})
 		s.c.Nodes[s.node(words[1])].started.Store(false)
 	case "replace":
-		s.change(s.node(words[3]), reshape.Change{Kind: reshape.Replace, Node: s.id(words[1]), By: s.id(words[2])})
+		s.change(s.node(words[3]), rebalance.Change{Kind: rebalance.Replace, Node: s.id(words[1]), By: s.id(words[2])})
 		s.c.Nodes[s.node(words[1])].started.Store(false)
 	case "weigh":
-		s.change(s.node(words[3]), reshape.Change{Kind: reshape.Weight, Node: s.id(words[1]), Weight: s.number(words[2])})
+		s.change(s.node(words[3]), rebalance.Change{Kind: rebalance.Weight, Node: s.id(words[1]), Weight: s.number(words[2])})
 	case "together":
 		s.change(s.node(words[1]), s.together(words[2:])...)
 	case "standby":
@@ -92,15 +91,15 @@ func (s *script) ringEvent(words []string) bool {
 }
 
 // together is the changes that an event of that name has.
-func (s *script) together(words []string) (changes []reshape.Change) {
-	kinds := map[string]reshape.Kind{"leave": reshape.Leave, "join": reshape.Join, "weigh": reshape.Weight}
+func (s *script) together(words []string) (changes []rebalance.Change) {
+	kinds := map[string]rebalance.Kind{"leave": rebalance.Leave, "join": rebalance.Join, "weigh": rebalance.Weight}
 	for len(words) > 0 {
 		kind, ok := kinds[words[0]]
 		if !ok || len(words) < 2 {
 			s.fatalf("unknown change %q", words)
 		}
-		change := reshape.Change{Kind: kind, Node: s.id(words[1])}
-		if words = words[2:]; kind == reshape.Weight {
+		change := rebalance.Change{Kind: kind, Node: s.id(words[1])}
+		if words = words[2:]; kind == rebalance.Weight {
 			change.Weight, words = s.number(words[0]), words[1:]
 		}
 		changes = append(changes, change)
@@ -144,7 +143,7 @@ func (c *clients) settled() bool {
 }
 
 // change asks a node for changes of the ring, until they are possible: it may have yet to hear of another.
-func (s *script) change(at int, changes ...reshape.Change) {
+func (s *script) change(at int, changes ...rebalance.Change) {
 	s.c.Await("asked for the change", func() bool { return s.c.Nodes[at].RingCommit(changes...) == nil })
 }
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/handoff"
 	"github.com/kindredkv/kindred/cluster/rebalance"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -69,7 +69,7 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 				t.Fatalf("after %+v comes %+v", looks[i-1], l)
 			}
 			// The first page is there when the clock starts, and what comes is paid for afterwards.
-			if most := 2*handoff.PageBytes + rate*l.at.Seconds(); float64(l.seen.Bytes) > most {
+			if most := 2*transfer.PageBytes + rate*l.at.Seconds(); float64(l.seen.Bytes) > most {
 				t.Fatalf("%d bytes came within %s", l.seen.Bytes, l.at)
 			}
 			if total = l.seen.Bytes; took == 0 && l.seen.Done == l.seen.Slots {
@@ -80,7 +80,7 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 		if last.Done != last.Slots || last.Keys != keys || last.Left != 0 {
 			t.Errorf("in the end: %+v", last)
 		}
-		if least := float64(total-2*handoff.PageBytes) / rate; took.Seconds() < least || took.Seconds() > 1.2*float64(total)/rate+1 {
+		if least := float64(total-2*transfer.PageBytes) / rate; took.Seconds() < least || took.Seconds() > 1.2*float64(total)/rate+1 {
 			t.Errorf("%d bytes at %d a second took %s", total, rate, took)
 		}
 		for _, l := range looks {

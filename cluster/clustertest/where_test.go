@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/kindredkv/kindred/cluster/inspect"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -50,7 +50,7 @@ func TestWhere(t *testing.T) {
 		want(p[3], "primary:string:true primary:string:true primary:string:true fallback:none:false")
 
 		c.Stop(p[2])
-		c.Await("lost", func() bool { return strings.Contains(c.where(p[0]), string(inspect.Primary)+":request was not sent") })
+		c.Await("lost", func() bool { return strings.Contains(c.where(p[0]), string(keyspace.Primary)+":request was not sent") })
 		c.do(p[0], []string{"QUORUM", "STRICT", "--", "DEL", "k"})
 		want(p[1], "primary:none:true primary:none:true primary:request was not sent: no connection fallback:none:false")
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -22,11 +22,11 @@ func (l *claim) adopt(item *claimed) error {
 	primaries := table.Primaries(command.Slot)
 	holders := len(item.held)
 	for key := range command.Keys {
-		if item.answer != once.Held && !l.get(item, key, slices.Concat(primaries, table.Next(command.Slot))) {
+		if item.answer != dedup.Held && !l.get(item, key, slices.Concat(primaries, table.Next(command.Slot))) {
 			return errAgain
 		}
 	}
-	if item.answer != once.Held {
+	if item.answer != dedup.Held {
 		if holders == 1 && !c.stillHolds(item.held[0], command) {
 			return errAgain
 		}
@@ -99,7 +99,7 @@ func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
 	key := command.Key(command.FirstKey)
 	holds := make(chan bool, 1)
 	c.call(place{id, key}, KindClaim, &message{b: appendMark(appendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
-		holds <- err == nil && len(reply) > 0 && once.Answer(reply[0]) == once.Held
+		holds <- err == nil && len(reply) > 0 && dedup.Answer(reply[0]) == dedup.Held
 	})
 	return <-holds
 }

@@ -8,8 +8,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/arena"
-	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/internal/mem"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // batch is the commands of one Execute on their way through ask, run and replicate. It is used again when nobody refers to
@@ -38,11 +38,11 @@ type batch struct {
 	// open is how many ops the present step still waits for.
 	open    int
 	ops     []op
-	step    *step                      // what runs in place of ops; nil in most
-	spare   *step                      // the same, for reuse
-	changes arena.Arena[engine.Change] // of ops on several keys
-	planned bool                       // the writes are noted as planned: see drains
-	view    *engine.View               // of the keys that were asked for, when the batch only reads
+	step    *step                    // what runs in place of ops; nil in most
+	spare   *step                    // the same, for reuse
+	changes mem.Arena[engine.Change] // of ops on several keys
+	planned bool                     // the writes are noted as planned: see drains
+	view    *engine.View             // of the keys that were asked for, when the batch only reads
 	tasks   []*engine.Task
 	merges  []*merge
 	lags    []lag

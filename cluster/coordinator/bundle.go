@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // With more nodes than replicas no store gets all changes of a step. Should the node that runs it be lost while they go out, some stores would have theirs

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -182,7 +182,7 @@ func (c *Coordinator) pushWhole(at place, done func(error)) {
 		c.Stats.Refills.Add(1)
 		var payload message
 		c.unshared.Untell(at.key, string(at.peer))
-		payload.change(at.key, effect{riders: c.riders(at, encoding, once.Mark{})}, formObject, encoding)
+		payload.change(at.key, effect{riders: c.riders(at, encoding, dedup.Mark{})}, formObject, encoding)
 		c.call(at, KindReplicate, &payload, wholeTimeouts*c.Settings().Timeout, func(reply []byte, err error) {
 			if err == nil && (len(reply) != 1 || !Has(reply[0])) {
 				err = errNotTaken

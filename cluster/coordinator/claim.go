@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // claim is a batch with commands that another coordinator was asked to run before. The stores of their keys are asked for them first. Where one
@@ -37,7 +37,7 @@ type claimed struct {
 	engine.Task
 	c       *Coordinator
 	command *Command
-	answer  once.Answer // of this store
+	answer  dedup.Answer // of this store
 	reply   []byte
 	held    []ring.NodeID // stores that hold the effect
 	free    []ring.NodeID // stores that do not
@@ -203,19 +203,19 @@ func (l *claim) answered(id ring.NodeID, items []int, reply transport.Reply, wai
 		item := &l.items[i]
 		item.unheard--
 		item.owed--
-		switch answer := once.Answer(r.byte()); {
+		switch answer := dedup.Answer(r.byte()); {
 		case r.failed:
-		case answer == once.Held:
+		case answer == dedup.Held:
 			item.held = append(item.held, id)
 			if known := r.bytes(); len(known) > 0 && item.reply == nil {
 				item.reply = slices.Clone(known)
 			}
-		case answer == once.Later:
+		case answer == dedup.Later:
 			item.later = true
-		case answer == once.Unsure:
+		case answer == dedup.Unsure:
 			item.unsure = true
 		default:
-			item.free, item.undone = append(item.free, id), item.undone || answer == once.Undone
+			item.free, item.undone = append(item.free, id), item.undone || answer == dedup.Undone
 		}
 	}
 	l.mu.Unlock()
@@ -262,21 +262,21 @@ func (l *claim) settle() {
 		}
 		item := &l.items[i]
 		i++
-		if item.answer == once.Held && l.c.mayTakeBack(command.Key(command.FirstKey), command.Mark) {
-			item.answer = once.Unsure
+		if item.answer == dedup.Held && l.c.mayTakeBack(command.Key(command.FirstKey), command.Mark) {
+			item.answer = dedup.Unsure
 		}
-		item.unsure = item.unsure || item.answer == once.Unsure
-		item.undone = item.undone || item.answer == once.Undone
+		item.unsure = item.unsure || item.answer == dedup.Unsure
+		item.undone = item.undone || item.answer == dedup.Undone
 		err := error(nil)
 		switch {
 		case item.unsure && len(item.held) == 0:
 			err = errAgain
-		case item.answer == once.Held || len(item.held) > 0:
+		case item.answer == dedup.Held || len(item.held) > 0:
 			command.happened = true
 			err = l.adopt(item)
 		case command.happened:
 			err = errAgain // this store may have some of the effect
-		case item.later || item.answer == once.Later || late[command.Slot]:
+		case item.later || item.answer == dedup.Later || late[command.Slot]:
 			err, late[command.Slot] = ErrLate, true
 		case item.unheard > mostUnheard && len(l.fallbacks(table, command)) > 0 && !mutant.ClaimsWithoutAnswers:
 			err = errAgain
@@ -318,14 +318,14 @@ func (l *claim) consulted(table *ring.Table, command *Command) int {
 }
 
 // mayTakeBack reports whether the effect of a command that this store holds may have to go.
-func (c *Coordinator) mayTakeBack(key object.Key, mark once.Mark) bool {
+func (c *Coordinator) mayTakeBack(key object.Key, mark dedup.Mark) bool {
 	return c.unsure.doubts(key) || c.unshared.Concerns(key, mark)
 }
 
 // promise asks this store for a command on some keys.
-func (c *Coordinator) promise(keys iter.Seq[object.Key], mark once.Mark, now int64) (once.Answer, []byte) {
+func (c *Coordinator) promise(keys iter.Seq[object.Key], mark dedup.Mark, now int64) (dedup.Answer, []byte) {
 	answer, reply := c.once.Claim(mark, now)
-	if (answer == once.Free || answer == once.Undone) && mark.Attempt > 0 {
+	if (answer == dedup.Free || answer == dedup.Undone) && mark.Attempt > 0 {
 		for key := range keys {
 			c.overtaken.note(key)
 		}
@@ -337,9 +337,9 @@ func (c *Coordinator) promise(keys iter.Seq[object.Key], mark once.Mark, now int
 type servedClaim struct {
 	engine.Task
 	key      object.Key
-	mark     once.Mark
+	mark     dedup.Mark
 	c        *Coordinator
-	answer   once.Answer
+	answer   dedup.Answer
 	reply    []byte
 	reserves bool // the asker holds the effect
 }
@@ -376,11 +376,11 @@ func (c *Coordinator) serveClaim(request *transport.Request) error {
 				request.Respond(StatusRefused)
 				return
 			}
-			if s.answer == once.Held && c.mayTakeBack(s.key, s.mark) || s.answer == once.Free && s.mark.Attempt > 0 && c.hasLeftover(s.key) {
-				s.answer = once.Unsure
+			if s.answer == dedup.Held && c.mayTakeBack(s.key, s.mark) || s.answer == dedup.Free && s.mark.Attempt > 0 && c.hasLeftover(s.key) {
+				s.answer = dedup.Unsure
 			}
 			reply = append(reply, byte(s.answer))
-			if s.answer == once.Held {
+			if s.answer == dedup.Held {
 				reply = appendBytes(reply, s.reply)
 			}
 		}

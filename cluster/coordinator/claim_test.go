@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -63,7 +63,7 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 
 // One replica does not answer. It may hold an effect that the other has taken back, so the command must not run again.
 func TestAnEffectThatIsTakenBackMayBeElsewhere(t *testing.T) {
-	for answer, want := range map[once.Answer]error{once.Free: nil, once.Undone: ErrNoQuorum} {
+	for answer, want := range map[dedup.Answer]error{dedup.Free: nil, dedup.Undone: ErrNoQuorum} {
 		synctest.Test(t, func(t *testing.T) {
 			_, err := setAmong(t, 1, map[ring.NodeID]map[uint8]byte{otherNode: {KindClaim: byte(answer), KindReplicate: replicaHas}})
 			if !errors.Is(err, want) {
@@ -76,7 +76,7 @@ func TestAnEffectThatIsTakenBackMayBeElsewhere(t *testing.T) {
 // Repair brings a change without its mark. So a coordinator that keeps a change which no replica took reserves the command.
 func TestAChangeThatStaysIsReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		reserved, err := setAmong(t, 0, map[ring.NodeID]map[uint8]byte{otherNode: {KindReserve: byte(once.Free)}})
+		reserved, err := setAmong(t, 0, map[ring.NodeID]map[uint8]byte{otherNode: {KindReserve: byte(dedup.Free)}})
 		if !reserved || !errors.Is(err, ErrNoQuorum) {
 			t.Errorf("reserved %v, %v", reserved, err)
 		}

@@ -3,8 +3,8 @@ package coordinator
 import (
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/events"
-	"github.com/kindredkv/kindred/cluster/once"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -54,7 +54,7 @@ type Command struct {
 	Quorum quorum.Choice
 	// Mark names a write that may be given to several coordinators, and takes effect once. Before is when the next may be asked: from then
 	// on this one does not begin with it. The zero time: at any time.
-	Mark   once.Mark
+	Mark   dedup.Mark
 	Before time.Time
 	// MayBeNear says that a read of one key may run on any replica that holds the same as its coordinator. Near says that it is to: see near.go.
 	// The router sets that. Neither travels.

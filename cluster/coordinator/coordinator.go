@@ -26,15 +26,15 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/events"
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/locks"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/cluster/turns"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Peers carries requests to other nodes.
@@ -113,11 +113,11 @@ type Coordinator struct {
 	lost     sync.Map // when peers were last lost, by id: times, the zero one for a peer that was found since
 	kept     kept
 	gaps     gaps
-	once     *once.Table
-	unshared once.Unshared
+	once     *dedup.Table
+	unshared dedup.Unshared
 	unsure   unsure
 	refusals refusals
-	turns    turns.Table
+	turns    locks.Table
 	drains   drains
 	takeover takeover
 	// Underway are the writes that this node runs, and those of its clients that others run.
@@ -160,7 +160,7 @@ type Stats struct {
 
 // New returns a coordinator of its parts.
 func New(o Options) *Coordinator {
-	c := &Coordinator{Options: o, once: once.New(rememberEffects, rememberPromises), wholes: make(chan struct{}, wholesAtOnce), pulls: map[place][]func(error){}, copying: map[place]bool{}}
+	c := &Coordinator{Options: o, once: dedup.New(rememberEffects, rememberPromises), wholes: make(chan struct{}, wholesAtOnce), pulls: map[place][]func(error){}, copying: map[place]bool{}}
 	if c.Lacks == nil {
 		c.Lacks = func() bool { return false }
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -27,7 +27,7 @@ type loneChanges struct {
 
 // loneChange is the newest of one command. The second of a slot is the newest of all others.
 type loneChange struct {
-	mark once.Mark
+	mark dedup.Mark
 	at   causal.Time
 }
 
@@ -88,7 +88,7 @@ func (l *loneChanges) since(store *engine.Store, at causal.Time) bool {
 }
 
 // missing reports whether others may lack such a change of another command, that this store has in a key.
-func (l *loneChanges) missing(self causal.Node, slot object.Slot, mark once.Mark, own, theirs *object.Object) bool {
+func (l *loneChanges) missing(self causal.Node, slot object.Slot, mark dedup.Mark, own, theirs *object.Object) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	latest := l.slots[slot]

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -12,7 +12,7 @@ import (
 func TestLoneChanges(t *testing.T) {
 	const self, slot = causal.Node(7), object.Slot(3)
 	actor := causal.Actor{Node: self, Birth: 100}
-	void, other := once.Mark{Origin: 1, Number: 1}, once.Mark{Origin: 1, Number: 2}
+	void, other := dedup.Mark{Origin: 1, Number: 1}, dedup.Mark{Origin: 1, Number: 2}
 	holding := func(at causal.Time) *object.Object {
 		return &object.Object{Context: causal.Context{}.With(causal.Dot{Actor: actor, Time: at})}
 	}

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 )
@@ -22,9 +22,9 @@ const (
 
 // effect is what a marked command has done: its changes travel with it.
 type effect struct {
-	mark   once.Mark
-	reply  []byte       // empty when it is too long to be sent along
-	riders *once.Riders // nil for none; with them the mark may be the zero one
+	mark   dedup.Mark
+	reply  []byte        // empty when it is too long to be sent along
+	riders *dedup.Riders // nil for none; with them the mark may be the zero one
 }
 
 // longestReply is the length up to which a reply travels with the changes.
@@ -42,7 +42,7 @@ func known(reply []byte) []byte {
 func (c *Command) again() bool { return c.Mark.Marked() && c.Mark.Attempt > 0 }
 
 // effect is what a replica is told of the command with a change.
-func (o *op) effect(peer ring.NodeID, riders *once.Riders) effect {
+func (o *op) effect(peer ring.NodeID, riders *dedup.Riders) effect {
 	if !o.mark.Marked() || !o.b.c.Peers.Marks(string(peer)) {
 		return effect{riders: riders}
 	}
@@ -50,7 +50,7 @@ func (o *op) effect(peer ring.NodeID, riders *once.Riders) effect {
 }
 
 // hinted is what a fallback is told with its hint.
-func (o *op) hinted(peer ring.NodeID, riders *once.Riders) effect {
+func (o *op) hinted(peer ring.NodeID, riders *dedup.Riders) effect {
 	if !o.b.c.Peers.MarksHints(string(peer)) {
 		return effect{}
 	}

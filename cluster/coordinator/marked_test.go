@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-var sampleMark = once.Mark{Origin: 7, Number: 300}
+var sampleMark = dedup.Mark{Origin: 7, Number: 300}
 
 // markedChange is a replicate request with the change of an attempt at a command.
 func markedChange(attempt uint8) []byte {
@@ -36,13 +36,13 @@ func markedHint(attempt uint8) []byte {
 }
 
 // ridden is a replicate request of a command without a mark, whose object brings attempt 0 along.
-func ridden(riders once.Riders) []byte {
+func ridden(riders dedup.Riders) []byte {
 	key, o, _ := sampleChange()
 	return joined(func(m *message) { m.change(key, effect{riders: &riders}, formObject, object.Append(nil, o)) })
 }
 
 // riddenHint is a request to keep that object.
-func riddenHint(riders once.Riders) []byte {
+func riddenHint(riders dedup.Riders) []byte {
 	key, o, _ := sampleChange()
 	return joined(func(m *message) { m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{riders: &riders}) })
 }
@@ -56,9 +56,9 @@ func claimOf(attempt uint8) []byte {
 
 // TestAReplicaTakesOneAttempt: what a replica says to the coordinators of two attempts depends on which of them comes first.
 func TestAReplicaTakesOneAttempt(t *testing.T) {
-	held := appendBytes([]byte{byte(once.Held)}, []byte(":1\r\n"))
-	rider, told := once.Riders{Effects: []once.Effect{{Mark: sampleMark, Reply: []byte(":1\r\n")}}}, once.Riders{After: sampleMark}
-	free := []byte{byte(once.Free)}
+	held := appendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
+	rider, told := dedup.Riders{Effects: []dedup.Effect{{Mark: sampleMark, Reply: []byte(":1\r\n")}}}, dedup.Riders{After: sampleMark}
+	free := []byte{byte(dedup.Free)}
 	type step struct {
 		kind uint8
 		b    []byte
@@ -69,7 +69,7 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 			{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held}, {KindReplicate, markedChange(1), []byte{replicaVoid}},
 		},
 		"the claim arrives first": {
-			{KindClaim, claimOf(1), []byte{byte(once.Free)}}, {KindReplicate, markedChange(0), []byte{replicaVoid}}, {KindReplicate, markedChange(1), []byte{replicaHas}},
+			{KindClaim, claimOf(1), []byte{byte(dedup.Free)}}, {KindReplicate, markedChange(0), []byte{replicaVoid}}, {KindReplicate, markedChange(1), []byte{replicaHas}},
 		},
 		"the change is to be kept for another": {
 			{KindHint, markedHint(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held}, {KindHint, markedHint(1), []byte{replicaVoid}},
@@ -82,13 +82,13 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 			{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReplicate, ridden(told), []byte{replicaHas}},
 		},
 		"the command is reserved": {
-			{KindReserve, claimOf(0), free}, {KindClaim, claimOf(1), []byte{byte(once.Unsure)}}, {KindReplicate, markedChange(1), []byte{replicaVoid}},
+			{KindReserve, claimOf(0), free}, {KindClaim, claimOf(1), []byte{byte(dedup.Unsure)}}, {KindReplicate, markedChange(1), []byte{replicaVoid}},
 			{KindReplicate, markedChange(0), []byte{replicaHas}},
 		},
-		"it is reserved behind the claim":          {{KindClaim, claimOf(1), free}, {KindReserve, claimOf(0), []byte{byte(once.Later)}}},
-		"it is reserved behind an earlier attempt": {{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReserve, claimOf(1), []byte{byte(once.Later)}}},
+		"it is reserved behind the claim":          {{KindClaim, claimOf(1), free}, {KindReserve, claimOf(0), []byte{byte(dedup.Later)}}},
+		"it is reserved behind an earlier attempt": {{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReserve, claimOf(1), []byte{byte(dedup.Later)}}},
 		"it comes behind the claim": {
-			{KindClaim, claimOf(1), []byte{byte(once.Free)}}, {KindHint, markedHint(0), []byte{replicaVoid}}, {KindHint, markedHint(1), []byte{replicaHas}},
+			{KindClaim, claimOf(1), []byte{byte(dedup.Free)}}, {KindHint, markedHint(0), []byte{replicaVoid}}, {KindHint, markedHint(1), []byte{replicaHas}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -228,7 +228,7 @@ func FuzzServeMarked(f *testing.F) {
 	f.Add(uint8(2), markedChange(0))
 	f.Add(uint8(3), markedHint(0))
 	f.Add(uint8(1), binary.AppendUvarint(nil, 1<<40))
-	riders := once.Riders{After: sampleMark, Effects: []once.Effect{{Mark: sampleMark, Reply: []byte("+OK\r\n")}}}
+	riders := dedup.Riders{After: sampleMark, Effects: []dedup.Effect{{Mark: sampleMark, Reply: []byte("+OK\r\n")}}}
 	f.Add(uint8(2), ridden(riders))
 	f.Add(uint8(3), riddenHint(riders))
 	f.Add(uint8(4), claimOf(0))

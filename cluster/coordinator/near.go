@@ -6,8 +6,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A near read runs on the replica that the client has asked, in place of the slot's coordinator. It takes one round trip between nodes, and not two:

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/events"
-	"github.com/kindredkv/kindred/cluster/once"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -47,7 +47,7 @@ type op struct {
 	writes   bool // it is counted among the writes of its slot
 	began    bool // it has run once, with so much in its reply before
 	replied  int
-	mark     once.Mark
+	mark     dedup.Mark
 	late     bool          // it did not run, for another node may have been asked meanwhile
 	void     bool          // a replica has another attempt at the command take effect
 	held     bool          // another replica holds the changes

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // delivery is a replicate request to one replica: the changes of some of the batch's commands.
@@ -28,7 +28,7 @@ type delivery struct {
 type deliveryItem struct {
 	op     *op
 	change *engine.Change
-	riders *once.Riders
+	riders *dedup.Riders
 	// now and coming say in which tallies the replica's confirmation counts.
 	now, coming bool
 	whole       bool // the object is sent, though there may be a delta

@@ -4,11 +4,11 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A whole object has the changes of all commands on its key. While only this store holds the change of a marked command, no other may get it without
@@ -19,7 +19,7 @@ func (o *op) unshare(access *engine.Access) {
 	if o.lone || len(o.primaries) < 2 && o.future == nil {
 		return // nothing of it is ever taken back
 	}
-	effect := once.Effect{Mark: o.mark}
+	effect := dedup.Effect{Mark: o.mark}
 	if o.command.FirstKey == o.command.LastKey {
 		effect.Reply = o.shortReply() // one of several keys is not the whole effect, and must not be taken for it
 	}
@@ -48,8 +48,8 @@ func (o *op) hold() {
 }
 
 // settleUnshared notes that this store has taken back the changes of some commands, or keeps them.
-func (c *Coordinator) settleUnshared(keys map[once.Mark][]object.Key) {
-	each := func(f func(object.Key, once.Mark)) {
+func (c *Coordinator) settleUnshared(keys map[dedup.Mark][]object.Key) {
+	each := func(f func(object.Key, dedup.Mark)) {
 		for mark, own := range keys {
 			for _, key := range own {
 				f(key, mark)
@@ -58,12 +58,12 @@ func (c *Coordinator) settleUnshared(keys map[once.Mark][]object.Key) {
 	}
 	each(c.unshared.Settle)
 	time.AfterFunc(2*rememberEffects, func() {
-		each(func(key object.Key, mark once.Mark) { c.unshared.Expire(key, mark) })
+		each(func(key object.Key, mark dedup.Mark) { c.unshared.Expire(key, mark) })
 	})
 }
 
 // riders are those of an object that a peer is sent for a command, nil for none.
-func (c *Coordinator) riders(at place, encoding []byte, own once.Mark) *once.Riders {
+func (c *Coordinator) riders(at place, encoding []byte, own dedup.Mark) *dedup.Riders {
 	r := c.unshared.Riders(at.key, encoding, own, string(at.peer))
 	if r == nil || !c.Peers.TakesRiders(string(at.peer)) || mutant.HidesRiders {
 		return nil
@@ -71,7 +71,7 @@ func (c *Coordinator) riders(at place, encoding []byte, own once.Mark) *once.Rid
 	return r
 }
 
-func (o *op) riders(peer ring.NodeID, key object.Key, encoding []byte) *once.Riders {
+func (o *op) riders(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Riders {
 	return o.b.c.riders(place{peer, key}, encoding, o.mark)
 }
 
@@ -89,7 +89,7 @@ func (c *Coordinator) maker(at place, delta []byte) effect {
 }
 
 // ridersOf are those of a change as it is sent first. A delta has none: a replica takes it only on top of all earlier changes.
-func (o *op) ridersOf(peer ring.NodeID, change *engine.Change) *once.Riders {
+func (o *op) ridersOf(peer ring.NodeID, change *engine.Change) *dedup.Riders {
 	if change.Delta != nil || !o.b.c.unshared.Any() {
 		return nil
 	}
@@ -113,7 +113,7 @@ func (u *untold) note(c *Coordinator, peer ring.NodeID, key object.Key) {
 }
 
 // Riders are a byte that says whether a mark follows, that mark, and a number of marks with their replies.
-func appendRiders(b []byte, r *once.Riders) []byte {
+func appendRiders(b []byte, r *dedup.Riders) []byte {
 	if b = append(b, 0); r.After.Marked() {
 		b[len(b)-1] = 1
 		b = appendMark(b, r.After)
@@ -125,13 +125,13 @@ func appendRiders(b []byte, r *once.Riders) []byte {
 	return b
 }
 
-func (r *reader) riders() *once.Riders {
-	riders := &once.Riders{}
+func (r *reader) riders() *dedup.Riders {
+	riders := &dedup.Riders{}
 	if r.byte() != 0 {
 		riders.After = r.mark()
 	}
 	for n := r.uvarint(); n > 0 && !r.failed; n-- {
-		riders.Effects = append(riders.Effects, once.Effect{Mark: r.mark(), Reply: r.bytes()})
+		riders.Effects = append(riders.Effects, dedup.Effect{Mark: r.mark(), Reply: r.bytes()})
 	}
 	return riders
 }
@@ -139,13 +139,13 @@ func (r *reader) riders() *once.Riders {
 // vote is what a store's notes say to a change that arrives, and what they learn from it.
 type vote struct {
 	by    effect
-	once  *once.Table // nil when no marked command is concerned
-	no    byte        // why the change is not taken; replicaHas when it is
-	noted []once.Mark // riders that were news
+	once  *dedup.Table // nil when no marked command is concerned
+	no    byte         // why the change is not taken; replicaHas when it is
+	noted []dedup.Mark // riders that were news
 }
 
 // begin has a table vote, where there is something to vote on.
-func (v *vote) begin(table *once.Table) {
+func (v *vote) begin(table *dedup.Table) {
 	if v.by.mark.Marked() || v.by.riders != nil {
 		v.once = table
 	}

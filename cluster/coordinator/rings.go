@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A quorum is one of stores that have the same ring as the coordinator at the time of their answers, and so had it since the

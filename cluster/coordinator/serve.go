@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // ServeBatch serves requests of another coordinator, in the order they arrived: a digest sees every change that came
@@ -311,7 +311,7 @@ func (c *Coordinator) serveRun(request *transport.Request, payload []byte, befor
 	var commands, mine []*Command
 	table := c.Ring()
 	for len(r.b) > 0 {
-		var mark once.Mark
+		var mark dedup.Mark
 		if request.Kind == KindRunMarked && r.byte() != 0 {
 			mark = r.mark()
 		}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // The change of a marked command may be taken back for as long as only this store holds it. An answer or a read that has seen such a change waits

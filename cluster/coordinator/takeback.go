@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // takeBack sees to the marked commands whose changes no other store has taken. Nothing of the batch is under way any more.
@@ -22,7 +22,7 @@ func (b *batch) takeBack() {
 	d := b.doubt
 	b.doubt = nil
 	var open []regret
-	var unshared map[once.Mark][]object.Key
+	var unshared map[dedup.Mark][]object.Key
 	for i := range b.ops {
 		o := &b.ops[i]
 		if !o.mark.Marked() || o.held || o.lone || !o.void && !o.failed || len(o.Changes) == 0 {
@@ -30,7 +30,7 @@ func (b *batch) takeBack() {
 			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
 		}
 		if unshared == nil {
-			unshared = map[once.Mark][]object.Key{}
+			unshared = map[dedup.Mark][]object.Key{}
 		}
 		unshared[o.mark] = slices.Clone(o.unshared)
 		for j := range o.Changes {
@@ -101,7 +101,7 @@ func (c *Coordinator) askLater(r *regret) (later, known bool) {
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil && len(reply) > 0 {
-				later, known = later || once.Answer(reply[0]) == once.Later, true
+				later, known = later || dedup.Answer(reply[0]) == dedup.Later, true
 			}
 		})
 	}
@@ -112,7 +112,7 @@ func (c *Coordinator) askLater(r *regret) (later, known bool) {
 // regret is a key with a change that may have to be taken back.
 type regret struct {
 	key      object.Key
-	mark     once.Mark
+	mark     dedup.Mark
 	replicas []ring.NodeID
 	void     bool // another attempt takes effect, as a replica has said
 	// until, when it is not 0, says that the change is of an earlier run of this store, whose last time it is. Only what all other replicas lack is
@@ -227,7 +227,7 @@ func decodeWhole(reply []byte) (*object.Object, error) {
 type retaking struct {
 	engine.Task
 	key    object.Key
-	mark   once.Mark
+	mark   dedup.Mark
 	theirs *object.Object
 	until  causal.Time
 	c      *Coordinator

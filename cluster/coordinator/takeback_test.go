@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
@@ -157,7 +157,7 @@ func (p refusingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]b
 	case KindReplicate:
 		time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Err: transport.ErrLost}) })
 	case KindClaim:
-		done(transport.Reply{Status: StatusOK, Payload: appendBytes([]byte{byte(once.Later)}, nil)})
+		done(transport.Reply{Status: StatusOK, Payload: appendBytes([]byte{byte(dedup.Later)}, nil)})
 	default:
 		p.overtakingPeers.CallParts(id, kind, ring, parts, timeout, done)
 	}

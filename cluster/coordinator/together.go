@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Together runs a body on the keys of several commands, which are the parts of one step: one for each slot and database. No part is run by

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kindredkv/kindred/cluster/locks"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/cluster/turns"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A step works on keys that several nodes coordinate. It runs at one node, and has each of the others let it have its turn at their keys first:
@@ -132,7 +132,7 @@ const straying = 5
 
 // TakeTurn has a step wait for its turn at keys that this node coordinates. come is called when it has come, and until EndTurn nobody else changes them
 // here. It reports false when the step is to come again, for an older one is in line, or the keys have just come to this node.
-func (c *Coordinator) TakeTurn(id turns.ID, keys []object.Key, come func()) bool {
+func (c *Coordinator) TakeTurn(id locks.ID, keys []object.Key, come func()) bool {
 	if mutant.SkipsTurns {
 		come()
 		return true
@@ -148,7 +148,7 @@ func (c *Coordinator) TakeTurn(id turns.ID, keys []object.Key, come func()) bool
 }
 
 // EndTurn ends the turn of a step, or its waiting.
-func (c *Coordinator) EndTurn(id turns.ID) { c.turns.End(id) }
+func (c *Coordinator) EndTurn(id locks.ID) { c.turns.End(id) }
 
 // PeerFound notes that a node has a connection.
 func (c *Coordinator) PeerFound(id string) { c.lost.Store(id, time.Time{}) }
@@ -166,7 +166,7 @@ const (
 )
 
 // TurnRequest is the payload of KindTurn: about a step of this node. Without keys its turn ends.
-func TurnRequest(id turns.ID, keys []object.Key) []byte {
+func TurnRequest(id locks.ID, keys []object.Key) []byte {
 	b := binary.AppendUvarint(binary.BigEndian.AppendUint64([]byte{turnEnd}, id.Began), uint64(id.Try))
 	if len(keys) > 0 {
 		b[0] = turnTake
@@ -180,7 +180,7 @@ func TurnRequest(id turns.ID, keys []object.Key) []byte {
 // serveTurn answers KindTurn.
 func (c *Coordinator) serveTurn(request *transport.Request) error {
 	r := reader{b: request.Payload}
-	what, id := r.byte(), turns.ID{Began: r.uint64(), Try: uint32(r.uvarint()), Node: request.From}
+	what, id := r.byte(), locks.ID{Began: r.uint64(), Try: uint32(r.uvarint()), Node: request.From}
 	var keys []object.Key
 	for len(r.b) > 0 {
 		keys = append(keys, r.key())

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
@@ -219,13 +219,13 @@ func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to
 	m.changeOf(change, by)
 }
 
-func appendMark(b []byte, m once.Mark) []byte {
+func appendMark(b []byte, m dedup.Mark) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, m.Attempt), m.Origin)
 	return binary.AppendUvarint(b, m.Number)
 }
 
-func (r *reader) mark() once.Mark {
-	return once.Mark{Attempt: r.byte(), Origin: r.uint64(), Number: r.uvarint()}
+func (r *reader) mark() dedup.Mark {
+	return dedup.Mark{Attempt: r.byte(), Origin: r.uint64(), Number: r.uvarint()}
 }
 
 // A run request is a list of commands. Arguments that stay as they are for good are not copied.

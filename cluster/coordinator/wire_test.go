@@ -15,7 +15,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // binaryText draws bytes of which some lengths take more than one byte to say.

@@ -4,10 +4,9 @@ import (
 	"maps"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/asking"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
-	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 const (
@@ -27,7 +26,7 @@ type known struct {
 	late bool // what it has changed before it is heard of may have been missed
 }
 
-type peer = asking.Peer[known]
+type peer = Peer[known]
 
 // begin has a node asked. mu is held.
 func (s *Keys) begin(p *peer, turn uint64) { go s.ask(p, turn) }

@@ -8,12 +8,11 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/place"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/glob"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/glob"
 )
 
 // foundKey is a key with its place.
@@ -26,13 +25,13 @@ type foundKey struct {
 // step ends where the first of them stopped.
 func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err error) {
 	begin := placeShown(r.Cursor)
-	for from := begin; from < place.EndOfKeys; {
+	for from := begin; from < peers.EndOfKeys; {
 		keys, end, err := k.scanFrom(ctx, r, from)
 		if err != nil {
 			return ScanResult{}, err
 		}
 		all.Keys = append(all.Keys, keys...)
-		if end == place.EndOfKeys {
+		if end == peers.EndOfKeys {
 			break
 		}
 		// A node of an earlier version may stop among keys that the client's cursor does not tell apart.
@@ -61,7 +60,7 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 		return nil, 0, err
 	}
 	var found []foundKey
-	end = place.EndOfKeys
+	end = peers.EndOfKeys
 	for _, a := range answers {
 		stopped, keys, err := decodeScan(a)
 		if err != nil {
@@ -97,7 +96,7 @@ func compare(found []foundKey, end uint64, readers parts, db uint8) (keys []stri
 		}
 		found = found[shown:]
 		for _, set := range readers {
-			if set.Has(place.PositionOf(f.cursor).Slot) {
+			if set.Has(peers.PositionOf(f.cursor).Slot) {
 				asked++
 			}
 		}
@@ -134,12 +133,12 @@ const (
 
 // serveScan answers with the place where it stopped and the keys found before it, each with its place.
 func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
-	set, b, err := place.TakeSlots(payload)
+	set, b, err := peers.TakeSlots(payload)
 	if err != nil || len(b) < scanHeader {
 		return nil, coordinator.ErrMalformed
 	}
 	db, kind := b[0], object.Kind(b[1])
-	from := place.PositionOf(binary.BigEndian.Uint64(b[2:]))
+	from := peers.PositionOf(binary.BigEndian.Uint64(b[2:]))
 	budget := int(binary.BigEndian.Uint32(b[10:]))
 	match := string(b[scanHeader:])
 	now := k.now().UnixMilli()
@@ -147,11 +146,11 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 		kind, now = object.None, 0
 	}
 
-	out := binary.BigEndian.AppendUint64(nil, place.EndOfKeys)
-	last := uint64(place.EndOfKeys)
+	out := binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)
+	last := uint64(peers.EndOfKeys)
 	others := max(scanOthers, budget)
 	err = k.walk(hints)(set, from, func(p engine.Place, key object.Key, o *object.Object) bool {
-		cursor := place.CursorAt(p)
+		cursor := peers.CursorAt(p)
 		if (budget <= 0 || others <= 0) && cursor>>untoldBits != last>>untoldBits {
 			// All keys that a client's cursor does not tell apart belong to one step.
 			binary.BigEndian.PutUint64(out, cursor)

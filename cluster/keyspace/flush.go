@@ -8,7 +8,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/place"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -58,7 +57,7 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 
 // serveFlush deletes the keys that this node holds of some slots.
 func (k *Keyspace) serveFlush(payload []byte) error {
-	set, rest, err := place.TakeSlots(payload)
+	set, rest, err := peers.TakeSlots(payload)
 	if err != nil || len(rest) != 2 {
 		return coordinator.ErrMalformed
 	}

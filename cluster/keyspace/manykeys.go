@@ -10,7 +10,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/place"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
@@ -30,7 +29,7 @@ func (k *Keyspace) each(ctx context.Context, asked parts, kind uint8, body []byt
 	}
 	answers := make(chan answer, len(asked))
 	for of, set := range asked {
-		payload, kind := append(place.AppendSlots(nil, set), body...), kind
+		payload, kind := append(peers.AppendSlots(nil, set), body...), kind
 		if of.hints {
 			kind += peers.ToHints
 		}
@@ -125,7 +124,7 @@ func (k *Keyspace) Count(ctx context.Context, db uint8, scope Scope, slot object
 }
 
 func (k *Keyspace) serveCount(hints bool, payload []byte) ([]byte, error) {
-	set, rest, err := place.TakeSlots(payload)
+	set, rest, err := peers.TakeSlots(payload)
 	if err != nil || len(rest) != 1 {
 		return nil, coordinator.ErrMalformed
 	}

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/place"
+	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
@@ -12,7 +12,7 @@ import (
 
 // serveRandom answers with 1 and the name of a key, or with nothing. Slots are drawn by how many keys they have.
 func (k *Keyspace) serveRandom(hints bool, payload []byte) ([]byte, error) {
-	set, rest, err := place.TakeSlots(payload)
+	set, rest, err := peers.TakeSlots(payload)
 	if err != nil || len(rest) != 1 {
 		return nil, coordinator.ErrMalformed
 	}

@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/place"
+	"github.com/kindredkv/kindred/cluster/peers"
 )
 
 // A client's cursor is below 2⁵³ and leads to the place it was made for, or a little before it.
 func TestClientsCursors(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 100_000 {
-		place := rng.Uint64N(place.EndOfKeys)
+		place := rng.Uint64N(peers.EndOfKeys)
 		cursor := shownCursor(place)
 		if cursor >= 1<<53 {
 			t.Fatalf("the cursor of %#x is %d", place, cursor)
@@ -31,7 +31,7 @@ func TestClientsCursors(t *testing.T) {
 func TestCursorsOfOlderNodes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for range 100_000 {
-		place := rng.Uint64N(place.EndOfKeys)
+		place := rng.Uint64N(peers.EndOfKeys)
 		if back := placeShown(place); back > place || place-back > 1<<10 {
 			t.Fatalf("the cursor %#x leads to %#x", place, back)
 		}

@@ -14,7 +14,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/cluster/ring"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // clusterID is the id of a node's cluster as it is known and on disk, which must be the same.

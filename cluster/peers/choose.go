@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // FallbackOf is the first fallback of a slot that can be reached; empty when there is none.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/membership"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/place"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
@@ -140,7 +139,7 @@ func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet
 		}
 	}
 	out := &engine.SlotSet{}
-	for slot := place.PositionOf(f.cursor[id]).Slot; slot < object.Slots; slot++ {
+	for slot := peers.PositionOf(f.cursor[id]).Slot; slot < object.Slots; slot++ {
 		if set.Has(slot) && f.blank.Has(slot) {
 			out.Add(slot)
 		}
@@ -150,7 +149,7 @@ func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet
 
 // came notes which of the pages have come: those before the cursor of the primary.
 func (f *filling) came(id ring.NodeID, pages *engine.SlotSet) {
-	for slot := range min(place.PositionOf(f.cursor[id]).Slot, object.Slots) {
+	for slot := range min(peers.PositionOf(f.cursor[id]).Slot, object.Slots) {
 		if pages.Has(slot) {
 			f.blank[slot/64] &^= 1 << (slot % 64)
 		}

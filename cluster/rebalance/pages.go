@@ -8,15 +8,14 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/handoff"
-	"github.com/kindredkv/kindred/cluster/pace"
 	"github.com/kindredkv/kindred/cluster/peers"
-	"github.com/kindredkv/kindred/cluster/place"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // fetchPages fetches the objects of slots that this node holds nothing of. While a page is merged the next is on its way. That is asked
@@ -30,34 +29,34 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 			return err
 		}
 		cursor := f.cursor[id]
-		next, items, err := handoff.DecodePage(page)
-		if err == nil && next <= cursor && cursor < place.EndOfKeys {
+		next, items, err := transfer.DecodePage(page)
+		if err == nil && next <= cursor && cursor < peers.EndOfKeys {
 			err = coordinator.ErrMalformed
 		}
 		if err != nil {
 			return err
 		}
-		items, large := handoff.Part(items)
+		items, large := transfer.Part(items)
 		merged := make(chan error, 1)
 		b.peers.Go(func() { merged <- b.takePage(f, id, max(next, cursor), items, large, len(page)) })
 		paid := b.handoff.Spend(b.peers.Context(), len(page))
-		if next < place.EndOfKeys && paid == nil && len(large) == 0 {
+		if next < peers.EndOfKeys && paid == nil && len(large) == 0 {
 			asked = b.askPage(f.id, id, set, next)
 		}
 		if err := <-merged; err != nil {
 			return err
 		}
-		if next < place.EndOfKeys && paid == nil && len(large) > 0 {
+		if next < peers.EndOfKeys && paid == nil && len(large) > 0 {
 			asked = b.askPage(f.id, id, set, next)
 		}
-		if paid != nil || f.cursor[id] >= place.EndOfKeys {
+		if paid != nil || f.cursor[id] >= peers.EndOfKeys {
 			return paid
 		}
 	}
 }
 
 // takePage merges a page, fetches what is too large for it, and notes where the next begins.
-func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*handoff.Item, large []object.Key, size int) error {
+func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int) error {
 	err := b.merge(items, b.stints(f.id))
 	if err == nil {
 		err = b.fetchLarge(id, large)
@@ -66,29 +65,29 @@ func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*
 		return err
 	}
 	f.cursor[id] = next
-	b.transfers.took(id, place.PositionOf(next).Slot, len(items)+len(large), size)
+	b.transfers.took(id, peers.PositionOf(next).Slot, len(items)+len(large), size)
 	mutant.Reach(mutant.AmidHandoff, uint64(b.store.Node()))
 	return nil
 }
 
 // stints are those of a node's work on one page of a change. Where copies of keys are missing, speed comes before the clients' latency, and nodes do not rest.
-func (b *Rebalancer) stints(change uint64) *pace.Stints {
+func (b *Rebalancer) stints(change uint64) *throttle.Stints {
 	if change == 0 || len(peers.GoneOf(b.peers.Ring())) > 0 {
 		return nil
 	}
-	return pace.BeginStints()
+	return throttle.BeginStints()
 }
 
 // mergedAtOnce is how many objects of a page a stint merges between two looks at the clock.
 const mergedAtOnce = 128
 
 // merge merges the objects of a page.
-func (b *Rebalancer) merge(items []*handoff.Item, stints *pace.Stints) error {
+func (b *Rebalancer) merge(items []*transfer.Item, stints *throttle.Stints) error {
 	if stints == nil {
-		return handoff.Merge(b.store, items)
+		return transfer.Merge(b.store, items)
 	}
 	for some := range slices.Chunk(items, mergedAtOnce) {
-		if err := handoff.Merge(b.store, some); err != nil {
+		if err := transfer.Merge(b.store, some); err != nil {
 			return err
 		}
 		stints.Step(b.peers.Context())
@@ -97,14 +96,14 @@ func (b *Rebalancer) merge(items []*handoff.Item, stints *pace.Stints) error {
 }
 
 func (b *Rebalancer) askPage(change uint64, id ring.NodeID, set *engine.SlotSet, cursor uint64) <-chan transport.Reply {
-	payload := binary.BigEndian.AppendUint64(place.AppendSlots(nil, set), cursor)
+	payload := binary.BigEndian.AppendUint64(peers.AppendSlots(nil, set), cursor)
 	payload = binary.BigEndian.AppendUint64(payload, change)
 	return b.peers.Send(id, peers.KindFill, payload, 5*b.peers.Settings().Timeout)
 }
 
 // ServeFill answers with the objects of some slots from a cursor on, up to a page.
 func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
-	set, rest, err := place.TakeSlots(payload)
+	set, rest, err := peers.TakeSlots(payload)
 	if err != nil || len(rest) != 16 {
 		return nil, coordinator.ErrMalformed
 	}
@@ -113,22 +112,22 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 		return nil, peers.ErrNotYet
 	}
 	cursor := binary.BigEndian.Uint64(rest)
-	page, stints := handoff.NewPage(place.EndOfKeys), b.stints(change)
+	page, stints := transfer.NewPage(peers.EndOfKeys), b.stints(change)
 	var failed error
-	err = b.store.Scan(set, place.PositionOf(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
+	err = b.store.Scan(set, peers.PositionOf(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
 		stints.Step(b.peers.Context())
 		switch {
 		case b.store.InPages(o):
-			o = handoff.TooLarge
+			o = transfer.TooLarge
 		case o.Cut > 0:
 			switch o, failed = b.store.Whole(key); {
 			case errors.Is(failed, engine.ErrTooLarge): // it is another by now
-				o, failed = handoff.TooLarge, nil
+				o, failed = transfer.TooLarge, nil
 			case failed != nil || o == nil:
 				return failed == nil // it has just been forgotten
 			}
 		}
-		return page.Add(place.CursorAt(p), key, o)
+		return page.Add(peers.CursorAt(p), key, o)
 	})
 	if err = errors.Join(err, failed); err != nil {
 		return nil, fmt.Errorf("read: %w", err)

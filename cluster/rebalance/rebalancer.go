@@ -11,8 +11,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/antientropy"
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/handoff"
 	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 )
 
@@ -24,7 +24,7 @@ type Options struct {
 	// Handoff compares with other nodes, at the rate that changes of the ring may take.
 	Handoff *antientropy.Repairer
 	// Copies fetches objects that are too large for a message.
-	Copies *handoff.Copies
+	Copies *transfer.Copies
 	// Founder lets this node begin the cluster.
 	Founder bool
 	// Removed is told that the cluster removed this node before it started; nil: nobody is.
@@ -41,7 +41,7 @@ type Rebalancer struct {
 	store       *engine.Store
 	coordinator *coordinator.Coordinator
 	handoff     *antientropy.Repairer
-	copies      *handoff.Copies
+	copies      *transfer.Copies
 	founder     bool
 	removed     func()
 	logger      *slog.Logger

@@ -8,7 +8,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/engine/object"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 func samePlacement(a, b func(object.Slot) []NodeID) bool {

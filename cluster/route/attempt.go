@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 )
@@ -16,7 +16,7 @@ func (g *gathering) send(attempts []*attempt) {
 	for _, a := range attempts {
 		if a.peer != g.router.peers.Self {
 			g.router.Forwarded.Add(uint64(len(a.commands)))
-			a.marks = make([]once.Mark, len(a.commands)) // the commands may be gone when the answer comes
+			a.marks = make([]dedup.Mark, len(a.commands)) // the commands may be gone when the answer comes
 			for i, c := range a.commands {
 				a.marks[i] = c.Mark
 			}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -51,7 +51,7 @@ const (
 type errand struct {
 	command *coordinator.Command
 	settled bool
-	mark    once.Mark      // of the latest attempt
+	mark    dedup.Mark     // of the latest attempt
 	here    bool           // this node runs the command itself, not a copy of it
 	doubt   bool           // a node may have run it that gave no reply
 	full    bool           // a node has refused it for want of room on its disk
@@ -78,7 +78,7 @@ type attempt struct {
 	commands []*coordinator.Command // what runs, the errands' own commands or copies
 	mode     coordinator.Mode       // what is said of the commands besides: StandIn when the peer may be none of their primaries
 	within   time.Duration          // how soon the peer is to begin, 0 for at any time
-	marks    []once.Mark            // of the commands that were sent
+	marks    []dedup.Mark           // of the commands that were sent
 }
 
 // fewErrands is how many errands an attempt has room for at first.
@@ -169,7 +169,7 @@ func (g *gathering) mark(table *ring.Table, a *attempt) {
 	for i, c := range a.commands {
 		counted := c.Quorum.Or(usual).Strict != quorum.Strict && len(table.Fallbacks(c.Slot)) > 0
 		if c.Mode&coordinator.Write != 0 && (!counted || g.router.peers.AllMarkHints()) {
-			c.Mark = once.Mark{Origin: g.router.origin, Number: g.router.marked.Add(1)}
+			c.Mark = dedup.Mark{Origin: g.router.origin, Number: g.router.marked.Add(1)}
 			a.errands[i].mark = c.Mark
 		}
 	}
@@ -209,7 +209,7 @@ func (g *gathering) route(table *ring.Table, errands []*errand) []*attempt {
 		}
 		switch {
 		case standIn:
-			e.mark, e.command.Mark = once.Mark{}, once.Mark{}
+			e.mark, e.command.Mark = dedup.Mark{}, dedup.Mark{}
 		case e.begun():
 			e.mark = e.mark.Next()
 		}

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 )
 
 // outcomes take what another node answers of some commands, until the attempt is settled. They are used again, with the room of their replies.
@@ -19,7 +19,7 @@ const (
 var spareOutcomes = sync.Pool{New: func() any { return &outcomes{} }}
 
 // take returns a command for each mark, with nothing else.
-func (o *outcomes) take(marks []once.Mark) []*coordinator.Command {
+func (o *outcomes) take(marks []dedup.Mark) []*coordinator.Command {
 	for len(o.commands) < len(marks) {
 		o.commands = append(o.commands, &coordinator.Command{})
 	}

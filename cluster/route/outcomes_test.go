@@ -4,14 +4,14 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/once"
+	"github.com/kindredkv/kindred/cluster/dedup"
 )
 
 // TestOutcomesBeginEmpty: nothing of one answer is part of the next, and no large reply is kept.
 func TestOutcomesBeginEmpty(t *testing.T) {
 	var o outcomes
 	for round, n := range []int{2, 5, 1, keptOutcomes + 1, 3} {
-		marks := make([]once.Mark, n)
+		marks := make([]dedup.Mark, n)
 		marks[n-1].Number = uint64(round)
 		commands := o.take(marks)
 		if len(commands) != n {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"github.com/kindredkv/kindred/engine/bulk"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // headRoom is how many times as much memory is set aside for a long message as has come of it, once half of that has come no
@@ -88,8 +88,8 @@ func (m *assembly) grown(n int) []byte {
 	if headRoom*least >= m.length {
 		size = m.length
 	}
-	grown := bulk.Room(size)[:len(m.body)]
-	bulk.Copy(grown, m.body)
+	grown := mem.Room(size)[:len(m.body)]
+	mem.Copy(grown, m.body)
 	return grown
 }
 

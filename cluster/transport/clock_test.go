@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // TestPeerClock lets two clocks run at rates that differ by up to 200 millionths for up to an hour, with beats that take

@@ -15,7 +15,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/seal"
+	"github.com/kindredkv/kindred/internal/tlsstream"
 )
 
 // Nodes that share a secret speak TLS 1.3 behind the handshake. There need be no certificate to manage: each process makes one for itself, which says nothing, and then
@@ -46,7 +46,7 @@ func identity() (tls.Certificate, error) {
 // sealed is a connection between nodes that speak TLS. One goroutine reads, and one at a time writes.
 type sealed struct {
 	net.Conn
-	stream *seal.Stream
+	stream *tlsstream.Stream
 	from   io.Reader // the connection
 	quick  *sender   // nil when the connection is no socket
 	now    bool      // a write is not to wait
@@ -81,12 +81,12 @@ func (t *Transport) open(conn net.Conn, dialed bool) (*sealed, error) {
 		InsecureSkipVerify: true, // by names, for nodes have none
 		VerifyConnection:   func(state tls.ConnectionState) error { return verify(state.PeerCertificates, trusted) },
 	}
-	var stream *seal.Stream
+	var stream *tlsstream.Stream
 	var err error
 	if dialed {
-		stream, err = seal.Begin(conn, config, t.options.HandshakeTimeout)
+		stream, err = tlsstream.Begin(conn, config, t.options.HandshakeTimeout)
 	} else {
-		stream, err = seal.Handshake(conn, nil, config, t.options.HandshakeTimeout)
+		stream, err = tlsstream.Handshake(conn, nil, config, t.options.HandshakeTimeout)
 	}
 	if err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (s *sealed) send(b []byte) (int, error) {
 	s.now = true
 	defer func() { s.now = false }()
 	n, err := s.Write(b[:min(len(b), writePiece)])
-	if errors.Is(err, seal.ErrAgain) {
+	if errors.Is(err, tlsstream.ErrAgain) {
 		err = nil
 	}
 	return n, err
@@ -184,7 +184,7 @@ func (s *sealed) Send(b []byte) (int, error) {
 	}
 	n, err := s.quick.send(b)
 	if n < len(b) && err == nil {
-		err = seal.ErrAgain
+		err = tlsstream.ErrAgain
 	}
 	return n, err
 }

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/seal/sealtest"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // sealing is as much of a transport as it takes to seal connections.
@@ -126,8 +126,8 @@ func TestManInTheMiddle(t *testing.T) {
 // TestCertificatesOfTheOperator: a peer whose certificate is not trusted is none, though it knows the secret.
 func TestCertificatesOfTheOperator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		right, trusted := sealtest.Certificate(t, "right")
-		wrong, _ := sealtest.Certificate(t, "wrong")
+		right, trusted := testkit.Certificate(t, "right")
+		wrong, _ := testkit.Certificate(t, "wrong")
 		showing := func(own tls.Certificate) *Transport {
 			out := sealing(t, "secret")
 			out.options.Certificate = func() (tls.Certificate, *x509.CertPool) { return own, trusted }

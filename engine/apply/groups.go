@@ -1,12 +1,12 @@
 package apply
 
-import "github.com/kindredkv/kindred/engine/arena"
+import "github.com/kindredkv/kindred/internal/mem"
 
 // groups divide what a body has done among the parts of its step.
 type groups[T any] struct {
-	numbers arena.Arena[int]
-	sorted  arena.Arena[T]
-	parts   arena.Arena[[]T]
+	numbers mem.Arena[int]
+	sorted  mem.Arena[T]
+	parts   mem.Arena[[]T]
 }
 
 // divide divides what there is among parts, in its order. What is of no part is left out. The result is valid until clear.

@@ -9,9 +9,9 @@ import (
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/lookup"
 	"github.com/kindredkv/kindred/engine/merkle"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/row"
 	"github.com/kindredkv/kindred/engine/summary"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Commit writes what the tasks have left of their keys, all at once, and only then shows it to readers.

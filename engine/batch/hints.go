@@ -3,11 +3,11 @@ package batch
 import (
 	"errors"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/hint"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // hints are those that the batch has loaded or changed. They are rare, so they have neither a cache nor memory that is used again.
@@ -86,7 +86,7 @@ func (b *Batch) hintRow(h *row.Hint) []byte {
 			return stored
 		}
 	}
-	stored, err := b.base.appendLong(append(bulk.Room(len(head)+row.PiecesHead+size), head...), h.Object, h.Object.Context.Digest())
+	stored, err := b.base.appendLong(append(mem.Room(len(head)+row.PiecesHead+size), head...), h.Object, h.Object.Context.Digest())
 	if err != nil {
 		b.Unreadable(err)
 	}

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"unsafe"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Record is what the cache holds of one key: the key, the digest of its context, and its row as the store has it. It is
@@ -30,13 +30,13 @@ func NewRecord(key object.Key, digest causal.Digest, row []byte) Record {
 	binary.LittleEndian.PutUint32(r[recordNameLength:], uint32(len(key.Name)))
 	r[recordDB] = key.DB
 	copy(r[recordHead:], key.Name)
-	bulk.Copy(r[recordHead+len(key.Name):], row)
+	mem.Copy(r[recordHead+len(key.Name):], row)
 	return r
 }
 
 // MakeRecord makes a record with a row that fill appends to what it is given, of about so many bytes. It spares large rows a copy.
 func MakeRecord(key object.Key, digest causal.Digest, size int, fill func([]byte) []byte) Record {
-	r := bulk.Room(recordHead + len(key.Name) + size)[:recordHead]
+	r := mem.Room(recordHead + len(key.Name) + size)[:recordHead]
 	r = fill(append(r, key.Name...))
 	binary.LittleEndian.PutUint64(r, uint64(digest))
 	binary.LittleEndian.PutUint32(r[recordRowLength:], uint32(len(r)-recordHead-len(key.Name)))

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/cache"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 func rowOf(key object.Key, value string) Row {
@@ -18,7 +18,7 @@ func rowOf(key object.Key, value string) Row {
 
 // TestRows compares random changes with a map.
 func TestRows(t *testing.T) {
-	rng := rand.New(rand.NewPCG(seeds.Seed, 0))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 0))
 	rows, want := &Rows{}, map[object.Key]string{}
 	drawn := func() object.Key {
 		return object.Key{DB: uint8(rng.IntN(2)), Name: fmt.Sprintf("{%d}%d", rng.IntN(3), rng.IntN(200))}

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/cache"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // behindModel is a store that writes behind, with all states that it has had: after a loss of power it has one of them, no older than the last sync.
@@ -187,7 +187,7 @@ func (m *behindModel) crash() {
 
 func TestRowsWrittenBehind(t *testing.T) {
 	for run := range uint64(60) {
-		m := &behindModel{T: t, Rand: rand.New(rand.NewPCG(seeds.Seed, run)), fs: vfs.NewCrashableMem(), rows: map[object.Key]string{}, states: []string{""}}
+		m := &behindModel{T: t, Rand: rand.New(rand.NewPCG(testkit.Seed, run)), fs: vfs.NewCrashableMem(), rows: map[object.Key]string{}, states: []string{""}}
 		m.queue = int(run % 3)
 		m.open()
 		for range 300 {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Whole is a row that the iterator has come to, with its pieces as they were at the same moment. A row in one piece is returned as it is, and
@@ -17,7 +17,7 @@ func (i *Iterator) Whole(slot object.Slot, stored []byte) ([]byte, error) {
 	if !ok {
 		return stored, nil
 	}
-	return i.AppendPieces(bulk.Room(len(stored)+p.Size), p, slot, stored)
+	return i.AppendPieces(mem.Room(len(stored)+p.Size), p, slot, stored)
 }
 
 // AppendPieces appends the whole of a row in pieces, or with a text in blocks, with its head. It is as it would be in one piece.
@@ -40,7 +40,7 @@ func (i *Iterator) AppendPieces(b []byte, p row.Pieces, slot object.Slot, stored
 		if key = g.AppendPiece(key[:0], number); err == nil && (left < 0 || !bytes.Equal(parts.Key(), key)) {
 			err = fmt.Errorf("%w: another piece than the next", row.ErrCorrupt)
 		}
-		b = bulk.Append(b, piece)
+		b = mem.Append(b, piece)
 		number++
 	}
 	if err = errors.Join(err, parts.Close()); err == nil && left > 0 {

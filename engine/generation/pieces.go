@@ -5,10 +5,10 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // What is written here need not be on disk before the batch that makes something of it is, which comes later in the same log.
@@ -34,7 +34,7 @@ func (k *Keeper) WritePieces(g row.Generation, pieces iter.Seq2[int, []byte], pa
 	if err := b.Set(row.DropKey(g), nil); err != nil {
 		return f, err
 	}
-	var turn bulk.Turn
+	var turn mem.Turn
 	written := 0
 	for number, piece := range pieces {
 		if err := b.Set(g.AppendPiece(nil, number), piece); err != nil {
@@ -72,7 +72,7 @@ func (k *Keeper) Clone(from row.Generation) (f *Filling, err error) {
 	if err = b.Set(row.DropKey(f.Generation), nil); err != nil {
 		return f, err
 	}
-	var turn bulk.Turn
+	var turn mem.Turn
 	key := f.AppendPrefix(nil)
 	for ok := rows.First(); ok; ok = rows.Next() {
 		value, err := rows.Row()

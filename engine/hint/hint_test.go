@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 func open(t *testing.T) *disk.Disk {
@@ -58,7 +58,7 @@ func TestTheAccountIsWhatTheRowsTell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rng := rand.New(rand.NewPCG(seeds.Seed, 0))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 0))
 	entries := map[object.Key]Entry{}
 	for step := range 300 {
 		key := object.Key{Name: fmt.Sprint("k", rng.IntN(10))}
@@ -79,11 +79,11 @@ func TestTheAccountIsWhatTheRowsTell(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, want := l.Stats(), fresh.Stats(); !reflect.DeepEqual(got, want) || l.Room() != 10_000-want.Bytes {
-			t.Fatalf("seed %d, step %d: %+v, the rows tell %+v; room for %d", seeds.Seed, step, got, want, l.Room())
+			t.Fatalf("seed %d, step %d: %+v, the rows tell %+v; room for %d", testkit.Seed, step, got, want, l.Room())
 		}
 		if l.In(key.Slot()) != fresh.In(key.Slot()) || l.For("a") != fresh.For("a") {
 			t.Fatalf("seed %d, step %d: %d in the slot and %d for a, the rows tell %d and %d",
-				seeds.Seed, step, l.In(key.Slot()), l.For("a"), fresh.In(key.Slot()), fresh.For("a"))
+				testkit.Seed, step, l.In(key.Slot()), l.For("a"), fresh.In(key.Slot()), fresh.For("a"))
 		}
 	}
 	l.Clear()

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/disk"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Object is what is kept of a key for others, nil when there is no hint.
@@ -68,7 +68,7 @@ func whole(at, pieces *disk.Iterator, slot object.Slot) ([]byte, error) {
 	head := row.ObjectIn(value)
 	debts := bytes.Clone(value[:head])
 	object, err := pieces.Whole(slot, value[head:])
-	return bulk.Append(debts, object), err
+	return mem.Append(debts, object), err
 }
 
 // Cursor is where a scan of the hints for one node goes on. The zero value is the start.

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // bitsOf is a bitmap with a byte for each bit.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/hyperloglog"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
 // The versions of a field's cell are values and increments. The first byte of a payload says which: fieldValue before the

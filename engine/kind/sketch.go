@@ -2,8 +2,8 @@ package kind
 
 import (
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/hyperloglog"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
 // A HyperLogLog is a string that holds a sketch, as in Redis. Sketches among the concurrent values of a string are one value,

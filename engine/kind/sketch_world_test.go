@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/kindredkv/kindred/engine/hyperloglog"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
 // sketchWorld is a world whose writes are of sketches, and of other strings now and then. The oracle is what each live write

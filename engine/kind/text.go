@@ -3,8 +3,8 @@ package kind
 import (
 	"bytes"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Commands that look at a part of a string, or change one, do so through these functions: a long string is not read for it.
@@ -38,8 +38,8 @@ func Overwrite(e *object.Edit, at int, part []byte) {
 	size := max(Length(o), at+len(part))
 	if size <= object.LongString {
 		value := make([]byte, size)
-		bulk.Copy(value, Value(o))
-		bulk.Copy(value[at:], part)
+		mem.Copy(value, Value(o))
+		mem.Copy(value[at:], part)
 		Set(e, value, true)
 		return
 	}

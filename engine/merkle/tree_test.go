@@ -8,7 +8,6 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // TestTreeDependsOnContentOnly replaces digests of keys in random order and compares with a tree built afresh.

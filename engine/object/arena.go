@@ -1,18 +1,18 @@
 package object
 
 import (
-	"github.com/kindredkv/kindred/engine/arena"
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Arena is where the objects of a batch or a view live, with their cells and versions, for as long as that does. Names and payloads are never in it.
 // A nil arena is the heap.
 type Arena struct {
-	rooms    arena.Arena[Room]
-	outlines arena.Arena[OutlineRoom]
-	objects  arena.Arena[Object]
-	cells    arena.Arena[Cell]
-	versions arena.Arena[causal.Version]
+	rooms    mem.Arena[Room]
+	outlines mem.Arena[OutlineRoom]
+	objects  mem.Arena[Object]
+	cells    mem.Arena[Cell]
+	versions mem.Arena[causal.Version]
 }
 
 // Room is room for one object. What does not fit into it is in the arena, too.

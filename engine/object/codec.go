@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kindredkv/kindred/engine/bulk"
 	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // ErrCorrupt says that bytes are not the encoding of an object or a delta.
@@ -64,7 +64,7 @@ func appendPayload(b []byte, v *causal.Version) []byte {
 	if v.Text != nil {
 		return v.Text.Append(b)
 	}
-	return bulk.Append(b, v.Payload)
+	return mem.Append(b, v.Payload)
 }
 
 // AppendVersions appends the encoding of a cell that is kept on its own: the number of versions, and of each node, birth and

@@ -8,7 +8,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kindredkv/kindred/engine/causal"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // world is a few replicas of one key, changed at random through Edit and brought together at random by whole objects and

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/rank"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 func versions(at int) []causal.Version {
@@ -20,7 +20,7 @@ func versions(at int) []causal.Version {
 
 // Walks over rows and the changes over them show what a map would hold, in both directions and from any name.
 func TestChangesStandInTheirPlace(t *testing.T) {
-	rng := rand.New(rand.NewPCG(seeds.Seed, 0))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 0))
 	name := func(i int) object.CellName { return object.CellName(fmt.Sprintf("%c%02d", object.Hash, i)) }
 	for round := range 300 {
 		var under, over Rows
@@ -59,7 +59,7 @@ func TestChangesStandInTheirPlace(t *testing.T) {
 				}
 			}
 			if !slices.Equal(got, wanted) {
-				t.Fatalf("seed %d, round %d, from %q, back %t: %v, want %v", seeds.Seed, round, at, back, got, wanted)
+				t.Fatalf("seed %d, round %d, from %q, back %t: %v, want %v", testkit.Seed, round, at, back, got, wanted)
 			}
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // sequence is what the counts must tell of.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 const cell object.CellName = "\x01"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"github.com/kindredkv/kindred/engine/bulk"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // BlockBytes is how long a block is. What a store has written depends on it.
@@ -142,7 +142,7 @@ func (t *Text) Part(from, to int) []byte {
 	if whole, ok := t.source.(Bytes); ok && t.changed.Len() == 0 {
 		return whole[from:to:to]
 	}
-	return t.appendPart(bulk.Room(to-from), from, to)
+	return t.appendPart(mem.Room(to-from), from, to)
 }
 
 // Append appends the whole text.
@@ -152,7 +152,7 @@ func (t *Text) appendPart(b []byte, from, to int) []byte {
 	if from >= to {
 		return b
 	}
-	var turn bulk.Turn
+	var turn mem.Turn
 	at := from // what b has been given up to
 	t.each(from/BlockBytes, blocks(to), func(number int, block []byte) {
 		start := number * BlockBytes
@@ -168,7 +168,7 @@ func (t *Text) appendPart(b []byte, from, to int) []byte {
 }
 
 func appendZeros(b []byte, n int) []byte {
-	var turn bulk.Turn
+	var turn mem.Turn
 	for ; n > 0; n -= BlockBytes {
 		b = append(b, zeros[:min(n, BlockBytes)]...)
 		turn.Pass(BlockBytes)

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // stored are blocks as a store has them.
@@ -22,7 +22,7 @@ func (s stored) Blocks(from, to int, visit func(number int, block []byte)) {
 
 // TestTextsAreLikeStrings changes texts in parts, writes their blocks now and then, and goes on with what was written or with an older text.
 func TestTextsAreLikeStrings(t *testing.T) {
-	rng := rand.New(rand.NewPCG(seeds.Seed, 1))
+	rng := rand.New(rand.NewPCG(testkit.Seed, 1))
 	for range 200 {
 		value := bytes.Repeat([]byte("v"), rng.IntN(3*BlockBytes))
 		x, rows := Of(bytes.Clone(value)), stored{}

@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/batch"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/kind"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Base is what the bodies of one store have in common.

@@ -3,8 +3,8 @@ package txn
 import (
 	"github.com/kindredkv/kindred/engine/backlog"
 	"github.com/kindredkv/kindred/engine/causal"
-	"github.com/kindredkv/kindred/engine/mutant"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // Merge joins another replica's object into the key. Nothing is minted.

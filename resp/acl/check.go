@@ -3,7 +3,7 @@ package acl
 import (
 	"slices"
 
-	"github.com/kindredkv/kindred/engine/glob"
+	"github.com/kindredkv/kindred/internal/glob"
 )
 
 // Denied says why something is not allowed. Of two reasons the greater is told.

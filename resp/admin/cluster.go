@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // On cluster-port a node looks like a Redis Cluster in which every node is a master without replicas. A slot is listed
@@ -128,7 +129,7 @@ func onCluster(run func(*command.Request)) func(*command.Request) {
 		return nil
 	}
 	return func(r *command.Request) {
-		if r.Session.Persona != resp.Cluster {
+		if r.Session.Persona != frontend.Cluster {
 			r.Fail(ErrNoCluster)
 			return
 		}

@@ -3,8 +3,8 @@ package admin
 import (
 	"strings"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func configSpec() command.Spec {
@@ -43,7 +43,7 @@ func configSpec() command.Spec {
 // On cluster-port it answers as a node of a Redis Cluster does, whatever is configured for the other port.
 func configGet(r *command.Request) {
 	pairs := r.Handler.Config.Get(command.Texts(r.Args[2:])...)
-	if r.Session.Persona == resp.Cluster {
+	if r.Session.Persona == frontend.Cluster {
 		for i := 0; i < len(pairs); i += 2 {
 			switch pairs[i] {
 			case "cluster-enabled":

@@ -6,14 +6,14 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/quorum"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Facts is what INFO and CLUSTER INFO tell of a node, for callers without a connection. Keys are counted of the slots that the node coordinates, so the
 // numbers of all nodes add up.
 func Facts(ctx context.Context, h *command.Handler) string {
-	r := &command.Request{Ctx: ctx, Handler: h, Session: &resp.Session{Persona: resp.Single}, Databases: h.Cluster.Databases()}
+	r := &command.Request{Ctx: ctx, Handler: h, Session: &frontend.Session{Persona: frontend.Single}, Databases: h.Cluster.Databases()}
 	w := &infoWriter{r: r, h: h}
 	for _, s := range infoSections {
 		if s.name != "keyspace" && s.name != "kindred" {

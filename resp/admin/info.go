@@ -10,10 +10,10 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/antientropy"
-	"github.com/kindredkv/kindred/cluster/interest"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func infoSpec() command.Spec {
@@ -102,7 +102,7 @@ func flag(b bool) int {
 func infoServer(w *infoWriter) {
 	p, now := w.h.Process, w.h.Now()
 	mode, port := "standalone", p.Port
-	if w.r.Session.Persona == resp.Cluster {
+	if w.r.Session.Persona == frontend.Cluster {
 		mode, port = "cluster", p.ClusterPort
 	}
 	uptime := int64(now.Sub(p.Started) / time.Second)
@@ -250,9 +250,9 @@ func infoStats(w *infoWriter) {
 	w.field("evicted_clients", c.Evicted)
 	w.field("keyspace_hits", s.Hits.Load())
 	w.field("keyspace_misses", s.Misses.Load())
-	w.field("pubsub_channels", w.h.Cluster.Channels().Topics(interest.Channel))
-	w.field("pubsub_patterns", w.h.Cluster.Channels().Topics(interest.Pattern))
-	w.field("pubsubshard_channels", w.h.Cluster.Channels().Topics(interest.Shard))
+	w.field("pubsub_channels", w.h.Cluster.Channels().Topics(subscription.Channel))
+	w.field("pubsub_patterns", w.h.Cluster.Channels().Topics(subscription.Pattern))
+	w.field("pubsubshard_channels", w.h.Cluster.Channels().Topics(subscription.Shard))
 	tracked := w.h.Caches.Counts()
 	w.field("tracking_total_keys", tracked.Keys)
 	w.field("tracking_total_items", tracked.Items)
@@ -345,14 +345,14 @@ func infoLatencyStats(w *infoWriter) {
 
 func infoCluster(w *infoWriter) {
 	w.section("Cluster")
-	w.field("cluster_enabled", flag(w.r.Session.Persona == resp.Cluster))
+	w.field("cluster_enabled", flag(w.r.Session.Persona == frontend.Cluster))
 }
 
 // infoKeyspace counts the keys of the cluster, or of this node's slots on cluster-port. The time they have left is not known.
 func infoKeyspace(w *infoWriter) {
 	w.section("Keyspace")
 	databases := w.r.Settings().Databases
-	if w.r.Session.Persona == resp.Cluster {
+	if w.r.Session.Persona == frontend.Cluster {
 		databases = 1
 	}
 	for db := range databases {

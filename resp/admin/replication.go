@@ -1,8 +1,8 @@
 package admin
 
 import (
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Redis's commands about masters and replicas. No node follows another: the cluster may follow a Redis.
@@ -48,7 +48,7 @@ func replicationSpecs() []command.Spec {
 // REPLICAOF host port | NO ONE
 func replicaOf(r *command.Request) {
 	switch {
-	case r.Session.Persona == resp.Cluster:
+	case r.Session.Persona == frontend.Cluster:
 		r.Fail("ERR REPLICAOF not allowed in cluster mode.")
 	case r.Is(1, "no") && r.Is(2, "one"):
 		followStop(r)
@@ -69,7 +69,7 @@ func replicaOf(r *command.Request) {
 // FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]
 func failover(r *command.Request) {
 	switch {
-	case r.Session.Persona == resp.Cluster:
+	case r.Session.Persona == frontend.Cluster:
 		r.Fail("ERR FAILOVER not allowed in cluster mode.")
 	case len(r.Args) == 2 && r.Is(1, "abort"):
 		r.Fail("ERR No failover in progress.")

@@ -5,7 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/backup"
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/following"
 )
@@ -121,9 +121,9 @@ func backupSettings(r *command.Request) {
 		r.FailSubcommand()
 		return
 	}
-	changes := []register.Change{{Name: progressName, Deleted: true}} // they come last, and may change the password of the user that brings them
+	changes := []metadata.Change{{Name: progressName, Deleted: true}} // they come last, and may change the password of the user that brings them
 	for i := 2; i < len(r.Args); i += 2 {
-		changes = append(changes, register.Change{Name: string(r.Args[i]), Value: append([]byte{}, r.Args[i+1]...)})
+		changes = append(changes, metadata.Change{Name: string(r.Args[i]), Value: append([]byte{}, r.Args[i+1]...)})
 	}
 	if err := shared.Apply(changes...); err != nil {
 		r.Fail("ERR " + err.Error())
@@ -140,7 +140,7 @@ func backupProgress(r *command.Request) {
 		r.Reply.Bulk(text)
 		return
 	}
-	change := register.Change{Name: progressName, Value: append([]byte{}, r.Args[2]...), Deleted: len(r.Args[2]) == 0}
+	change := metadata.Change{Name: progressName, Value: append([]byte{}, r.Args[2]...), Deleted: len(r.Args[2]) == 0}
 	if err := shared.Apply(change); err != nil {
 		r.Fail("ERR " + err.Error())
 		return

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -56,7 +56,7 @@ func ringChangeSpecs(sub func(command.Spec) command.Spec) []command.Spec {
 }
 
 // changeOf reads a change from the argument that names it on; false, with the reply given, when there is none.
-func changeOf(r *command.Request, at int) (change reshape.Change, ok bool) {
+func changeOf(r *command.Request, at int) (change rebalance.Change, ok bool) {
 	args := r.Args[at+1:]
 	word := func(i int) string { return string(args[i]) }
 	if n := len(args); n > 1 && command.EqualFold(args[n-1], "force") && (r.Is(at, "remove") || r.Is(at, "replace")) {
@@ -65,22 +65,22 @@ func changeOf(r *command.Request, at int) (change reshape.Change, ok bool) {
 	two := len(args) == 2
 	switch {
 	case r.Is(at, "join") && len(args) == 1:
-		change.Kind = reshape.Join
+		change.Kind = rebalance.Join
 	case r.Is(at, "leave") && len(args) == 1:
-		change.Kind = reshape.Leave
+		change.Kind = rebalance.Leave
 	case r.Is(at, "remove") && len(args) == 1:
-		change.Kind = reshape.Remove
+		change.Kind = rebalance.Remove
 	case r.Is(at, "replace") && two:
-		change.Kind, change.By = reshape.Replace, word(1)
+		change.Kind, change.By = rebalance.Replace, word(1)
 	case r.Is(at, "zone") && two:
-		change.Kind, change.Zone = reshape.Zone, word(1)
+		change.Kind, change.Zone = rebalance.Zone, word(1)
 	case r.Is(at, "weight") && two:
 		weight, number := command.ParseInt(args[1])
 		if !number || weight < 0 || weight > math.MaxInt32 {
 			r.Fail("ERR value is not an integer or out of range")
 			return change, false
 		}
-		change.Kind, change.Weight = reshape.Weight, int(weight)
+		change.Kind, change.Weight = rebalance.Weight, int(weight)
 	default:
 		r.FailSubcommand()
 		return change, false
@@ -155,21 +155,21 @@ func ringPlan(r *command.Request) {
 }
 
 // describeChange is a change as it was staged.
-func describeChange(c *reshape.Change) string {
+func describeChange(c *rebalance.Change) string {
 	force := ""
 	if c.Force {
 		force = " FORCE"
 	}
 	switch c.Kind {
-	case reshape.Join:
+	case rebalance.Join:
 		return "JOIN " + c.Node
-	case reshape.Leave:
+	case rebalance.Leave:
 		return "LEAVE " + c.Node
-	case reshape.Remove:
+	case rebalance.Remove:
 		return "REMOVE " + c.Node + force
-	case reshape.Replace:
+	case rebalance.Replace:
 		return "REPLACE " + c.Node + " " + c.By + force
-	case reshape.Weight:
+	case rebalance.Weight:
 		return fmt.Sprintf("WEIGHT %s %d", c.Node, c.Weight)
 	default:
 		return "ZONE " + c.Node + " " + c.Zone

@@ -3,7 +3,7 @@ package admin
 import (
 	"fmt"
 
-	"github.com/kindredkv/kindred/cluster/inspect"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/resp/command"
 )
@@ -39,11 +39,11 @@ func ringWhere(r *command.Request) {
 }
 
 // EqualPrimaries reports whether all primaries answered, and hold the same.
-func EqualPrimaries(replicas []inspect.Replica) bool {
-	var first *inspect.Replica
+func EqualPrimaries(replicas []keyspace.Replica) bool {
+	var first *keyspace.Replica
 	for i := range replicas {
 		switch p := &replicas[i]; {
-		case p.Role != inspect.Primary:
+		case p.Role != keyspace.Primary:
 		case p.Err != nil:
 			return false
 		case first == nil:
@@ -55,7 +55,7 @@ func EqualPrimaries(replicas []inspect.Replica) bool {
 	return first != nil
 }
 
-func writeReplica(r *command.Request, replica *inspect.Replica) {
+func writeReplica(r *command.Request, replica *keyspace.Replica) {
 	w, h := r.Reply, &replica.Holding
 	w.Map(11)
 	w.BulkString("node")

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/glob"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Any node serves any key, so the master that Sentinel clients are told is only an address to connect to. It needs no
@@ -44,7 +44,7 @@ func sentinelMaster(h *command.Handler, s *cluster.Status) (master *instance, up
 }
 
 // sentinelAddress is where a Sentinel client is told to reach a node.
-func sentinelAddress(n *instance, client *resp.Session) (host, port string) {
+func sentinelAddress(n *instance, client *frontend.Session) (host, port string) {
 	number := n.Announced.Port
 	if client.TLS {
 		number = n.Announced.TLSPort
@@ -76,7 +76,7 @@ func PublishSwitches(ctx context.Context, h *command.Handler, news func() <-chan
 func publishSwitch(h *command.Handler, from, to *instance) {
 	for _, name := range h.Settings().MasterNames {
 		// An application's PSUBSCRIBE * does not expect such messages where nobody uses the node as a Sentinel.
-		h.PushHere("+switch-master", usedAsSentinel(h), func(client *resp.Session) string {
+		h.PushHere("+switch-master", usedAsSentinel(h), func(client *frontend.Session) string {
 			oldHost, oldPort := sentinelAddress(from, client)
 			host, port := sentinelAddress(to, client)
 			if host == oldHost && port == oldPort {

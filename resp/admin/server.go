@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/following"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // ServerSpecs are the commands about the server and its data as a whole.
@@ -104,7 +104,7 @@ func swapDB(r *command.Request) {
 	second, also := command.ParseInt(r.Args[2])
 	databases := int64(r.Settings().Databases)
 	switch {
-	case r.Session.Persona == resp.Cluster:
+	case r.Session.Persona == frontend.Cluster:
 		r.Fail("ERR SWAPDB is not allowed in cluster mode")
 	case !ok:
 		r.Fail("ERR invalid first DB index")

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/kindredkv/kindred/cluster/interest"
-	"github.com/kindredkv/kindred/cluster/register"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Users belong to the cluster: each is a setting that all nodes share, whose value is acl.User.Text. A node acts on what it hears of them
@@ -21,7 +21,7 @@ const userPrefix = "user/"
 type accounts struct {
 	Commands *acl.Commands
 	Log      acl.Log
-	Shared   *register.Register
+	Shared   *metadata.Register
 	turn     chan struct{} // holds one while this node changes users, for a change builds on what is there
 
 	// named are all users but the default one, replaced as a whole.
@@ -49,7 +49,7 @@ func (a *accounts) init(t *Table) {
 
 // Share has users, scripts and functions be those of a register from now on. It is called before the first client is served, and ConfiguredUsers when the register has what
 // the cluster knows.
-func (h *Handler) Share(r *register.Register) {
+func (h *Handler) Share(r *metadata.Register) {
 	h.Accounts.Shared = r
 	h.Accounts.known.Store(false)
 	r.Subscribe(userPrefix, h.takeUsers)
@@ -58,7 +58,7 @@ func (h *Handler) Share(r *register.Register) {
 }
 
 // takeUsers puts changes of users in force, and closes the connections of those that were removed.
-func (h *Handler) takeUsers(changes []register.Change) {
+func (h *Handler) takeUsers(changes []metadata.Change) {
 	a := &h.Accounts
 	named := maps.Clone(*a.named.Load())
 	var gone, changed []string
@@ -109,7 +109,7 @@ func (h *Handler) takeUsers(changes []register.Change) {
 // closeRemoved closes the connections of a user that was removed, but for a connection that runs a command on users: it is owed a reply, and closed then.
 func (h *Handler) closeRemoved(name string) {
 	if h.Clients != nil {
-		h.Clients.Kill(resp.Filter{User: name, Skip: h.changing.Load()}, nil)
+		h.Clients.Kill(frontend.Filter{User: name, Skip: h.changing.Load()}, nil)
 	}
 }
 
@@ -118,28 +118,28 @@ func (h *Handler) closeOverreaching(name string) {
 	if h.Clients == nil || h.Cluster == nil {
 		return
 	}
-	for _, s := range h.Clients.Clients(resp.Filter{User: name, Skip: h.changing.Load()}) {
+	for _, s := range h.Clients.Clients(frontend.Filter{User: name, Skip: h.changing.Load()}) {
 		if h.overreaches(s) {
-			h.Clients.Kill(resp.Filter{IDs: []uint64{s.ID}}, nil)
+			h.Clients.Kill(frontend.Filter{IDs: []uint64{s.ID}}, nil)
 		}
 	}
 }
 
 // overreaches reports whether a session is subscribed to something that its user may not use.
-func (h *Handler) overreaches(s *resp.Session) bool {
-	var subscriber *interest.Subscriber
+func (h *Handler) overreaches(s *frontend.Session) bool {
+	var subscriber *subscription.Subscriber
 	var account *acl.Account
 	s.Update(func() {
-		subscriber, _ = s.Subscriber.(*interest.Subscriber)
+		subscriber, _ = s.Subscriber.(*subscription.Subscriber)
 		account = s.Account
 	})
 	if subscriber == nil || account == nil {
 		return false
 	}
 	u := account.User()
-	for _, k := range []interest.Kind{interest.Channel, interest.Pattern, interest.Shard} {
+	for _, k := range []subscription.Kind{subscription.Channel, subscription.Pattern, subscription.Shard} {
 		for _, topic := range h.Cluster.Channels().TopicsOf(subscriber, k) {
-			if u == nil || !u.MayUse([]byte(topic), k == interest.Pattern) {
+			if u == nil || !u.MayUse([]byte(topic), k == subscription.Pattern) {
 				return true
 			}
 		}
@@ -212,7 +212,7 @@ func (h *Handler) Users() []*acl.User {
 
 // Permit is why the session's user may not run a command; empty when it may. It notes what it refuses. A caller that runs a command for a client that
 // has not come by itself, as a script does, asks it.
-func (h *Handler) Permit(s *resp.Session, args [][]byte, from acl.Context) string {
+func (h *Handler) Permit(s *frontend.Session, args [][]byte, from acl.Context) string {
 	spec := h.table.Find(args)
 	if spec == nil {
 		return ""
@@ -220,7 +220,7 @@ func (h *Handler) Permit(s *resp.Session, args [][]byte, from acl.Context) strin
 	return h.permit(s, spec, args, from)
 }
 
-func (h *Handler) permit(s *resp.Session, spec *Spec, args [][]byte, from acl.Context) string {
+func (h *Handler) permit(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
 	u := h.userOf(s)
 	if u == nil {
 		return errUserGone
@@ -241,7 +241,7 @@ func (h *Handler) permit(s *resp.Session, spec *Spec, args [][]byte, from acl.Co
 }
 
 // allowAll reports whether the session's user may still run commands that were queued. It notes nothing.
-func (h *Handler) allowAll(s *resp.Session, commands [][][]byte) bool {
+func (h *Handler) allowAll(s *frontend.Session, commands [][][]byte) bool {
 	u := h.userOf(s)
 	if u == nil || u.Unlimited() {
 		return u != nil
@@ -253,7 +253,7 @@ func (h *Handler) allowAll(s *resp.Session, commands [][][]byte) bool {
 }
 
 // PermitChannel is why the session's user may not publish to a channel or subscribe to it, or to a pattern of channels; empty when it may.
-func (h *Handler) PermitChannel(s *resp.Session, channel []byte, pattern bool) string {
+func (h *Handler) PermitChannel(s *frontend.Session, channel []byte, pattern bool) string {
 	u := h.userOf(s)
 	switch {
 	case u == nil:
@@ -265,13 +265,13 @@ func (h *Handler) PermitChannel(s *resp.Session, channel []byte, pattern bool) s
 }
 
 // PermitAllKeys reports whether the session's user may run a command that reads keys which are not among its arguments, as SORT with BY does.
-func (h *Handler) PermitAllKeys(s *resp.Session, args [][]byte) bool {
+func (h *Handler) PermitAllKeys(s *frontend.Session, args [][]byte) bool {
 	u, spec := h.userOf(s), h.table.Find(args)
 	return u != nil && spec != nil && u.MayReadAll(h.Accounts.Commands.Command(spec.ID), args)
 }
 
 // userOf has the rules that a session obeys; nil when its user was removed.
-func (h *Handler) userOf(s *resp.Session) *acl.User {
+func (h *Handler) userOf(s *frontend.Session) *acl.User {
 	if s.Account == nil {
 		return h.Accounts.base.User()
 	}
@@ -293,14 +293,14 @@ func refusalText(why acl.Denied, user, object string, named bool) string {
 }
 
 // noteRefusal notes something in ACL LOG.
-func (h *Handler) noteRefusal(s *resp.Session, why acl.Denied, from acl.Context, object, user string) {
+func (h *Handler) noteRefusal(s *frontend.Session, why acl.Denied, from acl.Context, object, user string) {
 	h.Accounts.Log.Add(acl.Entry{
 		Reason: why, Context: from, Object: object, User: user, Client: s.Info(), Updated: h.Now(),
 	}, h.Settings().ACLLogMaxLen)
 }
 
 // changeUsers runs a change of users by a session, one at a time.
-func (h *Handler) changeUsers(s *resp.Session, change func(*register.Register) error) error {
+func (h *Handler) changeUsers(s *frontend.Session, change func(*metadata.Register) error) error {
 	a := &h.Accounts
 	a.turn <- struct{}{}
 	defer func() { <-a.turn }()
@@ -314,13 +314,13 @@ func (h *Handler) changeUsers(s *resp.Session, change func(*register.Register) e
 }
 
 // setUser has a user be as it is given at all nodes.
-func setUser(u *acl.User) register.Change {
-	return register.Change{Name: userPrefix + u.Name, Value: []byte(u.Text())}
+func setUser(u *acl.User) metadata.Change {
+	return metadata.Change{Name: userPrefix + u.Name, Value: []byte(u.Text())}
 }
 
 // UsersFailed is the reply when users could not be changed.
 func UsersFailed(err error) string {
-	if errors.Is(err, register.ErrTooLarge) {
+	if errors.Is(err, metadata.ErrTooLarge) {
 		return "ERR the user has too many rules"
 	}
 	return "ERR " + err.Error()

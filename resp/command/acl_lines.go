@@ -1,7 +1,7 @@
 package command
 
 import (
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
@@ -14,11 +14,11 @@ const linePrefix = "userline/"
 func lineName(u *acl.User) string { return linePrefix + acl.HashPassword(u.Name+" "+u.Text()) }
 
 // NoteLines marks users that are in a file.
-func NoteLines(shared *register.Register, users []*acl.User) error {
-	var marks []register.Change
+func NoteLines(shared *metadata.Register, users []*acl.User) error {
+	var marks []metadata.Change
 	for _, u := range users {
 		if _, seen := shared.Get(lineName(u)); !seen {
-			marks = append(marks, register.Change{Name: lineName(u)})
+			marks = append(marks, metadata.Change{Name: lineName(u)})
 		}
 	}
 	if len(marks) == 0 {
@@ -31,12 +31,12 @@ func NoteLines(shared *register.Register, users []*acl.User) error {
 // changed that user for the whole cluster.
 func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 	h.Accounts.known.Store(true)
-	return h.changeUsers(nil, func(shared *register.Register) error {
-		var changes []register.Change
+	return h.changeUsers(nil, func(shared *metadata.Register) error {
+		var changes []metadata.Change
 		if password := h.Settings().RequirePass; password != "" {
 			configured := h.Accounts.withPassword(h.Accounts.Commands.NewDefault(), password)
 			if _, seen := shared.Get(lineName(configured)); !seen {
-				changes = append(changes, register.Change{Name: lineName(configured)})
+				changes = append(changes, metadata.Change{Name: lineName(configured)})
 				if h.Accounts.baseShared.Load() {
 					changes = append(changes, setUser(h.Accounts.withPassword(h.Accounts.base.User(), password)))
 				}
@@ -44,7 +44,7 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 		}
 		for _, u := range users {
 			if _, seen := shared.Get(lineName(u)); !seen {
-				changes = append(changes, setUser(u), register.Change{Name: lineName(u)})
+				changes = append(changes, setUser(u), metadata.Change{Name: lineName(u)})
 			} else if _, is := h.account(u.Name); is == nil || is.Text() != u.Text() {
 				h.Logger.Warn("the configuration has other rules for a user than the cluster, which knows them and has changed them since", "user", u.Name)
 			}
@@ -58,8 +58,8 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 
 // SetPassword has the default user have a password at all nodes, or none when it is empty.
 func (h *Handler) SetPassword(r *Request, password string) error {
-	return h.changeUsers(r.Session, func(shared *register.Register) error {
+	return h.changeUsers(r.Session, func(shared *metadata.Register) error {
 		u := h.Accounts.withPassword(h.Accounts.base.User(), password)
-		return shared.Apply(setUser(u), register.Change{Name: lineName(u)})
+		return shared.Apply(setUser(u), metadata.Change{Name: lineName(u)})
 	})
 }

@@ -3,7 +3,7 @@ package command
 import (
 	"strings"
 
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
@@ -65,7 +65,7 @@ func writeRules(r *Request, rules acl.Rules) {
 func aclSetUser(r *Request) {
 	h, name, all := r.Handler, string(r.Args[2]), r.Settings().ACLPubSubAll
 	var fault error
-	err := h.changeUsers(r.Session, func(shared *register.Register) error {
+	err := h.changeUsers(r.Session, func(shared *metadata.Register) error {
 		_, u := h.account(name)
 		if u == nil {
 			if u, fault = h.Accounts.Commands.NewUser(name, all); fault != nil {
@@ -89,7 +89,7 @@ func aclSetUser(r *Request) {
 
 // ACL DELUSER user [user ...]: how many there were
 func aclDelUser(r *Request) {
-	var changes []register.Change
+	var changes []metadata.Change
 	names := Texts(r.Args[2:])
 	for _, name := range names {
 		if name == acl.Default {
@@ -97,12 +97,12 @@ func aclDelUser(r *Request) {
 			return
 		}
 	}
-	err := r.Handler.changeUsers(r.Session, func(shared *register.Register) error {
+	err := r.Handler.changeUsers(r.Session, func(shared *metadata.Register) error {
 		seen := map[string]bool{}
 		for _, name := range names {
 			if account, _ := r.Handler.account(name); account != nil && !seen[name] {
 				seen[name] = true
-				changes = append(changes, register.Change{Name: userPrefix + name, Deleted: true})
+				changes = append(changes, metadata.Change{Name: userPrefix + name, Deleted: true})
 			}
 		}
 		return shared.Apply(changes...)
@@ -142,8 +142,8 @@ func aclLoad(r *Request) {
 		r.Fail("ERR " + err.Error())
 		return
 	}
-	err = h.changeUsers(r.Session, func(shared *register.Register) error {
-		var changes []register.Change
+	err = h.changeUsers(r.Session, func(shared *metadata.Register) error {
+		var changes []metadata.Change
 		for _, u := range users {
 			changes = append(changes, setUser(u))
 		}

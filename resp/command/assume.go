@@ -4,8 +4,8 @@ import (
 	"crypto/sha256"
 	"strings"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Proof stands for what a user can authenticate by. It is equal as long as nobody changes that.
@@ -29,7 +29,7 @@ func (h *Handler) Standing(user string) Standing {
 }
 
 // Assume makes a session that has just been opened that of a user, authenticated elsewhere. It reports false when there is no such user.
-func (h *Handler) Assume(s *resp.Session, user string) bool {
+func (h *Handler) Assume(s *frontend.Session, user string) bool {
 	account, u := h.account(user)
 	if u == nil {
 		return false

@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/watch"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Block makes a command wait until one of its keys has something to take. It takes by an ordinary command, and is
@@ -67,7 +68,7 @@ type blocked struct {
 	spec   *Spec
 	args   [][]byte
 	wanted Wanted
-	waiter watch.Waiter
+	waiter blocking.Waiter
 	began  time.Time
 
 	command cluster.Command // the attempt under way
@@ -109,16 +110,16 @@ func (p *pipeline) block() bool {
 		return true
 	}
 	b := &blocked{p: p, spec: spec, args: p.request.Args, wanted: w, began: p.clock}
-	b.waiter = watch.Waiter{Client: b, Quorum: p.request.Quorum, Keys: waitKeys(&p.request, spec.Block.Kind, w.First, w.Last)}
+	b.waiter = blocking.Waiter{Client: b, Quorum: p.request.Quorum, Keys: waitKeys(&p.request, spec.Block.Kind, w.First, w.Last)}
 	b.waiter.Wants = int(w.Count)
 	p.h.Cluster.Wait(&b.waiter)
 	return !b.state.CompareAndSwap(blockStarting, blockWaiting)
 }
 
-func waitKeys(r *Request, kind object.Kind, first, last int) []watch.Key {
-	keys := make([]watch.Key, 0, last-first+1)
+func waitKeys(r *Request, kind object.Kind, first, last int) []blocking.Key {
+	keys := make([]blocking.Key, 0, last-first+1)
 	for i := first; i <= last; i++ {
-		keys = append(keys, watch.Key{Key: object.Key{DB: r.Session.DB, Name: string(r.Args[i])}, Kind: kind})
+		keys = append(keys, blocking.Key{Key: object.Key{DB: r.Session.DB, Name: string(r.Args[i])}, Kind: kind})
 	}
 	return keys
 }
@@ -237,13 +238,13 @@ func (b *blocked) undo() {
 
 // trial is attempts that are made together.
 type trial struct {
-	attempts []*watch.Attempt
+	attempts []*blocking.Attempt
 	open     atomic.Int32
 	done     func()
 }
 
 // Try is watch.Client's. All attempts are of blocked clients: no others wait for their types.
-func (b *blocked) Try(attempts []*watch.Attempt, done func()) {
+func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 	h := b.p.h
 	t := &trial{attempts: attempts, done: done}
 	t.open.Store(1)
@@ -289,14 +290,14 @@ func (t *trial) ended() {
 // holdsBack reports whether a CLIENT PAUSE holds a waiting command back.
 func (h *Handler) holdsBack(spec *Spec) bool {
 	mode := h.Clients.Paused()
-	return mode == resp.PauseAll || mode == resp.PauseWrites && spec.Flags&WriteFlag != 0
+	return mode == frontend.PauseAll || mode == frontend.PauseWrites && spec.Flags&WriteFlag != 0
 }
 
 // checks are the commands that find out whether a key is of a type, and how many elements it has.
 var checks = map[object.Kind][]byte{object.List: []byte("llen"), object.ZSet: []byte("zcard")}
 
 // attempt is the command that makes an attempt.
-func (b *blocked) attempt(a *watch.Attempt) [][]byte {
+func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 	key := b.args[b.wanted.First+a.Key]
 	if a.Check {
 		return [][]byte{checks[b.spec.Block.Kind], key}
@@ -321,7 +322,7 @@ func (b *blocked) prepare(args [][]byte) {
 }
 
 // alone makes an attempt by a command on keys of several slots.
-func (b *blocked) alone(a *watch.Attempt, spec *Spec, args [][]byte) {
+func (b *blocked) alone(a *blocking.Attempt, spec *Spec, args [][]byte) {
 	out := resp.Writer{Proto: b.p.s.Out.Proto}
 	r := &Request{
 		Ctx: context.Background(), Handler: b.p.h, Session: b.p.s, Args: args, Quorum: b.waiter.Quorum, spec: spec, Databases: b.p.h.Cluster.Databases(),
@@ -332,12 +333,12 @@ func (b *blocked) alone(a *watch.Attempt, spec *Spec, args [][]byte) {
 
 // judge takes the outcome of an attempt. A client that waits already does not see errors that will pass: that too few nodes can be
 // reached, or that the key is of another type now.
-func (b *blocked) judge(a *watch.Attempt, reply []byte, err error) {
+func (b *blocked) judge(a *blocking.Attempt, reply []byte, err error) {
 	down := errors.Is(err, cluster.ErrClusterDown) || errors.Is(err, cluster.ErrClosed)
 	w := resp.Writer{Proto: b.p.s.Out.Proto}
 	switch {
 	case !a.First && (down || bytes.HasPrefix(reply, []byte("-CLUSTERDOWN"))):
-		a.Outcome = watch.Unavailable
+		a.Outcome = blocking.Unavailable
 		return
 	case err != nil:
 		w.Error(errorText(err))
@@ -359,7 +360,7 @@ func (b *blocked) judge(a *watch.Attempt, reply []byte, err error) {
 			b.spec.Block.Reply(&w, b.args[b.wanted.First+a.Key], reply)
 		}
 	}
-	a.Outcome, b.reply = watch.Settled, w.Buf
+	a.Outcome, b.reply = blocking.Settled, w.Buf
 }
 
 // TookNothing reports whether a pop had nothing to take: its reply is null, or of some commands empty.

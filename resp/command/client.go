@@ -3,7 +3,7 @@ package command
 import (
 	"slices"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // clientSpec is CLIENT.
@@ -138,12 +138,12 @@ func clientNoTouch(r *Request) {
 func clientReply(r *Request) {
 	switch {
 	case r.Is(2, "on"):
-		r.Session.SetReplies(resp.ReplyOn)
+		r.Session.SetReplies(frontend.ReplyOn)
 		r.OK()
 	case r.Is(2, "off"):
-		r.Session.SetReplies(resp.ReplyOff)
+		r.Session.SetReplies(frontend.ReplyOff)
 	case r.Is(2, "skip"):
-		r.Session.SetReplies(resp.ReplySkip)
+		r.Session.SetReplies(frontend.ReplySkip)
 	default:
 		r.Fail(ErrSyntax)
 	}

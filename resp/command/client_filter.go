@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // clientFilterUsage is the syntax of the filters that CLIENT LIST and CLIENT KILL share.
@@ -29,7 +29,7 @@ type filterOption struct {
 }
 
 // clientFilters reads the arguments behind the subcommand into a filter. When they are wrong the error is the reply.
-func (r *Request) clientFilters(filter *resp.Filter) bool {
+func (r *Request) clientFilters(filter *frontend.Filter) bool {
 	for args := r.Args[2:]; len(args) > 0; {
 		if len(args) == 1 {
 			r.Fail(ErrSyntax)
@@ -39,7 +39,7 @@ func (r *Request) clientFilters(filter *resp.Filter) bool {
 		o.name, o.negated = strings.CutPrefix(strings.ToLower(string(args[0])), "not-")
 		target := filter
 		if o.negated {
-			filter.Not = append(filter.Not, resp.Filter{})
+			filter.Not = append(filter.Not, frontend.Filter{})
 			target = &filter.Not[len(filter.Not)-1]
 		}
 		var failure string
@@ -58,7 +58,7 @@ func (r *Request) clientFilters(filter *resp.Filter) bool {
 
 // filterIDs reads client ids up to the first argument that is no number. Where Redis and Valkey differ in what they
 // refuse, it follows Redis.
-func (r *Request) filterIDs(f *resp.Filter, o filterOption, args [][]byte) (rest [][]byte, failure string) {
+func (r *Request) filterIDs(f *frontend.Filter, o filterOption, args [][]byte) (rest [][]byte, failure string) {
 	const errRange = "ERR client-id should be greater than 0"
 	lists := r.spec.Name == "list" && !o.negated
 	for i, arg := range args {
@@ -79,7 +79,7 @@ func (r *Request) filterIDs(f *resp.Filter, o filterOption, args [][]byte) (rest
 }
 
 // filterBy reads a filter with one value. It returns the error reply, empty for none.
-func (r *Request) filterBy(f *resp.Filter, o filterOption) (failure string) {
+func (r *Request) filterBy(f *frontend.Filter, o filterOption) (failure string) {
 	text := func(field *string) {
 		*field, f.None = string(o.value), f.None || len(o.value) == 0
 	}
@@ -125,14 +125,14 @@ func (r *Request) filterBy(f *resp.Filter, o filterOption) (failure string) {
 	return failure
 }
 
-func (o filterOption) clientType(f *resp.Filter) (failure string) {
+func (o filterOption) clientType(f *frontend.Filter) (failure string) {
 	switch strings.ToLower(string(o.value)) {
 	case "normal":
-		f.Type = resp.NormalClient
+		f.Type = frontend.NormalClient
 	case "pubsub":
-		f.Type = resp.SubscribedClient
+		f.Type = frontend.SubscribedClient
 	case "replica", "slave":
-		f.Type = resp.ReplicaClient
+		f.Type = frontend.ReplicaClient
 	case "master", "primary":
 		f.None = true
 	default:

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // CLIENT LIST [filter ...] → a line for each client, oldest first
 func clientList(r *Request) {
-	var filter resp.Filter
+	var filter frontend.Filter
 	if !r.clientFilters(&filter) {
 		return
 	}
@@ -38,7 +38,7 @@ func clientKill(r *Request) {
 		killAddress(r)
 		return
 	}
-	filter := resp.Filter{Skip: r.Session}
+	filter := frontend.Filter{Skip: r.Session}
 	if r.clientFilters(&filter) {
 		r.Reply.Int(int64(r.sumOthers(r.Args) + r.Handler.Clients.Kill(filter, r.Session)))
 	}
@@ -46,7 +46,7 @@ func clientKill(r *Request) {
 
 func killAddress(r *Request) {
 	address := r.Args[2]
-	killed := r.Handler.Clients.Kill(resp.Filter{Addr: string(address), None: len(address) == 0}, r.Session)
+	killed := r.Handler.Clients.Kill(frontend.Filter{Addr: string(address), None: len(address) == 0}, r.Session)
 	if killed == 0 {
 		killed = r.sumOthers([][]byte{r.Args[0], r.Args[1], []byte("addr"), address})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // On port, CLIENT LIST, KILL, PAUSE, UNPAUSE and UNBLOCK cover the clients of all nodes. The node that gets the command
@@ -38,7 +39,7 @@ func (r *Request) sumOthers(args [][]byte) (sum int) {
 
 // ServeNode runs the commands that another node has sent by cluster.Node.AskNode, and returns their replies.
 func (h *Handler) ServeNode(request []byte) ([]byte, error) {
-	s := &resp.Session{Persona: resp.Cluster, RemoteAddr: PeerAddress, Out: resp.Writer{Proto: 2}}
+	s := &frontend.Session{Persona: frontend.Cluster, RemoteAddr: PeerAddress, Out: resp.Writer{Proto: 2}}
 	for len(request) > 0 {
 		args, rest, ok := cutCommand(request)
 		if !ok {

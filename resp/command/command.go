@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"strings"
 
-	"github.com/kindredkv/kindred/engine/glob"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp"
 )
 

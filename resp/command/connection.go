@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -98,7 +98,7 @@ func selectDatabase(r *Request) {
 	n, ok := r.Int(1)
 	switch {
 	case !ok:
-	case r.Session.Persona == resp.Cluster && n != 0:
+	case r.Session.Persona == frontend.Cluster && n != 0:
 		r.Fail("ERR SELECT is not allowed in cluster mode")
 	case !r.hasDatabase(n):
 		r.Fail("ERR DB index is out of range")
@@ -214,7 +214,7 @@ func helloOptions(args [][]byte) (o hellos, fault string) {
 // greet answers a HELLO.
 func greet(r *Request) {
 	mode := "standalone"
-	if r.Session.Persona == resp.Cluster {
+	if r.Session.Persona == frontend.Cluster {
 		mode = "cluster"
 	}
 	w := r.Reply
@@ -251,7 +251,7 @@ func reset(r *Request) {
 	s.Quorum = quorum.Choice{}
 	s.Authenticated = r.Handler.Open()
 	s.SetProto(2)
-	s.SetReplies(resp.ReplyOn)
+	s.SetReplies(frontend.ReplyOn)
 	r.Reply.SimpleString("RESET")
 }
 

@@ -2,7 +2,7 @@ package command
 
 import (
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -14,8 +14,8 @@ const (
 )
 
 // keepsToSlots reports whether a client's keys must be of one slot.
-func (h *Handler) keepsToSlots(s *resp.Session) bool {
-	return s.Persona == resp.Cluster && h.Settings().OneSlot
+func (h *Handler) keepsToSlots(s *frontend.Session) bool {
+	return s.Persona == frontend.Cluster && h.Settings().OneSlot
 }
 
 // sameSlot is the slot that keys must have. The first key decides.

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // A step runs at the node that its client is connected to. A node whose disk is nearly full cannot keep what a step adds, nor what other nodes know of its
@@ -30,7 +31,7 @@ func isDeclined(reply []byte) bool {
 }
 
 // sendsSteps reports whether other nodes are to run the steps of a client.
-func (h *Handler) sendsSteps(s *resp.Session) bool {
+func (h *Handler) sendsSteps(s *frontend.Session) bool {
 	return h.Short() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
 }
 
@@ -164,10 +165,10 @@ func actOnBehalf(r *Request) {
 		s.Close = true
 		return
 	}
-	var watched []resp.Watched
+	var watched []frontend.Watched
 	for ; len(keys) > 0; keys = keys[2:] {
 		if version := bytes.Clone(keys[1]); len(version) == 2+versionSize {
-			watched = append(watched, resp.Watched{DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:]})
+			watched = append(watched, frontend.Watched{DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:]})
 		}
 	}
 	s.Update(func() {

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 var errLongExecReply = errors.New("the reply of the transaction would be too long, so nothing was changed")
@@ -53,7 +54,7 @@ func execMulti(r *Request) {
 // taken effect, and questions are answered ahead of it. The rest, as FLUSHALL and HELLO, cannot be part of it: they run between two steps.
 type execution struct {
 	r       *Request
-	watched []resp.Watched
+	watched []frontend.Watched
 	stretch []queued // commands on keys
 	replies int
 	out     resp.Writer
@@ -251,7 +252,7 @@ func (e *execution) step() stretchStep {
 	db := e.r.Session.DB
 	out := stretchStep{readOnly: true, keys: make([]object.Key, 0, len(stretch)+len(e.watched))}
 	out.nameKeys(stretch, e.r)
-	var watched []resp.Watched
+	var watched []frontend.Watched
 	if !e.began {
 		watched = e.watched
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // A transaction on keys of one slot is one command at their coordinator, and shares its batch with others:
@@ -157,7 +157,7 @@ func ExecInSlot(c *Call) {
 // slotStep is a step within one command. Keyed commands, which alone run there, leave its session as it is.
 type slotStep struct {
 	Step
-	session resp.Session
+	session frontend.Session
 	of      *cluster.Command
 	names   [][]byte            // of its keys
 	many    map[string]struct{} // the same, where there are many
@@ -165,7 +165,7 @@ type slotStep struct {
 
 // slotSteps are for reuse.
 var slotSteps = sync.Pool{New: func() any {
-	s := &slotStep{session: resp.Session{Authenticated: true}}
+	s := &slotStep{session: frontend.Session{Authenticated: true}}
 	s.has, s.leads = s.among, func() bool { return s.of.Leads }
 	return s
 }}

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -151,7 +151,7 @@ func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge fun
 		known = &loadedLibraries{}
 	}
 	var libraries []*script.Library
-	var changes []register.Change
+	var changes []metadata.Change
 	var names []string
 	for _, code := range codes {
 		l, err := s.loadLibrary(code, host)
@@ -159,7 +159,7 @@ func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge fun
 			return nil, err
 		}
 		libraries, names = append(libraries, l), append(names, l.Name)
-		changes = append(changes, register.Change{Name: functionPrefix + l.Name, Value: []byte(code)})
+		changes = append(changes, metadata.Change{Name: functionPrefix + l.Name, Value: []byte(code)})
 	}
 	if !flush && s.repeats.tookAll(r, libraries) {
 		return libraries, nil

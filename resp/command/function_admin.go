@@ -3,8 +3,8 @@ package command
 import (
 	"errors"
 
-	"github.com/kindredkv/kindred/cluster/register"
-	"github.com/kindredkv/kindred/engine/glob"
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/rdb"
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -62,7 +62,7 @@ func functionSpec() Spec {
 
 // failShared makes the reply of an error that has kept a change from the other nodes.
 func (r *Request) failShared(err error) {
-	if errors.Is(err, register.ErrNotKept) || errors.Is(err, register.ErrTooLarge) {
+	if errors.Is(err, metadata.ErrNotKept) || errors.Is(err, metadata.ErrTooLarge) {
 		r.Fail("ERR " + err.Error())
 		return
 	}

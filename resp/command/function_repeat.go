@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -24,9 +24,9 @@ type repeats struct {
 const longestRepeat = time.Minute
 
 // follow notes from now on what other nodes change.
-func (p *repeats) follow(shared *register.Register, now func() time.Time) {
+func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 	p.codes, p.made = map[string][]byte{}, nil
-	shared.Subscribe(functionPrefix, func(changes []register.Change) {
+	shared.Subscribe(functionPrefix, func(changes []metadata.Change) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		at := now()

@@ -5,12 +5,13 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/register"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Handler runs the commands of connections, and, at the coordinator, those that arrive from other nodes too. Its methods
@@ -29,10 +30,10 @@ type Handler struct {
 	monitors monitors
 	Hot      usage.Hot // the keys of commands that this node coordinates
 	Saves    Saves
-	changing atomic.Pointer[resp.Session] // that which changes users
-	loading  atomic.Bool                  // the keys are not all here yet
-	wrote    atomic.Bool                  // clients have sent commands that may change keys
-	unread   atomic.Int64                 // bytes of replies that pipelines wait for clients to take
+	changing atomic.Pointer[frontend.Session] // that which changes users
+	loading  atomic.Bool                      // the keys are not all here yet
+	wrote    atomic.Bool                      // clients have sent commands that may change keys
+	unread   atomic.Int64                     // bytes of replies that pipelines wait for clients to take
 
 	calls     sync.Pool // of *Call
 	pipelines sync.Pool // of *pipeline
@@ -40,8 +41,8 @@ type Handler struct {
 }
 
 var (
-	_ resp.Handler   = (*Handler)(nil)
-	_ cluster.Runner = (*Handler)(nil)
+	_ frontend.Handler = (*Handler)(nil)
+	_ cluster.Runner   = (*Handler)(nil)
 )
 
 // New returns a handler of its parts. Since cluster and handler need each other, Cluster and Clients may be set later,
@@ -50,7 +51,7 @@ func New(o Options) *Handler {
 	h := &Handler{Options: o, table: o.Table, budget: newBudget(largeAtOnce), Caches: caches{own: newAuthors()}}
 	h.public = h.table.public(o.Renames)
 	h.Accounts.init(h.table)
-	h.Share(register.Alone())
+	h.Share(metadata.Alone())
 	h.Accounts.known.Store(true)
 	if h.LongestReply == 0 {
 		h.LongestReply = longestReply
@@ -79,13 +80,13 @@ func New(o Options) *Handler {
 func (h *Handler) Table() *Table { return h.table }
 
 // Opened prepares a session: it is the default user's, which may need a password.
-func (h *Handler) Opened(s *resp.Session) {
+func (h *Handler) Opened(s *frontend.Session) {
 	s.User, s.Account = acl.Default, h.Accounts.base
 	s.Authenticated = h.Open()
 }
 
 // Closed is the end of a session. All that is kept of one between batches is what it is to be told of.
-func (h *Handler) Closed(s *resp.Session) {
+func (h *Handler) Closed(s *frontend.Session) {
 	h.unsubscribeAll(s)
 	h.endTracking(s)
 	h.endMonitor(s)
@@ -106,7 +107,7 @@ const largeAtOnce = 256 << 20
 const longestReply = 512 << 20
 
 // Serve runs a batch of commands, as resp.Handler says.
-func (h *Handler) Serve(s *resp.Session, batch [][][]byte, done func()) bool {
+func (h *Handler) Serve(s *frontend.Session, batch [][][]byte, done func()) bool {
 	p := h.pipelines.Get().(*pipeline)
 	p.begin(s, batch, done)
 	if bytes := s.QueryBytes(); bytes >= largeBatch {

@@ -7,17 +7,18 @@ import (
 	"strconv"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Inner is a client that the node is itself. It may do everything, by the commands' own names, and sees the database of marks. It is for one goroutine.
 type Inner struct {
 	h *Handler
-	s *resp.Session
+	s *frontend.Session
 }
 
 // NewInner returns a client that MONITOR shows by a name.
 func (h *Handler) NewInner(name string) *Inner {
-	s := &resp.Session{Authenticated: true, User: name, Account: h.Accounts.inner, RemoteAddr: name, Out: resp.Writer{Proto: 2}}
+	s := &frontend.Session{Authenticated: true, User: name, Account: h.Accounts.inner, RemoteAddr: name, Out: resp.Writer{Proto: 2}}
 	return &Inner{h, s}
 }
 
@@ -87,7 +88,7 @@ func (h *Handler) Load(on bool) { h.loading.Store(on) }
 func (h *Handler) Loading() bool { return h.loading.Load() }
 
 // rows is the table as a client sees it.
-func (h *Handler) rows(s *resp.Session) *Table {
+func (h *Handler) rows(s *frontend.Session) *Table {
 	if s.Account == h.Accounts.inner {
 		return h.table
 	}

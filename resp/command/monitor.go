@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 const (
@@ -17,7 +17,7 @@ const (
 // monitors are the clients of this node that have sent MONITOR. The commands that they are told of come from package monitor, which knows those of all nodes.
 type monitors struct {
 	mu  sync.RWMutex // guards all. It is held while lines are pushed.
-	all []*resp.Session
+	all []*frontend.Session
 }
 
 func MonitorSpec() Spec {
@@ -37,7 +37,7 @@ func monitorNow(r *Request) bool {
 	case s.Monitor:
 		return true // which has no reply in Redis either
 	}
-	r.Handler.monitors.change(r.Handler, func(all []*resp.Session) []*resp.Session { return append(all, s) })
+	r.Handler.monitors.change(r.Handler, func(all []*frontend.Session) []*frontend.Session { return append(all, s) })
 	s.Monitors(true)
 	if !r.Handler.Cluster.Monitor().Settled(nil) {
 		return false
@@ -56,25 +56,25 @@ func monitorSoon(r *Request) {
 }
 
 // endMonitor ends what MONITOR has begun.
-func (h *Handler) endMonitor(s *resp.Session) {
+func (h *Handler) endMonitor(s *frontend.Session) {
 	if !s.Monitor {
 		return
 	}
-	h.monitors.change(h, func(all []*resp.Session) []*resp.Session {
-		return slices.DeleteFunc(all, func(other *resp.Session) bool { return other == s })
+	h.monitors.change(h, func(all []*frontend.Session) []*frontend.Session {
+		return slices.DeleteFunc(all, func(other *frontend.Session) bool { return other == s })
 	})
 	s.Monitors(false)
 }
 
 // change changes which clients monitor. Clients of the port that is one big Redis see the commands of all nodes, those of the other port the commands of this one.
-func (m *monitors) change(h *Handler, how func([]*resp.Session) []*resp.Session) {
+func (m *monitors) change(h *Handler, how func([]*frontend.Session) []*frontend.Session) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.all = how(m.all)
 	h.Cluster.Monitor().Follow(len(m.all) > 0, slices.ContainsFunc(m.all, seesAll))
 }
 
-func seesAll(s *resp.Session) bool { return s.Persona == resp.Single }
+func seesAll(s *frontend.Session) bool { return s.Persona == frontend.Single }
 
 // Monitored gives lines to the clients that monitor. here says that they are of commands of this node.
 func (h *Handler) Monitored(lines []byte, here bool) {
@@ -100,7 +100,7 @@ func (s *Spec) hidden(args [][]byte) bool {
 }
 
 // show tells clients that monitor of a command that a client has sent.
-func (h *Handler) show(s *resp.Session, spec *Spec, args [][]byte) {
+func (h *Handler) show(s *frontend.Session, spec *Spec, args [][]byte) {
 	if m := h.Cluster.Monitor(); m.Wanted() && !spec.hidden(args) {
 		m.Tell(h.monitorLine(s.DB, shownAddress(s), args))
 	}
@@ -131,7 +131,7 @@ func (r *Request) waits() {
 }
 
 // shownAddress is a client's address as MONITOR shows it.
-func shownAddress(s *resp.Session) string {
+func shownAddress(s *frontend.Session) string {
 	if strings.HasPrefix(s.RemoteAddr, "/") {
 		return "unix:" + strings.TrimSuffix(s.RemoteAddr, ":0")
 	}

@@ -9,21 +9,17 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/backup"
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/feed"
-	"github.com/kindredkv/kindred/cluster/inspect"
 	"github.com/kindredkv/kindred/cluster/keyspace"
-	"github.com/kindredkv/kindred/cluster/monitor"
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/rebalance"
-	"github.com/kindredkv/kindred/cluster/reshape"
-	"github.com/kindredkv/kindred/cluster/tail"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Cluster is what commands ask of the cluster. *cluster.Node implements it.
@@ -46,20 +42,20 @@ type Cluster interface {
 	// Happened tells what a command did to keys that had several coordinators.
 	Happened(list []events.Event)
 	// Channels has what clients are subscribed to, and publishes messages.
-	Channels() *channels.Service
+	Channels() *pubsub.Service
 	// Changes has the handler told of keys that change, while it wants to know. HearsOf reports whether it hears of every acknowledged write to a slot.
 	Changes() *feed.Keys
 	HearsOf(slot object.Slot) bool
 	// Tail reads the change logs of all nodes, for Redis replicas.
-	Tail() *tail.ChangeLog
+	Tail() *feed.ChangeLog
 	// Monitor tells clients of the commands that are run.
-	Monitor() *monitor.Monitor
+	Monitor() *feed.Monitor
 	Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanResult, error)
 	Count(ctx context.Context, StoredDB uint8, scope keyspace.Scope, slot object.Slot, choice quorum.Choice) (keyspace.KeyCount, error)
 	RandomKey(ctx context.Context, StoredDB uint8, choice quorum.Choice) (string, bool, error)
 	// Databases leads to the numbers that databases are stored under. The other methods and Commands take these. SwapDatabases exchanges
 	// two databases by the numbers that clients know, as Waiters have them, too.
-	Databases() *databases.Databases
+	Databases() *metadata.Databases
 	SwapDatabases(ctx context.Context, a, b uint8) error
 	// Flush empties a database, all of them when db is negative.
 	Flush(ctx context.Context, StoredDB int) error
@@ -68,15 +64,15 @@ type Cluster interface {
 	// Preference is the preference list of a slot, as node ids.
 	Preference(slot object.Slot) (primaries, fallbacks []string)
 	// Where asks every node of the key's preference list what it holds.
-	Where(ctx context.Context, key object.Key) []inspect.Replica
+	Where(ctx context.Context, key object.Key) []keyspace.Replica
 	// Tokens are the tokens of a node, in order. The beginning of its id will do.
 	Tokens(node string) ([]uint64, error)
 	// RingStage adds a change of the ring to those that RingCommit begins together, RingClear forgets them, and RingPlan tells
 	// what they would come to. RingCommit begins the changes that it is given, or those that are staged.
-	RingStage(change reshape.Change) error
-	RingPlan() (reshape.Plan, error)
+	RingStage(change rebalance.Change) error
+	RingPlan() (rebalance.Plan, error)
 	RingClear()
-	RingCommit(changes ...reshape.Change) error
+	RingCommit(changes ...rebalance.Change) error
 	// RingStatus and Transfers tell how far the change under way is, everywhere and at this node.
 	RingStatus() rebalance.Status
 	Transfers() (list []rebalance.Transfer, keys, bytes int64)
@@ -103,23 +99,23 @@ type Cluster interface {
 
 // Clients is what commands ask of the connections. *resp.Server implements it.
 type Clients interface {
-	Clients(f resp.Filter) []*resp.Session
+	Clients(f frontend.Filter) []*frontend.Session
 	// Client is the connection with a number, nil when it is gone.
-	Client(ID uint64) *resp.Session
+	Client(ID uint64) *frontend.Session
 	// BeginPushes and EndPushes enclose pushes to several connections.
 	BeginPushes()
 	EndPushes()
 	// Kill closes connections and returns their number.
-	Kill(f resp.Filter, self *resp.Session) int
-	Pause(mode resp.PauseMode, d time.Duration)
+	Kill(f frontend.Filter, self *frontend.Session) int
+	Pause(mode frontend.PauseMode, d time.Duration)
 	Unpause()
 	// Paused is asked before every command.
-	Paused() resp.PauseMode
+	Paused() frontend.PauseMode
 	// PauseEnded is closed when the present pause is over; nil when there is none.
 	PauseEnded() <-chan struct{}
-	Stats() resp.Stats
+	Stats() frontend.Stats
 	ResetStats()
-	Limits() resp.Limits
+	Limits() frontend.Limits
 }
 
 // Config is the configuration behind CONFIG. The texts of its errors are replies, complete with their code.
@@ -185,7 +181,7 @@ type ShutdownMode struct {
 type Stopper interface {
 	// Shutdown waits for the commands that are running, those of the session that asks aside, and returns nil when the node
 	// is certain to stop; its clients are cut off soon after. An error says that the node goes on.
-	Shutdown(ctx context.Context, s *resp.Session, mode ShutdownMode) error
+	Shutdown(ctx context.Context, s *frontend.Session, mode ShutdownMode) error
 	// AbortShutdown cancels a Shutdown that still waits. It reports false when there is none.
 	AbortShutdown() bool
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -17,13 +17,13 @@ const (
 
 // CLIENT PAUSE milliseconds [WRITE | ALL]
 func clientPause(r *Request) {
-	mode := resp.PauseAll
+	mode := frontend.PauseAll
 	switch {
 	case len(r.Args) > 4:
 		r.FailSubcommand()
 		return
 	case len(r.Args) == 4 && r.Is(3, "write"):
-		mode = resp.PauseWrites
+		mode = frontend.PauseWrites
 	case len(r.Args) == 4 && !r.Is(3, "all"):
 		r.Fail("ERR CLIENT PAUSE mode must be WRITE or ALL")
 		return
@@ -64,17 +64,17 @@ func clientUnpause(r *Request) {
 // paused reports whether the next command has to wait for the end of a CLIENT PAUSE.
 func (p *pipeline) paused() bool {
 	mode := p.h.Clients.Paused()
-	return mode != resp.NotPaused && p.heldBy(mode, p.batch[p.next])
+	return mode != frontend.NotPaused && p.heldBy(mode, p.batch[p.next])
 }
 
 // heldBy reports whether a pause holds a command. As in Redis it holds no replica, and no malformed command.
-func (p *pipeline) heldBy(mode resp.PauseMode, args [][]byte) bool {
+func (p *pipeline) heldBy(mode frontend.PauseMode, args [][]byte) bool {
 	table := p.h.rows(p.s)
 	spec := table.Find(args)
 	if spec == nil || !spec.arityOK(len(args)) || p.s.Replica || spec.runsInPause() {
 		return false
 	}
-	if mode == resp.PauseAll {
+	if mode == frontend.PauseAll {
 		return true
 	}
 	if spec.fullName == "exec" {

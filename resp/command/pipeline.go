@@ -6,8 +6,8 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // pipeline runs one batch. It is cut into stretches: keyed commands go to the cluster together, and a stretch ends where
@@ -26,7 +26,7 @@ import (
 // A pipeline is used by one goroutine at a time and then again for another batch, so that serving allocates little.
 type pipeline struct {
 	h       *Handler
-	s       *resp.Session
+	s       *frontend.Session
 	batch   [][][]byte
 	done    func()
 	resume  func() // p.executed, made once
@@ -69,7 +69,7 @@ func newPipeline(h *Handler) *pipeline {
 	return p
 }
 
-func (p *pipeline) begin(s *resp.Session, batch [][][]byte, done func()) {
+func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 	p.s, p.batch, p.done = s, batch, done
 	p.settled, p.next, p.large, p.singly = 0, 0, 0, 0
 	p.clock = p.h.Now()
@@ -333,7 +333,7 @@ func (p *pipeline) replied(spec *Spec, mark int) {
 	if len(reply) > 0 && reply[0] == '-' {
 		p.h.Stats.fail(spec, reply)
 	}
-	if p.muted && p.s.Replies() != resp.ReplyOn && (spec == nil || !spec.Pushes) { // CLIENT REPLY ON is answered
+	if p.muted && p.s.Replies() != frontend.ReplyOn && (spec == nil || !spec.Pushes) { // CLIENT REPLY ON is answered
 		p.s.Out.Buf = p.s.Out.Buf[:mark]
 	}
 	if spec != nil {
@@ -431,7 +431,7 @@ func (p *pipeline) release() {
 	for _, c := range p.commands {
 		c.Args, c.Known, c.Err = nil, nil, nil
 		if cap(c.Reply) > keepReply {
-			resp.Free(c.Reply)
+			frontend.Free(c.Reply)
 			c.Reply = nil
 		}
 	}

@@ -1,6 +1,6 @@
 package command
 
-import "github.com/kindredkv/kindred/resp"
+import "github.com/kindredkv/kindred/resp/frontend"
 
 // A command that ends a stretch waits for other clients, is a step, or runs on a goroutine of its own.
 
@@ -68,6 +68,6 @@ func (p *pipeline) wait() {
 
 // mayJoin reports whether the next command of the batch may run together with that which ended the stretch, if it is of its kind.
 func (p *pipeline) mayJoin() bool {
-	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 && p.s.Tracker == nil && p.s.Replies() == resp.ReplyOn &&
+	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 && p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&
 		!p.muted && p.s.Debugger == nil && p.h.public == p.h.table
 }

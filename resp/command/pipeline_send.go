@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // sendPages sends a reply that comes in pages, and goes on. A reply that breaks off ends the connection: the client could not tell
@@ -60,7 +61,7 @@ func (p *pipeline) sendLong(it *item) bool {
 		p.s.Queue(nil)
 		fallthrough
 	default:
-		out.Buf = resp.Grow(out.Buf, min(p.unsent(), gathered))
+		out.Buf = frontend.Grow(out.Buf, min(p.unsent(), gathered))
 	}
 	return false
 }

@@ -1,9 +1,9 @@
 package command
 
 import (
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/interest"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/subscription"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // PubsubSpecs are the commands that publish messages and subscribe to them.
@@ -49,34 +49,34 @@ func PubsubSpecs() []Spec {
 }
 
 // topicKinds are what commands are about, by the first letter of their names.
-var topicKinds = map[byte]interest.Kind{'p': interest.Pattern, 's': interest.Shard}
+var topicKinds = map[byte]subscription.Kind{'p': subscription.Pattern, 's': subscription.Shard}
 
 // topicKind is the kind of topic that SUBSCRIBE, UNSUBSCRIBE, PUBLISH and their variants are about.
-func (r *Request) topicKind() interest.Kind {
+func (r *Request) topicKind() subscription.Kind {
 	switch r.spec.Name {
 	case "subscribe", "unsubscribe", "publish":
-		return interest.Channel
+		return subscription.Channel
 	default:
 		return topicKinds[r.spec.Name[0]]
 	}
 }
 
 // subscriber is what is kept of a client's subscriptions.
-func subscriber(s *resp.Session) *interest.Subscriber {
-	c, ok := s.Subscriber.(*interest.Subscriber)
+func subscriber(s *frontend.Session) *subscription.Subscriber {
+	c, ok := s.Subscriber.(*subscription.Subscriber)
 	if !ok {
-		c = &interest.Subscriber{To: s}
+		c = &subscription.Subscriber{To: s}
 		s.Update(func() { s.Subscriber = c })
 	}
 	return c
 }
 
 // countSubscriptions notes how many a client has. It returns the number that is told for a kind of topic: of channels and patterns, or of sharded channels.
-func countSubscriptions(s *resp.Session, k interest.Kind) int64 {
+func countSubscriptions(s *frontend.Session, k subscription.Kind) int64 {
 	c := subscriber(s)
-	channels, patterns, shards := c.Count(interest.Channel), c.Count(interest.Pattern), c.Count(interest.Shard)
+	channels, patterns, shards := c.Count(subscription.Channel), c.Count(subscription.Pattern), c.Count(subscription.Shard)
 	s.Subscribed(channels, patterns, shards)
-	if k == interest.Shard {
+	if k == subscription.Shard {
 		return int64(shards)
 	}
 	return int64(channels + patterns)
@@ -150,12 +150,12 @@ func unsubscribe(r *Request) {
 }
 
 // unsubscribeAll ends all subscriptions of a client without a word.
-func (h *Handler) unsubscribeAll(s *resp.Session) {
-	c, ok := s.Subscriber.(*interest.Subscriber)
+func (h *Handler) unsubscribeAll(s *frontend.Session) {
+	c, ok := s.Subscriber.(*subscription.Subscriber)
 	if !ok {
 		return
 	}
-	for _, k := range []interest.Kind{interest.Channel, interest.Pattern, interest.Shard} {
+	for _, k := range []subscription.Kind{subscription.Channel, subscription.Pattern, subscription.Shard} {
 		for _, name := range c.Names(k) {
 			h.Cluster.Channels().Unsubscribe(c, k, name)
 		}
@@ -163,8 +163,8 @@ func (h *Handler) unsubscribeAll(s *resp.Session) {
 	s.Subscribed(0, 0, 0)
 }
 
-func (r *Request) message() channels.Message {
-	return channels.Message{Kind: r.topicKind(), Channel: r.Args[1], Payload: r.Args[2]}
+func (r *Request) message() pubsub.Message {
+	return pubsub.Message{Kind: r.topicKind(), Channel: r.Args[1], Payload: r.Args[2]}
 }
 
 // publishNow is PUBLISH channel message and SPUBLISH channel message → the number of clients that get it. It has to wait when other nodes have some.

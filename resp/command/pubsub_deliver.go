@@ -1,20 +1,21 @@
 package command
 
 import (
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/interest"
+	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // messageNames are how messages begin, by the kind of the subscription.
-var messageNames = [...]string{interest.Channel: "message", interest.Pattern: "pmessage", interest.Shard: "smessage"}
+var messageNames = [...]string{subscription.Channel: "message", subscription.Pattern: "pmessage", subscription.Shard: "smessage"}
 
 // Deliver pushes a message to the subscribers of a topic. It is encoded once for each version of the protocol.
-func (h *Handler) Deliver(to *interest.Topic, m channels.Message) {
+func (h *Handler) Deliver(to *subscription.Topic, m pubsub.Message) {
 	var encoded [2][]byte // RESP2 and RESP3
 	for _, c := range to.Subscribers {
-		s := c.To.(*resp.Session)
-		if m.Foreign && s.Persona == resp.Cluster {
+		s := c.To.(*frontend.Session)
+		if m.Foreign && s.Persona == frontend.Cluster {
 			continue
 		}
 		version := s.Version()
@@ -29,14 +30,14 @@ func (h *Handler) Deliver(to *interest.Topic, m channels.Message) {
 
 // PushHere sends the subscribers of a channel at this node a message each, unless its payload is empty. patterns says
 // whether subscribers of matching patterns get one, too.
-func (h *Handler) PushHere(channel string, patterns bool, payload func(*resp.Session) string) {
-	h.Cluster.Channels().EachWanted([]byte(channel), func(to *interest.Topic) {
-		if to.Kind == interest.Pattern && !patterns {
+func (h *Handler) PushHere(channel string, patterns bool, payload func(*frontend.Session) string) {
+	h.Cluster.Channels().EachWanted([]byte(channel), func(to *subscription.Topic) {
+		if to.Kind == subscription.Pattern && !patterns {
 			return
 		}
 		for _, c := range to.Subscribers {
-			s := c.To.(*resp.Session)
-			if m := (channels.Message{Channel: []byte(channel), Payload: []byte(payload(s))}); len(m.Payload) > 0 {
+			s := c.To.(*frontend.Session)
+			if m := (pubsub.Message{Channel: []byte(channel), Payload: []byte(payload(s))}); len(m.Payload) > 0 {
 				s.Push(encodeMessage(to, m, s.Version()))
 			}
 		}
@@ -46,15 +47,15 @@ func (h *Handler) PushHere(channel string, patterns bool, payload func(*resp.Ses
 // messageHeads is more than the bytes of a message besides its channel, pattern and payload.
 const messageHeads = 80
 
-func encodeMessage(to *interest.Topic, m channels.Message, version uint8) []byte {
+func encodeMessage(to *subscription.Topic, m pubsub.Message, version uint8) []byte {
 	w := resp.Writer{Buf: make([]byte, 0, messageHeads+len(to.Name)+len(m.Channel)+len(m.Payload)), Proto: version}
-	if to.Kind == interest.Pattern {
+	if to.Kind == subscription.Pattern {
 		w.Push(4)
 	} else {
 		w.Push(3)
 	}
 	w.BulkString(messageNames[to.Kind])
-	if to.Kind == interest.Pattern {
+	if to.Kind == subscription.Pattern {
 		w.BulkString(to.Name)
 	}
 	w.Bulk(m.Channel)

@@ -1,9 +1,9 @@
 package command
 
 import (
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/interest"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/pubsub"
+	"github.com/kindredkv/kindred/cluster/subscription"
 )
 
 // pubsubSpec is PUBSUB. On port it tells of the clients of all nodes, on cluster-port of those of this node: clients of a Redis Cluster put together what
@@ -33,7 +33,7 @@ func pubsubSpec() Spec {
 }
 
 // topics are the topics that clients of the nodes concerned are subscribed to.
-func (r *Request) topics(q channels.Question) []channels.Topic {
+func (r *Request) topics(q pubsub.Question) []pubsub.Topic {
 	service := r.Handler.Cluster.Channels()
 	if r.Scope() == keyspace.Own {
 		return service.TopicsHere(q)
@@ -42,11 +42,11 @@ func (r *Request) topics(q channels.Question) []channels.Topic {
 }
 
 // askedKind is what a subcommand of PUBSUB is about.
-func (r *Request) askedKind() interest.Kind {
+func (r *Request) askedKind() subscription.Kind {
 	if r.spec.Name == "shardchannels" || r.spec.Name == "shardnumsub" {
-		return interest.Shard
+		return subscription.Shard
 	}
-	return interest.Channel
+	return subscription.Channel
 }
 
 // PUBSUB CHANNELS [pattern], PUBSUB SHARDCHANNELS [pattern]
@@ -60,7 +60,7 @@ func listChannels(r *Request) {
 		r.FailSubcommand()
 		return
 	}
-	topics := r.topics(channels.Question{Kind: r.askedKind(), Pattern: pattern})
+	topics := r.topics(pubsub.Question{Kind: r.askedKind(), Pattern: pattern})
 	r.Reply.Array(len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -69,7 +69,7 @@ func listChannels(r *Request) {
 
 // PUBSUB NUMSUB [channel ...], PUBSUB SHARDNUMSUB [channel ...] → channel, number, channel, number …
 func countSubscribers(r *Request) {
-	topics := r.topics(channels.Question{Kind: r.askedKind(), Names: Texts(r.Args[2:])})
+	topics := r.topics(pubsub.Question{Kind: r.askedKind(), Names: Texts(r.Args[2:])})
 	r.Reply.Array(2 * len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -79,5 +79,5 @@ func countSubscribers(r *Request) {
 
 // PUBSUB NUMPAT
 func countPatterns(r *Request) {
-	r.Reply.Int(int64(len(r.topics(channels.Question{Kind: interest.Pattern, Pattern: "*"}))))
+	r.Reply.Int(int64(len(r.topics(pubsub.Question{Kind: subscription.Pattern, Pattern: "*"}))))
 }

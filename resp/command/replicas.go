@@ -1,8 +1,8 @@
 package command
 
 import (
-	"github.com/kindredkv/kindred/cluster/tail"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Replicas are the Redis and Valkey servers that replicate the cluster. *master.Master implements it.
@@ -10,13 +10,13 @@ type Replicas interface {
 	// Sync answers PSYNC and SYNC.
 	Sync(r *Request)
 	// Configure takes what a replica says of itself, in pairs.
-	Configure(s *resp.Session, pairs [][]byte)
+	Configure(s *frontend.Session, pairs [][]byte)
 	// Acknowledge takes the offset that a replica has applied, and the one in its append-only file, -1 for none.
-	Acknowledge(s *resp.Session, offset, synced int64)
+	Acknowledge(s *frontend.Session, offset, synced int64)
 	// Closed takes the end of a connection.
-	Closed(s *resp.Session)
+	Closed(s *frontend.Session)
 	// Barrier returns a function that tells how many replicas have the writes that were acknowledged before the call.
-	Barrier() func() tail.Progress
+	Barrier() func() feed.Progress
 	// State is for INFO and ROLE.
 	State() ReplicasState
 }

@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Request is one command at the node that received it. It is valid while the command's Local or MayWait runs, Args and their
@@ -19,7 +20,7 @@ type Request struct {
 	// Ctx ends when the client is gone or the node stops. It is for MayWait only: nil in Local.
 	Ctx     context.Context
 	Handler *Handler
-	Session *resp.Session
+	Session *frontend.Session
 	// Args are the command's name and arguments; their number suits the row's arity.
 	Args [][]byte
 	// Quorum is what the connection or the command asks for.
@@ -28,7 +29,7 @@ type Request struct {
 	Reply *resp.Writer
 
 	spec       *Spec
-	Databases  *databases.Databases
+	Databases  *metadata.Databases
 	waited     bool  // by Await
 	tried      bool  // by Quick
 	rest       any   // what Quick has left to MayWait
@@ -132,11 +133,11 @@ func (r *Request) Send(b []byte) bool {
 }
 
 // OnClusterPort reports whether the client came to the port that speaks Redis Cluster.
-func (r *Request) OnClusterPort() bool { return r.Session.Persona == resp.Cluster }
+func (r *Request) OnClusterPort() bool { return r.Session.Persona == frontend.Cluster }
 
 // Scope is what a command on many keys looks at.
 func (r *Request) Scope() keyspace.Scope {
-	if r.Session.Persona == resp.Cluster {
+	if r.Session.Persona == frontend.Cluster {
 		return keyspace.Own
 	}
 	return keyspace.Whole

@@ -3,16 +3,16 @@ package command
 import (
 	"strings"
 
-	"github.com/kindredkv/kindred/engine/arena"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // scratch is memory for what a pipeline makes of the commands of its batch. It is valid as long as the batch.
 type scratch struct {
-	bytes    arena.Arena[byte]
-	args     arena.Arena[[]byte]
-	commands arena.Arena[[][]byte]
-	keys     arena.Arena[object.Key]
+	bytes    mem.Arena[byte]
+	args     mem.Arena[[]byte]
+	commands mem.Arena[[][]byte]
+	keys     mem.Arena[object.Key]
 }
 
 func (s *scratch) clear() {

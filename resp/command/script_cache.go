@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/register"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -32,7 +32,7 @@ const (
 // scripts are the scripts and functions that a node knows, and those that run.
 type scripts struct {
 	engine *script.Engine
-	shared *register.Register
+	shared *metadata.Register
 	logger *slog.Logger
 
 	mu     sync.RWMutex              // guards the fields below
@@ -59,13 +59,13 @@ func (s *scripts) init(h *Handler) {
 	s.running.now, s.running.bound = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }
 	s.forget()
 	s.loaded.Store(&loadedLibraries{})
-	s.share(register.Alone())
+	s.share(metadata.Alone())
 }
 
 // share has the scripts and functions be those of a register from now on.
-func (s *scripts) share(r *register.Register) {
+func (s *scripts) share(r *metadata.Register) {
 	s.shared = r
-	r.Subscribe(scriptPrefix, func(changes []register.Change) {
+	r.Subscribe(scriptPrefix, func(changes []metadata.Change) {
 		for _, c := range changes {
 			if c.Deleted || c.Name == scriptPrefix {
 				s.forget()
@@ -73,7 +73,7 @@ func (s *scripts) share(r *register.Register) {
 			}
 		}
 	})
-	r.Subscribe(functionPrefix, func(changes []register.Change) {
+	r.Subscribe(functionPrefix, func(changes []metadata.Change) {
 		for _, c := range changes {
 			s.replaced.Store(c.Name, true)
 		}
@@ -216,14 +216,14 @@ func (s *scripts) flush() error {
 	defer s.telling.Unlock()
 	before, _ := s.shared.Get(scriptPrefix)
 	mark := strings.Repeat("x", len(before)%8+1) // another value than before
-	err := s.shared.Replace(scriptPrefix, register.Change{Name: scriptPrefix, Value: []byte(mark)})
+	err := s.shared.Replace(scriptPrefix, metadata.Change{Name: scriptPrefix, Value: []byte(mark)})
 	s.forget()
 	return err
 }
 
 // libraries are those of the cluster, for a caller without a request.
 func (h *Handler) libraries() *loadedLibraries {
-	return h.scripts.known(&scriptHost{r: &Request{Ctx: context.Background(), Handler: h, Session: &resp.Session{}}})
+	return h.scripts.known(&scriptHost{r: &Request{Ctx: context.Background(), Handler: h, Session: &frontend.Session{}}})
 }
 
 // ScriptStats is what a node has of scripts and functions.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -64,7 +65,7 @@ func scriptDebug(r *Request) {
 }
 
 // endDebugging ends what SCRIPT DEBUG has begun.
-func endDebugging(s *resp.Session) {
+func endDebugging(s *frontend.Session) {
 	if d, ok := s.Debugger.(*debugging); ok && d.run != nil {
 		d.stop()
 		d.run.run.Close()

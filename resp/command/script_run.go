@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -20,7 +21,7 @@ func (r *Request) permitted(flags script.Flags) string {
 	switch {
 	case flags&script.Undeclared != 0:
 		return ""
-	case flags&script.NoCluster != 0 && r.Session.Persona == resp.Cluster:
+	case flags&script.NoCluster != 0 && r.Session.Persona == frontend.Cluster:
 		return ErrClusterFlag
 	case r.spec.Flags&ReadOnly != 0 && flags&script.NoWrites == 0:
 		return ErrWritesInRO

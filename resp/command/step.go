@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // A step runs several commands as one: those of a transaction, or of a script. They see what those before them have changed, and nobody else sees
@@ -22,7 +23,7 @@ import (
 type Step struct {
 	h         *Handler
 	Access    *engine.Access
-	session   *resp.Session // what commands see of the client: its database and protocol
+	session   *frontend.Session // what commands see of the client: its database and protocol
 	ctx       context.Context
 	quorum    quorum.Choice
 	has       func(object.Key) bool
@@ -47,8 +48,8 @@ type Step struct {
 	// longestReply bounds the reply to a command of a script; 0 outside scripts.
 	longestReply int
 	leases       leases
-	swapped      *databases.Databases // after the swaps in last
-	flushed      flushes              // whose keys the step has removed
+	swapped      *metadata.Databases // after the swaps in last
+	flushed      flushes             // whose keys the step has removed
 }
 
 // Do runs a command and appends its reply.

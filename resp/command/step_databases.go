@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/databases"
 	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -101,7 +101,7 @@ func (r *Request) SwapDatabases(a, b uint8) error {
 }
 
 // databases is the mapping that the next command of the step uses.
-func (s *Step) databases() *databases.Databases {
+func (s *Step) databases() *metadata.Databases {
 	if len(s.last.swaps) > 0 {
 		return s.swapped
 	}

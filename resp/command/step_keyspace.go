@@ -4,9 +4,10 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/glob"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // KEYS, SCAN, DBSIZE and RANDOMKEY read committed keys. Within a step their replies are corrected for its own changes.
@@ -62,7 +63,7 @@ func (s *Step) keyChanges(slots []cluster.SlotRange) keyChanges {
 
 // ownSlots are the slots that a command on all keys covers on cluster-port, and nil on port.
 func (s *Step) ownSlots() []cluster.SlotRange {
-	if s.session.Persona != resp.Cluster {
+	if s.session.Persona != frontend.Cluster {
 		return nil
 	}
 	status := s.h.Cluster.Status()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // A step that finds more keys in each run ends, however fast it is. A step that takes long for a run is not taken for such.
@@ -42,7 +42,7 @@ func TestAStepNotesEachKeyOnce(t *testing.T) {
 
 func TestTheAnswersOfAStepAreBounded(t *testing.T) {
 	reply := make([]byte, mostAnswered/16)
-	s := Step{Access: &engine.Access{}, session: &resp.Session{}, scripting: &scripting{}}
+	s := Step{Access: &engine.Access{}, session: &frontend.Session{}, scripting: &scripting{}}
 	for i := range 17 {
 		if _, ok := s.answerTo("ask", func(*Step) answer { return answer{reply: reply} }); ok != (i < 16) {
 			t.Fatalf("question %d is answered: %t", i, ok)

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // stepBody is the body of a step as the store runs it.
@@ -65,7 +65,7 @@ const (
 type stepping struct {
 	r         *Request
 	step      cluster.Step
-	session   resp.Session
+	session   frontend.Session
 	body      stepBody
 	many      map[object.Key]struct{} // the keys of step, once there are many
 	room      [usualKeys]object.Key   // for them, while there are few
@@ -103,7 +103,7 @@ func (r *Request) stepping(body func(*Step)) *stepping {
 	from := r.Session
 	a := r.Handler.steppings.Get().(*stepping)
 	a.r, a.began = r, time.Now()
-	a.session = resp.Session{
+	a.session = frontend.Session{
 		ID: from.ID, RemoteAddr: from.RemoteAddr, Persona: from.Persona, User: from.User, Account: from.Account,
 		Tracker: from.Tracker, Replay: from.Replay, Authenticated: true,
 	}
@@ -118,7 +118,7 @@ func (r *Request) stepping(body func(*Step)) *stepping {
 // release gives the stepping back for another body.
 func (a *stepping) release() {
 	h := a.r.Handler
-	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, resp.Session{}
+	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, frontend.Session{}
 	a.body = stepBody{Step: Step{has: a.body.has, leads: a.body.leads}}
 	a.step.Reset()
 	clear(a.room[:])

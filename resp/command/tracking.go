@@ -3,7 +3,7 @@ package command
 import (
 	"fmt"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
@@ -23,7 +23,7 @@ func trackingSpecs() []Spec {
 }
 
 // tracked is what is kept of a client that is told of changes, or was; nil for others.
-func tracked(s *resp.Session) *tracking.Client {
+func tracked(s *frontend.Session) *tracking.Client {
 	c, _ := s.Tracker.(*tracking.Client)
 	return c
 }

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
@@ -20,17 +20,17 @@ type caches struct {
 }
 
 // beginTracking has a client told of changes.
-func (h *Handler) beginTracking(s *resp.Session, c *tracking.Client, m tracking.Mode, prefixes []string) {
+func (h *Handler) beginTracking(s *frontend.Session, c *tracking.Client, m tracking.Mode, prefixes []string) {
 	t := &h.Caches
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.table.Begin(c, m, prefixes)
-	s.Update(func() { s.Tracking = resp.Tracking{On: true, Broadcast: m.Broadcast, Redirect: m.Redirect} })
+	s.Update(func() { s.Tracking = frontend.Tracking{On: true, Broadcast: m.Broadcast, Redirect: m.Redirect} })
 	h.Cluster.Changes().Follow(true)
 }
 
 // endTracking ends that.
-func (h *Handler) endTracking(s *resp.Session) {
+func (h *Handler) endTracking(s *frontend.Session) {
 	c := tracked(s)
 	if c == nil {
 		return
@@ -42,12 +42,12 @@ func (h *Handler) endTracking(s *resp.Session) {
 		return
 	}
 	t.table.End(c)
-	s.Update(func() { s.Tracking = resp.Tracking{} })
+	s.Update(func() { s.Tracking = frontend.Tracking{} })
 	h.Cluster.Changes().Follow(t.table.Clients() > 0)
 }
 
 // author is what changes are marked with that a client makes; 0 when nobody needs to know.
-func (h *Handler) author(s *resp.Session) uint64 {
+func (h *Handler) author(s *frontend.Session) uint64 {
 	if c := tracked(s); c != nil && c.NoLoop {
 		return h.Caches.own.mark(c.ID)
 	}
@@ -55,7 +55,7 @@ func (h *Handler) author(s *resp.Session) uint64 {
 }
 
 // reads notes what a command is about to read for a client that is told of changes.
-func (h *Handler) reads(s *resp.Session, spec *Spec, args [][]byte) {
+func (h *Handler) reads(s *frontend.Session, spec *Spec, args [][]byte) {
 	c := tracked(s)
 	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.runsInMulti() || spec.Parent != nil && spec.Parent.Name == "client" {
 		return // another command speaks for it, or CLIENT CACHING for the next
@@ -79,7 +79,7 @@ func (h *Handler) reads(s *resp.Session, spec *Spec, args [][]byte) {
 }
 
 // readsWithin is reads for a command that runs as part of another, or again after it has waited.
-func (h *Handler) readsWithin(s *resp.Session, spec *Spec, args [][]byte) {
+func (h *Handler) readsWithin(s *frontend.Session, spec *Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	t.mu.Lock()
 	if !c.Reads || !t.table.Has(c) {
@@ -92,7 +92,7 @@ func (h *Handler) readsWithin(s *resp.Session, spec *Spec, args [][]byte) {
 }
 
 // readBehind follows a read that ended a wait. Until then messages go ahead of the reply: what has changed meanwhile is told again, behind it.
-func (h *Handler) readBehind(s *resp.Session, spec *Spec, args [][]byte) {
+func (h *Handler) readBehind(s *frontend.Session, spec *Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	var out pushes
 	t.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // A client may redirect its invalidations to a client of another node. Its own node tracks the keys, and relays the
@@ -101,8 +102,8 @@ func (h *Handler) drainRelay(node string) {
 // relayFailed follows an invalidation that a receiver may have missed although it is still connected. RESP2 has no
 // message for that, so the tracking client is disconnected, which makes it drop its cache.
 func (h *Handler) relayFailed(p push) {
-	if h.brokenRedirect(p.to, p.redirect) && p.to.To.(*resp.Session).Version() == 2 {
-		h.Clients.Kill(resp.Filter{IDs: []uint64{p.to.ID}}, nil)
+	if h.brokenRedirect(p.to, p.redirect) && p.to.To.(*frontend.Session).Version() == 2 {
+		h.Clients.Kill(frontend.Filter{IDs: []uint64{p.to.ID}}, nil)
 	}
 }
 

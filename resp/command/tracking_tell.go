@@ -3,6 +3,7 @@ package command
 import (
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
@@ -62,7 +63,7 @@ func (f *forgetting) bytes(version uint8) []byte {
 }
 
 // redirectTo sends the message to a client in place of another. One that speaks RESP2 has to be a subscriber.
-func (f *forgetting) redirectTo(s *resp.Session) {
+func (f *forgetting) redirectTo(s *frontend.Session) {
 	if version := s.Version(); version == 3 || s.Listens() {
 		s.Push(f.bytes(version))
 	}
@@ -76,7 +77,7 @@ func (h *Handler) push(out pushes) {
 	h.Clients.BeginPushes()
 	defer h.Clients.EndPushes()
 	for _, p := range out {
-		switch own := p.to.To.(*resp.Session); {
+		switch own := p.to.To.(*frontend.Session); {
 		case p.redirect != 0:
 			h.redirect(p)
 		case own.Version() == 3:
@@ -111,7 +112,7 @@ func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 		c.Broken = true
 	}
 	t.mu.Unlock()
-	s := c.To.(*resp.Session)
+	s := c.To.(*frontend.Session)
 	if !has {
 		return false
 	}

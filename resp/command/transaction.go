@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 const (
@@ -81,8 +81,8 @@ func discardMulti(r *Request) {
 }
 
 // endMulti ends what MULTI and WATCH have begun.
-func endMulti(s *resp.Session) {
-	s.Update(func() { s.Multi, s.Transaction, s.Watched = false, resp.Transaction{}, nil })
+func endMulti(s *frontend.Session) {
+	s.Update(func() { s.Multi, s.Transaction, s.Watched = false, frontend.Transaction{}, nil })
 }
 
 // runsInMulti reports whether a command is run between MULTI and EXEC instead of queued.
@@ -144,7 +144,7 @@ func (p *pipeline) keepQueued() {
 // fault has EXEC do nothing: a command since MULTI was refused.
 func (p *pipeline) fault() {
 	if p.s.Multi {
-		p.s.Update(func() { p.s.Transaction = resp.Transaction{Faulty: true} })
+		p.s.Update(func() { p.s.Transaction = frontend.Transaction{Faulty: true} })
 	}
 }
 
@@ -164,7 +164,7 @@ func watchKeys(r *Request) {
 	for i, c := range commands {
 		_, version, _ := Header(c.Reply)
 		r.Session.Update(func() {
-			r.Session.Watched = append(r.Session.Watched, resp.Watched{
+			r.Session.Watched = append(r.Session.Watched, frontend.Watched{
 				DB: c.DB, Shown: r.Session.DB, Name: string(r.Args[1+i]), Version: bytes.Clone(version[:versionSize]),
 			})
 		})
@@ -203,8 +203,8 @@ func versionOf(access *engine.Access, key object.Key) []byte {
 }
 
 // changed reports whether a watched key is not what it was.
-func (s *Step) changed(watched []resp.Watched) bool {
-	return slices.ContainsFunc(watched, func(w resp.Watched) bool {
+func (s *Step) changed(watched []frontend.Watched) bool {
+	return slices.ContainsFunc(watched, func(w frontend.Watched) bool {
 		return s.h.Cluster.Databases().Stored(w.Shown) != w.DB || changedSince(s.Access, object.Key{DB: w.DB, Name: w.Name}, w.Version)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/tail"
+	"github.com/kindredkv/kindred/cluster/feed"
 )
 
 // WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as waiting.
@@ -35,9 +35,9 @@ func Wait(r *Request) {
 }
 
 // barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
-func (h *Handler) barrier() func() tail.Progress {
+func (h *Handler) barrier() func() feed.Progress {
 	if h.Replicas == nil {
-		return func() tail.Progress { return tail.Progress{} }
+		return func() feed.Progress { return feed.Progress{} }
 	}
 	return h.Replicas.Barrier()
 }
@@ -87,7 +87,7 @@ func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.
 }
 
 // census answers a client that does not wait: it counts those who confirm within WaitRetry.
-func (c *confirming) census(progress func() tail.Progress) (int, error) {
+func (c *confirming) census(progress func() feed.Progress) (int, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, WaitRetry)
 	defer cancel()
 	nodes, err := c.r.Handler.Cluster.WaitReplicas(ctx, math.MaxInt32)

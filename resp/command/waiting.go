@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/watch"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -90,9 +90,9 @@ func (r *Request) AwaitOrPoll(
 		return
 	}
 	a := &awaiting{h: r.Handler, r: r, timeout: timeout, inOrder: inOrder, tries: make(chan func(settled bool), 1), done: make(chan bool, 1)}
-	a.waiter = watch.Waiter{Client: a, Quorum: r.Quorum}
+	a.waiter = blocking.Waiter{Client: a, Quorum: r.Quorum}
 	for _, key := range keys {
-		a.waiter.Keys = append(a.waiter.Keys, watch.Key{Key: object.Key{DB: r.Session.DB, Name: string(key)}, Kind: kind})
+		a.waiter.Keys = append(a.waiter.Keys, blocking.Key{Key: object.Key{DB: r.Session.DB, Name: string(key)}, Kind: kind})
 	}
 	a.began = r.Handler.Now()
 	r.Handler.Cluster.Wait(&a.waiter)
@@ -135,7 +135,7 @@ func (a *awaiting) attempt(try func() bool, first bool) bool {
 type awaiting struct {
 	h       *Handler
 	r       *Request // until Await has returned; then it may be another command's
-	waiter  watch.Waiter
+	waiter  blocking.Waiter
 	timeout time.Duration
 	inOrder bool
 	first   bool // the present attempt is that before the waiting
@@ -153,10 +153,10 @@ type awaiting struct {
 }
 
 // Try is watch.Client's.
-func (a *awaiting) Try(attempts []*watch.Attempt, done func()) {
+func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
 	t := &trial{attempts: attempts, done: done}
 	t.open.Store(1)
-	var ordered []*watch.Attempt
+	var ordered []*blocking.Attempt
 	for _, attempt := range attempts {
 		c := attempt.Waiter.Client.(*awaiting)
 		c.first = attempt.First
@@ -167,7 +167,7 @@ func (a *awaiting) Try(attempts []*watch.Attempt, done func()) {
 		}
 		c.tries <- func(settled bool) {
 			if settled {
-				attempt.Outcome = watch.Settled
+				attempt.Outcome = blocking.Settled
 			}
 			t.ended()
 		}
@@ -177,13 +177,13 @@ func (a *awaiting) Try(attempts []*watch.Attempt, done func()) {
 }
 
 // inOrder makes attempts one after the other.
-func (t *trial) inOrder(attempts []*watch.Attempt) {
+func (t *trial) inOrder(attempts []*blocking.Attempt) {
 	if len(attempts) == 0 {
 		return
 	}
 	attempts[0].Waiter.Client.(*awaiting).tries <- func(settled bool) {
 		if settled {
-			attempts[0].Outcome = watch.Settled
+			attempts[0].Outcome = blocking.Settled
 		}
 		t.inOrder(attempts[1:])
 		t.ended()

@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/glob"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // What the commands on hashes and sets have in common.
@@ -147,7 +147,7 @@ func replyList(c *command.Call, known int64, header func(n int), body func(add f
 		n--
 		if len(c.Reply.Buf) >= cluster.PageBytes {
 			c.Command.Page(c.Reply.Buf)
-			c.Reply.Buf = resp.Grow(nil, pageRoom)
+			c.Reply.Buf = frontend.Grow(nil, pageRoom)
 		}
 	})
 	if n != 0 && c.Access.Failed() == nil {
@@ -165,7 +165,7 @@ func listInPlace(c *command.Call, expected int, header func(n int), body func(ad
 	body(func() {
 		if n++; n == 1 && expected > 1 {
 			// The others are about as long as the first.
-			c.Reply.Buf = resp.Grow(c.Reply.Buf, min(expected*(len(c.Reply.Buf)-at), maxExpected))
+			c.Reply.Buf = frontend.Grow(c.Reply.Buf, min(expected*(len(c.Reply.Buf)-at), maxExpected))
 		}
 	})
 	c.Gathering--

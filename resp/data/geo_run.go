@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/geo"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/geo"
 	"github.com/kindredkv/kindred/resp/command"
 )
 

@@ -3,9 +3,9 @@ package data
 import (
 	"errors"
 
-	"github.com/kindredkv/kindred/engine/hyperloglog"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/hyperloglog"
 	"github.com/kindredkv/kindred/resp/command"
 )
 

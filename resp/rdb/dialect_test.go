@@ -13,7 +13,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // peer is a running Redis or Valkey.
@@ -23,7 +23,7 @@ type peer struct {
 	dir  string
 }
 
-func startPeer(t *testing.T, server redistest.Server, flags ...string) *peer {
+func startPeer(t *testing.T, server testkit.Server, flags ...string) *peer {
 	socket := server.Start(t, flags...)
 	conn, err := redis.Dial("unix", socket)
 	if err != nil {
@@ -64,7 +64,7 @@ func (p *peer) saved() (*Reader, map[string]*Value) {
 }
 
 func TestReadRedis8Streams(t *testing.T) {
-	p := startPeer(t, redistest.Redis8)
+	p := startPeer(t, testkit.Redis8)
 	for _, line := range []string{
 		"XADD s 1-1 a b", "XADD s 2-1 a b", "XADD s 3-1 a b", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >",
 		"XNACK s g FAIL IDS 1 3-1", "XNACK s g SILENT IDS 1 1-1",
@@ -94,7 +94,7 @@ func TestReadRedis8Streams(t *testing.T) {
 }
 
 func TestUnsupportedTypesAreNamed(t *testing.T) {
-	p := startPeer(t, redistest.Redis8)
+	p := startPeer(t, testkit.Redis8)
 	for _, line := range []string{
 		"ARSET sparse 100000 x 5 1.5 a-string-that-is-not-short", "ARINSERT cursor a b", "VADD vectors VALUES 2 1 1 e",
 		"SET plain v",
@@ -138,14 +138,14 @@ func TestDialects(t *testing.T) {
 		Groups: []Group{{Name: []byte("g"), Pending: []Pending{{ID{1, 1}, 0, 3, NoConsumer}}, Nacked: []ID{{1, 1}}}},
 	}}
 	for _, c := range []struct {
-		server    redistest.Server
+		server    testkit.Server
 		dialect   Dialect
 		deadlines []int64
 		nacked    int
 	}{
-		{redistest.Redis7, Redis70, nil, 0},
-		{redistest.Redis8, Redis88, []int64{0, soon, MaxFieldDeadline}, 1},
-		{redistest.Valkey, Valkey9, []int64{0, soon, far}, 0},
+		{testkit.Redis7, Redis70, nil, 0},
+		{testkit.Redis8, Redis88, []int64{0, soon, MaxFieldDeadline}, 1},
+		{testkit.Valkey, Valkey9, []int64{0, soon, far}, 0},
 	} {
 		t.Run(fmt.Sprint(c.server), func(t *testing.T) {
 			p := startPeer(t, c.server)

@@ -9,8 +9,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // The check value that the CRC's authors give.

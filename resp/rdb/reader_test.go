@@ -17,7 +17,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // closed is a file of a head and records, with its sum.
@@ -225,7 +225,7 @@ func TestLengthsWithoutBytes(t *testing.T) {
 
 // What redis-server writes with each of its encodings is read.
 func TestReadRedis(t *testing.T) {
-	socket := redistest.StartRedis(t, "--list-max-listpack-size", "3", "--stream-node-max-entries", "2")
+	socket := testkit.StartRedis(t, "--list-max-listpack-size", "3", "--stream-node-max-entries", "2")
 	client := exec.Command("redis-cli", "-s", socket)
 	client.Stdin = strings.NewReader(`set int 12345
 set long aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa PXAT 99999999999999

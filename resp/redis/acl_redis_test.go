@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // ruleWords are what random rules are made of, besides commands and categories; some are faulty.
@@ -107,7 +107,7 @@ func overlooked(args []string) bool {
 	return len(args) == 5 && args[3] == "pfmerge" || len(args) > 3 && args[3] == "bitfield"
 }
 
-func compareRules(t *testing.T, redis *redisServer, n *node, s *resp.Session, batch [][]string, sameTexts bool) {
+func compareRules(t *testing.T, redis *redisServer, n *node, s *frontend.Session, batch [][]string, sameTexts bool) {
 	t.Helper()
 	commands := make([][][]byte, len(batch))
 	for i, args := range batch {

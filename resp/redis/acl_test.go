@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/register"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // TestUsersAgreeWithRedis has one connection make users, become them and be refused.
@@ -41,8 +41,8 @@ func TestUsersAgreeWithRedis(t *testing.T) {
 }
 
 // twoNodes are two nodes that have the same users.
-func twoNodes(t *testing.T) (a, b *node, shared *register.Register) {
-	shared = register.Alone()
+func twoNodes(t *testing.T) (a, b *node, shared *metadata.Register) {
+	shared = metadata.Alone()
 	a, b = newKeyspace(t), newKeyspace(t)
 	for _, n := range []*node{a, b} {
 		n.Share(shared)
@@ -53,7 +53,7 @@ func twoNodes(t *testing.T) (a, b *node, shared *register.Register) {
 func TestUsersAreThoseOfAllNodes(t *testing.T) {
 	a, b, _ := twoNodes(t)
 	at, bob := a.session(), b.session()
-	expect := func(n *node, s *resp.Session, line, want string) {
+	expect := func(n *node, s *frontend.Session, line, want string) {
 		t.Helper()
 		if got := n.run(s, line); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %q, want %q", line, got, want)
@@ -164,7 +164,7 @@ func TestSubscribersObeyChangedRules(t *testing.T) {
 	n := newKeyspace(t)
 	admin := n.session()
 	n.run(admin, "acl setuser bob on nopass +@all &news.* &other")
-	sessions := map[string]*resp.Session{}
+	sessions := map[string]*frontend.Session{}
 	for i, line := range []string{"subscribe news.1", "subscribe other", "psubscribe news.*", "ssubscribe news.2", "psubscribe o*", "publish other x", "publish no x"} {
 		s := n.session()
 		s.ID = uint64(100 + i)

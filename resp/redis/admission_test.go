@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -19,7 +19,7 @@ func TestMaxmemoryBehavesLikeRedis(t *testing.T) {
 			`redis.register_function{function_name="force", flags={"allow-oom"}, callback=function(k) ` +
 			`return redis.call("rpush", k[2], 1) end}`
 	)
-	redis := connectRedis(t, redistest.Redis8.Start(t))
+	redis := connectRedis(t, testkit.Redis8.Start(t))
 	redis.doAll(batchOf("function load '" + library + "'"))
 	for _, keys := range []*strings.Replacer{
 		strings.NewReplacer("FROM", "{q}jobs", "TO", "{q}active"), strings.NewReplacer("FROM", "jobs", "TO", "active"),

@@ -11,9 +11,9 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // waiters are clients of a node behind a real server, in fake time.
@@ -206,13 +206,13 @@ func TestTakenForNobody(t *testing.T) {
 				gone.wait(c.wait)
 				n.cluster.fail = func(cmd *cluster.Command) error {
 					if name := string(cmd.Args[0]); strings.Contains(name, "pop") || name == "lmove" {
-						n.Clients.Kill(resp.Filter{IDs: []uint64{uint64(id)}}, nil)
+						n.Clients.Kill(frontend.Filter{IDs: []uint64{uint64(id)}}, nil)
 					}
 					return nil
 				}
 				pusher.do(c.push)
 				synctest.Wait()
-				if left := n.Clients.Clients(resp.Filter{}); len(left) != 1 {
+				if left := n.Clients.Clients(frontend.Filter{}); len(left) != 1 {
 					t.Errorf("%s: %d clients", c.wait, len(left))
 				}
 				if got := fmt.Sprint(plain(pusher.do(c.look))); got != c.want {
@@ -245,7 +245,7 @@ func TestBlockedClientPaused(t *testing.T) {
 // push writes what another node has pushed.
 func (c *fakeCluster) push(t *testing.T, key, value string) {
 	t.Helper()
-	cmd := (&command.Request{Handler: c.handler, Session: &resp.Session{}}).Command([]byte("rpush"), []byte(key), []byte(value))
+	cmd := (&command.Request{Handler: c.handler, Session: &frontend.Session{}}).Command([]byte("rpush"), []byte(key), []byte(value))
 	done := make(chan struct{})
 	if !c.run([]*cluster.Command{cmd}, func() { close(done) }) {
 		<-done

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func (c *fakeCluster) AskNode(string, []byte) ([]byte, error) { return nil, errors.New("no such node") }
@@ -23,7 +23,7 @@ func (c *fakeCluster) AskNodes([]byte) []cluster.Answer { return nil }
 func (c *fakeCluster) Presence(string) cluster.Presence { return cluster.Presence{} }
 
 // dialers connect to a real server and to a handler.
-func dialers(t *testing.T, server redistest.Server) (theirs, ours func() *client) {
+func dialers(t *testing.T, server testkit.Server) (theirs, ours func() *client) {
 	dialer := func(network, address string) func() *client {
 		return func() *client {
 			conn, err := net.Dial(network, address)
@@ -40,7 +40,7 @@ func dialers(t *testing.T, server redistest.Server) (theirs, ours func() *client
 		t.Fatal(err)
 	}
 	clients := serve(t, newNode(t))
-	go func() { _ = clients.Serve(listener, resp.Single) }() // until the server stops
+	go func() { _ = clients.Serve(listener, frontend.Single) }() // until the server stops
 	return dialer("unix", socket), dialer("tcp", listener.Addr().String())
 }
 
@@ -74,7 +74,7 @@ func TestPauseHoldsWhatRedisHolds(t *testing.T) {
 		library = `function load replace "#!lua name=l\nredis.register_function('w', function() return 1 end) ` +
 			`redis.register_function{function_name='r', callback=function() return 1 end, flags={'no-writes'}}"`
 	)
-	for _, server := range redistest.All {
+	for _, server := range testkit.All {
 		t.Run(server.String(), func(t *testing.T) {
 			theirs, ours := dialers(t, server)
 			theirAdmin, ourAdmin := theirs(), ours()
@@ -136,7 +136,7 @@ func TestPausedClientIsNotCutOff(t *testing.T) {
 }
 
 func TestClientFiltersAgreeWithValkey(t *testing.T) {
-	theirs, ours := dialers(t, redistest.Valkey)
+	theirs, ours := dialers(t, testkit.Valkey)
 	setups := map[string][]string{
 		"plain": nil, "library": {"client setinfo lib-name l", "client setinfo lib-ver 2"}, "other": {"select 3"},
 		"capable": {"client capa nope redirect"}, "subscriber": {"subscribe c"}, "queuing": {"multi"},

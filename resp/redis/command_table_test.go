@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -19,7 +19,7 @@ func TestCommandTableHasWhatRedis8AndValkeyHave(t *testing.T) {
 	s := n.session()
 	ours := describeCommands(func(batch [][][]byte) any { return n.reply(t, s, batch) })
 	var servers []map[string]commandFacts
-	for _, server := range []redistest.Server{redistest.Redis8, redistest.Valkey} {
+	for _, server := range []testkit.Server{testkit.Redis8, testkit.Valkey} {
 		r := connectRedis(t, server.Start(t))
 		servers = append(servers, describeCommands(func(batch [][][]byte) any { return r.doAll(batch)[0] }))
 	}

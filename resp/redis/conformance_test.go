@@ -4,22 +4,22 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/conformance"
+	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // TestConformance runs the cases against a node without a network. Those against three processes are in the tests of the
 // binary.
 func TestConformance(t *testing.T) {
-	cases, err := conformance.LoadConformance()
+	cases, err := testkit.LoadConformance()
 	if err != nil {
 		t.Skip(err)
 	}
-	for _, persona := range []resp.Persona{resp.Single, resp.Cluster} {
+	for _, persona := range []frontend.Persona{frontend.Single, frontend.Cluster} {
 		ran := 0
 		for i := range cases {
 			c := &cases[i]
-			if !c.For(persona == resp.Cluster) || c.NotYet() != "" {
+			if !c.For(persona == frontend.Cluster) || c.NotYet() != "" {
 				continue
 			}
 			ran++
@@ -60,4 +60,4 @@ func plain(v any) any {
 	}
 }
 
-func sorted(v any) any { return conformance.Sorted(v) }
+func sorted(v any) any { return testkit.Sorted(v) }

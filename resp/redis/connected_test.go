@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // client is a connection to a handler behind a real server.
@@ -28,10 +28,10 @@ func serveClients(t *testing.T, n *node) (dial func() *client) {
 	return piped(t, serve(t, n))
 }
 
-func piped(t *testing.T, server *resp.Server) (dial func() *client) {
+func piped(t *testing.T, server *frontend.Server) (dial func() *client) {
 	return func() *client {
 		ours, theirs := net.Pipe()
-		go server.ServeConn(theirs, resp.Single)
+		go server.ServeConn(theirs, frontend.Single)
 		return newClient(t, ours)
 	}
 }
@@ -41,8 +41,8 @@ func newClient(t *testing.T, conn net.Conn) *client {
 	return &client{t: t, conn: conn, reader: bufio.NewReader(conn)}
 }
 
-func serve(t *testing.T, n *node) *resp.Server {
-	server := resp.NewServer(resp.Options{Handler: n.Handler, Limits: resp.DefaultLimits()})
+func serve(t *testing.T, n *node) *frontend.Server {
+	server := frontend.NewServer(frontend.Options{Handler: n.Handler, Limits: frontend.DefaultLimits()})
 	n.Handler.Clients = server
 	t.Cleanup(func() {
 		// The test's context has ended by now. Shutdown is to wait for commands that still use the store.
@@ -169,7 +169,7 @@ func TestLongRepliesAreNotMixedUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := serve(t, n)
-	go server.Serve(listener, resp.Single)
+	go server.Serve(listener, frontend.Single)
 	dial := func() *client {
 		conn, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // With cross-slot-keys no, cluster clients get the replies of a Redis Cluster of 7.2. Other clients, and all by default, get no error.
@@ -33,13 +33,13 @@ func TestKeepingToOneSlot(t *testing.T) {
 	} {
 		for _, c := range []struct {
 			oneSlot bool
-			persona resp.Persona
-		}{{true, resp.Cluster}, {true, resp.Single}, {false, resp.Cluster}} {
+			persona frontend.Persona
+		}{{true, frontend.Cluster}, {true, frontend.Single}, {false, frontend.Cluster}} {
 			n := newKeyspace(t)
 			s := n.session()
 			n.settings.OneSlot, s.Persona = c.oneSlot, c.persona
 			got := n.run(s, strings.Split(lines, "|")...)
-			if refuses := c.oneSlot && c.persona == resp.Cluster; refuses && got != want || !refuses && strings.Contains("\n"+got, "\n-") {
+			if refuses := c.oneSlot && c.persona == frontend.Cluster; refuses && got != want || !refuses && strings.Contains("\n"+got, "\n-") {
 				t.Errorf("%+v, %q: got %q; a Redis Cluster says %q", c, lines, got, want)
 			}
 		}

@@ -9,9 +9,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // TestEffectsAgreeWithRedis8 compares the side effects of random commands: their keyspace events, and whether they
@@ -51,14 +50,14 @@ type effects struct {
 	t            *testing.T
 	redis, heard *redisServer
 	node         *node
-	session      *resp.Session
+	session      *frontend.Session
 	generator    *generator
 }
 
 func newEffects(t *testing.T, f *family) *effects {
 	const classes = "EAnoc"
-	e := &effects{t: t, generator: newGenerator(seeds.Seed, f)}
-	e.redis = connectRedis(t, redistest.Redis8.Start(t, "--notify-keyspace-events", classes))
+	e := &effects{t: t, generator: newGenerator(testkit.Seed, f)}
+	e.redis = connectRedis(t, testkit.Redis8.Start(t, "--notify-keyspace-events", classes))
 	e.heard = e.redis.again()
 	e.heard.doAll(batchOf("psubscribe __keyevent@*", "subscribe turn"))
 	e.node = newKeyspaceOver(t, engine.DefaultOptions())
@@ -85,11 +84,11 @@ func (e *effects) compare(args [][]byte) {
 	// SET with a deadline that has passed leaves an expired key, which Redis does not make.
 	ourEvents = slices.DeleteFunc(ourEvents, func(event string) bool { return strings.HasPrefix(event, "expired ") })
 	if !slices.Equal(ourEvents, theirEvents) {
-		e.t.Errorf("seed %d: EVENTS %s %.100q: %q, want %q", seeds.Seed, name, args, ourEvents, theirEvents)
+		e.t.Errorf("seed %d: EVENTS %s %.100q: %q, want %q", testkit.Seed, name, args, ourEvents, theirEvents)
 	}
 	if !reflect.DeepEqual(ours[3], theirs[3]) && !unlikeWatch(name, len(theirEvents) > 0, ours[3]) {
 		e.t.Errorf("seed %d: WATCH %s %.100q of %q: EXEC is %v, want %v",
-			seeds.Seed, name, args, watched, ours[3], theirs[3])
+			testkit.Seed, name, args, watched, ours[3], theirs[3])
 	}
 }
 

@@ -9,8 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -18,7 +17,7 @@ const eventsPerType = 3_000
 
 // TestEventsAgreeWithRedis sends the same random commands to a node and to redis-server, and compares what both say has happened to keys.
 func TestEventsAgreeWithRedis(t *testing.T) {
-	redistest.NeedRedis(t)
+	testkit.NeedRedis(t)
 	for _, f := range commandFamilies() {
 		t.Run(f.name, func(t *testing.T) { compareEvents(t, &f, eventsPerType) })
 	}
@@ -31,7 +30,7 @@ func compareEvents(t *testing.T, f *family, commands int) {
 	}
 	n := newKeyspaceOver(t, engine.DefaultOptions())
 	n.settings.Events, _ = events.Parse("KEAnm")
-	seed := seeds.Seed
+	seed := testkit.Seed
 	d := &differential{t: t, redis: startRedis(t), node: n, session: n.session(), generator: newGenerator(seed, f), name: fmt.Sprint("seed ", seed)}
 	d.redis.do([]byte("config"), []byte("set"), []byte("notify-keyspace-events"), []byte("EAnm"))
 	heard := d.redis.again()

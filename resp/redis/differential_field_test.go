@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // TestFieldDeadlinesBehaveLikeRedis compares with a redis-server of 7.4 and later. What one answered is in testdata/field_deadlines.txt.
@@ -81,7 +81,7 @@ func TestFieldDeadlinesAsRecorded(t *testing.T) {
 			}
 		}
 	}
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		check(t, func(line string) any { return n.reply(t, s, batchOf(line)) }, pass)
 	})
 	t.Run("redis-server", func(t *testing.T) {

@@ -7,25 +7,24 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // TestSmallCollectionsHaveRedisOrder compares replies exactly, on hashes and sets within Redis's compact encodings.
 func TestSmallCollectionsHaveRedisOrder(t *testing.T) {
-	for _, server := range []redistest.Server{redistest.Redis8, redistest.Valkey} {
+	for _, server := range []testkit.Server{testkit.Redis8, testkit.Valkey} {
 		for _, inline := range []int{2 << 10, 0} {
 			t.Run(fmt.Sprint(server, "/inline ", inline), func(t *testing.T) {
 				o := engine.DefaultOptions()
 				o.InlineBytes = inline
 				r, n := connectRedis(t, server.Start(t)), newKeyspaceOver(t, o)
-				s, rng := n.session(), rand.New(rand.NewPCG(seeds.Seed, uint64(inline)))
+				s, rng := n.session(), rand.New(rand.NewPCG(testkit.Seed, uint64(inline)))
 				for range 1500 {
 					lines := orderedCommands(rng)
 					batch := batchOf(lines...)
 					ours, theirs := n.replies(t, s, batch), r.doAll(batch)
 					if !reflect.DeepEqual(ours, theirs) {
-						t.Fatalf("seed %d: %q\nours   %v\ntheirs %v", seeds.Seed, lines, ours, theirs)
+						t.Fatalf("seed %d: %q\nours   %v\ntheirs %v", testkit.Seed, lines, ours, theirs)
 					}
 				}
 			})

@@ -8,14 +8,13 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // recentFamily is a set of commands that Redis 7 lacks, and the server that is their oracle.
 type recentFamily struct {
 	name   string
-	server redistest.Server
+	server testkit.Server
 	words  func(*generator) []string
 	// normalizer, unless nil, makes a function that takes out of replies what two servers cannot have alike.
 	normalizer func() func(args [][]byte, reply any) any
@@ -28,17 +27,17 @@ const recentCommands = 2_000
 // compares replies and keyspace events.
 func TestRecentCommandsBehaveLikeTheirServers(t *testing.T) {
 	for _, f := range []recentFamily{
-		{"strings", redistest.Redis8, (*generator).conditionalWords, nil},
-		{"strings", redistest.Valkey, (*generator).valkeyStringWords, nil},
-		{"counters", redistest.Redis8, (*generator).incrExWords, nil},
-		{"hashes", redistest.Redis8, (*generator).fieldExWords, nil},
-		{"hashes", redistest.Valkey, (*generator).valkeyHashWords, nil},
-		{"bitmaps", redistest.Redis8, (*generator).bitOpWords, nil},
-		{"sorted sets", redistest.Redis8, (*generator).aggregateWords, nil},
-		{"scans", redistest.Valkey, (*generator).noScoresWords, stateless(inAnyOrder)},
-		{"polygons", redistest.Valkey, (*generator).polygonWords, nil},
-		{"groups", redistest.Redis8, (*generator).referenceWords, stateless(withoutIdleTimes)},
-		{"producers", redistest.Redis8, (*generator).producerWords, func() func([][]byte, any) any {
+		{"strings", testkit.Redis8, (*generator).conditionalWords, nil},
+		{"strings", testkit.Valkey, (*generator).valkeyStringWords, nil},
+		{"counters", testkit.Redis8, (*generator).incrExWords, nil},
+		{"hashes", testkit.Redis8, (*generator).fieldExWords, nil},
+		{"hashes", testkit.Valkey, (*generator).valkeyHashWords, nil},
+		{"bitmaps", testkit.Redis8, (*generator).bitOpWords, nil},
+		{"sorted sets", testkit.Redis8, (*generator).aggregateWords, nil},
+		{"scans", testkit.Valkey, (*generator).noScoresWords, stateless(inAnyOrder)},
+		{"polygons", testkit.Valkey, (*generator).polygonWords, nil},
+		{"groups", testkit.Redis8, (*generator).referenceWords, stateless(withoutIdleTimes)},
+		{"producers", testkit.Redis8, (*generator).producerWords, func() func([][]byte, any) any {
 			return new(automaticIDs).number
 		}},
 	} {
@@ -72,7 +71,7 @@ func compareRecent(t *testing.T, f recentFamily, proto string, inlineBytes int) 
 	o.InlineBytes = inlineBytes
 	n := newKeyspaceOver(t, o)
 	n.settings.Events, _ = events.Parse("KEA")
-	seed := seeds.Seed + uint64(proto[0])
+	seed := testkit.Seed + uint64(proto[0])
 	d := &differential{
 		t: t, redis: connectRedis(t, f.server.Start(t, "--notify-keyspace-events", "EA")), node: n,
 		session: n.session(), generator: newGenerator(seed, nil), name: fmt.Sprintf("seed %d, RESP%s", seed, proto),

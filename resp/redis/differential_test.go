@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // How many random commands are compared. Of the mixture they also wait for keys, which takes time.
@@ -24,7 +23,7 @@ const (
 // TestCommandsBehaveLikeRedis sends the same random commands to a node and to redis-server, and compares every reply: those of one type
 // among few others, and then of all types.
 func TestCommandsBehaveLikeRedis(t *testing.T) {
-	redistest.NeedRedis(t)
+	testkit.NeedRedis(t)
 	for _, f := range commandFamilies() {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
@@ -48,7 +47,7 @@ func compareFamily(t *testing.T, f *family, commands int) {
 			o.InlineBytes = 0 // whatever has more than a few elements has them in rows
 		}
 		n := newKeyspaceOver(t, o)
-		seed := seeds.Seed + uint64(i)
+		seed := testkit.Seed + uint64(i)
 		d := &differential{
 			t: t, redis: startRedis(t), node: n, session: n.session(), batch: 150,
 			generator: newGenerator(seed, f), name: fmt.Sprintf("seed %d, RESP%s", seed, proto),
@@ -68,7 +67,7 @@ type differential struct {
 	t         *testing.T
 	redis     *redisServer
 	node      *node
-	session   *resp.Session
+	session   *frontend.Session
 	generator *generator
 	batch     int // commands of a batch
 	name      string

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -47,5 +47,5 @@ func TestPageCommands(t *testing.T) {
 	for name := range lines {
 		t.Errorf("the page has no place for commands of the group %q", name)
 	}
-	docs.PagePart(t, "docs/reference.md", "commands", page.String())
+	testkit.PagePart(t, "docs/reference.md", "commands", page.String())
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // dumpedKeys are commands that make one key of each encoding that Redis has, and commands that show it.
@@ -201,7 +201,7 @@ func withoutMoments(v any, deliveries bool) any {
 
 // TestDumpKeepsDeadlinesOfFields: a payload of Redis 7.4, which older ones refuse.
 func TestDumpKeepsDeadlinesOfFields(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.run(s, "hset h a 1 b 2 c 3 d 4", "hpexpire h 1000 fields 1 a", "hpexpire h 5000 fields 2 b c", "hset h b 2")
 		payload := n.reply(t, s, batchOf("dump h")).(string)
 		if version := payload[len(payload)-10]; version != 12 {

@@ -13,22 +13,19 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/antientropy"
-	"github.com/kindredkv/kindred/cluster/channels"
-	"github.com/kindredkv/kindred/cluster/databases"
+	"github.com/kindredkv/kindred/cluster/blocking"
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/feed"
-	"github.com/kindredkv/kindred/cluster/inspect"
 	"github.com/kindredkv/kindred/cluster/keyspace"
-	"github.com/kindredkv/kindred/cluster/monitor"
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/rebalance"
-	"github.com/kindredkv/kindred/cluster/reshape"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/watch"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // fakeCluster is one node over a store in memory, which tests can make slow, failing or asynchronous.
@@ -45,24 +42,24 @@ type fakeCluster struct {
 	// flushed are the databases that were flushed; waited the replicas that were waited for.
 	flushed []int
 	repair  cluster.RepairStatus
-	plan    reshape.Plan
+	plan    rebalance.Plan
 	ring    rebalance.Status
 	// committed are the changes of the ring that were begun.
-	committed []reshape.Change
+	committed []rebalance.Change
 	transfers []rebalance.Transfer
 	hints     cluster.HintStatus
 	// replicas are what Where finds.
-	replicas []inspect.Replica
+	replicas []keyspace.Replica
 	// acked is how many other nodes confirm.
 	acked int
 	// synced ends Sync, when not nil.
 	synced chan struct{}
 	// waiting is made when the first client waits.
-	waiting   func() *watch.Service
-	databases atomic.Pointer[databases.Databases]
-	channels  *channels.Service
+	waiting   func() *blocking.Service
+	databases atomic.Pointer[metadata.Databases]
+	channels  *pubsub.Service
 	feed      *feed.Keys
-	monitor   *monitor.Monitor
+	monitor   *feed.Monitor
 	deaf      bool // changes of other nodes are not heard of
 	running   sync.WaitGroup
 
@@ -125,8 +122,8 @@ func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) 
 }
 
 // newWaiting is the waiting of a cluster that is this node alone.
-func (c *fakeCluster) newWaiting() *watch.Service {
-	s := watch.New(watch.Options{
+func (c *fakeCluster) newWaiting() *blocking.Service {
+	s := blocking.New(blocking.Options{
 		Self: "self", Store: c, Coordinator: func(object.Key) ring.NodeID { return "self" }, Timeout: func() time.Duration { return time.Second },
 		Stored: func(db uint8) uint8 { return c.Databases().Stored(db) }, Shown: func(db uint8) uint8 { return c.Databases().Shown(db) },
 		Standalone: c.Sole,
@@ -141,13 +138,13 @@ func (c *fakeCluster) Leave(w *cluster.Waiter) { c.waiting().Leave(w) }
 
 func (c *fakeCluster) WaitedKeys() int { return c.waiting().Keys() }
 
-func (c *fakeCluster) Channels() *channels.Service { return c.channels }
+func (c *fakeCluster) Channels() *pubsub.Service { return c.channels }
 
 func (c *fakeCluster) Changes() *feed.Keys { return c.feed }
 
 func (c *fakeCluster) HearsOf(object.Slot) bool { return !c.deaf }
 
-func (c *fakeCluster) Monitor() *monitor.Monitor { return c.monitor }
+func (c *fakeCluster) Monitor() *feed.Monitor { return c.monitor }
 
 func (c *fakeCluster) Watch(key object.Key) { c.store.Watch(key) }
 
@@ -287,7 +284,7 @@ func (c *fakeCluster) RandomKey(context.Context, uint8, quorum.Choice) (string, 
 	return "", false, nil
 }
 
-func (c *fakeCluster) Databases() *databases.Databases { return c.databases.Load() }
+func (c *fakeCluster) Databases() *metadata.Databases { return c.databases.Load() }
 
 func (c *fakeCluster) SwapDatabases(_ context.Context, a, b uint8) error {
 	c.databases.Store(c.Databases().Exchange(a, b))
@@ -306,35 +303,35 @@ func (c *fakeCluster) Preference(object.Slot) (primaries, fallbacks []string) {
 	return []string{"a"}, []string{"b"}
 }
 
-func (c *fakeCluster) Where(context.Context, object.Key) []inspect.Replica { return c.replicas }
+func (c *fakeCluster) Where(context.Context, object.Key) []keyspace.Replica { return c.replicas }
 
 func (c *fakeCluster) Tokens(node string) ([]uint64, error) {
 	if node == "nope" {
-		return nil, reshape.ErrUnknownNode
+		return nil, rebalance.ErrUnknownNode
 	}
 	return []uint64{1, 0xabc}, nil
 }
 
-func (c *fakeCluster) RingStage(change reshape.Change) error {
+func (c *fakeCluster) RingStage(change rebalance.Change) error {
 	if change.Node == "nobody" {
-		return reshape.ErrUnknownNode
+		return rebalance.ErrUnknownNode
 	}
 	c.plan.Staged = append(c.plan.Staged, change)
 	return nil
 }
 
-func (c *fakeCluster) RingPlan() (reshape.Plan, error) { return c.plan, nil }
+func (c *fakeCluster) RingPlan() (rebalance.Plan, error) { return c.plan, nil }
 
 func (c *fakeCluster) RingClear() { c.plan.Staged = nil }
 
 func (c *fakeCluster) RingStatus() rebalance.Status { return c.ring }
 
-func (c *fakeCluster) RingCommit(changes ...reshape.Change) error {
+func (c *fakeCluster) RingCommit(changes ...rebalance.Change) error {
 	switch {
 	case len(changes) > 0 && len(c.plan.Staged) > 0:
-		return reshape.ErrStaged
+		return rebalance.ErrStaged
 	case len(changes) == 0 && len(c.plan.Staged) == 0:
-		return reshape.ErrNothingStaged
+		return rebalance.ErrNothingStaged
 	}
 	c.committed = append(append(c.committed, changes...), c.plan.Staged...)
 	c.plan.Staged = nil
@@ -384,53 +381,53 @@ func (c *fakeCluster) Sync(context.Context) error {
 
 // fakeClients are connections without a server.
 type fakeClients struct {
-	sessions []*resp.Session
+	sessions []*frontend.Session
 	input    int64 // bytes that came from clients
 	output   int64 // and that went to them
-	filters  []resp.Filter
+	filters  []frontend.Filter
 	mode     atomic.Uint32
 	ended    chan struct{}
 	pausedBy time.Duration
 }
 
-func (f *fakeClients) Clients(filter resp.Filter) []*resp.Session {
+func (f *fakeClients) Clients(filter frontend.Filter) []*frontend.Session {
 	f.filters = append(f.filters, filter)
 	return f.sessions
 }
 
-func (f *fakeClients) Client(uint64) *resp.Session { return nil }
+func (f *fakeClients) Client(uint64) *frontend.Session { return nil }
 
 func (f *fakeClients) BeginPushes() {}
 
 func (f *fakeClients) EndPushes() {}
 
-func (f *fakeClients) Kill(filter resp.Filter, _ *resp.Session) int {
+func (f *fakeClients) Kill(filter frontend.Filter, _ *frontend.Session) int {
 	f.filters = append(f.filters, filter)
 	return len(f.sessions)
 }
 
-func (f *fakeClients) Pause(mode resp.PauseMode, d time.Duration) {
+func (f *fakeClients) Pause(mode frontend.PauseMode, d time.Duration) {
 	f.ended, f.pausedBy = make(chan struct{}), d
 	f.mode.Store(uint32(mode))
 }
 
 func (f *fakeClients) Unpause() {
-	if f.mode.Swap(uint32(resp.NotPaused)) != uint32(resp.NotPaused) {
+	if f.mode.Swap(uint32(frontend.NotPaused)) != uint32(frontend.NotPaused) {
 		close(f.ended)
 	}
 }
 
-func (f *fakeClients) Paused() resp.PauseMode { return resp.PauseMode(f.mode.Load()) }
+func (f *fakeClients) Paused() frontend.PauseMode { return frontend.PauseMode(f.mode.Load()) }
 
 func (f *fakeClients) PauseEnded() <-chan struct{} { return f.ended }
 
-func (f *fakeClients) Stats() resp.Stats {
-	return resp.Stats{ConnectedClients: 3, NetInput: f.input, NetOutput: f.output}
+func (f *fakeClients) Stats() frontend.Stats {
+	return frontend.Stats{ConnectedClients: 3, NetInput: f.input, NetOutput: f.output}
 }
 
 func (f *fakeClients) ResetStats() {}
 
-func (f *fakeClients) Limits() resp.Limits { return resp.DefaultLimits() }
+func (f *fakeClients) Limits() frontend.Limits { return frontend.DefaultLimits() }
 
 // fakeConfig is a configuration of one directive.
 type fakeConfig struct{ value string }

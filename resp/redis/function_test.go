@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // TestFunctionsBehaveLikeRedis sends the same commands to a node and to redis-server.
@@ -82,7 +82,7 @@ func TestLibrariesAreSentToEveryNode(t *testing.T) {
 	b.expect(t, sb, "function load '"+strings.ReplaceAll(code, "'", `"`)+"'", exists, "function delete lib", "OK")
 	a.expect(t, sa, "function delete lib", missing)
 
-	sa.Persona, sb.Persona = resp.Cluster, resp.Cluster
+	sa.Persona, sb.Persona = frontend.Cluster, frontend.Cluster
 	both("lib", "function", "load", code)
 	both(exists, "function", "load", code)
 	both(exists, "function", "load", changed)

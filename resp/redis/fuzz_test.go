@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // FuzzServe sends any commands: each gets one whole reply, unless it asks for none or ends the connection.
@@ -26,7 +26,7 @@ func FuzzServe(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte, clusterPort bool) {
 		s := n.session()
 		if clusterPort {
-			s.Persona = resp.Cluster
+			s.Persona = frontend.Cluster
 		}
 		batch := batchOf(strings.Split(string(input), "\n")...)
 		for _, word := range []string{"pause", "reply", "info"} { // wait, answer nothing, need a real connection

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // clocked is a node at whose clock the test turns, with its hashes in rows or not.
-func clocked(t *testing.T, inline int) (n *node, s *resp.Session, pass func(time.Duration)) {
+func clocked(t *testing.T, inline int) (n *node, s *frontend.Session, pass func(time.Duration)) {
 	var now atomic.Int64
 	now.Store(time.Now().UnixMilli() / 1000 * 1000)
 	o := engine.DefaultOptions()
@@ -24,7 +24,7 @@ func clocked(t *testing.T, inline int) (n *node, s *resp.Session, pass func(time
 }
 
 // bothWays runs a test with cells beside their object and in rows.
-func bothWays(t *testing.T, test func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration))) {
+func bothWays(t *testing.T, test func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration))) {
 	for _, inline := range []int{2048, 0} {
 		t.Run(fmt.Sprint("inline ", inline), func(t *testing.T) {
 			n, s, pass := clocked(t, inline)
@@ -34,7 +34,7 @@ func bothWays(t *testing.T, test func(t *testing.T, n *node, s *resp.Session, pa
 }
 
 func TestFieldsExpire(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.expect(t, s,
 			"hset h a 1 b 2 c 3 d 4 e 5", "5",
 			"hexpire h 10 fields 3 a b nothing", "[1 1 -2]",
@@ -66,7 +66,7 @@ func TestFieldsExpire(t *testing.T) {
 }
 
 func TestFieldsExpireInEachCommand(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		for i, pair := range [][2]string{
 			{"hset h a 7", "1"}, {"hsetnx h a 7", "1"}, {"hincrby h a 7", "7"}, {"hincrbyfloat h a 7", "7"}, {"hmset h a 7", "OK"},
 		} {
@@ -82,7 +82,7 @@ func TestFieldsExpireInEachCommand(t *testing.T) {
 
 // Fields that nobody asks for are removed, and with the last of them the key.
 func TestDueFieldsAreRemoved(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.expect(t, s, "hset h a 1 b 2", "2", "hexpire h 1 fields 1 a", "[1]", "hexpire h 3 fields 1 b", "[1]", "kindred.expire h", "0")
 		pass(2 * time.Second)
 		n.expect(t, s, "kindred.expire h", "0")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/hint"
+	"github.com/kindredkv/kindred/cluster/hints"
 )
 
 func TestHints(t *testing.T) {
@@ -17,8 +17,8 @@ func TestHints(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	n.cluster.hints = cluster.HintStatus{Keys: 3, Bytes: 500, Owners: []cluster.HintOwner{
-		{ID: "a", Keys: 2, Bytes: 400, Oldest: 90 * time.Second, Status: hint.Status{Replaying: true}},
-		{ID: "b", Keys: 1, Bytes: 100, Oldest: time.Second, Status: hint.Status{LastError: "gone", Retry: 7 * time.Second}},
+		{ID: "a", Keys: 2, Bytes: 400, Oldest: 90 * time.Second, Status: hints.Status{Replaying: true}},
+		{ID: "b", Keys: 1, Bytes: 100, Oldest: time.Second, Status: hints.Status{LastError: "gone", Retry: 7 * time.Second}},
 	}}
 	n.cluster.status.Stats.HintsDropped, n.cluster.status.Stats.HintsReplayed = 4, 5
 	n.run(s, "hello 3")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/hyperloglog"
+	"github.com/kindredkv/kindred/internal/hyperloglog"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
 )

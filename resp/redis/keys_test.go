@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func TestRenameAcrossSlots(t *testing.T) {
@@ -42,7 +42,7 @@ func TestMSetNXAcrossSlots(t *testing.T) {
 func TestClusterPortHasOneDatabase(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	s.Persona = resp.Cluster
+	s.Persona = frontend.Cluster
 	n.run(s, "set a v")
 	n.expect(t, s, "move a 1", "ERR MOVE is not allowed in cluster mode",
 		"copy a b db 1", "ERR Copying to another database is not allowed in cluster mode", "copy a b db 0", "1")

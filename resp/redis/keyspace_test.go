@@ -11,10 +11,10 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/glob"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // listedKeys is a fakeCluster whose keys can be listed. A cursor is the number of keys that were passed.
@@ -76,7 +76,7 @@ func (k listedKeys) RandomKey(_ context.Context, db uint8, _ quorum.Choice) (str
 }
 
 // expect runs lines, each followed by the reply it must get: as readReply gives it, printed.
-func (n *node) expect(t *testing.T, s *resp.Session, pairs ...string) {
+func (n *node) expect(t *testing.T, s *frontend.Session, pairs ...string) {
 	t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
 		if got := fmt.Sprint(n.reply(t, s, batchOf(pairs[i]))); got != pairs[i+1] {

@@ -11,13 +11,12 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/channels"
 	"github.com/kindredkv/kindred/cluster/feed"
-	"github.com/kindredkv/kindred/cluster/monitor"
+	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // node is a handler with its fakes.
@@ -31,7 +30,7 @@ type node struct {
 	stopping bool // ABORT finds a stop
 }
 
-func (n *node) Shutdown(_ context.Context, _ *resp.Session, m command.ShutdownMode) error {
+func (n *node) Shutdown(_ context.Context, _ *frontend.Session, m command.ShutdownMode) error {
 	if n.failing && !m.Force {
 		return errors.New("failing")
 	}
@@ -153,15 +152,15 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 	}
 	n.Handler = command.New(parts)
 	n.cluster.handler = n.Handler
-	n.cluster.channels = channels.New(channels.Options{Deliver: n.Deliver})
-	n.cluster.monitor = monitor.NewMonitor(monitor.MonitorOptions{Show: n.Monitored})
+	n.cluster.channels = pubsub.New(pubsub.Options{Deliver: n.Deliver})
+	n.cluster.monitor = feed.NewMonitor(feed.MonitorOptions{Show: n.Monitored})
 	n.cluster.feed = feed.NewKeys(feed.KeysOptions{Store: store, Changed: n.Changed, Lost: n.Lost})
 	return n
 }
 
 // session is a new connection.
-func (n *node) session() *resp.Session {
-	s := &resp.Session{ID: 5, RemoteAddr: "127.0.0.1:5000", LocalAddr: "127.0.0.1:6379", Created: time.Now()}
+func (n *node) session() *frontend.Session {
+	s := &frontend.Session{ID: 5, RemoteAddr: "127.0.0.1:5000", LocalAddr: "127.0.0.1:6379", Created: time.Now()}
 	s.SetProto(2)
 	n.Opened(s)
 	return s
@@ -187,7 +186,7 @@ func batchOf(lines ...string) [][][]byte {
 }
 
 // serve runs a batch and returns the bytes of its replies.
-func (n *node) serve(s *resp.Session, batch [][][]byte) string {
+func (n *node) serve(s *frontend.Session, batch [][][]byte) string {
 	done := make(chan struct{})
 	if !n.Serve(s, batch, func() { close(done) }) {
 		<-done
@@ -198,4 +197,4 @@ func (n *node) serve(s *resp.Session, batch [][][]byte) string {
 }
 
 // run runs lines as one batch.
-func (n *node) run(s *resp.Session, lines ...string) string { return n.serve(s, batchOf(lines...)) }
+func (n *node) run(s *frontend.Session, lines ...string) string { return n.serve(s, batchOf(lines...)) }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // manyWords are the words behind a command that makes a collection of n elements of a size.
@@ -28,7 +28,7 @@ func manyWords(name string, n, size int) string {
 
 // The encodings are those of Redis 7.2 with its default configuration.
 func TestObjectEncodings(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, _ func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, _ func(time.Duration)) {
 		long := strings.Repeat("x", 65)
 		for _, c := range []struct{ line, want string }{
 			{"set k -9223372036854775808", "int"}, {"set k 9223372036854775808", "embstr"}, {"set k 007", "embstr"}, {"set k ''", "embstr"},
@@ -51,7 +51,7 @@ func TestObjectEncodings(t *testing.T) {
 
 // Without maxmemory nobody notes reads: a key has been idle since it was written last, in any part.
 func TestIdleTime(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.run(s, "set string v", "hset hash f v g v", "rpush list a b", "xadd stream 1-1 f v", "sadd set m", "zadd zset 1 m")
 		pass(10 * time.Second)
 		for _, key := range []string{"string", "hash", "list", "stream", "set", "zset"} {
@@ -67,7 +67,7 @@ func TestIdleTime(t *testing.T) {
 
 // MEMORY USAGE tells of all that a key holds, in one place or in rows, and of less when some of it is gone.
 func TestMemoryUsageOfTypes(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, _ func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, _ func(time.Duration)) {
 		usage := func(key string) int64 {
 			return n.reply(t, s, batchOf("memory usage "+key)).(int64)
 		}

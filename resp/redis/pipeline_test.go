@@ -13,9 +13,9 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/admin"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // both runs a test with a cluster that finishes at once, and with another that finishes later.
@@ -238,7 +238,7 @@ func TestShutdown(t *testing.T) {
 func TestPersonasDiffer(t *testing.T) {
 	n := newNode(t)
 	single, node := n.session(), n.session()
-	node.Persona = resp.Cluster
+	node.Persona = frontend.Cluster
 	for _, c := range []struct{ line, single, cluster string }{
 		{"select 1", "+OK\r\n", "-ERR SELECT is not allowed in cluster mode\r\n"},
 		{"select 0", "+OK\r\n", "+OK\r\n"},

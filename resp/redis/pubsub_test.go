@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // talkers are clients that take turns, by their numbers.
@@ -90,7 +91,7 @@ func TestSubscribingAgreesWithRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = server.Serve(listener, resp.Single) }() // until the server stops
+	go func() { _ = server.Serve(listener, frontend.Single) }() // until the server stops
 	ours := &talkers{t: t, clients: map[string]*talker{}, dial: func() net.Conn {
 		conn, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {

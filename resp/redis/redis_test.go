@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // redisServer is a connection to a redis-server that runs until the end of the test. Where there is none to run the
@@ -28,7 +28,7 @@ type redisServer struct {
 
 func startRedis(t testing.TB, flags ...string) *redisServer {
 	t.Helper()
-	return connectRedis(t, redistest.StartRedis(t, flags...))
+	return connectRedis(t, testkit.StartRedis(t, flags...))
 }
 
 func connectRedis(t testing.TB, socket string) *redisServer {
@@ -167,13 +167,13 @@ func asList(v any) []any {
 }
 
 // reply runs a line and parses the reply, which must be one.
-func (n *node) reply(t testing.TB, s *resp.Session, batch [][][]byte) any {
+func (n *node) reply(t testing.TB, s *frontend.Session, batch [][][]byte) any {
 	t.Helper()
 	return n.replies(t, s, batch)[0]
 }
 
 // replies runs a batch and parses the replies, of which there must be one for each command.
-func (n *node) replies(t testing.TB, s *resp.Session, batch [][][]byte) []any {
+func (n *node) replies(t testing.TB, s *frontend.Session, batch [][][]byte) []any {
 	t.Helper()
 	r := bufio.NewReader(strings.NewReader(n.serve(s, batch)))
 	out, err := readReplies(r, len(batch))

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // newRenamed is a node whose clients know some commands by other names.
@@ -21,7 +21,7 @@ func newRenamed(t *testing.T, renames ...command.Rename) *node {
 func TestRenamedCommands(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "FLUSHALL", To: ""}, command.Rename{From: "set", To: "SETT"}, command.Rename{From: "cfg", To: strings.Repeat("c", 40)},
 		command.Rename{From: "GEOSEARCHSTORE", To: "gss"}, command.Rename{From: "xread", To: "xr"})
-	for _, persona := range []resp.Persona{resp.Single, resp.Cluster} {
+	for _, persona := range []frontend.Persona{frontend.Single, frontend.Cluster} {
 		s := n.session()
 		s.Persona = persona
 		n.expect(t, s,

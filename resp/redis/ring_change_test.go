@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/rebalance"
-	"github.com/kindredkv/kindred/cluster/reshape"
 )
 
 func TestRingChanges(t *testing.T) {
@@ -28,9 +27,9 @@ func TestRingChanges(t *testing.T) {
 	if got != strings.Repeat("+OK\r\n", 5)+"-ERR changes are staged: RING COMMIT or RING CLEAR comes first\r\n+OK\r\n" {
 		t.Errorf("%q", got)
 	}
-	begun := []reshape.Change{
-		{Kind: reshape.Remove, Node: "a", Force: true}, {Kind: reshape.Replace, Node: "b", By: "c"},
-		{Kind: reshape.Weight, Node: "d", Weight: 3}, {Kind: reshape.Zone, Node: "d", Zone: "z"}, {Kind: reshape.Join, Node: "e"},
+	begun := []rebalance.Change{
+		{Kind: rebalance.Remove, Node: "a", Force: true}, {Kind: rebalance.Replace, Node: "b", By: "c"},
+		{Kind: rebalance.Weight, Node: "d", Weight: 3}, {Kind: rebalance.Zone, Node: "d", Zone: "z"}, {Kind: rebalance.Join, Node: "e"},
 	}
 	if !reflect.DeepEqual(n.cluster.committed, begun) {
 		t.Errorf("%+v", n.cluster.committed)
@@ -42,7 +41,7 @@ func TestRingShowsChanges(t *testing.T) {
 	s := n.session()
 	n.run(s, "hello 3", "ring stage remove a force")
 	n.cluster.plan.Moves, n.cluster.plan.Bytes = 7, 700
-	n.cluster.plan.Nodes = []reshape.Share{{ID: "a", Before: 5, State: "removed", Weight: 2, Zone: "z"}}
+	n.cluster.plan.Nodes = []rebalance.Share{{ID: "a", Before: 5, State: "removed", Weight: 2, Zone: "z"}}
 	plan := n.reply(t, s, batchOf("ring plan")).(replyMap)
 	node := replyMap{
 		"id": "a", "state": "removed", "zone": "z", "weight": int64(2), "slots-before": int64(5), "slots-after": int64(0), "slots-gained": int64(0),

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/inspect"
+	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/admin"
@@ -16,14 +16,14 @@ func TestRingWhere(t *testing.T) {
 	s := n.session()
 	n.run(s, "hello 3")
 	dot := causal.Dot{Actor: causal.Actor{Node: 10, Birth: 11}, Time: 12}
-	holding := inspect.Holding{
+	holding := keyspace.Holding{
 		Context: causal.Context{causal.Entry(dot)}, Kind: object.String, Deadline: 7, Cells: 1, Versions: 1, Bytes: 99,
 		Dots: []causal.Dot{dot},
 	}
-	n.cluster.replicas = []inspect.Replica{
-		{Node: "a", Role: inspect.Primary, Holding: holding},
-		{Node: "b", Role: inspect.Primary, Holding: holding},
-		{Node: "c", Role: inspect.Fallback, Err: errors.New("away")},
+	n.cluster.replicas = []keyspace.Replica{
+		{Node: "a", Role: keyspace.Primary, Holding: holding},
+		{Node: "b", Role: keyspace.Primary, Holding: holding},
+		{Node: "c", Role: keyspace.Fallback, Err: errors.New("away")},
 	}
 	where := n.reply(t, s, batchOf("ring where k")).(replyMap)
 	if where["key"] != "k" || where["slot"] != int64(object.SlotOf("k")) || where["equal"] != "#t" {
@@ -45,21 +45,21 @@ func TestRingWhere(t *testing.T) {
 }
 
 func TestEqualPrimaries(t *testing.T) {
-	context := func(at causal.Time) inspect.Holding {
-		return inspect.Holding{Context: causal.Context{{Actor: causal.Actor{Node: 1, Birth: 1}, Time: at}}}
+	context := func(at causal.Time) keyspace.Holding {
+		return keyspace.Holding{Context: causal.Context{{Actor: causal.Actor{Node: 1, Birth: 1}, Time: at}}}
 	}
-	primary := func(h inspect.Holding) inspect.Replica { return inspect.Replica{Role: inspect.Primary, Holding: h} }
+	primary := func(h keyspace.Holding) keyspace.Replica { return keyspace.Replica{Role: keyspace.Primary, Holding: h} }
 	for name, c := range map[string]struct {
-		replicas []inspect.Replica
+		replicas []keyspace.Replica
 		want     bool
 	}{
 		"no primaries":      {nil, false},
-		"one":               {[]inspect.Replica{primary(context(1))}, true},
-		"alike":             {[]inspect.Replica{primary(context(1)), primary(context(1))}, true},
-		"different":         {[]inspect.Replica{primary(context(1)), primary(context(2))}, false},
-		"one without":       {[]inspect.Replica{primary(context(1)), primary(inspect.Holding{})}, false},
-		"one away":          {[]inspect.Replica{primary(context(1)), {Role: inspect.Primary, Err: errors.New("away")}}, false},
-		"other roles aside": {[]inspect.Replica{primary(context(1)), {Role: inspect.Fallback, Err: errors.New("away")}, {Role: inspect.Pending}}, true},
+		"one":               {[]keyspace.Replica{primary(context(1))}, true},
+		"alike":             {[]keyspace.Replica{primary(context(1)), primary(context(1))}, true},
+		"different":         {[]keyspace.Replica{primary(context(1)), primary(context(2))}, false},
+		"one without":       {[]keyspace.Replica{primary(context(1)), primary(keyspace.Holding{})}, false},
+		"one away":          {[]keyspace.Replica{primary(context(1)), {Role: keyspace.Primary, Err: errors.New("away")}}, false},
+		"other roles aside": {[]keyspace.Replica{primary(context(1)), {Role: keyspace.Fallback, Err: errors.New("away")}, {Role: keyspace.Pending}}, true},
 	} {
 		if got := admin.EqualPrimaries(c.replicas); got != c.want {
 			t.Errorf("%s: %v", name, got)

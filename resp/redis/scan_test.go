@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/seeds"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // scanned is a collection of each type that can be iterated, with the commands that add and remove an element.
@@ -34,7 +34,7 @@ func TestIterationsWhileOthersWrite(t *testing.T) {
 				o.InlineBytes = inline
 				n := newKeyspaceOver(t, o)
 				s := n.session()
-				seed := seeds.Seed
+				seed := testkit.Seed
 				for i := range uint64(8) {
 					iterate(t, n, s, rand.New(rand.NewPCG(seed, i)), command)
 				}
@@ -46,7 +46,7 @@ func TestIterationsWhileOthersWrite(t *testing.T) {
 	}
 }
 
-func iterate(t *testing.T, n *node, s *resp.Session, rng *rand.Rand, command string) {
+func iterate(t *testing.T, n *node, s *frontend.Session, rng *rand.Rand, command string) {
 	c := scanned[command]
 	n.run(s, "flushall")
 	stays, comes := 1+rng.IntN(150), 1+rng.IntN(300)

@@ -9,8 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -43,7 +42,7 @@ func inScript(proto string, commands [][][]byte) [][]byte {
 // TestCommandsInScriptsBehaveLikeRedis has a node and redis-server run the same random commands in scripts, and
 // compares what each command answers there.
 func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
-	redistest.NeedRedis(t)
+	testkit.NeedRedis(t)
 	rounds := 3000
 	if testing.Short() {
 		rounds /= 5
@@ -51,7 +50,7 @@ func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
 	for i, proto := range []string{"2", "3"} {
 		t.Run("RESP"+proto, func(t *testing.T) {
 			t.Parallel()
-			n, seed := newKeyspace(t), seeds.Seed+uint64(i)
+			n, seed := newKeyspace(t), testkit.Seed+uint64(i)
 			d := &differential{t: t, redis: startRedis(t), node: n, session: n.session()}
 			d.generator, d.name = newGenerator(seed, nil), fmt.Sprintf("seed %d, RESP%s", seed, proto)
 			d.compare(batchOf("hello " + proto))

@@ -12,8 +12,8 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // TestScriptsOnTheStore runs the scripts that package script compares over its own host as commands of a node, beside redis-server.
@@ -85,7 +85,7 @@ func TestScriptFlags(t *testing.T) {
 	run("x", "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run(command.ErrWriteInRO, "eval", "#!lua flags=no-writes\nreturn redis.pcall('set','a','b')", "0")
 	run(command.ErrWriteInRO, "eval_ro", "return redis.pcall('set','a','b')", "0")
-	s.Persona = resp.Cluster
+	s.Persona = frontend.Cluster
 	run(command.ErrClusterFlag, "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run("OK", "eval", "#!lua\nreturn redis.call('set','a','b')", "0")
 }

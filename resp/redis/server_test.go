@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func TestAuthentication(t *testing.T) {
@@ -97,7 +97,7 @@ func TestSlowCommandsBeforeOneThatMayWait(t *testing.T) {
 }
 
 // infoOf is INFO as a map of its fields, with its sections in order.
-func infoOf(t *testing.T, n *node, s *resp.Session, line string) (fields map[string]string, sections []string) {
+func infoOf(t *testing.T, n *node, s *frontend.Session, line string) (fields map[string]string, sections []string) {
 	t.Helper()
 	fields = map[string]string{}
 	for row := range strings.SplitSeq(n.reply(t, s, batchOf(line)).(string), "\r\n") {
@@ -233,7 +233,7 @@ func TestInfoCountsWrongPasswords(t *testing.T) {
 func TestClusterMaps(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
-	s.Persona = resp.Cluster
+	s.Persona = frontend.Cluster
 	n.run(s, "hello 3")
 	a, b := strings.Repeat("a", 40), strings.Repeat("b", 40)
 	entry := func(first, last int64, host, id string) any {
@@ -275,14 +275,14 @@ func TestConfigOfAClusterNode(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
 	n.expect(t, s, "config get cluster", "[cluster-enabled no databases 16]")
-	s.Persona = resp.Cluster
+	s.Persona = frontend.Cluster
 	n.expect(t, s, "config get cluster", "[cluster-enabled yes databases 1]")
 }
 
 func TestKeysOfASlot(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
-	s.Persona = resp.Cluster
+	s.Persona = frontend.Cluster
 	n.run(s, "t.set {a}1 x", "t.set {a}2 x", "t.set b x")
 	got := n.run(s, "cluster countkeysinslot 15495", "cluster getkeysinslot 15495 1", "cluster getkeysinslot 15495 10",
 		"cluster countkeysinslot 16384", "cluster getkeysinslot -1 1")
@@ -295,16 +295,16 @@ func TestKeysOfASlot(t *testing.T) {
 func TestClientFilters(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
-	n.clients.sessions = []*resp.Session{s}
+	n.clients.sessions = []*frontend.Session{s}
 	got := n.run(s, "client kill 1.2.3.4:5", "client kill addr 1.2.3.4:5 laddr 5.6.7.8:9 type normal user default",
 		"client kill id 7 skipme no", "client kill type pubsub")
 	n.clients.sessions = nil
 	if got += n.run(s, "client list id 3 4"); got != "+OK\r\n:1\r\n:1\r\n:1\r\n$0\r\n\r\n" {
 		t.Errorf("%q", got)
 	}
-	want := []resp.Filter{
-		{Addr: "1.2.3.4:5"}, {Addr: "1.2.3.4:5", LocalAddr: "5.6.7.8:9", User: "default", Type: resp.NormalClient, Skip: s}, {IDs: []uint64{7}},
-		{Type: resp.SubscribedClient, Skip: s}, {IDs: []uint64{3, 4}},
+	want := []frontend.Filter{
+		{Addr: "1.2.3.4:5"}, {Addr: "1.2.3.4:5", LocalAddr: "5.6.7.8:9", User: "default", Type: frontend.NormalClient, Skip: s}, {IDs: []uint64{7}},
+		{Type: frontend.SubscribedClient, Skip: s}, {IDs: []uint64{3, 4}},
 	}
 	if !reflect.DeepEqual(n.clients.filters, want) {
 		t.Errorf("filters %+v", n.clients.filters)

@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func setTo(value string) func(*object.Edit) {
@@ -29,7 +29,7 @@ func addTo(delta int64) func(*object.Edit) {
 }
 
 // siblingsOf are the token and the values that SIBLINGS gives.
-func (n *node) siblingsOf(t *testing.T, s *resp.Session, name string) (token string, values []string) {
+func (n *node) siblingsOf(t *testing.T, s *frontend.Session, name string) (token string, values []string) {
 	t.Helper()
 	reply := n.reply(t, s, batchOf("siblings "+name)).([]any)
 	for _, v := range reply[1:] {
@@ -43,7 +43,7 @@ func (n *node) siblingsOf(t *testing.T, s *resp.Session, name string) (token str
 }
 
 // conflict makes a key with the values "mine" and, newer, "theirs".
-func (n *node) conflict(t *testing.T, s *resp.Session, name string) {
+func (n *node) conflict(t *testing.T, s *frontend.Session, name string) {
 	t.Helper()
 	n.run(s, "set "+name+" mine")
 	n.elsewhere(t, name, nil, setTo("theirs"))

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 func TestBlockedClaimWakesWhenAnEntryIsIdleOrReleased(t *testing.T) {
@@ -32,7 +32,7 @@ func TestBlockedClaimWakesWhenAnEntryIsIdleOrReleased(t *testing.T) {
 }
 
 func TestMessagesOfProducersExpireAndAreRemoved(t *testing.T) {
-	bothWays(t, func(t *testing.T, n *node, s *resp.Session, pass func(time.Duration)) {
+	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		add := func(producer string) any { return n.reply(t, s, batchOf("xadd x maxlen 1 idmp "+producer+" i * f v")) }
 		cells := func() (count int) {
 			for range n.object(t, "x").From("") {
@@ -94,7 +94,7 @@ func TestXinfoShowsNewFieldsOnlyWhereTheyAreUsed(t *testing.T) {
 
 // Released entries and the messages of producers survive DUMP and RESTORE from Redis to a node, COPY, and the way back.
 func TestStreamStateMovesBetweenRedis8AndANode(t *testing.T) {
-	r := connectRedis(t, redistest.Redis8.Start(t))
+	r := connectRedis(t, testkit.Redis8.Start(t))
 	n := newKeyspace(t)
 	s := n.session()
 	r.doAll(batchOf("xadd x 1 f v", "xadd x 2 f v", "xadd x 3 f v", "xcfgset x idmp-maxsize 2 idmp-duration 9000",

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // talkersAtBoth are clients of Redis, and of a handler.
@@ -28,7 +28,7 @@ func talkersAtBoth(t *testing.T) (theirs, ours *talkers) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = server.Serve(listener, resp.Single) }() // until the server stops
+	go func() { _ = server.Serve(listener, frontend.Single) }() // until the server stops
 	ours = &talkers{t: t, clients: map[string]*talker{}, dial: func() net.Conn {
 		conn, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {

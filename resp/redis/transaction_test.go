@@ -7,15 +7,14 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // What a client sees of MULTI, EXEC, DISCARD, WATCH and UNWATCH, on either port and in either protocol.
 func TestTransactions(t *testing.T) {
-	for _, persona := range []resp.Persona{resp.Single, resp.Cluster} {
+	for _, persona := range []frontend.Persona{frontend.Single, frontend.Cluster} {
 		for _, proto := range []string{"2", "3"} {
 			n := newKeyspace(t)
 			s, other := n.session(), n.session()
@@ -63,7 +62,7 @@ func TestKeyThatExpiresInATransaction(t *testing.T) {
 
 // TestTransactionsBehaveLikeRedis sends the same random transactions to a node and to redis-server, and compares each reply within. Keys are of any slots.
 func TestTransactionsBehaveLikeRedis(t *testing.T) {
-	redistest.NeedRedis(t)
+	testkit.NeedRedis(t)
 	rounds := 4000
 	if testing.Short() {
 		rounds /= 10
@@ -76,7 +75,7 @@ func TestTransactionsBehaveLikeRedis(t *testing.T) {
 				o.InlineBytes = 0
 			}
 			n := newKeyspaceOver(t, o)
-			seed := seeds.Seed + uint64(i)
+			seed := testkit.Seed + uint64(i)
 			d := &differential{t: t, redis: startRedis(t), node: n, session: n.session(), generator: newGenerator(seed, nil), name: fmt.Sprintf("seed %d, RESP%s", seed, proto)}
 			d.compare([][][]byte{{[]byte("hello"), []byte(proto)}})
 			for range rounds {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -35,15 +35,15 @@ func TestUsagesFitArity(t *testing.T) {
 // and what is a whole number.
 func TestArgumentsAreThoseOfRedis(t *testing.T) {
 	for _, c := range []struct {
-		server redistest.Server
+		server testkit.Server
 		names  string
 	}{
-		{redistest.Redis7, `append blmove blmpop blpop copy decrby expire geoadd getex hincrby hrandfield hset lcs
+		{testkit.Redis7, `append blmove blmpop blpop copy decrby expire geoadd getex hincrby hrandfield hset lcs
 			linsert lmpop lpos mset restore scan setrange sintercard sort spop xpending xread zadd zmpop zrange
 			zrangestore`},
-		{redistest.Redis8, `bitop digest hgetdel hgetex increx msetex xackdel xadd xcfgset xdelex xidmprecord
+		{testkit.Redis8, `bitop digest hgetdel hgetex increx msetex xackdel xadd xcfgset xdelex xidmprecord
 			xnack xreadgroup xtrim zunion zunionstore`},
-		{redistest.Valkey, `delifeq hsetex zscan`},
+		{testkit.Valkey, `delifeq hsetex zscan`},
 	} {
 		t.Run(c.server.String(), func(t *testing.T) {
 			r := connectRedis(t, c.server.Start(t))

@@ -4,7 +4,7 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 // bitArg is argument i as 32 bits. The addition rounds it to an integer, of which the lowest bits are those of the sum.

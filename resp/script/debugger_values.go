@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 // Values and replies as a debugger shows them.

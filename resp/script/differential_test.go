@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // redis is a connection to a redis-server that runs until the end of the test. Where there is none to run the test is skipped.
@@ -24,7 +24,7 @@ type redis struct {
 
 func startRedis(t testing.TB) *redis {
 	t.Helper()
-	conn, err := net.DialTimeout("unix", redistest.StartRedis(t), 10*time.Second)
+	conn, err := net.DialTimeout("unix", testkit.StartRedis(t), 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}

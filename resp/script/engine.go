@@ -3,8 +3,8 @@ package script
 import (
 	"sync"
 
-	"github.com/kindredkv/kindred/engine/arena"
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // Host is what scripts reach of the store. Its methods are called by the goroutine that runs the script.
@@ -42,8 +42,8 @@ type Call struct {
 
 // Room is memory for the arguments of commands. They stay as they are until Clear.
 type Room struct {
-	args  arena.Arena[[]byte]
-	bytes arena.Arena[byte]
+	args  mem.Arena[[]byte]
+	bytes mem.Arena[byte]
 }
 
 // Clear has the memory be used again.

@@ -3,7 +3,7 @@ package script
 import (
 	"math"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 // jsonConfig is what scripts may change of the table cjson. A run begins with the defaults.

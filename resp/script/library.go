@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 // Library is a set of functions that FUNCTION LOAD brought.

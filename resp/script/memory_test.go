@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 // capped is the memory of the scripts here, and heapCap what the heap may grow by for one: the limit is checked every

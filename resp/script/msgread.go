@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 // unpacker reads what pack has written, and all else of MessagePack but its extensions.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // programs draws random programs. They end: their loops count, and their functions call only those before them.
@@ -169,7 +169,7 @@ func TestProgramsBehaveLikeRedis(t *testing.T) {
 	const count = 2_000
 	theirs := startRedis(t)
 	engine := NewEngine(256 << 20)
-	seed := seeds.Seed
+	seed := testkit.Seed
 	p := &programs{values: values{rand.New(rand.NewPCG(seed, 0))}}
 	fine := 0
 	for range count {
@@ -191,7 +191,7 @@ func TestProgramsBehaveLikeRedis(t *testing.T) {
 // Random programs do the same under a debugger, whatever it is asked at each line.
 func TestProgramsUnderTheDebugger(t *testing.T) {
 	engine := NewEngine(256 << 20)
-	p := &programs{values: values{rand.New(rand.NewPCG(seeds.Seed, 1))}}
+	p := &programs{values: values{rand.New(rand.NewPCG(testkit.Seed, 1))}}
 	for range 200 {
 		text := p.program()
 		s, err := Compile(text)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // values draws random values as texts of Lua and of JSON.
@@ -113,7 +113,7 @@ func TestLibrariesBehaveLikeRedis(t *testing.T) {
 	const scripts = 5_000
 	theirs := startRedis(t)
 	engine := NewEngine(256 << 20)
-	seed := seeds.Seed
+	seed := testkit.Seed
 	r := values{rand.New(rand.NewPCG(seed, 0))}
 	for range scripts {
 		text := r.script()

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kindredkv/kindred/internal/lua"
 	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/script/lua"
 )
 
 // The version that redis.REDIS_VERSION tells.

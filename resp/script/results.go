@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/internal/lua"
 	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/script/lua"
 )
 
 // results writes what a script returns as a reply.

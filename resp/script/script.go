@@ -7,8 +7,8 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/kindredkv/kindred/internal/lua"
 	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/script/lua"
 )
 
 // Flags are what a script says of itself.

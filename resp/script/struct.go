@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/kindredkv/kindred/resp/script/lua"
+	"github.com/kindredkv/kindred/internal/lua"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/kindredkv/kindred/internal/lua"
 	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/script/lua"
 )
 
 // world is a state of Lua with all that Redis gives to scripts.

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	_ "github.com/kindredkv/kindred/engine/seeds"
 )
 
 // A table answers as lists of what each client has read, and of its prefixes, that are looked through.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/kindredkv/kindred/engine/hyperloglog"
+	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
 // mismatch is a part of a subject that differs, and what each side has there.

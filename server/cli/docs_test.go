@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/server/archive"
 )
 
@@ -51,5 +51,5 @@ func TestPageJSON(t *testing.T) {
 	} {
 		fmt.Fprintf(&table, "| `kindred %s` | `%s` |\n", row.command, shape(reflect.TypeOf(row.answer)))
 	}
-	docs.PagePart(t, "docs/operating.md", "JSON", table.String())
+	testkit.PagePart(t, "docs/operating.md", "JSON", table.String())
 }

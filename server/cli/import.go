@@ -13,9 +13,8 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/kindredkv/kindred/resp/apply"
-	"github.com/kindredkv/kindred/resp/files"
 	redistable "github.com/kindredkv/kindred/resp/redis"
+	"github.com/kindredkv/kindred/resp/replication"
 )
 
 // ImportCommand is kindred import.
@@ -73,14 +72,14 @@ type importing struct {
 	*ImportCommand
 	replayer Replayer
 	// reader reads set, which has no commands once it is prepared.
-	set    *files.FileSet
-	reader *files.FileReader
-	to     *apply.Applier
+	set    *replication.FileSet
+	reader *replication.FileReader
+	to     *replication.Applier
 
 	mu     sync.Mutex // guards answer and incomplete, which lanes write
 	answer importAnswer
 	// incomplete are the DELs of large values of which a part other than the first was refused.
-	incomplete []*files.Unit
+	incomplete []*replication.Unit
 }
 
 func (i *importing) close() {
@@ -91,7 +90,7 @@ func (i *importing) close() {
 
 // write brings the keys of a prepared set into the cluster.
 func (i *importing) write() error {
-	options := apply.ApplierOptions{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
+	options := replication.ApplierOptions{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
 	for range importLanes {
 		conn, err := i.connect()
 		if err != nil {
@@ -100,7 +99,7 @@ func (i *importing) write() error {
 		defer conn.close()
 		options.Conns = append(options.Conns, &lane{client: conn})
 	}
-	i.to = apply.NewApplier(options)
+	i.to = replication.NewApplier(options)
 	defer i.to.Close()
 	began := time.Now()
 	watched := watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)
@@ -160,7 +159,7 @@ const (
 	busyKey     = "BUSYKEY"
 )
 
-func (i *importing) refused(u *files.Unit, fault string) {
+func (i *importing) refused(u *replication.Unit, fault string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.Keep && strings.HasPrefix(fault, busyKey) {
@@ -169,14 +168,14 @@ func (i *importing) refused(u *files.Unit, fault string) {
 	}
 	if u.Part > 0 {
 		del := [][][]byte{{[]byte("DEL"), u.Commands[0][1]}}
-		i.incomplete = append(i.incomplete, &files.Unit{Database: u.Database, Commands: del})
+		i.incomplete = append(i.incomplete, &replication.Unit{Database: u.Database, Commands: del})
 	}
 	i.answer.refuse(u, fault)
 }
 
-func (a *importAnswer) refuse(u *files.Unit, fault string) {
+func (a *importAnswer) refuse(u *replication.Unit, fault string) {
 	a.Refused++
-	reason := plain(apply.Reason(u, fault))
+	reason := plain(replication.Reason(u, fault))
 	if len(a.Reasons) < mostReasons && !slices.Contains(a.Reasons, reason) {
 		a.Reasons = append(a.Reasons, reason)
 	}
@@ -221,8 +220,8 @@ type lane struct {
 }
 
 // Run is apply.Conn's.
-func (l *lane) Run(commands []apply.Command) (faults []string, err error) {
-	batch, selects := apply.Selecting(&l.db, commands)
+func (l *lane) Run(commands []replication.Command) (faults []string, err error) {
+	batch, selects := replication.Selecting(&l.db, commands)
 	for _, args := range batch {
 		rest := make([]any, len(args)-1)
 		for i, arg := range args[1:] {

@@ -8,12 +8,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kindredkv/kindred/resp/apply"
-	"github.com/kindredkv/kindred/resp/files"
+	"github.com/kindredkv/kindred/resp/replication"
 )
 
 // Replayer runs the files of a Redis in a store in an empty directory, and names an RDB file there with the result.
-type Replayer func(stop context.Context, from *files.FileReader, dir string, events apply.Events) (string, error)
+type Replayer func(stop context.Context, from *replication.FileReader, dir string, events replication.Events) (string, error)
 
 // prepare finds what would stop the import of a set, before anything is written, and replays a set with commands. It
 // tells on standard error which files of a directory were chosen, and which keys will be left out.
@@ -41,7 +40,7 @@ func (i *importing) prepare() error {
 
 // replay runs the set's commands in a temporary store, and puts an RDB file of the result in the set's place. Run in
 // the cluster, they would see and change keys that the files do not have.
-func (i *importing) replay() (*files.Summary, error) {
+func (i *importing) replay() (*replication.Summary, error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // the directory is removed
 	defer stop()
 	dir, err := os.MkdirTemp("", "kindred-import-")
@@ -51,14 +50,14 @@ func (i *importing) replay() (*files.Summary, error) {
 	defer func() { _ = os.RemoveAll(dir) }() // the reader keeps its file open
 	began, watched := time.Now(), watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)
 	watched.name = "replaying " + watched.name
-	name, err := i.replayer(ctx, i.reader, dir, apply.Events{
+	name, err := i.replayer(ctx, i.reader, dir, replication.Events{
 		Waits: i.waits,
-		Refused: func(u *files.Unit, fault string) {
+		Refused: func(u *replication.Unit, fault string) {
 			i.mu.Lock()
 			defer i.mu.Unlock()
 			i.answer.refuse(u, fault)
 		},
-		Read: func(*files.Unit) {
+		Read: func(*replication.Unit) {
 			if i.reader.Commands() {
 				i.answer.Commands++
 			}
@@ -74,8 +73,8 @@ func (i *importing) replay() (*files.Summary, error) {
 }
 
 // open makes the files that a name stands for the set to import, and verifies them.
-func (i *importing) open(name string) (*files.Summary, error) {
-	set, err := files.FindFiles(name)
+func (i *importing) open(name string) (*replication.Summary, error) {
+	set, err := replication.FindFiles(name)
 	if err != nil {
 		return nil, err
 	}

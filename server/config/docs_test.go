@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // special are characters that Markdown would take for its own.
@@ -32,7 +32,7 @@ func TestPageDirectives(t *testing.T) {
 			}
 			fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", d.Name, literal(d.Syntax), value, live, literal(d.Doc))
 		}
-		docs.PagePart(t, "docs/configuration.md", part, table.String())
+		testkit.PagePart(t, "docs/configuration.md", part, table.String())
 	}
 }
 
@@ -45,7 +45,7 @@ func TestPageWithoutEffect(t *testing.T) {
 			fmt.Fprintf(&table, "| `%s` | %s |\n", d.Name, literal(d.misses))
 		}
 	}
-	docs.PagePart(t, "docs/from-redis.md", "directives without effect", table.String())
+	testkit.PagePart(t, "docs/from-redis.md", "directives without effect", table.String())
 }
 
 // The help of serve has the same directives.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/kindredkv/kindred/engine/glob"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/acl"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // crashVariable names the point at which nodes of a simulation crash.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // mover is a client that moves amounts between accounts, and looks for what others have moved. It sends one transaction after the other.
@@ -120,7 +121,7 @@ func (m *mover) transact(commands [][]string) (outcome, []any) {
 			batch[i] = append(batch[i], []byte(word))
 		}
 	}
-	s := &resp.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
+	s := &frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
 	if !r.lives(func(done func()) bool { return r.handler.Serve(s, batch, done) }) {
 		return indeterminate, nil
 	}

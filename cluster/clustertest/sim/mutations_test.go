@@ -8,7 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/mutant"
+	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // mutation is a rule to break. Only some plans can show that it is broken; some need a crash at a point, or faults that one

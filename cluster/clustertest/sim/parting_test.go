@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/reshape"
+	"github.com/kindredkv/kindred/cluster/rebalance"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 )
@@ -16,17 +16,17 @@ import (
 // of the nodes that may be destroyed.
 type parting struct {
 	node  int
-	kind  reshape.Kind
+	kind  rebalance.Kind
 	by    int // the node that takes its place; 0 for none
 	at    time.Duration
 	lasts time.Duration // from its death until somebody says that it is gone
 }
 
-func (d *parting) dies() bool { return d.kind != reshape.Leave }
+func (d *parting) dies() bool { return d.kind != rebalance.Leave }
 
 // drawPartings has some nodes part. N stay at least.
 func (p *plan) drawPartings(rng *rand.Rand) {
-	for _, kind := range []reshape.Kind{reshape.Leave, reshape.Leave, reshape.Remove, reshape.Replace} {
+	for _, kind := range []rebalance.Kind{rebalance.Leave, rebalance.Leave, rebalance.Remove, rebalance.Replace} {
 		d := parting{kind: kind, node: rng.IntN(p.nodes), at: upTo(rng, p.safety*3/4), lasts: upTo(rng, 4*time.Second)}
 		drawn := rng.IntN(5) == 0
 		if d.dies() && len(p.destructible) > 0 {
@@ -37,7 +37,7 @@ func (p *plan) drawPartings(rng *rand.Rand) {
 			continue
 		case p.nodes-len(p.partings) <= replicas:
 			return
-		case kind == reshape.Replace:
+		case kind == rebalance.Replace:
 			d.by = p.all()
 		}
 		p.partings = append(p.partings, d)
@@ -50,9 +50,9 @@ func (p *plan) drawEarlyDeaths(rng *rand.Rand) {
 		if !slices.Contains(p.destructible, node) || rng.IntN(4) == 0 {
 			continue
 		}
-		d := parting{kind: reshape.Remove, node: node, lasts: upTo(rng, 4*time.Second)}
+		d := parting{kind: rebalance.Remove, node: node, lasts: upTo(rng, 4*time.Second)}
 		if rng.IntN(3) == 0 {
-			d.kind, d.by = reshape.Replace, p.all()
+			d.kind, d.by = rebalance.Replace, p.all()
 		}
 		p.partings = append(p.partings, d)
 	}
@@ -69,8 +69,8 @@ func (p *plan) parts(node int) *parting {
 }
 
 func (d *parting) fault() *fault {
-	does := map[reshape.Kind]string{
-		reshape.Leave: "leaves", reshape.Remove: "dies and is removed", reshape.Replace: fmt.Sprintf("dies, and node %d takes its place", d.by),
+	does := map[rebalance.Kind]string{
+		rebalance.Leave: "leaves", rebalance.Remove: "dies and is removed", rebalance.Replace: fmt.Sprintf("dies, and node %d takes its place", d.by),
 	}
 	return &fault{
 		destroys: d.dies(),
@@ -97,8 +97,8 @@ func (w *world) begin(d *parting) {
 }
 
 // change is what is asked for.
-func (w *world) change(d *parting) reshape.Change {
-	c := reshape.Change{Kind: d.kind, Node: string(w.c.Nodes[d.node].ID)}
+func (w *world) change(d *parting) rebalance.Change {
+	c := rebalance.Change{Kind: d.kind, Node: string(w.c.Nodes[d.node].ID)}
 	if d.by > 0 {
 		c.By = string(w.c.Nodes[d.by].ID)
 	}
@@ -142,7 +142,7 @@ func (w *world) part() (open string) {
 		d := &w.plan.partings[i]
 		state, known := states[string(w.c.Nodes[d.node].ID)]
 		if d.by > 0 && !known && states[string(w.c.Nodes[d.by].ID)] == ring.Joining.String() {
-			_ = r.node.RingCommit(reshape.Change{Kind: reshape.Join, Node: string(w.c.Nodes[d.by].ID)}) // it may be under way
+			_ = r.node.RingCommit(rebalance.Change{Kind: rebalance.Join, Node: string(w.c.Nodes[d.by].ID)}) // it may be under way
 		}
 		if state == ring.Member.String() || state == ring.Joining.String() && d.dies() {
 			w.commit(d)

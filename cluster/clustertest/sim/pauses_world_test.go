@@ -16,10 +16,11 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/clustertest"
-	"github.com/kindredkv/kindred/cluster/clustertest/solo"
+	"github.com/kindredkv/kindred/cluster/clustertest/model"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
@@ -36,9 +37,9 @@ type pauseWorld struct {
 
 // played is a script with what came of it.
 type played struct {
-	*solo.Script
+	*model.Script
 	round int
-	steps []solo.Step
+	steps []model.Step
 }
 
 func newPauseWorld(t testing.TB, p *pausePlan) *pauseWorld {
@@ -64,7 +65,7 @@ func (w *pauseWorld) runner(n *clustertest.Node) cluster.Runner {
 	h := command.New(command.Options{
 		Table:   redis.Table(),
 		Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,
-		Clients: resp.NewServer(resp.Options{Limits: resp.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
+		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
 	})
 	w.handlers[n] = h
 	return clustertest.Stopping{Node: n, Runner: h}
@@ -83,8 +84,8 @@ func (w *pauseWorld) simulate() (out []string) {
 		for _, last := range s.Last() {
 			s.steps = append(s.steps, w.do(rng.IntN(w.plan.nodes), last))
 		}
-		if wrong := solo.Check(s.steps); wrong != "" {
-			out = append(out, fmt.Sprintf("round %d: %s\n%s", s.round+1, wrong, solo.Story(s.steps)))
+		if wrong := model.Check(s.steps); wrong != "" {
+			out = append(out, fmt.Sprintf("round %d: %s\n%s", s.round+1, wrong, model.Story(s.steps)))
 		}
 	}
 	return out
@@ -118,7 +119,7 @@ func (w *pauseWorld) script(rng *rand.Rand, round int, name string) *played {
 	if rng.IntN(2) == 0 {
 		a, b = "{"+name+"}a", "{"+name+"}b" // in one slot
 	}
-	s := &played{Script: solo.NewScript(rng, a, b), round: round}
+	s := &played{Script: model.NewScript(rng, a, b), round: round}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.scripts = append(w.scripts, s)
@@ -138,7 +139,7 @@ func (w *pauseWorld) play(rng *rand.Rand, s *played) {
 		}
 		step := w.do(node, next)
 		s.steps = append(s.steps, step)
-		doubt = doubt || step.Outcome == solo.Doubtful
+		doubt = doubt || step.Outcome == model.Doubtful
 		switch rng.IntN(20) {
 		case 0:
 			time.Sleep(upTo(rng, 200*time.Millisecond))
@@ -157,7 +158,7 @@ func (w *pauseWorld) tally() string {
 	for _, s := range w.scripts {
 		commands += len(s.steps)
 		for _, step := range s.steps {
-			if step.Outcome != solo.Answered {
+			if step.Outcome != model.Answered {
 				doubtful++
 			}
 		}
@@ -166,8 +167,8 @@ func (w *pauseWorld) tally() string {
 }
 
 // do gives a node a command.
-func (w *pauseWorld) do(node int, args []string) solo.Step {
-	step := solo.Step{Args: args, Node: node, From: w.now()}
+func (w *pauseWorld) do(node int, args []string) model.Step {
+	step := model.Step{Args: args, Node: node, From: w.now()}
 	batch := make([][]byte, len(args))
 	for i := range args {
 		batch[i] = []byte(args[i])
@@ -175,14 +176,14 @@ func (w *pauseWorld) do(node int, args []string) solo.Step {
 	n := w.c.Nodes[node]
 	h := w.handlers[n]
 	n.Pass(clustertest.Receiving)
-	s := &resp.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
+	s := &frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}
 	done := make(chan struct{})
 	if !h.Serve(s, [][][]byte{batch}, func() { close(done) }) {
 		<-done
 	}
 	n.Pass(clustertest.Sending)
-	step.To, step.Reply = w.now(), solo.Text(decode(bufio.NewReader(bytes.NewReader(s.Out.Buf))))
-	step.Outcome = solo.Judged(step.Reply)
+	step.To, step.Reply = w.now(), model.Text(decode(bufio.NewReader(bytes.NewReader(s.Out.Buf))))
+	step.Outcome = model.Judged(step.Reply)
 	return step
 }
 

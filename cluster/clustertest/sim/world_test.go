@@ -18,8 +18,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
@@ -151,7 +151,7 @@ func (w *world) runner(n *clustertest.Node) cluster.Runner {
 	product := command.New(command.Options{
 		Table:   redis.Table(),
 		Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,
-		Clients: resp.NewServer(resp.Options{Limits: resp.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
+		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
 	})
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // redisExpressions are what boards and alerts for redis_exporter ask for: the board 763 of Grafana, the rules of its mixin, and what else is common. Each has
@@ -86,7 +86,7 @@ func TestBoardsAndAlertsHaveMetrics(t *testing.T) {
 		}
 	}
 	for _, file := range []string{"dist/grafana.json", "dist/alerts.yml"} {
-		names := nameInExpression.FindAllString(docs.ReadPage(t, file), -1)
+		names := nameInExpression.FindAllString(testkit.ReadPage(t, file), -1)
 		if len(names) == 0 {
 			t.Errorf("%s has no metric", file)
 		}

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // oneMaster starts a real server as a cluster of one master, and connects to it.
-func oneMaster(t *testing.T, server redistest.Server) *client {
+func oneMaster(t *testing.T, server testkit.Server) *client {
 	t.Helper()
 	port := strconv.Itoa(freePort(t))
 	server.Start(t, "--port", port, "--bind", "127.0.0.1", "--cluster-enabled", "yes")
@@ -25,7 +25,7 @@ func oneMaster(t *testing.T, server redistest.Server) *client {
 }
 
 // agreeAsMaster runs commands at a real master and on the cluster-port of a node. What varies is not compared.
-func agreeAsMaster(t *testing.T, server redistest.Server, varies string, lines ...string) {
+func agreeAsMaster(t *testing.T, server testkit.Server, varies string, lines ...string) {
 	t.Helper()
 	theirs, ours := oneMaster(t, server), dial(t, serve(t, "").address(clusterPort))
 	mask := regexp.MustCompile(varies)
@@ -49,7 +49,7 @@ func behind(command string, args ...string) (lines []string) {
 func TestClusterPortAgreesWithValkey(t *testing.T) {
 	t.Parallel()
 	const varies = `\b[0-9a-f]{40}\b|\b\d{10}\b|127\.0\.0\.1:\d+|@\d+| 0 0 \d+ connected|cpu-usec \d+`
-	agreeAsMaster(t, redistest.Valkey, varies, slices.Concat(
+	agreeAsMaster(t, testkit.Valkey, varies, slices.Concat(
 		[]string{"set a 1", "rpush {x}1 1"},
 		behind("clusterscan", "0", "0 slot 15495", "0 match {x}*", "0 match a", "0 match a*", "0 match {}*",
 			"0-{06S}-0 count 1000 type list", "0-{x}-0", "0-{x}-0 slot 16287", "0-{x}-0 slot 1", "0-{a}-0 slot 15495",
@@ -80,7 +80,7 @@ func TestClusterPortAgreesWithValkey(t *testing.T) {
 func TestHotkeysAgreeWithRedis(t *testing.T) {
 	t.Parallel()
 	const varies = `-(us|ms) \d+|by-cpu-time-us \[[^]]*]`
-	agreeAsMaster(t, redistest.Redis8, varies, slices.Concat(
+	agreeAsMaster(t, testkit.Redis8, varies, slices.Concat(
 		behind("hotkeys", "get", "stop", "reset", "x", "get x", "start", "start metrics 0", "start metrics 2 cpu",
 			"start metrics 1 x", "start metrics 2 cpu cpu", "start metrics 2 net net"),
 		behind("hotkeys start metrics 1 net", "count 0", "count 65", "duration 0", "sample 0", "x 1", "count",

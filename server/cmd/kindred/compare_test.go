@@ -8,8 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/seal/sealtest"
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 type compareJSON struct {
@@ -22,7 +21,7 @@ type compareJSON struct {
 }
 
 // comparedServer starts a Redis or Valkey on a TCP port.
-func comparedServer(t *testing.T, s redistest.Server, args ...string) *node {
+func comparedServer(t *testing.T, s testkit.Server, args ...string) *node {
 	t.Helper()
 	n := &node{t: t, port: freePort(t), log: &output{}, done: make(chan struct{})}
 	args = append([]string{"--port", strconv.Itoa(n.port), "--dir", t.TempDir(), "--save", ""}, args...)
@@ -90,7 +89,7 @@ func (c *client) onKey(key, commands string) {
 func TestCompareFindsEachDifference(t *testing.T) {
 	t.Parallel()
 	const library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
-	for _, server := range redistest.All {
+	for _, server := range testkit.All {
 		t.Run(server.String(), func(t *testing.T) {
 			t.Parallel()
 			source, n := comparedServer(t, server), serve(t, t.TempDir())
@@ -132,7 +131,7 @@ func TestCompareFindsEachDifference(t *testing.T) {
 
 func TestCompareNamesWhatKindredCannotHold(t *testing.T) {
 	t.Parallel()
-	source, n := comparedServer(t, redistest.Redis8, "--databases", "20"), serve(t, t.TempDir())
+	source, n := comparedServer(t, testkit.Redis8, "--databases", "20"), serve(t, t.TempDir())
 	source.client().all("ARSET sparse 5 v\nHSET h f v\nHEXPIRE h 1000 FIELDS 1 f\nSELECT 19\nSET k v")
 	n.client().all("HSET h f v")
 	out := n.ask(2, "compare", "redis://"+source.address(0), "--settle", "1ms").out
@@ -142,7 +141,7 @@ func TestCompareNamesWhatKindredCannotHold(t *testing.T) {
 
 func TestCompareWhileClientsWrite(t *testing.T) {
 	t.Parallel()
-	source := comparedServer(t, redistest.Redis7, "--repl-diskless-sync-delay", "0")
+	source := comparedServer(t, testkit.Redis7, "--repl-diskless-sync-delay", "0")
 	n, writer := serve(t, t.TempDir()), source.client()
 	url := "redis://" + source.address(0)
 	writer.all(everyType)
@@ -170,8 +169,8 @@ func TestCompareWithRedisCluster(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
 	clustered := []string{"--cluster-enabled", "yes", "--requirepass", "secret"}
-	first := comparedServer(t, redistest.Redis7, clustered...)
-	second := comparedServer(t, redistest.Redis7, clustered...)
+	first := comparedServer(t, testkit.Redis7, clustered...)
+	second := comparedServer(t, testkit.Redis7, clustered...)
 	a, b := first.client(), second.client()
 	a.all("AUTH secret\nCLUSTER ADDSLOTSRANGE 0 8191")
 	b.all(fmt.Sprint("AUTH secret\nCLUSTER ADDSLOTSRANGE 8192 16383\nCLUSTER MEET 127.0.0.1 ", first.port))
@@ -189,9 +188,9 @@ func TestCompareWithRedisCluster(t *testing.T) {
 
 func TestCompareLogsIn(t *testing.T) {
 	t.Parallel()
-	cert, key := sealtest.PEM(t, "127.0.0.1")
+	cert, key := testkit.PEM(t, "127.0.0.1")
 	certFile, keyFile, tlsPort := writeFile(t, string(cert)), writeFile(t, string(key)), strconv.Itoa(freePort(t))
-	source := comparedServer(t, redistest.Redis7, "--requirepass", "same", "--tls-port", tlsPort,
+	source := comparedServer(t, testkit.Redis7, "--requirepass", "same", "--tls-port", tlsPort,
 		"--tls-cert-file", certFile, "--tls-key-file", keyFile, "--tls-auth-clients", "no",
 		"--user", "reader", "on", ">other", "~*", "+@read", "+info", "+select", "+function|list")
 	n := serve(t, t.TempDir(), "--requirepass", "same")

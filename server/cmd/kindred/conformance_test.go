@@ -6,13 +6,13 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/kindredkv/kindred/resp/conformance"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // TestConformance runs the cases against one node and three, by both personas.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	cases, err := conformance.LoadConformance()
+	cases, err := testkit.LoadConformance()
 	if err != nil {
 		t.Skip(err)
 	}
@@ -49,7 +49,7 @@ func TestConformance(t *testing.T) {
 }
 
 // conform runs a case against an empty server.
-func conform(t *testing.T, address string, c *conformance.ConformanceCase) {
+func conform(t *testing.T, address string, c *testkit.ConformanceCase) {
 	conn, err := redis.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)

@@ -8,15 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/seal/sealtest"
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // Keys and fields that were renewed in time stay, however late the renewal is applied. Readers do not see what has
 // expired meanwhile, and expiry goes on after the move.
 func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 	t.Parallel()
-	from, nodes := source(t, redistest.Redis8, t.TempDir()), moveCluster(t)
+	from, nodes := source(t, testkit.Redis8, t.TempDir()), moveCluster(t)
 	c, to, link := from.client(), nodes[1].client(), relayTo(from)
 	nodes[0].ask(0, "follow", link.url, "--wait")
 	link.holding(func() { // all arrives after the first deadlines
@@ -41,7 +40,7 @@ func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 // A new snapshot also removes keys that have expired: the stream behind it would build on them.
 func TestFollowReplacesExpiredKeys(t *testing.T) {
 	t.Parallel()
-	first, second := source(t, redistest.Redis7, t.TempDir()), source(t, redistest.Redis7, t.TempDir())
+	first, second := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
 	n := serve(t, t.TempDir())
 	n.ask(0, "follow", first.url(), "--wait")
 	to := n.client()
@@ -55,7 +54,7 @@ func TestFollowReplacesExpiredKeys(t *testing.T) {
 
 func TestFollowFlushesHashesWithExpiredFields(t *testing.T) {
 	t.Parallel()
-	from, nodes := source(t, redistest.Redis8, t.TempDir(), "--enable-debug-command", "local"), moveCluster(t)
+	from, nodes := source(t, testkit.Redis8, t.TempDir(), "--enable-debug-command", "local"), moveCluster(t)
 	c, to := from.client(), nodes[1].client()
 	nodes[0].ask(0, "follow", from.url(), "--wait")
 	c.all("DEBUG SET-ACTIVE-EXPIRE 0\nHSETEX key PX 50 FIELDS 1 f v")
@@ -67,7 +66,7 @@ func TestFollowFlushesHashesWithExpiredFields(t *testing.T) {
 
 func TestReplicaOfKeepsWhatClientsWrote(t *testing.T) {
 	t.Parallel()
-	from, other := source(t, redistest.Redis7, t.TempDir()), source(t, redistest.Redis7, t.TempDir())
+	from, other := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
 	from.client().all("SET a old")
 	n := serve(t, t.TempDir())
 	to := n.client()
@@ -85,13 +84,13 @@ func TestReplicaOfKeepsWhatClientsWrote(t *testing.T) {
 func TestReplicaOfWithTLS(t *testing.T) {
 	t.Parallel()
 	files := func(host string) (cert, key string) {
-		c, k := sealtest.PEM(t, host)
+		c, k := testkit.PEM(t, host)
 		return writeFile(t, string(c)), writeFile(t, string(k))
 	}
 	theirs, theirKey := files("redis.example")
 	ours, ourKey := files("kindred.example")
 	port := strconv.Itoa(freePort(t))
-	from := source(t, redistest.Redis7, t.TempDir(),
+	from := source(t, testkit.Redis7, t.TempDir(),
 		"--tls-port", port, "--tls-cert-file", theirs, "--tls-key-file", theirKey, "--tls-ca-cert-file", ours)
 	from.client().all("SET a 1")
 	n := serve(t, t.TempDir(),
@@ -105,7 +104,7 @@ func TestReplicaOfWithTLS(t *testing.T) {
 
 func TestFollowAReplica(t *testing.T) {
 	t.Parallel()
-	master, replica := source(t, redistest.Redis7, t.TempDir()), source(t, redistest.Redis7, t.TempDir())
+	master, replica := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
 	replica.replicate(master)
 	c, n := master.client(), serve(t, t.TempDir())
 	c.all("SELECT 5\nSET first 1")
@@ -119,7 +118,7 @@ func TestFollowAReplica(t *testing.T) {
 
 func TestFollowNamesWhatItSkips(t *testing.T) {
 	t.Parallel()
-	from, n := source(t, redistest.Redis8, t.TempDir()), serve(t, t.TempDir(), "--databases", "4")
+	from, n := source(t, testkit.Redis8, t.TempDir()), serve(t, t.TempDir(), "--databases", "4")
 	c, to := from.client(), n.client()
 	c.all("SET plain 1\nSELECT 1\nARSET sparse 0 x\nSELECT 0")
 	wantText(t, n.ask(2, "follow", from.url()).err, `"sparse" in database 1`, "array")
@@ -136,14 +135,14 @@ func TestFollowNamesWhatItSkips(t *testing.T) {
 // A failover by Sentinel is followed without a new snapshot, which clients' writes would forbid.
 func TestFollowThroughSentinelFailover(t *testing.T) {
 	t.Parallel()
-	master, replica := source(t, redistest.Redis7, t.TempDir()), source(t, redistest.Redis7, t.TempDir())
+	master, replica := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
 	replica.replicate(master)
 	n := serve(t, t.TempDir())
 	n.ask(0, "follow", master.url(), "--wait")
 	n.client().all("SET mine 1")
 	sentinel := &node{t: t, port: freePort(t), log: &output{}, done: make(chan struct{})}
 	conf := writeFile(t, "bind 127.0.0.1\nsentinel monitor m 127.0.0.1 "+strconv.Itoa(master.port)+" 1\n")
-	sentinel.cmd = exec.Command(redistest.Redis7.Path(t), conf, "--sentinel", "--port", strconv.Itoa(sentinel.port))
+	sentinel.cmd = exec.Command(testkit.Redis7.Path(t), conf, "--sentinel", "--port", strconv.Itoa(sentinel.port))
 	sentinel.cmd.Stdout, sentinel.cmd.Stderr = sentinel.log, sentinel.log
 	sentinel.start()
 	await(t, "the Sentinel knows the replica", func() bool { return sentinel.logged("+slave") })
@@ -160,7 +159,7 @@ func TestFollowThroughSentinelFailover(t *testing.T) {
 // redisCluster starts two masters, of which the first has all slots but the last, and a replica of the first.
 func redisCluster(t *testing.T) (nodes []*node, clients []*client) {
 	for i := range 3 {
-		n := source(t, redistest.Redis7, t.TempDir(),
+		n := source(t, testkit.Redis7, t.TempDir(),
 			"--cluster-enabled", "yes", "--cluster-replica-no-failover", "yes")
 		nodes, clients = append(nodes, n), append(clients, n.client())
 		clients[i].all("CLUSTER SET-CONFIG-EPOCH " + strconv.Itoa(i+1))

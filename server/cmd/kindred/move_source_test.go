@@ -9,11 +9,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // source starts a Redis or Valkey that sends snapshots at once, and keeps a long backlog.
-func source(t *testing.T, kind redistest.Server, dir string, args ...string) *node {
+func source(t *testing.T, kind testkit.Server, dir string, args ...string) *node {
 	t.Helper()
 	n := &node{t: t, port: freePort(t), log: &output{}, done: make(chan struct{})}
 	basics := []string{

@@ -13,8 +13,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/kindredkv/kindred/engine/redistest"
-	"github.com/kindredkv/kindred/engine/seeds"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 var moveCommands = flag.Int("move.commands", 16_000, "how many commands TestMove gives each server")
@@ -26,7 +25,7 @@ const moveRound = 2000
 // an append-only file.
 type move struct {
 	t                      *testing.T
-	kind                   redistest.Server
+	kind                   testkit.Server
 	draw                   *drawer
 	master, spare, oracle  *node
 	oracleDir              string
@@ -40,10 +39,10 @@ type move struct {
 // file, and from an append-only file. And a real replica of Kindred holds what Kindred does.
 func TestMove(t *testing.T) {
 	t.Parallel()
-	for i, kind := range redistest.All {
+	for i, kind := range testkit.All {
 		t.Run(kind.String(), func(t *testing.T) {
 			t.Parallel()
-			m := newMove(t, kind, rand.New(rand.NewPCG(seeds.Seed, uint64(i))))
+			m := newMove(t, kind, rand.New(rand.NewPCG(testkit.Seed, uint64(i))))
 			m.write(m.writer, moveRound)
 			m.imports("appendonlydir")
 			m.begin()
@@ -58,7 +57,7 @@ func TestMove(t *testing.T) {
 	}
 }
 
-func newMove(t *testing.T, kind redistest.Server, rng *rand.Rand) *move {
+func newMove(t *testing.T, kind testkit.Server, rng *rand.Rand) *move {
 	m := &move{t: t, kind: kind, oracleDir: t.TempDir()}
 	m.master, m.spare = source(t, kind, t.TempDir()), source(t, kind, t.TempDir())
 	m.oracle = source(t, kind, m.oracleDir, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
@@ -66,7 +65,7 @@ func newMove(t *testing.T, kind redistest.Server, rng *rand.Rand) *move {
 	m.oracle.replicate(m.master)
 	m.relay, m.nodes, m.importer = relayTo(m.master), moveCluster(t), serve(t, t.TempDir())
 	m.writer, m.truth, m.cluster = m.master.conn(), m.oracle.conn(), m.nodes[1].conn()
-	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer), redis7: kind == redistest.Redis7}
+	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer), redis7: kind == testkit.Redis7}
 	c := m.master.client()
 	c.all(everyType)
 	for _, key := range []string{"string", "list", "ints", "hash", "zset", "stream"} {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kindredkv/kindred/docs"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // The page on operating has every subcommand, in words of its help.
@@ -28,7 +28,7 @@ func TestPageSubcommands(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "| `%s` | %s |\n", command, leaf.Help)
 	}
-	docs.PagePart(t, "docs/operating.md", "subcommands", table.String())
+	testkit.PagePart(t, "docs/operating.md", "subcommands", table.String())
 }
 
 // infoField is a row of the page's table of what INFO tells beyond Redis.
@@ -37,7 +37,7 @@ var infoField = regexp.MustCompile("(?m)^\\| ((?:`[a-z_]+`(?:, )?)+) \\| ")
 // The page on monitoring explains every field of the section of INFO that Redis does not have.
 func TestPageInfo(t *testing.T) {
 	t.Parallel()
-	_, section, found := strings.Cut(docs.ReadPage(t, "docs/monitoring.md"), "\n## INFO\n")
+	_, section, found := strings.Cut(testkit.ReadPage(t, "docs/monitoring.md"), "\n## INFO\n")
 	if !found {
 		t.Fatal("docs/monitoring.md has no section of INFO")
 	}

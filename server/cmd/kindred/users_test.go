@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kindredkv/kindred/cluster/seal/sealtest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // TestUsers has a node begin with users of its file, changes them, and starts it again with the old file and with that of CONFIG REWRITE.
@@ -61,7 +61,7 @@ func TestUsers(t *testing.T) {
 func serveTLS(t *testing.T, auth string) (*node, *tls.Config) {
 	t.Helper()
 	dir := t.TempDir()
-	cert, key := sealtest.PEM(t, "127.0.0.1")
+	cert, key := testkit.PEM(t, "127.0.0.1")
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(cert)
 	for name, text := range map[string][]byte{"cert.pem": cert, "key.pem": key} {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 var roleNumbers = regexp.MustCompile(`(\[master|\[127\.0\.0\.1 \d+) \d+`)
@@ -31,10 +31,10 @@ func countedReplicas(t *testing.T, master *node) (transcript []string) {
 	}
 	const long = " 50000"
 	ask("SET k v", "WAIT 0 0", "WAIT 1 20", "WAITAOF 0 1 20", "ROLE", "CLIENT LIST TYPE replica")
-	plain := startReplica(t, redistest.Redis8, master)
+	plain := startReplica(t, testkit.Redis8, master)
 	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "WAITAOF 0 1 20", "ROLE")
 	ask("MULTI", "WAIT 2 0", "DISCARD")
-	logging := startReplica(t, redistest.Redis8, master, "--appendonly", "yes", "--appendfsync", "always")
+	logging := startReplica(t, testkit.Redis8, master, "--appendonly", "yes", "--appendfsync", "always")
 	ask("SET k v", "WAIT 2"+long, "WAIT 3 1000", "ROLE", "CLIENT LIST TYPE replica")
 	plain.signal(syscall.SIGSTOP)
 	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "ROLE")
@@ -50,7 +50,7 @@ func countedReplicas(t *testing.T, master *node) (transcript []string) {
 // WAIT, WAITAOF, ROLE, INFO and CLIENT LIST count Redis replicas as a Redis does.
 func TestReplicasAreCountedAsByRedis(t *testing.T) {
 	t.Parallel()
-	want := countedReplicas(t, startServer(t, redistest.Redis8, "--repl-diskless-sync-delay", "0"))
+	want := countedReplicas(t, startServer(t, testkit.Redis8, "--repl-diskless-sync-delay", "0"))
 	got := countedReplicas(t, serve(t, "")) // in memory, as that Redis is
 	if !slices.Equal(got, want) {
 		for i := range want {
@@ -69,7 +69,7 @@ func TestWaitCountsNodesAndReplicas(t *testing.T) {
 	c.all("SET k v")
 	c.replicated(2)
 	c.want("2", "WAIT", "3", "1500")
-	replica := startReplica(t, redistest.Redis7, nodes[1])
+	replica := startReplica(t, testkit.Redis7, nodes[1])
 	c.all("SET k new")
 	c.replicated(3)
 	replica.client().want("new", "GET", "k")

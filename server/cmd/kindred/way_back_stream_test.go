@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // A replica gets no XNACK. What was released must still be claimable there at once.
@@ -12,7 +12,7 @@ func TestWayBackOfReleasedEntries(t *testing.T) {
 	c := n.client()
 	c.fillLarge("", 200)
 	c.do("XREADGROUP", "GROUP", "g", "first", "COUNT", "3", "STREAMS", "stream", ">")
-	replica := startReplica(t, redistest.Redis7, n)
+	replica := startReplica(t, testkit.Redis7, n)
 	c.want("2", "XNACK", "stream", "g", "SILENT", "IDS", "2", "3-1", "1-1")
 	c.replicated(1)
 	wantClean(t, replica)

@@ -11,12 +11,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kindredkv/kindred/engine/redistest"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
 // startServer starts a Redis or Valkey on a free port.
-func startServer(t *testing.T, server redistest.Server, args ...string) *node {
+func startServer(t *testing.T, server testkit.Server, args ...string) *node {
 	t.Helper()
 	n := &node{t: t, port: freePort(t), log: &output{}, done: make(chan struct{})}
 	basics := []string{"--port", strconv.Itoa(n.port), "--dir", t.TempDir(), "--save", ""}
@@ -28,7 +28,7 @@ func startServer(t *testing.T, server redistest.Server, args ...string) *node {
 }
 
 // startReplica starts a server and waits until it replicates another.
-func startReplica(t *testing.T, server redistest.Server, of *node, args ...string) *node {
+func startReplica(t *testing.T, server testkit.Server, of *node, args ...string) *node {
 	t.Helper()
 	n := startServer(t, server, append(args, "--replicaof", "127.0.0.1", strconv.Itoa(of.port))...)
 	c, online := of.client(), fmt.Sprintf("port=%d,state=online", n.port)
@@ -181,7 +181,7 @@ func writeRandomly(nodes []*node, seed uint64, count int) *sync.WaitGroup {
 // A replica that starts in the midst of random writes through all nodes ends with what the cluster has.
 func TestWayBackRandomWrites(t *testing.T) {
 	t.Parallel()
-	for i, server := range redistest.All {
+	for i, server := range testkit.All {
 		t.Run(server.String(), func(t *testing.T) {
 			t.Parallel()
 			server.Path(t)
@@ -196,7 +196,7 @@ func TestWayBackRandomWrites(t *testing.T) {
 			for seed := range uint64(2) {
 				writeRandomly(nodes, 2+seed, 600/len(nodes)).Wait()
 				c.replicated(len(nodes))
-				wantSameState(t, nodes[0], replica, server != redistest.Redis7)
+				wantSameState(t, nodes[0], replica, server != testkit.Redis7)
 			}
 			wantClean(t, replica)
 		})
@@ -218,7 +218,7 @@ func TestWayBackSendsChanges(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	nodes[0].client().fillLarge("", 2000)
-	replica := startReplica(t, redistest.Redis7, nodes[0])
+	replica := startReplica(t, testkit.Redis7, nodes[0])
 	at, middle := replica.client(), strings.Repeat("x", 40)
 	for i, line := range []string{
 		"RPUSH list a", "LPUSH list b", "LPOP list", "RPOP list", "LSET list 1000 c", "LREM list 1 900" + middle,
@@ -245,7 +245,7 @@ func TestWayBackKeepsTransactionsWhole(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	accounts := []string{"a", "b", "c", "d", "e", "f"}
-	replica := startReplica(t, redistest.Redis7, nodes[0])
+	replica := startReplica(t, testkit.Redis7, nodes[0])
 	var writers sync.WaitGroup
 	for i, n := range nodes {
 		c, r := n.client(), rand.New(rand.NewPCG(1, uint64(i)))
@@ -278,7 +278,7 @@ func TestWayBackBesidesKeys(t *testing.T) {
 	t.Parallel()
 	for size := 1; size <= 2; size++ {
 		nodes := startNodes(t, size)
-		replica := startReplica(t, redistest.Redis7, nodes[0])
+		replica := startReplica(t, testkit.Redis7, nodes[0])
 		c, at, subscriber := nodes[size-1].client(), replica.client(), replica.client()
 		subscriber.do("SUBSCRIBE", "news")
 		c.all("PUBLISH news one\nMULTI\nSET k v\nPUBLISH news two\nEXEC")

@@ -1,0 +1,111 @@
+package feed
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine/changelog"
+)
+
+var (
+	// ErrLost says that a cursor may have missed changes. It is of no more use.
+	ErrLost = errors.New("changes may have been missed")
+	// ErrOldNode says that a node runs a release without a change log.
+	ErrOldNode = errors.New("a node of the cluster has not been upgraded yet")
+)
+
+// Cursor is a position in the change log of every node. One goroutine at a time may use it.
+type Cursor struct {
+	s         *ChangeLog
+	id        uint64
+	nodes     []ring.NodeID
+	positions []uint64
+}
+
+// Open returns a cursor that will read all that is committed from now on. It must be closed.
+func (s *ChangeLog) Open(replica *Replica) (*Cursor, error) {
+	c := &Cursor{s: s, id: rand.Uint64(), nodes: s.o.Nodes()}
+	c.positions = make([]uint64, len(c.nodes))
+	err := c.each(func(i int) error {
+		a, err := c.ask(i, request{Open: true, Replica: replica})
+		if err == nil {
+			c.positions[i] = a.next - uint64(len(a.records))
+		}
+		return err
+	})
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Close tells the nodes that they need not keep their logs for the cursor.
+func (c *Cursor) Close() {
+	_ = c.each(func(i int) error { // a node that does not hear of it ends the cursor's lease
+		_, err := c.ask(i, request{Close: true})
+		return err
+	})
+}
+
+// News is what one node has answered in a round.
+type News struct {
+	Node    ring.NodeID
+	Records []changelog.Record
+	Barrier uint64 // its latest; 0 if it did not answer
+}
+
+// Poll makes one round. If the error is nil, the cursor has returned every record that was in a log when Poll was
+// called. After an error other than ErrLost it may be called again; the news are valid either way.
+func (c *Cursor) Poll(replica *Replica, confirmed map[ring.NodeID]Confirmed) ([]News, error) {
+	if !slices.Equal(c.nodes, c.s.o.Nodes()) {
+		return nil, ErrLost
+	}
+	all := make([]News, len(c.nodes))
+	err := c.each(func(i int) error {
+		news := &all[i]
+		news.Node = c.nodes[i]
+		for first, end := true, uint64(0); first || c.positions[i] < end; first = false {
+			a, err := c.ask(i, request{Position: c.positions[i], Replica: replica, Confirmed: confirmed[news.Node]})
+			if err != nil {
+				return err
+			}
+			if first {
+				end = a.end
+			}
+			news.Records, news.Barrier, c.positions[i] = append(news.Records, a.records...), a.barrier, a.next
+		}
+		return nil
+	})
+	return all, err
+}
+
+// each calls a function for the index of every node, concurrently.
+func (c *Cursor) each(do func(i int) error) error {
+	if len(c.nodes) == 1 {
+		return do(0)
+	}
+	errs := make([]error, len(c.nodes))
+	var running sync.WaitGroup
+	for i := range c.nodes {
+		running.Go(func() { errs[i] = do(i) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+func (c *Cursor) ask(i int, q request) (answer, error) {
+	q.Cursor = c.id
+	ask := c.s.o.Ask
+	if c.nodes[i] == c.s.o.Self {
+		ask = c.s.Serve
+	}
+	reply, err := ask(c.nodes[i], q.encode())
+	if err != nil {
+		return answer{}, err
+	}
+	return decodeAnswer(reply)
+}

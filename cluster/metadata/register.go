@@ -1,0 +1,263 @@
+package metadata
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// Bounds of a setting, in bytes.
+const (
+	MaxName  = 4 << 10
+	MaxValue = 64 << 20
+)
+
+var (
+	// ErrTooLarge is returned for a name or a value beyond the bounds. Nothing was changed.
+	ErrTooLarge = errors.New("the setting is too large")
+	// ErrNotKept is returned when the disk has refused a change. Nothing was changed.
+	ErrNotKept = errors.New("the setting could not be kept")
+)
+
+// Storage keeps rows beside the data.
+type Storage interface {
+	// Load visits all rows, up to the first error of visit.
+	Load(visit func(key string, row []byte) error) error
+	// Save keeps some rows and removes others, all or none. They are on disk when it returns.
+	Save(keep map[string][]byte, remove []string) error
+}
+
+// Options are what a Register needs.
+type Options struct {
+	Storage Storage
+	Peers   Peers
+	// Stamp is the time by this node's clock in milliseconds, shifted by 16 bits that are drawn.
+	Stamp func() uint64
+	// Go runs something beside the caller, and is waited for when the node stops.
+	Go     func(func())
+	Logger *slog.Logger
+}
+
+// Setting is a name with its value, which must not be changed.
+type Setting struct {
+	Name  string
+	Value []byte
+}
+
+// Change is one change of a setting.
+type Change struct {
+	Name  string
+	Value []byte
+	// Deleted says that there is no such setting any more.
+	Deleted bool
+}
+
+// Register has the settings that all nodes share. Its methods may be called by any goroutine.
+type Register struct {
+	options Options
+	known   atomic.Pointer[table]
+
+	// changes is held while the table is replaced: from what was to be changed until it is on disk and subscribers were told.
+	changes     sync.Mutex
+	subscribers []subscriber
+
+	mu      sync.Mutex // guards the two below
+	pulling map[string]bool
+	told    chan struct{} // closed when another node has told all that it has
+}
+
+type subscriber struct {
+	prefix string
+	tell   func([]Change)
+}
+
+// Open reads what is on disk.
+func Open(o Options) (*Register, error) {
+	r := &Register{options: o, pulling: map[string]bool{}, told: make(chan struct{})}
+	t := newTable()
+	err := o.Storage.Load(func(key string, row []byte) error {
+		k, err := parseItem(key, row)
+		if err == nil {
+			t.take(k)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("load shared settings: %w", err)
+	}
+	r.known.Store(t)
+	return r, nil
+}
+
+// Get is the value of a setting, which must not be changed.
+func (r *Register) Get(name string) (value []byte, ok bool) {
+	i, ok := r.known.Load().items.Get(string(nameMark) + name)
+	return i.value, ok && i.set
+}
+
+// List has the settings whose names begin with a prefix, in the order of their names.
+func (r *Register) List(prefix string) (out []Setting) {
+	r.known.Load().ascend(string(nameMark)+prefix, func(k keyed) bool {
+		if k.set {
+			out = append(out, Setting{k.key[1:], k.value})
+		}
+		return true
+	})
+	return out
+}
+
+// Set changes a setting. Without an error it is on disk here, and at all nodes that are connected unless one of them is slow; the others
+// learn of it when they are connected. The value must not be changed afterwards.
+func (r *Register) Set(name string, value []byte) error {
+	return r.Apply(Change{Name: name, Value: value})
+}
+
+// Delete deletes a setting. Otherwise it is as Set.
+func (r *Register) Delete(name string) error { return r.Apply(Change{Name: name, Deleted: true}) }
+
+// Apply makes several changes in one step, which all nodes take in one step, too. Otherwise it is as Set.
+func (r *Register) Apply(changes ...Change) error { return r.apply(nil, changes) }
+
+// DeleteAll deletes all settings whose names begin with a prefix, those that only other nodes know of included. Otherwise it is as Set.
+func (r *Register) DeleteAll(prefix string) error { return r.Replace(prefix) }
+
+// Replace deletes all settings whose names begin with a prefix and makes changes in the same step. Otherwise it is as Set.
+func (r *Register) Replace(prefix string, changes ...Change) error { return r.apply(&prefix, changes) }
+
+func (r *Register) apply(clear *string, changes []Change) error {
+	type wanted struct {
+		key string
+		Change
+	}
+	var all []wanted
+	if clear != nil {
+		all = append(all, wanted{string(prefixMark) + *clear, Change{Deleted: true}})
+	}
+	for _, c := range changes {
+		all = append(all, wanted{string(nameMark) + c.Name, c})
+	}
+	for _, w := range all {
+		if len(w.key) > 1+MaxName || len(w.Value) > MaxValue {
+			return fmt.Errorf("%w: a name has at most %d bytes, a value %d", ErrTooLarge, MaxName, MaxValue)
+		}
+	}
+	var made []keyed
+	_, err := r.change(func(t *table) (items []keyed) {
+		scratch := t.copy()
+		for _, w := range all {
+			value := w.Value
+			if w.Deleted {
+				value = nil
+			}
+			k := keyed{w.key, newItem(w.key, max(r.options.Stamp(), scratch.above(w.key)+1), !w.Deleted, value)}
+			scratch.take(k)
+			items = append(items, k)
+		}
+		made = items
+		return items
+	})
+	if err != nil {
+		return err
+	}
+	r.spread(made)
+	return nil
+}
+
+// change takes items that compose makes of what is known, keeps them, and tells subscribers. taken is how many were news.
+func (r *Register) change(compose func(*table) []keyed) (taken int, err error) {
+	r.changes.Lock()
+	defer r.changes.Unlock()
+	before := r.known.Load()
+	next, keep, gone := before.copy(), map[string][]byte{}, map[string]bool{}
+	for _, k := range compose(before) {
+		ok, covered := next.take(k)
+		if !ok {
+			continue
+		}
+		taken++
+		for _, c := range covered {
+			delete(keep, c.key)
+			gone[c.key] = true
+		}
+		keep[k.key] = k.appendRow(nil)
+		delete(gone, k.key)
+	}
+	if taken == 0 {
+		return 0, nil
+	}
+	if err := r.save(keep, gone); err != nil {
+		return 0, err
+	}
+	r.known.Store(next)
+	r.tell(before, next, keep, gone)
+	return taken, nil
+}
+
+func (r *Register) save(keep map[string][]byte, gone map[string]bool) error {
+	remove := make([]string, 0, len(gone))
+	for key := range gone {
+		remove = append(remove, key)
+	}
+	if err := r.options.Storage.Save(keep, remove); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotKept, err)
+	}
+	return nil
+}
+
+// tell tells subscribers what has become of the names that were touched. changes is held.
+func (r *Register) tell(before, next *table, kept map[string][]byte, gone map[string]bool) {
+	if len(r.subscribers) == 0 {
+		return
+	}
+	var changes []Change
+	look := func(key string) {
+		if key[0] != nameMark {
+			return
+		}
+		was, _ := before.items.Get(key)
+		is, _ := next.items.Get(key)
+		if is.set || was.set {
+			changes = append(changes, Change{Name: key[1:], Value: is.value, Deleted: !is.set})
+		}
+	}
+	for key := range kept {
+		look(key)
+	}
+	for key := range gone {
+		look(key)
+	}
+	slices.SortFunc(changes, func(a, b Change) int { return strings.Compare(a.Name, b.Name) })
+	for _, s := range r.subscribers {
+		s.notify(changes)
+	}
+}
+
+func (s *subscriber) notify(changes []Change) {
+	var mine []Change
+	for _, c := range changes {
+		if strings.HasPrefix(c.Name, s.prefix) {
+			mine = append(mine, c)
+		}
+	}
+	if len(mine) > 0 {
+		s.tell(mine)
+	}
+}
+
+// Subscribe has changes of names with a prefix told: first, before it returns, all settings that there are, if any, and then whatever any node changes.
+// Settings that were changed in one step are told together. tell is called by one goroutine at a time, and must neither wait for long nor change settings.
+func (r *Register) Subscribe(prefix string, tell func([]Change)) {
+	r.changes.Lock()
+	defer r.changes.Unlock()
+	s := subscriber{prefix, tell}
+	r.subscribers = append(r.subscribers, s)
+	var all []Change
+	for _, c := range r.List(prefix) {
+		all = append(all, Change{Name: c.Name, Value: c.Value})
+	}
+	s.notify(all)
+}

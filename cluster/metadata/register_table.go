@@ -1,0 +1,156 @@
+package metadata
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/tidwall/btree"
+	"github.com/zeebo/xxh3"
+)
+
+// Items are kept under a name or a prefix, each with a byte before it that tells which. Prefixes are in front.
+const (
+	prefixMark = '*' // all names with the prefix are deleted, up to the version
+	nameMark   = '='
+)
+
+// item is the last that is known of a name or a prefix.
+type item struct {
+	version uint64 // a time, as of cluster.Node.stamp
+	set     bool   // else the name or the prefix is deleted
+	value   []byte // never changed
+	hash    uint64 // of the key and all of the above
+}
+
+func newItem(key string, version uint64, set bool, value []byte) item {
+	h := xxh3.HashStringSeed(key, version)
+	if set {
+		h = xxh3.HashSeed(value, h|1)
+	}
+	return item{version: version, set: set, value: value, hash: h}
+}
+
+// newer reports whether i replaces o, of the same key. Two of one version are a coincidence; all nodes keep the same of them.
+func (i *item) newer(o *item) bool {
+	switch {
+	case i.version != o.version:
+		return i.version > o.version
+	case i.set != o.set:
+		return o.set
+	}
+	return bytes.Compare(i.value, o.value) > 0
+}
+
+// keyed is an item with its key.
+type keyed struct {
+	key string
+	item
+}
+
+// table is all that a node knows. It is changed by its maker alone, and by nobody once it is published.
+type table struct {
+	items *btree.Map[string, item]
+	sum   uint64 // of the hashes of all items: equal tables have equal sums
+	marks int    // how many items are of something deleted
+}
+
+func newTable() *table { return &table{items: btree.NewMap[string, item](0)} }
+
+// copy costs the same however much there is. t must not be changed, nor copied by another goroutine, meanwhile.
+func (t *table) copy() *table { return &table{items: t.items.Copy(), sum: t.sum, marks: t.marks} }
+
+func (t *table) put(k keyed) {
+	t.drop(k.key)
+	t.items.Set(k.key, k.item)
+	t.sum += k.hash
+	if !k.set {
+		t.marks++
+	}
+}
+
+func (t *table) drop(key string) {
+	if old, ok := t.items.Delete(key); ok {
+		t.sum -= old.hash
+		if !old.set {
+			t.marks--
+		}
+	}
+}
+
+// take takes an item, unless something newer is known. gone are the keys that it deletes besides its own.
+func (t *table) take(k keyed) (taken bool, gone []keyed) {
+	if old, ok := t.items.Get(k.key); ok && !k.newer(&old) || t.cleared(k.key) >= k.version {
+		return false, nil
+	}
+	if k.key[0] == prefixMark {
+		gone = t.covered(k)
+		for _, g := range gone {
+			t.drop(g.key)
+		}
+	}
+	t.put(k)
+	return true, gone
+}
+
+// cleared is the version up to which what is under a key was deleted by its prefix, other than by the key itself.
+func (t *table) cleared(key string) (version uint64) {
+	t.items.Scan(func(k string, i item) bool {
+		if k[0] != prefixMark {
+			return false
+		}
+		if k != key && strings.HasPrefix(key[1:], k[1:]) {
+			version = max(version, i.version)
+		}
+		return true
+	})
+	return version
+}
+
+// covered are the items that the deletion of a prefix makes superfluous.
+func (t *table) covered(by keyed) (out []keyed) {
+	for _, mark := range []string{string(prefixMark), string(nameMark)} {
+		t.ascend(mark+by.key[1:], func(k keyed) bool {
+			if k.version <= by.version && k.key != by.key {
+				out = append(out, k)
+			}
+			return true
+		})
+	}
+	return out
+}
+
+// ascend visits the items whose keys begin with a prefix.
+func (t *table) ascend(prefix string, visit func(keyed) bool) {
+	t.items.Ascend(prefix, func(k string, i item) bool {
+		return strings.HasPrefix(k, prefix) && visit(keyed{k, i})
+	})
+}
+
+// above is the greatest version that a change of a key has to exceed.
+func (t *table) above(key string) uint64 {
+	version := t.cleared(key)
+	if old, ok := t.items.Get(key); ok {
+		version = max(version, old.version)
+	}
+	if key[0] == prefixMark {
+		t.ascend(string(nameMark)+key[1:], func(k keyed) bool {
+			version = max(version, k.version)
+			return true
+		})
+	}
+	return version
+}
+
+// forget drops the marks of what was deleted up to a version, and returns their keys.
+func (t *table) forget(version uint64) (keys []string) {
+	t.items.Scan(func(k string, i item) bool {
+		if !i.set && i.version <= version {
+			keys = append(keys, k)
+		}
+		return true
+	})
+	for _, k := range keys {
+		t.drop(k)
+	}
+	return keys
+}

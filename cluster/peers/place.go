@@ -1,0 +1,46 @@
+// Package peers writes places among the keys, and sets of slots, as nodes tell them each other.
+package peers
+
+import (
+	"encoding/binary"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/merkle"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// CursorAt is a place as one number: the slot above 48 bits of position. It means the same on every node and through every change of the
+// membership, and no node remembers anything of an iteration. Clients are shown shorter ones: see package keyspace.
+func CursorAt(p engine.Place) uint64 { return uint64(p.Slot)<<merkle.PositionBits | uint64(p.At) }
+
+// PositionOf is the place of a cursor.
+func PositionOf(cursor uint64) engine.Place {
+	return engine.Place{
+		Slot: object.Slot(cursor >> merkle.PositionBits),
+		At:   merkle.Position(cursor & (1<<merkle.PositionBits - 1)),
+	}
+}
+
+// EndOfKeys is past every place.
+const EndOfKeys = uint64(object.Slots) << merkle.PositionBits
+
+// AppendSlots appends a set of slots.
+func AppendSlots(b []byte, set *engine.SlotSet) []byte {
+	for _, word := range set {
+		b = binary.BigEndian.AppendUint64(b, word)
+	}
+	return b
+}
+
+// TakeSlots reads a set of slots from the front of a request.
+func TakeSlots(b []byte) (*engine.SlotSet, []byte, error) {
+	set := &engine.SlotSet{}
+	if len(b) < len(set)*8 {
+		return nil, nil, coordinator.ErrMalformed
+	}
+	for i := range set {
+		set[i] = binary.BigEndian.Uint64(b[i*8:])
+	}
+	return set, b[len(set)*8:], nil
+}

@@ -1,0 +1,31 @@
+package pubsub
+
+import (
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/subscription"
+)
+
+// PublishEvent publishes a keyspace event of a key whose slot has a master. All other nodes deliver it as Foreign, so
+// that a cluster client, which subscribes at every master, gets it once. The publisher decides who the master is:
+// nodes may disagree about that for a moment.
+func (s *Service) PublishEvent(m Message, master ring.NodeID) {
+	at := func(foreign bool) Message {
+		m.Foreign = foreign
+		return m
+	}
+	s.deliver(at(master != s.o.Self))
+	for _, peer := range *s.peers.Load() {
+		if peer.wants(m.Kind, m.Channel) {
+			peer.post(newPublication(at(master != peer.id && s.o.KnowsForeign(peer.id)), 0, nil))
+		}
+	}
+}
+
+// EachWanted calls f with the topics of this node that match a channel. f must not wait, nor call the service.
+func (s *Service) EachWanted(channel []byte, f func(*subscription.Topic)) {
+	s.o.Begin()
+	defer s.o.End()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	s.table.Wanted(subscription.Channel, channel, f)
+}

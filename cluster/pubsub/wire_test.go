@@ -1,0 +1,49 @@
+package pubsub
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/kindredkv/kindred/cluster/subscription"
+)
+
+// What is decoded is what was encoded, and nothing that a peer sends does harm.
+func FuzzMessages(f *testing.F) {
+	messages := []Message{
+		{subscription.Channel, []byte("c"), []byte("payload"), true}, {subscription.Shard, []byte{}, []byte{}, false},
+	}
+	f.Add(appendMessage(appendMessage(nil, messages[0]), messages[1]))
+	f.Add(appendNews(nil, news{1, 2, true, []subscription.Change{{Kind: subscription.Pattern, Pattern: "a*"}, {Kind: subscription.Channel, Hash: 7, Gone: true}}}))
+	f.Add(appendQuestion(nil, Question{Kind: subscription.Shard, Names: []string{"a", "", "b"}}))
+	f.Add(appendQuestion(nil, Question{Pattern: "a*"}))
+	f.Add(appendTopics(nil, []Topic{{"a", 1}, {"", 1 << 40}}))
+	f.Add(appendReceivers(nil, []int64{0, 1, 1 << 40}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if m, err := decodeMessages(b); err == nil {
+			var again []byte
+			for i := range m {
+				again = append(again, appendMessage(nil, m[i])...)
+			}
+			same(t, m, again, decodeMessages)
+		}
+		if n, err := decodeNews(b); err == nil {
+			same(t, n, appendNews(nil, n), decodeNews)
+		}
+		if q, err := decodeQuestion(b); err == nil {
+			same(t, q, appendQuestion(nil, q), decodeQuestion)
+		}
+		if topics, err := decodeTopics(b); err == nil {
+			same(t, topics, appendTopics(nil, topics), decodeTopics)
+		}
+		if receivers, err := decodeReceivers(b); err == nil {
+			same(t, receivers, appendReceivers(nil, receivers), decodeReceivers)
+		}
+	})
+}
+
+func same[T any](t *testing.T, want T, encoded []byte, decode func([]byte) (T, error)) {
+	t.Helper()
+	if got, err := decode(encoded); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%v became %v: %v", want, got, err)
+	}
+}

@@ -1,0 +1,327 @@
+package rebalance
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/kindredkv/kindred/cluster/membership"
+	"github.com/kindredkv/kindred/cluster/ring"
+)
+
+// Kind is what is done to a node.
+type Kind uint8
+
+// What can be done to a node.
+const (
+	// Join has a node take part that waits for it.
+	Join Kind = iota
+	// Leave has a node give its slots away and drop out.
+	Leave
+	// Remove has others take over from a node that is gone for good.
+	Remove
+	// Replace has a node that holds nothing yet take the place of a node that is gone for good.
+	Replace
+	// Weight and Zone give a member another weight or zone.
+	Weight
+	Zone
+)
+
+// Change is a change that an operator asks for.
+type Change struct {
+	Kind Kind
+	// Node is the id of the node, or the beginning of it, 4 digits at least, where that is unique.
+	Node string
+	// By is the node that takes the place of Node.
+	By     string
+	Weight int
+	Zone   string
+	// Force removes or replaces a node that answers.
+	Force bool
+}
+
+// maxWeight is the greatest weight of a node.
+const maxWeight = 64
+
+// Why a change of the ring is refused. Nothing was changed then.
+var (
+	// ErrUnknownNode says that no node, or more than one, has an id that begins so.
+	ErrUnknownNode = errors.New("no such node")
+	// ErrChange says that a change is not possible.
+	ErrChange = errors.New("the ring cannot be changed so")
+	// ErrStaged says that changes are staged, which are to be committed or cleared first.
+	ErrStaged = errors.New("changes are staged: RING COMMIT or RING CLEAR comes first")
+	// ErrNothingStaged says that there is nothing to commit.
+	ErrNothingStaged = errors.New("no changes are staged")
+)
+
+// errCutOff keeps a node that is cut off from removing all others.
+var errCutOff = impossible("most nodes do not answer this one, which may itself be cut off: ask another; FORCE when they are gone")
+
+func impossible(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrChange, fmt.Sprintf(format, args...))
+}
+
+// composing is some changes on their way into records, under one number.
+type composing struct {
+	records membership.Records // a copy
+	changed map[ring.NodeID]bool
+	stamp   uint64
+	signs
+}
+
+// compose applies changes to records, all under one number, and returns the records that are different then. It fails, and
+// nothing is to be changed, when one of the changes is not possible or nobody would be left.
+func compose(records membership.Records, changes []Change, stamp uint64, signs signs) ([]membership.Record, error) {
+	c := composing{membership.Records{}, map[ring.NodeID]bool{}, stamp, signs}
+	for id, r := range records {
+		c.records[id] = r
+	}
+	for i := range changes {
+		if err := c.apply(&changes[i]); err != nil {
+			return nil, err
+		}
+	}
+	if !c.anybodyLeft() && !c.keep() {
+		return nil, impossible("no member would be left")
+	}
+	var out []membership.Record
+	for _, r := range c.records.List() {
+		if c.changed[r.ID] {
+			out = append(out, r)
+		}
+	}
+	return out, nil
+}
+
+// anybodyLeft reports whether the ring has a member after all changes. A node that joins counts when it is read from.
+func (c *composing) anybodyLeft() bool {
+	for _, r := range c.records {
+		if !r.Gone() && (r.State == ring.Member || r.State == ring.Joining && r.Phase == ring.Settling) {
+			return true
+		}
+	}
+	return false
+}
+
+// keep has nodes stay that were to leave by earlier changes, for nobody else is left, and they have the data. It reports whether there
+// are any.
+func (c *composing) keep() (kept bool) {
+	for _, r := range c.records.List() {
+		if r.State != ring.Leaving {
+			continue
+		}
+		if c.changed[r.ID] {
+			return false // that is asked for
+		}
+		if c.answers(r.ID) {
+			c.begin(&r, ring.Member)
+			r.Change = 0
+			c.put(r)
+			kept = true
+		}
+	}
+	return kept
+}
+
+// mayBeCutOff reports whether so few nodes answer that the node that is asked may itself be what the others miss. Only answers to
+// questions of this moment count: a node that was there some seconds ago may be gone, and its peers may not know yet.
+func (c *composing) mayBeCutOff() bool {
+	there, all := 0, 0
+	for id, r := range c.records {
+		if r.State == ring.Removed || r.Gone() || r.State == ring.Joining && r.Phase != ring.Settling {
+			continue
+		}
+		all++
+		if c.answered(id) {
+			there++
+		}
+	}
+	return 2*there < all
+}
+
+func (c *composing) apply(change *Change) error {
+	r, err := c.find(change.Node)
+	if err != nil {
+		return err
+	}
+	if c.changed[r.ID] && (change.Kind != Weight && change.Kind != Zone || r.NextWeight == 0) {
+		return impossible("node %.8s is part of another change already", r.ID)
+	}
+	switch change.Kind {
+	case Join:
+		err = c.join(&r)
+	case Leave:
+		err = c.leave(&r)
+	case Remove:
+		err = c.remove(&r, change.Force)
+	case Replace:
+		err = c.replace(&r, change)
+	default:
+		err = c.move(&r, change)
+	}
+	if err == nil {
+		c.put(r)
+	}
+	return err
+}
+
+func (c *composing) find(prefix string) (membership.Record, error) { return named(c.records, prefix) }
+
+// named is the record of the node with this id, or whose id alone begins so.
+func named(records membership.Records, prefix string) (found membership.Record, err error) {
+	const least = 4
+	matches := 0
+	for id, r := range records {
+		if r.State != ring.Removed && (string(id) == prefix || len(prefix) >= least && len(id) > len(prefix) && string(id[:len(prefix)]) == prefix) {
+			found = r
+			matches++
+		}
+	}
+	switch {
+	case matches == 0 && len(prefix) < least:
+		return found, fmt.Errorf("%w: %s: the beginning of an id takes %d digits at least", ErrUnknownNode, prefix, least)
+	case matches == 0:
+		return found, fmt.Errorf("%w: %s", ErrUnknownNode, prefix)
+	case matches > 1:
+		return found, fmt.Errorf("%w: %d ids begin with %s", ErrUnknownNode, matches, prefix)
+	}
+	return found, nil
+}
+
+func (c *composing) put(r membership.Record) {
+	c.records[r.ID] = r
+	c.changed[r.ID] = true
+}
+
+// begin makes a node part of this change.
+func (c *composing) begin(r *membership.Record, state ring.State) {
+	r.State, r.Change, r.Phase, r.NextWeight, r.NextZone, r.Removal = state, c.stamp, ring.Filling, 0, "", 0
+}
+
+// busy says that a node is part of a change that has not come about.
+func busy(r *membership.Record) error {
+	if r.Change != 0 && r.Phase != ring.Done && (r.State != ring.Member || r.NextWeight > 0) {
+		return impossible("node %.8s is part of a change that is under way", r.ID)
+	}
+	return nil
+}
+
+func (c *composing) join(r *membership.Record) error {
+	if r.State != ring.Joining || r.Change != 0 {
+		return impossible("node %.8s does not wait to join: it is %s", r.ID, r.State)
+	}
+	c.begin(r, ring.Joining)
+	return nil
+}
+
+func (c *composing) leave(r *membership.Record) error {
+	switch {
+	case r.State != ring.Member:
+		return impossible("node %.8s is no member: it is %s", r.ID, r.State)
+	case !c.answers(r.ID):
+		return impossible("node %.8s does not answer: RING REMOVE is for nodes that are gone for good", r.ID)
+	}
+	if err := busy(r); err != nil {
+		return err
+	}
+	c.begin(r, ring.Leaving)
+	return nil
+}
+
+func (c *composing) remove(r *membership.Record, force bool) error {
+	switch {
+	case c.answers(r.ID) && !force:
+		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE removes it nevertheless", r.ID)
+	case r.Gone():
+		return impossible("node %.8s is being removed", r.ID)
+	case !force && c.mayBeCutOff():
+		return errCutOff
+	case r.State == ring.Leaving && r.Phase == ring.Settling: // its part in the change stays as it is, but for that it is not waited for
+		r.State = ring.Removing
+	case r.Phase == ring.Settling: // it is read from as it will be after the change: that comes about first
+		r.Removal = c.stamp
+	case r.State == ring.Joining: // it holds nothing that anybody reads
+		r.State, r.Ready = ring.Removed, 0
+	default:
+		c.begin(r, ring.Removing)
+	}
+	return nil
+}
+
+func (c *composing) replace(old *membership.Record, change *Change) error {
+	by, err := c.find(change.By)
+	switch {
+	case err != nil:
+		return err
+	case by.ID == old.ID:
+		return impossible("a node cannot take its own place")
+	case c.changed[by.ID]:
+		return impossible("node %.8s is part of another change already", by.ID)
+	case by.State != ring.Joining || by.Phase == ring.Settling:
+		return impossible("node %.8s holds data already: it is %s. RING REMOVE %.8s has the members take over; to take its place "+
+			"a node has to be started with --standby yes on an empty directory", by.ID, by.State, old.ID)
+	case old.State == ring.Joining && old.Change == 0, (old.State == ring.Leaving || old.State == ring.Removing) && old.Phase == ring.Settling:
+		return impossible("node %.8s has no place to be taken over: it is %s", old.ID, old.State)
+	case old.Gone() && by.Replaces == old.ID: // begun anew it would wait anew, and insisting would keep it from coming about
+		return impossible("node %.8s is taking the place of node %.8s", by.ID, old.ID)
+	case c.answers(old.ID) && !change.Force:
+		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE replaces it nevertheless", old.ID)
+	case !change.Force && c.mayBeCutOff():
+		return errCutOff
+	}
+	c.begin(&by, ring.Joining)
+	by.Replaces = old.ID
+	inherit(&by, old)
+	switch {
+	case old.Phase == ring.Settling:
+		old.Removal = c.stamp
+	case old.State == ring.Joining: // another does its part in the change
+		by.Change = old.Change
+		old.State, old.Ready = ring.Removed, 0
+	default:
+		c.begin(old, ring.Removing)
+	}
+	c.put(by)
+	return nil
+}
+
+// inherit gives a node that takes the place of another its weight and zone, for with others slots of all nodes would move. What the node was started
+// with counts where it is not the default.
+func inherit(by, old *membership.Record) {
+	weight, zone := old.Weight, old.Zone
+	if old.Phase == ring.Settling && old.NextWeight > 0 { // it is read from as it will be
+		weight, zone = old.NextWeight, old.NextZone
+	}
+	if by.Weight == 1 {
+		by.Weight = weight
+	}
+	if by.Zone == "" {
+		by.Zone = zone
+	}
+}
+
+// move gives a member another weight or zone.
+func (c *composing) move(r *membership.Record, change *Change) error {
+	if r.State != ring.Member {
+		return impossible("node %.8s is no member: it is %s", r.ID, r.State)
+	}
+	if !c.changed[r.ID] {
+		if err := busy(r); err != nil {
+			return err
+		}
+		c.begin(r, ring.Member)
+		r.NextWeight, r.NextZone = r.Weight, r.Zone
+	}
+	if change.Kind == Zone {
+		if err := ring.CheckZone(change.Zone); err != nil {
+			return impossible("%v", err)
+		}
+		r.NextZone = change.Zone
+		return nil
+	}
+	if change.Weight < 1 || change.Weight > maxWeight {
+		return impossible("a weight is 1 to %d", maxWeight)
+	}
+	r.NextWeight = uint16(change.Weight)
+	return nil
+}

@@ -1,0 +1,152 @@
+// Package rebalance is what operators do to the ring: they stage changes, see what these would come to, and begin them. Package rebalance carries
+// them out.
+package rebalance
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/membership"
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// Planner has the changes that are staged at this node, and begins them. Its methods may be called from any goroutine.
+type Planner struct {
+	peers  *peers.Peers
+	store  *engine.Store
+	logger *slog.Logger
+	// staged holds the changes that Commit is to begin, but while a caller has taken them: other nodes may be asked meanwhile.
+	staged chan []Change
+}
+
+// NewPlanner returns a Planner.
+func NewPlanner(p *peers.Peers, store *engine.Store, logger *slog.Logger) *Planner {
+	planner := &Planner{peers: p, store: store, logger: logger, staged: make(chan []Change, 1)}
+	planner.staged <- nil
+	return planner
+}
+
+// Stage adds a change to those that Commit begins together. They are kept by this node alone, until it stops.
+func (p *Planner) Stage(change Change) error {
+	staged := <-p.staged
+	defer func() { p.staged <- staged }()
+	more := append(slices.Clone(staged), change)
+	if _, err := p.planned(more); err != nil {
+		return err
+	}
+	staged = more
+	return nil
+}
+
+// Clear forgets the staged changes.
+func (p *Planner) Clear() {
+	<-p.staged
+	p.staged <- nil
+}
+
+// Plan tells what the staged changes would come to. It fails when they are not possible any more.
+func (p *Planner) Plan() (Plan, error) {
+	staged := <-p.staged
+	p.staged <- staged
+	records, err := p.planned(staged)
+	if err != nil {
+		return Plan{}, err
+	}
+	own, _ := p.peers.Record(p.peers.Self)
+	plan := planOf(p.peers.Ring(), records, int(own.Vnodes), int(own.Replicas))
+	plan.Staged = staged
+	plan.Bytes = int64(float64(plan.Moves) * p.bytesPerSlot())
+	return plan, nil
+}
+
+// records are those of all nodes, in a map of the caller's.
+func (p *Planner) records() membership.Records {
+	records := membership.Records{}
+	for _, r := range p.peers.Members.Records() {
+		records[r.ID] = r
+	}
+	return records
+}
+
+// planned is the records as they would be when changes were begun.
+func (p *Planner) planned(changes []Change) (membership.Records, error) {
+	records := p.records()
+	changed, err := compose(records, changes, p.peers.Stamp(), p.signsFor(changes))
+	for _, r := range changed {
+		records[r.ID] = r
+	}
+	return records, err
+}
+
+// Commit begins changes of the ring, all together. Without any it begins those that are staged.
+func (p *Planner) Commit(changes ...Change) error {
+	staged := <-p.staged
+	defer func() { p.staged <- staged }()
+	switch {
+	case len(changes) > 0 && len(staged) > 0:
+		return ErrStaged
+	case len(changes) == 0 && len(staged) == 0:
+		return ErrNothingStaged
+	case len(changes) == 0:
+		changes = staged
+	}
+	signs, stamp := p.signsFor(changes), p.peers.Stamp()
+	err := p.peers.Members.Change(func(records membership.Records) ([]membership.Record, error) {
+		return compose(records, changes, stamp, signs)
+	})
+	if err == nil {
+		p.logger.Info("a change of the ring begins", "change", stamp, "nodes", len(changes))
+		staged = nil
+	}
+	return err
+}
+
+const (
+	// sampledPlaces and sampledRun are where, and how many keys each, a sample of the store is taken of.
+	sampledPlaces, sampledRun = 32, 8
+)
+
+// bytesPerSlot is about what a slot takes to be sent, by a sample of this node's store.
+func (p *Planner) bytesPerSlot() float64 {
+	held := &engine.SlotSet{}
+	slots := 0
+	table := p.peers.Ring()
+	for slot := range object.Slot(object.Slots) {
+		if slices.Contains(table.Primaries(slot), p.peers.Self) {
+			held.Add(slot)
+			slots++
+		}
+	}
+	if slots == 0 {
+		return 0
+	}
+	places := make([]engine.Place, sampledPlaces)
+	for i := range places {
+		places[i].Slot = object.Slot(i * object.Slots / sampledPlaces)
+	}
+	keys, bytes := 0, 0
+	err := p.store.Sample(held, places, sampledRun, func(key object.Key, o *object.Object) {
+		keys++
+		bytes += len(key.Name) + len(object.Append(nil, o)) + o.Cut
+	})
+	if err != nil || keys == 0 {
+		return 0
+	}
+	return float64(p.store.Keys(held)) / float64(slots) * float64(bytes) / float64(keys)
+}
+
+// Tokens are the positions of a node on the ring, in order. The node is named as in a Change.
+func (p *Planner) Tokens(node string) ([]uint64, error) {
+	r, err := named(p.records(), node)
+	if err != nil {
+		return nil, err
+	}
+	tokens := p.peers.Ring().Tokens(r.ID)
+	out := make([]uint64, len(tokens))
+	for i, t := range tokens {
+		out[i] = uint64(t)
+	}
+	return out, nil
+}

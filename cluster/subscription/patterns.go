@@ -1,0 +1,78 @@
+package subscription
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kindredkv/kindred/internal/glob"
+)
+
+// patterns leads from a channel to the patterns that it matches. They are kept by their beginnings, up to the first byte that may be a wildcard.
+type patterns[T comparable] struct {
+	by      map[string][]pattern[T]
+	lengths []length // of the beginnings, shortest first
+}
+
+type pattern[T comparable] struct {
+	text  string
+	value T
+}
+
+type length struct{ bytes, patterns int }
+
+// beginning is what all names begin with that match a pattern.
+func beginning(text string) string {
+	if i := strings.IndexAny(text, `*?[\`); i >= 0 {
+		return text[:i]
+	}
+	return text
+}
+
+func (p *patterns[T]) add(text string, value T) {
+	if p.by == nil {
+		p.by = map[string][]pattern[T]{}
+	}
+	b := beginning(text)
+	p.by[b] = append(p.by[b], pattern[T]{text, value})
+	i, found := p.length(len(b))
+	if !found {
+		p.lengths = slices.Insert(p.lengths, i, length{len(b), 0})
+	}
+	p.lengths[i].patterns++
+}
+
+func (p *patterns[T]) remove(text string, value T) {
+	b := beginning(text)
+	list := p.by[b]
+	i := slices.Index(list, pattern[T]{text, value})
+	if i < 0 {
+		return
+	}
+	if list = slices.Delete(list, i, i+1); len(list) == 0 {
+		delete(p.by, b)
+	} else {
+		p.by[b] = list
+	}
+	at, _ := p.length(len(b))
+	if p.lengths[at].patterns--; p.lengths[at].patterns == 0 {
+		p.lengths = slices.Delete(p.lengths, at, at+1)
+	}
+}
+
+func (p *patterns[T]) length(bytes int) (at int, found bool) {
+	return slices.BinarySearchFunc(p.lengths, bytes, func(l length, bytes int) int { return l.bytes - bytes })
+}
+
+// match calls f with the value of each pattern that a channel matches, until it returns false.
+func (p *patterns[T]) match(channel string, f func(T) bool) {
+	for _, l := range p.lengths {
+		if l.bytes > len(channel) {
+			return
+		}
+		for _, candidate := range p.by[channel[:l.bytes]] {
+			if glob.Match(candidate.text, channel) && !f(candidate.value) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+const (
+	// servedKept is for how long a snapshot is kept that nobody asks a page of. What it costs is files that would have gone.
+	servedKept = 10 * time.Minute
+	// mostServed bounds the snapshots that are open.
+	mostServed = 64
+)
+
+// errBusy says that too many objects are being served.
+var errBusy = errors.New("too many large objects are being fetched from here")
+
+// servedObject is an object that another node fetches.
+type servedObject struct {
+	timer *time.Timer
+
+	mu       sync.Mutex       // held while a page is made
+	snapshot *engine.Snapshot // nil when it was closed
+}
+
+// Serve answers a request of Kind from another node.
+func (c *Copies) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
+	r, err := decodeRequest(payload)
+	if err != nil {
+		return nil, err
+	}
+	switch r.what {
+	case copyOpen:
+		return c.serveOpen(r.key)
+	case copyTake:
+		return c.serveTake(from, r.key, r.context)
+	case copyPage:
+		c.mu.Lock()
+		s := c.served[r.id]
+		c.mu.Unlock()
+		if s == nil {
+			return nil, errRefused
+		}
+		s.timer.Reset(servedKept)
+		return s.page(r.from)
+	default:
+		return nil, c.drop(r.id)
+	}
+}
+
+func (c *Copies) serveOpen(key object.Key) ([]byte, error) {
+	snapshot, err := c.Store.Snapshot(key)
+	if err != nil {
+		return nil, err
+	}
+	if snapshot.Object == nil {
+		return nil, snapshot.Close()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.served) >= mostServed || c.ctx.Err() != nil {
+		return nil, errors.Join(errBusy, snapshot.Close())
+	}
+	id := rand.Uint64() // one of an earlier run is not found
+	c.served[id] = &servedObject{snapshot: snapshot, timer: time.AfterFunc(servedKept, func() {
+		if err := c.drop(id); err != nil {
+			c.Logger.Warn("a snapshot could not be closed", "error", err)
+		}
+	})}
+	return appendOpened(nil, id, snapshot.Object.Context), nil
+}
+
+func (s *servedObject) page(from object.CellName) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.snapshot == nil {
+		return nil, errRefused
+	}
+	cells, next, more, err := s.snapshot.Page(make([]byte, 0, PageBytes+PageBytes/8), from, PageBytes)
+	if err != nil {
+		return nil, fmt.Errorf("read: %w", err)
+	}
+	return encodePage(cells, next, more), nil
+}
+
+func (c *Copies) drop(id uint64) error {
+	c.mu.Lock()
+	s := c.served[id]
+	delete(c.served, id)
+	c.mu.Unlock()
+	if s == nil {
+		return nil
+	}
+	s.timer.Stop()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.snapshot.Close()
+	s.snapshot = nil
+	return err
+}
+
+// Close gives up what is served. The context has ended, and so has whatever Go has run.
+func (c *Copies) Close() (err error) {
+	c.mu.Lock()
+	var ids []uint64
+	for id := range c.served {
+		ids = append(ids, id)
+	}
+	c.mu.Unlock()
+	for _, id := range ids {
+		err = errors.Join(err, c.drop(id))
+	}
+	return err
+}

@@ -1,0 +1,69 @@
+// Package throttle keeps background work below a rate in bytes a second.
+package throttle
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Pace keeps work below a rate: a sender that has spent bytes pays for them with time before the next step.
+type Pace struct {
+	// Rate is in bytes a second; 0 stops everybody.
+	Rate func() int64
+
+	mu   sync.Mutex // guards free
+	free time.Time  // when all that was spent is paid for
+}
+
+const (
+	// pausedLook is how often a paused sender looks whether it may go on.
+	pausedLook = 500 * time.Millisecond
+	// lateness is how much later than allowed a step may come for the next to make up for it. Timers wake late, and steps of a few
+	// milliseconds would otherwise stay far below the rate.
+	lateness = 50 * time.Millisecond
+)
+
+// Spend notes bytes that were used. They are paid for at the rate of now.
+func (p *Pace) Spend(n int) {
+	rate := p.Rate()
+	if rate <= 0 {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now := time.Now(); now.Sub(p.free) > lateness {
+		p.free = now
+	}
+	p.free = p.free.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
+}
+
+// Wait returns when what was spent is paid for and the rate is not 0, or when ctx ends, with its error.
+func (p *Pace) Wait(ctx context.Context) error {
+	for {
+		p.mu.Lock()
+		owed := time.Until(p.free)
+		p.mu.Unlock()
+		if p.Rate() <= 0 {
+			owed = pausedLook
+		}
+		if owed <= 0 {
+			return ctx.Err()
+		}
+		if err := Sleep(ctx, min(owed, time.Second)); err != nil {
+			return err
+		}
+	}
+}
+
+// Sleep returns after d, or when ctx ends, with its error.
+func Sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

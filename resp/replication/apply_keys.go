@@ -1,0 +1,140 @@
+package replication
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// overwrites reports whether a command makes its keys what it says, whatever they were. To run one again does no
+// harm, if all that ran behind it runs again too. That does not hold for a change of one element: an HDEL that
+// empties a later state of its hash also removes the deadline.
+func overwrites(name string, args [][]byte) bool {
+	switch name {
+	case "setex", "psetex", "mset", "del", "unlink":
+		return true
+	case "set":
+		return len(args) == 3 || len(args) == 5 && command.EqualFold(args[3], "pxat")
+	default:
+		return false
+	}
+}
+
+// place is where a unit takes effect.
+type place struct {
+	slot object.Slot
+	// alone says that the keys are in several slots, or not known.
+	alone bool
+	// again says that the unit may run twice.
+	again bool
+}
+
+func placeOf(t *command.Table, u *Unit) (p place) {
+	p.again, p.alone = len(u.Commands) == 1, true
+	for i, args := range u.Commands {
+		spec := t.Find(args)
+		if spec == nil || !spec.Keyed() || len(otherDatabases(args)) > 0 {
+			p.alone, p.again = true, false
+			return p
+		}
+		p.again = p.again && overwrites(spec.Name, args)
+		places := spec.Places(args)
+		if len(places) == 0 {
+			p.alone = true
+			return p
+		}
+		for n, at := range places {
+			slot := object.SlotOf(args[at])
+			if i == 0 && n == 0 {
+				p.slot, p.alone = slot, false
+			} else if slot != p.slot {
+				p.alone = true
+				return p
+			}
+		}
+	}
+	return p
+}
+
+// selected is the database that a SELECT names; ok is false for any other command.
+func selected(args [][]byte) (db int, ok bool) {
+	if len(args) != 2 || !command.EqualFold(args[0], "select") {
+		return 0, false
+	}
+	db, err := strconv.Atoi(string(args[1]))
+	return db, err == nil
+}
+
+// otherDatabases are those that MOVE or COPY writes to.
+func otherDatabases(args [][]byte) (list []int) {
+	add := func(arg []byte) {
+		if db, err := strconv.Atoi(string(arg)); err == nil {
+			list = append(list, db)
+		}
+	}
+	switch {
+	case len(args) == 3 && command.EqualFold(args[0], "move"):
+		add(args[2])
+	case command.EqualFold(args[0], "copy"):
+		for i := 3; i+1 < len(args); i++ {
+			if command.EqualFold(args[i], "db") {
+				add(args[i+1])
+			}
+		}
+	}
+	return list
+}
+
+// marksOf are the marks of all keys of a unit; none when one of its commands is on keys that it does not name.
+func marksOf(t *command.Table, u *Unit) (list []Mark) {
+	seen, current := map[Mark]bool{}, u.Database
+	for _, args := range u.Commands {
+		if db, ok := selected(args); ok {
+			current = db
+			continue
+		}
+		places := t.Find(args).Places(args)
+		if len(places) == 0 {
+			return nil
+		}
+		for _, db := range append(otherDatabases(args), current) {
+			for _, at := range places {
+				if m := (Mark{object.SlotOf(args[at]), db}); !seen[m] {
+					seen[m] = true
+					list = append(list, m)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// split cuts DEL or MSET into one command for each slot, so that no mark covers a part that has yet to run. It returns
+// nil for other commands.
+func split(u *Unit) (out []*Unit) {
+	if len(u.Commands) != 1 || len(u.Commands[0]) < 3 {
+		return nil
+	}
+	args, width := u.Commands[0], 0
+	switch {
+	case bytes.EqualFold(args[0], []byte("del")), bytes.EqualFold(args[0], []byte("unlink")):
+		width = 1
+	case bytes.EqualFold(args[0], []byte("mset")) && len(args) > 3 && len(args)%2 == 1:
+		width = 2
+	default:
+		return nil
+	}
+	parts := map[object.Slot]*Unit{}
+	for i := 1; i < len(args); i += width {
+		slot := object.SlotOf(args[i])
+		if parts[slot] == nil {
+			part := *u
+			part.Commands = [][][]byte{{args[0]}}
+			parts[slot], out = &part, append(out, &part)
+		}
+		parts[slot].Commands[0] = append(parts[slot].Commands[0], args[i:i+width]...)
+	}
+	return out
+}

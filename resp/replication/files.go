@@ -1,0 +1,214 @@
+package replication
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/kindredkv/kindred/resp/rdb"
+)
+
+// FileReader reads the units of a set, file by file.
+type FileReader struct {
+	set *FileSet
+	// files stay open until Close, so that Verify and Next read the same ones even if a Redis replaces them.
+	files  []*os.File
+	next   int   // index of the next file to begin
+	offset int64 // bytes read from disk
+
+	rdb      *rdb.Reader // while it reads an RDB file, or what an append-only file begins with
+	commands *Units      // while it reads commands
+	verifies bool        // values are decoded as well
+
+	// Cut is how many bytes at the end of the last file are left out: a command or transaction without its end.
+	Cut int64
+	// Skipped counts, by type name, the keys that are left out because Kindred does not have their type.
+	Skipped map[string]int
+	// SkippedKeys are the first rdb.MaxSkippedKeys of them in each file.
+	SkippedKeys []rdb.SkippedKey
+}
+
+// Open begins to read a set.
+func (s *FileSet) Open() *FileReader { return &FileReader{set: s, Skipped: map[string]int{}} }
+
+// Close ends reading.
+func (r *FileReader) Close() (err error) {
+	for _, file := range r.files {
+		err = errors.Join(err, file.Close())
+	}
+	r.files = nil
+	return err
+}
+
+// Offset is how many bytes of all files were read from disk. It runs ahead of the units by a buffer.
+func (r *FileReader) Offset() int64 { return r.offset }
+
+// Commands reports whether the reader is at commands, which build on what was there, and not at values.
+func (r *FileReader) Commands() bool { return r.commands != nil }
+
+// Summary is what Verify found in a set.
+type Summary struct {
+	HasCommands bool
+	// Database is the highest database that is used.
+	Database int
+	// Skipped and SkippedKeys are what those of the Reader will be at the end.
+	Skipped     map[string]int
+	SkippedKeys []rdb.SkippedKey
+}
+
+// Verify reads all files to their end, which checks their checksums and the encoding of every value and command, and
+// rewinds. It must come before Next. step is called for each unit, and its error ends the reading.
+func (r *FileReader) Verify(step func() error) (*Summary, error) {
+	r.verifies = true
+	sum := &Summary{}
+	for {
+		u, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err == nil {
+			err = step()
+		}
+		if err != nil {
+			return nil, err
+		}
+		sum.HasCommands, sum.Database = sum.HasCommands || r.Commands(), max(sum.Database, u.Database)
+	}
+	sum.Skipped, sum.SkippedKeys = r.Skipped, r.SkippedKeys
+	*r = FileReader{set: r.set, files: r.files, Skipped: map[string]int{}}
+	return sum, nil
+}
+
+// Next is the next unit, and io.EOF behind the last. Other errors name the file.
+func (r *FileReader) Next() (*Unit, error) {
+	for {
+		if r.rdb == nil && r.commands == nil {
+			if r.next == len(r.set.Names) {
+				return nil, io.EOF
+			}
+			if err := r.begin(); err != nil {
+				return nil, fmt.Errorf("%s: %w", r.set.Names[r.next], err)
+			}
+			r.next++
+		}
+		u, err := r.read()
+		if err == nil {
+			return u, nil
+		}
+		if !errors.Is(err, io.EOF) {
+			return nil, fmt.Errorf("%s: %w", r.set.Names[r.next-1], err)
+		}
+		r.commands = nil
+	}
+}
+
+// begin starts on the next file.
+func (r *FileReader) begin() error {
+	for _, name := range r.set.Names[len(r.files):] {
+		file, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		r.files = append(r.files, file)
+	}
+	file := r.files[r.next]
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	in, err := decompressed(counter{file, &r.offset})
+	if err != nil {
+		return err
+	}
+	head, err := in.Peek(9)
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return err
+	case rdb.IsFile(head):
+		r.rdb = rdb.NewReader(in)
+	case hasExtension(file.Name(), ".rdb") && !bytes.HasPrefix(head, []byte("*")):
+		return rdb.ErrNoFile // an empty one would pass for an append-only file without commands
+	default:
+		r.commands = &Units{Commands: NewCommands(in)}
+	}
+	return nil
+}
+
+// read reads on in the present file, up to io.EOF.
+func (r *FileReader) read() (*Unit, error) {
+	if r.rdb != nil {
+		record, err := r.rdb.Next()
+		if err == nil {
+			return r.unit(record)
+		}
+		if !errors.Is(err, io.EOF) {
+			return nil, err
+		}
+		for name, n := range r.rdb.Skipped {
+			r.Skipped[name] += n
+		}
+		r.SkippedKeys = append(r.SkippedKeys, r.rdb.SkippedKeys...)
+		r.commands = &Units{Commands: NewCommands(r.rdb.Rest())}
+		r.rdb = nil
+	}
+	whole := r.commands.Offset()
+	u, err := r.commands.Next()
+	if errors.Is(err, io.ErrUnexpectedEOF) && r.next == len(r.set.Names) {
+		r.Cut = r.commands.Offset() - whole
+		return nil, io.EOF
+	}
+	return u, err
+}
+
+func (r *FileReader) unit(record *rdb.Record) (*Unit, error) {
+	if !r.verifies {
+		return FromRecord(record)
+	}
+	if record.Library == nil {
+		if _, err := rdb.Decode(record.Payload, longestArgument); err != nil {
+			return nil, fmt.Errorf("the value of %.100q: %w", record.Key, err)
+		}
+	}
+	return &Unit{Database: record.Database}, nil
+}
+
+// counter adds the bytes that are read to n.
+type counter struct {
+	r io.Reader
+	n *int64
+}
+
+func (c counter) Read(b []byte) (int, error) {
+	n, err := c.r.Read(b)
+	*c.n += int64(n)
+	return n, err
+}
+
+// decompressed reads a file through gzip if it begins with gzip's magic number, and as it is otherwise.
+func decompressed(file io.Reader) (*bufio.Reader, error) {
+	in := bufio.NewReader(file)
+	if head, _ := in.Peek(2); string(head) != "\x1f\x8b" { // an error comes again with the next read
+		return in, nil
+	}
+	z, err := gzip.NewReader(in)
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReader(gzipReader{z}), nil
+}
+
+// errTruncatedGzip is not io.ErrUnexpectedEOF: that is tolerated at the end of an append-only file.
+var errTruncatedGzip = errors.New("the compressed file is truncated")
+
+type gzipReader struct{ z *gzip.Reader }
+
+func (g gzipReader) Read(b []byte) (int, error) {
+	n, err := g.z.Read(b)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = errTruncatedGzip
+	}
+	return n, err
+}

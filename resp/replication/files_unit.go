@@ -1,0 +1,137 @@
+package replication
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/kindredkv/kindred/resp/rdb"
+)
+
+// Unit is what takes effect at once.
+type Unit struct {
+	Database int
+	// Commands are one, or those of a transaction.
+	Commands [][][]byte
+	// Sets says that the unit makes its key what it says, whatever that was. The key is the second word of the first command.
+	Sets bool
+	// Part counts the units that came before this one for the same large value. More says that others follow.
+	Part int
+	More bool
+	// Begin and End are the bytes that a stream of commands takes before the unit, and up to its end.
+	Begin, End int64
+}
+
+func words(list ...string) (args [][]byte) {
+	for _, w := range list {
+		args = append(args, []byte(w))
+	}
+	return args
+}
+
+// FromRecord makes a unit of what an RDB file has. The payload is copied.
+func FromRecord(r *rdb.Record) (*Unit, error) {
+	u := &Unit{Database: r.Database, Part: r.Part, More: r.More}
+	switch {
+	case r.Library != nil:
+		u.Commands = [][][]byte{append(words("FUNCTION", "LOAD", "REPLACE"), r.Library)}
+		return u, nil
+	case r.Part == 0:
+		u.Sets = true
+		expires := int64(0)
+		if !r.More {
+			expires = r.Expires
+		}
+		restore := append(words("RESTORE"), r.Key, strconv.AppendInt(nil, expires, 10), bytes.Clone(r.Payload))
+		u.Commands = [][][]byte{append(restore, words("REPLACE", "ABSTTL")...)}
+		return u, nil
+	}
+	v, err := rdb.Decode(bytes.Clone(r.Payload), longestArgument)
+	if err != nil {
+		return nil, fmt.Errorf("the value of %.100q: %w", r.Key, err)
+	}
+	u.Commands = adding(r.Key, v)
+	if !r.More && r.Expires != 0 {
+		u.Commands = append(u.Commands, append(words("PEXPIREAT"), r.Key, strconv.AppendInt(nil, r.Expires, 10)))
+	}
+	return u, nil
+}
+
+// adding are the commands that add the elements of a value to a key of its type.
+func adding(key []byte, v *rdb.Value) (commands [][][]byte) {
+	switch v.Kind {
+	case rdb.List:
+		return [][][]byte{append([][]byte{[]byte("RPUSH"), key}, v.Elements...)}
+	case rdb.Set:
+		return [][][]byte{append([][]byte{[]byte("SADD"), key}, v.Elements...)}
+	case rdb.ZSet:
+		args := [][]byte{[]byte("ZADD"), key}
+		for _, m := range v.Members {
+			args = append(args, strconv.AppendFloat(nil, m.Score, 'g', -1, 64), m.Name)
+		}
+		return [][][]byte{args}
+	case rdb.Hash:
+		commands = [][][]byte{append([][]byte{[]byte("HSET"), key}, v.Elements...)}
+		for i, at := range v.Deadlines {
+			if at > 0 {
+				commands = append(commands, append([][]byte{[]byte("HPEXPIREAT"), key, strconv.AppendInt(nil, at, 10)}, append(words("FIELDS", "1"), v.Elements[2*i])...))
+			}
+		}
+		return commands
+	}
+	panic("files: a part of what does not come in parts")
+}
+
+// Units reads the units of a stream of commands.
+type Units struct {
+	*Commands
+	// Database is that of the next command. A stream begins at 0.
+	Database int
+}
+
+// Next is the next unit. The errors are those of Commands.Next. A transaction without its end is no unit, as a command without it is none.
+func (s *Units) Next() (*Unit, error) {
+	begin := s.Offset()
+	var inside *Unit
+	for {
+		args, err := s.Commands.Next()
+		if err != nil {
+			if inside != nil && errors.Is(err, io.EOF) {
+				err = io.ErrUnexpectedEOF
+			}
+			return nil, err
+		}
+		switch name := args[0]; {
+		case bytes.EqualFold(name, []byte("select")) && len(args) == 2:
+			n, err := strconv.Atoi(string(args[1]))
+			if err != nil || n < 0 {
+				return nil, fmt.Errorf("%w: database %.20q", ErrFormat, args[1])
+			}
+			if s.Database = n; inside == nil {
+				continue
+			}
+			if len(inside.Commands) == 0 {
+				inside.Database = n
+				continue
+			}
+			inside.Commands = append(inside.Commands, args)
+		case bytes.EqualFold(name, []byte("multi")):
+			inside = &Unit{Database: s.Database, Begin: begin}
+		case bytes.EqualFold(name, []byte("exec")):
+			if inside == nil {
+				return nil, fmt.Errorf("%w: EXEC without MULTI", ErrFormat)
+			}
+			if inside.End = s.Offset(); len(inside.Commands) == 0 {
+				inside = nil
+				continue
+			}
+			return inside, nil
+		case inside != nil:
+			inside.Commands = append(inside.Commands, args)
+		default:
+			return &Unit{Database: s.Database, Commands: [][][]byte{args}, Begin: begin, End: s.Offset()}, nil
+		}
+	}
+}

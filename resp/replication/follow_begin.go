@@ -1,0 +1,93 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/following"
+)
+
+// Why a following does not begin.
+var (
+	errOccupied = errors.New("the cluster has keys, which would be lost: " +
+		"use kindred follow --replace, or FOLLOW START with REPLACE")
+	errDatabases = fmt.Errorf("a node that follows a Redis has at most %d databases: see the directive databases",
+		command.MarksDatabase)
+	errOlderNodes = errors.New("nodes of an older version would expire keys that the Redis renews: upgrade them first")
+)
+
+// Begin has the cluster follow a Redis, which could be reached when there is no error. Only a target with Replace
+// discards keys. Without it, naming the Redis that is being followed starts another attempt with the same progress.
+func (s *Follower) Begin(ctx context.Context, t Target) error {
+	switch {
+	case s.o.Handler.Settings().Databases > command.MarksDatabase:
+		return errDatabases
+	case !s.o.Cluster.Replays():
+		return errOlderNodes
+	}
+	current, all := s.State()
+	resumes := current != nil && !t.Replace && (t.Redirect || follows(current, all, t.Address()))
+	if !resumes && !t.Replace {
+		if n, err := s.keys(); err != nil || n > 0 {
+			return errors.Join(err, errOccupied)
+		}
+	}
+	ask := s.newSurvey(&t, dialTimeout)
+	defer ask.close()
+	first, err := ask.server(ctx, t.Address())
+	if err != nil {
+		return err
+	}
+	masters, err := ask.shards(ctx, first)
+	if err != nil {
+		return err
+	}
+	t.Replica = !first.master
+	if resumes {
+		t.ID, t.Attempt, t.Replace = current.ID, current.Attempt+1, current.Replace
+		return s.o.Register.Set(targetName, encode(&t))
+	}
+	t.ID = fmt.Sprint(time.Now().UnixNano())
+	changes := []metadata.Change{{Name: targetName, Value: encode(&t)}}
+	for _, m := range masters {
+		p := Progress{Address: m.address, Slots: m.slots, Peers: m.peers, Phase: following.Connecting}
+		changes = append(changes, metadata.Change{Name: progressName + m.slots.name(), Value: encode(&p)})
+	}
+	return s.o.Register.Replace(prefix, changes...)
+}
+
+// follows reports whether an address is that of the target or of one of its masters.
+func follows(t *Target, all []Progress, address string) bool {
+	for _, p := range all {
+		if p.Address == address {
+			return true
+		}
+	}
+	return t.Address() == address
+}
+
+// End ends following. What was received and has not taken effect is dropped.
+func (s *Follower) End(force bool) error {
+	_, all := s.State()
+	if missing := incomplete(all); missing != "" && !force {
+		return fmt.Errorf("the copy is incomplete, so only FOLLOW STOP FORCE ends it: %s", missing)
+	}
+	return s.o.Register.DeleteAll(prefix)
+}
+
+// incomplete names what was skipped or has failed; empty for nothing.
+func incomplete(all []Progress) string {
+	var reasons []string
+	for _, p := range all {
+		if p.Phase == following.Failed {
+			reasons = append(reasons, p.Error)
+		}
+		reasons = append(reasons, p.Reasons...)
+	}
+	return strings.Join(reasons, "; ")
+}

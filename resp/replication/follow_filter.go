@@ -1,0 +1,123 @@
+package replication
+
+import (
+	"bytes"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// sorted is a unit of the stream, by what is done with its commands.
+type sorted struct {
+	data     [][][]byte // change keys of the follower's slots, or functions
+	messages [][][]byte // PUBLISH and SPUBLISH
+	flushes  bool       // some of data empty slots of a Redis Cluster
+	wantsAck bool
+}
+
+// sortOut sorts the commands of a unit. Those on keys of other slots, and those about the source itself, are dropped.
+func sortOut(table *command.Table, slots slotRanges, commands [][][]byte) (out sorted) {
+	for _, args := range commands {
+		_, flushes := flushedSlots(slots, args)
+		switch name := args[0]; {
+		case flushes:
+			out.data, out.flushes = append(out.data, args), true
+		case command.EqualFold(name, "ping"), isCluster(args, "setslot"), isCluster(args, "syncslots"):
+		case command.EqualFold(name, "replconf"):
+			out.wantsAck = true
+		case command.EqualFold(name, "publish"), command.EqualFold(name, "spublish"):
+			out.messages = append(out.messages, args)
+		default:
+			args = Rewrite(args) // for its keys to be found
+			if slots == nil || inSlots(table, slots, args) {
+				out.data = append(out.data, args)
+			}
+		}
+	}
+	isData := func(args [][]byte) bool { return !command.EqualFold(args[0], "select") }
+	if !slices.ContainsFunc(out.data, isData) {
+		out.data = nil
+	}
+	return out
+}
+
+func isCluster(args [][]byte, subcommand string) bool {
+	return len(args) > 1 && command.EqualFold(args[0], "cluster") && command.EqualFold(args[1], subcommand)
+}
+
+// inSlots reports whether a command has no keys, or its keys are in the slots. In a Redis Cluster they share one.
+func inSlots(table *command.Table, slots slotRanges, args [][]byte) bool {
+	spec := table.Find(args)
+	if spec == nil {
+		return true
+	}
+	places := spec.Places(args)
+	return len(places) == 0 || slots.hasKey(args[places[0]])
+}
+
+// flushedSlots are those of a master's slots that a command empties. ok is false for other commands, and for a Redis
+// that is no cluster.
+func flushedSlots(own slotRanges, args [][]byte) (slots slotRanges, ok bool) {
+	switch name := args[0]; {
+	case own == nil:
+		return nil, false
+	case command.EqualFold(name, "flushall"), command.EqualFold(name, "flushdb"):
+		return own, true
+	case isCluster(args, "flushslot") && len(args) > 2:
+		return own.common(pairs([][]byte{args[2], args[2]})), true
+	case command.EqualFold(name, "sflush"):
+		return own.common(pairs(args[1:])), true
+	case command.EqualFold(name, "trimslots") && len(args) > 3: // TRIMSLOTS RANGES count first last ...
+		return own.common(pairs(args[3:])), true
+	default:
+		return nil, false
+	}
+}
+
+// pairs reads ranges of slots up to the first word that is no number.
+func pairs(args [][]byte) (list slotRanges) {
+	for ; len(args) >= 2; args = args[2:] {
+		slots, ok := parseRange(string(bytes.Join(args[:2], []byte("-"))))
+		if !ok {
+			break
+		}
+		list = append(list, slots)
+	}
+	return list
+}
+
+// helloChannel is where Sentinels announce their master, every two seconds. The messages reach replicas.
+const helloChannel = "__sentinel__:hello"
+
+// sentinels has the latest announcement for each name of a master.
+type sentinels map[string]announcement
+
+type announcement struct {
+	address string
+	epoch   uint64
+}
+
+// hello takes a message: host, port, id and epoch of a Sentinel, then name, host, port and epoch of its master. It
+// returns the master's address when a failover has changed it. The first message tells of one by naming a replica.
+func (s sentinels) hello(message string, replicas []string) (moved string) {
+	parts := strings.Split(message, ",")
+	if len(parts) != 8 {
+		return ""
+	}
+	epoch, err := strconv.ParseUint(parts[7], 10, 64)
+	before, known := s[parts[4]]
+	if err != nil || known && epoch <= before.epoch || !known && len(s) >= mostSentinelNames {
+		return ""
+	}
+	address := net.JoinHostPort(parts[5], parts[6])
+	s[parts[4]] = announcement{address, epoch}
+	if address == before.address || !known && !slices.Contains(replicas, address) {
+		return ""
+	}
+	return address
+}
+
+const mostSentinelNames = 16

@@ -1,0 +1,132 @@
+package replication
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/kindredkv/kindred/resp/following"
+	"github.com/kindredkv/kindred/resp/rdb"
+)
+
+// markBytes is how long the text is that ends a snapshot whose size was not known.
+const markBytes = 40
+
+// snapshot takes a snapshot: $SIZE or $EOF:TEXT, an RDB file, and that text. It returns the stream behind it.
+func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from synced) (io.Reader, error) {
+	var stale *sweep // nil: the cluster has nothing that the snapshot replaces
+	f.change(func(p *Progress) {
+		if p.Overwrites || p.Marks != "" || f.target().Replace {
+			stale = &sweep{s: f.s, slots: f.slots}
+		}
+		p.Phase, p.ReplID, p.Offset, p.Error, p.Size, p.Lag = following.Snapshot, "", from.offset, "", 0, 0
+		p.History, p.Overwrites, p.InDoubt, p.Refused, p.Reasons = from.replID, true, false, 0, nil
+		f.marks, f.here = nil, false
+	})
+	if err := f.s.keep(f); err != nil {
+		return nil, err
+	}
+	r := bufio.NewReader(in)
+	head, before, err := snapshotHead(r)
+	if err != nil {
+		return nil, err
+	}
+	mark, _ := strings.CutPrefix(head, "EOF:")
+	if size, err := strconv.ParseInt(head, 10, 64); err == nil {
+		f.change(func(p *Progress) { p.Size = size })
+		mark = ""
+	} else if len(mark) != markBytes {
+		return nil, fmt.Errorf("it begins with %.60q", head)
+	}
+	file := rdb.NewReader(r)
+	if err := f.load(ctx, file, stale); err != nil {
+		return nil, err
+	}
+	rest := file.Rest()
+	if got := make([]byte, len(mark)); mark != "" {
+		if _, err := io.ReadFull(rest, got); err != nil || string(got) != mark {
+			return nil, errors.Join(errors.New("it does not end as it says"), err)
+		}
+	}
+	f.stream.Store(before + file.Offset() + int64(len(mark)))
+	if err := f.removeStale(ctx, stale); err != nil {
+		return nil, err
+	}
+	// A replica passes on its master's stream, which need not begin with a SELECT.
+	db, _ := strconv.Atoi(file.Aux["repl-stream-db"]) // 0 without it
+	f.change(func(p *Progress) {
+		p.Safe, p.Database = from.offset, max(0, db)
+		p.ReplID, p.Marks = from.replID, from.replID+"@"+strconv.FormatInt(from.offset, 10)
+	})
+	return rest, nil
+}
+
+// load applies the keys and functions of a snapshot, and notes the keys in stale.
+func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *sweep) error {
+	a, end := f.begin(ctx, ApplierOptions{})
+	defer end()
+	if stale != nil && f.slots == nil {
+		if err := a.Do(&Unit{Commands: [][][]byte{{[]byte("FUNCTION"), []byte("FLUSH")}}}); err != nil {
+			return err
+		}
+	}
+	for {
+		record, err := file.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if record.Library == nil && !f.slots.hasKey(record.Key) {
+			continue
+		}
+		u, err := FromRecord(record)
+		if err != nil {
+			return err
+		}
+		if u.Sets && stale != nil {
+			stale.note(u.Database, record.Key)
+		}
+		if err := a.Do(u); err != nil {
+			return err
+		}
+	}
+	for _, key := range file.SkippedKeys {
+		f.skip(key.String())
+	}
+	return a.Wait()
+}
+
+// removeStale removes the keys that the snapshot did not have, unless some may be clients'.
+func (f *sourceFollower) removeStale(ctx context.Context, stale *sweep) error {
+	if stale == nil {
+		return nil
+	}
+	stale.allowed = f.s.mayReplace
+	return stale.sweep(ctx)
+}
+
+// snapshotHead is the line before the file, without its $, and how many bytes stand before the file.
+func snapshotHead(r *bufio.Reader) (head string, before int64, err error) {
+	for {
+		line, err := r.ReadSlice('\n')
+		if err != nil {
+			return "", before, err
+		}
+		before += int64(len(line))
+		line = bytes.TrimSpace(line)
+		switch {
+		case len(line) == 0: // a sign of life
+		case line[0] == '$':
+			return string(line[1:]), before, nil
+		default:
+			return "", before, fmt.Errorf("it begins with %.60q", line)
+		}
+	}
+}

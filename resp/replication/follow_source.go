@@ -1,0 +1,330 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/resp/following"
+)
+
+// sourceFollower follows one master, at the node that does the work.
+type sourceFollower struct {
+	s      *Follower
+	slots  slotRanges
+	latest atomic.Pointer[Target]
+	wake   chan struct{} // ends the pause between two attempts
+	stop   func()        // ends the follower, and waits for it
+
+	received atomic.Int64 // bytes from the master since the last connection
+	lastIO   atomic.Int64
+	stream   atomic.Int64 // where the stream begins in these bytes; 0: it has not yet
+
+	// changed is the offset of the last command that changed data. Only the goroutine of run uses it and sentinels.
+	changed   int64
+	sentinels sentinels
+
+	keeping sync.Mutex // held while the progress is saved, so that an older one does not overwrite a newer
+
+	mu      sync.Mutex // guards the rest
+	over    bool       // this node does it no more
+	at      Progress
+	hangUp  func()  // closes the present connection; nil without one
+	link    *master // the connection, once it carries a snapshot or the stream
+	base    int64   // the offset at which the stream began
+	applier *Applier
+	marks   []reached    // for the lag
+	bases   []databaseAt // which database the stream is in
+	applied []reached    // what is not known to be on disk
+	here    bool         // this node has applied the stream up to its Offset and no further; that is in database last
+	last    int
+	units   int64 // of earlier appliers
+	// seenPeers are the latest peers, also those that have left the master since.
+	seenPeers []string
+}
+
+const (
+	lanes         = 16
+	mostSeenPeers = 64
+)
+
+func newFollower(s *Follower, t *Target, p Progress) *sourceFollower {
+	p.Node, p.Beat = s.o.Cluster.ID(), time.Now().UnixMilli()
+	if p.Phase != following.Failed {
+		p.Phase = following.Connecting
+	}
+	f := &sourceFollower{s: s, slots: p.Slots, at: p, units: p.Units, wake: make(chan struct{}, 1), sentinels: sentinels{}}
+	f.latest.Store(t)
+	return f
+}
+
+func (f *sourceFollower) target() *Target { return f.latest.Load() }
+
+func (f *sourceFollower) follows(s shard) bool { return slices.Equal(f.slots, s.slots) }
+
+func (f *sourceFollower) progress() Progress {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.at
+}
+
+func (f *sourceFollower) change(do func(*Progress)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	do(&f.at)
+}
+
+// start follows until the context ends, or stop is called.
+func (f *sourceFollower) start(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var work sync.WaitGroup
+	work.Go(func() { f.beat(ctx) })
+	work.Go(func() { f.run(ctx) })
+	f.stop = func() {
+		cancel()
+		work.Wait()
+		f.change(func(*Progress) { f.over = true })
+		_ = f.settle(context.WithoutCancel(ctx)) // else another goes on after a while, and looks at the marks
+	}
+}
+
+// retarget begins the target's next attempt.
+func (f *sourceFollower) retarget(t *Target) {
+	f.latest.Store(t)
+	f.change(func(p *Progress) {
+		streams := p.Phase == following.Stream || p.Phase == following.Snapshot
+		if streams && (p.Slots != nil || p.Address == t.Address()) {
+			p.Attempt = t.Attempt
+			return
+		}
+		*p = attempted(*p, t)
+		f.reconnect()
+	})
+}
+
+// relocate notes where the master is, unless the follower has left the address from meanwhile.
+func (f *sourceFollower) relocate(from, to string, peers []string) {
+	f.change(func(p *Progress) {
+		if p.Address != from {
+			return
+		}
+		for _, peer := range p.Peers {
+			if !slices.Contains(f.seenPeers, peer) {
+				f.seenPeers = append(f.seenPeers[max(0, len(f.seenPeers)-mostSeenPeers):], peer)
+			}
+		}
+		p.Address, p.Peers = to, peers
+		if to != from {
+			f.s.o.Logger.Info("the followed Redis has failed over", "from", from, "to", to)
+			f.reconnect()
+		}
+	})
+}
+
+// reconnect ends the connection and the pause after it. What was received is applied first. mu is held.
+func (f *sourceFollower) reconnect() {
+	if f.hangUp != nil {
+		f.hangUp()
+	}
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run connects again and again, and rests after an error that cannot pass.
+func (f *sourceFollower) run(ctx context.Context) {
+	var failures backoff
+	for ctx.Err() == nil {
+		var retry <-chan time.Time
+		if before := f.progress(); before.Phase != following.Failed {
+			began := time.Now()
+			full, err := f.once(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+			after := f.progress()
+			advanced := after.Phase == following.Stream && after.Offset > f.base
+			f.report(before, err)
+			retry = time.After(failures.after(attempt{full: full, advanced: advanced, took: time.Since(began)}))
+		}
+		select {
+		case <-retry:
+		case <-f.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// report tells all nodes why an attempt has ended, which began with the progress before.
+func (f *sourceFollower) report(before Progress, err error) {
+	text := err.Error()
+	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
+		text = "the connection is cut"
+	}
+	failed := false
+	f.change(func(p *Progress) {
+		if p.Attempt != before.Attempt || p.Address != before.Address {
+			p.Phase = following.Connecting
+			return
+		}
+		p.Phase, p.Error = following.Connecting, text
+		if failed = permanent(err); failed {
+			p.Phase = following.Failed
+		}
+	})
+	switch {
+	case failed:
+		f.s.o.Logger.Error("following a Redis has failed", "address", before.Address, "error", text)
+	case text != before.Error:
+		f.s.o.Logger.Warn("a followed Redis is away, and is tried again", "address", before.Address, "error", text)
+	}
+	_ = f.s.keep(f) // it is told again
+}
+
+// once connects, and follows until the connection breaks and all that came over it is applied. It always returns an
+// error, and whether the master was asked for a snapshot.
+func (f *sourceFollower) once(ctx context.Context) (full bool, err error) {
+	connected, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	address := ""
+	f.change(func(p *Progress) { address, f.hangUp = p.Address, hangUp })
+	defer f.change(func(*Progress) { f.hangUp, f.link = nil, nil })
+	m, err := f.s.connect(connected, f.target(), address)
+	if err != nil {
+		return false, err
+	}
+	context.AfterFunc(connected, func() { _ = m.Close() }) // it is broken, or not wanted
+	answer, err := f.handshake(connected, m, address)
+	if err != nil {
+		return answer.full, err
+	}
+	in := newSpool(f.s.o.Dir, f.s.o.Room)
+	defer context.AfterFunc(ctx, in.close)() // what waits for it goes on
+	f.received.Store(0)
+	f.stream.Store(0)
+	f.lastIO.Store(time.Now().UnixMilli())
+	f.change(func(*Progress) { f.link = m })
+	var work sync.WaitGroup
+	defer func() {
+		hangUp()
+		in.close()
+		work.Wait()
+	}()
+	work.Go(func() { in.end(f.receive(m, in)) })
+	var rest io.Reader = in
+	if answer.full {
+		if rest, err = f.snapshot(ctx, in, answer); err != nil {
+			return true, fmt.Errorf("snapshot: %w", err)
+		}
+	}
+	f.s.o.Logger.Info("following a Redis", "address", address, "full", answer.full, "offset", answer.offset)
+	return answer.full, f.follow(ctx, rest)
+}
+
+// handshake asks for the stream from where the follower is, or for a snapshot where that is allowed.
+func (f *sourceFollower) handshake(ctx context.Context, m *master, address string) (answer synced, err error) {
+	info, err := m.bulk("INFO")
+	if err != nil {
+		return answer, err
+	}
+	source, err := serverOf(info, address)
+	if err != nil {
+		return answer, err
+	}
+	if f.superseded(ctx, source) {
+		return answer, errSuperseded
+	}
+	if err := f.check(ctx, m, infoFields(info)); err != nil {
+		return answer, err
+	}
+	var from position
+	f.change(func(p *Progress) { from = resumeAt(p, source, f.here, f.last, f.changed) })
+	if answer, err = m.sync(from.replID, from.offset); err != nil {
+		return answer, err
+	}
+	if answer.full {
+		return answer, f.s.mayReplace()
+	}
+	answer.offset = from.offset
+	f.change(func(p *Progress) {
+		if answer.replID != "" {
+			p.ReplID, p.History = answer.replID, answer.replID
+		}
+		if from.offset <= p.Safe {
+			p.Safe, p.Database = from.offset, from.database
+		}
+		p.Offset, f.last = from.offset, from.database
+	})
+	return answer, nil
+}
+
+var errSuperseded = errors.New("another server has taken the master's place")
+
+// superseded reports whether a server that cannot continue the stream has a successor, which spares a snapshot.
+func (f *sourceFollower) superseded(ctx context.Context, source server) bool {
+	p := f.progress()
+	switch {
+	case p.ReplID == "" || source.continues(p.ReplID) && (source.master || f.target().Replica):
+		return false
+	case f.slots != nil:
+		return !source.master // the supervisor finds the master of the slots
+	}
+	ask := f.s.newSurvey(f.target(), surveyTimeout)
+	defer ask.close()
+	next, err := ask.successor(ctx, p)
+	if err != nil || next.address == source.address {
+		return false
+	}
+	f.relocate(source.address, next.address, next.peers)
+	return true
+}
+
+// position is a place in a stream. Without a replID it asks for a snapshot.
+type position struct {
+	replID   string
+	offset   int64
+	database int
+}
+
+// resumeAt is where a stream goes on. exact says that nothing behind p.Offset was applied; database is the stream's
+// there, and changed the offset of the last change of data.
+func resumeAt(p *Progress, source server, exact bool, database int, changed int64) position {
+	promoted := source.formerID == p.ReplID
+	switch {
+	case p.InDoubt, promoted && !exact: // changes may have been applied that the promoted replica never got
+		return position{}
+	case !exact:
+		return position{p.ReplID, p.Safe, p.Database}
+	case promoted && changed <= source.branch && source.branch < p.Offset: // it has missed only pings and messages
+		return position{p.ReplID, source.branch, database}
+	default:
+		return position{p.ReplID, p.Offset, database}
+	}
+}
+
+// receive takes what the master sends, as fast as it comes.
+func (f *sourceFollower) receive(m *master, in *spool) error {
+	b := make([]byte, 64<<10)
+	for {
+		if err := m.SetReadDeadline(time.Now().Add(silence)); err != nil {
+			return err
+		}
+		n, err := m.r.Read(b)
+		if n > 0 {
+			f.lastIO.Store(time.Now().UnixMilli())
+			if _, err := in.Write(b[:n]); err != nil {
+				return err
+			}
+			f.received.Add(int64(n))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/kindredkv/kindred/resp/following"
+)
+
+// follow applies the stream from the follower's offset on. What was received is applied when it returns.
+func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
+	p := f.progress()
+	found, err := f.s.marksOf(ctx, p.Marks)
+	if err != nil {
+		return err
+	}
+	base, db := p.Offset, p.Database
+	f.change(func(p *Progress) {
+		if f.here {
+			db = f.last
+		} else {
+			f.changed, f.bases = base, nil
+		}
+		p.Phase, p.Error = following.Stream, ""
+		f.base, f.here, f.applied, f.marks = base, false, nil, nil
+		f.bases = slices.DeleteFunc(f.bases, func(b databaseAt) bool { return b.offset >= base })
+		f.bases = append(f.bases, databaseAt{base, db})
+	})
+	settled := func(int64) error { return f.resolve(ctx) }
+	a, end := f.begin(ctx, ApplierOptions{Source: p.Marks, Marks: found, Unmarked: f.doubt, Settled: settled})
+	defer end()
+	if err := f.s.keep(f); err != nil {
+		return err
+	}
+	f.acknowledge() // after a diskless snapshot the master waits for it
+	to := sourceStream{sourceFollower: f, applier: a, conn: NewInner(f.s.o.Handler, "follow")}
+	units := &Units{Commands: NewCommands(in), Database: db}
+	for {
+		u, err := units.Next()
+		if err != nil {
+			return to.end(err, db)
+		}
+		u.Begin, u.End = u.Begin+base, u.End+base
+		if db != units.Database {
+			db = units.Database
+			f.change(func(*Progress) { f.bases = append(f.bases, databaseAt{u.End, db}) })
+		}
+		if err := to.apply(ctx, u); err != nil {
+			return err
+		}
+	}
+}
+
+// sourceStream applies the units of one connection.
+type sourceStream struct {
+	*sourceFollower
+	applier *Applier
+	conn    *Inner // for what does not go through the applier
+}
+
+// end waits for what was read before an error. db is the stream's database behind the last whole unit.
+func (s sourceStream) end(cause error, db int) error {
+	if errors.Is(cause, ErrFormat) {
+		s.change(func(p *Progress) { p.ReplID = "" }) // from the beginning
+	}
+	if err := s.applier.Wait(); err != nil {
+		return err
+	}
+	s.look()
+	s.change(func(*Progress) { s.here, s.last = true, db })
+	return cause
+}
+
+// apply takes one unit.
+func (s sourceStream) apply(ctx context.Context, u *Unit) (err error) {
+	parts := sortOut(s.s.o.Handler.Table(), s.slots, u.Commands)
+	u.Commands = parts.data
+	switch {
+	case len(u.Commands) == 0:
+		err = s.applier.Pass(u)
+	case parts.flushes:
+		s.changed, err = u.End, s.flushSlots(ctx, u)
+	default:
+		s.changed, err = u.End, s.applier.Do(u)
+	}
+	if err == nil && len(parts.messages) > 0 && len(parts.data) > 0 {
+		err = s.applier.Wait() // a subscriber may look at what the transaction has changed
+	}
+	if err != nil {
+		return err
+	}
+	if parts.wantsAck {
+		s.look()
+		s.acknowledge()
+	}
+	return s.publish(parts.messages)
+}
+
+// publish passes messages on to subscribers. Those of Sentinels tell where the master is.
+func (s sourceStream) publish(messages [][][]byte) error {
+	for _, args := range messages {
+		if len(args) != 3 || string(args[1]) != helloChannel {
+			if _, err := s.conn.Run([]Command{{Args: args}}); err != nil {
+				return err
+			}
+			continue
+		}
+		var replicas []string
+		s.change(func(*Progress) { replicas = slices.Concat(s.seenPeers, s.at.Peers) })
+		if to := s.sentinels.hello(string(args[2]), replicas); to != "" && !s.target().Replica {
+			p := s.progress()
+			s.relocate(p.Address, to, append(slices.Clone(p.Peers), p.Address))
+		}
+	}
+	return nil
+}
+
+// flushSlots applies a unit in which a master of a Redis Cluster empties slots, command by command and without marks.
+func (s sourceStream) flushSlots(ctx context.Context, u *Unit) error {
+	if err := errors.Join(s.applier.Wait(), s.doubt()); err != nil {
+		return err
+	}
+	for _, args := range u.Commands {
+		if slots, ok := flushedSlots(s.slots, args); ok {
+			if err := (&sweep{s: s.s, slots: slots}).sweep(ctx); err != nil {
+				return err
+			}
+			continue
+		}
+		faults, err := s.conn.Run([]Command{{Database: u.Database, Args: args}})
+		if err != nil {
+			return err
+		}
+		if faults[0] != "" {
+			s.refused(&Unit{Commands: [][][]byte{args}}, faults[0])
+		}
+	}
+	if err := s.applier.Pass(u); err != nil {
+		return err
+	}
+	return s.resolve(ctx)
+}

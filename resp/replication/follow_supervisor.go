@@ -1,0 +1,167 @@
+package replication
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/following"
+)
+
+const (
+	surveyEvery   = 500 * time.Millisecond
+	surveyTimeout = 2 * time.Second
+	// reshardedAfter is for how long the slots must have stayed in place until masters are copied anew.
+	reshardedAfter = 2 * time.Second
+)
+
+// supervisor runs a follower for each master of the source.
+type supervisor struct {
+	s         *Follower
+	ask       *survey
+	followers []*sourceFollower
+	// seen are the shards at the last look, unchanged since seenAt. informant told of them, and is asked first.
+	seen      []shard
+	seenAt    time.Time
+	informant string
+}
+
+// supervise follows a target, from the progress of its masters, until the context ends.
+func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
+	v := &supervisor{s: s, ask: s.newSurvey(t, surveyTimeout), informant: t.Address()}
+	defer v.ask.close()
+	for _, p := range all {
+		v.followers = append(v.followers, newFollower(s, t, p))
+	}
+	v.launch(ctx, v.followers)
+	for {
+		v.look(ctx)
+		select {
+		case <-time.After(surveyEvery):
+		case <-ctx.Done():
+			for _, f := range v.followers {
+				f.stop()
+			}
+			return
+		}
+	}
+}
+
+// look finds the masters, and brings the followers in line with them. Followers report a master that is unreachable.
+func (v *supervisor) look(ctx context.Context) {
+	if t := v.s.target(); t != nil && t.ID == v.ask.target.ID && t.Attempt != v.ask.target.Attempt {
+		v.ask.close()
+		v.ask.target, v.informant = t, t.Address()
+		for _, f := range v.followers {
+			f.retarget(t)
+		}
+	}
+	before := make([]Progress, len(v.followers))
+	for i, f := range v.followers {
+		before[i] = f.progress()
+	}
+	shards, moving := v.discover(ctx, before)
+	if shards == nil {
+		return
+	}
+	if moving || !slices.EqualFunc(shards, v.seen, sameShard) {
+		v.seen, v.seenAt = shards, time.Now()
+	}
+	matched := 0
+	for i, f := range v.followers {
+		if j := slices.IndexFunc(shards, f.follows); j >= 0 {
+			matched++
+			f.relocate(before[i].Address, shards[j].address, shards[j].peers)
+		}
+	}
+	changed := matched != len(shards) || matched != len(v.followers)
+	for _, f := range v.followers {
+		f.change(func(p *Progress) { p.Moving = moving || changed })
+	}
+	if changed && time.Since(v.seenAt) >= reshardedAfter && (shards[0].slots == nil || v.ask.agreed(ctx, shards)) {
+		v.reshard(ctx, shards)
+	}
+}
+
+// discover returns the masters of the source, nil when no server answers.
+func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []shard, moving bool) {
+	if len(all) == 1 && all[0].Slots == nil {
+		if found, err := v.ask.successor(ctx, all[0]); err == nil {
+			shards, _ = v.ask.shards(ctx, found) // nil after an error
+		}
+		return shards, false
+	}
+	known := []string{v.informant}
+	for _, p := range all {
+		known = append(append(known, p.Address), p.Peers...)
+	}
+	for _, address := range known {
+		found, err := v.ask.server(ctx, address)
+		switch {
+		case err != nil:
+		case found.clustered:
+			shards, moving, _ = v.ask.masters(ctx, address) // nil after an error
+		case address == v.ask.target.Address():
+			shards, _ = v.ask.shards(ctx, found) // it asks nothing
+		}
+		if shards != nil {
+			v.informant = address
+			break
+		}
+	}
+	return shards, moving
+}
+
+// reshard replaces the followers whose slots have changed. A master that has only lost slots keeps its progress.
+func (v *supervisor) reshard(ctx context.Context, shards []shard) {
+	var kept, gone, added []*sourceFollower
+	for _, f := range v.followers {
+		if slices.ContainsFunc(shards, f.follows) {
+			kept = append(kept, f)
+		} else {
+			f.stop()
+			gone = append(gone, f)
+		}
+	}
+	t := v.ask.target
+	for _, s := range shards {
+		if slices.ContainsFunc(kept, func(f *sourceFollower) bool { return f.follows(s) }) {
+			continue
+		}
+		p := Progress{Address: s.address, Attempt: t.Attempt, Phase: following.Connecting, Overwrites: true}
+		for _, f := range gone {
+			if before := f.progress(); before.Address == s.address && f.slots.contains(s.slots) {
+				p = before
+			}
+		}
+		p.Slots, p.Peers, p.Moving = s.slots, s.peers, false
+		added = append(added, newFollower(v.s, t, p))
+	}
+	v.s.o.Logger.Info("the slots of the followed Redis have moved", "masters", len(shards), "changed", len(added))
+	v.followers = append(kept, added...)
+	v.launch(ctx, added)
+}
+
+// launch saves the progress of new followers in place of that of stopped ones, in one change, and starts them.
+func (v *supervisor) launch(ctx context.Context, added []*sourceFollower) {
+	var changes []metadata.Change
+	for _, setting := range v.s.o.Register.List(progressName) {
+		isOwn := func(f *sourceFollower) bool { return progressName+f.slots.name() == setting.Name }
+		if !slices.ContainsFunc(v.followers, isOwn) {
+			changes = append(changes, metadata.Change{Name: setting.Name, Deleted: true})
+		}
+	}
+	for _, f := range added {
+		p, name := f.progress(), progressName+f.slots.name()
+		changes = append(changes, metadata.Change{Name: name, Value: encode(&p)})
+	}
+	if v.s.targetID() == v.ask.target.ID {
+		if err := v.s.o.Register.Apply(changes...); err != nil {
+			v.s.o.Logger.Warn("the progress of a followed Redis was not saved", "error", err)
+		}
+	}
+	for _, f := range added {
+		f.start(ctx)
+	}
+}

@@ -1,0 +1,211 @@
+package replication
+
+import (
+	"errors"
+	"math"
+
+	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// maxQueued bounds the records that wait for a replica, in bytes.
+const maxQueued = 64 << 20
+
+// mirror decides what a replica is sent, so that it comes to hold what the cluster holds. It does no I/O.
+//
+// It may ignore a write or a report that is older than the replica's version of the key, even a concurrent one. The
+// version that the stores end with is at least as new as both, and is the result of a write or reported after a merge.
+type mirror struct {
+	queue  queue
+	round  uint64      // how many are complete
+	newest causal.Time // of all records so far
+	held   versions
+
+	// stale are the keys that have to be read. reading are those whose read is in the queue, each with the time of the
+	// newest change that was left out meanwhile.
+	stale   map[object.Key]struct{}
+	reading map[object.Key]causal.Time
+
+	barriers []barrier
+	latest   map[ring.NodeID]uint64 // the latest barrier of each node
+}
+
+// barrier is one of a node that waits for replicas: see package tail.
+type barrier struct {
+	node   ring.NodeID
+	number uint64
+	ripe   uint64      // the round after which the mirror has all records before it
+	until  causal.Time // the newest record by then
+}
+
+// sink takes what a replica is to be sent.
+type sink interface {
+	// change takes the effect of a change of a key, and command what belongs to no database.
+	change(c *changelog.Change)
+	command(encoded []byte)
+	full() bool
+}
+
+var flushAll = []byte("*1\r\n$8\r\nFLUSHALL\r\n")
+
+func newMirror() *mirror {
+	return &mirror{
+		stale: map[object.Key]struct{}{}, reading: map[object.Key]causal.Time{}, latest: map[ring.NodeID]uint64{},
+	}
+}
+
+// receive takes what a round has brought, and reports whether that is anything.
+func (m *mirror) receive(all []feed.News, complete bool) (some bool) {
+	for _, news := range all {
+		for _, r := range news.Records {
+			m.enqueue(&queued{Record: r})
+		}
+		if news.Barrier > m.latest[news.Node] {
+			m.latest[news.Node] = news.Barrier
+			m.barriers = append(m.barriers, barrier{node: news.Node, number: news.Barrier, ripe: m.round + 2})
+			some = true
+		}
+		some = some || len(news.Records) > 0
+	}
+	if !complete {
+		return some
+	}
+	m.round++
+	for i := range m.barriers {
+		if b := &m.barriers[i]; b.ripe == m.round {
+			b.until = m.newest
+		}
+	}
+	return some
+}
+
+// enqueue adds a record during a round: it is ripe after the next.
+func (m *mirror) enqueue(r *queued) {
+	r.ripe, m.newest = m.round+2, max(m.newest, r.Time)
+	m.queue.push(r)
+}
+
+var errFarBehind = errors.New("the replica is too far behind")
+
+// shed bounds the queue by marking the keys of the oldest records as stale. Messages among them are dropped.
+func (m *mirror) shed() error {
+	for m.queue.bytes > maxQueued {
+		r := m.queue.pop()
+		if r.Kind == changelog.Flush {
+			return errFarBehind
+		}
+		for i := 0; r.Kind != changelog.Message && i < len(r.Changes); i++ {
+			c := &r.Changes[i]
+			if r.read {
+				delete(m.reading, c.Key)
+			}
+			m.invalidate(c.Key, c.After.Time)
+		}
+	}
+	return nil
+}
+
+// invalidate notes that the replica is not sent a change of a key that was made at a time.
+func (m *mirror) invalidate(key object.Key, at causal.Time) {
+	if missed, ok := m.reading[key]; ok {
+		m.reading[key] = max(missed, at)
+	} else {
+		m.stale[key] = struct{}{}
+	}
+}
+
+func (m *mirror) isStale(key object.Key) bool {
+	_, stale := m.stale[key]
+	_, reading := m.reading[key]
+	return stale || reading
+}
+
+// settled reports whether what the sink has got leaves out no part of a transaction.
+func (m *mirror) settled() bool { return len(m.stale)+len(m.reading) == 0 }
+
+// advance gives the sink the ripe records, until it is full.
+func (m *mirror) advance(to sink) {
+	for r := m.queue.first(); r != nil && r.ripe <= m.round && !to.full(); r = m.queue.first() {
+		m.queue.pop()
+		if r.Kind == changelog.Flush {
+			m.held = versions{}
+			to.command(flushAll)
+		}
+		for i := range r.Changes {
+			m.apply(r, &r.Changes[i], to)
+		}
+	}
+}
+
+func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
+	if r.Kind == changelog.Message {
+		to.command(c.Effect)
+		return
+	}
+	held, known := m.held.get(c.Key)
+	same := known && held.Digest == c.After.Digest
+	switch {
+	case r.read:
+		if m.reading[c.Key] > c.After.Time {
+			m.stale[c.Key] = struct{}{}
+		}
+		delete(m.reading, c.Key)
+		if !same {
+			to.change(c)
+		}
+		m.held.set(c)
+	case r.Kind == changelog.Revert:
+		m.invalidate(c.Key, math.MaxInt64)
+	case m.isStale(c.Key):
+		m.invalidate(c.Key, c.After.Time)
+	case r.Kind == changelog.Merge:
+		if !same && (!known || c.After.Time >= held.Time) {
+			m.invalidate(c.Key, c.After.Time)
+		}
+	case known && c.After.Time <= held.Time: // a read or the snapshot was ahead of the logs
+	case known && held.Digest != c.Before, !known && c.Partial, len(c.Effect) == 0 && !c.Partial:
+		m.invalidate(c.Key, c.After.Time)
+	default:
+		to.change(c)
+		m.held.set(c)
+	}
+}
+
+// toRead returns up to limit stale keys. Each must be given to gotRead or to failedRead.
+func (m *mirror) toRead(limit int) (keys []object.Key) {
+	for key := range m.stale {
+		if len(keys) == limit {
+			break
+		}
+		delete(m.stale, key)
+		m.reading[key] = 0
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// gotRead queues the value of a stale key behind the writes that it includes.
+func (m *mirror) gotRead(c changelog.Change) {
+	m.enqueue(&queued{Record: changelog.Record{Time: c.After.Time, Changes: []changelog.Change{c}}, read: true})
+}
+
+func (m *mirror) failedRead(key object.Key) {
+	delete(m.reading, key)
+	m.stale[key] = struct{}{}
+}
+
+// passed removes and returns the barriers before which the sink has got everything.
+func (m *mirror) passed() []barrier {
+	n, next := 0, m.queue.first()
+	for ; m.settled() && n < len(m.barriers); n++ {
+		if b := m.barriers[n]; b.ripe > m.round || next != nil && next.Time <= b.until {
+			break
+		}
+	}
+	passed := m.barriers[:n:n]
+	m.barriers = m.barriers[n:]
+	return passed
+}

@@ -1,0 +1,156 @@
+package replication
+
+import (
+	"math/bits"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// In this model the value of a key is the set of its writes: bit n stands for the write at time n+1. The set is also
+// its digest, and merging is union.
+type model struct {
+	t       *testing.T
+	stores  [3][2]uint64
+	logs    [3][]changelog.Record
+	writes  int
+	mirror  *mirror
+	replica [2]uint64
+	reads   int
+}
+
+// Key 0 is small and is described whole. Key 1 is large.
+func modelChange(key int, set uint64) changelog.Change {
+	return changelog.Change{
+		Key: object.Key{DB: uint8(key)}, Large: key == 1, Effect: []byte("x"),
+		After: changelog.Version{Digest: causal.Digest(set), Time: causal.Time(bits.Len64(set))},
+	}
+}
+
+func (m *model) log(store int, kind changelog.Kind, c changelog.Change) {
+	r := changelog.Record{Kind: kind, Time: c.After.Time, Changes: []changelog.Change{c}}
+	m.logs[store] = append(m.logs[store], r)
+}
+
+func (m *model) write(store, key int) {
+	before := m.stores[store][key]
+	m.stores[store][key] |= 1 << m.writes
+	m.writes++
+	c := modelChange(key, m.stores[store][key])
+	c.Before, c.Partial = causal.Digest(before), c.Large && before != 0
+	m.log(store, changelog.Write, c)
+}
+
+func (m *model) merge(from, to, key int) {
+	if merged := m.stores[to][key] | m.stores[from][key]; merged != m.stores[to][key] {
+		m.stores[to][key] = merged
+		m.log(to, changelog.Merge, modelChange(key, merged))
+	}
+}
+
+func (m *model) change(c *changelog.Change) {
+	if c.Partial && causal.Digest(m.replica[c.Key.DB]) != c.Before {
+		m.t.Fatalf("a change of %b is sent to a replica that has %b", c.Before, m.replica[c.Key.DB])
+	}
+	m.replica[c.Key.DB] = uint64(c.After.Digest)
+}
+
+func (m *model) command([]byte) {}
+func (m *model) full() bool     { return false }
+
+// round polls the stores one by one, with other things happening in between, and reads stale keys at two of them.
+func (m *model) round(r *rand.Rand, between func()) {
+	var all []feed.News
+	for _, store := range r.Perm(len(m.logs)) {
+		all, m.logs[store] = append(all, feed.News{Records: m.logs[store]}), nil
+		between()
+	}
+	m.mirror.receive(all, true)
+	m.mirror.advance(m)
+	for _, key := range m.mirror.toRead(readBatch) {
+		quorum, k := r.Perm(len(m.stores)), int(key.DB)
+		m.merge(quorum[1], quorum[0], k)
+		m.mirror.gotRead(modelChange(k, m.stores[quorum[0]][k]))
+		m.reads++
+	}
+}
+
+// finish lets the stores converge, and the mirror settle.
+func (m *model) finish(r *rand.Rand) {
+	for i := range 2 * 2 * len(m.stores) {
+		m.merge(i/2%3, (i/2+1)%3, i%2)
+		m.round(r, func() {})
+	}
+	for range 20 {
+		m.round(r, func() {})
+	}
+	if m.replica != m.stores[0] || !m.mirror.settled() {
+		m.t.Fatalf("the replica has %b, the stores have %b", m.replica, m.stores)
+	}
+}
+
+func TestMirrorIsExactUnderConcurrentWrites(t *testing.T) {
+	for seed := range uint64(3000) {
+		r, m := rand.New(rand.NewPCG(seed, 0)), &model{t: t, mirror: newMirror()}
+		for limit := 1 + r.IntN(50); m.writes < limit; {
+			m.round(r, func() {
+				if r.IntN(2) == 0 {
+					m.write(r.IntN(3), r.IntN(2))
+				}
+				for range r.IntN(5) {
+					m.merge(r.IntN(3), r.IntN(3), r.IntN(2))
+				}
+			})
+		}
+		m.finish(r)
+	}
+}
+
+// Writes that build on each other need no read, at whichever stores they are made and in whatever order they arrive.
+func TestMirrorForwardsAChainOfWrites(t *testing.T) {
+	for seed := range uint64(300) {
+		r, m := rand.New(rand.NewPCG(seed, 0)), &model{t: t, mirror: newMirror()}
+		for last := 0; m.writes < 50; {
+			m.round(r, func() {
+				store := r.IntN(3)
+				m.merge(last, store, 1)
+				m.write(store, 1)
+				last = store
+			})
+		}
+		m.finish(r)
+		if m.reads > 0 {
+			t.Fatalf("seed %d: %d reads", seed, m.reads)
+		}
+	}
+}
+
+func TestMirrorShedsWhatASlowReplicaHasNotTaken(t *testing.T) {
+	r, m := rand.New(rand.NewPCG(1, 0)), &model{t: t, mirror: newMirror()}
+	large := make([]byte, maxQueued/4)
+	for i := range 10 {
+		m.write(0, 1)
+		m.logs[0][i].Changes[0].Effect = large
+	}
+	m.mirror.receive([]feed.News{{Records: m.logs[0]}}, true)
+	m.logs[0] = nil
+	if err := m.mirror.shed(); err != nil || m.mirror.queue.bytes > maxQueued {
+		t.Fatalf("%d bytes are queued, %v", m.mirror.queue.bytes, err)
+	}
+	m.finish(r)
+}
+
+func TestMirrorRereadsAWriteThatWasRolledBack(t *testing.T) {
+	r, m := rand.New(rand.NewPCG(1, 0)), &model{t: t, mirror: newMirror()}
+	m.write(0, 1)
+	m.finish(r)
+	kept := m.stores[0][1]
+	m.write(0, 1)
+	m.log(0, changelog.Revert, modelChange(1, m.stores[0][1]))
+	m.stores[0][1] = kept
+	m.finish(r)
+}

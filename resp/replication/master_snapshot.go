@@ -1,0 +1,158 @@
+package replication
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/kindredkv/kindred/cluster/keyspace"
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/rdb"
+)
+
+// snapshot is an RDB file of the whole cluster on its way to a replica. Each key is as of the moment it is read; the
+// stream that follows has the writes since the snapshot began.
+type snapshot struct {
+	*handshake
+	h         *command.Handler
+	dir       string
+	databases int
+	mapping   *metadata.Databases
+	libraries map[string][]byte
+	stream    *stream // nil if none follows
+}
+
+func (s *Master) newSnapshot(of *handshake) *snapshot {
+	h := s.h
+	return &snapshot{
+		handshake: of, h: h, dir: s.dir,
+		databases: h.Settings().Databases, mapping: h.Cluster.Databases(), libraries: h.Libraries(),
+	}
+}
+
+// toClient writes to the connection of a request.
+type toClient struct{ r *command.Request }
+
+var errClientGone = errors.New("the connection is closed")
+
+func (w toClient) Write(b []byte) (int, error) {
+	if !w.r.Send(append([]byte(nil), b...)) {
+		return 0, errClientGone
+	}
+	return len(b), nil
+}
+
+const sendBytes = 256 << 10
+
+// send sends the snapshot after its first line, in the form that the replica understands.
+func (s *snapshot) send(r *command.Request, first string) error {
+	out := bufio.NewWriterSize(toClient{r}, sendBytes)
+	if s.diskless {
+		mark := newID() // 40 characters that nobody can foresee
+		_, err := out.WriteString(first + "$EOF:" + mark + "\r\n")
+		if err == nil {
+			err = s.write(r.Ctx, out)
+		}
+		if err == nil {
+			_, err = out.WriteString(mark)
+		}
+		return errors.Join(err, out.Flush())
+	}
+	file, err := os.CreateTemp(s.dir, "snapshot-*")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // it has no name, and nobody wants it any more
+	if err := os.Remove(file.Name()); err != nil {
+		return err
+	}
+	if err := s.write(r.Ctx, file); err != nil {
+		return err
+	}
+	size, err := file.Seek(0, io.SeekEnd)
+	if err == nil {
+		_, err = file.Seek(0, io.SeekStart)
+	}
+	if err == nil {
+		_, err = fmt.Fprintf(out, "%s$%d\r\n", first, size)
+	}
+	if err == nil {
+		_, err = io.Copy(out, file)
+	}
+	return errors.Join(err, out.Flush())
+}
+
+func (s *snapshot) write(ctx context.Context, w io.Writer) error {
+	f := s.dialect.NewSnapshot(w, s.h.Now())
+	if !s.filtered || strings.Contains(s.filter, "functions") {
+		for _, name := range slices.Sorted(maps.Keys(s.libraries)) {
+			f.Libraries([]string{string(s.libraries[name])})
+		}
+	}
+	for db := 0; db < s.databases && !s.filtered; db++ {
+		if err := s.writeDatabase(ctx, f, db); err != nil {
+			return err
+		}
+	}
+	return f.End()
+}
+
+func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error {
+	scan := keyspace.ScanRequest{DB: s.mapping.Stored(uint8(db)), Count: readBatch, Scope: keyspace.Whole}
+	for seen := (once{}); ; {
+		found, err := s.h.Cluster.Scan(ctx, scan)
+		if err != nil {
+			return err
+		}
+		for _, v := range read(s.h.Cluster, seen.of(scan.DB, found.Keys)) {
+			if err := s.writeKey(f, db, &v); err != nil {
+				return fmt.Errorf("key %.100q: %w", v.Key.Name, err)
+			}
+		}
+		if scan.Cursor = found.Next; scan.Cursor == 0 || ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func (s *snapshot) writeKey(f *rdb.File, db int, v *value) (err error) {
+	if v.err != nil || len(v.payload) == 0 {
+		return v.err
+	}
+	if st := s.stream; st != nil { // a file that is only saved keeps all that the values have
+		if v.payload, err = s.dialect.Convert(v.payload); err != nil {
+			return err
+		}
+		if v.Large {
+			st.mirrorMu.Lock()
+			st.mirror.held.set(&v.Change)
+			st.mirrorMu.Unlock()
+		}
+	}
+	return f.AddPayload(db, []byte(v.Key.Name), v.deadline, v.payload)
+}
+
+// once leaves out names that a scan gives again: Redis loads no file with a key twice. A scan goes slot by slot, so it
+// is enough to know those of the last one.
+type once map[string]bool
+
+func (o once) of(db uint8, names []string) (keys []object.Key) {
+	last := object.Slot(0)
+	for _, name := range names {
+		last = max(last, object.SlotOf(name))
+		if !o[name] {
+			o[name] = true
+			keys = append(keys, object.Key{DB: db, Name: name})
+		}
+	}
+	maps.DeleteFunc(o, func(name string, _ bool) bool { return object.SlotOf(name) < last })
+	return keys
+}

@@ -1,0 +1,209 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+const (
+	// The pause between two rounds doubles from minPause to maxPause while nothing happens.
+	minPause = time.Millisecond
+	maxPause = 16 * time.Millisecond
+	// retryPause follows a round or a read that has failed.
+	retryPause = 100 * time.Millisecond
+	// maxHold is how long commands are held back for the stale keys of their transactions.
+	maxHold = time.Second
+	// pingEvery is how often a silent stream gives a sign of life.
+	pingEvery = 10 * time.Second
+)
+
+var (
+	ping   = encodeCommand([]byte("PING"))
+	getAck = encodeCommand([]byte("REPLCONF"), []byte("GETACK"), []byte("*"))
+
+	errAbandoned = errors.New("the replica has not come back")
+)
+
+// stream feeds one replica, across reconnections, from its snapshot on.
+type stream struct {
+	h      *command.Handler
+	cursor *feed.Cursor
+	end    context.CancelCauseFunc
+	// pollSoon and polled wake the goroutine that polls and the one that sends.
+	pollSoon, polled signal
+
+	// These belong to the goroutine that sends.
+	out                output
+	heldSince, flushed time.Time
+
+	mirrorMu sync.Mutex // guards mirror
+	mirror   *mirror
+	linkMu   sync.Mutex // guards link. Connections take it, so it is held only briefly.
+	link     link
+}
+
+// signal wakes one goroutine, and remembers one call while that is busy.
+type signal chan struct{}
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// run returns why the stream has ended.
+func (s *stream) run(ctx context.Context) error {
+	var sending sync.WaitGroup
+	sending.Go(func() { s.end(s.send(ctx)) })
+	s.end(s.poll(ctx))
+	sending.Wait()
+	return context.Cause(ctx)
+}
+
+// poll reads the change logs, round after round.
+func (s *stream) poll(ctx context.Context) error {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for pause := minPause; ; timer.Reset(pause) {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.pollSoon:
+			pause = minPause / 2
+		case <-timer.C:
+		}
+		now := s.h.Now()
+		s.linkMu.Lock()
+		replica, confirmed, silent := s.link.replica(now), s.link.confirmed, now.Sub(s.link.lastHeard)
+		s.linkMu.Unlock()
+		if replica == nil && silent > backlogTTL {
+			return errAbandoned
+		}
+		news, err := s.cursor.Poll(replica, confirmed)
+		if errors.Is(err, feed.ErrLost) {
+			return feed.ErrLost
+		}
+		s.mirrorMu.Lock()
+		some := s.mirror.receive(news, err == nil)
+		behind := s.mirror.shed()
+		s.mirrorMu.Unlock()
+		s.polled.raise()
+		switch {
+		case behind != nil:
+			return behind
+		case err != nil:
+			pause = retryPause
+		case some:
+			pause = minPause
+		default:
+			pause = min(2*pause, maxPause)
+		}
+	}
+}
+
+// send writes to the replica what each round makes ripe.
+func (s *stream) send(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.polled:
+		}
+		s.linkMu.Lock()
+		open := s.link.open()
+		s.linkMu.Unlock()
+		if !open {
+			continue
+		}
+		if err := s.step(); err != nil {
+			return err
+		}
+		if !s.readStale() {
+			command.Sleep(ctx, retryPause)
+		}
+	}
+}
+
+// step advances the mirror, and sends what has gathered unless a part of it is still being read.
+func (s *stream) step() error {
+	now := s.h.Now()
+	s.mirrorMu.Lock()
+	s.out.setMapping(s.h.Cluster.Databases())
+	s.out.setLibraries(s.h.Libraries())
+	s.mirror.advance(&s.out)
+	settled, passed := s.mirror.settled(), s.mirror.passed()
+	s.mirrorMu.Unlock()
+	if s.out.err != nil {
+		return s.out.err
+	}
+	if s.out.full() {
+		s.polled.raise() // more may be ripe
+	} else if !settled && now.Sub(s.heldSince) < maxHold {
+		return nil
+	}
+	s.heldSince = now
+	b := s.out.take()
+	if len(b) == 0 && now.Sub(s.flushed) >= pingEvery {
+		b = ping
+	}
+	if len(b) > 0 {
+		s.flushed = now
+	}
+	s.flush(b, passed)
+	return nil
+}
+
+// flush adds commands to the stream, and asks the replica for an acknowledgement if barriers wait for one.
+func (s *stream) flush(commands []byte, passed []barrier) {
+	if len(commands)+len(passed) == 0 {
+		return
+	}
+	s.h.Clients.BeginPushes()
+	defer s.h.Clients.EndPushes()
+	s.linkMu.Lock()
+	defer s.linkMu.Unlock()
+	s.push(commands)
+	if len(passed) > 0 {
+		s.link.mark(passed)
+		s.push(getAck)
+		s.pollSoon.raise()
+	}
+}
+
+// push needs linkMu.
+func (s *stream) push(b []byte) {
+	s.link.append(b)
+	if s.link.session != nil && len(b) > 0 {
+		s.link.session.Push(b)
+	}
+}
+
+// readStale reads some stale keys, and reports whether all of them could be read.
+func (s *stream) readStale() (ok bool) {
+	s.mirrorMu.Lock()
+	keys := s.mirror.toRead(readBatch)
+	s.mirrorMu.Unlock()
+	if len(keys) == 0 {
+		return true
+	}
+	values := read(s.h.Cluster, keys)
+	s.mirrorMu.Lock()
+	defer s.mirrorMu.Unlock()
+	ok = true
+	for i := range values {
+		if v := &values[i]; v.err == nil {
+			s.mirror.gotRead(v.change())
+		} else {
+			s.mirror.failedRead(v.Key)
+			ok = false
+		}
+	}
+	s.pollSoon.raise()
+	return ok
+}

@@ -1,0 +1,56 @@
+package replication
+
+import (
+	"github.com/zeebo/xxh3"
+
+	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// A generation of the tables has so many keys. Small keys matter only until all stores have reported their latest
+// write. A large key that is forgotten is sent whole once more.
+const (
+	smallGeneration = 1 << 17
+	largeGeneration = 1 << 20
+)
+
+// versions remembers which version of a key the replica holds: of large keys, and of those that changed lately.
+type versions struct{ small, large generations }
+
+func hashOf(key object.Key) uint64 { return xxh3.HashStringSeed(key.Name, uint64(key.DB)) }
+
+func (v *versions) get(key object.Key) (changelog.Version, bool) {
+	h := hashOf(key)
+	for _, table := range [...]map[uint64]changelog.Version{v.small.young, v.large.young, v.small.old, v.large.old} {
+		if version, ok := table[h]; ok {
+			return version, true
+		}
+	}
+	return changelog.Version{}, false
+}
+
+func (v *versions) set(c *changelog.Change) {
+	h := hashOf(c.Key)
+	v.small.remove(h)
+	v.large.remove(h)
+	if c.Large {
+		v.large.add(h, c.After, largeGeneration)
+	} else {
+		v.small.add(h, c.After, smallGeneration)
+	}
+}
+
+// generations is a table that drops its older half when the younger is full.
+type generations struct{ young, old map[uint64]changelog.Version }
+
+func (g *generations) add(h uint64, v changelog.Version, limit int) {
+	if g.young == nil || len(g.young) >= limit {
+		g.young, g.old = map[uint64]changelog.Version{}, g.young
+	}
+	g.young[h] = v
+}
+
+func (g *generations) remove(h uint64) {
+	delete(g.young, h)
+	delete(g.old, h)
+}
