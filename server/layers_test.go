@@ -58,7 +58,7 @@ var floors = []string{
 	"engine/presence engine/rank engine/text",
 
 	"internal/geo internal/glob internal/hyperloglog internal/lua internal/mem internal/mutant " +
-		"internal/testkit internal/throttle internal/tlsstream",
+		"internal/testkit internal/throttle internal/tlsstream internal/wire",
 }
 
 // pure packages do no I/O, read no clock and start no goroutine; what they may import shows it.
