@@ -22,12 +22,7 @@ const maxUser = 255
 
 // Errand has another node run commands of a user, and returns their replies. Both are in RESP. The other goes by its own rules for that user.
 func (n *Node) Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
-	return n.send(node, transport.VersionErrands, user, commands, timeout)
-}
-
-// StepErrand is Errand for the step of a client.
-func (n *Node) StepErrand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
-	return n.send(node, transport.VersionSteps, user, commands, timeout)
+	return n.send(node, transport.Version20, user, commands, timeout)
 }
 
 func (n *Node) send(node string, version uint8, user string, commands []byte, timeout time.Duration) ([]byte, error) {

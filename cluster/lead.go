@@ -9,7 +9,7 @@ import (
 )
 
 func (n *Node) newLead() *route.Handover {
-	understands := func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionLead) }
+	understands := func(id ring.NodeID) bool { return n.peers.SpeaksV20(string(id)) }
 	return route.NewHandover(route.HandoverOptions{
 		Self: n.peers.Self, Understands: understands, Writes: n.coordinator.Underway.Over, Steps: n.steps.Underway.Over,
 		Others: func() (others []ring.NodeID) {

@@ -301,16 +301,10 @@ func (n *Node) peerUp(id string) {
 	n.coordinator.PeersChanged()
 	n.guard.Accepted(id)
 	n.databases.Tell(peer)
-	if n.peers.Speaks(id, transport.VersionRegister) {
+	if n.peers.SpeaksV20(id) {
 		n.register.Up(id)
-	}
-	if n.peers.Speaks(id, transport.VersionChannels) {
 		n.channels.Up(peer)
-	}
-	if n.peers.Speaks(id, transport.VersionChanges) {
 		n.feed.Up(peer)
-	}
-	if n.peers.Speaks(id, transport.VersionCommands) {
 		n.monitor.Up(peer)
 	}
 	n.peers.Moved()

@@ -6,7 +6,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 )
 
@@ -75,7 +74,7 @@ func (p registerPeers) Connected() (ids []string, all bool) {
 	for _, r := range p.n.peers.Records() {
 		switch id := string(r.ID); {
 		case r.ID == p.n.peers.Self || r.State == ring.Removed:
-		case p.n.peers.Speaks(id, transport.VersionRegister):
+		case p.n.peers.SpeaksV20(id):
 			ids = append(ids, id)
 		default:
 			all = false

@@ -25,7 +25,7 @@ func (n *Node) Steps(slot object.Slot) bool {
 		return true
 	}
 	id, _ := n.router.CoordinatorOf(n.peers.Ring(), &Command{Slot: slot, Mode: Write}, nil, 0)
-	return id == "" || id == n.peers.Self || n.peers.Speaks(string(id), transport.VersionTurns)
+	return id == "" || id == n.peers.Self || n.peers.SpeaksV20(string(id))
 }
 
 func (n *Node) newSteps() *transaction.Runner {
@@ -39,7 +39,7 @@ func (n *Node) newSteps() *transaction.Runner {
 			return id, len(primaries) > 0 && primaries[0] == id
 		},
 		Call: func(id ring.NodeID, payload []byte, timeout time.Duration, done func(transport.Reply)) bool {
-			if !n.peers.Speaks(string(id), transport.VersionTurns) {
+			if !n.peers.SpeaksV20(string(id)) {
 				return false
 			}
 			n.peers.Call(string(id), coordinator.KindTurn, payload, timeout, done)

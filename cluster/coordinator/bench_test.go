@@ -34,11 +34,7 @@ type noPeers struct{}
 
 func (noPeers) Reach(string) (bool, time.Duration) { return false, 0 }
 func (noPeers) Suspect(string, time.Duration)      {}
-func (noPeers) Marks(string) bool                  { return false }
-func (noPeers) MarksHints(string) bool             { return false }
-func (noPeers) TakesRiders(string) bool            { return false }
-func (noPeers) KeepsBundles(string) bool           { return false }
-func (noPeers) TakesPatches(string) bool           { return false }
+func (noPeers) SpeaksV20(string) bool              { return false }
 func (noPeers) Late(string) time.Duration          { return 0 }
 func (noPeers) Hold()                              {}
 func (noPeers) Release()                           {}

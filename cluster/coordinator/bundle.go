@@ -87,7 +87,7 @@ func (b *batch) addKeepers(keepers []ring.NodeID, o *op) []ring.NodeID {
 		if id == b.c.Self || len(keepers) == keepersTried || slices.Contains(keepers, id) {
 			continue
 		}
-		if peer := b.peer(id); peer.up && !peer.silent && b.c.Peers.KeepsBundles(string(id)) {
+		if peer := b.peer(id); peer.up && !peer.silent && b.c.Peers.SpeaksV20(string(id)) {
 			keepers = append(keepers, id)
 		}
 	}

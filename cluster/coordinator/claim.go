@@ -154,7 +154,7 @@ func (l *claim) voters(table *ring.Table, command *Command) iter.Seq2[ring.NodeI
 		stores := slices.Concat(table.Primaries(command.Slot), table.Next(command.Slot))
 		slices.Sort(stores)
 		for _, id := range slices.Compact(stores) {
-			if id != c.Self && !yield(id, c.Peers.Marks(string(id))) {
+			if id != c.Self && !yield(id, c.Peers.SpeaksV20(string(id))) {
 				return
 			}
 		}
@@ -162,7 +162,7 @@ func (l *claim) voters(table *ring.Table, command *Command) iter.Seq2[ring.NodeI
 			return
 		}
 		for _, id := range l.fallbacks(table, command) {
-			if id != c.Self && !slices.Contains(stores, id) && !yield(id, c.Peers.MarksHints(string(id))) {
+			if id != c.Self && !slices.Contains(stores, id) && !yield(id, c.Peers.SpeaksV20(string(id))) {
 				return
 			}
 		}

@@ -23,8 +23,7 @@ type answeringPeers struct {
 }
 
 func (answeringPeers) Reach(string) (bool, time.Duration) { return true, 0 }
-func (answeringPeers) Marks(string) bool                  { return true }
-func (answeringPeers) TakesRiders(string) bool            { return true }
+func (answeringPeers) SpeaksV20(string) bool              { return true }
 
 func (p answeringPeers) CallParts(id string, kind uint8, _ uint64, _ [][]byte, _ time.Duration, done func(transport.Reply)) {
 	reply := transport.Reply{Err: transport.ErrLost}

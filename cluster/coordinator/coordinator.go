@@ -53,16 +53,9 @@ type Peers interface {
 	Release()
 	// Late is after how long an answer of the node is later than nearly all have been lately; 0 when nothing is known.
 	Late(id string) time.Duration
-	// Marks reports whether the node can be reached and understands marked commands.
-	Marks(id string) bool
-	// MarksHints reports whether, besides, the hints that it gets and gives carry their marks.
-	MarksHints(id string) bool
-	// TakesRiders reports whether it understands objects that name several marked commands, and reservations.
-	TakesRiders(id string) bool
-	// KeepsBundles reports whether it keeps the changes of steps for other nodes.
-	KeepsBundles(id string) bool
-	// TakesPatches reports whether it understands changes of parts of strings.
-	TakesPatches(id string) bool
+	// SpeaksV20 reports whether the node is connected and speaks protocol version 20 or later: it understands request
+	// ids, reservations, the batch log and string patches.
+	SpeaksV20(id string) bool
 	// Sending reports whether a request that is not short is on its way to the node, and flows.
 	Sending(id string) bool
 }

@@ -43,18 +43,10 @@ func (c *Command) again() bool { return c.Mark.Marked() && c.Mark.Attempt > 0 }
 
 // effect is what a replica is told of the command with a change.
 func (o *op) effect(peer ring.NodeID, riders *dedup.Riders) effect {
-	if !o.mark.Marked() || !o.b.c.Peers.Marks(string(peer)) {
+	if !o.mark.Marked() || !o.b.c.Peers.SpeaksV20(string(peer)) {
 		return effect{riders: riders}
 	}
 	return effect{o.mark, o.shortReply(), riders}
-}
-
-// hinted is what a fallback is told with its hint.
-func (o *op) hinted(peer ring.NodeID, riders *dedup.Riders) effect {
-	if !o.b.c.Peers.MarksHints(string(peer)) {
-		return effect{}
-	}
-	return o.effect(peer, riders)
 }
 
 func (o *op) shortReply() []byte {

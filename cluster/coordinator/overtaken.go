@@ -49,7 +49,7 @@ func (o *overtaken) note(key object.Key) {
 
 // TellOvertaken tells a peer of keys for which it may hold a change that was overtaken before it was lost.
 func (c *Coordinator) TellOvertaken(peer ring.NodeID) {
-	if !c.Peers.Marks(string(peer)) {
+	if !c.Peers.SpeaksV20(string(peer)) {
 		return
 	}
 	table := c.Ring()

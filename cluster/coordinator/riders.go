@@ -65,7 +65,7 @@ func (c *Coordinator) settleUnshared(keys map[dedup.Mark][]object.Key) {
 // riders are those of an object that a peer is sent for a command, nil for none.
 func (c *Coordinator) riders(at place, encoding []byte, own dedup.Mark) *dedup.Riders {
 	r := c.unshared.Riders(at.key, encoding, own, string(at.peer))
-	if r == nil || !c.Peers.TakesRiders(string(at.peer)) || mutant.HidesRiders {
+	if r == nil || !c.Peers.SpeaksV20(string(at.peer)) || mutant.HidesRiders {
 		return nil
 	}
 	return r
@@ -77,7 +77,7 @@ func (o *op) riders(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Ri
 
 // maker is what a peer is told with a delta from the backlog.
 func (c *Coordinator) maker(at place, delta []byte) effect {
-	if !c.unshared.Has(at.key) || !c.Peers.Marks(string(at.peer)) {
+	if !c.unshared.Has(at.key) || !c.Peers.SpeaksV20(string(at.peer)) {
 		return effect{}
 	}
 	d, err := object.DecodeDelta(delta)

@@ -171,7 +171,7 @@ func (o *op) addHint(hintings []*hinting, id ring.NodeID, owners []ring.NodeID) 
 	}
 	for j := range o.Changes {
 		key := o.Changes[j].Key
-		h.message.hint(key, owners, wholes[j], o.hinted(id, o.riders(id, key, wholes[j])))
+		h.message.hint(key, owners, wholes[j], o.effect(id, o.riders(id, key, wholes[j])))
 	}
 	h.items = append(h.items, item)
 	h.changes += len(o.Changes)

@@ -87,16 +87,12 @@ func (c *Coordinator) askLater(r *regret) (later, known bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for _, id := range r.replicas {
-		if id == c.Self || !c.Peers.Marks(string(id)) {
+		if id == c.Self || !c.Peers.SpeaksV20(string(id)) {
 			continue
 		}
 		m := message{b: appendMark(appendKey(nil, r.key), r.mark)}
-		kind := KindClaim
-		if c.Peers.TakesRiders(string(id)) {
-			kind = KindReserve
-		}
 		all.Add(1)
-		c.call(place{id, r.key}, kind, &m, c.Settings().Timeout, func(reply []byte, err error) {
+		c.call(place{id, r.key}, KindReserve, &m, c.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
 			mu.Lock()
 			defer mu.Unlock()

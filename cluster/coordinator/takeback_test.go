@@ -111,7 +111,7 @@ func (f bodyOf) Run(access *engine.Access) { f(access) }
 // overtakingPeers are replicas that take no change, for another attempt at the command has run.
 type overtakingPeers struct{ latePeers }
 
-func (overtakingPeers) Marks(string) bool { return true }
+func (overtakingPeers) SpeaksV20(string) bool { return true }
 
 func (p overtakingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
 	if kind == KindReplicate {
@@ -156,7 +156,7 @@ func (p refusingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]b
 	switch kind {
 	case KindReplicate:
 		time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Err: transport.ErrLost}) })
-	case KindClaim:
+	case KindReserve:
 		done(transport.Reply{Status: StatusOK, Payload: appendBytes([]byte{byte(dedup.Later)}, nil)})
 	default:
 		p.overtakingPeers.CallParts(id, kind, ring, parts, timeout, done)

@@ -42,12 +42,11 @@ const (
 	KindOvertaken uint8 = 14
 	// KindTurn is about the turn of a step at keys that the node coordinates.
 	KindTurn uint8 = 15
-	// KindBundle has a node keep the changes of a step: a number, and items as those of KindReplicate. Without items the keeping ends. Peers know it from
-	// transport.VersionBundles on.
+	// KindBundle has a node keep the changes of a step: a number, and items as those of KindReplicate. Without items the keeping ends. Since protocol version 20.
 	KindBundle uint8 = 66
-	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Peers know it from transport.VersionRiders on.
+	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Since protocol version 20.
 	KindReserve uint8 = 68
-	// KindNear is KindDigest of a replica that runs reads in place of their coordinator. Peers know it from transport.VersionNear on.
+	// KindNear is KindDigest of a replica that runs reads in place of their coordinator. Since protocol version 20.
 	KindNear uint8 = 69
 )
 
@@ -209,7 +208,7 @@ func (m *message) changeOf(c *engine.Change, by effect) {
 
 // addChange appends what brings some replicas an edit. Where one of them does not understand a change of parts of a string, it is the whole string.
 func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to ...ring.NodeID) {
-	takes := func(id ring.NodeID) bool { return id == c.Self || c.Peers.TakesPatches(string(id)) }
+	takes := func(id ring.NodeID) bool { return id == c.Self || c.Peers.SpeaksV20(string(id)) }
 	if change.Patched && slices.ContainsFunc(to, func(id ring.NodeID) bool { return !takes(id) }) {
 		if whole, err := c.Store.WholeEncoding(change.Key); err == nil {
 			m.change(change.Key, by, formObject, whole)

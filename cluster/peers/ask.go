@@ -63,20 +63,5 @@ func (p *Peers) Answer(replies <-chan transport.Reply) ([]byte, error) {
 // ErrLacks says that this node cannot tell what there is.
 var ErrLacks = errors.New("this node has lost its store and is being filled again")
 
-// Marks reports whether the node can be reached and understands marked commands.
-func (p *Peers) Marks(id string) bool { return p.Speaks(id, transport.VersionMarks) }
-
-// MarksHints reports whether, besides, the hints that it gets and gives carry their marks.
-func (p *Peers) MarksHints(id string) bool { return p.Speaks(id, transport.VersionHintMarks) }
-
-// TakesRiders reports whether it understands objects that name several marked commands, and reservations.
-func (p *Peers) TakesRiders(id string) bool { return p.Speaks(id, transport.VersionRiders) }
-
-// KeepsBundles reports whether it keeps the changes of steps for other nodes.
-func (p *Peers) KeepsBundles(id string) bool { return p.Speaks(id, transport.VersionBundles) }
-
-// TakesPatches reports whether it understands changes of parts of strings.
-func (p *Peers) TakesPatches(id string) bool { return p.Speaks(id, transport.VersionPatches) }
-
-// AllMarkHints reports whether that holds for all nodes that can be reached.
-func (p *Peers) AllMarkHints() bool { return p.markHints.Load() }
+// AllSpeakV20 reports whether all connected peers speak protocol version 20 or later.
+func (p *Peers) AllSpeakV20() bool { return p.allV20.Load() }

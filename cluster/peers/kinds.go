@@ -39,11 +39,11 @@ const (
 	KindDatabases uint8 = 30
 	// KindDuplicate tells a node that a second process with its id was refused, and which two there are.
 	KindDuplicate uint8 = 31
-	// KindRegister carries the messages of package register. Peers know it from transport.VersionRegister on.
+	// KindRegister carries the messages of package register. Since protocol version 20.
 	KindRegister uint8 = 64
-	// KindErrand has a node run commands of a user. Peers know it from transport.VersionErrands on.
+	// KindErrand has a node run commands of a user. Since protocol version 20.
 	KindErrand uint8 = 65
-	// KindLead carries the messages of package lead. Peers know it from transport.VersionLead on.
+	// KindLead carries the messages of package lead. Since protocol version 20.
 	KindLead uint8 = 67
 	// KindTail polls the change log of a node: see package tail.
 	KindTail uint8 = 90

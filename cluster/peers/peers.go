@@ -51,8 +51,8 @@ type Peers struct {
 	started atomic.Bool // there is a membership
 	lacks   atomic.Bool // the store has yet to get what it should hold
 	alone   atomic.Bool // no other node is known
-	// markHints is AllMarkHints, as of when a peer last came or went.
-	markHints atomic.Bool
+	// allV20 is AllSpeakV20, as of when a peer last came or went.
+	allV20 atomic.Bool
 
 	// table is the ring of the member records, replaced as a whole.
 	table atomic.Pointer[ring.Table]

@@ -170,7 +170,7 @@ func (p *Peers) tell() {
 
 // Moved notes that a peer has come or gone.
 func (p *Peers) Moved() {
-	p.markHints.Store(p.AllSpeak(transport.VersionHintMarks))
+	p.allV20.Store(p.AllSpeak(transport.Version20))
 	p.options.Store.SetRevisions(p.AllSpeak(transport.VersionClusterAdmin))
 	p.generation.Add(1)
 }

@@ -22,7 +22,7 @@ func (g *gathering) send(attempts []*attempt) {
 			}
 			// The coordinator has to write what is large, and to send it on.
 			timeout := g.router.peers.Settings().Timeout + 2*arrival(a.commands)
-			marks := g.router.peers.Speaks(string(a.peer), transport.VersionMarks)
+			marks := g.router.peers.SpeaksV20(string(a.peer))
 			kind, payload := coordinator.RunParts(a.commands, a.within, marks)
 			g.router.peers.CallParts(string(a.peer), kind, 0, payload, timeout, a.answered)
 		}

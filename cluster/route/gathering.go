@@ -11,7 +11,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
 )
 
 // gathering is a batch whose commands go to several coordinators.
@@ -162,13 +161,13 @@ func movable(c *coordinator.Command) bool {
 // mark marks the writes of an attempt, the first at them, when the node understands that. Where fallbacks count all have to, for they vote, too: see
 // package once. A node that stands in for the primaries gets no marks: it runs commands on what it keeps for them.
 func (g *gathering) mark(table *ring.Table, a *attempt) {
-	if a.peer == g.router.peers.Self || a.mode != 0 || !g.router.peers.Speaks(string(a.peer), transport.VersionMarks) {
+	if a.peer == g.router.peers.Self || a.mode != 0 || !g.router.peers.SpeaksV20(string(a.peer)) {
 		return
 	}
 	usual := g.router.peers.Settings().Quorum
 	for i, c := range a.commands {
 		counted := c.Quorum.Or(usual).Strict != quorum.Strict && len(table.Fallbacks(c.Slot)) > 0
-		if c.Mode&coordinator.Write != 0 && (!counted || g.router.peers.AllMarkHints()) {
+		if c.Mode&coordinator.Write != 0 && (!counted || g.router.peers.AllSpeakV20()) {
 			c.Mark = dedup.Mark{Origin: g.router.origin, Number: g.router.marked.Add(1)}
 			a.errands[i].mark = c.Mark
 		}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
 )
 
 // farBatches is how many batches go to their coordinators after near reads were not confirmed. Those have cost a round trip for nothing, and
@@ -34,7 +33,7 @@ func (r *Router) chooseNear(table *ring.Table, batch []*coordinator.Command) boo
 func (r *Router) mayBeNear(table *ring.Table, c *coordinator.Command, id ring.NodeID) bool {
 	settings, primaries := r.peers.Settings(), table.Primaries(c.Slot)
 	return c.MayBeNear && c.Mode&coordinator.Untouched == 0 && c.Quorum.Or(settings.Quorum).R == 2 && settings.HedgeDelay > 0 &&
-		slices.Contains(primaries, r.peers.Self) && id == primaries[0] && !r.coordinator.Lacks() && r.peers.Speaks(string(id), transport.VersionNear)
+		slices.Contains(primaries, r.peers.Self) && id == primaries[0] && !r.coordinator.Lacks() && r.peers.SpeaksV20(string(id))
 }
 
 // executeNear is Execute for such a batch.

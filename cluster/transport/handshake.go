@@ -34,39 +34,15 @@ const (
 )
 
 const (
-	// VersionMarks is the protocol version from which on nodes understand marked commands: see package once.
-	VersionMarks uint8 = 5
-	// VersionRegister is that from which on they share settings: see package register.
-	VersionRegister uint8 = 6
-	// VersionChannels is that from which on they publish messages: see package channels.
-	VersionChannels uint8 = 7
-	// VersionTurns is that from which on steps of other nodes have turns at their keys: see package turns.
-	VersionTurns uint8 = 8
-	// VersionChanges is that from which on they tell each other which keys change: see package feed.
-	VersionChanges uint8 = 10
-	// VersionHintMarks is that from which on hints carry the marks of commands, and fallbacks are asked for them.
-	VersionHintMarks uint8 = 11
-	// VersionSealed is that from which on they speak TLS when they have a secret.
-	VersionSealed uint8 = 12
-	// VersionCommands is that from which on they tell each other which commands they run: see package monitor.
-	VersionCommands uint8 = 13
-	// VersionErrands is that from which on they run commands for users of each other.
-	VersionErrands uint8 = 14
-	// VersionBundles is that from which on they keep the changes of each other's steps.
-	VersionBundles uint8 = 15
-	// VersionPatches is that from which on they understand changes of parts of strings.
-	VersionPatches uint8 = 16
-	// VersionLead is that from which on they say when they coordinate: see package lead.
-	VersionLead uint8 = 17
-	// VersionSteps is that from which on they run the steps of each other's clients, as errands.
-	VersionSteps uint8 = 18
-	// VersionRiders is that from which on a whole object names all marked commands that it brings: see package once.
-	VersionRiders uint8 = 19
-	// VersionNear is that from which on coordinators confirm the reads of other replicas.
-	VersionNear uint8 = 20
+	// Version20 is the first released version after 4. It adds request ids, transactions, forwarded requests, follower
+	// reads, string patches, shared settings, Pub/Sub, change feeds, coordinator handover and TLS between peers.
+	Version20 uint8 = 20
 	// VersionClusterAdmin adds cluster-wide client and script administration, and the commands of Redis 8.
 	VersionClusterAdmin uint8 = 21
 )
+
+// unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
+func unreleased(version uint8) bool { return version > minVersion && version < Version20 }
 
 // handshaker authenticates connections in the name of a node.
 type handshaker struct {
@@ -95,7 +71,7 @@ func (t *Transport) handshaker() handshaker {
 // least is the earliest version that peers may speak: those whose certificates are checked have to show one.
 func (t *Transport) least() uint8 {
 	if _, trusted := t.certificate(); trusted != nil {
-		return VersionSealed
+		return Version20
 	}
 	return minVersion
 }
@@ -122,6 +98,9 @@ func (h handshaker) dial(conn net.Conn, id string) (to answerer, clock stopwatch
 	challenge, err := parseChallenge(received)
 	if err != nil {
 		return to, clock, err
+	}
+	if unreleased(challenge.version) {
+		return to, clock, refuseUnreleased(conn, challenge.version)
 	}
 	if reason := h.checkChallenge(hello, challenge); reason != 0 {
 		return to, clock, refuse(conn, reason)
@@ -181,6 +160,9 @@ func (h handshaker) accept(conn net.Conn) (from caller, clock stopwatch, err err
 	}
 	if err != nil {
 		return from, clock, err
+	}
+	if unreleased(from.version) {
+		return from, clock, refuseUnreleased(conn, from.version)
 	}
 	if reason := h.checkHello(hello); reason != 0 {
 		return from, clock, refuse(conn, reason)

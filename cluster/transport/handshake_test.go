@@ -240,13 +240,52 @@ func TestVersions(t *testing.T) {
 	}
 }
 
+// Versions 5 to 19 are refused, whichever end dials, and the error names the version.
+func TestUnreleasedVersionsAreRefused(t *testing.T) {
+	for version := minVersion; version <= maxVersion; version++ {
+		synctest.Test(t, func(t *testing.T) {
+			var wantOwn, wantPeer error
+			if version >= 5 && version <= 19 {
+				wantPeer = refusal{reason: reasonVersion, remote: true}
+				wantOwn = refusal{reason: reasonVersion, detail: fmt.Sprintf("the peer speaks protocol version %d, "+
+					"which was never released: restart it with a released build", version)}
+			}
+			check := func(side string, own, peer error) {
+				// A peer that is not refused hangs up before its proof, so own is an I/O error then.
+				if peer != wantPeer || wantOwn != nil && own != wantOwn {
+					t.Errorf("version %d %s: the node says %v, and the peer gets %v", version, side, own, peer)
+				}
+			}
+			peer, own := handshakePair(func(conn net.Conn) error {
+				m := hello{min: minVersion, max: version, cluster: "c", from: "a", to: "b", nonce: newNonce()}
+				writeMessage(conn, messageHello, m.encode())
+				_, err := readMessage(conn, messageChallenge)
+				return err
+			}, acceptAny)
+			check("dials", own, peer)
+
+			dial := func(conn net.Conn) error { _, _, err := testDialer.dial(conn, "b"); return err }
+			own, peer = handshakePair(dial, func(conn net.Conn) error {
+				if _, err := readMessage(conn, messageHello); err != nil {
+					return err
+				}
+				c := challenge{version: version, min: minVersion, max: version, id: "b", nonce: newNonce()}
+				writeMessage(conn, messageChallenge, c.encode())
+				_, err := readMessage(conn, messageProof)
+				return err
+			})
+			check("answers", own, peer)
+		})
+	}
+}
+
 // TestEarlierVersionsShowNoCertificate: a node that checks certificates takes no peer that speaks in the clear, whichever dials.
 func TestEarlierVersionsShowNoCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		checking := testAcceptor
-		checking.least = VersionSealed
+		checking.least = Version20
 		err, own := handshakePair(func(conn net.Conn) error {
-			writeMessage(conn, messageHello, hello{min: minVersion, max: VersionSealed - 1, cluster: "c", from: "a", to: "b", nonce: newNonce()}.encode())
+			writeMessage(conn, messageHello, hello{min: minVersion, max: minVersion, cluster: "c", from: "a", to: "b", nonce: newNonce()}.encode())
 			_, err := readMessage(conn, messageChallenge)
 			return err
 		}, func(conn net.Conn) error { _, _, err := checking.accept(conn); return err })
@@ -255,12 +294,12 @@ func TestEarlierVersionsShowNoCertificate(t *testing.T) {
 		}
 
 		checking = testDialer
-		checking.least = VersionSealed
+		checking.least = Version20
 		own, _ = handshakePair(func(conn net.Conn) error { _, _, err := checking.dial(conn, "b"); return err }, func(conn net.Conn) error {
 			if _, err := readMessage(conn, messageHello); err != nil {
 				return err
 			}
-			writeMessage(conn, messageChallenge, challenge{version: VersionSealed - 1, min: minVersion, max: VersionSealed - 1, id: "b", nonce: newNonce()}.encode())
+			writeMessage(conn, messageChallenge, challenge{version: minVersion, min: minVersion, max: minVersion, id: "b", nonce: newNonce()}.encode())
 			_, err := readMessage(conn, messageProof)
 			return err
 		})

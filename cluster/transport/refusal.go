@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"sync"
@@ -57,7 +58,7 @@ type refusal struct {
 	reason reason
 	remote bool // the other end did
 	ahead  time.Duration
-	detail string // of reasonDuplicate: which two processes
+	detail string // replaces the text of the reason, when set
 }
 
 func (r refusal) Error() string {
@@ -75,6 +76,13 @@ func (r refusal) Error() string {
 func refuse(conn net.Conn, why reason) error {
 	writeMessage(conn, messageRefusal, []byte{byte(why)})
 	return refusal{reason: why}
+}
+
+// refuseUnreleased refuses a peer of an unreleased protocol version. The peer is sent reasonVersion, which it knows.
+func refuseUnreleased(conn net.Conn, version uint8) error {
+	refuse(conn, reasonVersion)
+	const text = "the peer speaks protocol version %d, which was never released: restart it with a released build"
+	return refusal{reason: reasonVersion, detail: fmt.Sprintf(text, version)}
 }
 
 const (

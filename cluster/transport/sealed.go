@@ -54,7 +54,7 @@ type sealed struct {
 
 // seals reports whether a connection with a peer that speaks a version is to be sealed.
 func (t *Transport) seals(version uint8) bool {
-	return version >= VersionSealed && len(t.options.Secret) > 0
+	return version >= Version20 && len(t.options.Secret) > 0
 }
 
 // seal has an authenticated connection speak TLS.

@@ -163,6 +163,9 @@ func (t *Transport) Speaks(id string, version uint8) bool {
 	return conn != nil && conn.version >= version
 }
 
+// SpeaksV20 reports whether the peer is connected and speaks protocol version 20 or later.
+func (t *Transport) SpeaksV20(id string) bool { return t.Speaks(id, Version20) }
+
 // AllSpeak reports whether all peers that there is a connection to speak at least a version of the protocol.
 func (t *Transport) AllSpeak(version uint8) bool {
 	for _, p := range *t.peers.Load() {

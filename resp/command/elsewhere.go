@@ -50,7 +50,7 @@ func (r *Request) elsewhere(commands [][][]byte, readOnly bool) (reply []byte, r
 	}
 	primaries, fallbacks := r.Handler.Cluster.Preference(slot)
 	for _, node := range slices.Concat(primaries, fallbacks) {
-		replies, err := r.Handler.Cluster.StepErrand(node, r.Session.User, w.Buf, elsewherePatience)
+		replies, err := r.Handler.Cluster.Errand(node, r.Session.User, w.Buf, elsewherePatience)
 		switch reply = lastReply(replies); {
 		case readOnly && len(reply) == 0, err != nil && cluster.NoErrand(err):
 		case len(reply) == 0: // the node was lost, or is late

@@ -87,9 +87,8 @@ type Cluster interface {
 	// Sync returns when all that this node acknowledged is on its disk.
 	Sync(ctx context.Context) error
 	// Errand has another node run commands of a user, and returns their replies. Both are in RESP.
+	// cluster.NoErrand tells from its error whether the other node has run nothing.
 	Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
-	// StepErrand is Errand for the step of a client. cluster.NoErrand tells of its error whether the other node has run anything.
-	StepErrand(node, user string, commands []byte, timeout time.Duration) ([]byte, error)
 	// AskNode sends a request about its clients to another node, and AskNodes to all that answer. Both are in RESP.
 	AskNode(node string, request []byte) ([]byte, error)
 	AskNodes(request []byte) []cluster.Answer

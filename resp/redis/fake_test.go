@@ -368,10 +368,6 @@ func (c *fakeCluster) Errand(node, user string, commands []byte, _ time.Duration
 	return []byte(reply), err
 }
 
-func (c *fakeCluster) StepErrand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
-	return c.Errand(node, user, commands, timeout)
-}
-
 func (c *fakeCluster) Sync(context.Context) error {
 	if c.synced != nil {
 		<-c.synced
