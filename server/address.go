@@ -8,9 +8,11 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// The ports for other nodes are at one address: the first of bind that the machine has, here bound. Without a secret they are on loopback only.
+// The peer and gossip ports listen on one address, called bound here: the first bind address that the machine has.
+// Without a secret they listen on loopback only.
 
-// advertised is the host that clients and peers are told: the configured one, else bound, and when that is a wildcard an address of this machine.
+// advertised returns the host that is advertised to clients and peers: the configured one, else bound, or an address of
+// this machine if bound is a wildcard.
 func advertised(c *config.Config, bound string) string {
 	ip := net.ParseIP(bound)
 	switch {
@@ -24,7 +26,8 @@ func advertised(c *config.Config, bound string) string {
 	return outwardAddress(bound)
 }
 
-// peerBind is the address to listen on for peers and gossip, never a name: memberlist would listen on all addresses then.
+// peerBind returns the IP address to listen on for peers and gossip. Given a host name, memberlist would listen on all
+// addresses.
 func peerBind(c *config.Config, bound string) (string, error) {
 	if c.Secret == "" {
 		return loopback(bound), nil
@@ -37,20 +40,20 @@ func peerBind(c *config.Config, bound string) (string, error) {
 		return "", fmt.Errorf("bind: %w", err)
 	}
 	for _, ip := range ips {
-		if ip.To4() != nil { // as listening on a name prefers it
+		if ip.To4() != nil { // prefer IPv4, as net.Listen does
 			return ip.String(), nil
 		}
 	}
 	return ips[0].String(), nil
 }
 
-// isIPv6 reports that an address is one of IPv6. A name is none.
+// isIPv6 reports whether host is a literal IPv6 address.
 func isIPv6(host string) bool {
 	ip := net.ParseIP(host)
 	return ip != nil && ip.To4() == nil
 }
 
-// loopback is that of an address's family.
+// loopback returns the loopback address of bound's address family.
 func loopback(bound string) string {
 	if isIPv6(bound) {
 		return "::1"
@@ -58,9 +61,9 @@ func loopback(bound string) string {
 	return "127.0.0.1"
 }
 
-// outwardAddress is the first address of this machine of a wildcard's family that is not loopback, or else loopback.
+// outwardAddress returns this machine's first global unicast address in the wildcard's family, or else loopback.
 func outwardAddress(wildcard string) string {
-	addresses, _ := net.InterfaceAddrs() // a machine that does not tell them is reached on loopback
+	addresses, _ := net.InterfaceAddrs() // on error, fall back to loopback
 	for _, a := range addresses {
 		if n, ok := a.(*net.IPNet); ok && n.IP.IsGlobalUnicast() && isIPv6(n.IP.String()) == isIPv6(wildcard) {
 			return n.IP.String()

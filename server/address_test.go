@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// Other nodes are told an address at which the node listens.
+// The advertised address is one that the node listens on.
 func TestAddresses(t *testing.T) {
 	for _, c := range []struct {
 		advertise, secret, bound string
@@ -32,7 +32,7 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-// A name is listened on by an address: memberlist takes a name for all addresses.
+// A host name is resolved before listening, because memberlist treats a name as a wildcard.
 func TestPeersAtName(t *testing.T) {
 	got, err := peerBind(&config.Config{Secret: "s"}, "localhost")
 	if ip := net.ParseIP(got); err != nil || ip == nil || !ip.IsLoopback() {

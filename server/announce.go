@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// announced are the addresses that clients are told for this node.
+// announced returns the addresses that this node announces to clients.
 func announced(c *config.Config) cluster.Announced {
 	a := &c.Announce
 	return cluster.Announced{
@@ -21,7 +21,7 @@ func announced(c *config.Config) cluster.Announced {
 	}
 }
 
-// keepAnnouncing tells other nodes of addresses that CONFIG SET changes, and Sentinel clients of a new master.
+// keepAnnouncing gossips addresses changed by CONFIG SET, and notifies Sentinel clients of a new master.
 func (n *Node) keepAnnouncing() {
 	n.live.Subscribe(func(change config.Change) {
 		if err := n.cluster.Announce(announced(change.Config)); err != nil {

@@ -19,33 +19,33 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// certificates are what clients are served by that speak TLS. The files are read when the node starts, when CONFIG SET names one of them, and when they have
-// changed; files that cannot be used then leave in force what there is.
+// certificates holds the node's TLS configuration. The files are loaded at startup, when CONFIG SET changes a TLS
+// directive, and when they change on disk. A failed reload keeps the previous configuration.
 type certificates struct {
-	log     *slog.Logger
-	current atomic.Pointer[readTLS]
-	looking sync.Mutex   // held while the files are looked at
-	looked  atomic.Int64 // Unix nanoseconds
+	log      *slog.Logger
+	current  atomic.Pointer[loadedTLS]
+	checking sync.Mutex   // held while checking the files
+	checked  atomic.Int64 // time of the last check, in Unix nanoseconds
 }
 
-// readTLS is what was made of the directives and their files.
-type readTLS struct {
+// loadedTLS is the configuration built from the TLS directives and their files.
+type loadedTLS struct {
 	clients *tls.Config
-	web     *tls.Config    // the same, but clients need no certificate: some of what is there is for everybody
-	peers   *x509.CertPool // the authorities that certificates of nodes are trusted by; nil: they need none
+	web     *tls.Config    // like clients, but without requiring a certificate: health checks are public
+	peers   *x509.CertPool // CAs for peer certificates; nil if peers need none
 	from    config.TLS
-	files   string // how the files looked
+	files   string // fingerprint of the files when they were loaded
 }
 
 const (
-	// lookPause is how often clients have the files looked at.
-	lookPause = 10 * time.Second
-	// handshakePatience is how long a client may take for the handshake.
-	handshakePatience = 10 * time.Second
+	// reloadInterval is the minimum time between checks for changed files. New connections trigger them.
+	reloadInterval = 10 * time.Second
+	// handshakeTimeout limits a client's TLS handshake.
+	handshakeTimeout = 10 * time.Second
 )
 
-// begin reads the files when the node starts. It need not have files that it can use, unless clients or nodes ask for the certificate: others may
-// have tls-cluster already, and this node is to have it next.
+// begin loads the files at startup. Unusable files are fatal only with tls-port or tls-cluster. They are loaded even
+// without these, because during a rollout peers may already have tls-cluster and require this node's certificate.
 func (c *certificates) begin(t *config.TLS) error {
 	needed := t.Port != 0 || t.Cluster
 	if !needed && (t.CertFile == "" || t.KeyFile == "") {
@@ -53,15 +53,15 @@ func (c *certificates) begin(t *config.TLS) error {
 	}
 	err := c.read(t)
 	if err != nil && !needed {
-		c.log.Warn("the certificate cannot be used: nodes with tls-cluster will not take this one for a peer", "error", err)
+		c.log.Warn("the certificate cannot be used: nodes with tls-cluster will reject this node", "error", err)
 		return nil
 	}
 	return err
 }
 
-// read reads the files and puts them in force.
+// read loads the files and makes them the current configuration.
 func (c *certificates) read(t *config.TLS) error {
-	files := appearance(t) // before they are read: a later change shows
+	files := fingerprint(t) // before reading, so that a concurrent change is detected later
 	clients, err := clientTLS(t)
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (c *certificates) read(t *config.TLS) error {
 	web := clients.Clone()
 	web.ClientAuth = tls.NoClientCert
 	if clients.ClientAuth == tls.RequireAndVerifyClientCert {
-		web.ClientAuth = tls.RequestClientCert // the console looks at it
+		web.ClientAuth = tls.RequestClientCert // the console verifies it
 	}
 	var peers *x509.CertPool
 	if t.Cluster {
@@ -77,66 +77,68 @@ func (c *certificates) read(t *config.TLS) error {
 			return err
 		}
 	}
-	c.current.Store(&readTLS{clients, web, peers, *t, files})
+	c.current.Store(&loadedTLS{clients, web, peers, *t, files})
 	return nil
 }
 
-// Clients is what the next client is served by.
-func (c *certificates) Clients() *tls.Config { return c.today().clients }
+// Clients returns the TLS configuration for a new client connection.
+func (c *certificates) Clients() *tls.Config { return c.latest().clients }
 
-// Web is the same for HTTP.
-func (c *certificates) Web() *tls.Config { return c.today().web }
+// Web returns the TLS configuration for a new HTTP connection.
+func (c *certificates) Web() *tls.Config { return c.latest().web }
 
-// Trusts reports whether a client that has shown these certificates, its own first, may be served where clients need one.
-func (c *certificates) Trusts(shown []*x509.Certificate) bool {
-	if len(shown) == 0 {
+// Trusts reports whether a client's certificate chain, leaf first, verifies against the client CAs.
+func (c *certificates) Trusts(chain []*x509.Certificate) bool {
+	if len(chain) == 0 {
 		return false
 	}
 	others := x509.NewCertPool()
-	for _, cert := range shown[1:] {
+	for _, cert := range chain[1:] {
 		others.AddCert(cert)
 	}
-	_, err := shown[0].Verify(x509.VerifyOptions{
-		Roots: c.today().clients.ClientCAs, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	_, err := chain[0].Verify(x509.VerifyOptions{
+		Roots: c.latest().clients.ClientCAs, Intermediates: others, KeyUsages: []x509.ExtKeyUsage{
+			x509.ExtKeyUsageClientAuth,
+		},
 	})
 	return err == nil
 }
 
-// Peers is what this node shows to others, and the authorities that theirs are trusted by.
+// Peers returns this node's certificate and the CAs that verify its peers.
 func (c *certificates) Peers() (own tls.Certificate, trusted *x509.CertPool) {
-	now := c.today()
+	now := c.latest()
 	return now.clients.Certificates[0], now.peers
 }
 
-func (c *certificates) today() *readTLS {
+func (c *certificates) latest() *loadedTLS {
 	now := time.Now().UnixNano()
-	if now-c.looked.Load() > int64(lookPause) && c.looking.TryLock() {
-		defer c.looking.Unlock()
-		c.looked.Store(now)
-		c.look()
+	if now-c.checked.Load() > int64(reloadInterval) && c.checking.TryLock() {
+		defer c.checking.Unlock()
+		c.checked.Store(now)
+		c.reload()
 	}
 	return c.current.Load()
 }
 
-// look reads the files again when they have changed.
-func (c *certificates) look() {
+// reload reads the files again if they have changed.
+func (c *certificates) reload() {
 	before := c.current.Load()
-	files := appearance(&before.from)
+	files := fingerprint(&before.from)
 	if files == before.files {
 		return
 	}
 	if err := c.read(&before.from); err != nil {
-		c.log.Error("the files of TLS have changed and cannot be used: clients are served by the earlier ones", "error", err)
+		c.log.Error("the changed TLS files cannot be used: keeping the previous certificates", "error", err)
 		still := *before
-		still.files = files // this is told once
+		still.files = files // log the error only once
 		c.current.CompareAndSwap(before, &still)
 		return
 	}
-	c.log.Info("the files of TLS have changed, and are in force")
+	c.log.Info("reloaded the changed TLS files")
 }
 
-// appearance tells files from those that they were.
-func appearance(t *config.TLS) string {
+// fingerprint returns the names, sizes and modification times of the files, to detect changes.
+func fingerprint(t *config.TLS) string {
 	names := []string{t.CertFile, t.KeyFile, t.CACertFile}
 	if t.CACertDir != "" {
 		inside, _ := filepath.Glob(filepath.Join(t.CACertDir, "*"))
@@ -151,9 +153,11 @@ func appearance(t *config.TLS) string {
 	return b.String()
 }
 
-// clientTLS makes what the directives and their files say.
+// clientTLS builds the configuration for client connections.
 func clientTLS(t *config.TLS) (*tls.Config, error) {
-	out := &tls.Config{SessionTicketsDisabled: !t.SessionCaching, DynamicRecordSizingDisabled: true, CipherSuites: t.CipherSuites()}
+	out := &tls.Config{
+		SessionTicketsDisabled: !t.SessionCaching, DynamicRecordSizingDisabled: true, CipherSuites: t.CipherSuites(),
+	}
 	out.MinVersion, out.MaxVersion = t.Versions()
 	switch t.AuthClients {
 	case "yes":
@@ -186,7 +190,8 @@ func keyPair(t *config.TLS) (cert tls.Certificate, err error) {
 			return cert, fmt.Errorf("tls-key-file: %w: is tls-key-file-pass right?", err)
 		}
 	} else if block != nil && strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
-		return cert, errors.New("tls-key-file: the key is encrypted in a form that is not safe: convert it by openssl pkcs8 -topk8")
+		return cert, errors.New(
+			"tls-key-file: the key is encrypted in a form that is not safe: convert it by openssl pkcs8 -topk8")
 	}
 	if cert, err = tls.X509KeyPair(chain, key); err != nil {
 		return cert, fmt.Errorf("tls-cert-file and tls-key-file: %w", err)
@@ -194,7 +199,7 @@ func keyPair(t *config.TLS) (cert tls.Certificate, err error) {
 	return cert, nil
 }
 
-// decrypted is an encrypted key as a file in the clear has it.
+// decrypted decrypts a PKCS #8 key and returns it as PEM.
 func decrypted(der []byte, password string) ([]byte, error) {
 	key, err := pkcs8.ParsePKCS8PrivateKey(der, []byte(password))
 	if err != nil {
@@ -204,7 +209,7 @@ func decrypted(der []byte, password string) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: clear}), err
 }
 
-// authorities are those that certificates of clients are trusted by.
+// authorities loads the CAs of tls-ca-cert-file and tls-ca-cert-dir.
 func authorities(t *config.TLS) (*x509.CertPool, error) {
 	pool, found := x509.NewCertPool(), false
 	add := func(name string) error {
@@ -223,7 +228,7 @@ func authorities(t *config.TLS) (*x509.CertPool, error) {
 			return nil, fmt.Errorf("tls-ca-cert-dir: %w", err)
 		}
 		for _, e := range entries {
-			_ = add(filepath.Join(t.CACertDir, e.Name())) // others may have a place there
+			_ = add(filepath.Join(t.CACertDir, e.Name())) // the directory may contain other files
 		}
 	}
 	if !found {

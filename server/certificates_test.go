@@ -23,7 +23,9 @@ import (
 func writeCertificate(t *testing.T, dir, name string) config.TLS {
 	t.Helper()
 	cert, key := testkit.PEM(t, name)
-	of := config.TLS{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem"), AuthClients: "no"}
+	of := config.TLS{
+		CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem"), AuthClients: "no",
+	}
 	for file, text := range map[string][]byte{of.CertFile: cert, of.KeyFile: key} {
 		if err := os.WriteFile(file, text, 0o600); err != nil {
 			t.Fatal(err)
@@ -41,7 +43,7 @@ func nameOf(t *testing.T, c *tls.Config) string {
 	return cert.Subject.CommonName
 }
 
-// Files that are replaced while the node runs are in force soon, unless they are of no use.
+// Files replaced while the node runs are reloaded, unless they are unusable.
 func TestCertificatesAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -53,7 +55,7 @@ func TestCertificatesAreReplaced(t *testing.T) {
 		}
 		expect := func(want string) {
 			t.Helper()
-			time.Sleep(lookPause + time.Second)
+			time.Sleep(reloadInterval + time.Second)
 			if got := nameOf(t, c.Clients()); got != want {
 				t.Errorf("clients are served by %s, want %s", got, want)
 			}
@@ -74,7 +76,7 @@ func TestCertificatesAreReplaced(t *testing.T) {
 	})
 }
 
-// Nodes show the certificate of the operator, and trust others by what tls-cluster says.
+// Nodes present the configured certificate, and verify peers according to tls-cluster.
 func TestCertificatesOfPeers(t *testing.T) {
 	c := &certificates{log: slog.New(slog.DiscardHandler)}
 	of := writeCertificate(t, t.TempDir(), "node")
@@ -89,7 +91,8 @@ func TestCertificatesOfPeers(t *testing.T) {
 	}
 }
 
-// A node has its certificate to show before it checks those of others; a certificate that cannot be used keeps it from starting when clients or nodes need it.
+// A node has its certificate to show before it checks those of others; a certificate that cannot be used keeps it from
+// starting when clients or nodes need it.
 func TestCertificateAtTheStart(t *testing.T) {
 	dir := t.TempDir()
 	good := writeCertificate(t, dir, "node")
@@ -132,7 +135,8 @@ func TestCertificateFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(encrypted.KeyFile, pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: der}), 0o600); err != nil {
+	if err := os.WriteFile(encrypted.KeyFile, pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: der}),
+		0o600); err != nil {
 		t.Fatal(err)
 	}
 	change := func(of config.TLS, change func(*config.TLS)) config.TLS {
@@ -145,16 +149,21 @@ func TestCertificateFaults(t *testing.T) {
 		"tls-cert-file":           change(good, func(t *config.TLS) { t.CertFile = "missing" }),
 		"private key":             change(good, func(t *config.TLS) { t.KeyFile = t.CertFile }),
 		"have no certificate":     change(good, func(t *config.TLS) { t.AuthClients, t.CACertFile = "yes", t.KeyFile }),
-		"tls-ca-cert-dir":         change(good, func(t *config.TLS) { t.AuthClients, t.CACertDir = "optional", "missing" }),
+		"tls-ca-cert-dir": change(good,
+			func(t *config.TLS) { t.AuthClients, t.CACertDir = "optional", "missing" }),
 	} {
-		if _, err := clientTLS(&of); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		_, err := clientTLS(&of)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", of, err, want)
 		}
 	}
 	trusting, err := clientTLS(&config.TLS{
-		CertFile: good.CertFile, KeyFile: good.KeyFile, CACertDir: dir, AuthClients: "yes", Protocols: []string{"TLSv1.2"}, Ciphers: "DEFAULT:ECDHE-ECDSA-AES128-GCM-SHA256",
+		CertFile: good.CertFile, KeyFile: good.KeyFile, CACertDir: dir, AuthClients: "yes", Protocols: []string{
+			"TLSv1.2",
+		}, Ciphers: "DEFAULT:ECDHE-ECDSA-AES128-GCM-SHA256",
 	})
-	if err != nil || trusting.ClientAuth != tls.RequireAndVerifyClientCert || trusting.MaxVersion != tls.VersionTLS12 || len(trusting.CipherSuites) != 1 {
+	if err != nil || trusting.ClientAuth != tls.RequireAndVerifyClientCert || trusting.MaxVersion != tls.VersionTLS12 ||
+		len(trusting.CipherSuites) != 1 {
 		t.Errorf("%+v %v", trusting, err)
 	}
 }

@@ -53,9 +53,10 @@ func TestGroupMemory(t *testing.T) {
 			"sys/fs/cgroup/memory.max": "536870912\n",
 		}, 512 << 20},
 		"version 1": {map[string]string{
-			"proc/self/cgroup":                           "5:cpu,cpuacct:/other\n4:memory:/system.slice/kindred.service\n1:name=systemd:/x\n",
-			"proc/self/mountinfo":                        v1,
-			"sys/fs/cgroup/memory/memory.limit_in_bytes": none,
+			"proc/self/cgroup": "5:cpu,cpuacct:/other\n" +
+				"4:memory:/system.slice/kindred.service\n1:name=systemd:/x\n",
+			"proc/self/mountinfo":                                                     v1,
+			"sys/fs/cgroup/memory/memory.limit_in_bytes":                              none,
 			"sys/fs/cgroup/memory/system.slice/kindred.service/memory.limit_in_bytes": "536870912\n",
 		}, 512 << 20},
 		"version 1 without a bound": {map[string]string{
@@ -63,8 +64,9 @@ func TestGroupMemory(t *testing.T) {
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": none,
 		}, 0},
 		"container of version 1": {map[string]string{
-			"proc/self/cgroup":                           "4:memory:/docker/5a\n",
-			"proc/self/mountinfo":                        "35 31 0:32 /docker/5a /sys/fs/cgroup/memory ro master:9 - cgroup cgroup rw,memory\n",
+			"proc/self/cgroup": "4:memory:/docker/5a\n",
+			"proc/self/mountinfo": "35 31 0:32 /docker/5a /sys/fs/cgroup/memory ro master:9 - " +
+				"cgroup cgroup rw,memory\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "536870912\n",
 		}, 512 << 20},
 		"both versions": {map[string]string{

@@ -2,5 +2,5 @@
 
 package server
 
-// openFiles is how many files this process may have open; 0: there is no limit to ask for.
+// openFiles returns 0: this platform has no open file limit to query.
 func openFiles() int { return 0 }

@@ -10,12 +10,13 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// What is divided is never more than there is, and clients have most of it.
+// The budgets never exceed the limit, and clients get most of it.
 func TestDivide(t *testing.T) {
 	holds := func(limit uint16) bool {
 		d := divide(int(limit) + 1)
 		used := d.store + d.clients + 4*d.web
-		return d.clients == 0 || used <= int(limit)+1 && d.store >= leastStoreFiles && (limit < 512 || d.clients > int(limit)/2)
+		return d.clients == 0 ||
+			used <= int(limit)+1 && d.store >= minStoreFiles && (limit < 512 || d.clients > int(limit)/2)
 	}
 	if err := quick.Check(holds, nil); err != nil {
 		t.Error(err)
@@ -40,7 +41,8 @@ func TestFitClients(t *testing.T) {
 		var log bytes.Buffer
 		o := config.Config{MaxClients: c.asked}
 		err := fitClients(&o, c.limit, slog.New(slog.NewTextHandler(&log, nil)))
-		if err != nil || o.MaxClients != c.got || !strings.Contains(log.String(), c.says) || c.says == "" && log.Len() > 0 {
+		if err != nil || o.MaxClients != c.got || !strings.Contains(log.String(), c.says) ||
+			c.says == "" && log.Len() > 0 {
 			t.Errorf("of %d with a limit of %d are left %d, %v: %s", c.asked, c.limit, o.MaxClients, err, &log)
 		}
 	}

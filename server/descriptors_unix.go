@@ -4,7 +4,8 @@ package server
 
 import "syscall"
 
-// openFiles is how many files this process may have open; 0 when that is not known. The runtime has raised the soft limit to the hard one.
+// openFiles returns the open file limit, or 0 if unknown. The Go runtime has already raised the soft limit to the hard
+// limit.
 func openFiles() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

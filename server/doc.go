@@ -1,4 +1,6 @@
-// Package server is a node as a process: configuration, listeners, the HTTP port, identity, and the wiring of the parts.
-// Start builds a node from a configuration and the seams to the outside; Run adds what a process needs, a log and the
-// end by a signal.
+// Package server runs a Kindred node: it opens the store and the listeners, wires the components together, and serves
+// health checks, metrics and the console over HTTP.
+//
+// Start reading at Start (node.go), which builds a node from a configuration and its Seams. Run (run.go) adds what a
+// process needs: logging, signals and systemd notifications. Shutdown is in stop.go.
 package server

@@ -11,17 +11,18 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// described is what a description of a metric says when it is printed, which is all that it gives away.
+// described parses the printed form of a metric's description, which has no accessors.
 var described = regexp.MustCompile(`fqName: "([^"]+)", help: "([^"]+)".*variableLabels: \{([^}]*)\}`)
 
-// inRule are the metrics in rules of Prometheus.
+// inRule matches the metrics in Prometheus rules.
 var inRule = regexp.MustCompile(`\bkindred_[a-z_]+_[a-z]+\b`)
 
-// The page on monitoring has every metric of the program's own.
+// The monitoring page lists all of Kindred's own metrics.
 func TestPageMetrics(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| metric | type | tells |\n|---|---|---|\n")
-	all := append(exported(), metric{desc: lastRound, kind: prometheus.GaugeValue}, metric{desc: held, kind: prometheus.GaugeValue})
+	all := append(exported(), metric{desc: lastRound, kind: prometheus.GaugeValue},
+		metric{desc: held, kind: prometheus.GaugeValue})
 	for _, m := range all {
 		text := described.FindStringSubmatch(m.desc.String())
 		if text == nil {

@@ -17,7 +17,7 @@ type dumps struct {
 	dir, name string
 }
 
-// newDumps is nil for a node without a directory.
+// newDumps returns nil for an in-memory node.
 func (n *Node) newDumps(c *config.Config) command.Dumps {
 	if c.Dir == "" {
 		return nil
@@ -26,22 +26,22 @@ func (n *Node) newDumps(c *config.Config) command.Dumps {
 	return &dumps{n, c.Dir, name}
 }
 
-// Go is command.Dumps'.
+// Go implements command.Dumps.
 func (d *dumps) Go(run func(context.Context)) {
 	d.node.running.Go(func() { run(d.node.life) })
 }
 
-// Each is command.Dumps'.
+// Each implements command.Dumps.
 func (d *dumps) Each(visit func(object.Key, *object.Object) error) error {
 	return d.node.store.Moment(visit)
 }
 
-// Write is command.Dumps'. A file that a crash has left half written is replaced by the next.
+// Write implements command.Dumps. A temporary file left by a crash is overwritten by the next dump.
 func (d *dumps) Write(write func(io.Writer) error) (err error) {
 	fs := d.node.seams.FS
 	half, whole := fs.PathJoin(d.dir, "temp-"+d.name), fs.PathJoin(d.dir, d.name)
 	if fs.PathBase(d.name) != d.name {
-		return errors.New("dbfilename is no name of a file")
+		return errors.New("dbfilename must be a file name, not a path")
 	}
 	file, err := disk.Create(fs, half)
 	if err != nil {
@@ -49,7 +49,7 @@ func (d *dumps) Write(write func(io.Writer) error) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			_ = fs.Remove(half) // the first error is the one to tell
+			_ = fs.Remove(half) // report the first error
 		}
 	}()
 	err = write(file)

@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// evictions are what the values of maxmemory-policy mean.
+// evictions maps the values of maxmemory-policy to eviction policies.
 var evictions = map[string]keyspace.Eviction{
 	"noeviction":      {},
 	"allkeys-lru":     {Evicts: true, By: keyspace.LeastRecent},
@@ -18,64 +18,65 @@ var evictions = map[string]keyspace.Eviction{
 	"volatile-ttl":    {Evicts: true, Volatile: true, By: keyspace.SoonestDeadline},
 }
 
-// memoryBound is what a node with its store in memory goes by.
+// memoryBound is the memory limit and eviction policy of an in-memory store.
 type memoryBound struct {
-	bytes    int64 // of keys and their objects; 0: no bound
+	bytes    int64 // for keys and objects; 0 means no limit
 	eviction keyspace.Eviction
-	// slack is how much more may be held while keys are being evicted, so that writes need not wait for that.
+	// slack is the allowed overshoot while eviction runs, so that writes need not wait for it.
 	slack int64
 }
 
 const (
-	// memoryCacheShare is the share of maxmemory that the hot cache takes of a store in memory.
+	// memoryCacheShare gives the hot cache of an in-memory store 1/16 of maxmemory.
 	memoryCacheShare = 16
-	// memoryRowsShare is the part of maxmemory that rows may take by the store's account. What was replaced or removed stays until it is compacted, and
-	// the garbage collector needs some room.
+	// Rows may take 5/8 of maxmemory, as the store counts them. Overwritten and deleted rows stay until compaction, and
+	// the garbage collector needs headroom.
 	memoryRowsShare, memoryRowsOf = 5, 8
 	slackShare                    = 16
-	leastSlack                    = 1 << 20
+	minSlack                      = 1 << 20
 )
 
-// boundOf is the bound of a configuration.
+// boundOf derives the memory limit from a configuration.
 func boundOf(c *config.Config) memoryBound {
 	if c.Dir != "" || c.MaxMemory == 0 {
 		return memoryBound{}
 	}
 	b := memoryBound{bytes: max(1, c.MaxMemory/memoryRowsOf*memoryRowsShare), eviction: evictions[c.MaxMemoryPolicy]}
 	if b.eviction.Evicts {
-		b.slack = b.bytes/slackShare + leastSlack
+		b.slack = b.bytes/slackShare + minSlack
 	}
 	return b
 }
 
-// evictsNothing reports that a configuration asks for the eviction of keys from a store that is on disk.
+// evictsNothing reports whether c sets an eviction policy for an on-disk store, where it has no effect.
 func evictsNothing(c *config.Config) bool {
 	return c.Dir != "" && c.MaxMemory > 0 && evictions[c.MaxMemoryPolicy].Evicts
 }
 
-// warnOfPolicy tells an operator that asks for a cache of a fixed size by CONFIG SET; at the start the configuration does.
+// warnOfPolicy warns when CONFIG SET sets an ineffective eviction policy. At startup, package config warns.
 func (n *Node) warnOfPolicy(c *config.Config) {
 	if evictsNothing(c) {
-		n.log.Warn("maxmemory-policy evicts nothing, since the store is on disk: maxmemory bounds what is in memory, and the rest stays on disk. "+
-			"For a cache of the size of maxmemory set dir to \"\"", "maxmemory-policy", c.MaxMemoryPolicy, "dir", c.Dir)
+		n.log.Warn("maxmemory-policy evicts nothing, since the store is on disk: maxmemory bounds what is in memory, "+
+			"and the rest stays on disk. For a cache of the size of maxmemory set dir to \"\"",
+			"maxmemory-policy", c.MaxMemoryPolicy, "dir", c.Dir)
 	}
 }
 
-// full reports that commands which may need memory are to be refused: the store holds too much, and nothing is left that may be evicted. What writes
-// faster than keys are evicted waits, see crowded.
+// full reports whether to reject commands that may need memory: the store is over its limit and nothing can be evicted.
+// Writers that merely outpace eviction wait instead; see needsBackpressure.
 func (n *Node) full() bool {
-	room := n.store.Room()
-	return room < 0 && room < -n.bound.Load().slack && !n.cluster.Evicting()
+	available := n.store.Room()
+	return available < 0 && available < -n.bound.Load().slack && !n.cluster.Evicting()
 }
 
-// crowded reports that commands which may need memory should wait for the eviction of keys.
-func (n *Node) crowded() bool {
-	room := n.store.Room()
-	return room < 0 && room < -n.bound.Load().slack/2 && n.cluster.Evicting()
+// needsBackpressure reports whether commands that may need memory should wait for eviction.
+func (n *Node) needsBackpressure() bool {
+	available := n.store.Room()
+	return available < 0 && available < -n.bound.Load().slack/2 && n.cluster.Evicting()
 }
 
-// takeBound takes the bound of a configuration into force.
-func (n *Node) takeBound(c *config.Config) {
+// applyBound applies the memory limit of a configuration.
+func (n *Node) applyBound(c *config.Config) {
 	b := boundOf(c)
 	before := n.bound.Swap(&b)
 	if before == nil || before.bytes != b.bytes || before.eviction != b.eviction {
@@ -86,10 +87,10 @@ func (n *Node) takeBound(c *config.Config) {
 	}
 }
 
-// typicalKey is about what a key takes; there are as many places for uses as keys of that size.
+// typicalKey is the assumed size of a key in bytes, used to size the usage table.
 const typicalKey = 512
 
-// usageTable is what an eviction has to know of the uses of keys, nil where it asks for nothing.
+// usageTable returns the access statistics table that the eviction policy needs, or nil if it needs none.
 func usageTable(b memoryBound, now int64) *usage.Table {
 	keys := int(b.bytes / typicalKey)
 	switch {

@@ -11,62 +11,63 @@ import (
 )
 
 const (
-	// besideCache is what a node takes with little in its hot cache: memtables, blocks, buffers, and room for the garbage
-	// collector to work in.
-	besideCache = 256 << 20
-	// besideStore is the same beside a store in memory, whose parts are as large as maxmemory allows. With a limit of maxmemory alone a store of
-	// 64 MB takes half as many values of 100 bytes in a second, for the collector takes the processor.
-	besideStore = 12 << 20
-	// heapShare is the share of the machine's memory that the heap may take where maxmemory is not set, in percent.
+	// diskOverhead is the memory needed in addition to the hot cache: memtables, blocks, buffers and GC headroom.
+	diskOverhead = 256 << 20
+	// memoryOverhead is the equivalent for an in-memory store, whose parts are sized by maxmemory. Without it, garbage
+	// collection halves the write throughput of a 64 MB store.
+	memoryOverhead = 12 << 20
+	// heapShare is the percentage of the machine's memory that the heap may use when maxmemory is not set.
 	heapShare = 70
 )
 
-// heapLimit is how much memory the garbage collector is to make do with; 0 when that is not known.
+// heapLimit returns the soft memory limit for the Go runtime, or 0 if unknown.
 func heapLimit(c *config.Config) int64 {
 	switch {
 	case c.MaxMemory > 0 && c.Dir == "":
-		return c.MaxMemory + c.MaxMemory/16 + besideStore
+		return c.MaxMemory + c.MaxMemory/16 + memoryOverhead
 	case c.MaxMemory > 0:
-		return c.MaxMemory + c.MaxMemory/8 + besideCache
+		return c.MaxMemory + c.MaxMemory/8 + diskOverhead
 	}
 	return totalMemory() / 100 * heapShare
 }
 
-// heap looks after the memory of the process: it bounds it, and gives back what is not needed.
+// heap manages the runtime's memory limit and returns unused memory to the OS.
 type heap struct {
-	limit atomic.Int64 // by the configuration; 0: the operator's, or none
-	set   int64        // what the runtime was told last
+	limit atomic.Int64 // from the configuration; 0 with GOMEMLIMIT or if unknown
+	set   int64        // the limit last passed to the runtime
 	stop  chan struct{}
-	last  heapFigures // when memory was last given back, or looked at
-	freed uint64      // what had been allocated by then
+	last  heapStats // at the last idle check
+	freed uint64    // total allocation when memory was last returned
 }
 
-// heapFigures are of the Go runtime, in bytes.
-type heapFigures struct {
+// heapStats are Go runtime statistics, in bytes.
+type heapStats struct {
 	live      int64  // in use at the end of the last collection
-	used      int64  // taken from the system
-	allocated uint64 // since the process has started
+	used      int64  // obtained from the OS and not released
+	allocated uint64 // cumulative, since process start
 }
 
-func readHeap() heapFigures {
+func readHeap() heapStats {
 	samples := []gometrics.Sample{
-		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/heap/allocs:bytes"},
+		{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"}, {Name: "/gc/heap/allocs:bytes"},
 	}
 	gometrics.Read(samples)
-	return heapFigures{
-		live: int64(samples[0].Value.Uint64()), used: int64(samples[1].Value.Uint64() - samples[2].Value.Uint64()), allocated: samples[3].Value.Uint64(),
+	return heapStats{
+		live: int64(samples[0].Value.Uint64()), used: int64(samples[1].Value.Uint64() - samples[2].Value.Uint64()),
+		allocated: samples[3].Value.Uint64(),
 	}
 }
 
-// keepHeap starts to look after the heap. data returns how many bytes of data the store keeps in memory.
-func keepHeap(data func() int64) *heap {
+// manageHeap starts managing the heap. data returns how many bytes of data the store keeps in memory.
+func manageHeap(data func() int64) *heap {
 	h := &heap{stop: make(chan struct{})}
 	go h.run()
 	go h.followShrinking(data)
 	return h
 }
 
-// bound takes a configuration into force. What the operator set in the environment as GOMEMLIMIT holds instead.
+// bound sets the limit from a configuration, unless GOMEMLIMIT is set.
 func (h *heap) bound(c *config.Config) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		h.limit.Store(heapLimit(c))
@@ -77,9 +78,9 @@ func (h *heap) close() { close(h.stop) }
 
 const (
 	heapInterval = time.Second
-	// idleAfter is how many intervals apart memory is looked at that could be given back.
+	// idleAfter is the number of intervals between checks for memory to return.
 	idleAfter = 10
-	// worthFreeing is the least that is given back, and what must have been allocated since the last time.
+	// worthFreeing is the minimum amount to return, and the minimum allocation since memory was last returned.
 	worthFreeing = 32 << 20
 )
 
@@ -89,7 +90,8 @@ func (h *heap) run() {
 	for n := 1; ; n++ {
 		now := readHeap()
 		if limit := h.limit.Load(); limit > 0 {
-			if limit = limitFor(limit, now.live); limit != h.set {
+			limit = limitFor(limit, now.live)
+			if limit != h.set {
 				debug.SetMemoryLimit(limit)
 				h.set = limit
 			}
@@ -109,18 +111,18 @@ func (h *heap) run() {
 	}
 }
 
-// limitFor is the limit that the runtime is told: with less than an eighth beyond what is live it would do little but collect. Most of that are rows,
-// which are without pointers and cost a collection nothing.
+// limitFor raises limit to at least an eighth above the live heap; with less headroom the GC would run constantly. An
+// eighth is enough because most of the heap is rows, which have no pointers and are cheap to collect.
 func limitFor(limit, live int64) int64 {
 	step := min(16<<20, max(1<<20, limit/16))
-	if least := live + live/8 + step; least > limit {
-		return (least + step - 1) / step * step
+	if lowest := live + live/8 + step; lowest > limit {
+		return (lowest + step - 1) / step * step
 	}
 	return limit
 }
 
-// idle reports whether much memory is held that nothing uses, and little was allocated since before. The runtime keeps about as much as is live for
-// what comes next, and looks again only when it collects.
-func (f heapFigures) idle(before heapFigures) bool {
+// idle reports whether the process holds much unused memory and has allocated little since before. The runtime retains
+// about the size of the live heap, and reconsiders only at a collection.
+func (f heapStats) idle(before heapStats) bool {
 	return f.used-f.live > max(worthFreeing, f.live/4) && f.allocated-before.allocated < uint64(f.used)/8
 }

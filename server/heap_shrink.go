@@ -31,8 +31,8 @@ type shrinking struct {
 	since int   // samples since then, counted from 1; 0 when memory is not being returned
 }
 
-// shrinkSamples is for how many samples memory is returned, at doubling distances: storage lets go of its memtables
-// and tables in the background.
+// shrinkSamples is for how many samples memory is returned, at doubling intervals, because the store releases its
+// memtables and tables in the background.
 const shrinkSamples = 64
 
 // observe takes a sample and reports whether to return memory.

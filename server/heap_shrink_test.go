@@ -8,7 +8,7 @@ import (
 func TestMemoryIsReturnedWhenDataShrinks(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		megabytes []int64 // the last holds from then on
+		megabytes []int64 // the last value repeats
 		want      []int
 	}{
 		{"flushed", []int64{100, 200, 0}, []int{2, 3, 5, 9, 17, 33, 65}},

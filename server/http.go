@@ -21,14 +21,14 @@ import (
 	"github.com/kindredkv/kindred/server/console"
 )
 
-// newWeb returns the server of health checks, metrics and the console.
+// newWeb returns the HTTP server for health checks, metrics and the console.
 //
-//	/healthz  200 while the process works
-//	/readyz   200 while the node can serve clients, through fallbacks if need be; else 503
+//	/healthz        200 while the process is alive
+//	/readyz         200 while the node can serve clients, through fallbacks if necessary; else 503
 //	/readyz?strict  200 when, in addition, no slot is degraded
-//	/metrics  Prometheus
-//	/console/ the console, for people with a login; / leads there
-//	/debug/pprof  profiles, with enable-debug-command only
+//	/metrics        Prometheus
+//	/console/       the web console, which requires a login; / redirects to it
+//	/debug/pprof    profiles, only with enable-debug-command
 func newWeb(
 	ready func(strict bool) error, metrics *prometheus.Registry, debug bool, console http.Handler, log *slog.Logger,
 ) *http.Server {
@@ -58,43 +58,46 @@ func newWeb(
 		WriteTimeout:      2 * time.Minute,
 		IdleTimeout:       time.Minute,
 		MaxHeaderBytes:    16 << 10,
-		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
-		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, connKey{}, c)
+		},
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 }
 
-// connKey leads from the context of a request to its connection.
+// connKey is the context key for a request's connection.
 type connKey struct{}
 
-// sealed reports whether a request came over TLS.
-func sealed(r *http.Request) bool {
+// isTLS reports whether a request came over TLS.
+func isTLS(r *http.Request) bool {
 	c, ok := r.Context().Value(connKey{}).(*tlsstream.Conn)
 	return ok && c.Sealed()
 }
 
-// shown are the certificates that a request came with.
-func shown(r *http.Request) []*x509.Certificate {
+// clientCertificates returns the certificates that the client of a request presented.
+func clientCertificates(r *http.Request) []*x509.Certificate {
 	if c, ok := r.Context().Value(connKey{}).(*tlsstream.Conn); ok {
 		return c.Shown()
 	}
 	return nil
 }
 
-// newConsole returns the console of this node. There is none while the directive says so.
+// newConsole returns the console's handler. It responds with 404 while the console directive is no.
 func (n *Node) newConsole() http.Handler {
 	pages := console.New(console.Options{
-		Backend: consoleBackend{n}, Cookie: console.CookieFor(n.live.Config().HTTPPort()), Sealed: sealed, Refuse: n.refusesConsole, Now: n.seams.Now,
+		Backend: consoleBackend{n}, Cookie: console.CookieFor(n.live.Config().HTTPPort()), Sealed: isTLS,
+		Refuse: n.refusesConsole, Now: n.seams.Now,
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !n.live.Config().Console {
-			http.Error(w, "the directive console is no", http.StatusNotFound)
+			http.Error(w, "the console is disabled (console no)", http.StatusNotFound)
 			return
 		}
 		pages.ServeHTTP(w, r)
 	})
 }
 
-// consoleURL is where a browser on this machine finds the console of a node that listens at host.
+// consoleURL returns the console's URL for a browser on this machine.
 func consoleURL(c *config.Config, host string) string {
 	if net.ParseIP(host).IsUnspecified() {
 		host = "localhost"
@@ -106,27 +109,29 @@ func consoleURL(c *config.Config, host string) string {
 	return scheme + net.JoinHostPort(host, strconv.Itoa(c.HTTPPort())) + "/console/"
 }
 
-// refusesConsole is why nobody may log in by a request: clients of the console may not do what other clients may not.
+// refusesConsole returns why a request may not log in, or "". The console has the same TLS requirements as other
+// clients.
 func (n *Node) refusesConsole(r *http.Request) string {
 	c := n.live.Config()
 	switch {
 	case c.Port != 0 || c.TLS.Port == 0:
 		return ""
-	case !sealed(r):
-		return "port is 0, so clients speak TLS here: use https"
-	case c.TLS.AuthClients == "yes" && !n.certificates.Trusts(shown(r)):
+	case !isTLS(r):
+		return "port is 0, so clients must use TLS: use https"
+	case c.TLS.AuthClients == "yes" && !n.certificates.Trusts(clientCertificates(r)):
 		return "clients need a certificate here: give the browser one that tls-ca-cert-file trusts"
 	}
 	return ""
 }
 
-// limited bounds the connections of a listener. What may speak TLS is bounded below it, so that a connection tells whether it does.
-func limited(l net.Listener, most int) net.Listener {
-	if sealing, ok := l.(*tlsstream.Listener); ok {
-		sealing.Listener = netutil.LimitListener(sealing.Listener, most)
-		return sealing
+// limited limits a listener's concurrent connections. The limit goes below the TLS layer, so that accepted connections
+// keep their type and isTLS works.
+func limited(l net.Listener, maxConns int) net.Listener {
+	if tlsListener, ok := l.(*tlsstream.Listener); ok {
+		tlsListener.Listener = netutil.LimitListener(tlsListener.Listener, maxConns)
+		return tlsListener
 	}
-	return netutil.LimitListener(l, most)
+	return netutil.LimitListener(l, maxConns)
 }
 
 // serveWeb serves a listener until the server is closed.

@@ -15,13 +15,12 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// The node's id is kept in the store, and in a file of its own beside it: a node whose store is broken and set aside
-// remains itself.
+// The node id is kept both in the store and in a separate file, so that it survives the quarantine of a corrupt store.
 const metaNodeID, fileNodeID = "node-id", "node-id"
 
-// identity is the node's id: as configured, else as kept, else a new one.
+// identity returns the node id: the configured one, else the stored one, else a new one.
 func identity(c *config.Config, files disk.FS, store *engine.Store, random func() uint64) (ring.NodeID, error) {
-	kept, err := store.LoadMeta(metaNodeID)
+	stored, err := store.LoadMeta(metaNodeID)
 	if err != nil {
 		return "", fmt.Errorf("node id: %w", err)
 	}
@@ -29,10 +28,10 @@ func identity(c *config.Config, files disk.FS, store *engine.Store, random func(
 	if err != nil {
 		return "", fmt.Errorf("node id: %w", err)
 	}
-	id := cmp.Or(c.NodeID, string(kept), filed)
+	id := cmp.Or(c.NodeID, string(stored), filed)
 	switch {
-	case kept != nil && id != string(kept):
-		return "", fmt.Errorf("node-id is %s, but the store in %q belongs to node %s", id, c.Dir, kept)
+	case stored != nil && id != string(stored):
+		return "", fmt.Errorf("node-id is %s, but the store in %q belongs to node %s", id, c.Dir, stored)
 	case filed != "" && id != filed:
 		return "", fmt.Errorf("node-id is %s, but the file %s in %q says %s", id, fileNodeID, c.Dir, filed)
 	case id == "":
@@ -42,7 +41,7 @@ func identity(c *config.Config, files disk.FS, store *engine.Store, random func(
 	if err == nil && filed == "" {
 		err = writeNodeID(c.Dir, files, id)
 	}
-	if err == nil && kept == nil {
+	if err == nil && stored == nil {
 		err = store.SaveMeta(metaNodeID, []byte(id))
 	}
 	if err != nil {
@@ -51,7 +50,7 @@ func identity(c *config.Config, files disk.FS, store *engine.Store, random func(
 	return parsed, nil
 }
 
-// readNodeID reads the id from its file; empty when there is none.
+// readNodeID reads the id file. It returns "" if there is none.
 func readNodeID(dir string, files disk.FS) (string, error) {
 	if dir == "" {
 		return "", nil
@@ -68,7 +67,7 @@ func readNodeID(dir string, files disk.FS) (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// writeNodeID writes the file as a whole or not at all.
+// writeNodeID writes the id file atomically.
 func writeNodeID(dir string, files disk.FS, id string) error {
 	if dir == "" {
 		return nil
@@ -88,7 +87,7 @@ func writeNodeID(dir string, files disk.FS, id string) error {
 	return syncDir(files, dir)
 }
 
-// syncDir brings to disk what a directory has in it, by name.
+// syncDir makes a directory's entries durable.
 func syncDir(files disk.FS, dir string) error {
 	d, err := files.OpenDir(dir)
 	if err != nil {

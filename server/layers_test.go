@@ -12,8 +12,8 @@ import (
 
 const module = "github.com/kindredkv/kindred/"
 
-// floors have every package in its place, from the top of the house to the ground: a package imports only packages of floors below its own.
-// A new package gets a place here, on the lowest floor that is above all that it imports.
+// floors have every package in its place, from the top of the house to the ground: a package imports only packages of
+// floors below its own. A new package gets a place here, on the lowest floor that is above all that it imports.
 var floors = []string{
 	"bench bench/chaos",
 
@@ -104,7 +104,9 @@ type listedPackage struct {
 
 func listPackages(t *testing.T) map[string]listedPackage {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports,Dir,GoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles", module+"...").Output()
+	out, err := exec.Command("go", "list",
+		"-json=ImportPath,Imports,TestImports,XTestImports,Dir,GoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles", module+
+			"...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
@@ -135,7 +137,8 @@ func floorsOf(t *testing.T) map[string]int {
 			if at := slices.Index(folders, folder); at < 0 {
 				folders = append(folders, folder)
 			} else if at != len(folders)-1 {
-				t.Errorf("%s is below a floor of %s: the floors of a folder stand together", name, folders[len(folders)-1])
+				t.Errorf("%s is below a floor of %s: the floors of a folder stand together",
+					name, folders[len(folders)-1])
 			}
 		}
 	}

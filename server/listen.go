@@ -14,22 +14,22 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// port is a listener with what it serves.
+// port is a listener and the protocol it serves.
 type port struct {
 	net.Listener
 	persona frontend.Persona
 	web     bool
 }
 
-// listen opens the client ports and the HTTP port at every address of bind. An address marked optional is left out where this machine does
-// not have it, and any address of a family that it does not have.
+// listen opens the client ports and the HTTP port on every bind address. It skips optional addresses that the machine
+// does not have, and all addresses of an unsupported family.
 func (n *Node) listen(c *config.Config) ([]port, error) {
 	var out []port
 	wanted := []struct {
 		number  int
 		persona frontend.Persona
 		web     bool
-		sealed  bool // clients in the clear are refused
+		sealed  bool // reject plaintext clients
 	}{
 		{number: c.Port, persona: frontend.Single},
 		{number: c.TLS.Port, persona: frontend.Single, sealed: true},
@@ -47,15 +47,16 @@ func (n *Node) listen(c *config.Config) ([]port, error) {
 			switch {
 			case err == nil:
 				if c.TLS.Port != 0 && (w.sealed || w.number != c.Port) {
-					l = n.seal(l, w.sealed, w.web)
+					l = n.withTLS(l, w.sealed, w.web)
 				}
 				out = append(out, port{l, w.persona, w.web})
 				n.host = cmp.Or(n.host, address.Host)
 				opened++
-			case address.Optional && absent(err):
+			case address.Optional && addressUnavailable(err):
 				failed = errors.Join(failed, err)
-			case foreign(err):
-				n.log.Warn("an address of bind is left out: this machine does not have its family", "address", address.Host, "error", err)
+			case familyUnsupported(err):
+				n.log.Warn("skipping a bind address: its address family is not supported",
+					"address", address.Host, "error", err)
 				failed = errors.Join(failed, err)
 			default:
 				return out, fmt.Errorf("listen: %w", err)
@@ -76,13 +77,13 @@ func (n *Node) listen(c *config.Config) ([]port, error) {
 	return out, nil
 }
 
-// seal has clients of a port speak TLS, or lets them.
-func (n *Node) seal(l net.Listener, must, web bool) net.Listener {
+// withTLS wraps a listener to accept TLS, and to require it if must is set.
+func (n *Node) withTLS(l net.Listener, must, web bool) net.Listener {
 	by := n.certificates.Clients
 	if web {
 		by = n.certificates.Web
 	}
-	return &tlsstream.Listener{Listener: l, Config: by, Must: must, Patience: handshakePatience}
+	return &tlsstream.Listener{Listener: l, Config: by, Must: must, Patience: handshakeTimeout}
 }
 
 func closeAll(ports []port) {
@@ -91,13 +92,14 @@ func closeAll(ports []port) {
 	}
 }
 
-// serve begins to take clients.
+// serve starts accepting connections.
 func (n *Node) serve(ports []port) {
 	for _, p := range ports {
 		if p.web {
 			if n.web == nil {
 				registry := prometheus.NewRegistry()
-				registry.MustRegister(metrics{n}, exporter{n}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+				registry.MustRegister(metrics{n}, exporter{n}, collectors.NewGoCollector(),
+					collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 				n.web = newWeb(n.ready, registry, n.live.Config().EnableDebugCommand != "no", n.newConsole(), n.log)
 			}
 			n.running.Go(func() { serveWeb(n.web, limited(p.Listener, divide(openFiles()).web), n.log) })

@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// logFile is a file that the log is appended to. It looks before each line whether its name still leads to the file: when that was moved
-// or removed, as logrotate does, it begins a new one. It needs no signal for that, as Redis needs none.
+// logFile is an append-only log file. Before each line it checks whether the file was moved or removed, as by
+// logrotate, and reopens it if so. As in Redis, no signal is needed.
 type logFile struct {
 	name string
 	file *os.File
@@ -30,13 +30,13 @@ func (l *logFile) open() error {
 		return err
 	}
 	if l.file != nil {
-		_ = l.file.Close() // nothing was held back
+		_ = l.file.Close() // writes are unbuffered
 	}
 	l.file, l.info = file, info
 	return nil
 }
 
-// Write appends a line. Where no new file can be made the line goes to the old one. The handler of the log makes one call at a time.
+// Write appends a line, to the old file if reopening fails. The log handler serializes calls.
 func (l *logFile) Write(line []byte) (int, error) {
 	if now, err := os.Stat(l.name); err != nil || !os.SameFile(now, l.info) {
 		_ = l.open()
@@ -44,7 +44,7 @@ func (l *logFile) Write(line []byte) (int, error) {
 	return l.file.Write(line)
 }
 
-// openLog opens where the log goes.
+// openLog opens the log file, or returns stderr if none is configured.
 func openLog(file string, stderr io.Writer) (io.Writer, error) {
 	if file == "" {
 		return stderr, nil

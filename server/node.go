@@ -35,7 +35,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// Node is a running node: the store, its part in the cluster, and the ports.
+// Node is a running node: its store, its cluster membership and its listeners.
 type Node struct {
 	live    *config.Live
 	seams   Seams
@@ -43,18 +43,18 @@ type Node struct {
 	version string
 	started time.Time
 
-	network named
-	host    string        // the first address of bind that this machine has
-	seeds   []config.Seed // other members to find the cluster by
-	founder bool          // join names this node, too
+	network namedNetwork
+	host    string        // the first bind address that this machine has
+	seeds   []config.Seed // other members through which to find the cluster
+	founder bool          // join also names this node
 
-	store   *engine.Store
-	moments *backup.Moments
-	cluster *cluster.Node
-	handler *command.Handler
-	clients *frontend.Server
-	web     *http.Server
-	file    *socketFile // nil: there is none
+	store     *engine.Store
+	snapshots *backup.Moments
+	cluster   *cluster.Node
+	handler   *command.Handler
+	clients   *frontend.Server
+	web       *http.Server
+	file      *socketFile // nil without unixsocket
 
 	certificates certificates
 	settings     atomic.Pointer[command.Settings]
@@ -62,16 +62,16 @@ type Node struct {
 	bound        atomic.Pointer[memoryBound]
 	usage        usage.Tracker
 
-	stopper stopper
-	outcast chan error      // holds one when this node cannot go on as it is: nil when it is to begin anew
-	running sync.WaitGroup  // the listeners' goroutines, and what waits for the cluster
-	ending  func()          // ends that
-	life    context.Context // ends when the node stops
-	halt    func()
+	stopper         stopper
+	exit            chan error      // receives an error to exit with, or nil to restart
+	running         sync.WaitGroup  // listeners and background goroutines
+	cancelUsersWait func()          // cancels the wait for the cluster's users
+	life            context.Context // canceled when the node stops
+	halt            func()
 }
 
-// Start starts a node. It is ready for clients when it returns, though it may still have to find other members. When stop ends before the store
-// is open the error is errStopped, and the process is to end.
+// Start starts a node. On return it accepts clients, though it may still be looking for other members. If stop is
+// canceled before the store is open, Start returns errStopped and the process must exit.
 func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.Logger, version string) (*Node, error) {
 	c := &loaded.Config
 	if err := fitClients(c, openFiles(), log); err != nil {
@@ -79,11 +79,11 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	}
 	n := &Node{
 		live: config.NewLive(*c, loaded.File), seams: seams, log: log, version: version, started: seams.Now(),
-		outcast: make(chan error, 1),
+		exit: make(chan error, 1),
 	}
-	n.network = named{seams.Network, directivePorts(c), stop, log}
+	n.network = namedNetwork{seams.Network, directivePorts(c), stop, log}
 	n.life, n.halt = context.WithCancel(context.Background())
-	n.stopper = stopper{node: n, asked: make(chan order, 1)}
+	n.stopper = stopper{node: n, requests: make(chan stopRequest, 1)}
 	n.apply(c)
 	n.live.Subscribe(func(change config.Change) {
 		n.apply(change.Config)
@@ -91,10 +91,11 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 			n.warnOfPolicy(change.Config)
 		}
 		if unused := change.Unused(); unused != "" {
-			log.Warn("CONFIG SET has changed directives that have no effect here: their values are only kept for CONFIG GET", "directives", unused)
+			log.Warn("CONFIG SET has changed directives that have no effect here: their values are only kept for "+
+				"CONFIG GET", "directives", unused)
 		}
 	})
-	// What was opened is closed again, last first, when a later step fails.
+	// On failure, close what was opened in reverse order.
 	var undo []func()
 	fail := func(err error) (*Node, error) {
 		for i := len(undo) - 1; i >= 0; i-- {
@@ -102,7 +103,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		}
 		return nil, err
 	}
-	warnOfOutgoing(os.DirFS("/"), n.network.ports, log)
+	warnOfEphemeral(os.DirFS("/"), n.network.ports, log)
 	n.certificates.log = log
 	if err := n.certificates.begin(&c.TLS); err != nil {
 		return nil, err
@@ -113,22 +114,22 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 		return fail(err)
 	}
 	n.seeds, n.founder = seeds(c, advertised(c, n.host))
-	foreign := "" // what a Redis has left here, while there is no store
+	foreign := "" // Redis files in dir, if there is no store yet
 	if len(n.seeds) == 0 {
 		foreign = c.Foreign()
 	}
-	if n.store, err = within(stop, func() (*engine.Store, error) { return n.openMember(c) }); err != nil {
+	if n.store, err = interruptible(stop, func() (*engine.Store, error) { return n.openMember(c) }); err != nil {
 		return fail(err)
 	}
 	n.store.SetMemoryBound(n.bound.Load().bytes)
 	undo = append(undo, func() { _ = n.store.Close() })
-	n.moments = backup.NewMoments(n.store)
-	undo = append(undo, func() { _ = n.moments.Close() })
+	n.snapshots = backup.NewMoments(n.store)
+	undo = append(undo, func() { _ = n.snapshots.Close() })
 	n.handler = command.New(command.Options{
 		Table: redis.Table(),
-		Dumps: n.newDumps(c), Moments: n.moments,
+		Dumps: n.newDumps(c), Moments: n.snapshots,
 		Config: sharedConfig{n.live, n}, Settings: n.settings.Load, Stopper: &n.stopper,
-		Full: n.full, Short: n.store.Short, Crowded: n.crowded, Usage: &n.usage, Renames: c.Renames,
+		Full: n.full, Short: n.store.Short, Crowded: n.needsBackpressure, Usage: &n.usage, Renames: c.Renames,
 		Process: n.process(c, loaded.File), Store: n.storeFacts, Now: seams.Now, Logger: log,
 		UserFile: config.UserFile(c.ACLFile), UsersChanged: func() { n.clients.SetLimits(n.limits(n.live.Config())) },
 	})
@@ -147,30 +148,31 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	}
 	n.shareConfig()
 	n.keepAnnouncing()
-	n.followOthers(c)
-	n.wantShare(c)
+	n.startReplication(c)
+	n.reconcileShare(c)
 	n.live.Guard(n.check)
-	n.handler.Load(foreign != "" || n.wasTakingIn())
+	n.handler.Load(foreign != "" || n.wasImporting())
 	n.serve(listeners)
-	if err := n.takeIn(stop, foreign); err != nil {
+	if err := n.importRedis(stop, foreign); err != nil {
 		return nil, errors.Join(err, n.stopNow())
 	}
 	n.handler.Load(false)
 	return n, nil
 }
 
-// check refuses what CONFIG SET cannot have.
+// check validates a CONFIG SET against the running node.
 func (n *Node) check(change config.Change) *config.Fault {
-	if fault := checkClients(change); fault != nil {
-		return fault
+	if failure := checkClients(change); failure != nil {
+		return failure
 	}
-	if fault := n.checkShare(change); fault != nil {
-		return fault
+	if failure := n.checkShare(change); failure != nil {
+		return failure
 	}
 	return n.checkCertificates(change)
 }
 
-// checkCertificates puts what directives of TLS name in force. It comes last: nothing refuses the change after it.
+// checkCertificates reloads the certificates if a TLS directive changes. It must be the last check, because the reload
+// takes effect immediately.
 func (n *Node) checkCertificates(change config.Change) *config.Fault {
 	i := slices.IndexFunc(change.Names, func(name string) bool { return strings.HasPrefix(name, "tls-") })
 	if i < 0 || n.certificates.current.Load() == nil {
@@ -182,8 +184,8 @@ func (n *Node) checkCertificates(change config.Change) *config.Fault {
 	return nil
 }
 
-// openStore opens the store. A broken one is set aside, if others can fill this node again. Where it was told of none, an
-// empty store would be a cluster of its own that has lost everything.
+// openStore opens the store. A corrupt store is quarantined only if there are seeds to bootstrap from; otherwise the
+// node would come up as an empty cluster of its own.
 func (n *Node) openStore(c *config.Config) (*engine.Store, error) {
 	if len(n.seeds) == 0 {
 		return engine.Open(n.storeOptions(c))
@@ -192,29 +194,31 @@ func (n *Node) openStore(c *config.Config) (*engine.Store, error) {
 	return s, err
 }
 
-// explainOpen words the commonest failures: a second node on one directory, and damaged files.
+// explainOpen adds advice to the most common failures: a directory in use, and corrupt files.
 func explainOpen(dir string, err error) error {
 	switch {
 	case errors.Is(err, engine.ErrLocked):
 		return fmt.Errorf("the directory %q is in use by another node", dir)
 	case errors.Is(err, engine.ErrBroken):
-		return fmt.Errorf("%w. It is left as it is: this node knows of no other that could fill it again. "+
-			"Name one with join, or put a backup into %q, or empty that to lose the data", err, dir)
+		return fmt.Errorf("%w. It is left as it is: this node knows no peer to bootstrap from. Name one with join, "+
+			"restore a backup into %q, or empty that directory to discard the data", err, dir)
 	}
 	return err
 }
 
-// apply takes a configuration into force, as far as it can change while the node runs.
+// apply applies the directives that can change at runtime.
 func (n *Node) apply(c *config.Config) {
 	n.settings.Store(&command.Settings{
-		RequirePass: string(c.RequirePass), ACLPubSubAll: c.ACLPubSubDefault == "allchannels", ACLLogMaxLen: c.ACLLogMaxLen, TrackingTableMaxKeys: c.TrackingTableMaxKeys,
+		RequirePass: string(c.RequirePass), ACLPubSubAll: c.ACLPubSubDefault == "allchannels",
+		ACLLogMaxLen: c.ACLLogMaxLen, TrackingTableMaxKeys: c.TrackingTableMaxKeys,
 		Databases: c.Databases, ProtoMaxBulkLen: c.ProtoMaxBulkLen,
 		Replicas: c.Replicas, ReadQuorum: c.ReadQuorum, WriteQuorum: c.WriteQuorum,
 		LastWriteWins:     c.ConflictPolicy == config.ConflictLWW,
 		OneSlot:           !c.CrossSlotKeys,
 		ConflictError:     c.ConflictReply == config.ReplyError && c.ConflictPolicy != config.ConflictLWW,
-		SlowlogSlowerThan: c.SlowlogLogSlowerThan, SlowlogMaxLen: c.SlowlogMaxLen, BusyReplyThreshold: c.BusyReplyThreshold,
-		LatencyTracking: c.LatencyTracking, LatencyPercentiles: c.LatencyPercentiles,
+		SlowlogSlowerThan: c.SlowlogLogSlowerThan, SlowlogMaxLen: c.SlowlogMaxLen,
+		BusyReplyThreshold: c.BusyReplyThreshold,
+		LatencyTracking:    c.LatencyTracking, LatencyPercentiles: c.LatencyPercentiles,
 		EnableDebugCommand: c.EnableDebugCommand, Events: c.NotifyKeyspaceEvents.Told(),
 		EndpointType: c.Announce.EndpointType, MasterNames: c.Announce.MasterNames,
 		Meters: command.MeterSettings(c.Meters),
@@ -223,7 +227,7 @@ func (n *Node) apply(c *config.Config) {
 		Quorum:     quorum.Choice{R: uint8(c.ReadQuorum), W: uint8(c.WriteQuorum)},
 		HedgeDelay: c.HedgeDelay, Timeout: c.RequestTimeout,
 	})
-	n.takeBound(c)
+	n.applyBound(c)
 	if n.store != nil {
 		n.store.SetSync(syncPolicies[c.AppendFsync])
 		n.store.SetCacheBytes(cacheBytes(c))
@@ -239,10 +243,11 @@ func (n *Node) apply(c *config.Config) {
 }
 
 var syncPolicies = map[config.Fsync]engine.SyncPolicy{
-	config.FsyncAlways: engine.SyncAlways, config.FsyncEverySecond: engine.SyncEverySecond, config.FsyncNo: engine.SyncNever,
+	config.FsyncAlways: engine.SyncAlways, config.FsyncEverySecond: engine.SyncEverySecond,
+	config.FsyncNo: engine.SyncNever,
 }
 
-// limits are what clients may cost.
+// limits returns the client limits of a configuration.
 func (n *Node) limits(c *config.Config) frontend.Limits {
 	l := frontend.DefaultLimits()
 	l.MaxClients, l.Timeout, l.KeepAlive = c.MaxClients, c.Timeout, c.TCPKeepAlive
@@ -256,7 +261,8 @@ func (n *Node) limits(c *config.Config) frontend.Limits {
 
 func (n *Node) storeOptions(c *config.Config) engine.Options {
 	o := engine.DefaultOptions()
-	o.Dir, o.FS, o.Now, o.Random, o.Fatal, o.Logger = c.Dir, n.seams.FS, n.seams.Now, n.seams.Random, n.seams.Fatal, n.log
+	o.Dir, o.FS, o.Now, o.Random, o.Fatal, o.Logger = c.Dir, n.seams.FS, n.seams.Now,
+		n.seams.Random, n.seams.Fatal, n.log
 	o.Shards, o.OpenFiles = shards(), divide(openFiles()).store
 	o.CacheBytes, o.MemoryBytes = cacheBytes(c), c.MaxMemory
 	o.Sync = syncPolicies[c.AppendFsync]
@@ -265,7 +271,7 @@ func (n *Node) storeOptions(c *config.Config) engine.Options {
 	return o
 }
 
-// join starts this node's part in the cluster.
+// join starts the cluster layer of this node.
 func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	id, err := identity(c, n.seams.FS, n.store, n.seams.Random.Uint64)
 	if err != nil {
@@ -290,7 +296,8 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 		return nil, err
 	}
 	if net.ParseIP(self.Host) != nil && isIPv6(self.Host) != isIPv6(bind) {
-		n.log.Warn("nodes are told an address of another family than the first of bind, at which this node listens for them", "told", self.Host, "listens", bind)
+		n.log.Warn("the advertised address is of a different family than the first bind address, on which this node "+
+			"listens for peers", "told", self.Host, "listens", bind)
 	}
 	join, written := gossipOf(n.seeds)
 	var certificate func() (tls.Certificate, *x509.CertPool)
@@ -300,14 +307,16 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	return cluster.Start(cluster.Options{
 		Store: n.store, Runner: n.handler, Founder: n.founder, Now: n.seams.Now, Logger: n.log,
 		Eviction: func() keyspace.Eviction { return n.bound.Load().eviction }, Usage: &n.usage,
-		Settings:     func() coordinator.Settings { return *n.quorums.Load() },
-		RepairRate:   func() int64 { return n.live.Config().RepairRate },
-		HandoffRate:  func() int64 { return n.live.Config().HandoffRate },
-		Deliveries:   cluster.Deliveries{Deliver: n.handler.Deliver, Begin: n.clients.BeginPushes, End: n.clients.EndPushes},
+		Settings:    func() coordinator.Settings { return *n.quorums.Load() },
+		RepairRate:  func() int64 { return n.live.Config().RepairRate },
+		HandoffRate: func() int64 { return n.live.Config().HandoffRate },
+		Deliveries: cluster.Deliveries{
+			Deliver: n.handler.Deliver, Begin: n.clients.BeginPushes, End: n.clients.EndPushes,
+		},
 		Describe:     data.Effect,
 		Caches:       cluster.Caches{Changed: n.handler.Changed, Lost: n.handler.Lost},
 		Monitor:      n.handler.Monitored,
-		Errand:       n.errand,
+		Errand:       n.serveForwarded,
 		Paused:       func() bool { return n.clients.Paused() != frontend.NotPaused },
 		Events:       func() events.Class { return n.settings.Load().Events },
 		Standby:      c.Standby,
@@ -331,7 +340,7 @@ func (n *Node) join(c *config.Config) (*cluster.Node, error) {
 	})
 }
 
-// storage keeps the member records beside the data.
+// storage persists the member records in the store.
 type storage struct{ store *engine.Store }
 
 const metaMembers = "members"

@@ -18,37 +18,38 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// directivePorts are the ports of a node with their directives, those that are off left out.
+// directivePorts maps each enabled port to the name of its directive.
 func directivePorts(c *config.Config) map[int]string {
 	all := map[int]string{
-		c.Port: "port", c.TLS.Port: "tls-port", c.ClusterPort(): "cluster-port", c.HTTPPort(): "http-port", c.PeerPort(): "peer-port", c.GossipPort(): "gossip-port",
+		c.Port: "port", c.TLS.Port: "tls-port", c.ClusterPort(): "cluster-port", c.HTTPPort(): "http-port",
+		c.PeerPort(): "peer-port", c.GossipPort(): "gossip-port",
 	}
 	delete(all, 0)
 	return all
 }
 
-// named is a network whose errors of listening name the directive of the port. A port that is in use may come free at once, as when the last
-// process of this node is about to end, or a connection of another program has it: it is tried again for a moment.
-type named struct {
+// namedNetwork is a network whose listen errors name the port's directive. It briefly retries a port that is in use,
+// because the previous process may be exiting or another program's outgoing connection may hold it.
+type namedNetwork struct {
 	transport.Network
 	ports map[int]string
 	stop  context.Context
 	log   *slog.Logger
 }
 
-// portPatience is how long a port that is in use is tried, and portPause the time between attempts.
+// portTimeout is how long to retry a port that is in use, and portPause the time between attempts.
 const (
-	portPatience = 3 * time.Second
-	portPause    = 100 * time.Millisecond
+	portTimeout = 3 * time.Second
+	portPause   = 100 * time.Millisecond
 )
 
 // Listen listens on host:port.
-func (n named) Listen(address string) (net.Listener, error) {
+func (n namedNetwork) Listen(address string) (net.Listener, error) {
 	return listenNamed(n, address, func() (net.Listener, error) { return n.Network.Listen(address) })
 }
 
-func listenNamed[T any](n named, address string, listen func() (T, error)) (T, error) {
-	limit := time.Now().Add(portPatience)
+func listenNamed[T any](n namedNetwork, address string, listen func() (T, error)) (T, error) {
+	limit := time.Now().Add(portTimeout)
 	for tries := 0; ; tries++ {
 		l, err := listen()
 		switch {
@@ -57,14 +58,15 @@ func listenNamed[T any](n named, address string, listen func() (T, error)) (T, e
 		case !errors.Is(err, syscall.EADDRINUSE) || time.Now().After(limit) || n.stop.Err() != nil:
 			return l, n.explain(address, err)
 		case tries == 0:
-			n.log.Info("a port is in use, and is tried again for a moment", "error", n.explain(address, err))
+			n.log.Info("a port is in use: retrying", "error", n.explain(address, err))
 		}
 		time.Sleep(portPause)
 	}
 }
 
-// awaitGossip waits until the port for gossip is free. memberlist opens it itself, tries once, and on any wildcard takes both families.
-func awaitGossip(n named, address string) error {
+// awaitGossip waits until the gossip port is free. memberlist opens the port itself, tries only once, and binds both
+// address families for any wildcard.
+func awaitGossip(n namedNetwork, address string) error {
 	_, err := listenNamed(n, address, func() (struct{}, error) {
 		tcp, err := net.Listen("tcp", address)
 		if err != nil {
@@ -79,27 +81,29 @@ func awaitGossip(n named, address string) error {
 	return err
 }
 
-// explain names the directive of an address that cannot be listened on.
-func (n named) explain(address string, err error) error {
+// explain prefixes a listen error with the port and its directive.
+func (n namedNetwork) explain(address string, err error) error {
 	_, text, _ := net.SplitHostPort(address)
 	number, _ := strconv.Atoi(text)
 	return fmt.Errorf("%s %d: %w", n.ports[number], number, err)
 }
 
-// absent reports that a machine does not have the address that was to be listened on.
-func absent(err error) bool { return errors.Is(err, syscall.EADDRNOTAVAIL) || foreign(err) }
-
-// foreign reports that a machine does not have the family of the address, as where IPv6 is switched off.
-func foreign(err error) bool {
-	return errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT) || errors.Is(err, syscall.EPFNOSUPPORT)
+// addressUnavailable reports whether a listen error means that the machine does not have the address.
+func addressUnavailable(err error) bool {
+	return errors.Is(err, syscall.EADDRNOTAVAIL) || familyUnsupported(err)
 }
 
-// portRange is a range of ports, both ends within it.
+// familyUnsupported reports whether a listen error means that the address family is unavailable, as with IPv6 disabled.
+func familyUnsupported(err error) bool {
+	return errors.Is(err, syscall.EAFNOSUPPORT) || errors.Is(err, syscall.EPROTONOSUPPORT) ||
+		errors.Is(err, syscall.EPFNOSUPPORT)
+}
+
+// portRange is an inclusive range of ports.
 type portRange struct{ first, last int }
 
-// outgoingPorts is the range from which Linux takes ports for outgoing connections, and those within it that it leaves alone. It is empty where
-// that is not known.
-func outgoingPorts(root fs.FS) (taken portRange, spared []portRange) {
+// ephemeralPorts returns Linux's ephemeral port range and the reserved ports. The range is empty if unknown.
+func ephemeralPorts(root fs.FS) (taken portRange, reserved []portRange) {
 	text, _ := fs.ReadFile(root, "proc/sys/net/ipv4/ip_local_port_range")
 	if _, err := fmt.Sscan(string(text), &taken.first, &taken.last); err != nil {
 		return portRange{}, nil
@@ -113,26 +117,27 @@ func outgoingPorts(root fs.FS) (taken portRange, spared []portRange) {
 		from, err := strconv.Atoi(first)
 		to, bad := strconv.Atoi(last)
 		if err == nil && bad == nil {
-			spared = append(spared, portRange{from, to})
+			reserved = append(reserved, portRange{from, to})
 		}
 	}
-	return taken, spared
+	return taken, reserved
 }
 
 func (r portRange) has(port int) bool { return r.first <= port && port <= r.last }
 
-// warnOfOutgoing warns of ports that the system may give to anybody's connection while this node is down: it would not start then.
-func warnOfOutgoing(root fs.FS, ports map[int]string, log *slog.Logger) {
-	taken, spared := outgoingPorts(root)
+// warnOfEphemeral warns of ports in the ephemeral range: an outgoing connection may take one while the node is down,
+// and keep it from starting.
+func warnOfEphemeral(root fs.FS, ports map[int]string, log *slog.Logger) {
+	taken, reserved := ephemeralPorts(root)
 	var within []string
 	for _, number := range slices.Sorted(maps.Keys(ports)) {
-		if taken.has(number) && !slices.ContainsFunc(spared, func(r portRange) bool { return r.has(number) }) {
+		if taken.has(number) && !slices.ContainsFunc(reserved, func(r portRange) bool { return r.has(number) }) {
 			within = append(within, fmt.Sprint(ports[number], " ", number))
 		}
 	}
 	if len(within) > 0 {
-		log.Warn("these ports are in the range from which the system takes ports for outgoing connections: while the node is down one may get them, "+
-			"and the node does not start until that ends. Choose others, or name them in net.ipv4.ip_local_reserved_ports",
+		log.Warn("these ports are in the ephemeral range: an outgoing connection may take one while the node is down "+
+			"and keep it from starting. Choose others, or list them in net.ipv4.ip_local_reserved_ports",
 			"ports", strings.Join(within, ", "), "range", fmt.Sprint(taken.first, "-", taken.last))
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// taken is a network whose ports are in use, or fail otherwise, until a moment.
+// taken is a network on which Listen fails until a given time.
 type taken struct {
 	transport.Network
 	until time.Time
@@ -30,7 +30,8 @@ func (n taken) Listen(string) (net.Listener, error) {
 	return nil, nil
 }
 
-// A port that comes free within a moment is waited for; a port that does not, or cannot be had, is named with its directive.
+// A port that comes free within a moment is waited for; a port that does not, or cannot be had, is named with its
+// directive.
 func TestPortsAreWaitedFor(t *testing.T) {
 	for _, c := range []struct {
 		why   syscall.Errno
@@ -40,17 +41,21 @@ func TestPortsAreWaitedFor(t *testing.T) {
 	}{
 		{syscall.EADDRINUSE, 0, 0, false},
 		{syscall.EADDRINUSE, time.Second, time.Second, false},
-		{syscall.EADDRINUSE, time.Hour, portPatience, true},
+		{syscall.EADDRINUSE, time.Hour, portTimeout, true},
 		{syscall.EACCES, time.Second, 0, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begun := time.Now()
-			n := named{taken{until: begun.Add(c.after), why: c.why}, map[int]string{17000: "peer-port"}, context.Background(), slog.New(slog.DiscardHandler)}
+			n := namedNetwork{
+				taken{until: begun.Add(c.after), why: c.why}, map[int]string{17000: "peer-port"}, context.Background(),
+				slog.New(slog.DiscardHandler),
+			}
 			_, err := n.Listen("127.0.0.1:17000")
 			if waited := time.Since(begun); waited < c.waits || waited > c.waits+2*portPause {
 				t.Errorf("%v for %v: waited %v", c.why, c.after, waited)
 			}
-			if (err != nil) != c.fails || c.fails && (!errors.Is(err, c.why) || !strings.Contains(err.Error(), "peer-port 17000: ")) {
+			if (err != nil) != c.fails ||
+				c.fails && (!errors.Is(err, c.why) || !strings.Contains(err.Error(), "peer-port 17000: ")) {
 				t.Errorf("%v for %v: %v", c.why, c.after, err)
 			}
 		})
@@ -72,7 +77,7 @@ func TestPortsForOutgoingConnections(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		ports := map[int]string{25001: "port", 35001: "peer-port", 36001: "gossip-port"}
-		warnOfOutgoing(files(c.files), ports, slog.New(slog.NewTextHandler(&log, nil)))
+		warnOfEphemeral(files(c.files), ports, slog.New(slog.NewTextHandler(&log, nil)))
 		if !strings.Contains(log.String(), c.says) || c.says == "" && log.Len() > 0 {
 			t.Errorf("%v: no %q in %q", c.files, c.says, &log)
 		}

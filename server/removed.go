@@ -12,12 +12,12 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// asidePrefix begins the names of the directories that hold what removed nodes had.
-const asidePrefix = "removed-"
+// removedPrefix is the name prefix of the directories that keep a removed node's data.
+const removedPrefix = "removed-"
 
-// openMember opens the store of a node that may be a member. That of a node which was removed from its cluster is set aside first: what it holds is from
-// before others took over, and its id is refused for good, so the node begins anew, empty and under another id. Where it was
-// told of no others it would be a cluster of its own, and does not start. See alone.go for a node that was one.
+// openMember opens the node's store. If the node was removed from its cluster, its data is stale and its id is banned
+// permanently, so the store is moved aside and the node starts empty under a new id. Without seeds it refuses to start,
+// since it would found a new cluster. See standalone.go for a node that was standalone.
 func (n *Node) openMember(c *config.Config) (*engine.Store, error) {
 	store, err := n.openStore(c)
 	if err != nil {
@@ -31,23 +31,25 @@ func (n *Node) openMember(c *config.Config) (*engine.Store, error) {
 		return nil, err
 	}
 	if c.NodeID != "" || len(n.seeds) == 0 {
-		return nil, fmt.Errorf("node %s was removed from the cluster: to join again as a new node it needs members in join, and no node-id", removed)
+		return nil, fmt.Errorf("node %s was removed from the cluster: to join again as a new node it needs members "+
+			"in join, and no node-id", removed)
 	}
-	aside := n.seams.FS.PathJoin(c.Dir, asidePrefix+n.seams.Now().UTC().Format("20060102-150405"))
-	n.log.Warn("this node was removed from the cluster: its data is set aside, and it joins as a new node", "was", removed, "aside", aside)
-	if err := setAside(n.seams.FS, c.Dir, aside); err != nil {
+	movedTo := n.seams.FS.PathJoin(c.Dir, removedPrefix+n.seams.Now().UTC().Format("20060102-150405"))
+	n.log.Warn("this node was removed from the cluster: its data is set aside, and it joins as a new node",
+		"was", removed, "aside", movedTo)
+	if err := setAside(n.seams.FS, c.Dir, movedTo); err != nil {
 		return nil, fmt.Errorf("set the data of a removed node aside: %w", err)
 	}
 	return n.openStore(c)
 }
 
-// wasRemoved is the id under which the store's node was removed from its cluster; empty when it was not.
+// wasRemoved returns the node's id if it was removed from its cluster, or else "".
 func wasRemoved(store *engine.Store) (ring.NodeID, error) {
 	id, err := store.LoadMeta(metaNodeID)
 	if err != nil {
 		return "", fmt.Errorf("node id: %w", err)
 	}
-	records, err := keptRecords(store)
+	records, err := storedRecords(store)
 	if err != nil {
 		return "", err
 	}
@@ -59,35 +61,35 @@ func wasRemoved(store *engine.Store) (ring.NodeID, error) {
 	return "", nil
 }
 
-// keptRecords are the member records that a store has; none when its node has not started yet.
-func keptRecords(store *engine.Store) ([]membership.Record, error) {
-	kept, err := storage{store}.Load()
-	if err != nil || kept == nil {
+// storedRecords returns the member records in a store. There are none before the first start.
+func storedRecords(store *engine.Store) ([]membership.Record, error) {
+	stored, err := storage{store}.Load()
+	if err != nil || stored == nil {
 		return nil, err
 	}
-	records, err := membership.Decode(kept)
+	records, err := membership.Decode(stored)
 	if err != nil {
 		return nil, fmt.Errorf("member records: %w", err)
 	}
 	return records, nil
 }
 
-// setAside moves all that is in a directory into one below it, but for what was set aside earlier.
-func setAside(fs disk.FS, dir, aside string) error {
+// setAside moves the contents of dir into a subdirectory, except the data of earlier removals.
+func setAside(fs disk.FS, dir, movedTo string) error {
 	names, err := fs.List(dir)
 	if err != nil {
 		return err
 	}
-	if err := fs.MkdirAll(aside, 0o755); err != nil {
+	if err := fs.MkdirAll(movedTo, 0o755); err != nil {
 		return err
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, asidePrefix) {
+		if strings.HasPrefix(name, removedPrefix) {
 			continue
 		}
-		if err := fs.Rename(fs.PathJoin(dir, name), fs.PathJoin(aside, name)); err != nil {
+		if err := fs.Rename(fs.PathJoin(dir, name), fs.PathJoin(movedTo, name)); err != nil {
 			return err
 		}
 	}
-	return errors.Join(syncDir(fs, aside), syncDir(fs, dir))
+	return errors.Join(syncDir(fs, movedTo), syncDir(fs, dir))
 }

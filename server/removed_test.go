@@ -14,12 +14,15 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// TestRemovedNodeBeginsAnew opens the store of a node that was removed: it is set aside, and the new one is empty and another.
+// TestRemovedNodeBeginsAnew opens the store of a node that was removed: it is set aside, and the new one is empty and
+// another.
 func TestRemovedNodeBeginsAnew(t *testing.T) {
 	fs, log := disktest.New(), &bytes.Buffer{}
 	n := &Node{
-		seams: Seams{FS: fs, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Fatal: func(err error) { t.Error(err) }},
-		log:   slog.New(slog.NewTextHandler(log, nil)),
+		seams: Seams{
+			FS: fs, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Fatal: func(err error) { t.Error(err) },
+		},
+		log: slog.New(slog.NewTextHandler(log, nil)),
 	}
 	loaded, err := config.Load([]string{"--dir", "/d", "--join", "127.0.0.1:7001"}, strings.NewReader(""))
 	if err != nil {
@@ -33,7 +36,9 @@ func TestRemovedNodeBeginsAnew(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		record := membership.Record{ID: id, Host: "h", PeerPort: 1, GossipPort: 2, Weight: 1, State: state, Replicas: 3, Vnodes: 8, Version: 1}
+		record := membership.Record{
+			ID: id, Host: "h", PeerPort: 1, GossipPort: 2, Weight: 1, State: state, Replicas: 3, Vnodes: 8, Version: 1,
+		}
 		if err := store.SaveMeta(metaNodeID, []byte(id)); err != nil {
 			t.Fatal(err)
 		}
@@ -63,20 +68,20 @@ func TestRemovedNodeBeginsAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	if kept, err := store.LoadMeta(metaNodeID); kept != nil || err != nil {
-		t.Errorf("the new store is of node %q, %v", kept, err)
+	if stored, err := store.LoadMeta(metaNodeID); stored != nil || err != nil {
+		t.Errorf("the new store is of node %q, %v", stored, err)
 	}
 	names, err := fs.List("/d")
 	if err != nil {
 		t.Fatal(err)
 	}
-	aside := 0
+	movedTo := 0
 	for _, name := range names {
-		if strings.HasPrefix(name, asidePrefix) {
-			aside++
+		if strings.HasPrefix(name, removedPrefix) {
+			movedTo++
 		}
 	}
-	if aside != 1 || !strings.Contains(log.String(), "was removed") {
-		t.Errorf("%d directories aside, log %s", aside, log)
+	if movedTo != 1 || !strings.Contains(log.String(), "was removed") {
+		t.Errorf("%d directories aside, log %s", movedTo, log)
 	}
 }

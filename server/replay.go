@@ -15,12 +15,14 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// replayLanes is how many parts of the keys are replayed side by side.
+// replayLanes is the number of key partitions that are replayed in parallel.
 const replayLanes = 16
 
-// Replay runs the files of a Redis in a node of its own, and returns the name of an RDB file with the result. The node
-// keeps its store and that file in the empty directory dir, and opens no port.
-func Replay(stop context.Context, from *replication.FileReader, dir string, events replication.Events) (name string, err error) {
+// Replay replays Redis persistence files in a temporary node and returns the name of an RDB file with the result. The
+// node keeps its store and that file in the empty directory dir, and opens no port.
+func Replay(
+	stop context.Context, from *replication.FileReader, dir string, events replication.Events,
+) (name string, err error) {
 	const host, file = "127.0.0.1", "replayed.rdb"
 	loaded, err := config.Load([]string{
 		"--dir", dir, "--dbfilename", file, "--bind", host, "--databases", "256", "--appendfsync", "no",
@@ -48,7 +50,7 @@ func Replay(stop context.Context, from *replication.FileReader, dir string, even
 	return filepath.Join(dir, file), nil
 }
 
-// replay applies all units of a reader. The node is loading, so that nothing expires meanwhile.
+// replay applies all units of a reader. The node must be loading, so that nothing expires meanwhile.
 func (n *Node) replay(stop context.Context, from *replication.FileReader, events replication.Events) error {
 	options := replication.ApplierOptions{
 		Table: n.handler.Table(), Databases: n.handler.Settings().Databases,

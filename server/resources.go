@@ -9,18 +9,17 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// shards is the number of appliers: with more than one for every two processors they would compete with the
-// connections they work for.
+// shards returns the number of store shards. More than one per two CPUs would compete with the connections they serve.
 func shards() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
-// Where maxmemory is not set, the hot cache takes a share of the machine's memory: the rest of the process takes about
-// as much again at its peak.
+// Without maxmemory, the hot cache gets 1/8 of the machine's memory. The rest of the process peaks at about as much
+// again.
 const (
 	cacheShare   = 8
-	defaultCache = 256 << 20 // where the memory is not known
+	defaultCache = 256 << 20 // if the machine's memory is unknown
 )
 
-// cacheBytes is the bound of the hot cache.
+// cacheBytes returns the capacity of the hot cache.
 func cacheBytes(c *config.Config) int64 {
 	switch {
 	case c.MaxMemory > 0 && c.Dir == "":
@@ -34,7 +33,7 @@ func cacheBytes(c *config.Config) int64 {
 	return defaultCache
 }
 
-// totalMemory is the machine's memory, or what its control groups allow where that is less; 0 when it is not known.
+// totalMemory returns the lower of the machine's memory and the cgroup limit, or 0 if unknown.
 func totalMemory() int64 {
 	total := memInfo("/proc/meminfo", "MemTotal:")
 	if bound := groupMemory(os.DirFS("/")); bound > 0 && (total == 0 || bound < total) {
@@ -43,7 +42,7 @@ func totalMemory() int64 {
 	return total
 }
 
-// memInfo is a line of a file in the form of /proc/meminfo, in bytes; 0 when there is none.
+// memInfo returns a field of a file formatted like /proc/meminfo, in bytes, or 0 if it is missing.
 func memInfo(file, name string) int64 {
 	b, err := os.ReadFile(file)
 	if err != nil {

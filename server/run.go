@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// process is what there is around a node.
+// process holds the process-wide state, which outlives a restart of the node.
 type process struct {
 	loaded     *config.Loaded
 	version    string
@@ -23,14 +23,16 @@ type process struct {
 	seams      func(*config.Config) (Seams, error)
 }
 
-// Run runs a node by the arguments of serve until a signal stops it or a client sends SHUTDOWN. It takes the signals of the process. The log
-// goes to logfile when that is set, else to stderr.
+// Run runs a node with the arguments of `kindred serve` until a signal or SHUTDOWN stops it. It installs the process's
+// signal handlers, and logs to logfile if set, else to stderr.
 func Run(args []string, stdin io.Reader, stderr io.Writer, version string) error {
 	return RunOn(func(*config.Config) (Seams, error) { return SystemSeams(), nil }, args, stdin, stderr, version)
 }
 
-// RunOn is Run with other seams, which are made anew when the node begins anew.
-func RunOn(seams func(*config.Config) (Seams, error), args []string, stdin io.Reader, stderr io.Writer, version string) error {
+// RunOn is Run with custom seams. It calls seams again each time the node restarts.
+func RunOn(
+	seams func(*config.Config) (Seams, error), args []string, stdin io.Reader, stderr io.Writer, version string,
+) error {
 	p := &process{version: version, level: new(slog.LevelVar), signals: watchSignals(), seams: seams}
 	var err error
 	if p.loaded, err = config.Load(args, stdin); err != nil {
@@ -56,10 +58,10 @@ func RunOn(seams func(*config.Config) (Seams, error), args []string, stdin io.Re
 	}
 }
 
-// statusInterval is the time between looks at what the supervisor is to be told.
+// statusInterval is the time between status updates to the supervisor.
 const statusInterval = 5 * time.Second
 
-// run runs a node. again is true when it is to begin anew, for the cluster removed it while it was down.
+// run runs a node. again reports that it must restart because the cluster removed it while it was down.
 func (p *process) run() (again bool, err error) {
 	seams, err := p.seams(&p.loaded.Config)
 	if err != nil {
@@ -74,7 +76,7 @@ func (p *process) run() (again bool, err error) {
 		return false, err
 	}
 	c := &p.loaded.Config
-	memory := keepHeap(n.store.DataInMemory)
+	memory := manageHeap(n.store.DataInMemory)
 	defer memory.close()
 	memory.bound(c)
 	n.live.Subscribe(func(change config.Change) {
@@ -84,47 +86,48 @@ func (p *process) run() (again bool, err error) {
 	if c.Console && c.HTTPPort() != 0 {
 		p.log.Info("the console is served", "url", consoleURL(c, n.host))
 	}
-	p.log.Info("ready for clients", "port", c.Port, "cluster_port", c.ClusterPort(), "node", n.cluster.ID(), "version", p.version,
+	p.log.Info("ready for clients", "port", c.Port, "cluster_port", c.ClusterPort(),
+		"node", n.cluster.ID(), "version", p.version,
 		"dir", c.Dir, "pid", os.Getpid())
 	p.supervisor.ready(n.status())
-	looks := time.NewTicker(statusInterval)
-	defer looks.Stop()
+	ticker := time.NewTicker(statusInterval)
+	defer ticker.Stop()
 	for {
 		select {
-		case <-looks.C:
+		case <-ticker.C:
 			p.supervisor.update(n.status())
 		case <-p.signals.hangups:
-			p.log.Info("SIGHUP was received: the node goes on as it is; CONFIG SET changes directives")
+			p.log.Info("SIGHUP was received and ignored: use CONFIG SET to change directives")
 			p.supervisor.reloading("Nothing to reload")
 			p.supervisor.ready(n.status())
 		case <-p.signals.stop.Done():
 			p.log.Info("stopping: a signal was received")
-			return false, p.stop(n, n.order(command.ShutdownMode{}))
-		case o := <-n.stopper.asked:
+			return false, p.stop(n, n.stopRequest(command.ShutdownMode{}))
+		case o := <-n.stopper.requests:
 			p.log.Info("stopping: a client sent SHUTDOWN", "now", o.Now, "force", o.Force)
 			return false, p.stop(n, o)
-		case err := <-n.outcast:
-			now := n.order(command.ShutdownMode{Now: true})
+		case err := <-n.exit:
+			now := n.stopRequest(command.ShutdownMode{Now: true})
 			if err != nil {
 				return false, errors.Join(err, p.stop(n, now))
 			}
-			p.log.Warn("this node was removed from the cluster while it was down, and begins anew")
-			p.supervisor.reloading("Beginning anew: the cluster has removed this node")
+			p.log.Warn("this node was removed from the cluster while it was down: restarting as a new node")
+			p.supervisor.reloading("Restarting: the cluster has removed this node")
 			return true, n.stop(p.signals.hurry, now)
 		}
 	}
 }
 
-// stop stops the node for good.
-func (p *process) stop(n *Node, o order) error {
+// stop stops the node before the process exits.
+func (p *process) stop(n *Node, o stopRequest) error {
 	p.supervisor.stopping(time.Until(o.limit))
 	return n.stop(p.signals.hurry, o)
 }
 
-// status says in a line how the node is.
+// status returns a one-line status for the supervisor.
 func (n *Node) status() string {
 	if err := n.ready(false); err != nil {
-		return "Takes clients, but not all commands: " + err.Error()
+		return "Accepting clients, but some commands fail: " + err.Error()
 	}
 	if err := n.ready(true); err != nil {
 		return "Ready, but degraded: " + err.Error()
@@ -132,12 +135,12 @@ func (n *Node) status() string {
 	return "Ready"
 }
 
-// errStopped says that a node was to stop before it had started.
+// errStopped means that the node was stopped during startup.
 var errStopped = errors.New("stopped while starting")
 
-// within runs a step of the start that may take long, such as the reading of a store's log. When stop ends first the step is left to the end of
-// the process.
-func within[T any](stop context.Context, step func() (T, error)) (T, error) {
+// interruptible runs a slow startup phase, such as WAL recovery. If stop is canceled first, the phase is abandoned and
+// runs until the process exits.
+func interruptible[T any](stop context.Context, step func() (T, error)) (T, error) {
 	type outcome struct {
 		value T
 		err   error

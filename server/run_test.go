@@ -8,17 +8,17 @@ import (
 	"testing"
 )
 
-// A start that takes long ends when the node is to stop.
+// A slow startup is interrupted by a stop.
 func TestWithin(t *testing.T) {
 	stop, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	failed := errors.New("failed")
-	if got, err := within(stop, func() (int, error) { return 7, failed }); got != 7 || !errors.Is(err, failed) {
+	if got, err := interruptible(stop, func() (int, error) { return 7, failed }); got != 7 || !errors.Is(err, failed) {
 		t.Errorf("a step returns %d, %v", got, err)
 	}
 	end := make(chan struct{})
 	defer close(end)
-	_, err := within(stop, func() (int, error) {
+	_, err := interruptible(stop, func() (int, error) {
 		cancel()
 		<-end
 		return 7, nil
@@ -28,7 +28,7 @@ func TestWithin(t *testing.T) {
 	}
 }
 
-// The log goes on in a new file where the old one was moved or removed, and in the old one where none can be made.
+// The log is reopened after it is moved or removed, and stays in the old file if that fails.
 func TestLogFile(t *testing.T) {
 	top := t.TempDir()
 	folder, moved := filepath.Join(top, "log"), filepath.Join(top, "moved")
@@ -57,7 +57,9 @@ func TestLogFile(t *testing.T) {
 	write("5")
 	do(os.Remove(name))
 	write("6")
-	for file, want := range map[string]string{filepath.Join(moved, "kindred.log.1"): "12", filepath.Join(moved, "kindred.log"): "34", name: "6"} {
+	for file, want := range map[string]string{
+		filepath.Join(moved, "kindred.log.1"): "12", filepath.Join(moved, "kindred.log"): "34", name: "6",
+	} {
 		if got, err := os.ReadFile(file); string(got) != want {
 			t.Errorf("%s has %q, %v, want %q", file, got, err, want)
 		}

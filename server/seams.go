@@ -11,23 +11,23 @@ import (
 	"github.com/kindredkv/kindred/engine/disk"
 )
 
-// Seams are all that a node touches of the outside. Many nodes can live in one process, each with its own.
+// Seams are a node's dependencies on its environment. With separate seams, many nodes can run in one process.
 type Seams struct {
 	// Now is the wall clock.
 	Now func() time.Time
 	// Network carries clients and peers.
 	Network transport.Network
-	// Gossip carries memberlist; nil: UDP and TCP.
+	// Gossip is memberlist's transport; nil means UDP and TCP.
 	Gossip memberlist.Transport
 	// FS holds the store.
 	FS disk.FS
-	// Random is the source of ids. It is used at the start only.
+	// Random generates ids. It is used only at startup.
 	Random *rand.Rand
-	// Fatal stops this node at once: its store has failed, and it must acknowledge nothing more.
+	// Fatal must stop the node immediately: its store has failed, and it must acknowledge nothing more.
 	Fatal func(error)
 }
 
-// SystemSeams are the operating system's. Fatal ends the process.
+// SystemSeams returns the seams of the operating system. Their Fatal exits the process.
 func SystemSeams() Seams {
 	return Seams{
 		Now:     time.Now,

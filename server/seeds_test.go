@@ -24,7 +24,7 @@ func TestSeeds(t *testing.T) {
 		{"localhost:7000,127.0.0.1:7001", []string{"127.0.0.1:18001"}, true},
 		{machine + ":7000,127.0.0.1:7001", []string{"127.0.0.1:18001"}, true},
 		{machine + ":7001", []string{machine + ":18001"}, false},
-		// No name has an empty label, so nobody is asked for it.
+		// A name with an empty label is invalid, so no DNS query is sent.
 		{"127.0.0.2:7000,nobody..invalid:7000", []string{"127.0.0.2:18000", "nobody..invalid:18000"}, false},
 	} {
 		loaded, err := config.Load([]string{"--port", "7000", "--secret", "s", "--join", c.join}, strings.NewReader(""))

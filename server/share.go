@@ -10,9 +10,9 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// metaShare is where the configured weight and zone are kept beside the data. What the node has may be something else, for
-// RING STAGE changes it too: only what differs from the configuration of the last start, or is given to CONFIG SET, is a
-// wish for a change.
+// metaShare is the store's metadata key for the last configured weight and zone. The actual values may differ, because
+// RING STAGE changes them too. Only a configuration that differs from the last start's, or a CONFIG SET, starts a ring
+// change.
 const metaShare = "configured-share"
 
 // The directives of a node's share.
@@ -27,7 +27,7 @@ type share struct {
 	zone   string
 }
 
-// take takes over those of the configured values whose directives are named.
+// take copies the values of the named directives from c.
 func (s *share) take(c *config.Config, names []string) {
 	if slices.Contains(names, directiveWeight) {
 		s.weight = c.Weight
@@ -37,19 +37,19 @@ func (s *share) take(c *config.Config, names []string) {
 	}
 }
 
-// wantShare begins a change of what differs from the configuration of the last start.
-func (n *Node) wantShare(c *config.Config) {
-	kept, known, err := n.keptShare()
+// reconcileShare starts a ring change if the weight or zone was reconfigured since the last start.
+func (n *Node) reconcileShare(c *config.Config) {
+	stored, known, err := n.loadShare()
 	switch {
 	case err != nil:
 	case !known:
-		err = n.keepShare(share{c.Weight, c.Zone})
+		err = n.saveShare(share{c.Weight, c.Zone})
 	default:
 		var wanted []string
-		if kept.weight != c.Weight {
+		if stored.weight != c.Weight {
 			wanted = append(wanted, directiveWeight)
 		}
-		if kept.zone != c.Zone {
+		if stored.zone != c.Zone {
 			wanted = append(wanted, directiveZone)
 		}
 		err = n.changeShare(c, wanted)
@@ -59,7 +59,7 @@ func (n *Node) wantShare(c *config.Config) {
 	}
 }
 
-// checkShare begins the change that CONFIG SET asks for, or refuses it.
+// checkShare starts the ring change that a CONFIG SET requires, or rejects it.
 func (n *Node) checkShare(change config.Change) *config.Fault {
 	err := n.changeShare(change.Config, change.Names)
 	switch {
@@ -72,7 +72,7 @@ func (n *Node) checkShare(change config.Change) *config.Fault {
 	}
 }
 
-// changeShare gives this node what is configured by the named directives, as far as it has something else.
+// changeShare commits a ring change for those of the named directives that differ from the node's actual values.
 func (n *Node) changeShare(c *config.Config, names []string) error {
 	if !slices.Contains(names, directiveWeight) && !slices.Contains(names, directiveZone) {
 		return nil
@@ -93,16 +93,16 @@ func (n *Node) changeShare(c *config.Config, names []string) error {
 			return err
 		}
 	}
-	kept, _, err := n.keptShare()
+	stored, _, err := n.loadShare()
 	if err != nil {
 		return err
 	}
-	kept.take(c, names)
-	return n.keepShare(kept)
+	stored.take(c, names)
+	return n.saveShare(stored)
 }
 
-// keptShare is what was configured last, as far as it has come into force; false when nothing is kept.
-func (n *Node) keptShare() (s share, known bool, err error) {
+// loadShare returns the last configured values that took effect. known is false if none are stored.
+func (n *Node) loadShare() (s share, known bool, err error) {
 	text, err := n.store.LoadMeta(metaShare)
 	weight, zone, known := strings.Cut(string(text), " ")
 	if err == nil && known {
@@ -112,6 +112,6 @@ func (n *Node) keptShare() (s share, known bool, err error) {
 	return s, known, err
 }
 
-func (n *Node) keepShare(s share) error {
+func (n *Node) saveShare(s share) error {
 	return n.store.SaveMeta(metaShare, []byte(fmt.Sprint(s.weight, " ", s.zone)))
 }

@@ -9,18 +9,19 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// sharedDirectives are those that CONFIG SET changes for all nodes. Each is a setting of the cluster from then on, which goes before what nodes have in their files.
+// sharedDirectives are the directives that CONFIG SET changes cluster-wide. The cluster's value then overrides the
+// nodes' configuration files.
 var sharedDirectives = []string{"notify-keyspace-events"}
 
 const configPrefix = "config/"
 
-// sharedConfig is the configuration as CONFIG has it.
+// sharedConfig is the configuration behind the CONFIG command.
 type sharedConfig struct {
 	*config.Live
 	node *Node
 }
 
-// Set is CONFIG SET.
+// Set implements CONFIG SET.
 func (s sharedConfig) Set(pairs ...string) error {
 	if err := s.Live.Set(pairs...); err != nil {
 		return err
@@ -35,12 +36,12 @@ func (s sharedConfig) Set(pairs ...string) error {
 		return nil
 	}
 	if err := s.node.cluster.Register().Apply(changes...); err != nil {
-		return fmt.Errorf("ERR CONFIG SET holds at this node, and other nodes were not told: %w", err)
+		return fmt.Errorf("ERR CONFIG SET was applied on this node but not propagated to the others: %w", err)
 	}
 	return nil
 }
 
-// shareConfig has this node go by what was changed through any node.
+// shareConfig subscribes to cluster-wide directives set through any node.
 func (n *Node) shareConfig() {
 	n.cluster.Register().Subscribe(configPrefix, func(changes []metadata.Change) {
 		for _, c := range changes {
@@ -49,10 +50,10 @@ func (n *Node) shareConfig() {
 				continue // a later version may share more
 			}
 			if err := n.live.Set(name, value); err != nil {
-				n.log.Error("a directive of the cluster was not taken", "directive", name, "value", value, "error", err)
+				n.log.Error("cannot apply a cluster-wide directive", "directive", name, "value", value, "error", err)
 				continue
 			}
-			n.log.Info("a directive is now as CONFIG SET has made it for the cluster", "directive", name, "value", value)
+			n.log.Info("applied a cluster-wide CONFIG SET", "directive", name, "value", value)
 		}
 	})
 }

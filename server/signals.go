@@ -7,19 +7,19 @@ import (
 	"syscall"
 )
 
-// signals are what the process is told from outside.
+// signals holds the state of the process's signal handling.
 //
-//	SIGTERM, SIGINT  stop the node. A second one hurries the stop: clients have a second for their last replies, and the store is
-//	                 flushed all the same. Supervisors and `timeout` often send two.
-//	SIGHUP           a terminal was closed, or a supervisor wants a reload: the node goes on.
-//	SIGPIPE          the reader of the log has ended: the node goes on.
+//	SIGTERM, SIGINT  stop the node. A second signal gives clients only one more second; the store is still
+//	                 flushed, because supervisors and `timeout` often send two.
+//	SIGHUP           a closed terminal or a reload request: the node keeps running.
+//	SIGPIPE          the log's reader has exited: ignored.
 type signals struct {
-	stop    context.Context // ends with the first signal to stop
-	hurry   context.Context // ends with the second
+	stop    context.Context // canceled by the first SIGTERM or SIGINT
+	hurry   context.Context // canceled by the second
 	hangups chan os.Signal
 }
 
-// watchSignals takes the signals of the process, for good.
+// watchSignals installs the signal handlers for the life of the process.
 func watchSignals() signals {
 	signal.Ignore(syscall.SIGPIPE)
 	hangups, ends := make(chan os.Signal, 1), make(chan os.Signal, 2)

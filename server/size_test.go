@@ -15,18 +15,18 @@ const (
 
 // oversized are files, and functions of files, that may be longer, with the reason.
 var oversized = map[string]string{
-	"internal/lua/machine.go run":           "the loop of an interpreter has a case for each instruction",
+	"internal/lua/machine.go run":              "the loop of an interpreter has a case for each instruction",
 	"cluster/clustertest/script_test.go event": "the loop of scenarios has a case for each word",
 }
 
 func TestFilesAndFunctionsAreShort(t *testing.T) {
 	used := map[string]bool{}
-	check := func(name string, lines, most int) {
-		if lines <= most {
+	check := func(name string, lines, maxConns int) {
+		if lines <= maxConns {
 			return
 		}
 		if used[name] = true; oversized[name] == "" {
-			t.Errorf("%s has %d lines, more than %d", name, lines, most)
+			t.Errorf("%s has %d lines, more than %d", name, lines, maxConns)
 		}
 	}
 	for name, p := range listPackages(t) {

@@ -11,46 +11,45 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// stopper is SHUTDOWN. A stop has two phases:
+// stopper implements SHUTDOWN, which has two phases:
 //
-//	waiting   the commands that were running when SHUTDOWN came are waited for, up to shutdown-timeout. The node goes on as
-//	          before, so that SHUTDOWN ABORT can be sent and the stop be called off. Then the log is synced: a node
-//	          that cannot do so does not stop, unless by FORCE.
-//	stopping  there is no way back: no new connections are taken, what is running is finished and answered. A signal
-//	          begins here.
+//	draining  waits up to shutdown-timeout for the commands that were running. The node keeps serving, so that
+//	          SHUTDOWN ABORT can cancel. Then the WAL is synced; if that fails, the node stops only with FORCE.
+//	stopping  cannot be aborted: no new connections are accepted, and running commands finish. A signal
+//	          starts here.
 //
-// SHUTDOWN NOW leaves out the waiting and cuts off what is running.
+// SHUTDOWN NOW skips the wait and interrupts running commands.
 type stopper struct {
-	node  *Node
-	asked chan order // holds one, when the stop is certain
+	node     *Node
+	requests chan stopRequest // receives one request when the second phase begins
 
-	mu      sync.Mutex // guards waiting and certain
-	waiting *waiting   // not nil in the first phase
-	certain bool       // the second phase has begun
+	mu        sync.Mutex // guards draining and committed
+	draining  *draining  // not nil in the first phase
+	committed bool       // the second phase has begun
 }
 
-// order is what a node stops by.
-type order struct {
+// stopRequest holds the parameters of a shutdown.
+type stopRequest struct {
 	command.ShutdownMode
-	limit time.Time // when clients are cut off
+	limit time.Time // when remaining clients are disconnected
 }
 
-// order is for a stop that begins now.
-func (n *Node) order(mode command.ShutdownMode) order {
-	o := order{mode, time.Now()}
+// stopRequest returns the request for a shutdown that begins now.
+func (n *Node) stopRequest(mode command.ShutdownMode) stopRequest {
+	o := stopRequest{mode, time.Now()}
 	if !mode.Now {
 		o.limit = o.limit.Add(n.live.Config().ShutdownTimeout)
 	}
 	return o
 }
 
-// waiting is the first phase of a stop.
-type waiting struct {
+// draining is the first phase of a shutdown.
+type draining struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	mode   command.ShutdownMode
-	done   chan struct{} // closed at its end
-	err    error         // why the node goes on; set before done is closed
+	done   chan struct{} // closed when the phase ends
+	err    error         // why the node keeps running; set before done is closed
 }
 
 var (
@@ -58,7 +57,7 @@ var (
 	errHurry   = errors.New("the stop must not wait")
 )
 
-// Shutdown is command.Stopper's.
+// Shutdown implements command.Stopper.
 func (s *stopper) Shutdown(ctx context.Context, session *frontend.Session, mode command.ShutdownMode) error {
 	w := s.begin(session, mode)
 	if w == nil {
@@ -67,49 +66,49 @@ func (s *stopper) Shutdown(ctx context.Context, session *frontend.Session, mode 
 	select {
 	case <-w.done:
 		return w.err
-	case <-ctx.Done(): // the client is gone, the stop goes on
+	case <-ctx.Done(): // the client is gone; the shutdown continues
 		return nil
 	}
 }
 
-// begin returns the waiting that is under way now, nil when the stop is certain already.
-func (s *stopper) begin(session *frontend.Session, mode command.ShutdownMode) *waiting {
+// begin starts or joins the first phase. It returns nil if the second phase has begun.
+func (s *stopper) begin(session *frontend.Session, mode command.ShutdownMode) *draining {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.certain:
+	case s.committed:
 		return nil
-	case s.waiting == nil:
-		w := &waiting{mode: mode, done: make(chan struct{})}
+	case s.draining == nil:
+		w := &draining{mode: mode, done: make(chan struct{})}
 		w.ctx, w.cancel = context.WithCancelCause(context.Background())
-		s.waiting = w
+		s.draining = w
 		go s.wait(w, session)
 	default:
-		s.waiting.mode.Now = s.waiting.mode.Now || mode.Now
-		s.waiting.mode.Force = s.waiting.mode.Force || mode.Force
+		s.draining.mode.Now = s.draining.mode.Now || mode.Now
+		s.draining.mode.Force = s.draining.mode.Force || mode.Force
 	}
 	if mode.Now {
-		s.waiting.cancel(errHurry)
+		s.draining.cancel(errHurry)
 	}
-	return s.waiting
+	return s.draining
 }
 
-// AbortShutdown is command.Stopper's.
+// AbortShutdown implements command.Stopper.
 func (s *stopper) AbortShutdown() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiting == nil {
+	if s.draining == nil {
 		return false
 	}
-	s.waiting.cancel(errAborted)
-	return !errors.Is(context.Cause(s.waiting.ctx), errHurry)
+	s.draining.cancel(errAborted)
+	return !errors.Is(context.Cause(s.draining.ctx), errHurry)
 }
 
-// wait is the first phase.
-func (s *stopper) wait(w *waiting, session *frontend.Session) {
-	n, o := s.node, s.node.order(command.ShutdownMode{})
+// wait runs the first phase.
+func (s *stopper) wait(w *draining, session *frontend.Session) {
+	n, o := s.node, s.node.stopRequest(command.ShutdownMode{})
 	limit, cancel := context.WithDeadline(w.ctx, o.limit)
-	_ = n.clients.Settle(limit, session) // what takes longer is cut off in the second phase
+	_ = n.clients.Settle(limit, session) // the second phase interrupts slower commands
 	cancel()
 	var failed error
 	if !errors.Is(context.Cause(w.ctx), errAborted) {
@@ -117,42 +116,43 @@ func (s *stopper) wait(w *waiting, session *frontend.Session) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiting = nil
+	s.draining = nil
 	defer close(w.done)
 	switch cause := context.Cause(w.ctx); {
 	case errors.Is(cause, errAborted):
 		w.err = errAborted
-		n.log.Info("the stop that a client asked for was aborted")
+		n.log.Info("SHUTDOWN was aborted")
 	case failed != nil && !w.mode.Force:
 		w.err = failed
 		n.log.Error("the node does not stop: the store cannot be flushed", "error", failed)
 	default:
-		s.certain = true
-		if o.ShutdownMode = w.mode; o.Now {
+		s.committed = true
+		o.ShutdownMode = w.mode
+		if o.Now {
 			o.limit = time.Now()
-		} else if least := time.Now().Add(leastLimit); o.limit.Before(least) {
-			o.limit = least
+		} else if lowest := time.Now().Add(minGrace); o.limit.Before(lowest) {
+			o.limit = lowest
 		}
-		s.asked <- o
+		s.requests <- o
 	}
 	w.cancel(nil)
 }
 
-// leastLimit is what clients have at least to get their last replies.
-const leastLimit = time.Second
+// minGrace is the minimum time that clients get for their last replies.
+const minGrace = time.Second
 
-// stop stops the node by an order. When hurry ends clients have leastLimit more; the store is flushed all the same.
-func (n *Node) stop(hurry context.Context, o order) error {
+// stop stops the node. Once hurry is canceled, clients get only minGrace more; the store is still flushed.
+func (n *Node) stop(hurry context.Context, o stopRequest) error {
 	limit, cancel := context.WithDeadline(context.Background(), o.limit)
 	defer cancel()
 	defer context.AfterFunc(hurry, func() {
-		n.log.Info("the stop is hurried by another signal")
-		time.AfterFunc(leastLimit, cancel)
+		n.log.Info("received a second signal: stopping without waiting for clients")
+		time.AfterFunc(minGrace, cancel)
 	})()
 	err := n.Stop(limit)
 	switch {
 	case err == nil:
-		n.log.Info("stopped in good order")
+		n.log.Info("stopped cleanly")
 	case o.Force:
 		n.log.Error("stopped by force", "error", err)
 	default:
@@ -172,15 +172,15 @@ func (n *Node) Stop(ctx context.Context) error {
 		n.log.Warn("clients were cut off", "error", cut)
 	}
 	n.file.remove()
-	n.ending()
+	n.cancelUsersWait()
 	n.halt()
 	n.running.Wait()
 	errs = append(errs, n.cluster.Close())
 	if cut != nil {
-		// Without peers what still runs ends soon. The store must not be closed under it.
-		last, cancel := context.WithTimeout(context.Background(), leastLimit)
+		// With the peer connections closed, remaining commands end soon. Wait for them before closing the store.
+		last, cancel := context.WithTimeout(context.Background(), minGrace)
 		defer cancel()
 		_ = n.clients.Shutdown(last)
 	}
-	return errors.Join(append(errs, n.moments.Close(), n.store.Close())...)
+	return errors.Join(append(errs, n.snapshots.Close(), n.store.Close())...)
 }

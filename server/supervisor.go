@@ -9,42 +9,43 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// supervisor tells systemd how the node is, where it asks for that: in units of Type=notify and Type=notify-reload.
+// supervisor reports the node's state to systemd, for units of Type=notify and Type=notify-reload.
 type supervisor struct {
 	log  *slog.Logger
-	last string // the status that was told last
+	last string // the last status sent
 }
 
-// flushPatience is how long the store may take to flush when systemd waits for the end of the node.
-const flushPatience = time.Minute
+// flushTimeout is the time requested from systemd for flushing the store at shutdown.
+const flushTimeout = time.Minute
 
-// tell sends assignments, with a status that `systemctl status` shows.
-func (s *supervisor) tell(status string, assignments ...string) {
+// notify sends sd_notify assignments, with a status for `systemctl status`.
+func (s *supervisor) notify(status string, assignments ...string) {
 	s.last = status
 	if _, err := daemon.SdNotify(false, strings.Join(append(assignments, "STATUS="+status), "\n")); err != nil {
-		s.log.Warn("the service manager cannot be told of this node", "error", err)
+		s.log.Warn("cannot notify the service manager", "error", err)
 	}
 }
 
-// starting follows the start of the process.
-func (s *supervisor) starting() { s.tell("Opening the store") }
+// starting reports that the process has started.
+func (s *supervisor) starting() { s.notify("Opening the store") }
 
-// ready says that the node takes clients; at the end of a reload, too.
-func (s *supervisor) ready(status string) { s.tell(status, daemon.SdNotifyReady) }
+// ready reports that the node accepts clients, after startup or a reload.
+func (s *supervisor) ready(status string) { s.notify(status, daemon.SdNotifyReady) }
 
-// update tells another status.
+// update sends the status if it has changed.
 func (s *supervisor) update(status string) {
 	if status != s.last {
-		s.tell(status)
+		s.notify(status)
 	}
 }
 
-// reloading announces that the node is not ready for a while. ready follows.
+// reloading reports that the node is temporarily not ready. A call of ready must follow.
 func (s *supervisor) reloading(status string) {
-	s.tell(status, daemon.SdNotifyReloading, strings.TrimSpace(daemon.SdNotifyMonotonicUsec()))
+	s.notify(status, daemon.SdNotifyReloading, strings.TrimSpace(daemon.SdNotifyMonotonicUsec()))
 }
 
-// stopping announces the end, and asks for the time that clients and the store may take until then.
+// stopping reports the shutdown, and extends systemd's timeout to cover draining clients and flushing the store.
 func (s *supervisor) stopping(clients time.Duration) {
-	s.tell("Stopping", daemon.SdNotifyStopping, fmt.Sprint("EXTEND_TIMEOUT_USEC=", (max(0, clients)+flushPatience).Microseconds()))
+	s.notify("Stopping", daemon.SdNotifyStopping,
+		fmt.Sprint("EXTEND_TIMEOUT_USEC=", (max(0, clients)+flushTimeout).Microseconds()))
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// socketFile is the file by which clients of this machine connect.
+// socketFile is the Unix socket for local clients.
 type socketFile struct {
 	net.Listener
 	path string
 	info fs.FileInfo
 }
 
-// listenFile makes the file. A file that a process has left behind is replaced, but none that another listens at.
+// listenFile creates the socket. It replaces a stale socket file, but not one that another process listens on.
 func listenFile(c *config.Config) (*socketFile, error) {
 	path := c.UnixSocket
 	if info, err := os.Lstat(path); err == nil {
 		if info.Mode()&fs.ModeSocket == 0 {
-			return nil, fmt.Errorf("unixsocket: %q is there, and is no socket", path)
+			return nil, fmt.Errorf("unixsocket: %q exists and is not a socket", path)
 		}
 		if conn, err := net.DialTimeout("unix", path, time.Second); err == nil {
 			conn.Close()
@@ -39,7 +39,7 @@ func listenFile(c *config.Config) (*socketFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("unixsocket: %w", err)
 	}
-	l.(*net.UnixListener).SetUnlinkOnClose(false) // its server closes it early
+	l.(*net.UnixListener).SetUnlinkOnClose(false) // the listener is closed earlier than the file is removed
 	f := &socketFile{Listener: l, path: path}
 	if f.info, err = os.Lstat(path); err == nil {
 		err = f.permit(c)
@@ -51,7 +51,7 @@ func listenFile(c *config.Config) (*socketFile, error) {
 	return f, nil
 }
 
-// permit sets which users may connect.
+// permit sets the socket's group and permissions.
 func (f *socketFile) permit(c *config.Config) error {
 	if c.UnixSocketGroup != "" {
 		group, err := user.LookupGroup(c.UnixSocketGroup)

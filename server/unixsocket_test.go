@@ -11,7 +11,7 @@ import (
 )
 
 func TestSocketFile(t *testing.T) {
-	dir, err := os.MkdirTemp("", "socket") // that of the test may be longer than the name of a socket can be
+	dir, err := os.MkdirTemp("", "socket") // t.TempDir may exceed the maximum length of a socket path
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Announce is what cluster and Sentinel clients are told. Empty and 0 stand for the node's own host and port.
+// Announce holds the addresses announced to cluster and Sentinel clients. Zero values mean the node's own host and
+// port.
 type Announce struct {
 	// These are the directives cluster-announce-*.
 	IP, ClientIPv4, ClientIPv6, Hostname     string
@@ -15,7 +16,7 @@ type Announce struct {
 	// ReplicaIP and ReplicaPort are replica-announce-*, from which a Redis Sentinel takes a server's address, too.
 	ReplicaIP   string
 	ReplicaPort int
-	// MasterNames are the names that SENTINEL knows the cluster by.
+	// MasterNames are the master names that SENTINEL accepts.
 	MasterNames []string
 }
 
@@ -30,17 +31,17 @@ func announceRows() []Directive {
 	}
 	return []Directive{
 		host("cluster-announce-ip", func(a *Announce) *string { return &a.IP },
-			"Address that cluster clients are told. Empty: advertise, which other nodes use in any case."),
+			"Address announced to cluster clients. Empty: advertise, which peers always use."),
 		host("cluster-announce-client-ipv4", func(a *Announce) *string { return &a.ClientIPv4 },
 			"Overrides cluster-announce-ip for clients that connect by IPv4."),
 		host("cluster-announce-client-ipv6", func(a *Announce) *string { return &a.ClientIPv6 },
 			"Overrides cluster-announce-ip for clients that connect by IPv6."),
 		host("cluster-announce-hostname", func(a *Announce) *string { return &a.Hostname },
-			"Host name that cluster clients are told beside the address."),
+			"Host name announced to cluster clients in addition to the address."),
 		port("cluster-announce-port", func(a *Announce) *int { return &a.Port },
-			"Port that cluster clients are told. 0: cluster-port."),
+			"Port announced to cluster clients. 0: cluster-port."),
 		port("cluster-announce-tls-port", func(a *Announce) *int { return &a.TLSPort },
-			"Port that cluster clients with TLS are told. 0: the same as others."),
+			"Port announced to cluster clients that use TLS. 0: the same as for other clients."),
 		port("cluster-announce-client-port", func(a *Announce) *int { return &a.ClientPort },
 			"Overrides cluster-announce-port."),
 		port("cluster-announce-client-tls-port", func(a *Announce) *int { return &a.ClientTLSPort },
@@ -49,12 +50,12 @@ func announceRows() []Directive {
 			func(c *Config) *string { return &c.Announce.EndpointType },
 			"What CLUSTER SLOTS and CLUSTER SHARDS tell clients to connect to.")),
 		aliased("slave-announce-ip", host("replica-announce-ip", func(a *Announce) *string { return &a.ReplicaIP },
-			"Address that Sentinel clients are told. Empty: advertise.")),
+			"Address announced to Sentinel clients. Empty: advertise.")),
 		aliased("slave-announce-port", port("replica-announce-port", func(a *Announce) *int { return &a.ReplicaPort },
-			"Port that Sentinel clients are told. 0: port, or tls-port for clients with TLS.")),
+			"Port announced to Sentinel clients. 0: port, or tls-port for clients with TLS.")),
 		mutable(row("sentinel-master-name", "mymaster", words("name …", checkMasterNames),
 			func(c *Config) *[]string { return &c.Announce.MasterNames },
-			"Names that Sentinel clients ask for. Should be equal on all nodes.")),
+			"Master names that Sentinel clients can ask for. Should be equal on all nodes.")),
 	}
 }
 

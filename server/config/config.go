@@ -17,26 +17,26 @@ import (
 const maxPort = 65535
 
 // Config is a complete configuration. Get one from Default or Load: the zero value is not valid. It is plain data and
-// safe to copy; a shared one (see Live) must not be written to. Printed or logged it shows what differs from the
-// defaults, without secrets.
+// safe to copy, but a shared one (see Live) must not be modified. Printing or logging it shows what differs from the
+// defaults, with secrets redacted.
 //
-// Each field is the directive of that name; the table in own.go and redis.go says more of each.
+// Each field holds the directive of the same name, described in own.go or redis.go.
 type Config struct {
-	// Join lists members to find the cluster by; none for a node that starts one.
+	// Join lists the seed nodes; it is empty for a node that founds a cluster.
 	Join []Seed
-	// Ports holds the ports besides Port as they were given; read them by PeerPort and its like.
+	// Ports holds the other ports as configured. Read them through PeerPort, GossipPort, HTTPPort and ClusterPort.
 	Ports Ports
-	// Console says that http-port serves the console.
+	// Console enables the web console on http-port.
 	Console bool
-	// ClusterName keeps clusters that can reach each other apart: peers with another name are refused.
+	// ClusterName separates clusters that share a network: peers with a different name are rejected.
 	ClusterName string
 	// NodeID is 40 lower-case hexadecimal digits; empty: generated at the first start and kept in Dir.
 	NodeID string
-	// Advertise is the host name or address under which clients and peers reach this node; empty: found from Bind.
+	// Advertise is the host name or address at which clients and peers reach this node; empty: derived from Bind.
 	Advertise string
-	// Announce is what cluster and Sentinel clients are told instead.
+	// Announce overrides Advertise for cluster and Sentinel clients.
 	Announce Announce
-	// Meters says what is recorded of commands.
+	// Meters configures COMMANDLOG and slot statistics.
 	Meters Meters
 	// Zone is the failure domain of this node; replicas go to distinct zones first. Empty is a zone too.
 	Zone string
@@ -50,82 +50,81 @@ type Config struct {
 	ReadQuorum int
 	// WriteQuorum is W, how many replicas confirm a write. At most Replicas.
 	WriteQuorum int
-	// ConflictPolicy says what becomes of concurrent values; equal on all nodes.
+	// ConflictPolicy selects how concurrent values are resolved; equal on all nodes.
 	ConflictPolicy ConflictPolicy
 	// CrossSlotKeys lets cluster clients use keys of several slots at once.
 	CrossSlotKeys bool
-	// ConflictReply says what a read of concurrent values answers.
+	// ConflictReply selects the reply to a read of concurrent values.
 	ConflictReply ConflictReply
 	// MaxSiblings bounds the concurrent values of one cell.
 	MaxSiblings int
-	// HedgeDelay is how long to wait for a node before the next is asked too. Less than RequestTimeout.
+	// HedgeDelay is how long to wait for a replica before sending a hedged request. Less than RequestTimeout.
 	HedgeDelay time.Duration
 	// RequestTimeout is how long a command may wait for its quorum.
 	RequestTimeout time.Duration
-	// MaxClockDrift is how far ahead of most clocks a node's may be.
+	// MaxClockDrift is how far a node's clock may be ahead of the majority's.
 	MaxClockDrift time.Duration
-	// RepairRate is how many bytes a second repair may take; 0 pauses it.
+	// RepairRate throttles anti-entropy, in bytes per second; 0 pauses it.
 	RepairRate int64
-	// HandoffRate is how many bytes a second a change of the ring may take at this node; 0 pauses it.
+	// HandoffRate throttles this node's transfers during a ring change, in bytes per second; 0 pauses them.
 	HandoffRate int64
-	// Standby has a node that joins wait until it is told to take part.
+	// Standby makes a joining node wait until an operator adds it to the ring.
 	Standby bool
 	// ReplBacklogSize bounds the memory for the latest changes of large collections.
 	ReplBacklogSize int64
-	// HintMaxBytes bounds what is kept for primaries that are away.
+	// HintMaxBytes limits the total size of hints.
 	HintMaxBytes int64
-	// HintMaxAge is the age from which on it is let go when other primaries have it.
+	// HintMaxAge is the age after which a hint is dropped, provided that other primaries have its data.
 	HintMaxAge time.Duration
-	// HintRate is how many bytes of it a second are sent to them when they are back; 0 pauses it.
+	// HintRate throttles hinted handoff, in bytes per second; 0 pauses it.
 	HintRate int64
-	// Secret authenticates peers and keys gossip; equal on all nodes. Empty: peers on loopback only.
+	// Secret authenticates peers and encrypts gossip; equal on all nodes. Empty: peers on loopback only.
 	Secret Secret
 
-	// Port is the client port; 0: clients speak TLS only.
+	// Port is the plaintext client port; 0: TLS only.
 	Port int
-	// TLS is for clients that speak it.
+	// TLS holds the TLS directives.
 	TLS TLS
-	// Bind is as given; read it by Addresses.
+	// Bind holds the bind directive as configured. Read it through Addresses.
 	Bind []string
-	// UnixSocket is the file by which clients of this machine connect; empty: none. UnixSocketPerm are its permissions, 0 for those that the system
-	// gives, and UnixSocketGroup its group, empty for that of the process.
+	// UnixSocket is the path of the Unix socket; empty: none. UnixSocketPerm is its mode, 0 for the system default, and
+	// UnixSocketGroup its group, empty for the process's.
 	UnixSocket      string
 	UnixSocketPerm  int
 	UnixSocketGroup string
 	// ProtectedMode refuses clients from other machines while RequirePass is empty.
 	ProtectedMode bool
-	// RequirePass is the password of clients; empty: none is asked for.
+	// RequirePass is the default user's password; empty: none.
 	RequirePass Secret
-	// Dir is where the node keeps everything; empty: in memory only.
+	// Dir is the data directory; empty: in memory only.
 	Dir string
-	// AppendFsync says when a write is on disk.
+	// AppendFsync selects when the WAL is synced.
 	AppendFsync Fsync
-	// MaxMemory bounds, in bytes, the hot cache, or all data where Dir is empty. 0: no bound of its own.
+	// MaxMemory limits the hot cache, or all data if Dir is empty, in bytes. 0: no explicit limit.
 	MaxMemory int64
-	// MaxMemoryPolicy picks what is evicted, where there is eviction.
+	// MaxMemoryPolicy is the eviction policy of an in-memory store.
 	MaxMemoryPolicy string
 	// MaxClients bounds the client connections.
 	MaxClients int
-	// Timeout closes client connections idle for so long; 0: never. Whole seconds.
+	// Timeout is the idle timeout of client connections, in whole seconds; 0: none.
 	Timeout time.Duration
 	// TCPKeepAlive is the interval of keep-alive probes; 0: none. Whole seconds.
 	TCPKeepAlive time.Duration
 	// TCPBacklog is the backlog of listeners.
 	TCPBacklog int
-	// Databases is the number of databases that SELECT knows.
+	// Databases is the number of databases available to SELECT.
 	Databases int
-	// LogLevel is the least that is logged.
+	// LogLevel is the minimum level that is logged.
 	LogLevel LogLevel
 	// LogFile is where logs go; empty: standard error.
 	LogFile string
 	// ProtoMaxBulkLen bounds one argument, in bytes.
 	ProtoMaxBulkLen int64
-	// ClientOutputBufferLimit bounds the replies that wait for a client.
+	// ClientOutputBufferLimit limits the replies buffered for a client.
 	ClientOutputBufferLimit OutputLimits
 	// ClientQueryBufferLimit bounds the bytes of one command.
 	ClientQueryBufferLimit int64
-	// SlowlogLogSlowerThan is the least duration of a command that SLOWLOG keeps, whole microseconds; negative: none are
-	// kept; 0: all.
+	// SlowlogLogSlowerThan is the SLOWLOG threshold, in whole microseconds; negative: log nothing; 0: log everything.
 	SlowlogLogSlowerThan time.Duration
 	// SlowlogMaxLen bounds the entries of SLOWLOG.
 	SlowlogMaxLen int
@@ -135,25 +134,25 @@ type Config struct {
 	LatencyTracking bool
 	// LatencyPercentiles are the percentiles, 0 to 100, that INFO latencystats shows.
 	LatencyPercentiles []float64
-	// NotifyKeyspaceEvents are the classes of what happens to keys that is published.
+	// NotifyKeyspaceEvents selects the keyspace notifications to publish.
 	NotifyKeyspaceEvents events.Class
-	// ShutdownTimeout bounds the wait for commands under way when stopping. Whole seconds.
+	// ShutdownTimeout limits the wait for running commands at shutdown, in whole seconds.
 	ShutdownTimeout time.Duration
 	// EnableDebugCommand is yes, no, or local: the DEBUG command only from loopback.
 	EnableDebugCommand string
 
-	// ACLFile is the file of users; empty: there is none.
+	// ACLFile is the path of the ACL file; empty: none.
 	ACLFile string
-	// ACLPubSubDefault is what new users may do with channels: all or none.
+	// ACLPubSubDefault is the channel permission of new users: allchannels or resetchannels.
 	ACLPubSubDefault string
 	// ACLLogMaxLen bounds the entries of ACL LOG.
 	ACLLogMaxLen int
-	// TrackingTableMaxKeys bounds the keys that the node remembers for clients to be told of; 0: nothing does.
+	// TrackingTableMaxKeys limits the keys tracked for client-side caching; 0: no limit.
 	TrackingTableMaxKeys int
-	// Users are those of `user` lines, which no directive of the table has either.
+	// Users holds the users of `user` lines, which are not in the directive table.
 	Users []*acl.User
 
-	// Renames are what clients call some commands, in the order given. It is no directive of the table: CONFIG GET does not answer it.
+	// Renames holds the rename-command lines in order. They are not in the directive table, so CONFIG GET omits them.
 	Renames []command.Rename
 
 	// inert holds the values of inert directives by name, formatted; replaced, not changed, once the Config is shared.
@@ -164,7 +163,7 @@ type Config struct {
 type ConflictPolicy string
 
 const (
-	// ConflictSiblings shows concurrent values until a write that has seen them.
+	// ConflictSiblings keeps concurrent values visible until a write that has seen them.
 	ConflictSiblings ConflictPolicy = "siblings"
 	// ConflictLWW shows only the newest of concurrent values.
 	ConflictLWW ConflictPolicy = "lww"
@@ -174,9 +173,9 @@ const (
 type ConflictReply string
 
 const (
-	// ReplyNewest answers with the newest of concurrent values.
+	// ReplyNewest replies with the newest of the concurrent values.
 	ReplyNewest ConflictReply = "newest"
-	// ReplyError answers -CONFLICT.
+	// ReplyError replies with -CONFLICT.
 	ReplyError ConflictReply = "error"
 )
 
@@ -186,7 +185,7 @@ type Fsync string
 const (
 	// FsyncAlways acknowledges a write after it is on disk.
 	FsyncAlways Fsync = "always"
-	// FsyncEverySecond brings writes to disk each second.
+	// FsyncEverySecond syncs once per second.
 	FsyncEverySecond Fsync = "everysec"
 	// FsyncNo leaves it to the operating system.
 	FsyncNo Fsync = "no"
@@ -195,8 +194,8 @@ const (
 // LogLevel is one of Redis's levels: debug, verbose, notice, warning, nothing.
 type LogLevel string
 
-// Level is the level for slog handlers: verbose lies between slog's debug and info, notice is info, and nothing is above
-// error.
+// Level is the level for slog handlers: verbose lies between slog's debug and info, notice is info, and nothing is
+// above error.
 func (l LogLevel) Level() slog.Level {
 	switch l {
 	case "debug":
@@ -213,7 +212,9 @@ func (l LogLevel) Level() slog.Level {
 
 // Default returns the configuration of a node that was given no directive.
 func Default() Config {
-	c := Config{Ports: Ports{Peer: Derived, Gossip: Derived, HTTP: Derived, Cluster: Derived}, inert: map[string]string{}}
+	c := Config{
+		Ports: Ports{Peer: Derived, Gossip: Derived, HTTP: Derived, Cluster: Derived}, inert: map[string]string{},
+	}
 	for i := range table {
 		d := &table[i]
 		if d.unset {
@@ -229,7 +230,7 @@ func Default() Config {
 // clone returns a copy that may be changed without changing c.
 func (c *Config) clone() *Config {
 	next := *c
-	// Slices need no copy: they are replaced, never written to.
+	// Slices need no copy: they are replaced, never modified.
 	next.inert = maps.Clone(c.inert)
 	if next.inert == nil {
 		next.inert = map[string]string{}

@@ -5,45 +5,45 @@ import (
 	"strings"
 )
 
-// Directive is a row of the table: one name of the configuration.
+// Directive describes one configuration directive: a row of the directive table.
 type Directive struct {
 	// Name is the canonical name, in lower case.
 	Name string
-	// Alias is another name that Redis or Valkey takes, if there is one. It is answered by CONFIG GET as well.
+	// Alias is an alternative name in Redis or Valkey, if any. CONFIG GET returns it too.
 	Alias string
-	// Default is the value of a configuration without the directive, as one writes it. Ports that follow from the
-	// client port read port+N.
+	// Default is the default value as written in a file. For a port derived from the client port it is port+N.
 	Default string
-	// Syntax says what values may be, for people.
+	// Syntax describes the valid values, for help and documentation.
 	Syntax string
-	// Doc says what the directive does: a sentence or two. Inert rows have none.
+	// Doc describes the directive in a sentence or two. Inert rows have none.
 	Doc string
-	// Own says that the directive is Kindred's and unknown to Redis.
+	// Own marks a directive that only Kindred has.
 	Own bool
-	// Inert says that the value is only kept: it configures a part of Redis that Kindred does not have.
+	// Inert marks a directive that is stored but has no effect: it configures a part of Redis that Kindred does not
+	// have.
 	Inert bool
-	// Mutable says that CONFIG SET may change it.
+	// Mutable marks a directive that CONFIG SET may change.
 	Mutable bool
-	// Secret says that the value must not be printed.
+	// Secret marks a value that must not be printed.
 	Secret bool
 
 	multi   bool // takes several words, see kind
 	unset   bool // leaves no trace in a Config until it is given
-	gathers bool // lines add to the lines before, instead of replacing them; an empty word starts over
-	// hidden says that CONFIG GET answers an empty value.
+	gathers bool // repeated lines accumulate; an empty word resets the value
+	// hidden makes CONFIG GET return an empty value.
 	hidden bool
-	// misses and kept are of inert rows, see inert.
-	misses string
-	kept   bool
+	// caveat and persistence apply to inert rows; see inert.
+	caveat      string
+	persistence bool
 	// set parses words into the field of c. On an error c is unchanged.
 	set func(c *Config, words []string) error
-	// text is the value as CONFIG GET answers it.
+	// text formats the value for CONFIG GET.
 	text func(c *Config) string
-	// short is the value as people write it.
+	// short formats the value for a file.
 	short func(c *Config) string
 }
 
-// row makes a directive of a field. Further properties are set by the table.
+// row makes the directive for a field of Config. Wrappers such as mutable set further properties.
 func row[T any](name, value string, k kind[T], field func(*Config) *T, doc string) Directive {
 	d := Directive{Name: name, Default: value, Syntax: k.syntax, Doc: doc, multi: k.multi}
 	d.set = func(c *Config, words []string) error {
@@ -61,8 +61,8 @@ func row[T any](name, value string, k kind[T], field func(*Config) *T, doc strin
 	return d
 }
 
-// assign splits and counts words as the file and flags give them, and sets the value. A directive of several words takes
-// them also as one, with blanks between.
+// assign checks the number of words from a file or flag, and sets the value. A multi-word directive also accepts a
+// single space-separated word.
 func (d *Directive) assign(c *Config, words []string) error {
 	switch {
 	case d.multi && len(words) == 1 && words[0] != "":
@@ -87,7 +87,7 @@ func (d *Directive) words(value string) []string {
 
 func (d *Directive) defaultWords() []string { return d.words(d.Default) }
 
-// line is the directive and its value in c as a line of a file.
+// line formats the directive and its value in c as a line of a file.
 func (d *Directive) line(c *Config) string {
 	return joinWords(append([]string{d.Name}, d.words(d.short(c))...))
 }
@@ -125,7 +125,7 @@ var sortedNames = func() []string {
 // Directives lists all directives, sorted by name. The caller may change the slice.
 func Directives() []Directive { return slices.Clone(table) }
 
-// Lookup finds a directive by its name or alias, whatever the case.
+// Lookup finds a directive by its name or alias, ignoring case.
 func Lookup(name string) (Directive, bool) {
 	d, ok := lookup(name)
 	if !ok {

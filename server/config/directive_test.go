@@ -54,8 +54,10 @@ func TestDefaults(t *testing.T) {
 	want := map[string]string{
 		"save": "3600 1 300 100 60 10000", "appendonly": "no", "proto-max-bulk-len": "536870912", "maxmemory": "0",
 		"client-output-buffer-limit": "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60",
-		"slowlog-log-slower-than":    "10000", "latency-tracking-info-percentiles": "50 99 99.9", "bind": "127.0.0.1 -::1",
-		"list-max-ziplist-size": "-2", "databases": "16", "hedge-delay": "20ms", "request-timeout": "2s", "port": "6379",
+		"slowlog-log-slower-than":    "10000", "latency-tracking-info-percentiles": "50 99 99.9",
+		"bind":                  "127.0.0.1 -::1",
+		"list-max-ziplist-size": "-2", "databases": "16", "hedge-delay": "20ms",
+		"request-timeout": "2s", "port": "6379",
 		"peer-port": "16379", "gossip-port": "17379", "http-port": "9379", "cluster-port": "7379", "dir": "./data",
 	}
 	for name, value := range want {
@@ -116,7 +118,8 @@ func TestValues(t *testing.T) {
 		{"shutdown-on-sigint", "nosave now", "nosave now"},
 		{"latency-tracking-info-percentiles", "", ""},
 		{"latency-tracking-info-percentiles", "NaN", fails},
-		{"client-output-buffer-limit", "normal 1mb 1k 3", "normal 1048576 1000 3 slave 268435456 67108864 60 pubsub 33554432 8388608 60"},
+		{"client-output-buffer-limit",
+			"normal 1mb 1k 3", "normal 1048576 1000 3 slave 268435456 67108864 60 pubsub 33554432 8388608 60"},
 		{"client-output-buffer-limit", "other 1 2 3", fails},
 		{"client-output-buffer-limit", "normal 1 2", fails},
 		{"aclfile", "/etc/users.acl", "/etc/users.acl"},
@@ -142,7 +145,8 @@ func TestValues(t *testing.T) {
 
 func TestNearest(t *testing.T) {
 	for name, want := range map[string]string{
-		"maxmemry": "maxmemory", "hedge_delay": "hedge-delay", "aof_rewrite_cpu-list": "aof_rewrite_cpulist", "zzzzqqqq": "",
+		"maxmemry": "maxmemory", "hedge_delay": "hedge-delay",
+		"aof_rewrite_cpu-list": "aof_rewrite_cpulist", "zzzzqqqq": "",
 	} {
 		if got := nearest(name); got != want {
 			t.Errorf("nearest(%q) = %q, want %q", name, got, want)

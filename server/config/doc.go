@@ -1,18 +1,20 @@
-// Package config holds the directives of a node: what they are called, what they may be, how they are read from a
-// file, from flags and from CONFIG SET, and how they are written back.
+// Package config defines a node's directives: their names and valid values, how they are read from a file, flags and
+// CONFIG SET, and how they are written back.
 //
-// Everything follows from one table of [Directive] rows ([Directives] lists it). A row knows how to parse its words
-// into a field of [Config] and how to print the field. Three kinds of rows exist: Kindred's own directives, Redis's
-// that mean the same here, and inert ones: directives of Redis and Valkey that configure what Kindred does not have. Inert ones are
-// checked, kept and readable, so that a redis.conf can be used as it is. A warning tells of what users would miss.
+// Everything derives from one table of [Directive] rows, which [Directives] lists. A row parses its words into a field
+// of [Config] and formats that field. There are three kinds of rows: Kindred's own directives (own.go), Redis
+// directives with the same meaning here (redis.go), and inert ones (inert_rows.go), which configure features of Redis
+// and Valkey that Kindred does not have. Inert directives are validated, stored and readable, so that a redis.conf
+// works unchanged. Those whose absence users would notice produce a warning.
 //
-// The way of a configuration:
+// The life cycle of a configuration:
 //
-//  1. [Load] reads `[FILE] [--directive value …]`, later words over earlier ones, flags over the file, and reports every
-//     fault it finds at once.
-//  2. [NewLive] takes the result. Readers call [Live.Config] and get an immutable snapshot from an atomic pointer; they read it
-//     once per unit of work and never write to it.
-//  3. CONFIG GET, SET and REWRITE are [Live.Get], [Live.Set] and [Live.Rewrite]; subscribers hear of changes.
+//  1. [Load] reads `[FILE] [--directive value …]` and reports all errors at once. Later lines override
+//     earlier ones, and flags override the file.
+//  2. [NewLive] takes the result. [Live.Config] returns an immutable snapshot from an atomic pointer; callers
+//     read it once per unit of work.
+//  3. [Live.Get], [Live.Set] and [Live.Rewrite] implement CONFIG GET, SET and REWRITE. Subscribers are
+//     notified of changes.
 //
-// Passwords are of type [Secret], which prints as a placeholder, and neither warnings nor faults quote a secret value.
+// Passwords have the type [Secret], which prints as a placeholder. Warnings and errors never quote a secret value.
 package config

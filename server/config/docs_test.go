@@ -14,7 +14,7 @@ var special = regexp.MustCompile(`[*|<>]`)
 
 func literal(text string) string { return special.ReplaceAllString(text, `\$0`) }
 
-// The page on configuration has every directive that has an effect, in words of the help.
+// The configuration page lists every directive that has an effect, with its help text.
 func TestPageDirectives(t *testing.T) {
 	for part, own := range map[string]bool{"Kindred's own directives": true, "directives of Redis": false} {
 		var table strings.Builder
@@ -30,19 +30,20 @@ func TestPageDirectives(t *testing.T) {
 			if d.Mutable {
 				live = "yes"
 			}
-			fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", d.Name, literal(d.Syntax), value, live, literal(d.Doc))
+			fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n",
+				d.Name, literal(d.Syntax), value, live, literal(d.Doc))
 		}
 		testkit.PagePart(t, "docs/configuration.md", part, table.String())
 	}
 }
 
-// The page for users of Redis has the directives whose effect they would miss, as the log tells of them.
+// The page for Redis users lists the ignored directives that produce a warning.
 func TestPageWithoutEffect(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| directive | instead |\n|---|---|\n")
 	for _, d := range Directives() {
-		if d.misses != "" {
-			fmt.Fprintf(&table, "| `%s` | %s |\n", d.Name, literal(d.misses))
+		if d.caveat != "" {
+			fmt.Fprintf(&table, "| `%s` | %s |\n", d.Name, literal(d.caveat))
 		}
 	}
 	testkit.PagePart(t, "docs/from-redis.md", "directives without effect", table.String())

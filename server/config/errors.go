@@ -2,12 +2,12 @@ package config
 
 import "errors"
 
-// valueError says what is wrong with a value, in Redis's words where it has them; so some begin with a capital.
+// valueError describes an invalid value. It uses Redis's text where there is one, so some are capitalized.
 type valueError string
 
 func (e valueError) Error() string { return string(e) }
 
-// Values that cannot be parsed, and directives that cannot be taken.
+// Errors for invalid values and unsupported directives.
 const (
 	errNotInteger    valueError = "argument couldn't be parsed into an integer"
 	errNotBool       valueError = "argument must be 'yes' or 'no'"
@@ -15,8 +15,9 @@ const (
 	errNotPercentage valueError = "argument must be a memory or percent value"
 	errNotOctal      valueError = "argument couldn't be parsed as an octal number"
 	errNotDuration   valueError = "argument must be a duration such as 20ms or 2s"
-	errTwoPlaces     valueError = "users are defined by user lines or in an aclfile, not both"
-	errSentinel      valueError = "nodes need no Sentinel: they answer its clients themselves, see sentinel-master-name"
+	errUsersAndFile  valueError = "users are defined by user lines or in an aclfile, not both"
+	errSentinel      valueError = "nodes need no Sentinel: they serve Sentinel clients themselves, see " +
+		"sentinel-master-name"
 	errWordCount     valueError = "wrong number of arguments"
 	errSaveWords     valueError = "Invalid save parameters"
 	errNotAddress    valueError = "argument must be host names or IP addresses"
@@ -26,7 +27,7 @@ const (
 	errLimitValue    valueError = "Error in hard, soft or soft_seconds setting in buffer limit configuration."
 )
 
-// Errors of the commands, complete as a client gets them.
+// Errors of the CONFIG command. Their text is the complete error reply.
 var (
 	// ErrSyntax is returned by Live.Set for a name without a value.
 	ErrSyntax = errors.New("ERR syntax error")
@@ -34,12 +35,12 @@ var (
 	ErrNoFile = errors.New("ERR The server is running without a config file")
 )
 
-// ErrUnknown is wrapped by the fault of a directive that is neither Kindred's nor Redis's.
+// ErrUnknown is wrapped by the Fault for a directive that neither Kindred nor Redis has.
 var ErrUnknown = errors.New("unknown directive")
 
-// Fault is one thing that is wrong with a configuration. Load and Config.Validate return an errors.Join of them.
+// Fault is one configuration error. Load and Config.Validate return an errors.Join of them.
 type Fault struct {
-	// Where is FILE:LINE, or the flag with its dashes. It is empty for faults of the configuration as a whole.
+	// Where is FILE:LINE, or the flag with its dashes. It is empty for errors in the configuration as a whole.
 	Where string
 	// Directive is the name of the row, or the unknown name. It is empty for a line without a name.
 	Directive string
@@ -48,7 +49,7 @@ type Fault struct {
 	Err  error
 }
 
-// Error is a line for people. It quotes no value of a secret directive.
+// Error returns a one-line message. It never quotes the value of a secret directive.
 func (f *Fault) Error() string {
 	s := f.Err.Error()
 	if f.Directive != "" {
@@ -65,10 +66,10 @@ func (f *Fault) Error() string {
 	return s
 }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying error.
 func (f *Fault) Unwrap() error { return f.Err }
 
-// joinFaults makes one error of faults, nil of none.
+// joinFaults joins faults into one error, which is nil if there are none.
 func joinFaults(faults []*Fault) error {
 	errs := make([]error, len(faults))
 	for i, f := range faults {

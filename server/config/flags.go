@@ -11,12 +11,12 @@ type statement struct {
 	dir   string // directory that relative includes are relative to
 	name  string // in lower case
 	words []string
-	err   error // what made the line unreadable; name and words are not valid then
+	err   error // why the line cannot be parsed; if set, name and words are invalid
 }
 
 // parseFlags reads `--name value …`, as redis-server does: the word after a flag is its value even if it begins with
-// dashes, and the values go on up to the next word that does. `--save` alone is `--save ""`. `--name=value` and one word
-// `--name value` are understood too, and -p as redis-cli has it.
+// dashes, and the values go on up to the next word that does. `--save` alone is `--save ""`. `--name=value` and one
+// word `--name value` are understood too, and -p as redis-cli has it.
 func parseFlags(args []string) []statement {
 	var flags []statement
 	for i := 0; i < len(args); {
@@ -53,5 +53,5 @@ func parseFlags(args []string) []statement {
 // shortPort is another way to write --port.
 const shortPort = "-p"
 
-// errNotFlag is the fault of a word where a flag should begin.
+// errNotFlag is the error for an argument where a flag is expected.
 var errNotFlag = errors.New("expected --directive value")

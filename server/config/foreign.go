@@ -9,18 +9,18 @@ import (
 	"strings"
 )
 
-const errFollows valueError = "a node follows no Redis by its configuration: start it without, and have the cluster follow by kindred follow redis://HOST:PORT. " +
-	"To join other nodes use join"
+const errReplicaOf valueError = "replication from a Redis cannot be configured here: start without this directive " +
+	"and run kindred follow redis://HOST:PORT. To join other nodes use join"
 
-// Foreign is what a Redis has left in the directory of a node that has not begun its store: a file, or a directory with the parts of one. It is empty where there is
-// nothing. As with Redis appendonly says which goes before the other.
+// Foreign returns the path of a Redis RDB file, AOF file or AOF directory in Dir, if Dir has no store yet, or else "".
+// As in Redis, appendonly decides whether the AOF or the RDB file takes precedence.
 func (c *Config) Foreign() string {
 	if c.Dir == "" {
 		return ""
 	}
 	files, err := os.ReadDir(c.Dir)
 	if err != nil {
-		return "" // opening the store tells more
+		return "" // opening the store reports the error
 	}
 	begun := func(f fs.DirEntry) bool { return f.Name() == "node-id" || strings.HasPrefix(f.Name(), "MANIFEST-") }
 	if slices.ContainsFunc(files, begun) {
@@ -39,19 +39,23 @@ func (c *Config) Foreign() string {
 	return ""
 }
 
-// checkForeign refuses to join others with the data of a Redis: they may have keys of the same names.
+// checkForeign rejects joining a cluster with Redis data in Dir, because the keys may collide.
 func (c *Config) checkForeign() *Fault {
 	if name := c.Foreign(); name != "" && len(c.Join) > 0 {
-		return &Fault{Directive: "dir", Err: fmt.Errorf("%q has the data of a Redis, %s, which a node that joins others does not take in. "+
-			"Begin with another directory, and bring it into the cluster by kindred import %s", c.Dir, filepath.Base(name), name)}
+		return &Fault{
+			Directive: "dir",
+			Err: fmt.Errorf("%q contains Redis data, %s, which a node that joins a cluster does not import. "+
+				"Start with another directory, and load the data with kindred import %s", c.Dir,
+				filepath.Base(name), name),
+		}
 	}
 	return nil
 }
 
-// checkReplicaOf refuses to begin an empty node where a copy is asked for.
+// checkReplicaOf rejects replicaof HOST PORT, which would start an empty node where a replica is expected.
 func checkReplicaOf(words []string) error {
-	if len(words) == 0 || len(words) == 2 && strings.EqualFold(words[0], "no") && strings.EqualFold(words[1], "one") {
+	if len(words) == 0 || (len(words) == 2 && strings.EqualFold(words[0], "no") && strings.EqualFold(words[1], "one")) {
 		return nil
 	}
-	return errFollows
+	return errReplicaOf
 }

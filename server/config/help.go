@@ -7,20 +7,20 @@ import (
 	"strings"
 )
 
-// helpWidth is how long lines of the help are at most.
+// helpWidth is the maximum line length of the help.
 const helpWidth = 100
 
-// WriteHelp writes what serve takes: every directive that has an effect, with its default.
+// WriteHelp writes the help of serve: every directive that has an effect, with its default.
 func WriteHelp(out io.Writer) error {
 	w := bufio.NewWriter(out)
 	w.WriteString(`Usage: kindred serve [FILE] [--directive value ...]
 
-Run a node. FILE is in the form of redis.conf; - is standard input. Flags override it.
+Run a node. FILE has the format of redis.conf; - is standard input. Flags override it.
 `)
 	for _, part := range []struct {
 		title string
 		own   bool
-	}{{"Kindred's own directives", true}, {"Those of Redis", false}} {
+	}{{"Kindred's own directives", true}, {"Redis directives", false}} {
 		fmt.Fprintf(w, "\n%s:\n", part.title)
 		for _, d := range table {
 			if !d.Inert && d.Own == part.own {
@@ -28,11 +28,12 @@ Run a node. FILE is in the form of redis.conf; - is standard input. Flags overri
 			}
 		}
 	}
-	w.WriteString("\ninclude FILE and rename-command NAME NEW-NAME are as in Redis.\nOther directives of Redis are accepted. The log tells of those whose effect users would miss.\n")
+	w.WriteString("\ninclude FILE and rename-command NAME NEW-NAME are as in Redis.\nOther Redis directives are " +
+		"accepted and ignored, with a warning where that matters.\n")
 	return w.Flush()
 }
 
-// writeHelp writes the directive with its default, and what it does in lines of helpWidth.
+// writeHelp writes the directive, its default and its description, wrapped to helpWidth.
 func (d *Directive) writeHelp(w *bufio.Writer) {
 	fmt.Fprintf(w, "  --%s %s", d.Name, d.Syntax)
 	if d.Default != "" {

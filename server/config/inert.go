@@ -10,20 +10,20 @@ import (
 	"github.com/kindredkv/kindred/cluster/events"
 )
 
-// inert describes a directive whose value is only kept.
+// inert describes a directive that is stored but has no effect.
 type inert struct {
 	name, value string
 	kind        kind[string]
 	alias       string
 	fixed       bool // CONFIG SET may not change it
 	secret      bool
-	// misses says what is not to be had with another value than the default, or what to use; empty: nothing that users notice.
-	misses string
-	// kept says that the directive asks for data to be kept on disk.
-	kept bool
+	// caveat explains what happens instead of a non-default value, or what to use; empty if users would not notice.
+	caveat string
+	// persistence marks a directive that enables persistence in Redis.
+	persistence bool
 }
 
-// inertRows are the directives that are accepted with a warning and answered by CONFIG GET.
+// inertRows returns the rows of the inert directives.
 func inertRows() []Directive {
 	list := inertList()
 	rows := make([]Directive, len(list))
@@ -39,7 +39,7 @@ func (in inert) row() Directive {
 		Name: in.name, Alias: in.alias, Default: in.value, Syntax: in.kind.syntax,
 		Inert: true, Mutable: !in.fixed, Secret: in.secret,
 		multi: in.kind.multi, unset: true, gathers: in.name == "save",
-		misses: in.misses, kept: in.kept,
+		caveat: in.caveat, persistence: in.persistence,
 	}
 	d.text = func(c *Config) string {
 		if value, given := c.inert[in.name]; given {
@@ -58,7 +58,7 @@ func (in inert) row() Directive {
 	return d
 }
 
-// Inert returns the value of an inert directive as CONFIG GET answers it, and whether it is one.
+// Inert returns the value of an inert directive as CONFIG GET shows it, and whether name is inert.
 func (c *Config) Inert(name string) (string, bool) {
 	d, ok := lookup(name)
 	if !ok || !d.Inert {
@@ -97,7 +97,7 @@ func checkSave(words []string) error {
 	}
 	for i, w := range words {
 		n, err := strconv.ParseInt(w, 10, 64)
-		if err != nil || n < 0 || i%2 == 0 && n == 0 {
+		if err != nil || n < 0 || (i%2 == 0 && n == 0) {
 			return errSaveWords
 		}
 	}

@@ -2,8 +2,8 @@ package config
 
 import "math"
 
-// inertList is the other directives of Redis up to 8 and Valkey up to 9, with Redis's defaults where the two differ. Hidden ones, which serve
-// their own tests, are left out.
+// inertList lists the remaining directives of Redis up to 8 and Valkey up to 9, with Redis's defaults where they
+// differ. Hidden directives, which exist for their test suites, are omitted.
 func inertList() []inert {
 	const maxInt, maxUint, maxLong = math.MaxInt32, math.MaxUint32, math.MaxInt64
 	num := func(low, high int64) kind[string] { return asText(integer[int64](low, high)) }
@@ -34,20 +34,26 @@ func inertList() []inert {
 		{name: "aof_rewrite_cpulist", value: "", kind: str, fixed: true, alias: "aof-rewrite-cpulist"},
 		{name: "appenddirname", value: "appendonlydir", kind: str, fixed: true},
 		{name: "appendfilename", value: "appendonly.aof", kind: str, fixed: true},
-		{name: "appendonly", value: "no", kind: yn, kept: true},
+		{name: "appendonly", value: "no", kind: yn, persistence: true},
 		{name: "array-slice-size", value: "4096", kind: count},
 		{name: "array-sparse-kmax", value: "10", kind: count},
 		{name: "array-sparse-kmin", value: "5", kind: count},
 		{name: "auto-aof-rewrite-min-size", value: "67108864", kind: size},
 		{name: "auto-aof-rewrite-percentage", value: "100", kind: count},
-		{name: "availability-zone", value: "", kind: str, misses: "use zone"},
+		{name: "availability-zone", value: "", kind: str, caveat: "use zone"},
 		{name: "bgsave_cpulist", value: "", kind: str, fixed: true, alias: "bgsave-cpulist"},
-		{name: "bind-source-addr", value: "", kind: str, misses: "the system picks the address from which the node connects to others"},
+		{
+			name: "bind-source-addr", value: "", kind: str,
+			caveat: "the system picks the address from which the node connects to others",
+		},
 		{name: "bio_cpulist", value: "", kind: str, fixed: true, alias: "bio-cpulist"},
 		{name: "cluster-allow-pubsubshard-when-down", value: "yes", kind: yn},
 		{name: "cluster-allow-reads-when-down", value: "no", kind: yn},
 		{name: "cluster-allow-replica-migration", value: "yes", kind: yn},
-		{name: "cluster-announce-bus-port", value: "0", kind: port, misses: "nodes are reached at the ports that they listen on"},
+		{
+			name: "cluster-announce-bus-port", value: "0", kind: port,
+			caveat: "nodes are reached at the ports that they listen on",
+		},
 		{name: "cluster-announce-human-nodename", value: "", kind: str},
 		{name: "cluster-blacklist-ttl", value: "60", kind: long},
 		{name: "cluster-bus-port-protected-mode", value: "no", kind: yn},
@@ -68,7 +74,7 @@ func inertList() []inert {
 		{name: "cluster-slot-migration-write-pause-timeout", value: "10000", kind: long},
 		{name: "crash-log-enabled", value: "yes", kind: yn},
 		{name: "crash-memcheck-enabled", value: "yes", kind: yn},
-		{name: "daemonize", value: "no", kind: yn, fixed: true, misses: "the node stays in the foreground"},
+		{name: "daemonize", value: "no", kind: yn, fixed: true, caveat: "the node stays in the foreground"},
 		{name: "dbfilename", value: "dump.rdb", kind: str, fixed: true},
 		{name: "disable-thp", value: "yes", kind: yn, fixed: true},
 		{name: "dual-channel-replication-enabled", value: "no", kind: yn},
@@ -89,7 +95,10 @@ func inertList() []inert {
 		{name: "io-threads-do-reads", value: "no", kind: yn, fixed: true},
 		{name: "jemalloc-bg-thread", value: "yes", kind: yn},
 		{name: "key-memory-histograms", value: "no", kind: yn},
-		{name: "latency-monitor-threshold", value: "0", kind: long, misses: "LATENCY has no events to tell of; latency-tracking and SLOWLOG are there"},
+		{
+			name: "latency-monitor-threshold", value: "0", kind: long,
+			caveat: "LATENCY records no events; use latency-tracking and SLOWLOG",
+		},
 		{name: "lazyfree-lazy-eviction", value: "no", kind: yn},
 		{name: "lazyfree-lazy-expire", value: "no", kind: yn},
 		{name: "lazyfree-lazy-server-del", value: "no", kind: yn},
@@ -99,7 +108,7 @@ func inertList() []inert {
 		{name: "lfu-log-factor", value: "10", kind: count},
 		{name: "list-compress-depth", value: "0", kind: count},
 		{name: "list-max-listpack-size", value: "-2", kind: num(-maxInt-1, maxInt), alias: "list-max-ziplist-size"},
-		{name: "locale-collate", value: "", kind: str, misses: "SORT compares texts byte by byte"},
+		{name: "locale-collate", value: "", kind: str, caveat: "SORT compares strings byte by byte"},
 		{name: "log-format", value: "legacy", kind: enum("legacy", "logfmt")},
 		{name: "log-timestamp-format", value: "legacy", kind: enum("legacy", "iso8601", "milliseconds")},
 		{name: "lookahead", value: "16", kind: num(1, maxInt)},
@@ -108,12 +117,15 @@ func inertList() []inert {
 		{name: "masteruser", value: "", kind: str, secret: true, alias: "primaryuser"},
 		{name: "max-new-connections-per-cycle", value: "10", kind: num(1, 1000)},
 		{name: "max-new-tls-connections-per-cycle", value: "1", kind: num(1, 1000)},
-		{name: "maxmemory-clients", value: "0", kind: percent, misses: "all connections together have a bound of their own"},
+		{
+			name: "maxmemory-clients", value: "0", kind: percent,
+			caveat: "the total memory of connections has a separate limit",
+		},
 		{name: "maxmemory-eviction-tenacity", value: "10", kind: num(0, 100)},
 		{name: "maxmemory-samples", value: "5", kind: num(1, maxInt)},
 		{name: "min-replicas-max-lag", value: "10", kind: count, alias: "min-slaves-max-lag"},
 		{name: "min-replicas-to-write", value: "0", kind: count, alias: "min-slaves-to-write",
-			misses: "use write-quorum"},
+			caveat: "use write-quorum"},
 		{name: "mptcp", value: "no", kind: yn, fixed: true},
 		{name: "no-appendfsync-on-rewrite", value: "no", kind: yn},
 		{name: "oom-score-adj", value: "no", kind: enum("no", "yes", "relative", "absolute")},
@@ -129,7 +141,7 @@ func inertList() []inert {
 		{name: "rdbcompression", value: "yes", kind: yn},
 		{name: "rdma-bind", value: "", kind: anyWords},
 		{name: "rdma-completion-vector", value: "-1", kind: num(-1, 1024), fixed: true},
-		{name: "rdma-port", value: "0", kind: port, misses: "clients cannot connect by RDMA"},
+		{name: "rdma-port", value: "0", kind: port, caveat: "clients cannot connect by RDMA"},
 		{name: "rdma-rx-size", value: "1048576", kind: size, fixed: true},
 		{name: "repl-backlog-ttl", value: "3600", kind: long},
 		{name: "repl-compression", value: "0", kind: num(0, 22)},
@@ -152,7 +164,7 @@ func inertList() []inert {
 		{name: "replica-serve-stale-data", value: "yes", kind: yn, alias: "slave-serve-stale-data"},
 		{name: "replicaof", value: "", kind: asText(words("no one", checkReplicaOf)), alias: "slaveof", fixed: true},
 		{name: "sanitize-dump-payload", value: "no", kind: enum("no", "yes", "clients")},
-		{name: "save", value: "3600 1 300 100 60 10000", kind: save, kept: true},
+		{name: "save", value: "3600 1 300 100 60 10000", kind: save, persistence: true},
 		{name: "server_cpulist", value: "", kind: str, fixed: true, alias: "server-cpulist"},
 		{name: "set-max-intset-entries", value: "512", kind: long},
 		{name: "set-max-listpack-entries", value: "128", kind: long},
@@ -170,12 +182,21 @@ func inertList() []inert {
 		{name: "stream-node-max-bytes", value: "4096", kind: size},
 		{name: "stream-node-max-entries", value: "100", kind: long},
 		{name: "supervised", value: "no", kind: enum("upstart", "systemd", "auto", "no"), fixed: true},
-		{name: "syslog-enabled", value: "no", kind: yn, fixed: true, misses: "the log goes to logfile, or to standard error"},
+		{
+			name: "syslog-enabled", value: "no", kind: yn, fixed: true,
+			caveat: "the log goes to logfile, or to standard error",
+		},
 		{name: "syslog-facility", value: "local0", kind: facility, fixed: true},
 		{name: "syslog-ident", value: "redis", kind: str, fixed: true},
-		{name: "tls-auth-clients-user", value: "off", kind: enum("off", "cn", "uri"), misses: "clients name their user by AUTH"},
+		{
+			name: "tls-auth-clients-user", value: "off", kind: enum("off", "cn", "uri"),
+			caveat: "clients select their user with AUTH",
+		},
 		{name: "tls-auto-reload-interval", value: "0", kind: count},
-		{name: "tls-ciphersuites", value: "", kind: str, misses: "client and node agree on one of the three suites of TLS 1.3, which are all safe"},
+		{
+			name: "tls-ciphersuites", value: "", kind: str,
+			caveat: "client and node agree on one of the three suites of TLS 1.3, which are all safe",
+		},
 		{name: "tls-client-cert-file", value: "", kind: str},
 		{name: "tls-client-key-file", value: "", kind: str},
 		{name: "tls-client-key-file-pass", value: "", kind: str, secret: true},

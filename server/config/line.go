@@ -37,7 +37,7 @@ func cutWord(line string) (word, rest string, err error) {
 		case '"', '\'':
 			n, ok := unquote(&b, line[i+1:], c)
 			rest := line[i+1+n:]
-			if !ok || rest != "" && !strings.ContainsRune(" \t\r\n\v\f", rune(rest[0])) {
+			if !ok || (rest != "" && !strings.ContainsRune(" \t\r\n\v\f", rune(rest[0]))) {
 				return "", "", errUnbalanced
 			}
 			return b.String(), rest, nil
@@ -48,8 +48,8 @@ func cutWord(line string) (word, rest string, err error) {
 	return b.String(), "", nil
 }
 
-// unquote appends to b the text up to the closing quote and returns how many bytes it took, the quote included. It is
-// false when there is no closing quote.
+// unquote appends the text up to the closing quote to b, and returns the bytes consumed, including the quote. ok is
+// false if there is no closing quote.
 func unquote(b *strings.Builder, s string, quote byte) (n int, ok bool) {
 	for i := 0; i < len(s); i++ {
 		switch c := s[i]; {
@@ -69,7 +69,7 @@ func unquote(b *strings.Builder, s string, quote byte) (n int, ok bool) {
 	return 0, false
 }
 
-// unescape appends what the escape sequence s, without its backslash, stands for and returns how many bytes it took.
+// unescape decodes the escape sequence at the start of s, after its backslash, and returns the bytes consumed.
 func unescape(b *strings.Builder, s string) int {
 	if s[0] == 'x' && len(s) >= 3 {
 		high, low := unhex(s[1]), unhex(s[2])

@@ -15,19 +15,19 @@ import (
 type Live struct {
 	snapshot atomic.Pointer[Config]
 	file     string // absolute; empty: none
-	// Users are those that Rewrite brings to the file, set before its first call; nil: there are none.
+	// Users, if not nil, returns the users that Rewrite writes to the file. Set it before the first Rewrite.
 	Users func() []*acl.User
 
-	mu          sync.Mutex // guards subscribers and guard, and serializes changes with their notices
+	mu          sync.Mutex // guards subscribers and guard; serializes changes and their notifications
 	subscribers []*func(Change)
 	guard       func(Change) *Fault
 
 	rewriting sync.Mutex // serializes rewrites of file; held across I/O, and by nothing else
 }
 
-// Change is what subscribers are told.
+// Change describes a configuration change to subscribers.
 type Change struct {
-	// Config is the snapshot that is current now.
+	// Config is the new snapshot.
 	Config *Config
 	// Names are the canonical names of the directives whose value changed, at least one, sorted.
 	Names []string
@@ -46,8 +46,8 @@ func (l *Live) Config() *Config { return l.snapshot.Load() }
 // File is the absolute path that Rewrite writes to; empty: none.
 func (l *Live) File() string { return l.file }
 
-// Subscribe has notify called after every change, changes in order and one at a time. notify must be quick and must not
-// call Set, Subscribe or cancel. After cancel returns it is not called any more.
+// Subscribe registers notify to be called after every change, in order and one at a time. notify must be quick and must
+// not call Set, Subscribe or cancel. It is not called after cancel returns.
 func (l *Live) Subscribe(notify func(Change)) (cancel func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,16 +60,17 @@ func (l *Live) Subscribe(notify func(Change)) (cancel func()) {
 	}
 }
 
-// Guard has check called before every change by Set, with the configuration that is to be current and the names of all directives that are
-// given, sorted, those with the value that they have, too. With a fault nothing is changed, and Set fails. What is true of notify holds for check.
+// Guard registers check to be called before Set changes anything. It gets the proposed configuration and the sorted
+// names of all given directives, including unchanged ones. If it returns a Fault, Set fails and changes nothing. The
+// restrictions on Subscribe's notify apply to check too.
 func (l *Live) Guard(check func(Change) *Fault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.guard = check
 }
 
-// Get returns name, value, name, value … of the directives that match any of the patterns, as CONFIG GET answers them:
-// each name once, sorted; a name without wildcards as it was asked for. Unknown names are left out.
+// Get implements CONFIG GET. It returns alternating names and values of the directives that match any pattern, sorted
+// and without duplicates. A name without wildcards keeps the caller's spelling. Unknown names are omitted.
 func (l *Live) Get(patterns ...string) []string {
 	c := l.Config()
 	found := make(map[string]*Directive)
@@ -102,8 +103,8 @@ func (l *Live) Get(patterns ...string) []string {
 	return pairs
 }
 
-// Set changes directives given as name, value, name, value …: all of them or, on an error, none. The text of an error is
-// what Redis answers to CONFIG SET, complete with its code.
+// Set implements CONFIG SET. It atomically changes the directives given as alternating names and values. The text of an
+// error is the complete Redis error reply.
 func (l *Live) Set(pairs ...string) error {
 	if len(pairs) == 0 || len(pairs)%2 != 0 {
 		return ErrSyntax
@@ -120,15 +121,16 @@ func (l *Live) Set(pairs ...string) error {
 		if err := d.set(next, d.words(pairs[2*i+1])); err != nil {
 			return setFailed(d.Name, err.Error())
 		}
-		if d.misses != "" && d.text(next) != d.Default {
-			return setFailed(d.Name, "it has no effect: "+d.misses)
+		if d.caveat != "" && d.text(next) != d.Default {
+			return setFailed(d.Name, "it has no effect: "+d.caveat)
 		}
 	}
 	if faults := next.faults(); len(faults) > 0 {
 		name, reason := blame(faults, given)
 		return setFailed(name, reason)
 	}
-	if slices.ContainsFunc(given, func(d *Directive) bool { return d.Name == "maxmemory-policy" }) && next.evictsNothing() {
+	if slices.ContainsFunc(given, func(d *Directive) bool { return d.Name == "maxmemory-policy" }) &&
+		next.evictsNothing() {
 		return setFailed("maxmemory-policy", errNoEviction.Error())
 	}
 	if l.guard != nil {
@@ -148,7 +150,7 @@ func namesOf(directives []*Directive) (names []string) {
 	return names
 }
 
-// settable looks up the names of pairs. The first fault is told, as in Redis.
+// settable looks up the directives named in pairs. As in Redis, it reports only the first error.
 func settable(pairs []string) ([]*Directive, error) {
 	var given []*Directive
 	for i := 0; i < len(pairs); i += 2 {
@@ -167,7 +169,7 @@ func settable(pairs []string) ([]*Directive, error) {
 	return given, nil
 }
 
-// blame picks the fault to tell, one of a directive that was given where there is one, and the directive to name.
+// blame picks the error to report and the directive to name, preferring a directive that was given.
 func blame(faults []*Fault, given []*Directive) (name, reason string) {
 	for _, f := range faults {
 		if slices.ContainsFunc(given, func(d *Directive) bool { return d.Name == f.Directive }) {
@@ -181,7 +183,7 @@ func setFailed(name, reason string) error {
 	return fmt.Errorf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, reason)
 }
 
-// printable bounds and cleans what a client sent, so that it fits one line of an error.
+// printable truncates and sanitizes client input for a one-line error.
 func printable(name string) string {
 	if len(name) > 128 {
 		name = name[:128]
@@ -194,7 +196,7 @@ func printable(name string) string {
 	}, name)
 }
 
-// publish makes next current and tells the subscribers, unless nothing has changed. l.mu is held.
+// publish makes next current and notifies the subscribers, unless nothing has changed. l.mu must be held.
 func (l *Live) publish(current, next *Config, given []*Directive) {
 	change := Change{Config: next}
 	for _, d := range given {

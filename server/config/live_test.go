@@ -18,14 +18,17 @@ func TestSetErrors(t *testing.T) {
 		want  string
 	}{
 		{[]string{"nosuch", "1"}, "ERR Unknown option or number of arguments for CONFIG SET - 'nosuch'"},
-		{[]string{"timeout", "5", "no\r\nsuch", "1"}, "ERR Unknown option or number of arguments for CONFIG SET - 'no  such'"},
+		{[]string{"timeout", "5", "no\r\nsuch", "1"},
+			"ERR Unknown option or number of arguments for CONFIG SET - 'no  such'"},
 		{[]string{"maxmemory", "1", "maxclients"}, "ERR syntax error"},
 		{[]string{"maxclients", "abc"}, failed("maxclients", "argument couldn't be parsed into an integer")},
 		{[]string{"maxclients", "0"}, failed("maxclients", "argument must be between 1 and 4294967295 inclusive")},
-		{[]string{"timeout", "5", "maxclients", "-3"}, failed("maxclients", "argument must be between 1 and 4294967295 inclusive")},
+		{[]string{"timeout", "5", "maxclients", "-3"},
+			failed("maxclients", "argument must be between 1 and 4294967295 inclusive")},
 		{[]string{"databases", "3"}, failed("databases", "can't set immutable config")},
 		{[]string{"databases", "3", "nosuch", "1"}, failed("databases", "can't set immutable config")},
-		{[]string{"appendfsync", "foo"}, failed("appendfsync", "argument(s) must be one of the following: everysec, always, no")},
+		{[]string{"appendfsync", "foo"},
+			failed("appendfsync", "argument(s) must be one of the following: everysec, always, no")},
 		{[]string{"protected-mode", "maybe"}, failed("protected-mode", "argument must be 'yes' or 'no'")},
 		{[]string{"maxmemory", "10xb"}, failed("maxmemory", "argument must be a memory value")},
 		{[]string{"MAXMEMORY", "10kb", "maxmemory", "3"}, failed("maxmemory", "duplicate parameter")},
@@ -33,13 +36,16 @@ func TestSetErrors(t *testing.T) {
 		{[]string{"client-output-buffer-limit", "foo 1 2 3"},
 			failed("client-output-buffer-limit", "Invalid client class specified in buffer limit configuration.")},
 		{[]string{"save", "x"}, failed("save", "Invalid save parameters")},
-		{[]string{"proto-max-bulk-len", "5"}, failed("proto-max-bulk-len", "argument must be between 1048576 and 9223372036854775807 inclusive")},
+		{[]string{"proto-max-bulk-len", "5"},
+			failed("proto-max-bulk-len", "argument must be between 1048576 and 9223372036854775807 inclusive")},
 		{[]string{"timeout", "1", "read-quorum", "4"}, failed("read-quorum", "4 is above replicas, which is 3")},
-		{[]string{"timeout", "1", "request-timeout", "10ms"}, failed("timeout", "hedge-delay: 20ms is not below request-timeout, which is 10ms")},
+		{[]string{"timeout", "1", "request-timeout", "10ms"},
+			failed("timeout", "hedge-delay: 20ms is not below request-timeout, which is 10ms")},
 		{[]string{"maxclients", "7", "min-replicas-to-write", "1"},
 			failed("min-replicas-to-write", "it has no effect: use write-quorum")},
 		{[]string{"maxclients", "7", "tls-port", "7"}, failed("tls-port", "can't set immutable config")},
-		{[]string{"maxclients", "7", "maxmemory-policy", "allkeys-lru", "maxmemory", "1gb"}, failed("maxmemory-policy", errNoEviction.Error())},
+		{[]string{"maxclients", "7", "maxmemory-policy", "allkeys-lru", "maxmemory", "1gb"},
+			failed("maxmemory-policy", errNoEviction.Error())},
 		{[]string{"secret", "x"}, failed("secret", "can't set immutable config")},
 	}
 	for _, c := range cases {
@@ -55,7 +61,7 @@ func TestSetErrors(t *testing.T) {
 	}
 }
 
-// TestGuard: the guard sees all directives that are given, and when it finds a fault nothing is changed.
+// TestGuard checks that the guard sees all given directives, and that its error prevents the change.
 func TestGuard(t *testing.T) {
 	l := NewLive(Default(), "")
 	var seen []string
@@ -67,11 +73,13 @@ func TestGuard(t *testing.T) {
 		}
 		return fault
 	})
-	if err := l.Set("weight", "1", "maxclients", "20"); err != nil || !slices.Equal(seen, []string{"maxclients", "weight"}) || l.Config().MaxClients != 20 {
+	if err := l.Set("weight", "1", "maxclients", "20"); err != nil ||
+		!slices.Equal(seen, []string{"maxclients", "weight"}) || l.Config().MaxClients != 20 {
 		t.Errorf("the same weight: %v, the guard saw %q", err, seen)
 	}
 	const want = "ERR CONFIG SET failed (possibly related to argument 'weight') - not now"
-	if err := l.Set("maxclients", "30", "weight", "2"); err == nil || err.Error() != want || l.Config().MaxClients != 20 {
+	if err := l.Set("maxclients", "30", "weight", "2"); err == nil || err.Error() != want ||
+		l.Config().MaxClients != 20 {
 		t.Errorf("another weight: %v", err)
 	}
 }
@@ -88,7 +96,8 @@ func TestSet(t *testing.T) {
 	if c := l.Config(); c.MaxMemory != 10<<20 || c.ClientOutputBufferLimit.Normal.Hard != 1 {
 		t.Errorf("configuration is %v", c)
 	}
-	if len(told) != 1 || told[0].Config != l.Config() || !slices.Equal(told[0].Names, []string{"client-output-buffer-limit", "hz", "maxmemory"}) {
+	if len(told) != 1 || told[0].Config != l.Config() ||
+		!slices.Equal(told[0].Names, []string{"client-output-buffer-limit", "hz", "maxmemory"}) {
 		t.Errorf("subscribers were told %v", told)
 	}
 	if hz, _ := before.Inert("hz"); before.MaxMemory != 0 || hz != "10" {
@@ -103,7 +112,7 @@ func TestSet(t *testing.T) {
 	}
 }
 
-// TestUnused: an operator that sets what has no effect can read so, once for each new value.
+// TestUnused checks that setting an inert directive is reported, once per new value.
 func TestUnused(t *testing.T) {
 	cases := []struct{ set, want string }{
 		{"hz 20", "hz"},
@@ -156,11 +165,11 @@ func TestGet(t *testing.T) {
 	}
 }
 
-// TestConcurrentSets checks, best under the race detector, that pairs change together and that the last notice is the last
-// configuration.
+// TestConcurrentSets checks, best under the race detector, that pairs change together and that the last notice is the
+// last configuration.
 func TestConcurrentSets(t *testing.T) {
 	l := NewLive(Default(), "")
-	var last *Config // written by notices, which come one at a time
+	var last *Config // written by notifications, which are serialized
 	l.Subscribe(func(c Change) { last = c.Config })
 	var wg sync.WaitGroup
 	for i := range 4 {

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Bounds of what is read: nested includes, and bytes of one file.
+// Limits on the nesting of includes and on the size of one file.
 const (
 	maxIncludes = 16
 	maxFileSize = 16 << 20
@@ -25,7 +25,7 @@ type Loaded struct {
 	Config Config
 	// File is the absolute path that CONFIG REWRITE writes to; empty without a file or with standard input.
 	File string
-	// Warnings are lines for the log: settings that users may miss or that may surprise, and one for all that do not matter.
+	// Warnings are lines for the log: one per setting that may surprise users, and one for all harmless ones.
 	Warnings []string
 }
 
@@ -39,7 +39,7 @@ func Load(args []string, stdin io.Reader) (*Loaded, error) {
 	var source string
 	var err error
 	switch {
-	case len(args) == 0 || args[0] != "-" && strings.HasPrefix(args[0], "-"):
+	case len(args) == 0 || (args[0] != "-" && strings.HasPrefix(args[0], "-")):
 	case args[0] == "-":
 		source, args = "stdin", args[1:]
 		file, err = read(source, ".", stdin)
@@ -63,18 +63,18 @@ func Load(args []string, stdin io.Reader) (*Loaded, error) {
 	return result, nil
 }
 
-// loader applies statements to a configuration and gathers what is wrong with them.
+// loader applies statements to a configuration and collects errors and warnings.
 type loader struct {
 	config   Config
 	faults   []*Fault
 	warnings []string
-	// gathered has the directives that add up and were given in this layer (the file, or the flags).
+	// gathered marks the accumulating directives already given in this layer (the file, or the flags).
 	gathered map[*Directive]bool
 	depth    int // of includes
 	notes    []note
 	commands *command.Table // after the renames so far; nil: none
 	users    []userLine
-	// permissions are what rules of users can name; nil: nobody has asked.
+	// permissions are the commands that ACL rules can name; built on first use.
 	permissions *acl.Commands
 }
 
@@ -84,7 +84,7 @@ func readFile(path string) ([]statement, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open: %w", unwrapPath(err))
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // read-only
 	return read(path, filepath.Dir(path), f)
 }
 
@@ -97,7 +97,7 @@ func unwrapPath(err error) error {
 	return err
 }
 
-// read returns the statements of what a reader has.
+// read parses the statements from a reader.
 func read(source, dir string, from io.Reader) ([]statement, error) {
 	text, err := io.ReadAll(io.LimitReader(from, maxFileSize+1))
 	if err == nil && len(text) > maxFileSize {
@@ -176,7 +176,7 @@ func (l *loader) special(s statement) {
 	case "include":
 		l.include(s)
 	case "list-max-ziplist-entries", "list-max-ziplist-value", "lua-replicate-commands":
-		// Redis takes these without keeping them.
+		// Redis accepts and discards these.
 		l.ignored(s, nil)
 	case "user":
 		l.user(s)
@@ -195,7 +195,8 @@ func (l *loader) special(s statement) {
 	}
 }
 
-// include applies the files that a pattern names, in the order of their names. As in Redis a pattern with wildcards may match none.
+// include applies the files that a pattern names, in the order of their names. As in Redis a pattern with wildcards may
+// match none.
 func (l *loader) include(s statement) {
 	if len(s.words) != 1 || s.words[0] == "" {
 		l.fault(s, errWordCount)
@@ -222,31 +223,31 @@ func (l *loader) include(s statement) {
 	}
 }
 
-// included returns the files that a pattern names. Relative ones are looked for beside the file that includes them and then, as
-// in Redis, in the working directory.
+// included returns the files that a pattern matches. A relative pattern is tried in the including file's directory and
+// then, as in Redis, in the working directory.
 func included(dir, pattern string) ([]string, error) {
-	places := []string{pattern}
+	candidates := []string{pattern}
 	if !filepath.IsAbs(pattern) {
-		places = []string{filepath.Join(dir, pattern), pattern}
+		candidates = []string{filepath.Join(dir, pattern), pattern}
 	}
-	for _, place := range places {
-		if found, err := filepath.Glob(place); err != nil || len(found) > 0 {
+	for _, candidate := range candidates {
+		if found, err := filepath.Glob(candidate); err != nil || len(found) > 0 {
 			return found, err
 		}
-		if _, err := os.Stat(place); err == nil { // a name with a bracket in it
-			return []string{place}, nil
+		if _, err := os.Stat(candidate); err == nil { // a name with a bracket in it
+			return []string{candidate}, nil
 		}
 	}
 	if strings.ContainsAny(pattern, "*?[") {
 		return nil, nil
 	}
-	return places[:1], nil
+	return candidates[:1], nil
 }
 
 // finish checks the configuration as a whole.
 func (l *loader) finish() {
 	l.readUsers()
-	// Faults of single values are told already, and are not in the configuration.
+	// Invalid single values were already reported and are not in the configuration.
 	l.faults = append(l.faults, l.config.faults()...)
 	if len(l.faults) == 0 {
 		if fault := l.config.checkForeign(); fault != nil {

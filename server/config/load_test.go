@@ -24,15 +24,20 @@ func write(t *testing.T, files ...string) string {
 
 func TestLoadFileAndFlags(t *testing.T) {
 	dir := write(t,
-		"main.conf", "# a comment\n\nPORT 7000\r\ninclude part-*.conf\nbind \"127.0.0.1\" '::1'\nsave 900 1\nsave 60 5\nzone a\nslave-priority 3",
+		"main.conf", "# a comment\n\nPORT 7000\r\ninclude part-*.conf\nbind \"127.0.0.1\" '::1'\nsave 900 1\nsave 60 "+
+			"5\nzone a\nslave-priority 3",
 		"part-1.conf", "zone b\nweight 2\nrequest-timeout 3s\n",
 		"part-2.conf", "weight 3\n")
-	loaded, err := Load([]string{filepath.Join(dir, "main.conf"), "--weight", "4", "--join", "[::1]:7001,b:7002", "--vnodes=64", "--requirepass", "--pass"}, nil)
+	loaded, err := Load([]string{
+		filepath.Join(dir, "main.conf"), "--weight", "4", "--join", "[::1]:7001,b:7002", "--vnodes=64",
+		"--requirepass", "--pass",
+	}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := loaded.Config
-	if c.Port != 7000 || c.PeerPort() != 17000 || c.Zone != "a" || c.Weight != 4 || c.RequestTimeout != 3*time.Second || c.Vnodes != 64 {
+	if c.Port != 7000 || c.PeerPort() != 17000 || c.Zone != "a" || c.Weight != 4 ||
+		c.RequestTimeout != 3*time.Second || c.Vnodes != 64 {
 		t.Errorf("loaded %v", c)
 	}
 	if string(c.RequirePass) != "--pass" || len(c.Join) != 2 || !slices.Equal(c.Bind, []string{"127.0.0.1", "::1"}) {
@@ -47,7 +52,8 @@ func TestLoadFileAndFlags(t *testing.T) {
 	if loaded.File != filepath.Join(dir, "main.conf") {
 		t.Errorf("file is %q", loaded.File)
 	}
-	if want := []string{"directives of Redis that nothing here needs: slave-priority"}; !slices.Equal(loaded.Warnings, want) {
+	want := []string{"ignored Redis directives: slave-priority"}
+	if !slices.Equal(loaded.Warnings, want) {
 		t.Errorf("warnings: %q", loaded.Warnings)
 	}
 }
@@ -73,7 +79,8 @@ func TestParseFlags(t *testing.T) {
 		{[]string{"--save"}, `[save ""]`},
 		{[]string{"--save", ""}, `[save ""]`},
 		{[]string{"--requirepass", "--x", "--port", "1"}, `[requirepass --x] [port 1]`},
-		{[]string{"-p", "1", "--dir", "a", "-p", "2", "--requirepass", "-p"}, `[port 1] [dir a] [port 2] [requirepass -p]`},
+		{[]string{"-p", "1", "--dir", "a", "-p", "2", "--requirepass", "-p"},
+			`[port 1] [dir a] [port 2] [requirepass -p]`},
 		{[]string{"--Port 1", "--dir=/a=b"}, `[port 1] [dir /a=b]`},
 	}
 	for _, c := range cases {
@@ -153,13 +160,14 @@ user default on #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a488
 	}
 	want := []string{
 		"stdin:1: daemonize has no effect: the node stays in the foreground",
-		"directives of Redis that nothing here needs: list-max-ziplist-entries, proc-title-template, supervised",
+		"ignored Redis directives: list-max-ziplist-entries, proc-title-template, supervised",
 	}
 	if !slices.Equal(loaded.Warnings, want) {
 		t.Errorf("warnings: %q", loaded.Warnings)
 	}
 	for _, open := range []string{
-		"user default on #2d71 ~* &* +@all", "user default on nopass ~* -@nope", "user bob on +", "aclfile users.acl\nuser bob on", "user",
+		"user default on #2d71 ~* &* +@all", "user default on nopass ~* -@nope",
+		"user bob on +", "aclfile users.acl\nuser bob on", "user",
 	} {
 		if _, err := Load([]string{"-"}, strings.NewReader(open)); err == nil {
 			t.Errorf("%q is ignored, which leaves the node open", open)

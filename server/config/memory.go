@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// memoryUnits are Redis's: without b the decimal ones. Ordered so that the first that divides a size writes it shortest.
+// memoryUnits are Redis's: without b the decimal ones. Ordered so that the first that divides a size writes it
+// shortest.
 var memoryUnits = []struct {
 	suffix string
 	bytes  int64
@@ -18,7 +19,7 @@ var memoryUnits = []struct {
 	{"b", 1}, {"", 1},
 }
 
-// parseMemory parses a number of bytes with an optional unit, whatever its case. Sizes of 2^63 and more are refused.
+// parseMemory parses a number of bytes with an optional case-insensitive unit. It rejects sizes of 2^63 and more.
 func parseMemory(s string) (int64, error) {
 	digits := strings.TrimRight(s, "bBkKmMgG")
 	n, err := strconv.ParseUint(digits, 10, 63)
@@ -43,7 +44,7 @@ func formatMemory(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// memory is a size of low to high bytes.
+// memory is a size in [low, high] bytes.
 func memory(low, high int64) kind[int64] {
 	parse := func(s string) (int64, error) {
 		n, err := parseMemory(s)
@@ -57,15 +58,15 @@ func memory(low, high int64) kind[int64] {
 	return k
 }
 
-// OutputLimit bounds the replies that wait for one client: beyond Hard bytes, or beyond Soft bytes for longer than
-// SoftFor, the client is disconnected. 0 bytes is no limit.
+// OutputLimit limits the replies buffered for one client: above Hard bytes, or above Soft bytes for longer than
+// SoftFor, the client is disconnected. 0 bytes means no limit.
 type OutputLimit struct {
 	Hard, Soft int64
 	SoftFor    time.Duration
 }
 
-// OutputLimits are the limits of the three classes of clients that Redis knows. Kindred has no clients of class replica; its
-// limits are only kept.
+// OutputLimits are the limits of the three classes of clients that Redis knows. Kindred has no clients of class
+// replica; its limits are only kept.
 type OutputLimits struct {
 	Normal, Replica, PubSub OutputLimit
 }
@@ -104,7 +105,7 @@ func outputLimits() kind[OutputLimits] {
 		}
 		return limits, nil
 	}
-	// Redis answers with the old name of replicas; its clients may compare.
+	// Redis reports the replica class as "slave", and clients may compare the text.
 	format := func(l OutputLimits) string {
 		one := func(name string, l OutputLimit) string {
 			return fmt.Sprintf("%s %d %d %d", name, l.Hard, l.Soft, l.SoftFor/time.Second)

@@ -2,9 +2,9 @@ package config
 
 import "math"
 
-// Meters says what is recorded of commands besides their durations.
+// Meters configures the command statistics other than durations.
 type Meters struct {
-	// RequestLargerThan and ReplyLargerThan are the thresholds of COMMANDLOG, in bytes; -1: nothing is kept.
+	// RequestLargerThan and ReplyLargerThan are the COMMANDLOG thresholds in bytes; -1 disables logging.
 	RequestLargerThan, ReplyLargerThan int64
 	// RequestMaxLen and ReplyMaxLen bound its entries.
 	RequestMaxLen, ReplyMaxLen int
@@ -17,14 +17,16 @@ func meterRows() []Directive {
 	return []Directive{
 		mutable(row("commandlog-request-larger-than", "1048576", threshold,
 			func(c *Config) *int64 { return &c.Meters.RequestLargerThan },
-			"COMMANDLOG keeps requests from this many bytes on; -1: none.")),
+			"COMMANDLOG records requests of at least this many bytes; -1: none.")),
 		mutable(row("commandlog-reply-larger-than", "1048576", threshold,
 			func(c *Config) *int64 { return &c.Meters.ReplyLargerThan },
-			"COMMANDLOG keeps commands with replies from this many bytes on; -1: none.")),
+			"COMMANDLOG records commands with replies of at least this many bytes; -1: none.")),
 		mutable(row("commandlog-large-request-max-len", "128", length,
-			func(c *Config) *int { return &c.Meters.RequestMaxLen }, "Most large requests in COMMANDLOG.")),
+			func(c *Config) *int {
+				return &c.Meters.RequestMaxLen
+			}, "Maximum number of large requests in COMMANDLOG.")),
 		mutable(row("commandlog-large-reply-max-len", "128", length,
-			func(c *Config) *int { return &c.Meters.ReplyMaxLen }, "Most large replies in COMMANDLOG.")),
+			func(c *Config) *int { return &c.Meters.ReplyMaxLen }, "Maximum number of large replies in COMMANDLOG.")),
 		mutable(row("cluster-slot-stats-enabled", "no", yesNo(), func(c *Config) *bool { return &c.Meters.SlotStats },
 			"Counts time and traffic of commands for CLUSTER SLOT-STATS.")),
 	}

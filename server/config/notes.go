@@ -12,21 +12,21 @@ type note struct {
 	directive *Directive // nil where no value is kept
 }
 
-// ignored notes a directive that configures nothing here.
+// ignored records a directive that has no effect.
 func (l *loader) ignored(s statement, d *Directive) { l.notes = append(l.notes, note{s, d}) }
 
-// warn tells of what is given and not to be had: a line for each that changes what users get, and one for all others.
+// warn adds the warnings: one per ineffective directive that users would notice, and one for all the others.
 func (l *loader) warn() {
 	var harmless []string
 	for i, n := range l.notes {
 		d := n.directive
 		later := func(other note) bool { return d != nil && other.directive == d }
 		switch {
-		case slices.ContainsFunc(l.notes[i+1:], later): // which holds instead
+		case slices.ContainsFunc(l.notes[i+1:], later): // overridden by a later line
 		case d == nil:
 			harmless = append(harmless, n.name)
-		case d.misses != "" && d.text(&l.config) != d.Default:
-			l.warning(n.statement, "%s has no effect: %s", n.name, d.misses)
+		case d.caveat != "" && d.text(&l.config) != d.Default:
+			l.warning(n.statement, "%s has no effect: %s", n.name, d.caveat)
 		case !l.persistence(n) && !l.clustered(n):
 			harmless = append(harmless, n.name)
 		}
@@ -36,16 +36,18 @@ func (l *loader) warn() {
 		l.warnings = append(l.warnings, "maxmemory-policy: "+errNoEviction.Error())
 	}
 	if c.ReadQuorum+c.WriteQuorum <= c.Replicas {
-		l.warnings = append(l.warnings, "read-quorum + write-quorum do not exceed replicas: a read may miss the latest confirmed write")
+		l.warnings = append(l.warnings,
+			"read-quorum + write-quorum do not exceed replicas: a read may miss the latest confirmed write")
 	}
 	if len(harmless) > 0 {
 		l.warnings = append(l.warnings, summary(harmless))
 	}
 }
 
-const errNoEviction valueError = `keys are evicted from a store in memory only, which dir "" has: here what is beyond maxmemory stays on disk`
+const errNoEviction valueError = `only an in-memory store (dir "") evicts keys: here data beyond maxmemory stays ` +
+	`on disk`
 
-// evictsNothing reports that maxmemory-policy asks for what the store does not do.
+// evictsNothing reports whether an eviction policy is set for an on-disk store, where it has no effect.
 func (c *Config) evictsNothing() bool {
 	return c.Dir != "" && c.MaxMemory > 0 && c.MaxMemoryPolicy != "noeviction"
 }
@@ -54,9 +56,9 @@ func (l *loader) warning(s statement, format string, args ...any) {
 	l.warnings = append(l.warnings, s.where+": "+fmt.Sprintf(format, args...))
 }
 
-// persistence deals with appendonly and save, which a node that has a directory does not need. It reports false for others.
+// persistence warns about appendonly and save where they contradict dir. It returns false for other directives.
 func (l *loader) persistence(n note) bool {
-	if !n.directive.kept {
+	if !n.directive.persistence {
 		return false
 	}
 	wanted := func(name string) bool { value, _ := l.config.Inert(name); return value != "" && value != "no" }
@@ -64,38 +66,40 @@ func (l *loader) persistence(n note) bool {
 	case l.config.Dir == "" && wanted(n.directive.Name):
 		l.warning(n.statement, "%s has no effect: dir is empty, so nothing is kept on disk", n.name)
 	case l.config.Dir != "" && n.directive.Name == "save" && !wanted("save") && !wanted("appendonly"):
-		l.warning(n.statement, `save "" has no effect: data is kept on disk all the same; dir "" has a store in memory`)
+		l.warning(n.statement, `save "" has no effect: data is still kept on disk; use dir "" for an in-memory store`)
 	}
 	return true
 }
 
-// clustered tells users of cluster-enabled where their clients find a Redis Cluster. It reports false for other directives.
+// clustered warns users of cluster-enabled which port serves cluster clients. It returns false for other directives.
 func (l *loader) clustered(n note) bool {
 	if value, _ := l.config.Inert("cluster-enabled"); n.directive.Name != "cluster-enabled" || value == "no" {
 		return false
 	}
 	c := &l.config
 	if c.ClusterPort() == 0 {
-		l.warning(n.statement, "cluster-enabled has no effect while cluster-port is 0: port %d speaks as one Redis", c.Port)
+		l.warning(n.statement,
+			"cluster-enabled has no effect while cluster-port is 0: port %d acts as a standalone Redis", c.Port)
 	} else {
-		l.warning(n.statement, "clients of a Redis Cluster connect to cluster-port, which is %d; port %d speaks as one Redis", c.ClusterPort(), c.Port)
+		l.warning(n.statement, "clients of a Redis Cluster connect to cluster-port, which is %d; port %d acts as a "+
+			"standalone Redis", c.ClusterPort(), c.Port)
 	}
 	return true
 }
 
 // summary is the line for directives that need no line of their own.
 func summary(names []string) string {
-	const most = 4
+	const maxListed = 4
 	slices.Sort(names)
 	names = slices.Compact(names)
 	more := ""
-	if over := len(names) - most; over > 1 {
-		names, more = names[:most], fmt.Sprintf(" and %d more", over)
+	if over := len(names) - maxListed; over > 1 {
+		names, more = names[:maxListed], fmt.Sprintf(" and %d more", over)
 	}
-	return "directives of Redis that nothing here needs: " + strings.Join(names, ", ") + more
+	return "ignored Redis directives: " + strings.Join(names, ", ") + more
 }
 
-// Unused names what a change has set that has no effect here, and is only kept for CONFIG GET; empty: nothing.
+// Unused returns the space-separated names of the inert directives in the change.
 func (c Change) Unused() string {
 	var names []string
 	for _, name := range c.Names {
@@ -106,7 +110,7 @@ func (c Change) Unused() string {
 	return strings.Join(names, " ")
 }
 
-// ofModule reports a directive of a module: those that come with Redis 8, and all with a dot.
+// ofModule reports whether name is a module's directive: one of a module bundled with Redis 8, or any with a dot.
 func ofModule(name string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 	return strings.Contains(name, ".") || slices.ContainsFunc([]string{"search-", "ts-", "bf-", "cf-"}, begins)

@@ -13,69 +13,89 @@ import (
 func ownRows() []Directive {
 	rows := []Directive{
 		row("join", "", seeds(), func(c *Config) *[]Seed { return &c.Join },
-			"Members to find the cluster by: client addresses, separated by commas. One is enough. The gossip port stands "+
-				"after @ where it is not port+11000."),
+			"Seed nodes: the client addresses of members, separated by commas. One is enough. Append @ and the "+
+				"gossip port if it is not port+11000."),
 		portRow("peer-port", peerOffset, 1, func(p *Ports) *int { return &p.Peer },
 			"TCP port where other nodes send commands and replication."),
 		portRow("gossip-port", gossipOffset, 1, func(p *Ports) *int { return &p.Gossip },
-			"TCP and UDP port by which nodes find each other and notice failures. With * or ::* in bind it takes IPv4 and IPv6."),
+			"TCP and UDP port for gossip: membership and failure detection. With * or ::* in bind it accepts IPv4 "+
+				"and IPv6."),
 		portRow("http-port", httpOffset, 0, func(p *Ports) *int { return &p.HTTP },
 			"Port of the console, /healthz, /readyz and /metrics. 0: none."),
 		mutable(row("console", "yes", yesNo(), func(c *Config) *bool { return &c.Console },
-			"Serves the console on http-port, with the login of clients.")),
+			"Serves the web console on http-port. Users log in with their client credentials.")),
 		portRow("cluster-port", clusterOffset, 0, func(p *Ports) *int { return &p.Cluster },
-			"Client port that speaks as a Redis Cluster. 0: none."),
-		row("cluster-name", "kindred", text[string]("name", checkClusterName), func(c *Config) *string { return &c.ClusterName },
-			"Keeps clusters apart: nodes with another name are refused."),
-		row("node-id", "", text[string]("40 hexadecimal digits", checkNodeID), func(c *Config) *string { return &c.NodeID },
-			"Identity of the node. Empty: drawn at the first start and kept in dir."),
+			"Port for Redis Cluster clients. 0: none."),
+		row("cluster-name", "kindred", text[string]("name", checkClusterName),
+			func(c *Config) *string { return &c.ClusterName },
+			"Name of the cluster. Nodes with a different name are rejected."),
+		row("node-id", "", text[string]("40 hexadecimal digits", checkNodeID),
+			func(c *Config) *string { return &c.NodeID },
+			"Id of the node. Empty: generated at the first start and stored in dir."),
 		row("advertise", "", text[string]("host", checkOptionalHost), func(c *Config) *string { return &c.Advertise },
-			"Host name or address under which clients and nodes reach this node. Empty: found from bind."),
+			"Host name or address at which clients and peers reach this node. Empty: derived from bind."),
 		mutable(row("zone", "", text[string]("name", ring.CheckZone), func(c *Config) *string { return &c.Zone },
-			"Failure domain. The replicas of a key go to distinct zones first. Another zone moves data, as RING STAGE ZONE does.")),
+			"Failure domain. The replicas of a key go to distinct zones first. Changing it moves data, as RING STAGE "+
+				"ZONE does.")),
 		mutable(row("weight", "1", integer[int](1, 64), func(c *Config) *int { return &c.Weight },
-			"Share of the data relative to other nodes. It multiplies vnodes. Another weight moves data. RING STAGE WEIGHT leaves the "+
-				"directive as it is: kindred status shows what holds.")),
+			"Share of the data relative to other nodes; multiplies vnodes. Changing it moves data. RING STAGE WEIGHT "+
+				"does not update the directive: kindred status shows the effective weight.")),
 		row("vnodes", "256", integer[int](1, 4096), func(c *Config) *int { return &c.Vnodes },
-			"Ring tokens for each unit of weight. More spread data more evenly, and make the ring dearer to compute. Equal on all nodes."),
+			"Ring tokens per unit of weight. More tokens spread data more evenly, but make the ring slower to "+
+				"compute. Must be equal on all nodes."),
 		row("replicas", "3", integer[int](1, 16), func(c *Config) *int { return &c.Replicas },
-			"N: how many nodes hold each key, or all where there are fewer. Equal on all nodes."),
+			"N: the number of replicas of each key. A smaller cluster keeps one on every node. Must be equal on all "+
+				"nodes."),
 		mutable(row("read-quorum", "2", integer[int](1, 16), func(c *Config) *int { return &c.ReadQuorum },
 			"R: how many replicas a read consults. QUORUM overrides it for a connection or a command.")),
 		mutable(row("write-quorum", "2", integer[int](1, 16), func(c *Config) *int { return &c.WriteQuorum },
-			"W: how many replicas confirm a write before it is answered. QUORUM overrides it for a connection or a command.")),
-		mutable(row("conflict-policy", "siblings", enum(ConflictSiblings, ConflictLWW), func(c *Config) *ConflictPolicy { return &c.ConflictPolicy },
-			"siblings: concurrent values are kept until a write that has seen them. lww: only the newest shows, so an acknowledged write "+
-				"may be overwritten unseen.")),
+			"W: how many replicas must acknowledge a write before the reply. QUORUM overrides it for a connection or "+
+				"a command.")),
+		mutable(row("conflict-policy", "siblings", enum(ConflictSiblings, ConflictLWW),
+			func(c *Config) *ConflictPolicy { return &c.ConflictPolicy },
+			"siblings: concurrent values are kept until a write that has seen them. lww: only the newest is visible, "+
+				"so an acknowledged write may be silently overwritten.")),
 		mutable(row("cross-slot-keys", "yes", yesNo(), func(c *Config) *bool { return &c.CrossSlotKeys },
-			"no: cluster clients get -CROSSSLOT for a command, transaction or script on keys of several slots, as from a Redis Cluster.")),
-		mutable(row("conflict-reply", "newest", enum(ReplyNewest, ReplyError), func(c *Config) *ConflictReply { return &c.ConflictReply },
-			"What a read of concurrent values answers: the newest of them, or a CONFLICT error.")),
+			"no: cluster clients get -CROSSSLOT for a command, transaction or script on keys of several slots, as "+
+				"from a Redis Cluster.")),
+		mutable(row("conflict-reply", "newest", enum(ReplyNewest, ReplyError),
+			func(c *Config) *ConflictReply { return &c.ConflictReply },
+			"The reply to a read of concurrent values: the newest of them, or a CONFLICT error.")),
 		mutable(row("max-siblings", "100", integer[int](2, 10000), func(c *Config) *int { return &c.MaxSiblings },
-			"Most concurrent values that a write leaves of a string, or of a field or element. The oldest beyond them are dropped.")),
-		mutable(row("hedge-delay", "20ms", duration(time.Millisecond, time.Minute), func(c *Config) *time.Duration { return &c.HedgeDelay },
-			"How long a read waits for a node before it asks another too. With experience it follows that node's own latency, within a "+
-				"tenth and ten times this. A write waits at least five times as long. Less than request-timeout.")),
-		mutable(row("request-timeout", "2s", duration(time.Millisecond, time.Hour), func(c *Config) *time.Duration { return &c.RequestTimeout },
-			"How long a command may wait for its quorum before it answers NOQUORUM.")),
-		row("max-clock-drift", "10s", duration(time.Second, time.Hour), func(c *Config) *time.Duration { return &c.MaxClockDrift },
-			"How far a node's clock may be ahead of most others. A node further ahead is refused, and INFO and RING NODES name it."),
+			"Maximum number of siblings of a string, field or element after a write. The oldest beyond it are "+
+				"dropped.")),
+		mutable(row("hedge-delay", "20ms", duration(time.Millisecond, time.Minute),
+			func(c *Config) *time.Duration { return &c.HedgeDelay },
+			"How long a read waits for a replica before it sends a hedged request to another. The delay adapts to "+
+				"that replica's latency, between a tenth of and ten times this value. A write waits at least five "+
+				"times as long. Must be less than request-timeout.")),
+		mutable(row("request-timeout", "2s", duration(time.Millisecond, time.Hour),
+			func(c *Config) *time.Duration { return &c.RequestTimeout },
+			"How long a command may wait for its quorum before it fails with NOQUORUM.")),
+		row("max-clock-drift", "10s", duration(time.Second, time.Hour),
+			func(c *Config) *time.Duration { return &c.MaxClockDrift },
+			"How far a node's clock may be ahead of most others. A node further ahead is refused, and INFO and RING "+
+				"NODES name it."),
 		mutable(row("repair-rate", "8mb", memory(0, math.MaxInt64), func(c *Config) *int64 { return &c.RepairRate },
-			"Bytes a second that this node spends on comparing and repairing replicas and on verifying its trees. 0 pauses that.")),
+			"Bytes per second that this node spends on anti-entropy and on verifying its Merkle trees. 0 pauses "+
+				"both.")),
 		mutable(row("handoff-rate", "32mb", memory(0, math.MaxInt64), func(c *Config) *int64 { return &c.HandoffRate },
-			"Bytes a second of data that this node fetches or hands over when the ring changes. 0 pauses that.")),
+			"Bytes per second that this node fetches or hands off during a ring change. 0 pauses the transfer.")),
 		row("standby", "no", yesNo(), func(c *Config) *bool { return &c.Standby },
-			"A node that joins waits until RING STAGE JOIN or RING REPLACE lets it take part."),
-		mutable(row("hint-max-bytes", "1gb", memory(0, math.MaxInt64), func(c *Config) *int64 { return &c.HintMaxBytes },
-			"Bytes of hints that this node keeps for primaries that are away. More are dropped, and left to anti-entropy.")),
-		mutable(row("hint-max-age", "3h", duration(time.Second, 365*24*time.Hour), func(c *Config) *time.Duration { return &c.HintMaxAge },
-			"Age from which a hint may be dropped. It is kept until as many other primaries as a write needs have what it holds.")),
+			"A joining node waits until RING STAGE JOIN or RING REPLACE adds it to the ring."),
+		mutable(row("hint-max-bytes", "1gb", memory(0, math.MaxInt64),
+			func(c *Config) *int64 { return &c.HintMaxBytes },
+			"Maximum size of the hints that this node keeps for primaries that are down. Further hints are dropped "+
+				"and left to anti-entropy.")),
+		mutable(row("hint-max-age", "3h", duration(time.Second, 365*24*time.Hour),
+			func(c *Config) *time.Duration { return &c.HintMaxAge },
+			"Age after which a hint may be dropped. It is kept until a write quorum of other primaries has its data.")),
 		mutable(row("hint-rate", "8mb", memory(0, math.MaxInt64), func(c *Config) *int64 { return &c.HintRate },
-			"Bytes of hints a second that this node sends to primaries that are back. Each counts as 4 KB at least. It sends for half of "+
-				"the time at most. 0 pauses that.")),
+			"Bytes per second of hinted handoff to primaries that are back. A hint counts as at least 4 KB, and "+
+				"handoff runs at most half of the time. 0 pauses it.")),
 		hidden(row("secret", "", text[Secret]("text", nil), func(c *Config) *Secret { return &c.Secret },
-			"Shared by all nodes: it authenticates them to each other and encrypts all that they say. Without one a node has peers on loopback only. "+
-				"CONFIG GET answers it empty.")),
+			"Shared by all nodes: authenticates them to each other and encrypts their traffic. Without it, peers "+
+				"must be on loopback. CONFIG GET returns it empty.")),
 	}
 	for i := range rows {
 		rows[i].Own = true
@@ -103,7 +123,7 @@ func hidden(d Directive) Directive {
 	return d
 }
 
-// portRow is a port of low to 65535 that is at port+offset unless given.
+// portRow is a port in [low, 65535] that defaults to port+offset.
 func portRow(name string, offset int, low int64, field func(*Ports) *int, doc string) Directive {
 	port := integer[int](low, maxPort)
 	d := row(name, "port+"+port.format(offset), port, func(c *Config) *int { return field(&c.Ports) }, doc)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Offsets of the ports that follow from the client port, BasePort, unless given.
+// Default offsets of the other ports from the client port, BasePort.
 const (
 	clusterOffset = 1000
 	httpOffset    = 3000
@@ -14,7 +14,7 @@ const (
 	gossipOffset  = 11000
 )
 
-// Derived is the value of a port that was not given and so follows from the client port.
+// Derived marks a port that is not configured and is derived from the client port.
 const Derived = -1
 
 // Ports are the ports besides the client port: Derived, a port, or for HTTP and Cluster 0 to switch them off.
@@ -31,7 +31,7 @@ func (c *Config) GossipPort() int { return c.derive(c.Ports.Gossip, gossipOffset
 // HTTPPort is the port of health checks and metrics, Port+3000 unless given; 0: none.
 func (c *Config) HTTPPort() int { return c.derive(c.Ports.HTTP, httpOffset) }
 
-// ClusterPort is the client port that speaks as a Redis Cluster, Port+1000 unless given; 0: none.
+// ClusterPort is the port for Redis Cluster clients, Port+1000 unless given; 0: none.
 func (c *Config) ClusterPort() int { return c.derive(c.Ports.Cluster, clusterOffset) }
 
 func (c *Config) derive(port, offset int) int {
@@ -43,9 +43,9 @@ func (c *Config) derive(port, offset int) int {
 
 // Address is one word of the bind directive.
 type Address struct {
-	// Host is a name or IP address; "0.0.0.0" and "::" stand for all of their family.
+	// Host is a name or an IP address; "0.0.0.0" and "::" are wildcards.
 	Host string
-	// Optional says that the node starts without this address when the machine does not have it.
+	// Optional lets the node start without this address if the machine does not have it.
 	Optional bool
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
-// elsewhere are commands of Redis and Valkey that nodes need not have. To rename an absent command changes nothing.
+// elsewhere lists commands of Redis and Valkey that Kindred may not have. Renaming an absent one is a no-op.
 var elsewhere = []string{"trimslots"}
 
-// rename takes rename-command. Renames hold one upon the other, as in Redis.
+// rename applies rename-command. As in Redis, each rename sees the result of the earlier ones.
 func (l *loader) rename(s statement) {
 	if len(s.words) != 2 {
 		l.fault(s, errWordCount)

@@ -27,7 +27,8 @@ appendfsync   always`
 		t.Fatal(err)
 	}
 	l := NewLive(loaded.Config, loaded.File)
-	err = l.Set("maxmemory", "20mb", "timeout", "6", "save", "", "requirepass", `a "b`, "client-output-buffer-limit", "normal 1mb 2 3")
+	err = l.Set("maxmemory", "20mb", "timeout", "6", "save", "", "requirepass", `a "b`, "client-output-buffer-limit",
+		"normal 1mb 2 3")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,16 +108,20 @@ func TestRewriteFollowsLinks(t *testing.T) {
 	}
 }
 
-// TestRewrittenGivesTheConfiguration changes random directives over random lines, faulty ones and duplicates too: what is
-// written gives the configuration, and comments stay.
+// TestRewrittenGivesTheConfiguration changes random directives over random lines, faulty ones and duplicates too: what
+// is written gives the configuration, and comments stay.
 func TestRewrittenGivesTheConfiguration(t *testing.T) {
 	line := rapid.SampledFrom([]string{
-		"# comment", "", "maxmemory 1gb", "maxmemory 1gb", "timeout 3", "timeout x", "save 1 2", "save \"\"", "slave-priority 4", "hz 5",
-		"client-output-buffer-limit pubsub 1 2 3", "join a:1,b:2@3", "peer-port 9", "bind 127.0.0.1 ::1", "zone 'a'", "latency-tracking no",
+		"# comment", "", "maxmemory 1gb", "maxmemory 1gb", "timeout 3", "timeout x", "save 1 2", "save \"\"",
+		"slave-priority 4", "hz 5",
+		"client-output-buffer-limit pubsub 1 2 3",
+		"join a:1,b:2@3", "peer-port 9", "bind 127.0.0.1 ::1", "zone 'a'", "latency-tracking no",
 	})
 	pair := rapid.SampledFrom([][]string{
-		{"maxmemory", "5000"}, {"timeout", "0"}, {"save", ""}, {"save", "9 9"}, {"replica-priority", "100"}, {"hz", "10"}, {"requirepass", "\x00 'é\"#"},
-		{"client-output-buffer-limit", "normal 4 5 6"}, {"latency-tracking-info-percentiles", ""}, {"hedge-delay", "1.5ms"}, {"proc-title-template", "a b"},
+		{"maxmemory", "5000"}, {"timeout", "0"}, {"save", ""}, {"save", "9 9"}, {"replica-priority", "100"},
+		{"hz", "10"}, {"requirepass", "\x00 'é\"#"},
+		{"client-output-buffer-limit", "normal 4 5 6"}, {"latency-tracking-info-percentiles",
+			""}, {"hedge-delay", "1.5ms"}, {"proc-title-template", "a b"},
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(line, 0, 12).Draw(t, "lines"), "\n")

@@ -6,14 +6,14 @@ import (
 	"log/slog"
 )
 
-// redacted stands for a secret wherever one would be printed.
+// redacted is printed in place of a secret.
 const redacted = "[redacted]"
 
-// Secret is a value that must not reach logs, error texts or dumps. It prints, logs and marshals as a placeholder, or as
-// nothing when empty; string(s) is the value.
+// Secret is a value that must not reach logs, error texts or dumps. It prints, logs and marshals as a placeholder, or
+// as nothing when empty; string(s) is the value.
 type Secret string
 
-// placeholder tells whether there is a secret, and nothing else of it.
+// placeholder reveals only whether the secret is set.
 func (s Secret) placeholder() string {
 	if s == "" {
 		return ""

@@ -12,7 +12,8 @@ import (
 // TestSecretsAreNotPrinted prints a configuration in every way there is.
 func TestSecretsAreNotPrinted(t *testing.T) {
 	const needle = "hunter2"
-	loaded, err := Load([]string{"--requirepass", needle, "--secret", needle, "--masterauth", needle, "--zone", "z"}, nil)
+	loaded, err := Load([]string{"--requirepass", needle, "--secret", needle, "--masterauth", needle, "--zone", "z"},
+		nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 // maxSeeds bounds the join directive; a few members are enough to find all others.
 const maxSeeds = 64
 
-// Seed is a member named by the join directive: where clients reach it and, on the same host, where gossip does.
+// Seed is a member named by the join directive: its host, client port and gossip port.
 type Seed struct {
 	Host       string // name or IP address, without brackets
 	Port       int    // client port
@@ -32,7 +32,8 @@ func ParseSeed(s string) (Seed, error) {
 	seed.GossipPort = seed.Port + gossipOffset
 	if !given {
 		if seed.GossipPort > maxPort {
-			return Seed{}, fmt.Errorf("port of '%s' leaves no gossip port at port+%d: write HOST:PORT@GOSSIP", s, gossipOffset)
+			return Seed{}, fmt.Errorf("port of '%s' leaves no gossip port at port+%d: write HOST:PORT@GOSSIP",
+				s, gossipOffset)
 		}
 		return seed, nil
 	}
@@ -73,7 +74,7 @@ func (s Seed) String() string {
 	return s.Client() + "@" + strconv.Itoa(s.GossipPort)
 }
 
-// remote tells that the host is an address beyond this machine. Of a name it knows nothing and says false.
+// remote reports whether the host is a non-loopback IP address. It returns false for a host name.
 func (s Seed) remote() bool {
 	ip, err := netip.ParseAddr(s.Host)
 	return err == nil && !ip.IsLoopback()
@@ -90,7 +91,7 @@ func parsePort(s string) (int, error) {
 	return int(port), nil
 }
 
-// validHost tells whether s is an IP address or might be a host name.
+// validHost reports whether s is an IP address or a plausible host name.
 func validHost(s string) bool {
 	if _, err := netip.ParseAddr(s); err == nil {
 		return true
@@ -98,8 +99,8 @@ func validHost(s string) bool {
 	return validName(s, 253)
 }
 
-// validName tells whether s is made of 1 to limit letters, digits, dots, hyphens and underscores, not starting with a
-// hyphen.
+// validName reports whether s consists of 1 to limit letters, digits, dots, hyphens and underscores, and does not start
+// with a hyphen.
 func validName(s string, limit int) bool {
 	if s == "" || len(s) > limit || s[0] == '-' {
 		return false

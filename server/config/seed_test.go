@@ -23,7 +23,10 @@ func TestParseSeeds(t *testing.T) {
 			t.Errorf("ParseSeeds(%q) = %v, %v; want %v", c.list, got, err, c.want)
 		}
 	}
-	for _, s := range []string{"a", "a:", ":6379", "a:0", "a:65536", "a:60000", "::1:6379", "a:1@", "a:1@0", "a:1@2@3", "a b:1", "-a:1", "a:01"} {
+	for _, s := range []string{
+		"a", "a:", ":6379", "a:0", "a:65536", "a:60000", "::1:6379", "a:1@", "a:1@0", "a:1@2@3",
+		"a b:1", "-a:1", "a:01",
+	} {
 		if got, err := ParseSeed(s); err == nil {
 			t.Errorf("ParseSeed(%q) = %v without an error", s, got)
 		}

@@ -1,7 +1,7 @@
 package config
 
-// nearest returns the known directive closest to an unknown name by edit distance, or "" when none is close enough to be
-// meant: a third of the letters may differ.
+// nearest returns the known directive closest to an unknown name by edit distance, or "" when none is close enough to
+// be meant: a third of the letters may differ.
 func nearest(name string) string {
 	if len(name) > 64 {
 		return ""
@@ -15,7 +15,7 @@ func nearest(name string) string {
 	return best
 }
 
-// editDistance is the least number of bytes to insert, delete or replace to make b of a (Levenshtein).
+// editDistance returns the Levenshtein distance between a and b, in bytes.
 func editDistance(a, b string) int {
 	// previous[j] is the distance of a[:i] and b[:j], for the row i before.
 	previous := make([]int, len(b)+1)

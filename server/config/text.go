@@ -7,14 +7,14 @@ import (
 	"unicode/utf16"
 )
 
-// errNotText is the fault of a file that holds zero bytes after it was decoded.
-var errNotText = errors.New("this is no text, or UTF-16 without a byte order mark: save it as UTF-8")
+// errNotText is the error for a file that contains NUL bytes after decoding.
+var errNotText = errors.New("the file is not text, or is UTF-16 without a byte order mark: save it as UTF-8")
 
-// byteOrderMark stands at the beginning of files that some editors write, and within files that were joined of such.
+// byteOrderMark starts the files of some editors, and appears inside concatenations of such files.
 const byteOrderMark = "\ufeff"
 
-// decode returns the text of a configuration file: UTF-8 with or without a byte order mark, or UTF-16 with one. The line ends of
-// classic Mac OS, where a file has no others, become \n.
+// decode returns the text of a configuration file: UTF-8 with or without a byte order mark, or UTF-16 with one. The
+// line ends of classic Mac OS, where a file has no others, become \n.
 func decode(b []byte) (string, error) {
 	text := string(b)
 	switch {
@@ -41,14 +41,14 @@ func fromUTF16(b []byte, order binary.ByteOrder) string {
 	return string(utf16.Decode(units))
 }
 
-// Faults of lines that people write, and that would be told of by less fitting names.
+// Errors for common mistakes that would otherwise get a misleading message.
 const (
-	errComment valueError = "a comment has to stand on a line of its own, and to begin with #"
-	errQuotes  valueError = `quotes have to be straight, " or '`
+	errComment valueError = "a comment must be on its own line and begin with #"
+	errQuotes  valueError = `quotes must be straight, " or '`
 )
 
-// splitDirective splits a line of a file; comments and blank lines have no words. A space that does not break is a blank, as long as there
-// is no quoted value that may mean it.
+// splitDirective splits a line of a file; comments and blank lines have no words. A non-breaking space counts as a
+// space unless the line has quotes, where it may be intended.
 func splitDirective(line string) ([]string, error) {
 	if !strings.ContainsAny(line, `"'`) {
 		line = strings.ReplaceAll(line, "\u00a0", " ")
@@ -63,7 +63,7 @@ func splitDirective(line string) ([]string, error) {
 	words, err := SplitLine(line)
 	if before, _, found := strings.Cut(line, " #"); err != nil && found {
 		if _, beforeErr := SplitLine(before); beforeErr == nil {
-			return nil, errComment // that has a quote, as in don't
+			return nil, errComment // the comment contains a quote, as in don't
 		}
 	}
 	for _, word := range words {
@@ -76,13 +76,14 @@ func splitDirective(line string) ([]string, error) {
 	return words, err
 }
 
-// commented reports that a line of a file seems to have a comment behind its value. A user's rules may begin with #, too.
+// commented reports whether a line of a file seems to have a trailing comment. User lines are exempt, because ACL rules
+// may begin with #.
 func (s *statement) commented() bool {
 	if s.dir == "" || s.err != nil || s.name == "user" {
 		return false
 	}
 	for i, word := range s.words {
-		if word == "#" || i > 0 && strings.HasPrefix(word, "#") {
+		if word == "#" || (i > 0 && strings.HasPrefix(word, "#")) {
 			return true
 		}
 	}

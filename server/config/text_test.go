@@ -19,13 +19,14 @@ func utf16Text(order binary.AppendByteOrder, text string) string {
 	return string(b)
 }
 
-// Files as people have them give what clean ones do.
+// Files with unusual encodings and line ends load like clean ones.
 func TestFilesAsPeopleHaveThem(t *testing.T) {
 	const clean = "# a node\nmaxclients 77\n\nrequirepass \"d\u00e9j\u00e0 vu\"\n"
 	for name, text := range map[string]string{
-		"clean":                     clean,
-		"with a byte order mark":    byteOrderMark + clean,
-		"joined of two":             byteOrderMark + "# a node\n" + byteOrderMark + strings.TrimPrefix(clean, "# a node\n"),
+		"clean":                  clean,
+		"with a byte order mark": byteOrderMark + clean,
+		"joined of two": byteOrderMark + "# a node\n" + byteOrderMark + strings.TrimPrefix(clean,
+			"# a node\n"),
 		"UTF-16, little end first":  utf16Text(binary.LittleEndian, clean),
 		"UTF-16, big end first":     utf16Text(binary.BigEndian, clean),
 		"with line ends of Windows": strings.ReplaceAll(clean, "\n", "\r\n"),
@@ -43,9 +44,9 @@ func TestFilesAsPeopleHaveThem(t *testing.T) {
 	}
 }
 
-// What cannot be read is refused by its cause.
+// An unreadable line is reported with its cause.
 func TestCausesAreNamed(t *testing.T) {
-	const comment = "stdin:1: maxmemory: a comment has to stand on a line of its own, and to begin with #"
+	const comment = "stdin:1: maxmemory: a comment must be on its own line and begin with #"
 	for text, want := range map[string]string{
 		"maxmemory 1gb # for now":        comment,
 		"maxmemory 1gb #for now":         comment,
@@ -53,7 +54,7 @@ func TestCausesAreNamed(t *testing.T) {
 		"maxmemory 1gb # that's all":     strings.Replace(comment, "maxmemory: ", "", 1),
 		"; a comment":                    strings.Replace(comment, "maxmemory: ", "", 1),
 		"// a comment":                   strings.Replace(comment, "maxmemory: ", "", 1),
-		"requirepass \u201csecret\u201d": `stdin:1: quotes have to be straight, " or '`,
+		"requirepass \u201csecret\u201d": `stdin:1: quotes must be straight, " or '`,
 		"p\x00o\x00r\x00t\x00 \x001\x00": "stdin: " + errNotText.Error(),
 		"bind 127.0.0.1 # loopback":      strings.Replace(comment, "maxmemory", "bind", 1),
 		"save 900 1 # a quarter":         strings.Replace(comment, "maxmemory", "save", 1),
@@ -63,7 +64,8 @@ func TestCausesAreNamed(t *testing.T) {
 		}
 	}
 	// A value may begin with it.
-	if loaded, err := Load([]string{"-"}, strings.NewReader("requirepass #1")); err != nil || string(loaded.Config.RequirePass) != "#1" {
+	if loaded, err := Load([]string{"-"}, strings.NewReader("requirepass #1")); err != nil ||
+		string(loaded.Config.RequirePass) != "#1" {
 		t.Errorf("a password that begins with #: %v", err)
 	}
 }
@@ -90,7 +92,8 @@ func TestRewriteOfUTF16(t *testing.T) {
 
 // A relative include is looked for beside the file first, then in the working directory.
 func TestIncludeIsFoundInBothPlaces(t *testing.T) {
-	beside := write(t, "main.conf", "include one.conf\ninclude two.conf\ninclude three-*.conf\n", "one.conf", "zone beside\n")
+	beside := write(t, "main.conf", "include one.conf\ninclude two.conf\ninclude three-*.conf\n",
+		"one.conf", "zone beside\n")
 	t.Chdir(write(t, "one.conf", "zone working\n", "two.conf", "weight 3\n", "three-a.conf", "timeout 7\n"))
 	loaded, err := Load([]string{filepath.Join(beside, "main.conf")}, nil)
 	if err != nil {

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// TLS is what clients are served by that speak it. The node reads the files.
+// TLS holds the TLS directives. Package server loads the files.
 type TLS struct {
-	// Port is the client port that takes nobody else; 0: none, and no port speaks TLS.
+	// Port is the TLS-only client port; 0 disables TLS on all client ports.
 	Port int
 	// CertFile and KeyFile are the node's certificate and its key, KeyFilePass the password of the key.
 	CertFile, KeyFile string
 	KeyFilePass       Secret
-	// CACertFile and CACertDir name the authorities that certificates of clients are trusted by.
+	// CACertFile and CACertDir name the CAs that verify client certificates.
 	CACertFile, CACertDir string
 	// AuthClients says whether clients need a certificate: yes, no, or optional.
 	AuthClients string
@@ -22,13 +22,13 @@ type TLS struct {
 	Protocols []string
 	// Ciphers are those of TLS 1.2 as OpenSSL names them; empty: all that are safe.
 	Ciphers string
-	// Cluster has nodes take none for a peer whose certificate is not trusted.
+	// Cluster requires peers to present a trusted certificate.
 	Cluster bool
-	// SessionCaching lets clients take up an earlier session.
+	// SessionCaching enables session resumption.
 	SessionCaching bool
 }
 
-// BasePort is the client port that the other ports follow from: Port, or that of TLS for a node that serves nobody in the clear.
+// BasePort returns the port that the other ports derive from: Port, or the TLS port if Port is 0.
 func (c *Config) BasePort() int {
 	if c.Port == 0 {
 		return c.TLS.Port
@@ -36,16 +36,16 @@ func (c *Config) BasePort() int {
 	return c.Port
 }
 
-// checkTLS finds what is missing for clients that speak TLS.
+// checkTLS reports missing TLS directives.
 func (c *Config) checkTLS(add func(directive, format string, args ...any)) {
 	t := &c.TLS
 	switch {
 	case t.Port == 0 && c.Port == 0:
 		add("port", "it is 0, and so is tls-port: no client could connect")
-	case t.Cluster && (t.CertFile == "" || t.KeyFile == "" || t.CACertFile == "" && t.CACertDir == ""):
+	case t.Cluster && (t.CertFile == "" || t.KeyFile == "" || (t.CACertFile == "" && t.CACertDir == "")):
 		add("tls-cluster", "it needs tls-cert-file, tls-key-file, and tls-ca-cert-file or tls-ca-cert-dir")
 	case t.Cluster && c.Secret == "":
-		add("tls-cluster", "it needs a secret, by which gossip is encrypted")
+		add("tls-cluster", "it needs a secret, which encrypts gossip")
 	case t.Port == 0:
 	case t.CertFile == "" || t.KeyFile == "":
 		add("tls-port", "it needs tls-cert-file and tls-key-file")
@@ -58,22 +58,28 @@ func tlsRows() []Directive {
 	file := text[string]("file", nil)
 	return []Directive{
 		row("tls-port", "0", integer[int](0, maxPort), func(c *Config) *int { return &c.TLS.Port },
-			"Client port that speaks TLS. 0: none. With one, cluster-port and http-port speak TLS to clients that begin it."),
+			"Client port for TLS. 0: none. When it is set, cluster-port and http-port also accept TLS."),
 		mutable(row("tls-cert-file", "", file, func(c *Config) *string { return &c.TLS.CertFile },
-			"Certificate of the node. It is read again when the file has changed.")),
-		mutable(row("tls-key-file", "", file, func(c *Config) *string { return &c.TLS.KeyFile }, "Key of the certificate.")),
-		sensitive(mutable(row("tls-key-file-pass", "", text[Secret]("text", nil), func(c *Config) *Secret { return &c.TLS.KeyFilePass },
+			"Certificate of the node. It is reloaded when the file changes.")),
+		mutable(row("tls-key-file", "", file, func(c *Config) *string { return &c.TLS.KeyFile },
+			"Key of the certificate.")),
+		sensitive(mutable(row("tls-key-file-pass", "", text[Secret]("text", nil),
+			func(c *Config) *Secret { return &c.TLS.KeyFilePass },
 			"Password of the key file."))),
 		mutable(row("tls-ca-cert-file", "", file, func(c *Config) *string { return &c.TLS.CACertFile },
-			"Certificates of the authorities that sign those of clients.")),
-		mutable(row("tls-ca-cert-dir", "", text[string]("directory", nil), func(c *Config) *string { return &c.TLS.CACertDir }, "Directory of such certificates.")),
-		mutable(row("tls-auth-clients", "yes", enum("yes", "no", "optional"), func(c *Config) *string { return &c.TLS.AuthClients },
-			"Whether clients need a certificate. optional: what they show must be right.")),
+			"CA certificates that verify client certificates.")),
+		mutable(row("tls-ca-cert-dir", "", text[string]("directory", nil),
+			func(c *Config) *string { return &c.TLS.CACertDir }, "Directory of CA certificates.")),
+		mutable(row("tls-auth-clients", "yes", enum("yes", "no", "optional"),
+			func(c *Config) *string { return &c.TLS.AuthClients },
+			"Whether clients need a certificate. optional: a certificate is verified if one is presented.")),
 		row("tls-cluster", "no", yesNo(), func(c *Config) *bool { return &c.TLS.Cluster },
-			"Has nodes check each other's certificates. Nodes that share a secret speak TLS in any case."),
-		mutable(row("tls-protocols", "", words("TLSv1.2 TLSv1.3", checkProtocols), func(c *Config) *[]string { return &c.TLS.Protocols },
-			"Versions of TLS that clients may speak, as TLSv1.2 TLSv1.3. Empty: both.")),
-		mutable(row("tls-ciphers", "", text[string]("names as of OpenSSL", checkCiphers), func(c *Config) *string { return &c.TLS.Ciphers },
+			"Makes nodes verify each other's certificates. Nodes that share a secret always use TLS."),
+		mutable(row("tls-protocols", "", words("TLSv1.2 TLSv1.3", checkProtocols),
+			func(c *Config) *[]string { return &c.TLS.Protocols },
+			"TLS versions that clients may use, such as TLSv1.2 TLSv1.3. Empty: both.")),
+		mutable(row("tls-ciphers", "", text[string]("OpenSSL names", checkCiphers),
+			func(c *Config) *string { return &c.TLS.Ciphers },
 			"Ciphers of TLS 1.2, as OpenSSL names them. Empty: all that are safe.")),
 		mutable(row("tls-session-caching", "yes", yesNo(), func(c *Config) *bool { return &c.TLS.SessionCaching },
 			"Lets clients resume earlier sessions, which saves them part of the handshake.")),
@@ -90,27 +96,29 @@ func checkProtocols(words []string) error {
 	for _, w := range words {
 		v, ok := protocols[strings.ToLower(w)]
 		if !ok {
-			return valueError("Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
+			return valueError(
+				"Invalid tls-protocols specified. Use a combination of 'TLSv1', 'TLSv1.1', 'TLSv1.2' and 'TLSv1.3'.")
 		}
 		versions = append(versions, v)
 	}
-	if slices.Sort(versions); len(versions) > 0 && int(versions[len(versions)-1]-versions[0]) != len(slices.Compact(versions))-1 {
+	slices.Sort(versions)
+	if len(versions) > 0 && int(versions[len(versions)-1]-versions[0]) != len(slices.Compact(versions))-1 {
 		return valueError("tls-protocols cannot leave out a version between two others")
 	}
 	return nil
 }
 
-// Versions are the least and the greatest version of TLS that clients may speak.
-func (t *TLS) Versions() (least, greatest uint16) {
+// Versions returns the minimum and maximum TLS version for clients.
+func (t *TLS) Versions() (lowest, highest uint16) {
 	if len(t.Protocols) == 0 {
 		return tls.VersionTLS12, tls.VersionTLS13
 	}
-	least = tls.VersionTLS13
+	lowest = tls.VersionTLS13
 	for _, p := range t.Protocols {
 		v := protocols[strings.ToLower(p)]
-		least, greatest = min(least, v), max(greatest, v)
+		lowest, highest = min(lowest, v), max(highest, v)
 	}
-	return least, greatest
+	return lowest, highest
 }
 
 // ciphers are the suites up to TLS 1.2 that Go has, as OpenSSL names them.
@@ -131,8 +139,8 @@ var ciphers = map[string]uint16{
 	"AES256-SHA":                    tls.TLS_RSA_WITH_AES_256_CBC_SHA,
 }
 
-// CipherSuites are the suites that clients may use up to TLS 1.2; nil: all that are safe. Words of OpenSSL for groups of suites, such as DEFAULT and
-// !MEDIUM, are about what is not there anyway.
+// CipherSuites returns the allowed suites for TLS 1.2 and below; nil means Go's safe defaults. OpenSSL's group names,
+// such as DEFAULT and !MEDIUM, are ignored: the weak suites they exclude are unavailable anyway.
 func (t *TLS) CipherSuites() (ids []uint16) {
 	for _, name := range cipherNames(t.Ciphers) {
 		if id, ok := ciphers[name]; ok {
@@ -153,7 +161,8 @@ func checkCiphers(s string) error {
 		return strings.ContainsRune("!-+@", rune(name[0])) || !strings.ContainsRune(name, '-')
 	}
 	if len(names) > 0 && !known && !slices.ContainsFunc(names, group) {
-		return fmt.Errorf("none of these ciphers is there; there are %s", strings.Join(sortedCiphers(), " "))
+		return fmt.Errorf("none of these ciphers is supported; the supported ones are %s",
+			strings.Join(sortedCiphers(), " "))
 	}
 	return nil
 }

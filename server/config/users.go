@@ -11,14 +11,14 @@ import (
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
-// userLine is a `user` line, whose rules are right.
+// userLine is a `user` line with valid rules.
 type userLine struct {
 	statement
 	name  string
 	rules []string
 }
 
-// user takes a `user` line. What it comes to depends on others.
+// user validates and records a `user` line. readUsers applies it later, since it depends on other directives.
 func (l *loader) user(s statement) {
 	if len(s.words) == 0 {
 		l.fault(s, errWordCount)
@@ -38,11 +38,11 @@ func (l *loader) user(s statement) {
 	l.users = append(l.users, userLine{s, s.words[0], s.words[1:]})
 }
 
-// readUsers makes the users of the lines. The last line of a user holds, as that of a directive does.
+// readUsers builds the users from the recorded lines. As with directives, the last line for a user wins.
 func (l *loader) readUsers() {
 	c := &l.config
 	if c.ACLFile != "" && len(l.users) > 0 {
-		l.fault(l.users[0].statement, errTwoPlaces)
+		l.fault(l.users[0].statement, errUsersAndFile)
 	}
 	all := c.ACLPubSubDefault == pubSubAll
 	for _, line := range l.users {
@@ -50,27 +50,29 @@ func (l *loader) readUsers() {
 		if err == nil {
 			u, err = l.permissions.Apply(u, line.rules, all)
 		}
-		if err != nil { // a pattern of channels beside all of them
+		if err != nil { // a channel pattern combined with allchannels
 			l.fault(line.statement, acl.Loggable(err))
 			continue
 		}
 		c.Users = slices.DeleteFunc(c.Users, func(o *acl.User) bool { return o.Name == u.Name })
-		if !c.saysNothing(u) {
+		if !c.isImplicitDefault(u) {
 			c.Users = append(c.Users, u)
 		}
 	}
 }
 
-// saysNothing reports whether a line of the default user has what holds without it, as Redis writes it into every file: that the user may do
-// everything, with requirepass. A file with requirepass and such a line of a user without a password has been edited, and stays closed.
-func (c *Config) saysNothing(u *acl.User) bool {
+// isImplicitDefault reports whether u is the default user as Redis writes it into every rewritten file: all
+// permissions, and requirepass as its password. Such a line is ignored, so a file with requirepass and a leftover
+// nopass line still requires the password.
+func (c *Config) isImplicitDefault(u *acl.User) bool {
 	if u.Name != acl.Default || !u.On() || !u.Unlimited() || len(u.Rules()) > 1 {
 		return false
 	}
-	return u.NoPass() || c.RequirePass != "" && slices.Equal(u.Passwords(), []string{acl.HashPassword(string(c.RequirePass))})
+	return u.NoPass() ||
+		(c.RequirePass != "" && slices.Equal(u.Passwords(), []string{acl.HashPassword(string(c.RequirePass))}))
 }
 
-// UserFile is an aclfile, by its path. It is a command.UserFile.
+// UserFile is the path of an aclfile. It implements command.UserFile.
 type UserFile string
 
 // Name is the path as it was given.
@@ -88,7 +90,7 @@ func (e *userFileError) Error() string {
 
 func (e *userFileError) Unwrap() error { return e.err }
 
-// Read returns what is in the file.
+// Read returns the file's contents.
 func (f UserFile) Read() (string, error) {
 	text, err := os.ReadFile(string(f))
 	if err != nil {
@@ -97,7 +99,7 @@ func (f UserFile) Read() (string, error) {
 	return string(text), nil
 }
 
-// Write replaces the file, at once or not at all.
+// Write replaces the file atomically.
 func (f UserFile) Write(text string) error {
 	path, mode := string(f), fs.FileMode(0o600)
 	if target, err := filepath.EvalSymlinks(path); err == nil {
@@ -109,7 +111,8 @@ func (f UserFile) Write(text string) error {
 	return replaceFile(path, text, mode)
 }
 
-// withUsers returns the text of a file in dir with just these users, changed as little as does that. Lines that an include has stay there.
+// withUsers returns the text of a file in dir, minimally changed to define exactly these users. Lines in included files
+// are left alone.
 func withUsers(text, dir string, users []*acl.User) string {
 	given := usersOf(text, dir)
 	want := map[string]*acl.User{}
@@ -131,7 +134,7 @@ func withUsers(text, dir string, users []*acl.User) string {
 			b.WriteString(line(u))
 			given[u.Name] = u.Text()
 		case words[1] == acl.Default:
-			b.WriteString(old) // it says nothing, or what holds again
+			b.WriteString(old) // the line is implicit, or applies again
 		}
 	}
 	for _, u := range users {
@@ -145,7 +148,7 @@ func withUsers(text, dir string, users []*acl.User) string {
 	return b.String()
 }
 
-// usersOf has the rules of the users that the text of a file gives.
+// usersOf returns the rules of each user that the text of a file defines.
 func usersOf(text, dir string) map[string]string {
 	l := loader{config: Default()}
 	l.apply(statements("", dir, text))

@@ -31,14 +31,17 @@ func TestUserLines(t *testing.T) {
 	for text, want := range map[string][]string{
 		"user alice on >x ~a:* +@read (+set ~b)": {
 			"alice on sanitize-payload #" + hash + " ~a:* resetchannels -@all +@read (~b resetchannels -@all +set)"},
-		"user alice on\nuser alice off":                 {"alice off sanitize-payload resetchannels -@all"}, // as of directives the last line holds
+		// as with directives, the last line wins
+		"user alice on\nuser alice off":                 {"alice off sanitize-payload resetchannels -@all"},
 		"user alice on\nacl-pubsub-default allchannels": {"alice on sanitize-payload &* -@all"},
-		// Redis writes the default user into every file. What says no more than requirepass is no rule of the cluster.
-		"user default on nopass sanitize-payload ~* &* +@all":           nil,
-		"requirepass x\nuser default on #" + hash + " ~* &* +@all":      nil,
-		"requirepass x\nuser default on nopass ~* &* +@all":             nil,
-		"user default on #" + hash + " ~* &* +@all":                     {"default on sanitize-payload #" + hash + " ~* &* +@all"},
-		"requirepass x\nuser default on nopass ~* &* +@all -@dangerous": {"default on nopass sanitize-payload ~* &* +@all -@dangerous"},
+		// Redis writes the default user into every file. A line that adds nothing to requirepass is ignored.
+		"user default on nopass sanitize-payload ~* &* +@all":      nil,
+		"requirepass x\nuser default on #" + hash + " ~* &* +@all": nil,
+		"requirepass x\nuser default on nopass ~* &* +@all":        nil,
+		"user default on #" + hash +
+			" ~* &* +@all": {"default on sanitize-payload #" + hash + " ~* &* +@all"},
+		"requirepass x\nuser default on nopass ~* &* +@all -@dangerous": {"default on nopass sanitize-payload ~* &* " +
+			"+@all -@dangerous"},
 		"user default off": {"default off sanitize-payload resetchannels -@all"},
 	} {
 		if got := lines(load(t, text).Users); !slices.Equal(got, want) {
@@ -51,14 +54,16 @@ func TestUserLines(t *testing.T) {
 	}
 }
 
-// CONFIG REWRITE leaves lines that are right, and the file gives the users that there are.
+// CONFIG REWRITE keeps correct lines, and the file yields the current users.
 func TestRewriteUsers(t *testing.T) {
 	now := load(t, "user alice on >x +@all ~*\nuser bob off\nuser carol on nopass -@all").Users
 	for text, want := range map[string]string{
 		"port 1\n": "port 1\nuser alice ALICE\nuser bob BOB\nuser carol CAROL\n",
-		"port 1\nuser alice on >x allkeys allcommands\nuser dave on\nuser bob on\nmaxclients 7\n": "port 1\nuser alice on >x allkeys allcommands\n" +
+		"port 1\nuser alice on >x allkeys allcommands\nuser dave on\nuser bob on\nmaxclients 7\n": "port 1\nuser " +
+			"alice on >x allkeys allcommands\n" +
 			"user bob BOB\nmaxclients 7\nuser carol CAROL\n",
-		"user default on nopass ~* &* +@all": "user default on nopass ~* &* +@all\nuser alice ALICE\nuser bob BOB\nuser carol CAROL\n",
+		"user default on nopass ~* &* +@all": "user default on nopass ~* &* +@all\nuser alice ALICE\nuser bob BOB\n" +
+			"user carol CAROL\n",
 	} {
 		want = strings.NewReplacer("ALICE", now[0].Text(), "BOB", now[1].Text(), "CAROL", now[2].Text()).Replace(want)
 		got := withUsers(text, ".", now)
@@ -74,7 +79,8 @@ func TestRewriteUsers(t *testing.T) {
 func TestUserFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "users.acl")
 	f := UserFile(path)
-	if _, err := f.Read(); err == nil || err.Error() != "Error loading ACLs, opening file '"+path+"': no such file or directory" {
+	if _, err := f.Read(); err == nil ||
+		err.Error() != "Error loading ACLs, opening file '"+path+"': no such file or directory" {
 		t.Errorf("no file: %v", err)
 	}
 	if err := f.Write("user a on\n"); err != nil {

@@ -2,11 +2,10 @@ package config
 
 import "fmt"
 
-// maxTokens bounds the ring tokens of one node; a token more often than slots has no use.
+// maxTokens limits one node's ring tokens; many more tokens than slots would be useless.
 const maxTokens = 1 << 16
 
-// Validate returns a join of every [Fault] of the configuration, nil when there is none: values that their directives do
-// not accept, and values that do not go together.
+// Validate returns every [Fault] of the configuration joined, or nil: invalid values and invalid combinations.
 func (c *Config) Validate() error { return joinFaults(c.faults()) }
 
 // faults lists what is wrong with the configuration.
@@ -15,7 +14,7 @@ func (c *Config) faults() []*Fault {
 	add := func(directive, format string, args ...any) {
 		faults = append(faults, &Fault{Directive: directive, Err: fmt.Errorf(format, args...)})
 	}
-	// A Config need not come from the parser, so each value is read back once.
+	// A Config need not come from the parser, so each value is formatted and parsed again.
 	scratch := c.clone()
 	for i := range table {
 		d := &table[i]
@@ -66,7 +65,7 @@ func (c *Config) listeners() []port {
 	}
 }
 
-// derives tells that d is a port that was not given, whose range checkPorts checks with a better text.
+// derives reports whether d is a derived port, whose range checkPorts checks with a clearer message.
 func (c *Config) derives(d *Directive) bool {
 	for _, p := range c.listeners() {
 		if p.directive == d.Name {

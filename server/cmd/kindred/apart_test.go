@@ -53,7 +53,7 @@ func TestJoinIsForgotten(t *testing.T) {
 	var clients []*client
 	for _, n := range nodes[1:] {
 		n.ready()
-		wantText(t, n.log.String(), "a cluster of its own without any keys")
+		wantText(t, n.log.String(), "an empty standalone cluster")
 		clients = append(clients, n.client())
 	}
 	for all := false; !all; all = members(first) == len(nodes) {
@@ -77,7 +77,7 @@ func TestKeysOfItsOwn(t *testing.T) {
 	own.client().want("OK", "SET", "gone", "own")
 	own.client().want("1", "DEL", "gone")
 	own.stop()
-	why := []string{dirs[1], "holds the 1 keys", "without join", "move the directory away"}
+	why := []string{dirs[1], "with 1 keys", "without join", "move the directory away"}
 	own = own.again(dirs[1], joining(a)...)
 	if own.wait() == 0 || own.logged("ready for clients") {
 		t.Errorf("a node with keys of another cluster has joined")

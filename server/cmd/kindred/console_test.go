@@ -77,7 +77,7 @@ func TestConsole(t *testing.T) {
 	app.want(200, `[false,true,false]`, "may", `{"commands":[["GET","secret"],["GET","app:k"],["REPAIR","START","full"]]}`)
 
 	c.want("OK", "CONFIG", "SET", "console", "no")
-	app.want(404, "console is no", "session", `{}`)
+	app.want(404, "console is disabled", "session", `{}`)
 	c.want("OK", "CONFIG", "SET", "console", "yes")
 
 	c.want("OK", "CONFIG", "SET", "requirepass", "second")

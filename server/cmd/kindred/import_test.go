@@ -102,5 +102,5 @@ func TestDataOfRedisIsTakenIn(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(broken, "dump.rdb"), []byte("REDIS0011\x00\x01k\x01v"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, refused(t, "--dir", broken, "--port", strconv.Itoa(freePort(t))), "dump.rdb", "unexpected EOF", "To begin without it")
+	wantText(t, refused(t, "--dir", broken, "--port", strconv.Itoa(freePort(t))), "dump.rdb", "unexpected EOF", "To start without it")
 }

@@ -37,7 +37,7 @@ func TestSecondSignal(t *testing.T) {
 	if code := n.wait(); code != 0 {
 		t.Errorf("the exit code is %d", code)
 	}
-	wantText(t, n.log.String(), "stopped in good order")
+	wantText(t, n.log.String(), "stopped cleanly")
 	c = serve(t, dir).client()
 	for i := range 100 {
 		c.want("v", "GET", fmt.Sprint("k", i))
@@ -92,7 +92,7 @@ func TestLogRotation(t *testing.T) {
 	n.signal(syscall.SIGHUP)
 	await(t, "a new file has the next line", func() bool { return logged(file, "SIGHUP") })
 	n.stop()
-	if !logged(file, "stopped in good order") || logged(file+".1", "SIGHUP") {
+	if !logged(file, "stopped cleanly") || logged(file+".1", "SIGHUP") {
 		t.Error("the log did not go on in the new file alone")
 	}
 }

@@ -61,7 +61,7 @@ func TestInertDirective(t *testing.T) {
 	port := freePort(t)
 	n := launch(t, port, "", file, "--port", strconv.Itoa(port), "--dir", t.TempDir())
 	n.ready()
-	wantText(t, n.log.String(), "level=WARN", "directives of Redis that nothing here needs: hash-max-listpack-entries")
+	wantText(t, n.log.String(), "level=WARN", "ignored Redis directives: hash-max-listpack-entries")
 	c := n.client()
 	c.config("hash-max-listpack-entries", "99")
 	c.config("appendonly", "yes")

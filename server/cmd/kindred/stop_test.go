@@ -19,7 +19,7 @@ func TestStopAndStartAgain(t *testing.T) {
 		if code := n.wait(); code != 0 {
 			t.Errorf("after %v the exit code is %d", how, code)
 		}
-		wantText(t, n.log.String(), "stopped in good order")
+		wantText(t, n.log.String(), "stopped cleanly")
 		n = serve(t, dir)
 		n.client().want(how.String(), "GET", "k")
 		if n.logged("level=WARN") || n.logged("level=ERROR") {
@@ -93,7 +93,7 @@ func TestShutdownNow(t *testing.T) {
 		if code := n.wait(); code != 0 {
 			t.Errorf("the exit code is %d", code)
 		}
-		wantText(t, n.log.String(), "clients were cut off", "stopped in good order")
+		wantText(t, n.log.String(), "clients were cut off", "stopped cleanly")
 	}
 }
 
@@ -112,7 +112,7 @@ func TestShutdownTimeout(t *testing.T) {
 		if code := n.wait(); code != 0 {
 			t.Errorf("the exit code is %d", code)
 		}
-		wantText(t, n.log.String(), "clients were cut off", "stopped in good order")
+		wantText(t, n.log.String(), "clients were cut off", "stopped cleanly")
 	}
 }
 
@@ -177,7 +177,7 @@ func TestStopWaitsForReplies(t *testing.T) {
 	if code := n.wait(); code != 0 {
 		t.Errorf("the exit code is %d", code)
 	}
-	wantText(t, n.log.String(), "stopped in good order")
+	wantText(t, n.log.String(), "stopped cleanly")
 }
 
 // A stop finds a client that is still sending. Every command that was run is answered, and what was answered is there
@@ -225,7 +225,7 @@ func TestStopWithinPipeline(t *testing.T) {
 	if !refusesConnections(n.address(0)) {
 		t.Error("the port still takes connections")
 	}
-	wantText(t, n.log.String(), "stopped in good order")
+	wantText(t, n.log.String(), "stopped cleanly")
 	c = serve(t, dir).client()
 	for i := range (answered + 1) / 2 {
 		c.want("v", "GET", fmt.Sprint("k", i))

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// newFollower prepares this node's part in following a Redis.
+// newFollower creates the component that replicates from a Redis.
 func (n *Node) newFollower(c *config.Config) *replication.Follower {
 	return replication.NewFollower(replication.FollowerOptions{
 		Handler: n.handler, Register: n.cluster.Register(), Cluster: n.cluster, TLS: n.replicationTLS, Dir: c.Dir,
@@ -16,13 +16,13 @@ func (n *Node) newFollower(c *config.Config) *replication.Follower {
 	})
 }
 
-// holdExpiry keeps expired keys while a stream of a Redis is being applied, which may renew them.
+// holdExpiry suspends the deletion of expired keys while a Redis stream is applied, since it may extend their TTLs.
 func (n *Node) holdExpiry() {
 	n.cluster.HoldExpiryWhile(func() bool { return n.handler.Loading() || replication.Active(n.cluster.Register()) })
 }
 
-// replicationTLS is how the node connects to a Redis under tls-replication: with tls-client-cert-file or else its own
-// certificate, and trusting its own authorities.
+// replicationTLS returns the configuration for connecting to a Redis with tls-replication. It presents
+// tls-client-cert-file, or else the node's certificate, and trusts the node's CAs.
 func (n *Node) replicationTLS(host string) (out *tls.Config, err error) {
 	c := n.live.Config()
 	t := c.TLS
@@ -47,7 +47,7 @@ func (n *Node) replicationTLS(host string) (out *tls.Config, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// As in Redis, a certificate of the configured authorities need not name the host. The chain is still verified.
+	// As in Redis, a certificate issued by a configured CA need not name the host. The chain is still verified.
 	out.InsecureSkipVerify = true
 	out.VerifyConnection = func(state tls.ConnectionState) error {
 		options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
@@ -60,8 +60,8 @@ func (n *Node) replicationTLS(host string) (out *tls.Config, err error) {
 	return out, nil
 }
 
-// followOthers has the node take part in following a Redis, and redis-servers follow it.
-func (n *Node) followOthers(c *config.Config) {
+// startReplication starts replication from a Redis and to Redis replicas.
+func (n *Node) startReplication(c *config.Config) {
 	follower, replicas := n.newFollower(c), replication.NewMaster(n.handler, c.Dir, n.log)
 	n.handler.Follower, n.handler.Replicas = follower, replicas
 	n.running.Go(func() { follower.Run(n.life) })

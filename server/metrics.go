@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// process is what INFO shows of the process.
+// process returns the process details for INFO.
 func (n *Node) process(c *config.Config, file string) command.Process {
 	executable, err := os.Executable()
 	if err != nil {
@@ -23,22 +23,23 @@ func (n *Node) process(c *config.Config, file string) command.Process {
 	}
 }
 
-// storeFacts is what INFO shows of the store.
+// storeFacts returns the store statistics for INFO.
 func (n *Node) storeFacts() command.StoreFacts {
 	c, stats := n.live.Config(), n.store.Stats()
 	return command.StoreFacts{
-		InMemory: c.Dir == "", DiskBytes: stats.DiskBytes, CacheBytes: stats.CacheBytes, HeldBytes: n.store.Held(), MaxMemory: c.MaxMemory,
-		DiskFree: stats.DiskFree, DiskShort: stats.DiskShort, DiskRefused: stats.DiskRefused,
+		InMemory: c.Dir == "", DiskBytes: stats.DiskBytes, CacheBytes: stats.CacheBytes, HeldBytes: n.store.Held(),
+		MaxMemory: c.MaxMemory,
+		DiskFree:  stats.DiskFree, DiskShort: stats.DiskShort, DiskRefused: stats.DiskRefused,
 		Commits: stats.Batches, Stalls: stats.Stalls, LongestCommit: stats.LongestCommit, DirtyRows: stats.DirtyRows,
 		Policy: c.MaxMemoryPolicy, AppendFsync: string(c.AppendFsync), LastSync: stats.LastSync,
 		Changes: stats.Changes,
 	}
 }
 
-// ready reports why the node should get no clients, nil when it should. With strict, degraded slots are a reason too.
+// ready returns nil if the node should receive clients, or else the reason. With strict, degraded slots also count.
 func (n *Node) ready(strict bool) error {
 	if n.handler.Loading() {
-		return errors.New("the data of a Redis is being taken in")
+		return errors.New("importing Redis data")
 	}
 	if strict {
 		return n.cluster.Ready()
@@ -46,7 +47,7 @@ func (n *Node) ready(strict bool) error {
 	return n.cluster.Serving()
 }
 
-// metrics shows the node to Prometheus. The values are read when asked for.
+// metrics is the Prometheus collector for Kindred's own metrics. Values are read at scrape time.
 type metrics struct{ n *Node }
 
 type metric struct {
@@ -59,17 +60,17 @@ func newMetric(name, help string, kind prometheus.ValueType, value func(*Node) f
 	return metric{prometheus.NewDesc("kindred_"+name, help, nil, nil), kind, value}
 }
 
-// exported are the metrics, in the order in which they are documented.
+// exported returns the unlabeled metrics in the order of the documentation.
 func exported() []metric {
 	const counter, gauge = prometheus.CounterValue, prometheus.GaugeValue
 	return []metric{
-		newMetric("connected_clients", "Connections of clients.", gauge,
+		newMetric("connected_clients", "Client connections.", gauge,
 			func(n *Node) float64 { return float64(n.clients.Stats().ConnectedClients) }),
-		newMetric("blocked_clients", "Clients that wait for others, as in BLPOP.", gauge,
+		newMetric("blocked_clients", "Clients in a blocking command, such as BLPOP.", gauge,
 			func(n *Node) float64 { return float64(n.clients.Stats().Blocked) }),
 		newMetric("commands_processed_total", "Commands run for clients.", counter,
 			func(n *Node) float64 { return float64(n.handler.Figures().Processed) }),
-		newMetric("error_replies_total", "Errors answered to clients.", counter,
+		newMetric("error_replies_total", "Error replies sent to clients.", counter,
 			func(n *Node) float64 { return float64(n.handler.Figures().ErrorReplies) }),
 		newMetric("keyspace_hits_total", "Keys that were looked up and found.", counter,
 			func(n *Node) float64 { return float64(n.handler.Figures().Hits) }),
@@ -77,7 +78,7 @@ func exported() []metric {
 			func(n *Node) float64 { return float64(n.handler.Figures().Misses) }),
 		newMetric("used_memory_bytes", "Memory that the process uses, as used_memory in INFO.", gauge,
 			func(n *Node) float64 { return float64(n.handler.Figures().UsedMemory) }),
-		newMetric("maxmemory_bytes", "The directive maxmemory.", gauge,
+		newMetric("maxmemory_bytes", "The value of maxmemory.", gauge,
 			func(n *Node) float64 { return float64(n.live.Config().MaxMemory) }),
 		newMetric("connections_received_total", "Connections accepted.", counter,
 			func(n *Node) float64 { return float64(n.clients.Stats().ConnectionsReceived) }),
@@ -87,78 +88,83 @@ func exported() []metric {
 			func(n *Node) float64 { return float64(n.clients.Stats().NetInput) }),
 		newMetric("net_output_bytes_total", "Bytes sent to clients.", counter,
 			func(n *Node) float64 { return float64(n.clients.Stats().NetOutput) }),
-		newMetric("forwarded_commands_total", "Commands sent to another coordinator.", counter,
+		newMetric("forwarded_commands_total", "Commands forwarded to another coordinator.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Forwarded) }),
-		newMetric("failovers_total", "Commands taken over by the next of the preference list.", counter,
+		newMetric("failovers_total", "Commands that failed over to the next node in the preference list.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Failovers) }),
-		newMetric("expired_keys_total", "Keys that this node, as their coordinator, removed after their deadline.", counter,
+		newMetric("expired_keys_total", "Keys that this node expired as their coordinator.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Expired) }),
-		newMetric("evicted_keys_total", "Keys that this node, as their coordinator, evicted.", counter,
+		newMetric("evicted_keys_total", "Keys that this node evicted as their coordinator.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Evicted) }),
-		newMetric("hedges_total", "Replicas asked because another was late.", counter,
+		newMetric("hedges_total", "Hedged requests, sent because a replica was slow.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Hedges) }),
-		newMetric("other_ring_refusals_total", "Requests of coordinators refused for having another ring than this node.", counter,
+		newMetric("other_ring_refusals_total",
+			"Requests rejected because the coordinator's ring differs from this node's.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().OtherRing) }),
-		newMetric("read_repairs_total", "Objects sent to replicas that a read found behind.", counter,
+		newMetric("read_repairs_total", "Objects sent to stale replicas by read repair.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().ReadRepairs) }),
-		newMetric("delta_gaps_total", "Changes that a replica could not apply for want of an earlier one.", counter,
+		newMetric("delta_gaps_total", "Deltas that a replica could not apply because it missed an earlier one.",
+			counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().DeltaGaps) }),
-		newMetric("deltas_caught_up_total", "Earlier changes sent to replicas that lacked them.", counter,
+		newMetric("deltas_caught_up_total", "Deltas resent to replicas that missed them.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().CaughtUp) }),
-		newMetric("refills_total", "Large objects sent whole to replicas that lacked more than the backlog has.", counter,
+		newMetric("refills_total", "Large objects sent whole to replicas that missed more than the backlog holds.",
+			counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Refills) }),
 		newMetric("objects_copied_total", "Objects too large for a message that were fetched in pages.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().Copied) }),
-		newMetric("hints", "Objects that this node keeps for primaries that were away.", gauge,
+		newMetric("hints", "Hints: objects that this node keeps for primaries that were down.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.HintStatus().Keys) }),
-		newMetric("hints_bytes", "Bytes of hints that this node keeps for primaries that were away.", gauge,
+		newMetric("hints_bytes", "Size of this node's hints in bytes.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.HintStatus().Bytes) }),
-		newMetric("hints_replayed_total", "Hints that the node they were for has confirmed.", counter,
+		newMetric("hints_replayed_total", "Hints delivered and acknowledged.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().HintsReplayed) }),
-		newMetric("hints_dropped_total", "Hints let go for their age, and changes that there was no room to keep.", counter,
+		newMetric("hints_dropped_total", "Hints dropped because they were too old or there was no space for them.",
+			counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().HintsDropped) }),
-		newMetric("repair_exchanges_total", "Comparisons with a peer that this node began and completed.", counter,
+		newMetric("repair_exchanges_total", "Anti-entropy exchanges that this node started and completed.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Exchanges) }),
-		newMetric("repair_exchanges_failed_total", "Comparisons with a peer that broke off.", counter,
+		newMetric("repair_exchanges_failed_total", "Anti-entropy exchanges that failed.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Failed) }),
-		newMetric("repair_keys_compared_total", "Keys that were compared one by one.", counter,
+		newMetric("repair_keys_compared_total", "Keys compared individually by anti-entropy.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Compared) }),
-		newMetric("repair_keys_pulled_total", "Keys that this node got something of from a peer.", counter,
+		newMetric("repair_keys_pulled_total", "Keys that anti-entropy pulled from peers.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Pulled) }),
-		newMetric("repair_keys_pushed_total", "Keys that this node sent to a peer that lacked something.", counter,
+		newMetric("repair_keys_pushed_total", "Keys that anti-entropy pushed to peers.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Pushed) }),
-		newMetric("repair_bytes_total", "Bytes of the exchanges that this node began, both ways.", counter,
+		newMetric("repair_bytes_total", "Bytes sent and received in exchanges that this node started.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Bytes) }),
-		newMetric("repair_trees_verified_total", "Slots whose tree was compared with the data.", counter,
+		newMetric("repair_trees_verified_total", "Slots whose Merkle tree was verified against the data.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Verified) }),
-		newMetric("repair_trees_mended_total", "Wrong buckets and counts of trees that were mended.", counter,
+		newMetric("repair_trees_mended_total", "Merkle tree buckets and counts that were corrected.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Mended) }),
 		newMetric("tombstones", "Tombstones in this store.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Tombstones) }),
-		newMetric("tombstones_reaped_total", "Tombstones that this node, as first primary, had all nodes remove.", counter,
+		newMetric("tombstones_reaped_total", "Tombstones that this node, as first primary, reaped from all nodes.",
+			counter,
 			func(n *Node) float64 { return float64(n.cluster.RepairStatus().Reaped) }),
-		newMetric("ring_changing", "1 while a change of the ring is under way.", gauge,
+		newMetric("ring_changing", "1 while a ring change is in progress.", gauge,
 			func(n *Node) float64 {
 				if n.cluster.Ring().Changing() {
 					return 1
 				}
 				return 0
 			}),
-		newMetric("handoff_fetched_keys_total", "Keys that this node fetched of slots that it gained.", counter,
+		newMetric("handoff_fetched_keys_total", "Keys fetched for slots that this node gained.", counter,
 			func(n *Node) float64 { _, keys, _ := n.cluster.Transfers(); return float64(keys) }),
-		newMetric("handoff_fetched_bytes_total", "Bytes that this node fetched of slots that it gained.", counter,
+		newMetric("handoff_fetched_bytes_total", "Bytes fetched for slots that this node gained.", counter,
 			func(n *Node) float64 { _, _, bytes := n.cluster.Transfers(); return float64(bytes) }),
-		newMetric("handoff_bytes_total", "Bytes of all messages that this node exchanged for changes of the ring.", counter,
+		newMetric("handoff_bytes_total", "Bytes sent and received for ring changes.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RingStatus().Bytes) }),
-		newMetric("handoff_dropped_keys_total", "Keys that this node dropped after others covered them.", counter,
+		newMetric("handoff_dropped_keys_total", "Keys dropped after handoff to their new owners.", counter,
 			func(n *Node) float64 { return float64(n.cluster.RingStatus().Dropped) }),
-		newMetric("handoff_leftover_slots", "Slots of which this node still holds a copy that it is to drop.", gauge,
+		newMetric("handoff_leftover_slots", "Slots that this node has handed off but not yet dropped.", gauge,
 			func(n *Node) float64 { return float64(n.cluster.RingStatus().Leftover) }),
 		newMetric("noquorum_total", "Commands answered with NOQUORUM.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().NoQuorum) }),
 		newMetric("clusterdown_total", "Commands refused with CLUSTERDOWN.", counter,
 			func(n *Node) float64 { return float64(n.cluster.Stats().ClusterDown) }),
-		newMetric("siblings_dropped_total", "Versions beyond max-siblings that merges dropped.", counter,
+		newMetric("siblings_dropped_total", "Siblings dropped by merges for exceeding max-siblings.", counter,
 			func(n *Node) float64 { return float64(n.store.Stats().SiblingsDropped) }),
 		newMetric("store_keys", "Keys that this store holds a copy of, in all databases.", gauge,
 			func(n *Node) float64 { return float64(n.heldKeys()) }),
@@ -166,24 +172,28 @@ func exported() []metric {
 			func(n *Node) float64 { return float64(n.store.Stats().Batches) }),
 		newMetric("store_stalls_total", "Commits of the store that took more than 20 ms without a sync.", counter,
 			func(n *Node) float64 { return float64(n.store.Stats().Stalls) }),
-		newMetric("store_disk_bytes", "Bytes that the store's files hold, without what is laid out ahead for logs, and what was set aside.", gauge,
+		newMetric("store_disk_bytes",
+			"Size of the store's files, excluding preallocated WAL space and quarantined data.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().DiskBytes) }),
-		newMetric("disk_free_bytes", "Bytes that are free on the store's disk; 0 where that is not known.", gauge,
+		newMetric("disk_free_bytes", "Free bytes on the store's disk; 0 if unknown.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().DiskFree) }),
-		newMetric("disk_nearly_full", "1 while what adds to the store is refused for want of room on its disk.", gauge,
+		newMetric("disk_nearly_full", "1 while writes that add data are rejected because the disk is nearly full.",
+			gauge,
 			func(n *Node) float64 {
 				if n.store.Short() {
 					return 1
 				}
 				return 0
 			}),
-		newMetric("disk_refused_writes_total", "Writes of clients and peers that were refused for want of room on the store's disk.", counter,
+		newMetric("disk_refused_writes_total", "Client and peer writes rejected because the disk was nearly full.",
+			counter,
 			func(n *Node) float64 { return float64(n.store.Stats().DiskRefused) }),
 		newMetric("store_cache_bytes", "Bytes held by the hot cache.", gauge,
 			func(n *Node) float64 { return float64(n.store.Stats().CacheBytes) }),
 		newMetric("members_alive", "Members that this node can reach, itself included.", gauge,
 			func(n *Node) float64 { alive, _ := n.members(); return float64(alive) }),
-		newMetric("members_refused_for_clock", "Members that this node refuses because their clocks are ahead by more than max-clock-drift.", gauge,
+		newMetric("members_refused_for_clock",
+			"Members that this node refuses because their clocks are ahead by more than max-clock-drift.", gauge,
 			func(n *Node) float64 { return float64(n.refusedForClock()) }),
 		newMetric("members", "Members of the cluster.", gauge,
 			func(n *Node) float64 { _, all := n.members(); return float64(all) }),
@@ -199,7 +209,7 @@ func exported() []metric {
 	}
 }
 
-// heldKeys is the number of keys in the store that are no tombstones. Writes may come between the two counts.
+// heldKeys counts the live keys in the store. It clamps at 0 because writes may occur between the two counts.
 func (n *Node) heldKeys() int64 {
 	held := n.store.Holding()
 	return max(0, n.store.Keys(held)-n.store.Tombstones(held))
@@ -224,15 +234,16 @@ func (n *Node) refusedForClock() (refused int) {
 	return refused
 }
 
-// lastRound has a label, so it stands beside the others.
+// lastRound is not in exported because it has a label.
 var lastRound = prometheus.NewDesc("kindred_repair_last_round_seconds",
 	"Unix time at which all slots shared with a peer were last compared; 0 for never.", []string{"peer"}, nil)
 
-// held has a label too.
+// held is not in exported because it has a label.
 var held = prometheus.NewDesc("kindred_tombstones_held",
-	"Tombstones that cannot be removed yet, by reason, of the slots that this node is the first primary of.", []string{"reason"}, nil)
+	"Tombstones that cannot be reaped yet, by reason, in slots whose first primary is this node.",
+	[]string{"reason"}, nil)
 
-// Describe names the metrics.
+// Describe implements prometheus.Collector.
 func (m metrics) Describe(out chan<- *prometheus.Desc) {
 	out <- lastRound
 	out <- held
@@ -241,7 +252,7 @@ func (m metrics) Describe(out chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect reads them.
+// Collect implements prometheus.Collector.
 func (m metrics) Collect(out chan<- prometheus.Metric) {
 	for _, e := range exported() {
 		out <- prometheus.MustNewConstMetric(e.desc, e.kind, e.value(m.n))

@@ -1,0 +1,118 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/resp/replication"
+)
+
+// metaImporting is the store's metadata key for the path of the Redis files being imported. Its value is empty when the
+// import is complete.
+const metaImporting = "taking-in"
+
+// wasImporting reports whether the node stopped during an import.
+func (n *Node) wasImporting() bool {
+	stored, err := n.store.LoadMeta(metaImporting)
+	return err == nil && len(stored) > 0 // importRedis reports the error
+}
+
+// importRedis imports the Redis files found in the node's directory, while clients get LOADING. If found is empty, it
+// redoes an interrupted import, if any, from the beginning.
+func (n *Node) importRedis(stop context.Context, found string) error {
+	stored, err := n.store.LoadMeta(metaImporting)
+	if err != nil {
+		return err
+	}
+	if found == "" {
+		found = string(stored)
+		if found == "" {
+			return nil
+		}
+		if len(n.cluster.Status().Nodes) > 1 { // their clients may have written
+			n.log.Error("the import of Redis data was interrupted, and other nodes have joined since: load it with "+
+				"kindred import", "file", found)
+			return n.store.SaveMeta(metaImporting, nil)
+		}
+		if err := n.cluster.Flush(stop, -1); err != nil {
+			return err
+		}
+	}
+	if err := n.store.SaveMeta(metaImporting, []byte(found)); err != nil {
+		return err
+	}
+	if err := n.importFiles(stop, found); err != nil {
+		return fmt.Errorf("import Redis data: %w. The next start retries. To start without it, move %s and the other "+
+			"files out of dir", err, found)
+	}
+	if err := n.store.Sync(); err != nil {
+		return err
+	}
+	return n.store.SaveMeta(metaImporting, nil)
+}
+
+// stopNow stops a node with the minimum grace period.
+func (n *Node) stopNow() error {
+	soon, cancel := context.WithTimeout(context.Background(), minGrace)
+	defer cancel()
+	return n.Stop(soon)
+}
+
+// importLogInterval is the time between progress messages.
+const importLogInterval = 10 * time.Second
+
+func (n *Node) importFiles(stop context.Context, name string) error {
+	set, err := replication.FindFiles(name)
+	if err != nil {
+		return err
+	}
+	n.log.Info("importing Redis data: clients get LOADING until it is done", "file", name, "bytes", set.Bytes)
+	from := set.Open()
+	defer func() { _ = from.Close() }() // read-only
+	summary, err := from.Verify(stop.Err)
+	if stop.Err() != nil {
+		return errStopped
+	}
+	if err != nil {
+		return err
+	}
+	if len(summary.SkippedKeys) > 0 {
+		listed := summary.SkippedKeys[:min(len(summary.SkippedKeys), maxListedKeys)]
+		return fmt.Errorf("%v%s", listed, importTheRest)
+	}
+	var refusal atomic.Pointer[string] // the first
+	units, next := 0, time.Now().Add(importLogInterval)
+	err = n.replay(stop, from, replication.Events{
+		Refused: func(u *replication.Unit, failure string) {
+			reason := replication.Reason(u, failure)
+			refusal.CompareAndSwap(nil, &reason)
+		},
+		Waits: func(failure string) { n.log.Warn("the import is waiting", "error", failure) },
+		Read: func(*replication.Unit) {
+			units++
+			if units%1024 == 0 && time.Now().After(next) {
+				next = time.Now().Add(importLogInterval)
+				n.log.Info("importing Redis data", "bytes", from.Offset(), "of", set.Bytes, "units", units)
+			}
+		},
+	})
+	if err != nil {
+		return err
+	}
+	if reason := refusal.Load(); reason != nil {
+		return errors.New(*reason + importTheRest)
+	}
+	if from.Cut > 0 {
+		n.log.Warn("the last command is truncated and was skipped", "bytes", from.Cut)
+	}
+	n.log.Info("imported Redis data", "file", name, "units", units)
+	return nil
+}
+
+const (
+	maxListedKeys = 20
+	importTheRest = " (kindred import brings the rest into a running node)"
+)
