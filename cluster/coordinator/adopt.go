@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // errAgain says that stores are to be asked again: the effect which one held could not be had, for it may have been taken back, or too many have not
@@ -98,7 +99,7 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
 	key := command.Key(command.FirstKey)
 	holds := make(chan bool, 1)
-	c.call(place{id, key}, KindClaim, &message{b: appendMark(appendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
+	c.call(place{id, key}, KindClaim, &message{b: appendMark(wire.AppendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
 		holds <- err == nil && len(reply) > 0 && dedup.Answer(reply[0]) == dedup.Held
 	})
 	return <-holds
@@ -118,14 +119,14 @@ func (c *Coordinator) hintAt(id ring.NodeID, key object.Key) (hint *object.Objec
 	done := make(chan struct{})
 	c.call(place{id, key}, KindHintDigest, &query, c.Settings().Timeout, func(reply []byte, failed error) {
 		defer close(done)
-		r := reader{b: reply}
-		if err = failed; err != nil || r.byte() != digestDiffer {
+		r := wire.NewReader(reply)
+		if err = failed; err != nil || r.Byte() != digestDiffer {
 			return
 		}
-		if encoding := r.bytes(); len(encoding) > 0 {
+		if encoding := r.Bytes(); len(encoding) > 0 {
 			hint, err = object.Decode(bytes.Clone(encoding))
 		}
-		err = errors.Join(err, r.err())
+		err = errors.Join(err, r.Err(ErrMalformed))
 	})
 	<-done
 	return hint, err

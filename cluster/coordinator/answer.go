@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // merge is an object that a replica answered with, on its way into this node's store.
@@ -26,7 +27,7 @@ func (m *merge) Keys(yield func(object.Key) bool) { yield(m.key) }
 func (m *merge) Run(access *engine.Access) { access.Merge(m.key, m.theirs) }
 
 // received takes a replica's answer, or its absence, for all the keys of the question.
-func (q *question) received(r *reader, err error) {
+func (q *question) received(r *wire.Reader, err error) {
 	if err == nil {
 		err = q.decode(r)
 	}
@@ -197,10 +198,10 @@ func (q *question) pullsFor(o *op) bool {
 }
 
 // decode reads what the replica holds of each key, where that is not what we hold: the object, or the context of a large one.
-func (q *question) decode(r *reader) (err error) {
+func (q *question) decode(r *wire.Reader) (err error) {
 	for i := range q.items {
 		item := &q.items[i]
-		how := r.byte()
+		how := r.Byte()
 		if how == digestSame {
 			continue
 		}
@@ -208,7 +209,7 @@ func (q *question) decode(r *reader) (err error) {
 			err = engine.ErrTooLarge
 			continue
 		}
-		encoding := r.bytes()
+		encoding := r.Bytes()
 		if q.standIn && len(encoding) == 0 {
 			item.none = true
 			continue

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // writing writes a value of some bytes under a key.
@@ -43,14 +44,14 @@ func TestLargeObjectsAreAnsweredByTheirContext(t *testing.T) {
 		reply := make(chan transport.Reply, 1)
 		c.Call("served", KindDigest, appendDigestItem(nil, key, 77), time.Minute, func(r transport.Reply) { reply <- r })
 		got := <-reply
-		r := reader{b: got.Payload}
-		if how := r.byte(); got.Err != nil || how != form {
+		r := wire.NewReader(got.Payload)
+		if how := r.Byte(); got.Err != nil || how != form {
 			t.Fatalf("%d bytes: %v, form %d", size, got.Err, how)
 		}
 		if form == digestDiffer {
 			continue
 		}
-		if seen, err := decodeContext(r.bytes()); err != nil || !seen.Equal(own.Context) {
+		if seen, err := decodeContext(r.Bytes()); err != nil || !seen.Equal(own.Context) {
 			t.Fatalf("the context is %v instead of %v, %v", seen, own.Context, err)
 		}
 	}
@@ -105,8 +106,8 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 			o.Slot, o.Body = key.Slot(), o
 			o.tally.Asked()
 			q := &question{b: b, peer: ownerA, ring: c.Ring().Version(), items: []questionItem{{op: o, key: key}}}
-			payload := appendBytes([]byte{digestSeen}, causal.AppendContext(nil, test.seen(before.Context, own.Context)))
-			q.received(&reader{b: payload}, nil)
+			payload := wire.AppendBytes([]byte{digestSeen}, causal.AppendContext(nil, test.seen(before.Context, own.Context)))
+			q.received(readerOf(payload), nil)
 			if fetches, catchesUp := peers.n.Load() > 0, c.gaps.any(); ran != test.runs || fetches != test.fetches || catchesUp != test.catchesUp {
 				t.Errorf("the command has run %v, what the replica holds is fetched %v, and it is sent what it lacks %v", ran, fetches, catchesUp)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // With more nodes than replicas no store gets all changes of a step. Should the node that runs it be lost while they go out, some stores would have theirs
@@ -225,15 +226,15 @@ func (c *Coordinator) Entrusted(slot object.Slot) bool { return c.bundles.concer
 
 // ServeBundle keeps the changes of a step for a peer, or ends that.
 func (c *Coordinator) ServeBundle(request *transport.Request) {
-	r := reader{b: request.Payload}
-	id := r.uvarint()
+	r := wire.NewReader(request.Payload)
+	id := r.Uvarint()
 	switch {
-	case r.failed:
+	case r.Failed():
 		request.Respond(StatusRefused)
 		return
-	case len(r.b) == 0:
+	case r.Len() == 0:
 		c.bundles.end(request.From, id)
-	case !c.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.b)}):
+	case !c.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.Rest())}):
 		request.Respond(StatusRefused)
 		return
 	}
@@ -361,13 +362,13 @@ func (c *Coordinator) takeIn(items []*brought) []byte {
 
 // decodeBundle takes the changes of a bundle apart.
 func decodeBundle(b []byte) (all []brought, err error) {
-	for r := (reader{b: b}); len(r.b) > 0; {
-		before := r.b
-		in := incoming{key: r.key()}
-		if err := r.change(&in); err != nil {
+	for r := wire.NewReader(b); r.Len() > 0; {
+		before := r.Peek()
+		in := incoming{key: r.Key()}
+		if err := readChange(&r, &in); err != nil {
 			return nil, err
 		}
-		all = append(all, brought{incoming: in, item: before[:len(before)-len(r.b)]})
+		all = append(all, brought{incoming: in, item: before[:len(before)-r.Len()]})
 	}
 	return all, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // How two replicas of a large collection become equal: the one with more gives the other the changes that it lacks, from the store's
@@ -116,12 +117,12 @@ func (c *Coordinator) push(at place, done func(error)) {
 			done(err)
 			return
 		}
-		r := reader{b: payload}
-		switch r.byte() {
+		r := wire.NewReader(payload)
+		switch r.Byte() {
 		case digestSame:
 			done(nil)
 		case digestSeen:
-			seen, err := decodeContext(r.bytes())
+			seen, err := decodeContext(r.Bytes())
 			if err != nil {
 				done(err)
 				return
@@ -235,18 +236,18 @@ func (c *Coordinator) pullFrom(at place, whole bool) {
 
 // takePulled merges what a replica has answered with, and asks for more where there is more.
 func (c *Coordinator) takePulled(at place, seen causal.Context, payload []byte) {
-	r := reader{b: payload}
-	how := r.byte()
+	r := wire.NewReader(payload)
+	how := r.Byte()
 	switch how {
 	case digestSame:
-		c.pulled(at, r.err())
+		c.pulled(at, r.Err(ErrMalformed))
 		return
 	case digestLarge:
 		c.pulled(at, engine.ErrTooLarge)
 		return
 	}
-	changes, more, err := decodeFetched(how, r.bytes())
-	if err = errors.Join(err, r.err()); err != nil {
+	changes, more, err := decodeFetched(how, r.Bytes())
+	if err = errors.Join(err, r.Err(ErrMalformed)); err != nil {
 		c.pulled(at, err)
 		return
 	}
@@ -284,17 +285,14 @@ func (c *Coordinator) takePulled(at place, seen causal.Context, payload []byte) 
 // A fetch request is a list of keys with the context that the asker has of each. The reply is as that to a digest request, but never has a
 // context; and where the asker lacks a few deltas it has 3 and these, and where the object is too large for a message 4 alone.
 func appendFetchItem(b []byte, key object.Key, seen causal.Context) []byte {
-	return appendBytes(appendKey(b, key), causal.AppendContext(nil, seen))
+	return wire.AppendBytes(wire.AppendKey(b, key), causal.AppendContext(nil, seen))
 }
 
 // appendDeltas appends deltas, and whether there are more.
 func appendDeltas(b []byte, deltas [][]byte, more bool) []byte {
-	b = append(b, 0)
-	if more {
-		b[len(b)-1] = 1
-	}
+	b = wire.AppendBool(b, more)
 	for _, d := range deltas {
-		b = appendBytes(b, d)
+		b = wire.AppendBytes(b, d)
 	}
 	return b
 }
@@ -305,17 +303,17 @@ func decodeFetched(how byte, b []byte) (changes []*incoming, more bool, err erro
 		o, err := object.Decode(b)
 		return []*incoming{{object: o}}, false, err
 	}
-	r := reader{b: b}
-	more = r.byte() == 1
-	for len(r.b) > 0 {
-		encoded := r.bytes()
+	r := wire.NewReader(b)
+	more = r.Byte() == 1
+	for r.Len() > 0 {
+		encoded := r.Bytes()
 		d, err := object.DecodeDelta(encoded)
 		if err != nil {
 			return nil, false, err
 		}
 		changes = append(changes, &incoming{delta: d, encoded: encoded})
 	}
-	if how != digestDeltas || r.failed || len(changes) == 0 {
+	if how != digestDeltas || r.Failed() || len(changes) == 0 {
 		return nil, false, ErrMalformed
 	}
 	return changes, more, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // claim is a batch with commands that another coordinator was asked to run before. The stores of their keys are asked for them first. Where one
@@ -131,7 +132,7 @@ func (l *claim) askOthers() {
 		var m message
 		for _, i := range items {
 			command := l.items[i].command
-			m.b = appendMark(appendKey(m.b, command.Key(command.FirstKey)), command.Mark)
+			m.b = appendMark(wire.AppendKey(m.b, command.Key(command.FirstKey)), command.Mark)
 		}
 		l.c.Peers.CallParts(string(id), KindClaim, table.Version(), m.parts(nil), l.settings.Timeout, func(reply transport.Reply) {
 			l.answered(id, items, reply, silence == 0)
@@ -195,7 +196,7 @@ const claimPatience = 5
 // answered takes what a store says of some items.
 func (l *claim) answered(id ring.NodeID, items []int, reply transport.Reply, waited bool) {
 	l.mu.Lock()
-	r := reader{b: reply.Payload}
+	r := wire.NewReader(reply.Payload)
 	for _, i := range items {
 		if reply.Err != nil || reply.Status != StatusOK || l.decided {
 			break
@@ -203,11 +204,11 @@ func (l *claim) answered(id ring.NodeID, items []int, reply transport.Reply, wai
 		item := &l.items[i]
 		item.unheard--
 		item.owed--
-		switch answer := dedup.Answer(r.byte()); {
-		case r.failed:
+		switch answer := dedup.Answer(r.Byte()); {
+		case r.Failed():
 		case answer == dedup.Held:
 			item.held = append(item.held, id)
-			if known := r.bytes(); len(known) > 0 && item.reply == nil {
+			if known := r.Bytes(); len(known) > 0 && item.reply == nil {
 				item.reply = slices.Clone(known)
 			}
 		case answer == dedup.Later:
@@ -358,15 +359,15 @@ func (s *servedClaim) Keys(yield func(object.Key) bool) { yield(s.key) }
 
 // serveClaim answers for each command of a request: a byte, and the noted reply where the effect is here.
 func (c *Coordinator) serveClaim(request *transport.Request) error {
-	r := reader{b: request.Payload}
+	r := wire.NewReader(request.Payload)
 	var all []*servedClaim
 	var tasks []*engine.Task
-	for len(r.b) > 0 {
-		s := &servedClaim{key: r.key(), mark: r.mark(), c: c, reserves: request.Kind == KindReserve}
+	for r.Len() > 0 {
+		s := &servedClaim{key: r.Key(), mark: readMark(&r), c: c, reserves: request.Kind == KindReserve}
 		s.Slot, s.Body, s.Behind = s.key.Slot(), s, true // a change of the command on another key may be under way
 		all, tasks = append(all, s), append(tasks, &s.Task)
 	}
-	if r.failed || len(all) == 0 {
+	if r.Failed() || len(all) == 0 {
 		return ErrMalformed
 	}
 	respond := func() {
@@ -381,7 +382,7 @@ func (c *Coordinator) serveClaim(request *transport.Request) error {
 			}
 			reply = append(reply, byte(s.answer))
 			if s.answer == dedup.Held {
-				reply = appendBytes(reply, s.reply)
+				reply = wire.AppendBytes(reply, s.reply)
 			}
 		}
 		c.respond(request, StatusOK, reply)

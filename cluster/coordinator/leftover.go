@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A coordinator can die when a change is on its disk and no other store has it, and be back before another node makes the next attempt at the command. Then
@@ -112,8 +113,8 @@ func (c *Coordinator) askContext(at place, done func(causal.Context, error)) {
 			return
 		}
 		q := question{items: make([]questionItem, 1)}
-		r := reader{b: reply}
-		err = errors.Join(q.decode(&r), r.err())
+		r := wire.NewReader(reply)
+		err = errors.Join(q.decode(&r), r.Err(ErrMalformed))
 		if item := q.items[0]; item.answer != nil {
 			done(item.answer.Context, err)
 		} else {

@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 var sampleMark = dedup.Mark{Origin: 7, Number: 300}
@@ -51,12 +52,12 @@ func claimOf(attempt uint8) []byte {
 	key, _, _ := sampleChange()
 	mark := sampleMark
 	mark.Attempt = attempt
-	return appendMark(appendKey(nil, key), mark)
+	return appendMark(wire.AppendKey(nil, key), mark)
 }
 
 // TestAReplicaTakesOneAttempt: what a replica says to the coordinators of two attempts depends on which of them comes first.
 func TestAReplicaTakesOneAttempt(t *testing.T) {
-	held := appendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
+	held := wire.AppendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
 	rider, told := dedup.Riders{Effects: []dedup.Effect{{Mark: sampleMark, Reply: []byte(":1\r\n")}}}, dedup.Riders{After: sampleMark}
 	free := []byte{byte(dedup.Free)}
 	type step struct {

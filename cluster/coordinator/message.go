@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // message is the payload of a request while it is put together. Large values are not copied into it: it refers to them where they
@@ -25,7 +26,7 @@ const referred = 16 << 10
 // bytes appends a length and that many bytes, which must stay as they are.
 func (m *message) bytes(p []byte) {
 	if len(p) < referred {
-		m.b = appendBytes(m.b, p)
+		m.b = wire.AppendBytes(m.b, p)
 		return
 	}
 	m.b = binary.AppendUvarint(m.b, uint64(len(p)))
@@ -39,12 +40,12 @@ func (m *message) object(key object.Key, encoding []byte) {
 
 // change appends a change in one of its forms. by is the marked command that has made it, if any.
 func (m *message) change(key object.Key, by effect, form byte, encoding []byte) {
-	m.b = appendKey(m.b, key)
+	m.b = wire.AppendKey(m.b, key)
 	if by.riders != nil {
 		m.b = appendRiders(append(m.b, formRiders), by.riders)
 	}
 	if by.mark.Marked() {
-		m.b = appendBytes(appendMark(append(m.b, formMarked), by.mark), by.reply)
+		m.b = wire.AppendBytes(appendMark(append(m.b, formMarked), by.mark), by.reply)
 	}
 	m.b = append(m.b, form)
 	m.bytes(encoding)

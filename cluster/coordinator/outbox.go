@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // outbox sends what batches have for other nodes. What is posted between Hold and Release goes out together, in one
@@ -55,7 +56,7 @@ type parcel struct {
 // receiver takes its part of a reply.
 type receiver interface {
 	// received reads exactly as many items as it has posted, or is told why there are none.
-	received(r *reader, err error)
+	received(r *wire.Reader, err error)
 	// brings notes the slots of changes that the request brings.
 	brings(slots map[object.Slot]struct{})
 	// follows reports whether the request must not overtake another that brings changes of these slots.
@@ -241,7 +242,7 @@ func (p *parcel) hand(reply transport.Reply) {
 		err = ErrMalformed
 	}
 	c := p.box.c
-	r := reader{b: reply.Payload}
+	r := wire.NewReader(reply.Payload)
 	c.Hold()
 	p.box.arrived(p)
 	for _, to := range p.parts {
@@ -269,13 +270,13 @@ func wellFormed(kind uint8, payload []byte, items int) bool {
 	if kind == KindReplicate || kind == KindHint {
 		return len(payload) == items
 	}
-	r := reader{b: payload}
+	r := wire.NewReader(payload)
 	for range items {
-		if r.byte() != digestSame {
-			r.bytes()
+		if r.Byte() != digestSame {
+			r.Bytes()
 		}
 	}
-	return r.err() == nil
+	return r.Done()
 }
 
 // nobody takes replies that nobody waits for. What it stands for are whole objects, which bring nobody news.
@@ -284,18 +285,18 @@ type nobody struct{ items int }
 func (nobody) brings(map[object.Slot]struct{})       {}
 func (nobody) follows(map[object.Slot]struct{}) bool { return false }
 
-func (n nobody) received(r *reader, err error) {
+func (n nobody) received(r *wire.Reader, err error) {
 	for i := 0; i < n.items && err == nil; i++ {
-		r.byte()
+		r.Byte()
 	}
 }
 
 // probe asks nothing: it is answered behind all changes that were posted before it.
 type probe struct{ done func(ok bool) }
 
-func (p probe) received(r *reader, err error) {
-	if err == nil && r.byte() != digestSame {
-		r.bytes()
+func (p probe) received(r *wire.Reader, err error) {
+	if err == nil && r.Byte() != digestSame {
+		r.Bytes()
 	}
 	p.done(err == nil)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A coordinator can die when a change is on its disk and no other store has it. Another node makes the next attempt at the command, and when the
@@ -61,7 +62,7 @@ func (c *Coordinator) TellOvertaken(peer ring.NodeID) {
 		if time.Since(at) > rememberPromises || !slices.Contains(table.Primaries(key.Slot()), peer) {
 			continue
 		}
-		m.b = appendKey(m.b, key)
+		m.b = wire.AppendKey(m.b, key)
 		if n++; n%overtakenAtOnce == 0 {
 			messages = append(messages, m)
 			m = message{}
@@ -78,15 +79,15 @@ func (c *Coordinator) TellOvertaken(peer ring.NodeID) {
 
 // serveOvertaken takes back changes that an earlier run of this store has made of some keys, and that no other replica has.
 func (c *Coordinator) serveOvertaken(request *transport.Request) error {
-	r := reader{b: request.Payload}
+	r := wire.NewReader(request.Payload)
 	var open []regret
-	for len(r.b) > 0 {
-		key := r.key()
-		if !r.failed && c.leftBehind(key) {
+	for r.Len() > 0 {
+		key := object.Key(r.Key())
+		if !r.Failed() && c.leftBehind(key) {
 			open = append(open, c.orphanOf(key))
 		}
 	}
-	if r.failed {
+	if r.Failed() {
 		return ErrMalformed
 	}
 	if len(open) > 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The rest of a reply stays at the node that made it, and the node that asked for the reply fetches it page by page, each when there is room
@@ -99,15 +100,17 @@ func (r *keptRest) next() (page []byte, last bool, err error) {
 
 // servePage answers a request about the rest of a reply. Making a page takes its time.
 func (c *Coordinator) servePage(request *transport.Request) error {
-	if len(request.Payload) != 8+1 {
+	in := wire.NewReader(request.Payload)
+	id, what := in.Uint64(), in.Byte()
+	if !in.Done() {
 		return ErrMalformed
 	}
-	r := c.kept.find(binary.BigEndian.Uint64(request.Payload))
+	r := c.kept.find(id)
 	if r == nil {
 		request.Respond(StatusRefused)
 		return nil
 	}
-	switch request.Payload[8] {
+	switch what {
 	case pageNext:
 		go r.serve(request)
 	case pageTouch:

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // delivery is a replicate request to one replica: the changes of some of the batch's commands.
@@ -251,7 +252,7 @@ func (b *batch) newDelivery(peer ring.NodeID, version uint64) *delivery {
 }
 
 // received takes a replica's answer, or its absence, for all the changes of the delivery.
-func (d *delivery) received(r *reader, err error) {
+func (d *delivery) received(r *wire.Reader, err error) {
 	b := d.b
 	b.mu.Lock()
 	d.answered = true
@@ -306,11 +307,11 @@ func (d *delivery) received(r *reader, err error) {
 
 // statuses reads what the replica says to the changes of one command: whether it has all of them, and whether it lacks room. Where only gaps are in the way,
 // all changes with a gap are sent again. mu is held.
-func (d *delivery) statuses(r *reader, items []deliveryItem, gaps *gapsOf) (has, full bool) {
+func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) (has, full bool) {
 	o, refused := items[0].op, false
 	var missing []deliveryItem
 	for _, item := range items {
-		status := r.byte()
+		status := r.Byte()
 		if status == replicaGap {
 			missing = append(missing, item)
 		} else if status != replicaHas {

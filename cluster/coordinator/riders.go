@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A whole object has the changes of all commands on its key. While only this store holds the change of a marked command, no other may get it without
@@ -114,24 +115,24 @@ func (u *untold) note(c *Coordinator, peer ring.NodeID, key object.Key) {
 
 // Riders are a byte that says whether a mark follows, that mark, and a number of marks with their replies.
 func appendRiders(b []byte, r *dedup.Riders) []byte {
-	if b = append(b, 0); r.After.Marked() {
-		b[len(b)-1] = 1
+	b = wire.AppendBool(b, r.After.Marked())
+	if r.After.Marked() {
 		b = appendMark(b, r.After)
 	}
 	b = binary.AppendUvarint(b, uint64(len(r.Effects)))
 	for _, e := range r.Effects {
-		b = appendBytes(appendMark(b, e.Mark), e.Reply)
+		b = wire.AppendBytes(appendMark(b, e.Mark), e.Reply)
 	}
 	return b
 }
 
-func (r *reader) riders() *dedup.Riders {
+func readRiders(r *wire.Reader) *dedup.Riders {
 	riders := &dedup.Riders{}
-	if r.byte() != 0 {
-		riders.After = r.mark()
+	if r.Byte() != 0 {
+		riders.After = readMark(r)
 	}
-	for n := r.uvarint(); n > 0 && !r.failed; n-- {
-		riders.Effects = append(riders.Effects, dedup.Effect{Mark: r.mark(), Reply: r.bytes()})
+	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
+		riders.Effects = append(riders.Effects, dedup.Effect{Mark: readMark(r), Reply: r.Bytes()})
 	}
 	return riders
 }

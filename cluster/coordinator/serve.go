@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // ServeBatch serves requests of another coordinator, in the order they arrived: a digest sees every change that came
@@ -259,11 +260,11 @@ func (i *incoming) status() byte {
 
 // replicate takes the changes of a request apart.
 func (w *served) replicate(request *transport.Request) error {
-	r := reader{b: request.Payload}
+	r := wire.NewReader(request.Payload)
 	from := len(w.changes)
-	for len(r.b) > 0 {
-		in := incoming{key: r.key()}
-		if err := r.change(&in); err != nil {
+	for r.Len() > 0 {
+		in := incoming{key: r.Key()}
+		if err := readChange(&r, &in); err != nil {
 			w.changes = w.changes[:from]
 			return err
 		}
@@ -277,21 +278,21 @@ func (w *served) replicate(request *transport.Request) error {
 	return nil
 }
 
-// change reads what a change brings.
-func (r *reader) change(in *incoming) (err error) {
-	form := r.byte()
+// readChange reads what a change brings.
+func readChange(r *wire.Reader, in *incoming) (err error) {
+	form := r.Byte()
 	if form == formRiders {
-		in.by.riders = r.riders()
-		form = r.byte()
+		in.by.riders = readRiders(r)
+		form = r.Byte()
 	}
 	if form == formMarked {
-		in.by.mark, in.by.reply = r.mark(), r.bytes()
-		form = r.byte()
+		in.by.mark, in.by.reply = readMark(r), r.Bytes()
+		form = r.Byte()
 	}
-	body := r.bytes()
+	body := r.Bytes()
 	in.Large = len(body) >= largeWrite
 	switch {
-	case r.failed:
+	case r.Failed():
 		return ErrMalformed
 	case form == formObject:
 		in.object, err = object.Decode(body)
@@ -307,17 +308,17 @@ func (r *reader) change(in *incoming) (err error) {
 // serveRun coordinates commands that another node received. They are not sent on: of two nodes that disagree about
 // the coordinator, the one asked runs the command, provided that it holds a replica, or is asked to stand in.
 func (c *Coordinator) serveRun(request *transport.Request, payload []byte, before time.Time, late bool) error {
-	r := reader{b: payload}
+	r := wire.NewReader(payload)
 	var commands, mine []*Command
 	table := c.Ring()
-	for len(r.b) > 0 {
+	for r.Len() > 0 {
 		var mark dedup.Mark
-		if request.Kind == KindRunMarked && r.byte() != 0 {
-			mark = r.mark()
+		if request.Kind == KindRunMarked && r.Byte() != 0 {
+			mark = readMark(&r)
 		}
-		command := r.command()
+		command := readCommand(&r)
 		command.Mark, command.Before = mark, before
-		if r.failed {
+		if r.Failed() {
 			return ErrMalformed
 		}
 		commands = append(commands, command)
@@ -349,16 +350,16 @@ func (c *Coordinator) serveRun(request *transport.Request, payload []byte, befor
 
 // serveRunSoon is serveRun, but for commands that were sent too long ago.
 func (c *Coordinator) serveRunSoon(request *transport.Request) error {
-	r := reader{b: request.Payload}
-	within := r.uvarint()
-	if r.failed {
+	r := wire.NewReader(request.Payload)
+	within := r.Uvarint()
+	if r.Failed() {
 		return ErrMalformed
 	}
 	if within == 0 {
-		return c.serveRun(request, r.b, time.Time{}, false)
+		return c.serveRun(request, r.Rest(), time.Time{}, false)
 	}
 	left := time.Duration(within)*time.Microsecond - request.Age()
-	return c.serveRun(request, r.b, time.Now().Add(left), left < 0)
+	return c.serveRun(request, r.Rest(), time.Now().Add(left), left < 0)
 }
 
 // RunParts encodes commands as the payload of a request, in parts, and names its kind. within is how soon they are to be begun; 0 for at
@@ -387,10 +388,10 @@ func RunParts(commands []*Command, within time.Duration, marks bool) (kind uint8
 
 // DecodeOutcomes reads the reply to a request to run commands into its commands. What is left of their replies is fetched from the peer.
 func DecodeOutcomes(payload []byte, commands []*Command, peers Caller, peer string) error {
-	r := reader{b: payload}
+	r := wire.NewReader(payload)
 	far := func(id uint64) Rest { return newFarRest(peers, peer, id) }
 	for _, command := range commands {
-		r.outcome(command, far)
+		readOutcome(&r, command, far)
 	}
-	return r.err()
+	return r.Err(ErrMalformed)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // digestQuery is one key that a coordinator compares.
@@ -47,20 +48,20 @@ func (d *digestQuery) appendReply(b []byte) []byte {
 	case d.own == nil:
 		return append(b, digestSame)
 	case d.seen:
-		return appendBytes(append(b, digestSeen), d.own)
+		return wire.AppendBytes(append(b, digestSeen), d.own)
 	default:
-		return appendBytes(append(b, digestDiffer), d.own)
+		return wire.AppendBytes(append(b, digestDiffer), d.own)
 	}
 }
 
 // digest takes the keys of a request apart.
 func (w *served) digest(request *transport.Request) error {
-	r := reader{b: request.Payload}
+	r := wire.NewReader(request.Payload)
 	from := len(w.queries)
-	for len(r.b) > 0 {
-		w.queries = append(w.queries, digestQuery{key: r.key(), theirs: causal.Digest(r.uint64())})
+	for r.Len() > 0 {
+		w.queries = append(w.queries, digestQuery{key: r.Key(), theirs: causal.Digest(r.Uint64())})
 	}
-	if r.failed || len(w.queries) == from {
+	if r.Failed() || len(w.queries) == from {
 		w.queries = w.queries[:from]
 		return ErrMalformed
 	}
@@ -110,12 +111,12 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 		key  object.Key
 		seen causal.Context
 	}
-	r := reader{b: request.Payload}
+	r := wire.NewReader(request.Payload)
 	var items []item
-	for len(r.b) > 0 {
-		i := item{key: r.key()}
+	for r.Len() > 0 {
+		i := item{key: r.Key()}
 		var err error
-		if i.seen, err = decodeContext(r.bytes()); err != nil || r.failed {
+		if i.seen, err = decodeContext(r.Bytes()); err != nil || r.Failed() {
 			return ErrMalformed
 		}
 		if c.unsure.doubts(i.key) || c.lacks(i.key) {
@@ -154,7 +155,7 @@ func (c *Coordinator) appendFetched(b []byte, key object.Key, seen causal.Contex
 	}
 	if own == nil || seen.CoversAll(own.Context) {
 		if len(seen) == 0 {
-			return appendBytes(append(b, digestDiffer), object.Append(nil, &object.Object{})), nil
+			return wire.AppendBytes(append(b, digestDiffer), object.Append(nil, &object.Object{})), nil
 		}
 		return append(b, digestSame), nil
 	}
@@ -165,7 +166,7 @@ func (c *Coordinator) appendFetched(b []byte, key object.Key, seen causal.Contex
 				size += len(d)
 			}
 			c.Stats.CaughtUp.Add(uint64(len(deltas)))
-			return appendBytes(append(b, digestDeltas), appendDeltas(nil, deltas, size >= deltasBytes)), nil
+			return wire.AppendBytes(append(b, digestDeltas), appendDeltas(nil, deltas, size >= deltasBytes)), nil
 		}
 	}
 	c.wholes <- struct{}{}
@@ -180,5 +181,5 @@ func (c *Coordinator) appendFetched(b []byte, key object.Key, seen causal.Contex
 	if own.Outline != nil {
 		c.Stats.Refills.Add(1)
 	}
-	return appendBytes(append(b, digestDiffer), encoding), nil
+	return wire.AppendBytes(append(b, digestDiffer), encoding), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // keeping is one change that this node is to keep for owners.
@@ -94,16 +95,16 @@ func (c *Coordinator) serveHint(request *transport.Request) error {
 // A hint request is a list of changes: key, owners, and the whole object. Of a marked command 0 comes before the number of owners, with the mark and
 // the reply. hintRiders and the riders come before both.
 func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by effect) {
-	m.b = appendKey(m.b, key)
+	m.b = wire.AppendKey(m.b, key)
 	if by.riders != nil {
 		m.b = appendRiders(append(m.b, hintRiders), by.riders)
 	}
 	if by.mark.Marked() {
-		m.b = appendBytes(appendMark(append(m.b, 0), by.mark), by.reply)
+		m.b = wire.AppendBytes(appendMark(append(m.b, 0), by.mark), by.reply)
 	}
 	m.b = append(m.b, byte(len(owners)))
 	for _, id := range owners {
-		m.b = appendBytes(m.b, []byte(id))
+		m.b = wire.AppendBytes(m.b, []byte(id))
 	}
 	m.bytes(encoding)
 }
@@ -112,9 +113,9 @@ func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by
 const hintRiders = 255
 
 func decodeHints(b []byte) (all []*keeping, err error) {
-	r := reader{b: b}
-	for len(r.b) > 0 {
-		k, err := r.keeping()
+	r := wire.NewReader(b)
+	for r.Len() > 0 {
+		k, err := readKeeping(&r)
 		if err != nil {
 			return nil, err
 		}
@@ -126,30 +127,30 @@ func decodeHints(b []byte) (all []*keeping, err error) {
 	return all, nil
 }
 
-// keeping reads one change to be kept.
-func (r *reader) keeping() (*keeping, error) {
-	k := &keeping{key: r.key()}
-	n := int(r.byte())
+// readKeeping reads one change to be kept.
+func readKeeping(r *wire.Reader) (*keeping, error) {
+	k := &keeping{key: r.Key()}
+	n := int(r.Byte())
 	if n == hintRiders {
-		k.by.riders = r.riders()
-		n = int(r.byte())
+		k.by.riders = readRiders(r)
+		n = int(r.Byte())
 	}
-	if !r.failed && n == 0 {
-		k.by.mark, k.by.reply = r.mark(), r.bytes()
-		n = int(r.byte())
+	if !r.Failed() && n == 0 {
+		k.by.mark, k.by.reply = readMark(r), r.Bytes()
+		n = int(r.Byte())
 	}
-	if r.failed || n == 0 {
+	if r.Failed() || n == 0 {
 		return nil, ErrMalformed
 	}
 	for range n {
-		id, err := ring.ParseNodeID(string(r.bytes()))
+		id, err := ring.ParseNodeID(r.Text())
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
 		k.owners = append(k.owners, engine.Owner(id))
 	}
-	encoding := r.bytes()
-	if r.failed {
+	encoding := r.Bytes()
+	if r.Failed() {
 		return nil, ErrMalformed
 	}
 	var err error
@@ -178,7 +179,7 @@ func (c *Coordinator) serveHintDigest(request *transport.Request) error {
 			if q.same {
 				reply = append(reply, digestSame)
 			} else {
-				reply = appendBytes(append(reply, digestDiffer), q.hint)
+				reply = wire.AppendBytes(append(reply, digestDiffer), q.hint)
 			}
 		}
 		c.respond(request, StatusOK, reply)
@@ -190,11 +191,11 @@ func (c *Coordinator) serveHintDigest(request *transport.Request) error {
 }
 
 func decodeHintQueries(b []byte) (all []*hintQuery, err error) {
-	r := reader{b: b}
-	for len(r.b) > 0 {
-		all = append(all, &hintQuery{key: r.key(), theirs: r.uint64()})
+	r := wire.NewReader(b)
+	for r.Len() > 0 {
+		all = append(all, &hintQuery{key: r.Key(), theirs: r.Uint64()})
 	}
-	if r.failed || len(all) == 0 {
+	if r.Failed() || len(all) == 0 {
 		return nil, ErrMalformed
 	}
 	return all, nil

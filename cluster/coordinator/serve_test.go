@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // alone is a coordinator of a cluster of one node.
@@ -95,7 +96,7 @@ func (c *caller) content(t testing.TB) string {
 	}
 	var b []byte
 	err := c.served.Store.Scan(all, engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
-		b = object.Append(appendKey(b, key), o)
+		b = object.Append(wire.AppendKey(b, key), o)
 		return true
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Sloppy quorums. Every change has as many stores as the slot has primaries: for each that cannot be reached, the next
@@ -209,7 +210,7 @@ func (b *batch) hint(hintings []*hinting) {
 }
 
 // received takes a fallback's answer, or its absence.
-func (h *hinting) received(r *reader, err error) {
+func (h *hinting) received(r *wire.Reader, err error) {
 	b := h.b
 	b.mu.Lock()
 	h.answered = true
@@ -259,10 +260,10 @@ func (h *hinting) received(r *reader, err error) {
 }
 
 // statuses reads what the fallback says to the changes of a command: whether it has kept all, and whether it has missed some riders. mu is held.
-func (h *hinting) statuses(r *reader, o *op, untold *untold) (kept, gap bool) {
+func (h *hinting) statuses(r *wire.Reader, o *op, untold *untold) (kept, gap bool) {
 	kept = true
 	for i := range o.Changes {
-		status := r.byte()
+		status := r.Byte()
 		if status == replicaVoid && !o.void {
 			o.distrust()
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // takeBack sees to the marked commands whose changes no other store has taken. Nothing of the batch is under way any more.
@@ -90,7 +91,7 @@ func (c *Coordinator) askLater(r *regret) (later, known bool) {
 		if id == c.Self || !c.Peers.SpeaksV20(string(id)) {
 			continue
 		}
-		m := message{b: appendMark(appendKey(nil, r.key), r.mark)}
+		m := message{b: appendMark(wire.AppendKey(nil, r.key), r.mark)}
 		all.Add(1)
 		c.call(place{id, r.key}, KindReserve, &m, c.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
@@ -207,16 +208,16 @@ func (c *Coordinator) others(r *regret) (*object.Object, error) {
 
 // decodeWhole reads the reply to a request for a whole object.
 func decodeWhole(reply []byte) (*object.Object, error) {
-	r := reader{b: reply}
-	how := r.byte()
+	r := wire.NewReader(reply)
+	how := r.Byte()
 	if how == digestLarge {
 		return nil, engine.ErrTooLarge
 	}
-	o, err := object.Decode(r.bytes())
+	o, err := object.Decode(r.Bytes())
 	if how != digestDiffer {
 		err = ErrMalformed
 	}
-	return o, errors.Join(err, r.err())
+	return o, errors.Join(err, r.Err(ErrMalformed))
 }
 
 // retaking puts what others hold of a key in the place of what this store does.

@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // latePeers are replicas that get to know an object at some time, or are away until then.
@@ -31,7 +32,7 @@ func (p latePeers) CallParts(_ string, _ uint8, _ uint64, _ [][]byte, _ time.Dur
 	if time.Now().After(p.after) {
 		o = p.object
 	}
-	done(transport.Reply{Status: StatusOK, Payload: appendBytes([]byte{digestDiffer}, object.Append(nil, o))})
+	done(transport.Reply{Status: StatusOK, Payload: wire.AppendBytes([]byte{digestDiffer}, object.Append(nil, o))})
 }
 
 // run has a store run bodies, one after the other.
@@ -157,7 +158,7 @@ func (p refusingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]b
 	case KindReplicate:
 		time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Err: transport.ErrLost}) })
 	case KindReserve:
-		done(transport.Reply{Status: StatusOK, Payload: appendBytes([]byte{byte(dedup.Later)}, nil)})
+		done(transport.Reply{Status: StatusOK, Payload: wire.AppendBytes([]byte{byte(dedup.Later)}, "")})
 	default:
 		p.overtakingPeers.CallParts(id, kind, ring, parts, timeout, done)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A step works on keys that several nodes coordinate. It runs at one node, and has each of the others let it have its turn at their keys first:
@@ -172,21 +173,21 @@ func TurnRequest(id locks.ID, keys []object.Key) []byte {
 		b[0] = turnTake
 	}
 	for _, key := range keys {
-		b = appendKey(b, key)
+		b = wire.AppendKey(b, key)
 	}
 	return b
 }
 
 // serveTurn answers KindTurn.
 func (c *Coordinator) serveTurn(request *transport.Request) error {
-	r := reader{b: request.Payload}
-	what, id := r.byte(), locks.ID{Began: r.uint64(), Try: uint32(r.uvarint()), Node: request.From}
+	r := wire.NewReader(request.Payload)
+	what, id := r.Byte(), locks.ID{Began: r.Uint64(), Try: uint32(r.Uvarint()), Node: request.From}
 	var keys []object.Key
-	for len(r.b) > 0 {
-		keys = append(keys, r.key())
+	for r.Len() > 0 {
+		keys = append(keys, r.Key())
 	}
 	switch {
-	case r.failed || what > turnTake || (what == turnTake) != (len(keys) > 0):
+	case r.Failed() || what > turnTake || (what == turnTake) != (len(keys) > 0):
 		return ErrMalformed
 	case what == turnEnd:
 		c.EndTurn(id)

@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The kinds of requests that coordinators send. They are part of the peer protocol.
@@ -65,83 +66,9 @@ const (
 // ErrMalformed says that a peer's message cannot be decoded.
 var ErrMalformed = errors.New("malformed peer message")
 
-// reader takes a message apart. After a failure it yields nothing more.
-type reader struct {
-	b      []byte
-	failed bool
-}
-
-func (r *reader) fail() { r.b, r.failed = nil, true }
-
-func (r *reader) byte() byte {
-	if len(r.b) == 0 {
-		r.fail()
-		return 0
-	}
-	c := r.b[0]
-	r.b = r.b[1:]
-	return c
-}
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) uint64() uint64 {
-	if len(r.b) < 8 {
-		r.fail()
-		return 0
-	}
-	v := binary.BigEndian.Uint64(r.b)
-	r.b = r.b[8:]
-	return v
-}
-
-// bytes reads a length and that many bytes, which share memory with the message.
-func (r *reader) bytes() []byte {
-	n := r.uvarint()
-	if n > uint64(len(r.b)) {
-		r.fail()
-		return nil
-	}
-	out := r.b[:n:n]
-	r.b = r.b[n:]
-	return out
-}
-
-// err is ErrMalformed unless all was read without a failure.
-func (r *reader) err() error {
-	if r.failed || len(r.b) > 0 {
-		return ErrMalformed
-	}
-	return nil
-}
-
-func appendBytes(b, p []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(p)))
-	return append(b, p...)
-}
-
-func appendKey(b []byte, key object.Key) []byte {
-	b = append(b, key.DB)
-	b = binary.AppendUvarint(b, uint64(len(key.Name)))
-	return append(b, key.Name...)
-}
-
-func (r *reader) key() object.Key {
-	db := r.byte()
-	return object.Key{DB: db, Name: string(r.bytes())}
-}
-
 // A digest request is a list of keys with the digest that the coordinator has of each.
 func appendDigestItem(b []byte, key object.Key, d causal.Digest) []byte {
-	b = appendKey(b, key)
+	b = wire.AppendKey(b, key)
 	return binary.BigEndian.AppendUint64(b, uint64(d))
 }
 
@@ -186,11 +113,11 @@ const (
 
 // appendReplicateItem appends the encoding of a change's delta, or of the whole object where there is none.
 func appendReplicateItem(b []byte, key object.Key, encoding, delta []byte) []byte {
-	b = appendKey(b, key)
+	b = wire.AppendKey(b, key)
 	if delta != nil {
-		return appendBytes(append(b, formDelta), delta)
+		return wire.AppendBytes(append(b, formDelta), delta)
 	}
-	return appendBytes(append(b, formObject), encoding)
+	return wire.AppendBytes(append(b, formObject), encoding)
 }
 
 // changeOf appends what brings another replica an edit, of which the engine has always given the one or the other.
@@ -223,8 +150,8 @@ func appendMark(b []byte, m dedup.Mark) []byte {
 	return binary.AppendUvarint(b, m.Number)
 }
 
-func (r *reader) mark() dedup.Mark {
-	return dedup.Mark{Attempt: r.byte(), Origin: r.uint64(), Number: r.uvarint()}
+func readMark(r *wire.Reader) dedup.Mark {
+	return dedup.Mark{Attempt: r.Byte(), Origin: r.Uint64(), Number: r.Uvarint()}
 }
 
 // A run request is a list of commands. Arguments that stay as they are for good are not copied.
@@ -238,89 +165,71 @@ func (m *message) command(c *Command) {
 	m.b = binary.AppendUvarint(b, uint64(len(c.Args)))
 	for _, arg := range c.Args {
 		if len(arg) < StableArg {
-			m.b = appendBytes(m.b, arg)
+			m.b = wire.AppendBytes(m.b, arg)
 		} else {
 			m.bytes(arg)
 		}
 	}
 }
 
-// command reads one command. Its arguments share memory with the message.
-func (r *reader) command() *Command {
-	c := &Command{}
-	if len(r.b) < 8 {
-		r.fail()
-		return c
-	}
-	c.Slot = object.Slot(binary.BigEndian.Uint16(r.b))
-	c.DB, c.Proto, c.Mode = r.b[2], r.b[3], Mode(r.b[4])
-	c.Quorum = quorum.Choice{R: r.b[5], W: r.b[6], Strict: quorum.Strictness(r.b[7])}
-	r.b = r.b[8:]
-	c.FirstKey = r.position()
-	last, n := binary.Varint(r.b)
-	if n <= 0 {
-		r.fail()
-		return c
-	}
-	r.b = r.b[n:]
+// readCommand reads one command. Its arguments share memory with the message.
+func readCommand(r *wire.Reader) *Command {
+	c := &Command{Slot: object.Slot(r.Uint16()), DB: r.Byte(), Proto: r.Byte(), Mode: Mode(r.Byte())}
+	c.Quorum = quorum.Choice{R: r.Byte(), W: r.Byte(), Strict: quorum.Strictness(r.Byte())}
+	c.FirstKey = int(r.UvarintMax(maxPosition))
+	last := r.Varint()
 	c.LastKey = int(last)
-	c.Step = r.position()
-	count := r.uvarint()
-	if count > uint64(len(r.b)) || count == 0 || c.Slot >= object.Slots || last > int64(count) {
-		r.fail()
+	c.Step = int(r.UvarintMax(maxPosition))
+	count := r.Uvarint()
+	if count > uint64(r.Len()) || count == 0 || c.Slot >= object.Slots || last > int64(count) {
+		r.Fail()
 		return c
 	}
 	c.Args = make([][]byte, count)
 	for i := range c.Args {
-		c.Args[i] = r.bytes()
+		c.Args[i] = r.Bytes()
 	}
 	return c
 }
 
-// position reads a key position or step, which are small.
-func (r *reader) position() int {
-	v := r.uvarint()
-	if v > 1<<20 {
-		r.fail()
-	}
-	return int(v)
-}
+// maxPosition bounds the position of the first key, and the distance between keys.
+const maxPosition = 1 << 20
 
 // A run reply has an item for each command in turn: its outcome, and the RESP reply or the text of an unnamed error.
 // Where the reply has a rest there is the id of that, too.
 func appendOutcome(b []byte, c *Command, keep func(Rest) uint64) []byte {
 	code := outcomeOf(c.Err)
 	if code == outcomeReply && c.Rest != nil {
-		b = appendBytes(append(b, outcomeBegun), c.Reply)
+		b = wire.AppendBytes(append(b, outcomeBegun), c.Reply)
 		return binary.BigEndian.AppendUint64(b, keep(c.Rest))
 	}
 	c.Drop()
 	b = append(b, code)
 	switch code {
 	case outcomeReply:
-		return appendBytes(b, c.Reply)
+		return wire.AppendBytes(b, c.Reply)
 	case outcomeOther:
-		return appendBytes(b, []byte(c.Err.Error()))
+		return wire.AppendBytes(b, []byte(c.Err.Error()))
 	default:
 		return b
 	}
 }
 
-// outcome reads one item into its command. far is the rest of a reply that its node keeps under an id.
-func (r *reader) outcome(c *Command, far func(uint64) Rest) {
-	switch code := r.byte(); code {
+// readOutcome reads one item into its command. far is the rest of a reply that its node keeps under an id.
+func readOutcome(r *wire.Reader, c *Command, far func(uint64) Rest) {
+	switch code := r.Byte(); code {
 	case outcomeReply:
-		c.Reply = append(c.Reply, r.bytes()...)
+		c.Reply = append(c.Reply, r.Bytes()...)
 	case outcomeBegun:
-		c.Reply = append(c.Reply, r.bytes()...)
-		if id := r.uint64(); !r.failed {
+		c.Reply = append(c.Reply, r.Bytes()...)
+		if id := r.Uint64(); !r.Failed() {
 			c.Rest = far(id)
 		}
 	case outcomeOther:
-		c.Err = errors.New(string(r.bytes()))
+		c.Err = errors.New(r.Text())
 	default:
 		if int(code) >= len(outcomes) {
-			r.fail()
+			r.Fail()
 			return
 		}
 		c.Err = outcomes[code]

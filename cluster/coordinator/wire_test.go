@@ -9,12 +9,12 @@ import (
 	"reflect"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
+	"pgregory.net/rapid"
 )
 
 // binaryText draws bytes of which some lengths take more than one byte to say.
@@ -106,11 +106,11 @@ func appendRun(commands []*Command) []byte {
 
 // decodeRun reads the commands of a run request as serveRun does.
 func decodeRun(b []byte) ([]*Command, error) {
-	r := reader{b: b}
+	r := wire.NewReader(b)
 	var out []*Command
-	for len(r.b) > 0 {
-		c := r.command()
-		if r.failed {
+	for r.Len() > 0 {
+		c := readCommand(&r)
+		if r.Failed() {
 			return nil, ErrMalformed
 		}
 		out = append(out, c)
@@ -133,7 +133,7 @@ func decodeDigestReply(b []byte, n int) ([]*object.Object, error) {
 		return nil, ErrMalformed
 	}
 	q := &question{items: make([]questionItem, n)}
-	if err := q.decode(&reader{b: b}); err != nil {
+	if err := q.decode(readerOf(b)); err != nil {
 		return nil, err
 	}
 	out := make([]*object.Object, n)
@@ -197,14 +197,14 @@ func TestDigestRoundTrip(t *testing.T) {
 			reply = q.appendReply(reply)
 			queries, held = append(queries, q), append(held, own)
 		}
-		r := reader{b: b}
+		r := wire.NewReader(b)
 		for i, q := range queries {
-			if key, digest := r.key(), causal.Digest(r.uint64()); key != q.key || digest != q.theirs {
+			if key, digest := r.Key(), causal.Digest(r.Uint64()); key != q.key || digest != q.theirs {
 				t.Fatalf("question %d is %v %x, want %v %x", i, key, digest, q.key, q.theirs)
 			}
 		}
-		if r.err() != nil {
-			t.Fatal(r.err())
+		if r.Err(ErrMalformed) != nil {
+			t.Fatal(r.Err(ErrMalformed))
 		}
 		got, err := decodeDigestReply(reply, len(queries))
 		if err != nil {
@@ -472,4 +472,9 @@ func FuzzDecodeOutcomes(f *testing.F) {
 			}
 		}
 	})
+}
+
+func readerOf(b []byte) *wire.Reader {
+	r := wire.NewReader(b)
+	return &r
 }
