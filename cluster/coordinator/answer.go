@@ -69,7 +69,7 @@ func (q *question) count(err error) (questions []*question, last bool) {
 		item := &q.items[i]
 		o := item.op
 		none = none || item.none
-		if err == nil && !o.finished && q.weigh(item) {
+		if err == nil && !o.finished() && q.weigh(item) {
 			if q.pulls {
 				err = errNotTaken
 			} else {
@@ -148,7 +148,7 @@ func (q *question) take(item *questionItem) {
 	m := &merge{op: item.op, key: item.key, theirs: item.answer}
 	m.Slot, m.Body = item.op.Slot, m
 	if item.op.StandsFor != nil {
-		item.op.overlay = append(item.op.overlay, m)
+		item.op.read.overlay = append(item.op.read.overlay, m)
 		return
 	}
 	q.b.merges = append(q.b.merges, m)

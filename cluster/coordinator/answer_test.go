@@ -102,7 +102,7 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 			o := &b.ops[0]
 			o.b, o.table, o.tally = b, c.Ring(), quorum.NewTally(1, 0)
 			o.command = &Command{Args: [][]byte{[]byte("GET"), []byte("k")}, FirstKey: 1, LastKey: 1, Slot: key.Slot(), Mode: Read}
-			o.choice.R, o.consults = 2, true
+			o.choice.R, o.read.consults = 2, true
 			o.Slot, o.Body = key.Slot(), o
 			o.tally.Asked()
 			q := &question{b: b, peer: ownerA, ring: c.Ring().Version(), items: []questionItem{{op: o, key: key}}}

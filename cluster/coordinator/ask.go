@@ -94,7 +94,7 @@ func (o *op) consult(questions []*question) []*question {
 	if o.counts(o.primaries) && o.b.knows(o) {
 		need--
 	}
-	o.tally, o.next, o.asked = quorum.NewTally(need, 0), 0, 0
+	o.tally, o.read.next, o.read.asked = quorum.NewTally(need, 0), 0, 0
 	for range need {
 		questions = o.b.askNext(o, questions)
 	}
@@ -115,7 +115,7 @@ func (b *batch) look() {
 	b.view = b.c.Store.OpenView()
 	for i := range b.ops {
 		if o := &b.ops[i]; o.asks() {
-			o.looked = b.view.Expected()
+			o.read.looked = b.view.Expected()
 			for key := range o.command.Keys {
 				b.view.Expect(key)
 			}
@@ -127,7 +127,7 @@ func (b *batch) look() {
 // digest is that of what this store holds of a command's key: the i-th of its keys.
 func (b *batch) digest(o *op, i int, key object.Key) causal.Digest {
 	if b.view != nil {
-		return b.view.Digest(o.looked + i)
+		return b.view.Digest(o.read.looked + i)
 	}
 	if o.StandsFor != nil {
 		return b.hintDigest(key)
@@ -138,14 +138,14 @@ func (b *batch) digest(o *op, i int, key object.Key) causal.Digest {
 
 // askNext adds the next replica that can be reached to those that are asked for a command's keys.
 func (b *batch) askNext(o *op, questions []*question) []*question {
-	for ; o.canAsk(); o.next++ {
-		peer, standIn, ok := o.candidate(o.next)
+	for ; o.canAsk(); o.read.next++ {
+		peer, standIn, ok := o.candidate(o.read.next)
 		if !ok {
 			continue
 		}
-		o.next++
+		o.read.next++
 		if standIn {
-			o.asked++
+			o.read.asked++
 		}
 		o.tally.Asked()
 		version := o.table.Version()
@@ -228,15 +228,15 @@ func (b *batch) hedge() (again time.Duration) {
 		last = b.giveUpNear()
 		for i := range b.ops {
 			if o := &b.ops[i]; o.asks() && !o.command.Near && o.tally.State() == quorum.Open {
-				if o.read == readBestEffort && !o.canAsk() {
+				if o.read.rule == readBestEffort && !o.canAsk() {
 					o.tally = quorum.NewTally(0, 0)
 					last = b.decided() || last
 					continue
 				}
-				before := o.next
+				before := o.read.next
 				questions = b.askNext(o, questions)
-				more = more || o.canAsk() || o.read == readBestEffort
-				if o.next > before {
+				more = more || o.canAsk() || o.read.rule == readBestEffort
+				if o.read.next > before {
 					b.c.Stats.Hedges.Add(1)
 				}
 			}

@@ -219,7 +219,7 @@ func (b *batch) run() {
 		b.tasks = append(b.tasks, &m.Task)
 	}
 	for i := range b.ops {
-		if o := &b.ops[i]; !o.finished {
+		if o := &b.ops[i]; !o.finished() {
 			b.tasks = append(b.tasks, &o.Task)
 		}
 	}
@@ -249,15 +249,15 @@ func (b *batch) ran() {
 	}
 	for i := range b.ops {
 		switch o := &b.ops[i]; {
-		case o.finished:
+		case o.finished():
 		case o.Err != nil:
 			b.c.once.Forget(o.mark)
 			o.unrun()
 			o.fail(errorOf(o.Err))
-		case o.late:
+		case o.state == opLate:
 			o.fail(ErrLate)
-		case o.wasSole():
-			o.finished = true
+		case !b.writes || o.wasSole():
+			o.state = opDone
 		}
 	}
 	b.repair()

@@ -40,7 +40,7 @@ func (b *batch) scatters() bool {
 	var first []ring.NodeID
 	for i := range b.ops {
 		o := &b.ops[i]
-		if o.finished || len(o.Changes) == 0 {
+		if o.finished() || len(o.Changes) == 0 {
 			continue
 		}
 		owners := o.owners()
@@ -67,7 +67,7 @@ func (b *batch) entrust() {
 	var keepers []ring.NodeID
 	for i := range b.ops {
 		o := &b.ops[i]
-		if o.finished || len(o.Changes) == 0 {
+		if o.finished() || len(o.Changes) == 0 {
 			continue
 		}
 		for j := range o.Changes {
@@ -119,7 +119,7 @@ func (e entrusted) release(b *batch) {
 		return
 	}
 	for i := range b.ops {
-		if b.ops[i].failed {
+		if b.ops[i].failed() {
 			return
 		}
 	}

@@ -124,7 +124,7 @@ func (o *op) noteLone(access *engine.Access) {
 		if edit == nil {
 			continue
 		}
-		o.lone = true
+		o.once.lone = true
 		if err := o.b.c.lone.note(o.b.c.Store, o.Slot, loneChange{o.mark, edit.Dot().Time}); err != nil {
 			access.Refuse(err)
 		}

@@ -32,8 +32,8 @@ func (q *question) confirms(err error) (last bool) {
 	b := q.b
 	for i := range q.items {
 		item := &q.items[i]
-		if o := item.op; o.asks() && !o.answered {
-			o.answered = true
+		if o := item.op; o.asks() && !o.read.answered {
+			o.read.answered = true
 			b.far = b.far || err != nil || item.answer != nil || item.seen != nil
 			last = b.decided() || last
 		}
@@ -46,7 +46,7 @@ func (q *question) confirms(err error) (last bool) {
 func (o *op) askNear(questions []*question) ([]*question, bool) {
 	b := o.b
 	if o.StandsFor != nil || b.view == nil || !b.knows(o) || !b.peer(o.primaries[0]).up {
-		o.answered, b.far = true, true
+		o.read.answered, b.far = true, true
 		return questions, false
 	}
 	peer, version := o.primaries[0], o.table.Version()
@@ -65,8 +65,8 @@ func (o *op) askNear(questions []*question) ([]*question, bool) {
 // giveUpNear ends the wait for coordinators that are late, and reports whether the step ends with that. mu is held.
 func (b *batch) giveUpNear() (last bool) {
 	for i := range b.ops {
-		if o := &b.ops[i]; o.command.Near && o.asks() && !o.answered {
-			o.answered, b.far = true, true
+		if o := &b.ops[i]; o.command.Near && o.asks() && !o.read.answered {
+			o.read.answered, b.far = true, true
 			last = b.decided() || last
 		}
 	}
@@ -86,7 +86,7 @@ func (o *op) endsSoon(access *engine.Access) bool {
 // sendFar ends all near reads of the batch with ErrFar.
 func (b *batch) sendFar() {
 	for i := range b.ops {
-		if o := &b.ops[i]; o.command.Near && !o.finished {
+		if o := &b.ops[i]; o.command.Near && !o.finished() {
 			o.fail(ErrFar)
 		}
 	}

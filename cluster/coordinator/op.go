@@ -12,62 +12,128 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// op is one command of a batch.
+// op is one command of a batch, on its way through the batch's phases: plan, ask, run, replicate, finish.
+//
+//	planned ──Run──▶ ran ──replicate──▶ replicating ──W stores confirm──▶ done
+//	 │  │             │ └───────────────────┼──nothing to replicate────────▲
+//	 │  └───Run──▶ late                     │
+//	 │              │ │                     │
+//	 ▼              ▼ ▼                     ▼
+//	 └──────────────┴─┴──▶ failed ◀─────────┘
+//
+// Invariants:
+//   - done and failed are final, and every op is in one of them when the batch finishes. Replies of replicas that
+//     arrive later change only once.held and once.void, which decide about a rollback.
+//   - The store may stop a run and repeat it, so Run is also called in the states ran and late. It undoes the earlier
+//     run first.
+//   - The parts of a transaction do not run one by one: they leave planned when the transaction's body has run.
+//   - A failed op has command.Err set and has added nothing to command.Reply.
+//   - batch.open counts the ops that the current phase waits for: planned ones with an open tally while the batch
+//     asks, and replicating ones afterwards.
+//   - While requests to replicas are outstanding, batch.mu guards the op. During the run phase the store owns it.
 type op struct {
 	engine.Task
 	b       *batch
-	command *Command // until finish: its submitter may use it for another then
-	choice  quorum.Choice
-	// table is the ring that the command is planned by, and where the four below are from.
-	table *ring.Table
+	command *Command   // valid until the batch finishes: the submitter may reuse it then
+	mark    dedup.Mark // the command's request id, which is needed for longer
+	state   opState
+	writes  bool // the op is counted in Coordinator.writing
+	replied int  // the length of command.Reply before the run
+	placement
+	tally  quorum.Tally // among primaries: of the read while planned, of the write while replicating
+	coming quorum.Tally // of the write, among future
+	read   readProgress
+	hints  hintProgress
+	once   onceProgress
+	noted  *events.Entry // the command's keyspace events; nil for none
+}
+
+// opState is where an op is in its life cycle.
+type opState uint8
+
+const (
+	opPlanned     opState = iota // has its replicas, and may be reading from them
+	opRan                        // has run on the local store
+	opLate                       // was not run, because another coordinator may have been asked meanwhile
+	opReplicating                // waits for replicas to confirm its changes
+	opDone                       // has its reply and its quorum
+	opFailed                     // has an error
+)
+
+// placement is the nodes that take part in a command, and how many of them it needs.
+type placement struct {
+	// table is the ring that the command is planned by.
+	table  *ring.Table
+	choice quorum.Choice
 	// primaries are the replicas of the slot, most often this node among them.
 	primaries []ring.NodeID
-	// future are the primaries that the slot will have; nil when they are the same. A write is acknowledged when W of
-	// them have it too, so that it is not lost with the change.
+	// future are the primaries after a ring change; nil when they are the same. A write needs W of them too, so that
+	// the change does not lose it.
 	future []ring.NodeID
-	// fallbacks may stand in for primaries, in order; nil when there are none, or the command is strict.
+	// fallbacks may replace primaries, in order; nil when there are none, or the command is strict.
 	fallbacks []ring.NodeID
-	tally     quorum.Tally
-	// coming is the tally among future.
-	coming   quorum.Tally
-	next     int  // the first candidate that has not been asked
-	asked    int  // how many fallbacks have been
-	away     bool // some primary cannot be reached
-	spare    int  // the first of fallbacks that has got no change
-	spent    int  // how many have
-	read     readRule
-	consults bool     // other replicas are asked before it runs; a change of the ring leaves that as it is
-	guest    bool     // a step runs here though all primaries answer: a quorum with this store need not meet the next
-	lacking  bool     // too few primaries for R can be reached: only hints can make up for them
-	overlay  []*merge // what a stand-in has been answered, and keeps only with what it writes
-	looked   int      // where the batch's view has the command's first key
-	answered bool     // the coordinator of a near read has answered, or is not waited for any more
-	finished bool
-	failed   bool // the command has got an error
-	writes   bool // it is counted among the writes of its slot
-	began    bool // it has run once, with so much in its reply before
-	replied  int
-	mark     dedup.Mark
-	late     bool          // it did not run, for another node may have been asked meanwhile
-	void     bool          // a replica has another attempt at the command take effect
-	held     bool          // another replica holds the changes
-	unshared []object.Key  // keys whose changes are noted as held by this store alone
-	oneKey   [1]object.Key // room for these
-	rehinted int           // how often a fallback has got them once more
-	lone     bool          // this store alone may acknowledge them
-	noted    *events.Entry // what the command did to keys; nil for nothing
+	// guest is set when a transaction runs on a non-primary although all primaries answer. The local store does not
+	// count then: a quorum that includes it need not overlap the next.
+	guest bool
+}
+
+// readProgress is the state of the read from R replicas that precedes the run.
+type readProgress struct {
+	rule     readRule
+	consults bool     // other replicas are asked; a ring change does not alter this
+	lacking  bool     // fewer than R primaries are reachable, so hints must make up for them
+	answered bool     // the coordinator of a follower read has answered, or was given up on
+	next     int      // the first candidate that has not been asked
+	asked    int      // how many fallbacks have been asked
+	looked   int      // the index of the command's first key in the batch's view
+	overlay  []*merge // what replicas answered to a fallback, which stores it only with its own write
+}
+
+// hintProgress is the state of a write's sloppy quorum.
+type hintProgress struct {
+	away     bool // some primary is unreachable
+	spare    int  // the first of fallbacks that has not been sent the changes
+	spent    int  // how many fallbacks have been sent them
+	rehinted int  // how often a fallback has been sent them again
+}
+
+// onceProgress decides whether the changes of a command with a request id may have to be rolled back.
+type onceProgress struct {
+	void     bool          // a replica has promised the command to another attempt
+	held     bool          // another store holds the changes
+	lone     bool          // the local store alone may acknowledge them (W=1)
+	unshared []object.Key  // keys whose changes are recorded as held by the local store alone
+	oneKey   [1]object.Key // backs unshared for a single key
+}
+
+// finished reports whether the op is in a final state.
+func (o *op) finished() bool { return o.state >= opDone }
+
+// failed reports whether the op has ended with an error.
+func (o *op) failed() bool { return o.state == opFailed }
+
+// hasRun reports whether command.Reply may hold the output of a run.
+func (o *op) hasRun() bool { return o.state != opPlanned && o.state != opFailed && o.b.step == nil }
+
+// dropReply removes the output of a run, if there was one.
+func (o *op) dropReply() {
+	if o.hasRun() {
+		o.command.Reply = o.command.Reply[:o.replied]
+		o.command.Drop()
+	}
 }
 
 // Run runs the command in the applier, or in a view when the whole batch only reads.
 //
 // It may be run again after it was stopped, and then replies anew.
 func (o *op) Run(access *engine.Access) {
-	if o.began {
+	if o.state != opPlanned {
 		o.command.Reply = o.command.Reply[:o.replied]
 		o.unrun()
 	}
-	o.began, o.replied = true, len(o.command.Reply)
-	if o.late = !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.late }); o.late {
+	o.state, o.replied = opRan, len(o.command.Reply)
+	if !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.state == opLate }) {
+		o.state = opLate
 		o.b.tardy.Store(true)
 		return
 	}
@@ -83,7 +149,7 @@ func (o *op) Run(access *engine.Access) {
 		access.Refuse(engine.ErrNoRoom)
 		return
 	}
-	for _, m := range o.overlay {
+	for _, m := range o.read.overlay {
 		m.Run(access)
 	}
 	o.b.c.Runner.Run(access, o.command)
@@ -133,13 +199,13 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 		}
 	}
 	o.place(table)
-	o.read = ruleFor(command.Mode, o.choice, len(o.fallbacks), o.writes && o.mayBeStale())
-	o.consults = o.choice.R > 1 && o.read != readSkipped
+	o.read.rule = ruleFor(command.Mode, o.choice, len(o.fallbacks), o.writes && o.mayBeStale())
+	o.read.consults = o.choice.R > 1 && o.read.rule != readSkipped
 	if !slices.Contains(o.primaries, b.c.Self) {
 		o.standIn()
 		o.guest = b.step != nil && !b.troubled(o.primaries)
 		// The body of a step sees what primaries have, whatever R is.
-		o.consults = o.consults || b.step != nil && command.Mode&Read != 0
+		o.read.consults = o.read.consults || b.step != nil && command.Mode&Read != 0
 	}
 	need := 1
 	if command.Mode&Write != 0 {
@@ -149,12 +215,12 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 		need = max(need, int(o.choice.R))
 	}
 	switch {
-	case o.finished:
+	case o.finished():
 	case o.writes && o.future != nil && !o.canCome():
 		o.refuse()
 	case need > 1:
 		up := b.reachable(o.primaries)
-		o.lacking = up < int(o.choice.R)
+		o.read.lacking = up < int(o.choice.R)
 		if up < need && up+b.reachable(o.fallbacks) < need {
 			o.refuse()
 		}
@@ -218,24 +284,20 @@ func (o *op) wasSole() bool {
 }
 
 // asks reports whether other replicas must be consulted before the command runs.
-func (o *op) asks() bool { return !o.finished && o.consults }
+func (o *op) asks() bool { return !o.finished() && o.read.consults }
 
 // fail ends a command with an error. What it has replied is taken back: another node may run it, and reply.
 func (o *op) fail(err error) {
-	if o.began {
-		o.command.Reply = o.command.Reply[:o.replied]
-		o.command.Drop()
-	}
-	o.command.Err = err
-	o.finished, o.failed = true, true
+	o.dropReply()
+	o.command.Err, o.state = err, opFailed
 }
 
 // lacked ends a command that too few replicas could be asked for, before it ran, unless its read is optional.
 func (o *op) lacked() {
-	if o.read != readRequired {
+	if o.read.rule != readRequired {
 		return
 	}
-	if !o.lacking {
+	if !o.read.lacking {
 		o.missed()
 		return
 	}
@@ -244,7 +306,7 @@ func (o *op) lacked() {
 
 // missed ends a command that too few replicas confirmed.
 func (o *op) missed() {
-	if o.void {
+	if o.once.void {
 		o.fail(ErrLate)
 		return
 	}

@@ -40,8 +40,8 @@ func ruleFor(mode Mode, choice quorum.Choice, fallbacks int, stale bool) readRul
 func (o *op) noteReadError(err error) {
 	unreachable := errors.Is(err, transport.ErrTimeout) || errors.Is(err, transport.ErrLost) ||
 		errors.Is(err, transport.ErrNotSent)
-	if unreachable && o.read == readAwaited {
-		o.read = readRequired
+	if unreachable && o.read.rule == readAwaited {
+		o.read.rule = readRequired
 	}
 }
 

@@ -70,19 +70,20 @@ func (b *batch) replicate() {
 	table := b.c.Ring()
 	for i := range b.ops {
 		o := &b.ops[i]
-		if o.finished {
+		if o.finished() {
 			continue
 		}
 		if len(o.Changes) > 0 && o.table.Version() != table.Version() {
 			o.place(table)
 		}
 		if len(o.Changes) == 0 || len(o.primaries)+len(o.future) <= 1 && o.counts(o.primaries) {
-			o.finished = true
+			o.state = opDone
 			continue
 		}
+		o.state = opReplicating
 		deliveries, hintings = o.spread(deliveries, hintings)
 		o.decide()
-		if !o.finished {
+		if !o.finished() {
 			b.open++
 			hedged = hedged || o.fallbacks != nil
 		}
@@ -107,7 +108,7 @@ func (b *batch) replicate() {
 
 // spread addresses what a command changed to all nodes that are to have it.
 func (o *op) spread(deliveries []*delivery, hintings []*hinting) ([]*delivery, []*hinting) {
-	o.away, o.spare, o.spent = false, 0, 0
+	o.hints.away, o.hints.spare, o.hints.spent = false, 0, 0
 	o.tally = quorum.NewTally(o.needNow(), 0)
 	o.coming = quorum.NewTally(o.needComing(), 0)
 	for j := range o.Changes {
@@ -122,7 +123,7 @@ func (o *op) spread(deliveries []*delivery, hintings []*hinting) ([]*delivery, [
 			o.coming.Asked()
 		}
 	}
-	if o.away && o.fallbacks != nil {
+	if o.hints.away && o.fallbacks != nil {
 		hintings = o.replaceAway(hintings)
 	}
 	return deliveries, hintings
@@ -191,7 +192,7 @@ func (o *op) decide() {
 	case now == quorum.Missed || coming == quorum.Missed:
 		o.missed()
 	case now == quorum.Met && coming == quorum.Met:
-		o.finished = true
+		o.state = opDone
 	}
 }
 
@@ -213,7 +214,7 @@ func (o *op) addressTo(deliveries []*delivery, id ring.NodeID, what deliveryItem
 		return deliveries
 	}
 	if !o.b.isUp(id) {
-		o.away = true
+		o.hints.away = true
 		return deliveries
 	}
 	var d *delivery
@@ -272,7 +273,7 @@ func (d *delivery) received(r *wire.Reader, err error) {
 		}
 		rest, short = rest[n:], short || full
 		unkept := err != nil || full
-		if o.finished || gaps.op == o || o.table.Version() != d.ring || anew && o.outdated() {
+		if o.finished() || gaps.op == o || o.table.Version() != d.ring || anew && o.outdated() {
 			continue
 		}
 		if unkept && o.fallbacks != nil && !d.replaced && b.mayReplace() {
@@ -284,7 +285,7 @@ func (d *delivery) received(r *wire.Reader, err error) {
 		if item.coming {
 			o.coming.Count(counted)
 		}
-		if o.decide(); o.finished && b.decided() {
+		if o.decide(); o.finished() && b.decided() {
 			last = true
 		}
 	}
@@ -318,7 +319,7 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 			refused, full = true, full || status == replicaFull
 			d.b.c.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
 		}
-		if status == replicaVoid && !o.void {
+		if status == replicaVoid && !o.once.void {
 			o.distrust()
 		}
 	}

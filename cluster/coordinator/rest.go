@@ -105,7 +105,7 @@ func (o *op) runPaged(access *engine.Access) {
 			close(p.queue)
 		}
 	}()
-	for _, m := range o.overlay {
+	for _, m := range o.read.overlay {
 		m.Run(access)
 	}
 	runner.Run(access, &own)

@@ -17,35 +17,35 @@ import (
 
 // unshare notes that only this store holds what the command has changed.
 func (o *op) unshare(access *engine.Access) {
-	if o.lone || len(o.primaries) < 2 && o.future == nil {
+	if o.once.lone || len(o.primaries) < 2 && o.future == nil {
 		return // nothing of it is ever taken back
 	}
 	effect := dedup.Effect{Mark: o.mark}
 	if o.command.FirstKey == o.command.LastKey {
 		effect.Reply = o.shortReply() // one of several keys is not the whole effect, and must not be taken for it
 	}
-	o.unshared = o.oneKey[:0]
+	o.once.unshared = o.once.oneKey[:0]
 	for key := range o.Keys {
 		if edit := access.Edited(key); edit != nil && o.b.c.unshared.Add(key, edit.Dot(), effect) {
-			o.unshared = append(o.unshared, key)
+			o.once.unshared = append(o.once.unshared, key)
 		}
 	}
 }
 
 // unrun forgets that, for the run of the command has had no effect.
 func (o *op) unrun() {
-	for _, key := range o.unshared {
+	for _, key := range o.once.unshared {
 		o.b.c.unshared.Drop(key, o.mark)
 	}
-	o.unshared = nil
+	o.once.unshared = nil
 }
 
 // hold notes that another store holds the changes. mu is held.
 func (o *op) hold() {
-	for _, key := range o.unshared {
+	for _, key := range o.once.unshared {
 		o.b.c.unshared.Shared(key, o.mark)
 	}
-	o.held, o.unshared = true, nil
+	o.once.held, o.once.unshared = true, nil
 }
 
 // settleUnshared notes that this store has taken back the changes of some commands, or keeps them.

@@ -57,12 +57,12 @@ func (b *batch) renew(before []*hinting) (deliveries []*delivery, hintings []*hi
 	hintings = before
 	for i := range b.ops {
 		o := &b.ops[i]
-		if o.finished || !o.outdated() {
+		if o.finished() || !o.outdated() {
 			continue
 		}
 		o.place(b.c.Ring())
 		deliveries, hintings = o.spread(deliveries, hintings)
-		if o.decide(); o.finished && b.decided() {
+		if o.decide(); o.finished() && b.decided() {
 			last = true
 		}
 	}

@@ -100,13 +100,13 @@ func (b *batch) unsharedReads() (all []shown, commands []*Command) {
 	}
 	for i := range b.ops {
 		for key := range b.ops[i].Keys {
-			if !b.ops[i].failed && b.c.unshared.Has(key) {
+			if !b.ops[i].failed() && b.c.unshared.Has(key) {
 				all = append(all, shown{key: key})
 			}
 		}
 	}
 	for i := 0; len(all) > 0 && i < len(b.ops); i++ {
-		if !b.ops[i].failed {
+		if !b.ops[i].failed() {
 			commands = append(commands, b.ops[i].command)
 		}
 	}
@@ -116,10 +116,7 @@ func (b *batch) unsharedReads() (all []shown, commands []*Command) {
 // runAnew takes back the replies of the batch, and executes its commands as another. It reports whether they are done.
 func (b *batch) runAnew(commands []*Command) bool {
 	for i := range b.ops {
-		if o := &b.ops[i]; !o.failed && o.began {
-			o.command.Reply = o.command.Reply[:o.replied]
-			o.command.Drop()
-		}
+		b.ops[i].dropReply()
 	}
 	return b.c.Execute(commands, b.finish)
 }

@@ -80,7 +80,7 @@ func (o *op) candidate(i int) (id ring.NodeID, standIn, ok bool) {
 // canAsk reports whether there may be more nodes to ask. No more fallbacks are asked than there are primaries.
 func (o *op) canAsk() bool {
 	n := len(o.primaries)
-	return o.next < 2*n || o.next < 2*n+len(o.fallbacks) && o.asked < n
+	return o.read.next < 2*n || o.read.next < 2*n+len(o.fallbacks) && o.read.asked < n
 }
 
 // keepsHints reports whether this node keeps hints of all keys of a command.
@@ -138,11 +138,11 @@ func (o *op) replace(hintings []*hinting, owners []ring.NodeID) []*hinting {
 
 // nextSpare is the next fallback that can be reached, empty when there is none or enough have been used.
 func (o *op) nextSpare() ring.NodeID {
-	for o.spare < len(o.fallbacks) && o.spent < 2*len(o.primaries) {
-		id := o.fallbacks[o.spare]
-		o.spare++
+	for o.hints.spare < len(o.fallbacks) && o.hints.spent < 2*len(o.primaries) {
+		id := o.fallbacks[o.hints.spare]
+		o.hints.spare++
 		if id != o.b.c.Self && o.b.isUp(id) && !slices.Contains(o.future, id) {
-			o.spent++
+			o.hints.spent++
 			return id
 		}
 	}
@@ -225,13 +225,13 @@ func (h *hinting) received(r *wire.Reader, err error) {
 		if err == nil {
 			kept, gap = h.statuses(r, o, &untold)
 		}
-		if o.finished || o.table.Version() != h.ring || anew && o.outdated() {
+		if o.finished() || o.table.Version() != h.ring || anew && o.outdated() {
 			continue
 		}
 		switch {
 		case kept || !b.mayReplace():
-		case gap && o.rehinted < maxGaps:
-			o.rehinted++
+		case gap && o.hints.rehinted < maxGaps:
+			o.hints.rehinted++
 			hintings = o.addHint(hintings, h.peer, item.owners)
 		case !h.replaced:
 			hintings = o.replace(hintings, item.owners)
@@ -242,7 +242,7 @@ func (h *hinting) received(r *wire.Reader, err error) {
 		if item.coming {
 			o.coming.Count(kept)
 		}
-		if o.decide(); o.finished && b.decided() {
+		if o.decide(); o.finished() && b.decided() {
 			last = true
 		}
 	}
@@ -264,7 +264,7 @@ func (h *hinting) statuses(r *wire.Reader, o *op, untold *untold) (kept, gap boo
 	kept = true
 	for i := range o.Changes {
 		status := r.Byte()
-		if status == replicaVoid && !o.void {
+		if status == replicaVoid && !o.once.void {
 			o.distrust()
 		}
 		if status == replicaGap {
@@ -324,7 +324,7 @@ func (b *batch) replaceLate() (hintings []*hinting) {
 		}
 		h.replaced = true
 		for _, item := range h.items {
-			if !item.op.finished && item.op.table.Version() == h.ring {
+			if !item.op.finished() && item.op.table.Version() == h.ring {
 				hintings = item.op.replace(hintings, item.owners)
 			}
 		}
@@ -339,7 +339,7 @@ func (b *batch) replaceLate() (hintings []*hinting) {
 			if i+1 < len(d.items) && d.items[i+1].op == item.op {
 				continue
 			}
-			if !item.op.finished && item.op.table.Version() == d.ring {
+			if !item.op.finished() && item.op.table.Version() == d.ring {
 				hintings = item.op.replace(hintings, []ring.NodeID{d.peer})
 			}
 		}

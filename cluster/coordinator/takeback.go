@@ -26,16 +26,16 @@ func (b *batch) takeBack() {
 	var unshared map[dedup.Mark][]object.Key
 	for i := range b.ops {
 		o := &b.ops[i]
-		if !o.mark.Marked() || o.held || o.lone || !o.void && !o.failed || len(o.Changes) == 0 {
+		if !o.mark.Marked() || o.once.held || o.once.lone || !o.once.void && !o.failed() || len(o.Changes) == 0 {
 			o.unrun()
 			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
 		}
 		if unshared == nil {
 			unshared = map[dedup.Mark][]object.Key{}
 		}
-		unshared[o.mark] = slices.Clone(o.unshared)
+		unshared[o.mark] = slices.Clone(o.once.unshared)
 		for j := range o.Changes {
-			open = append(open, regret{key: o.Changes[j].Key, mark: o.mark, replicas: o.owners(), void: o.void})
+			open = append(open, regret{key: o.Changes[j].Key, mark: o.mark, replicas: o.owners(), void: o.once.void})
 		}
 	}
 	if len(open) == 0 {

@@ -116,7 +116,7 @@ func (b *batch) takeStep() {
 // Run runs the body on what this store holds, and on what it was told of keys that it stands in for.
 func (s *step) Run(access *engine.Access) {
 	for i := range s.b.ops {
-		for _, m := range s.b.ops[i].overlay {
+		for _, m := range s.b.ops[i].read.overlay {
 			m.Run(access)
 		}
 	}

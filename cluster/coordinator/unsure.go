@@ -39,7 +39,7 @@ func (u *unsure) begin(ops []op) *doubt {
 	var d *doubt
 	for i := range ops {
 		o := &ops[i]
-		if o.finished || !o.mark.Marked() {
+		if o.finished() || !o.mark.Marked() {
 			continue
 		}
 		if d == nil {
@@ -236,7 +236,7 @@ func (b *batch) sure() {
 	b.mu.Lock()
 	d := b.doubt
 	for i := range b.ops {
-		if b.ops[i].void {
+		if b.ops[i].once.void {
 			d = nil
 		}
 	}
@@ -251,7 +251,7 @@ func (b *batch) sure() {
 
 // distrust notes that another attempt at the command takes effect: nobody is shown its keys until that of this one is taken back. mu is held.
 func (o *op) distrust() {
-	o.void = true
+	o.once.void = true
 	u := &o.b.c.unsure
 	if o.b.doubt != nil {
 		u.hurry(o.b.doubt)
