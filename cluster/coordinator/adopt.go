@@ -22,12 +22,12 @@ func (l *claim) adopt(item *claimed) error {
 	table := c.Ring()
 	primaries := table.Primaries(command.Slot)
 	holders := len(item.held)
-	for key := range command.Keys {
-		if item.answer != dedup.Held && !l.get(item, key, slices.Concat(primaries, table.Next(command.Slot))) {
-			return errAgain
-		}
-	}
 	if item.answer != dedup.Held {
+		for key := range command.Keys {
+			if got := l.get(item, key, slices.Concat(primaries, table.Next(command.Slot))); !got {
+				return errAgain
+			}
+		}
 		if holders == 1 && !c.stillHolds(item.held[0], command) {
 			return errAgain
 		}
@@ -47,7 +47,10 @@ func (l *claim) adopt(item *claimed) error {
 		}
 		has := true
 		for key := range command.Keys {
-			has = has && c.wait(c.Push, id, key)
+			has = c.wait(c.Push, id, key)
+			if !has {
+				break
+			}
 		}
 		if has {
 			holders++
@@ -82,7 +85,8 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 		pulled := false
 		for _, id := range replicas {
 			if up, silence := c.Peers.Reach(string(id)); up && silence == 0 {
-				if pulled = c.wait(c.Pull, id, key); !pulled {
+				pulled = c.wait(c.Pull, id, key)
+				if !pulled {
 					return false
 				}
 			}
@@ -105,10 +109,10 @@ func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
 	return <-holds
 }
 
-// apply has this store run a task, and waits for it.
-func (c *Coordinator) apply(t *engine.Task) {
+// apply has this store run tasks, and waits for them.
+func (c *Coordinator) apply(tasks ...*engine.Task) {
 	done := make(chan struct{})
-	if !c.Store.Do([]*engine.Task{t}, func() { close(done) }) {
+	if finished := c.Store.Do(tasks, func() { close(done) }); !finished {
 		<-done
 	}
 }
@@ -120,7 +124,9 @@ func (c *Coordinator) hintAt(id ring.NodeID, key object.Key) (hint *object.Objec
 	c.call(place{id, key}, KindHintDigest, &query, c.Settings().Timeout, func(reply []byte, failed error) {
 		defer close(done)
 		r := wire.NewReader(reply)
-		if err = failed; err != nil || r.Byte() != digestDiffer {
+		how := r.Byte()
+		err = failed
+		if err != nil || how != digestDiffer {
 			return
 		}
 		if encoding := r.Bytes(); len(encoding) > 0 {

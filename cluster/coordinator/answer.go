@@ -69,12 +69,14 @@ func (q *question) count(err error) (questions []*question, last bool) {
 		item := &q.items[i]
 		o := item.op
 		none = none || item.none
-		if err == nil && !o.finished() && q.weigh(item) {
-			if q.pulls {
-				err = errNotTaken
-			} else {
-				pull = q.pullOf(pull, item)
-			}
+		news := false
+		if err == nil && !o.finished() {
+			news = q.weigh(item)
+		}
+		if news && q.pulls {
+			err = errNotTaken
+		} else if news {
+			pull = q.pullOf(pull, item)
 		}
 		if i+1 < len(q.items) && q.items[i+1].op == o {
 			continue // the command's answer is complete with its last key
@@ -96,8 +98,8 @@ func (q *question) count(err error) (questions []*question, last bool) {
 		if state == quorum.Missed {
 			o.lacked()
 		}
-		if state != quorum.Open && b.decided() {
-			last = true
+		if state != quorum.Open {
+			last = b.decided() || last
 		}
 	}
 	b.asking = !last

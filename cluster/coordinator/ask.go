@@ -61,7 +61,8 @@ func (b *batch) ask() {
 		}
 		if o.command.Near {
 			var waits bool
-			if questions, waits = o.askNear(questions); waits {
+			questions, waits = o.askNear(questions)
+			if waits {
 				b.open++
 			}
 			continue

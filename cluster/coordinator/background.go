@@ -21,7 +21,7 @@ func (b *background) start(f func()) bool {
 
 // goOn is start for what ends commands that somebody waits for: when f does not run they fail.
 func (b *background) goOn(commands []*Command, done, f func()) {
-	if b.start(f) {
+	if started := b.start(f); started {
 		return
 	}
 	for _, command := range commands {

@@ -231,9 +231,7 @@ func (b *batch) run() {
 			start = b.view.Read
 		}
 	}
-	if start(b.tasks, b.resume) {
-		b.ran()
-	}
+	callIfFinished(start(b.tasks, b.resume), b.resume)
 }
 
 // ran goes on when the commands have run.

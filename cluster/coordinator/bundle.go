@@ -234,9 +234,12 @@ func (c *Coordinator) ServeBundle(request *transport.Request) {
 		return
 	case r.Len() == 0:
 		c.bundles.end(request.From, id)
-	case !c.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.Rest())}):
-		request.Respond(StatusRefused)
-		return
+	default:
+		kept := c.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.Rest())})
+		if !kept {
+			request.Respond(StatusRefused)
+			return
+		}
 	}
 	request.Respond(StatusOK)
 	if up, _ := c.Peers.Reach(request.From); !up {
@@ -274,7 +277,7 @@ func (c *Coordinator) bring(from string, b *bundle) {
 		if up, _ := c.Peers.Reach(from); up && !c.mayRepeat(b.at) {
 			return
 		}
-		if c.bringOnce(all) {
+		if over := c.bringOnce(all); over {
 			return
 		}
 	}
@@ -349,10 +352,7 @@ func (c *Coordinator) takeIn(items []*brought) []byte {
 		in.Slot, in.Body = in.key.Slot(), in
 		tasks[i] = &in.Task
 	}
-	done := make(chan struct{})
-	if !c.Store.Do(tasks, func() { close(done) }) {
-		<-done
-	}
+	c.apply(tasks...)
 	out := make([]byte, len(changes))
 	for i := range changes {
 		out[i] = changes[i].status()

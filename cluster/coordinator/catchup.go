@@ -247,7 +247,8 @@ func (c *Coordinator) takePulled(at place, seen causal.Context, payload []byte) 
 		return
 	}
 	changes, more, err := decodeFetched(how, r.Bytes())
-	if err = errors.Join(err, r.Err(ErrMalformed)); err != nil {
+	err = errors.Join(err, r.Err(ErrMalformed))
+	if err != nil {
 		c.pulled(at, err)
 		return
 	}
@@ -277,9 +278,7 @@ func (c *Coordinator) takePulled(at place, seen causal.Context, payload []byte) 
 		}
 		c.pulled(at, nil)
 	}
-	if c.Store.Do(tasks, merged) {
-		merged()
-	}
+	callIfFinished(c.Store.Do(tasks, merged), merged)
 }
 
 // A fetch request is a list of keys with the context that the asker has of each. The reply is as that to a digest request, but never has a

@@ -97,9 +97,7 @@ func (l *claim) ask() {
 		item.Slot, item.Body, item.Behind = item.command.Slot, item, true
 		tasks[i] = &item.Task
 	}
-	if l.c.Store.Do(tasks, l.askOthers) {
-		l.askOthers()
-	}
+	callIfFinished(l.c.Store.Do(tasks, l.askOthers), l.askOthers)
 }
 
 func (l *claim) askOthers() {
@@ -254,7 +252,8 @@ func (l *claim) settle() {
 	i := 0
 	for _, command := range l.commands {
 		if !command.again() {
-			if command.Err = nil; late[command.Slot] {
+			command.Err = nil
+			if late[command.Slot] {
 				command.Err = ErrLate
 				continue
 			}
@@ -294,14 +293,17 @@ func (l *claim) settle() {
 			l.c.claimUntil(l.commands, l.done, l.until) // adopting twice does no harm
 			return
 		}
-		if command.Err = err; errors.Is(err, errAgain) {
+		command.Err = err
+		if errors.Is(err, errAgain) {
 			l.c.Stats.NoQuorum.Add(1)
 			command.Err = ErrNoQuorum
 		}
 	}
-	if (len(run) == 0 || l.c.execute(run, l.done)) && l.done != nil {
-		l.done()
+	finished := true
+	if len(run) > 0 {
+		finished = l.c.execute(run, l.done)
 	}
+	callIfFinished(finished, l.done)
 }
 
 // consulted is how many other stores a command asks before it runs. A further attempt asks those alone that have promised to refuse the earlier ones.
@@ -377,7 +379,14 @@ func (c *Coordinator) serveClaim(request *transport.Request) error {
 				request.Respond(StatusRefused)
 				return
 			}
-			if s.answer == dedup.Held && c.mayTakeBack(s.key, s.mark) || s.answer == dedup.Free && s.mark.Attempt > 0 && c.hasLeftover(s.key) {
+			unsure := false
+			switch {
+			case s.answer == dedup.Held:
+				unsure = c.mayTakeBack(s.key, s.mark)
+			case s.answer == dedup.Free && s.mark.Attempt > 0:
+				unsure = c.hasLeftover(s.key)
+			}
+			if unsure {
 				s.answer = dedup.Unsure
 			}
 			reply = append(reply, byte(s.answer))
@@ -387,8 +396,6 @@ func (c *Coordinator) serveClaim(request *transport.Request) error {
 		}
 		c.respond(request, StatusOK, reply)
 	}
-	if c.Store.Do(tasks, respond) {
-		respond()
-	}
+	callIfFinished(c.Store.Do(tasks, respond), respond)
 	return nil
 }

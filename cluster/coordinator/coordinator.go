@@ -208,7 +208,8 @@ func (c *Coordinator) Holds() bool {
 func (c *Coordinator) Execute(commands []*Command, done func()) bool {
 	if c.unsure.overdue() {
 		longest := c.Settings().Timeout / 2
-		if c.unsure.wait(commands, longest, func(over bool) { c.goOn(commands, done, over) }) {
+		waits := c.unsure.wait(commands, longest, func(over bool) { c.goOn(commands, done, over) })
+		if waits {
 			return false
 		}
 	}
@@ -226,17 +227,30 @@ func (c *Coordinator) start(commands []*Command, done func()) bool {
 
 // execute runs commands that no other node is known to have been asked to run.
 func (c *Coordinator) execute(commands []*Command, done func()) bool {
-	others := len(c.Ring().Nodes()) > 1
-	if others && (c.waitTakeover(commands, done) || c.waitTurn(commands, done)) {
+	if len(c.Ring().Nodes()) <= 1 {
+		return c.begin(commands, nil, false, done)
+	}
+	if waits := c.waitTakeover(commands, done); waits {
 		return false
 	}
-	return c.begin(commands, nil, others, done)
+	if waits := c.waitTurn(commands, done); waits {
+		return false
+	}
+	return c.begin(commands, nil, true, done)
+}
+
+// callIfFinished completes a call that either finishes at once and returns true, or calls done later. done may be nil.
+func callIfFinished(finished bool, done func()) {
+	if finished && done != nil {
+		done()
+	}
 }
 
 // begin runs commands whose turn it is, or a step that they are the parts of. planned says that their writes are noted: see drains.
 func (c *Coordinator) begin(commands []*Command, step engine.Body, planned bool, done func()) bool {
 	b := c.newBatch(len(commands), done)
-	if b.planned = planned; step != nil {
+	b.planned = planned
+	if step != nil {
 		b.beginStep(commands, step)
 	}
 	b.behind = c.isBehind()

@@ -104,7 +104,8 @@ func (g *gaps) any() bool { return g.open.Load() > 0 }
 
 // here is the gap at a place, a fresh one where there is none. mu is held.
 func (g *gaps) here(at place) (here *gap, fresh bool) {
-	if here = g.at[at]; here != nil {
+	here = g.at[at]
+	if here != nil {
 		return here, false
 	}
 	here = &gap{}

@@ -81,7 +81,8 @@ func (h *hedger) due() []*batch {
 	rest := copy(h.waiting, h.waiting[n:])
 	clear(h.waiting[rest:])
 	h.waiting = h.waiting[:rest]
-	if h.armed = rest > 0; h.armed {
+	h.armed = rest > 0
+	if h.armed {
 		h.arm(h.waiting[0].at.Sub(now))
 	}
 	return due

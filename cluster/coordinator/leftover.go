@@ -27,7 +27,8 @@ type leftovers struct {
 func (l *leftovers) note(key object.Key) (settled, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if settled, known = l.keys[key]; !known {
+	settled, known = l.keys[key]
+	if !known {
 		if l.keys == nil {
 			l.keys = map[object.Key]bool{}
 		}

@@ -81,7 +81,8 @@ func (m *message) parts(to [][]byte) [][]byte {
 // clear empties the message; a large buffer is not kept.
 func (m *message) clear() {
 	clear(m.refs)
-	if m.b, m.refs = m.b[:0], m.refs[:0]; cap(m.b) > keptParcel {
+	m.b, m.refs = m.b[:0], m.refs[:0]
+	if cap(m.b) > keptParcel {
 		m.b = nil
 	}
 }

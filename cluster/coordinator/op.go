@@ -192,7 +192,8 @@ func (o *op) Element() (key object.Key, name []byte, ok bool) {
 func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	o.b, o.command, o.mark = b, command, command.Mark
 	o.Slot, o.Body, o.Large, o.By = command.Slot, o, command.large(), command.By
-	if o.writes = command.Mode&Write != 0; o.writes {
+	o.writes = command.Mode&Write != 0
+	if o.writes {
 		b.c.writing[o.Slot].Add(1)
 		if n := len(command.Known); n > 1 {
 			o.Room = b.changes.Take(n)

@@ -272,9 +272,7 @@ func wellFormed(kind uint8, payload []byte, items int) bool {
 	}
 	r := wire.NewReader(payload)
 	for range items {
-		if r.Byte() != digestSame {
-			r.Bytes()
-		}
+		skipDigestAnswer(&r)
 	}
 	return r.Done()
 }
@@ -295,8 +293,8 @@ func (n nobody) received(r *wire.Reader, err error) {
 type probe struct{ done func(ok bool) }
 
 func (p probe) received(r *wire.Reader, err error) {
-	if err == nil && r.Byte() != digestSame {
-		r.Bytes()
+	if err == nil {
+		skipDigestAnswer(r)
 	}
 	p.done(err == nil)
 }

@@ -63,7 +63,8 @@ func (c *Coordinator) TellOvertaken(peer ring.NodeID) {
 			continue
 		}
 		m.b = wire.AppendKey(m.b, key)
-		if n++; n%overtakenAtOnce == 0 {
+		n++
+		if n%overtakenAtOnce == 0 {
 			messages = append(messages, m)
 			m = message{}
 		}

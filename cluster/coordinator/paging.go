@@ -87,7 +87,8 @@ func (r *keptRest) next() (page []byte, last bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.left) == 0 {
-		if r.left, err = r.rest.Next(); err == io.EOF {
+		r.left, err = r.rest.Next()
+		if err == io.EOF {
 			return nil, true, nil
 		} else if err != nil {
 			return nil, false, err

@@ -89,7 +89,10 @@ func (r *refusals) all() []object.Key {
 
 // refused notes a version of a key that the store has not taken, if that was for want of room and a fallback will keep it.
 func (c *Coordinator) refused(err error, key object.Key, version causal.Context) {
-	if errors.Is(err, engine.ErrNoRoom) && len(c.Ring().Fallbacks(key.Slot())) > 0 && c.refusals.note(key, version) {
+	if !errors.Is(err, engine.ErrNoRoom) || len(c.Ring().Fallbacks(key.Slot())) == 0 {
+		return
+	}
+	if watch := c.refusals.note(key, version); watch {
 		c.lookAtRefusals()
 	}
 }

@@ -133,7 +133,8 @@ func (o *op) spread(deliveries []*delivery, hintings []*hinting) ([]*delivery, [
 func (b *batch) deliver(deliveries []*delivery) {
 	for _, d := range deliveries {
 		if b.c.gaps.any() {
-			if d = b.holdBack(d); d == nil {
+			d = b.holdBack(d)
+			if d == nil {
 				continue
 			}
 		}
@@ -194,6 +195,15 @@ func (o *op) decide() {
 	case now == quorum.Met && coming == quorum.Met:
 		o.state = opDone
 	}
+}
+
+// conclude is decide for an op that the batch waits for. It reports whether the op was the last such. mu is held.
+func (o *op) conclude() (last bool) {
+	o.decide()
+	if !o.finished() {
+		return false
+	}
+	return o.b.decided()
 }
 
 // address adds a change to the deliveries to the replicas that can be reached.
@@ -285,9 +295,7 @@ func (d *delivery) received(r *wire.Reader, err error) {
 		if item.coming {
 			o.coming.Count(counted)
 		}
-		if o.decide(); o.finished() && b.decided() {
-			last = true
-		}
+		last = o.conclude() || last
 	}
 	if anew && !last {
 		renewed, hintings, last = b.renew(hintings)
@@ -324,11 +332,15 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 		}
 	}
 	for _, item := range missing {
-		if refused = refused || !gaps.again(d, item); refused {
+		if !refused {
+			refused = !gaps.again(d, item)
+		}
+		if refused {
 			d.b.c.touch(d.peer, item.change.Key)
 		}
 	}
-	if has = !refused && len(missing) == 0; has {
+	has = !refused && len(missing) == 0
+	if has {
 		o.hold()
 	}
 	return has, full

@@ -114,7 +114,8 @@ func (o *op) runPaged(access *engine.Access) {
 		command.Reply = append(command.Reply, own.Reply...)
 		command.Rest = own.Rest
 	case access.Failed() == nil:
-		if p.send(own.Reply); access.Failed() == nil {
+		p.send(own.Reply)
+		if access.Failed() == nil {
 			p.err = nil
 		}
 	}

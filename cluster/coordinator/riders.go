@@ -26,7 +26,11 @@ func (o *op) unshare(access *engine.Access) {
 	}
 	o.once.unshared = o.once.oneKey[:0]
 	for key := range o.Keys {
-		if edit := access.Edited(key); edit != nil && o.b.c.unshared.Add(key, edit.Dot(), effect) {
+		edit := access.Edited(key)
+		if edit == nil {
+			continue
+		}
+		if added := o.b.c.unshared.Add(key, edit.Dot(), effect); added {
 			o.once.unshared = append(o.once.unshared, key)
 		}
 	}
@@ -127,10 +131,7 @@ func appendRiders(b []byte, r *dedup.Riders) []byte {
 }
 
 func readRiders(r *wire.Reader) *dedup.Riders {
-	riders := &dedup.Riders{}
-	if r.Byte() != 0 {
-		riders.After = readMark(r)
-	}
+	riders := &dedup.Riders{After: readOptionalMark(r)}
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		riders.Effects = append(riders.Effects, dedup.Effect{Mark: readMark(r), Reply: r.Bytes()})
 	}
@@ -154,7 +155,8 @@ func (v *vote) begin(table *dedup.Table) {
 
 // admits reports whether the store may take the change.
 func (v *vote) admits() bool {
-	switch v.no = replicaHas; {
+	v.no = replicaHas
+	switch {
 	case v.once == nil:
 	case v.by.mark.Marked() && !v.once.Admits(v.by.mark):
 		v.no = replicaVoid
@@ -173,7 +175,8 @@ func (v *vote) admits() bool {
 
 // note notes that the store has taken the change.
 func (v *vote) note(access *engine.Access) {
-	if v.no = replicaHas; v.once == nil || access.Refused() != nil {
+	v.no = replicaHas
+	if v.once == nil || access.Refused() != nil {
 		return
 	}
 	if v.by.mark.Marked() {

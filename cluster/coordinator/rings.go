@@ -62,9 +62,7 @@ func (b *batch) renew(before []*hinting) (deliveries []*delivery, hintings []*hi
 		}
 		o.place(b.c.Ring())
 		deliveries, hintings = o.spread(deliveries, hintings)
-		if o.decide(); o.finished() && b.decided() {
-			last = true
-		}
+		last = o.conclude() || last
 	}
 	return deliveries, hintings, last
 }
@@ -77,7 +75,8 @@ func (b *batch) consultAnew() (questions []*question, last bool) {
 			continue
 		}
 		o.place(b.c.Ring())
-		if questions = o.consult(questions); o.tally.State() == quorum.Open {
+		questions = o.consult(questions)
+		if o.tally.State() == quorum.Open {
 			continue
 		}
 		if o.tally.State() == quorum.Missed {

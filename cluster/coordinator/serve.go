@@ -53,7 +53,8 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 				request.Respond(StatusRefused)
 				continue
 			}
-			if err = work.digest(request); err == nil && (c.unsure.overdue() || c.refusals.some.Load()) {
+			err = work.digest(request)
+			if err == nil && (c.unsure.overdue() || c.refusals.some.Load()) {
 				work.refuseDoubtful()
 			}
 		case KindNear:
@@ -151,9 +152,7 @@ func (w *served) submit() {
 		}
 	}
 	w.merging.Add(1)
-	if w.c.Store.Do(w.tasks, w.finish) {
-		w.done()
-	}
+	callIfFinished(w.c.Store.Do(w.tasks, w.finish), w.finish)
 }
 
 func (w *served) done() {
@@ -219,7 +218,8 @@ type incoming struct {
 
 // Run merges the change.
 func (i *incoming) Run(access *engine.Access) {
-	if !i.admits() && !mutant.TakesOvertaken {
+	admitted := i.admits()
+	if !admitted && !mutant.TakesOvertaken {
 		return
 	}
 	if i.delta != nil {
@@ -313,8 +313,8 @@ func (c *Coordinator) serveRun(request *transport.Request, payload []byte, befor
 	table := c.Ring()
 	for r.Len() > 0 {
 		var mark dedup.Mark
-		if request.Kind == KindRunMarked && r.Byte() != 0 {
-			mark = readMark(&r)
+		if request.Kind == KindRunMarked {
+			mark = readOptionalMark(&r)
 		}
 		command := readCommand(&r)
 		command.Mark, command.Before = mark, before
@@ -342,9 +342,7 @@ func (c *Coordinator) serveRun(request *transport.Request, payload []byte, befor
 		}
 		request.Respond(StatusOK, out)
 	}
-	if c.Execute(mine, respond) {
-		respond()
-	}
+	callIfFinished(c.Execute(mine, respond), respond)
 	return nil
 }
 

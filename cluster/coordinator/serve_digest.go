@@ -116,7 +116,8 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 	for r.Len() > 0 {
 		i := item{key: r.Key()}
 		var err error
-		if i.seen, err = decodeContext(r.Bytes()); err != nil || r.Failed() {
+		i.seen, err = decodeContext(r.Bytes())
+		if err != nil || r.Failed() {
 			return ErrMalformed
 		}
 		if c.unsure.doubts(i.key) || c.lacks(i.key) {
@@ -133,7 +134,8 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 		var all []shown
 		for _, i := range items {
 			var err error
-			if reply, err = c.appendFetched(reply, i.key, i.seen); err != nil {
+			reply, err = c.appendFetched(reply, i.key, i.seen)
+			if err != nil {
 				c.Logger.Warn("a coordinator cannot be given an object", "error", err)
 				request.Respond(StatusRefused)
 				return

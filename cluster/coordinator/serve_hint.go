@@ -26,7 +26,8 @@ type keeping struct {
 
 // Run keeps the change.
 func (k *keeping) Run(access *engine.Access) {
-	if !k.admits() && !mutant.KeepsOvertakenHints {
+	admitted := k.admits()
+	if !admitted && !mutant.KeepsOvertakenHints {
 		return
 	}
 	if k.primary {
@@ -80,15 +81,14 @@ func (c *Coordinator) serveHint(request *transport.Request) error {
 			if k.Err != nil && k.primary {
 				c.refused(k.Err, k.key, k.object.Context)
 			}
-			if reply[i] = k.status(); reply[i] == replicaFull {
+			reply[i] = k.status()
+			if reply[i] == replicaFull {
 				c.Stats.HintsDropped.Add(1)
 			}
 		}
 		c.respond(request, StatusOK, reply)
 	}
-	if c.Store.Do(tasks, respond) {
-		respond()
-	}
+	callIfFinished(c.Store.Do(tasks, respond), respond)
 	return nil
 }
 
@@ -154,7 +154,8 @@ func readKeeping(r *wire.Reader) (*keeping, error) {
 		return nil, ErrMalformed
 	}
 	var err error
-	if k.object, err = object.Decode(encoding); err == nil && len(k.object.Context) == 0 {
+	k.object, err = object.Decode(encoding)
+	if err == nil && len(k.object.Context) == 0 {
 		err = fmt.Errorf("%w: a hint of nothing", ErrMalformed)
 	}
 	return k, err
@@ -184,9 +185,7 @@ func (c *Coordinator) serveHintDigest(request *transport.Request) error {
 		}
 		c.respond(request, StatusOK, reply)
 	}
-	if c.Store.Do(tasks, respond) {
-		respond()
-	}
+	callIfFinished(c.Store.Do(tasks, respond), respond)
 	return nil
 }
 

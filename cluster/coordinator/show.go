@@ -35,7 +35,7 @@ func (c *Coordinator) whenShared(all []shown, then func(kept bool)) {
 	}
 	left.Store(int32(len(all)))
 	for _, s := range all {
-		if !c.unshared.Await(s.key, s.context, one) {
+		if waits := c.unshared.Await(s.key, s.context, one); !waits {
 			one(true)
 		}
 	}
@@ -80,9 +80,11 @@ func (b *batch) finishReads() {
 	goOn := func(kept bool) {
 		first.Do(func() {
 			c.running.goOn(commands, b.finish, func() {
-				if kept || b.runAnew(commands) {
-					b.finish()
+				finished := kept
+				if !kept {
+					finished = b.runAnew(commands)
 				}
+				callIfFinished(finished, b.finish)
 			})
 		})
 	}

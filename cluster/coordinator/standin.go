@@ -153,7 +153,8 @@ func (o *op) nextSpare() ring.NodeID {
 func (o *op) addHint(hintings []*hinting, id ring.NodeID, owners []ring.NodeID) []*hinting {
 	wholes := make([][]byte, len(o.Changes))
 	for j := range o.Changes {
-		if wholes[j] = o.b.c.hintOf(&o.Changes[j]); wholes[j] == nil {
+		wholes[j] = o.b.c.hintOf(&o.Changes[j])
+		if wholes[j] == nil {
 			return hintings
 		}
 	}
@@ -194,7 +195,8 @@ func (c *Coordinator) hintOf(change *engine.Change) []byte {
 	encoding, ok := change.Encoding()
 	if !ok {
 		var err error
-		if encoding, err = c.Store.WholeEncodingWithin(change.Key, maxHinted); err != nil {
+		encoding, err = c.Store.WholeEncodingWithin(change.Key, maxHinted)
+		if err != nil {
 			return nil
 		}
 	}
@@ -242,9 +244,7 @@ func (h *hinting) received(r *wire.Reader, err error) {
 		if item.coming {
 			o.coming.Count(kept)
 		}
-		if o.decide(); o.finished() && b.decided() {
-			last = true
-		}
+		last = o.conclude() || last
 	}
 	if anew && !last {
 		renewed, hintings, last = b.renew(hintings)
@@ -315,7 +315,10 @@ func (h *hinting) follows(map[object.Slot]struct{}) bool { return false }
 
 // replaceLate has the next fallbacks keep what nodes have not confirmed that open commands wait for. mu is held.
 func (b *batch) replaceLate() (hintings []*hinting) {
-	if b.lateAt.IsZero() || time.Now().Before(b.lateAt) || b.flows() || !b.mayReplace() {
+	if b.lateAt.IsZero() || time.Now().Before(b.lateAt) {
+		return nil
+	}
+	if flows := b.flows(); flows || !b.mayReplace() {
 		return nil
 	}
 	for _, h := range slices.Clone(b.hintings) {

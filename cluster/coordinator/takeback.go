@@ -65,7 +65,8 @@ func (b *batch) takeBack() {
 func (c *Coordinator) settleOpen(r *regret) {
 	for !r.void {
 		known := false
-		if r.void, known = c.askLater(r); known {
+		r.void, known = c.askLater(r)
+		if known {
 			break
 		}
 		time.Sleep(c.Settings().HedgeDelay)
@@ -135,14 +136,12 @@ func (c *Coordinator) retake(r *regret) error {
 		if err == nil {
 			t := &retaking{key: r.key, mark: r.mark, theirs: theirs, until: r.until, c: c}
 			t.Slot, t.Body = r.key.Slot(), t
-			done := make(chan struct{})
-			if !c.Store.Do([]*engine.Task{&t.Task}, func() { close(done) }) {
-				<-done
-			}
+			c.apply(&t.Task)
 			if t.lone {
 				return errLone
 			}
-			if err = t.Err; err == nil && !t.taken {
+			err = t.Err
+			if err == nil && !t.taken {
 				err = errBehind
 			}
 		}
@@ -235,11 +234,13 @@ type retaking struct {
 // Run is described with Access.Retake.
 func (r *retaking) Run(access *engine.Access) {
 	own := access.Raw(r.key)
-	if r.lone = r.until == 0 && r.c.lone.missing(r.c.Store.Node(), r.Slot, r.mark, own, r.theirs); r.lone {
+	r.lone = r.until == 0 && r.c.lone.missing(r.c.Store.Node(), r.Slot, r.mark, own, r.theirs)
+	if r.lone {
 		return
 	}
 	had := slices.Clone(contextOf(own))
-	if r.taken = access.Retake(r.key, r.theirs, r.c.Store.Node(), r.until); !r.taken {
+	r.taken = access.Retake(r.key, r.theirs, r.c.Store.Node(), r.until)
+	if !r.taken {
 		return
 	}
 	c, key := r.c, r.key

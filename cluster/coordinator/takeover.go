@@ -82,9 +82,7 @@ func (c *Coordinator) waitTakeover(commands []*Command, done func()) bool {
 		if command.Mode&(Read|Write) == Read|Write && c.takesOver(command.Slot) {
 			return c.takeover.wait(func() {
 				c.running.goOn(commands, done, func() {
-					if c.execute(commands, done) && done != nil {
-						done()
-					}
+					callIfFinished(c.execute(commands, done), done)
 				})
 			})
 		}

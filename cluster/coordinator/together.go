@@ -17,12 +17,10 @@ func (c *Coordinator) Together(parts []*Command, body engine.Body, done func()) 
 	if c.unsure.overdue() {
 		ready := func(bool) {
 			c.running.goOn(parts, done, func() {
-				if c.begin(parts, body, false, done) {
-					done()
-				}
+				callIfFinished(c.begin(parts, body, false, done), done)
 			})
 		}
-		if c.unsure.wait(parts, c.Settings().Timeout/2, ready) {
+		if waits := c.unsure.wait(parts, c.Settings().Timeout/2, ready); waits {
 			return false
 		}
 	}
@@ -92,9 +90,11 @@ func (b *batch) runStep() {
 	for _, m := range b.merges {
 		b.tasks = append(b.tasks, &m.Task)
 	}
-	if len(b.merges) == 0 || b.c.Store.Do(b.tasks, b.takeStep) {
+	if len(b.merges) == 0 {
 		b.takeStep()
+		return
 	}
+	callIfFinished(b.c.Store.Do(b.tasks, b.takeStep), b.takeStep)
 }
 
 // takeStep goes on when that is merged.
@@ -108,9 +108,7 @@ func (b *batch) takeStep() {
 			return
 		}
 	}
-	if b.c.Store.Together(&b.step.Step, b.resume) {
-		b.ran()
-	}
+	callIfFinished(b.c.Store.Together(&b.step.Step, b.resume), b.resume)
 }
 
 // Run runs the body on what this store holds, and on what it was told of keys that it stands in for.

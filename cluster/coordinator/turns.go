@@ -114,9 +114,7 @@ func (c *Coordinator) waitTurn(commands []*Command, done func()) bool {
 		for _, command := range commands {
 			c.drains.plan(command, 1)
 		}
-		if c.begin(commands, nil, true, done) && done != nil {
-			done()
-		}
+		callIfFinished(c.begin(commands, nil, true, done), done)
 	})
 	if waits {
 		for _, command := range commands {
@@ -141,7 +139,7 @@ func (c *Coordinator) TakeTurn(id locks.ID, keys []object.Key, come func()) bool
 	if slices.ContainsFunc(keys, func(key object.Key) bool { return c.takesOver(key.Slot()) || id.Try < straying && !c.Leads(key.Slot()) }) {
 		return false
 	}
-	if !c.turns.Take(id, keys, false, func() { c.drains.await(keys, come) }) {
+	if queued := c.turns.Take(id, keys, false, func() { c.drains.await(keys, come) }); !queued {
 		return false
 	}
 	time.AfterFunc(c.Settings().Timeout, func() { c.turns.End(id) })
@@ -192,8 +190,11 @@ func (c *Coordinator) serveTurn(request *transport.Request) error {
 	case what == turnEnd:
 		c.EndTurn(id)
 		request.Respond(StatusOK)
-	case !c.TakeTurn(id, keys, func() { request.Respond(StatusOK, []byte{1}) }):
-		request.Respond(StatusOK, []byte{0})
+	default:
+		queued := c.TakeTurn(id, keys, func() { request.Respond(StatusOK, []byte{1}) })
+		if !queued {
+			request.Respond(StatusOK, []byte{0})
+		}
 	}
 	return nil
 }

@@ -219,9 +219,7 @@ func (c *Coordinator) goOn(commands []*Command, done func(), over bool) {
 		if over {
 			run = c.Execute
 		}
-		if run(commands, done) && done != nil {
-			done()
-		}
+		callIfFinished(run(commands, done), done)
 	})
 }
 

@@ -82,6 +82,13 @@ const (
 	digestLarge  = 4
 )
 
+// skipDigestAnswer skips one item of a digest reply.
+func skipDigestAnswer(r *wire.Reader) {
+	if how := r.Byte(); how != digestSame {
+		r.Bytes()
+	}
+}
+
 // largeObject is from how many bytes on an object is not sent before it is known to be news.
 const largeObject = 4 << 10
 
@@ -152,6 +159,14 @@ func appendMark(b []byte, m dedup.Mark) []byte {
 
 func readMark(r *wire.Reader) dedup.Mark {
 	return dedup.Mark{Attempt: r.Byte(), Origin: r.Uint64(), Number: r.Uvarint()}
+}
+
+// readOptionalMark reads a flag byte and, if that is set, a request id.
+func readOptionalMark(r *wire.Reader) dedup.Mark {
+	if flag := r.Byte(); flag == 0 {
+		return dedup.Mark{}
+	}
+	return readMark(r)
 }
 
 // A run request is a list of commands. Arguments that stay as they are for good are not copied.
