@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 
@@ -31,7 +30,7 @@ func (l *claim) adopt(item *claimed) error {
 		if holders == 1 && !c.stillHolds(item.held[0], command) {
 			return errAgain
 		}
-		c.apply(&engine.Task{Slot: command.Slot, Body: adopted{item}, Behind: true})
+		c.replica.apply(&engine.Task{Slot: command.Slot, Body: adopted{item}, Behind: true})
 	}
 	if slices.Contains(primaries, c.Self) {
 		holders++
@@ -77,7 +76,7 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 	if i := slices.IndexFunc(item.held, func(id ring.NodeID) bool { return slices.Contains(replicas, id) }); i >= 0 {
 		return c.wait(c.Pull, item.held[i], key)
 	}
-	hint, err := c.hintAt(item.held[0], key)
+	hint, err := c.replica.hintAt(item.held[0], key)
 	if err != nil {
 		return false
 	}
@@ -95,7 +94,7 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 	}
 	m := &merge{key: key, theirs: hint}
 	m.Slot, m.Body = key.Slot(), m
-	c.apply(&m.Task)
+	c.replica.apply(&m.Task)
 	return m.Err == nil
 }
 
@@ -103,39 +102,10 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
 	key := command.Key(command.FirstKey)
 	holds := make(chan bool, 1)
-	c.call(place{id, key}, KindClaim, &message{b: appendMark(wire.AppendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
+	c.replica.call(place{id, key}, KindClaim, &message{b: appendMark(wire.AppendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
 		holds <- err == nil && len(reply) > 0 && dedup.Answer(reply[0]) == dedup.Held
 	})
 	return <-holds
-}
-
-// apply has this store run tasks, and waits for them.
-func (c *Coordinator) apply(tasks ...*engine.Task) {
-	done := make(chan struct{})
-	if finished := c.Store.Do(tasks, func() { close(done) }); !finished {
-		<-done
-	}
-}
-
-// hintAt is what a fallback keeps of a key for others, nil for nothing.
-func (c *Coordinator) hintAt(id ring.NodeID, key object.Key) (hint *object.Object, err error) {
-	query := message{b: appendDigestItem(nil, key, 0)}
-	done := make(chan struct{})
-	c.call(place{id, key}, KindHintDigest, &query, c.Settings().Timeout, func(reply []byte, failed error) {
-		defer close(done)
-		r := wire.NewReader(reply)
-		how := r.Byte()
-		err = failed
-		if err != nil || how != digestDiffer {
-			return
-		}
-		if encoding := r.Bytes(); len(encoding) > 0 {
-			hint, err = object.Decode(bytes.Clone(encoding))
-		}
-		err = errors.Join(err, r.Err(ErrMalformed))
-	})
-	<-done
-	return hint, err
 }
 
 // wait is Pull or Push, and reports whether it succeeded.

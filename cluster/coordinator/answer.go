@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -174,9 +175,9 @@ func (q *question) pull() {
 	c := q.b.c // the answer may end the batch
 	for i := range q.items {
 		at := place{q.peer, q.items[i].key}
-		c.pull(at, func(err error) {
+		c.replica.pull(at, func(err error) {
 			if errors.Is(err, engine.ErrTooLarge) {
-				c.copyLater(at, c.CopyFrom)
+				c.replica.copyLater(at, c.CopyFrom)
 			}
 			if err != nil {
 				failed.Store(&err)
@@ -230,4 +231,27 @@ func (q *question) decode(r *wire.Reader) (err error) {
 		}
 	}
 	return err
+}
+
+// lag is a replica whose answer showed that it lacks some of what this store holds.
+type lag struct {
+	key  object.Key
+	peer ring.NodeID
+	ring uint64         // the version that the question went by
+	seen causal.Context // what the replica has seen of the key
+}
+
+// lag notes that a replica lacks some of a key, unless that may be on its way: while writes of the slot wait for confirmations of
+// theirs, replicas of a busy key are always a little behind. What gets lost on its way is noticed by its sender. mu is held.
+func (b *batch) lag(l lag) {
+	slot := l.key.Slot()
+	others := b.c.writing[slot].Load()
+	for i := range b.ops {
+		if o := &b.ops[i]; o.Slot == slot && o.writes {
+			others--
+		}
+	}
+	if others == 0 {
+		b.lags = append(b.lags, l)
+	}
 }

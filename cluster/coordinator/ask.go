@@ -1,10 +1,13 @@
 package coordinator
 
 import (
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 )
@@ -107,7 +110,7 @@ func (b *batch) knows(o *op) bool {
 	if o.StandsFor != nil {
 		return b.keepsHints(o)
 	}
-	return !b.c.lacksSome(o.Keys)
+	return !b.c.replica.lacksSome(o.Keys)
 }
 
 // look finds what this store holds of the keys that are about to be asked for. A batch that only reads runs on what was
@@ -269,4 +272,89 @@ func (b *batch) suspect() {
 			b.c.Peers.Suspect(string(q.peer), b.patience(q.peer))
 		}
 	}
+}
+
+// asks reports whether other replicas must be consulted before the command runs.
+func (o *op) asks() bool { return !o.finished() && o.read.consults }
+
+// lacked ends a command that too few replicas could be asked for, before it ran, unless its read is optional.
+func (o *op) lacked() {
+	if o.read.rule != readRequired {
+		return
+	}
+	if !o.read.lacking {
+		o.missed()
+		return
+	}
+	o.refuse()
+}
+
+// noteReadError records why a replica gave no answer. If it was unreachable, an awaited read must succeed elsewhere.
+func (o *op) noteReadError(err error) {
+	unreachable := errors.Is(err, transport.ErrTimeout) || errors.Is(err, transport.ErrLost) ||
+		errors.Is(err, transport.ErrNotSent)
+	if unreachable && o.read.rule == readAwaited {
+		o.read.rule = readRequired
+	}
+}
+
+// candidate is the i-th node that can be asked for what it holds: first the primaries that answer, then the others, then
+// fallbacks. ok is false when it is none: this node itself, a node that cannot be reached, or one with another turn.
+func (o *op) candidate(i int) (id ring.NodeID, standIn, ok bool) {
+	n := len(o.primaries)
+	if i < 2*n {
+		id = o.primaries[i%n]
+	} else {
+		id, standIn = o.fallbacks[i-2*n], true
+	}
+	if id == o.b.c.Self || o.command.again() && !slices.Contains(o.command.promised, id) {
+		return id, standIn, false // of an attempt that has no effect it would be told, too
+	}
+	peer := o.b.peer(id)
+	return id, standIn, peer.up && (standIn || peer.silent == (i >= n))
+}
+
+// canAsk reports whether there may be more nodes to ask. No more fallbacks are asked than there are primaries.
+func (o *op) canAsk() bool {
+	n := len(o.primaries)
+	return o.read.next < 2*n || o.read.next < 2*n+len(o.fallbacks) && o.read.asked < n
+}
+
+// keepsHints reports whether this node keeps hints of all keys of a command.
+func (b *batch) keepsHints(o *op) bool {
+	for key := range o.command.Keys {
+		if b.hintDigest(key) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// hintDigest is that of the hint that this node keeps of a key, 0 when it keeps none.
+func (b *batch) hintDigest(key object.Key) causal.Digest {
+	own, _ := b.c.Store.Hint(key) // a failure shows again when the command runs
+	if own == nil {
+		return 0
+	}
+	return own.Context.Digest()
+}
+
+// consultAnew has the stores asked that the present ring names. mu is held. It reports whether no op is open any more.
+func (b *batch) consultAnew() (questions []*question, last bool) {
+	for i := range b.ops {
+		o := &b.ops[i]
+		if !o.asks() || o.command.Near || o.tally.State() != quorum.Open || !o.outdated() {
+			continue
+		}
+		o.place(b.c.Ring())
+		questions = o.consult(questions)
+		if o.tally.State() == quorum.Open {
+			continue
+		}
+		if o.tally.State() == quorum.Missed {
+			o.lacked()
+		}
+		last = b.decided() || last
+	}
+	return questions, last
 }

@@ -1,15 +1,12 @@
 package coordinator
 
 import (
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/internal/mem"
-	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // batch is the commands of one Execute on their way through ask, run and replicate. It is used again when nobody refers to
@@ -62,13 +59,6 @@ type batch struct {
 	entrusted     entrusted
 }
 
-// peerState is whether a node can be reached, and does not answer.
-type peerState struct {
-	id     ring.NodeID
-	up     bool
-	silent bool
-}
-
 // newBatch returns a batch with one reference, for Execute.
 func (c *Coordinator) newBatch(n int, done func()) *batch {
 	b := c.batches.Get().(*batch)
@@ -101,19 +91,6 @@ func (b *batch) unref() {
 		}
 	}
 	b.release()
-}
-
-// settled notes that nothing of the batch is under way any more: all have answered, or never will.
-func (b *batch) settled() {
-	b.entrusted.release(b)
-	b.takeBack()
-	b.repair()
-	for i := range b.ops {
-		if o := &b.ops[i]; o.writes {
-			o.writes = false
-			b.c.writing[o.Slot].Add(-1)
-		}
-	}
 }
 
 // release gives up one of refs: a reference, or the hedger's.
@@ -179,128 +156,6 @@ const (
 	batchWaiting
 	batchFinished
 )
-
-// reachable counts the nodes that can take part, this one included.
-func (b *batch) reachable(nodes []ring.NodeID) int {
-	n := 0
-	for _, id := range nodes {
-		if id == b.c.Self || b.isUp(id) {
-			n++
-		}
-	}
-	return n
-}
-
-// isUp reports whether a node could be reached when the batch first asked.
-func (b *batch) isUp(id ring.NodeID) bool { return b.peer(id).up }
-
-func (b *batch) peer(id ring.NodeID) peerState {
-	for i := range b.up {
-		if b.up[i].id == id {
-			return b.up[i]
-		}
-	}
-	up, silence := b.c.Peers.Reach(string(id))
-	b.up = append(b.up, peerState{id, up, silence > 0})
-	return b.up[len(b.up)-1]
-}
-
-// run runs the commands in order. A batch without writes needs no applier, but where it must merge first; and where it has
-// asked, it has looked its keys up already, unless they have changed since.
-func (b *batch) run() {
-	if b.step != nil {
-		b.runStep()
-		return
-	}
-	if b.far || b.outrun || len(b.merges) > 0 {
-		b.sendFar() // they would not see just what was confirmed
-	}
-	for _, m := range b.merges {
-		b.tasks = append(b.tasks, &m.Task)
-	}
-	for i := range b.ops {
-		if o := &b.ops[i]; !o.finished() {
-			b.tasks = append(b.tasks, &o.Task)
-		}
-	}
-	b.doubt = b.c.unsure.begin(b.ops)
-	start := b.c.Store.Do
-	if !b.writes && !b.atOnce && len(b.merges) == 0 {
-		start = b.c.Store.Read
-		if b.view != nil && !b.outrun {
-			start = b.view.Read
-		}
-	}
-	callIfFinished(start(b.tasks, b.resume), b.resume)
-}
-
-// ran goes on when the commands have run.
-func (b *batch) ran() {
-	b.unplan()
-	if b.due.Load() {
-		b.sendFar()
-	}
-	for _, m := range b.merges {
-		if m.Err != nil && m.op.Err == nil {
-			m.op.Err = m.Err // the command ran without what it should have seen
-		}
-	}
-	for i := range b.ops {
-		switch o := &b.ops[i]; {
-		case o.finished():
-		case o.Err != nil:
-			b.c.once.Forget(o.mark)
-			o.unrun()
-			o.fail(errorOf(o.Err))
-		case o.state == opLate:
-			o.fail(ErrLate)
-		case !b.writes || o.wasSole():
-			o.state = opDone
-		}
-	}
-	b.repair()
-	switch {
-	case !b.writes:
-		b.finishReads()
-	case b.step != nil:
-		b.entrust()
-	default:
-		b.replicate()
-	}
-}
-
-// errorOf is the error of a command for its sender: a store that is closed, has failed or has no room is one node's affair, and no news to
-// clients as long as others can take over.
-func errorOf(err error) error {
-	switch {
-	case errors.Is(err, engine.ErrClosed):
-		return ErrClosed
-	case errors.Is(err, engine.ErrFailed):
-		return ErrIndeterminate
-	case errors.Is(err, engine.ErrNoRoom):
-		return ErrNoRoom
-	}
-	return err
-}
-
-// finish tells the submitter that every command has its reply or error.
-func (b *batch) finish() {
-	mutant.Reach(mutant.BeforeAcknowledgement, uint64(b.c.Store.Node()))
-	b.sure()
-	b.tellEvents()
-	if b.counted {
-		b.counted = false
-		b.c.Underway.End(b.phase)
-	}
-	if b.state.CompareAndSwap(batchExecuting, batchFinished) {
-		return // Execute has not returned yet and will say so itself
-	}
-	if b.done != nil {
-		b.done()
-		mutant.Reach(mutant.AfterAcknowledgement, uint64(b.c.Store.Node()))
-	}
-	b.unref()
-}
 
 // decided counts down the ops of the present step. It is called with mu held, and reports whether that was the last.
 func (b *batch) decided() bool {

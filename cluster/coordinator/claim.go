@@ -51,14 +51,16 @@ type claimed struct {
 
 // Run asks this store.
 func (i *claimed) Run(access *engine.Access) {
-	i.answer, i.reply = i.c.promise(i.Keys, i.command.Mark, access.Now())
+	i.answer, i.reply = i.c.replica.promise(i.Keys, i.command.Mark, access.Now())
 }
 
 // adopted notes that this store holds the effect, so that it says so when it is asked again.
 type adopted struct{ *claimed }
 
 // Run notes it.
-func (a adopted) Run(access *engine.Access) { a.c.once.Note(a.command.Mark, a.reply, access.Now()) }
+func (a adopted) Run(access *engine.Access) {
+	a.c.replica.once.Note(a.command.Mark, a.reply, access.Now())
+}
 
 // Keys are the command's keys.
 func (i *claimed) Keys(yield func(object.Key) bool) { i.command.Keys(yield) }
@@ -181,7 +183,7 @@ func (c *Coordinator) isGone(id ring.NodeID) bool {
 	if up, _ := c.Peers.Reach(string(id)); up {
 		return false
 	}
-	lost := c.unsure.begun
+	lost := c.replica.unsure.begun
 	if at, ok := c.lost.Load(string(id)); ok {
 		lost = at.(time.Time)
 	}
@@ -262,7 +264,7 @@ func (l *claim) settle() {
 		}
 		item := &l.items[i]
 		i++
-		if item.answer == dedup.Held && l.c.mayTakeBack(command.Key(command.FirstKey), command.Mark) {
+		if item.answer == dedup.Held && l.c.replica.mayTakeBack(command.Key(command.FirstKey), command.Mark) {
 			item.answer = dedup.Unsure
 		}
 		item.unsure = item.unsure || item.answer == dedup.Unsure
@@ -318,84 +320,4 @@ func (l *claim) consulted(table *ring.Table, command *Command) int {
 		need--
 	}
 	return need
-}
-
-// mayTakeBack reports whether the effect of a command that this store holds may have to go.
-func (c *Coordinator) mayTakeBack(key object.Key, mark dedup.Mark) bool {
-	return c.unsure.doubts(key) || c.unshared.Concerns(key, mark)
-}
-
-// promise asks this store for a command on some keys.
-func (c *Coordinator) promise(keys iter.Seq[object.Key], mark dedup.Mark, now int64) (dedup.Answer, []byte) {
-	answer, reply := c.once.Claim(mark, now)
-	if (answer == dedup.Free || answer == dedup.Undone) && mark.Attempt > 0 {
-		for key := range keys {
-			c.overtaken.note(key)
-		}
-	}
-	return answer, reply
-}
-
-// servedClaim is one command that another coordinator asks for.
-type servedClaim struct {
-	engine.Task
-	key      object.Key
-	mark     dedup.Mark
-	c        *Coordinator
-	answer   dedup.Answer
-	reply    []byte
-	reserves bool // the asker holds the effect
-}
-
-// Run asks this store.
-func (s *servedClaim) Run(access *engine.Access) {
-	if s.reserves {
-		s.answer = s.c.once.Reserve(s.mark, access.Now())
-		return
-	}
-	s.answer, s.reply = s.c.promise(s.Keys, s.mark, access.Now())
-}
-
-// Keys is the command's first key.
-func (s *servedClaim) Keys(yield func(object.Key) bool) { yield(s.key) }
-
-// serveClaim answers for each command of a request: a byte, and the noted reply where the effect is here.
-func (c *Coordinator) serveClaim(request *transport.Request) error {
-	r := wire.NewReader(request.Payload)
-	var all []*servedClaim
-	var tasks []*engine.Task
-	for r.Len() > 0 {
-		s := &servedClaim{key: r.Key(), mark: readMark(&r), c: c, reserves: request.Kind == KindReserve}
-		s.Slot, s.Body, s.Behind = s.key.Slot(), s, true // a change of the command on another key may be under way
-		all, tasks = append(all, s), append(tasks, &s.Task)
-	}
-	if r.Failed() || len(all) == 0 {
-		return ErrMalformed
-	}
-	respond := func() {
-		var reply []byte
-		for _, s := range all {
-			if s.Err != nil {
-				request.Respond(StatusRefused)
-				return
-			}
-			unsure := false
-			switch {
-			case s.answer == dedup.Held:
-				unsure = c.mayTakeBack(s.key, s.mark)
-			case s.answer == dedup.Free && s.mark.Attempt > 0:
-				unsure = c.hasLeftover(s.key)
-			}
-			if unsure {
-				s.answer = dedup.Unsure
-			}
-			reply = append(reply, byte(s.answer))
-			if s.answer == dedup.Held {
-				reply = wire.AppendBytes(reply, s.reply)
-			}
-		}
-		c.respond(request, StatusOK, reply)
-	}
-	callIfFinished(c.Store.Do(tasks, respond), respond)
-	return nil
 }

@@ -54,7 +54,7 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 		<-done
 	}
 	time.Sleep(time.Minute) // of the bubble's fake clock, for what is to be settled
-	if c.unshared.Any() {
+	if c.replica.unshared.Any() {
 		t.Error("the change is still noted as unshared")
 	}
 	return peers.reserved.Load(), command.Err

@@ -145,3 +145,6 @@ func (c *Command) large() bool {
 type Runner interface {
 	Run(access *engine.Access, c *Command)
 }
+
+// again reports whether other nodes were asked to run the command before.
+func (c *Command) again() bool { return c.Mark.Marked() && c.Mark.Attempt > 0 }

@@ -16,7 +16,9 @@
 // first merged what R stores know, and a write is known to W of them, a read sees every write acknowledged before it
 // when R+W > N.
 //
-// The package is also the replica's side of these messages. DeCandia et al., Dynamo (2007), sections 4.5 and 4.6.
+// The package has two sides. Coordinator, batch and op run commands, with a file for each phase: plan.go, ask.go and
+// answer.go, run.go, replicate.go and standin.go, finish.go. The type replica, in replica*.go, is the other end of their
+// messages, and serve.go hands each request to one side. DeCandia et al., Dynamo (2007), sections 4.5 and 4.6.
 package coordinator
 
 import (
@@ -26,7 +28,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/locks"
 	"github.com/kindredkv/kindred/cluster/quorum"
@@ -100,38 +101,26 @@ type Options struct {
 // Coordinator runs the commands of the slots this node coordinates, and serves other coordinators as a replica.
 type Coordinator struct {
 	Options
-	Stats    Stats
+	Stats Stats
+	// Underway are the writes that this node runs, and those of its clients that others run.
+	Underway Underway
+
+	replica  replica // the local store as other coordinators see it
 	outbox   outbox
 	hedger   hedger
 	lost     sync.Map // when peers were last lost, by id: times, the zero one for a peer that was found since
 	kept     kept
 	gaps     gaps
-	once     *dedup.Table
-	unshared dedup.Unshared
-	unsure   unsure
-	refusals refusals
 	turns    locks.Table
 	drains   drains
 	takeover takeover
-	// Underway are the writes that this node runs, and those of its clients that others run.
-	Underway Underway
-	// behind is until when this node may lack writes that were acknowledged, since it stood still or was cut off: in microseconds, as unsure has them.
+	running  background
+	batches  sync.Pool
+	// lastBundle is the id of this node's latest entry in another node's batch log.
+	lastBundle atomic.Uint64
+	// behind is until when this node may lack acknowledged writes, because it was paused or cut off. It is in
+	// microseconds, on the clock of unsure.
 	behind atomic.Int64
-	// overtaken are the keys of what was promised.
-	overtaken overtaken
-	leftovers leftovers
-	lone      loneChanges
-	bundles   bundles
-	// batches and works are for reuse.
-	batches, works sync.Pool
-	// merging counts, for each peer, the changes it sent that are not yet in the store: a digest that it asks for after
-	// them must see them.
-	merging sync.Map      // string → *atomic.Int64
-	wholes  chan struct{} // has room for those that are read at once
-	pullsMu sync.Mutex    // guards the two below
-	pulls   map[place][]func(error)
-	copying map[place]bool // what copyLater has begun
-	running background
 	// writing counts, for each slot, the writes of this coordinator that have not been answered by all, or given up.
 	writing [object.Slots]atomic.Int32
 }
@@ -153,7 +142,8 @@ type Stats struct {
 
 // New returns a coordinator of its parts.
 func New(o Options) *Coordinator {
-	c := &Coordinator{Options: o, once: dedup.New(rememberEffects, rememberPromises), wholes: make(chan struct{}, wholesAtOnce), pulls: map[place][]func(error){}, copying: map[place]bool{}}
+	c := &Coordinator{Options: o}
+	c.replica.init(&c.Options, &c.Stats, &c.running, c.Holds)
 	if c.Lacks == nil {
 		c.Lacks = func() bool { return false }
 	}
@@ -168,17 +158,11 @@ func New(o Options) *Coordinator {
 		c.CopyTo = c.CopyFrom
 	}
 	c.outbox.c = c
-	c.unsure.begun = time.Now()
 	c.gaps.at = map[place]*gap{}
 	c.batches.New = func() any {
 		b := &batch{c: c}
 		b.resume = b.ran
 		return b
-	}
-	c.works.New = func() any {
-		w := &served{c: c}
-		w.finish = w.done
-		return w
 	}
 	return c
 }
@@ -200,15 +184,15 @@ func (c *Coordinator) Release() {
 
 // Holds reports whether commands may have to wait here before they run. The ring may be another by then, and this node no replica of their slots.
 func (c *Coordinator) Holds() bool {
-	return c.takeover.under.Load() > 0 || c.turns.Busy() || c.unsure.overdue()
+	return c.takeover.under.Load() > 0 || c.turns.Busy() || c.replica.unsure.overdue()
 }
 
 // Execute runs commands whose slots this node replicates, or for whose replicas it stands in. It returns true when all are done; otherwise done is called
 // once, later, from another goroutine.
 func (c *Coordinator) Execute(commands []*Command, done func()) bool {
-	if c.unsure.overdue() {
+	if c.replica.unsure.overdue() {
 		longest := c.Settings().Timeout / 2
-		waits := c.unsure.wait(commands, longest, func(over bool) { c.goOn(commands, done, over) })
+		waits := c.replica.unsure.wait(commands, longest, func(over bool) { c.goOn(commands, done, over) })
 		if waits {
 			return false
 		}
@@ -291,3 +275,65 @@ func (s *Settings) Patience(late time.Duration) time.Duration {
 // longestPatience is the longest that Patience can be, and the longest that the hedger is asked to wait: a command that waits in it for longer holds
 // up those behind.
 func (s *Settings) longestPatience() time.Duration { return 10 * s.HedgeDelay }
+
+// goOn executes commands whose keys were in doubt. Where that lasts they run on what there is: a node that is cut off must go on.
+func (c *Coordinator) goOn(commands []*Command, done func(), over bool) {
+	c.running.goOn(commands, done, func() {
+		run := c.start
+		if over {
+			run = c.Execute
+		}
+		callIfFinished(run(commands, done), done)
+	})
+}
+
+// noteBehind notes that this node may lack for a while what others have acknowledged.
+func (c *Coordinator) noteBehind(d time.Duration) {
+	if until := c.replica.unsure.now() + d.Microseconds(); until > c.behind.Load() {
+		c.behind.Store(until)
+	}
+}
+
+const (
+	// behindFor is how many hedge delays it takes until all is read that has waited for this node while it stood still.
+	behindFor = 5
+	// behindAfterCut is how long it takes until hints and repair have brought what was written while nodes could not reach each other.
+	behindAfterCut = 10 * time.Second
+)
+
+// PeersChanged notes that a peer has come or gone.
+func (c *Coordinator) PeersChanged() { c.noteBehind(behindAfterCut) }
+
+func (c *Coordinator) isBehind() bool {
+	until := c.behind.Load()
+	if until == 0 {
+		return false
+	}
+	if c.replica.unsure.now() < until {
+		return true
+	}
+	c.behind.CompareAndSwap(until, 0)
+	return false
+}
+
+// Written takes those slots out of a set of which this coordinator has no write under way: all replicas have answered each, or are given up.
+func (c *Coordinator) Written(slots *engine.SlotSet) {
+	for slot := range slots.All() {
+		if c.writing[slot].Load() == 0 {
+			slots[slot/64] &^= 1 << (slot % 64)
+		}
+	}
+}
+
+// Quiet reports that this node coordinates no write that replicas have yet to answer, and no step on several keys.
+func (c *Coordinator) Quiet() bool {
+	if c.turns.Busy() {
+		return false
+	}
+	for slot := range c.writing {
+		if c.writing[slot].Load() != 0 {
+			return false
+		}
+	}
+	return true
+}

@@ -6,14 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/object"
 )
 
 // A replica has a gap when it has not seen what a delta builds on. A small object is then sent whole. Of a large one the delta is sent again
 // after a moment: most often what is missing is another coordinator's delta, on its way on another connection. Only when that does not help
-// the replica gets what it lacks, once for however many deltas (catchup.go). What is written to the key meanwhile waits and follows in order:
+// the replica gets what it lacks, once for however many deltas (replica_catchup.go). What is written to the key meanwhile waits and follows in order:
 // each delta builds on the one before, so a delta that went ahead would have a gap as well.
 
 // maxGaps is how often a change is sent again that a replica could not apply. A replica that loses again what it was given is down, or nearly.
@@ -53,7 +51,7 @@ func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
 		g.large = append(g.large, to)
 	}
 	if small {
-		g.untold.note(b.c, d.peer, item.change.Key)
+		g.untold.note(&b.c.replica, d.peer, item.change.Key)
 		item.riders, item.whole = item.op.riders(d.peer, item.change.Key, encoding), true
 	}
 	if to == g.small {
@@ -79,12 +77,6 @@ func (g *gapsOf) send(b *batch) {
 		}
 		b.c.stall(place{d.peer, d.items[0].change.Key}, d, again)
 	}
-}
-
-// place is a key at a replica.
-type place struct {
-	peer ring.NodeID
-	key  object.Key
 }
 
 // gaps are the places where replicas have one, with what waits to be sent there.
@@ -150,12 +142,12 @@ func (c *Coordinator) refill(at place) {
 
 // fill sends a replica what it lacks, and then what has waited for that.
 func (c *Coordinator) fill(at place) {
-	c.push(at, func(err error) {
+	c.replica.push(at, func(err error) {
 		if errors.Is(err, engine.ErrTooLarge) {
-			c.copyLater(at, c.CopyTo) // what waits counts as not confirmed
+			c.replica.copyLater(at, c.CopyTo) // what waits counts as not confirmed
 		} else if err != nil {
 			c.Logger.Warn("a replica lacks some of an object, and was not given it", "peer", at.peer, "error", err)
-			c.touch(at.peer, at.key)
+			c.replica.touch(at.peer, at.key)
 		}
 		c.resume(at, true, err)
 	})
@@ -172,7 +164,7 @@ func (c *Coordinator) resume(at place, filled bool, err error) {
 		delete(g.at, at)
 		g.open.Add(-1)
 		for _, d := range here.waiting {
-			if err != nil || !c.mayRepeat(d.b.begun) {
+			if err != nil || !c.replica.mayRepeat(d.b.begun) {
 				late = append(late, d)
 				continue
 			}

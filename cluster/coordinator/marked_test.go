@@ -146,7 +146,7 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 	}
 	item := &claimed{command: sampleCommand(), c: c, reply: []byte(":1\r\n")}
 	item.command.Mark = sampleMark.Next()
-	c.apply(&engine.Task{Slot: item.command.Slot, Body: adopted{item}})
+	c.replica.apply(&engine.Task{Slot: item.command.Slot, Body: adopted{item}})
 	if command := settle(false); command.Err != nil || string(command.Reply) != ":1\r\n" {
 		t.Errorf("with the effect here it is answered %q, %v", command.Reply, command.Err)
 	}
@@ -159,7 +159,7 @@ func TestDoubts(t *testing.T) {
 	command.Mark, command.Before = sampleMark, time.Now().Add(time.Hour)
 	ops := []op{{command: command, mark: command.Mark}}
 	key := command.Key(command.FirstKey)
-	d := u.begin(ops)
+	d := beginDoubt(&u, ops)
 	if u.doubts(key) {
 		t.Error("a command in time makes its key doubtful")
 	}
@@ -181,7 +181,7 @@ func TestDoubts(t *testing.T) {
 	if !<-settled {
 		t.Error("a command is not told that the doubt is over")
 	}
-	if u.overdue() || u.begin([]op{{command: sampleCommand()}}) != nil {
+	if u.overdue() || beginDoubt(&u, []op{{command: sampleCommand()}}) != nil {
 		t.Error("there is still a doubt")
 	}
 }
@@ -193,7 +193,7 @@ func TestRetake(t *testing.T) {
 	c.ask(t, KindRun, appendRun([]*Command{sampleCommand()}))
 	own := sampleCommand().Key(sampleCommand().FirstKey)
 	retake := func(key object.Key, o *object.Object) bool {
-		r := &retaking{key: key, mark: sampleMark, theirs: o, c: c.served}
+		r := &retaking{key: key, mark: sampleMark, theirs: o, rep: &c.served.replica}
 		r.Slot, r.Body = key.Slot(), r
 		done := make(chan struct{})
 		if !c.served.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
-	"github.com/kindredkv/kindred/internal/mutant"
 )
 
 // A near read runs on the replica that the client has asked, in place of the slot's coordinator. It takes one round trip between nodes, and not two:
@@ -20,12 +18,6 @@ import (
 
 // ErrFar says that a near read did not run, and is to be sent to its coordinator.
 var ErrFar = errors.New("the coordinator has not confirmed a read")
-
-// Users is a Runner that counts the uses of keys.
-type Users interface {
-	// Read notes a read of a key that this node coordinates, and that another has run.
-	Read(key object.Key)
-}
 
 // confirms counts the answers to a question for near reads, and reports whether the step ends with them. mu is held.
 func (q *question) confirms(err error) (last bool) {
@@ -89,26 +81,5 @@ func (b *batch) sendFar() {
 		if o := &b.ops[i]; o.command.Near && !o.finished() {
 			o.fail(ErrFar)
 		}
-	}
-}
-
-// near takes a request about near reads apart, or refuses it.
-func (w *served) near(request *transport.Request) error {
-	c := w.c
-	if c.Lacks() || c.Holds() && !mutant.ConfirmsInTurns {
-		request.Respond(StatusRefused)
-		return nil
-	}
-	if err := w.digest(request); err != nil {
-		return err
-	}
-	w.refuseIf(func(key object.Key) bool { return !c.Leads(key.Slot()) || c.lacks(key) })
-	return nil
-}
-
-// noteNear counts a near read that was confirmed as a use of its key.
-func (w *served) noteNear(key object.Key) {
-	if users, ok := w.c.Runner.(Users); ok {
-		users.Read(key)
 	}
 }

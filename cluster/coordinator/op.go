@@ -1,9 +1,6 @@
 package coordinator
 
 import (
-	"errors"
-	"slices"
-
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/cluster/quorum"
@@ -14,12 +11,14 @@ import (
 
 // op is one command of a batch, on its way through the batch's phases: plan, ask, run, replicate, finish.
 //
-//	planned ──Run──▶ ran ──replicate──▶ replicating ──W stores confirm──▶ done
-//	 │  │             │ └───────────────────┼──nothing to replicate────────▲
-//	 │  └───Run──▶ late                     │
-//	 │              │ │                     │
-//	 ▼              ▼ ▼                     ▼
-//	 └──────────────┴─┴──▶ failed ◀─────────┘
+//	                    ┌───── nothing to replicate ─────┐
+//	                    │                                ▼
+//	planned ── Run ──▶ ran ──▶ replicating ── W acks ──▶ done
+//	 │   │              │           │
+//	 │   └─ Run ─▶ late │ store     │ too few acks, or
+//	 │ no quorum    │   │ error     │ another attempt won
+//	 ▼              ▼   ▼           ▼
+//	 └──────────────┴───┴───────────┴──▶ failed
 //
 // Invariants:
 //   - done and failed are final, and every op is in one of them when the batch finishes. Replies of replicas that
@@ -123,186 +122,10 @@ func (o *op) dropReply() {
 	}
 }
 
-// Run runs the command in the applier, or in a view when the whole batch only reads.
-//
-// It may be run again after it was stopped, and then replies anew.
-func (o *op) Run(access *engine.Access) {
-	if o.state != opPlanned {
-		o.command.Reply = o.command.Reply[:o.replied]
-		o.unrun()
-	}
-	o.state, o.replied = opRan, len(o.command.Reply)
-	if !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.state == opLate }) {
-		o.state = opLate
-		o.b.tardy.Store(true)
-		return
-	}
-	if o.command.Near && o.endsSoon(access) {
-		o.b.due.Store(true)
-		return
-	}
-	if access.Alone() && o.command.Mode&Paged != 0 {
-		o.runPaged(access)
-		return
-	}
-	if o.b.short.Load() && o.follows(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrNoRoom) }) {
-		access.Refuse(engine.ErrNoRoom)
-		return
-	}
-	for _, m := range o.read.overlay {
-		m.Run(access)
-	}
-	o.b.c.Runner.Run(access, o.command)
-	o.noteEvents(access)
-	if errors.Is(access.Refused(), engine.ErrNoRoom) {
-		o.b.short.Store(true)
-	}
-	o.noteLone(access)
-	o.note(access)
-}
-
-// follows reports whether a command of the same slot that came before has not run here, and goes to another node: where that goes this one goes too, or
-// the two would change places. Commands of a slot run one after the other.
-func (o *op) follows(left func(before *op) bool) bool {
-	for i := range o.b.ops {
-		before := &o.b.ops[i]
-		if before == o {
-			return false
-		}
-		if before.Slot == o.Slot && left(before) {
-			return true
-		}
-	}
-	return false
-}
-
-// Keys are the command's keys.
-func (o *op) Keys(yield func(object.Key) bool) { o.command.Keys(yield) }
-
-// Element is the member or field that the command names.
-func (o *op) Element() (key object.Key, name []byte, ok bool) {
-	c := o.command
-	if c.Element <= c.FirstKey || c.Element >= len(c.Args) {
-		return key, nil, false
-	}
-	return c.Key(c.FirstKey), c.Args[c.Element], true
-}
-
-// plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
-func (o *op) plan(b *batch, command *Command, table *ring.Table) {
-	o.b, o.command, o.mark = b, command, command.Mark
-	o.Slot, o.Body, o.Large, o.By = command.Slot, o, command.large(), command.By
-	o.writes = command.Mode&Write != 0
-	if o.writes {
-		b.c.writing[o.Slot].Add(1)
-		if n := len(command.Known); n > 1 {
-			o.Room = b.changes.Take(n)
-		}
-	}
-	o.place(table)
-	o.read.rule = ruleFor(command.Mode, o.choice, len(o.fallbacks), o.writes && o.mayBeStale())
-	o.read.consults = o.choice.R > 1 && o.read.rule != readSkipped
-	if !slices.Contains(o.primaries, b.c.Self) {
-		o.standIn()
-		o.guest = b.step != nil && !b.troubled(o.primaries)
-		// The body of a step sees what primaries have, whatever R is.
-		o.read.consults = o.read.consults || b.step != nil && command.Mode&Read != 0
-	}
-	need := 1
-	if command.Mode&Write != 0 {
-		need = int(o.choice.W)
-	}
-	if command.Mode&Read != 0 {
-		need = max(need, int(o.choice.R))
-	}
-	switch {
-	case o.finished():
-	case o.writes && o.future != nil && !o.canCome():
-		o.refuse()
-	case need > 1:
-		up := b.reachable(o.primaries)
-		o.read.lacking = up < int(o.choice.R)
-		if up < need && up+b.reachable(o.fallbacks) < need {
-			o.refuse()
-		}
-	}
-}
-
-// refuse ends a command before anything was done, so that another node may be asked.
-func (o *op) refuse() {
-	o.b.c.Stats.ClusterDown.Add(1)
-	o.fail(ErrClusterDown)
-}
-
-// canCome reports whether a write can reach as many nodes as it needs: those that will hold the slot, and those that may keep a hint for them.
-// A node that has just started knows of the change of the ring before it has found all the others.
-func (o *op) canCome() bool {
-	up := o.b.reachable(o.future)
-	for _, id := range o.fallbacks {
-		if !slices.Contains(o.future, id) && o.b.isUp(id) {
-			up++
-		}
-	}
-	return up >= o.writesToCome()
-}
-
-// place plans a command by a ring.
-func (o *op) place(table *ring.Table) {
-	o.table, o.primaries, o.future, o.fallbacks = table, table.Primaries(o.Slot), nil, nil
-	o.command.Leads = len(o.primaries) > 0 && o.primaries[0] == o.b.c.Self
-	if table.Changing() {
-		o.future = table.Next(o.Slot)
-	}
-	o.choice = o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.primaries))
-	if o.choice.Strict != quorum.Strict {
-		o.fallbacks = table.Fallbacks(o.Slot)
-	}
-}
-
-// counts reports whether this node's own store is one of those that a quorum among some primaries is made of. It is not when a
-// newer ring gives the command's slot to other nodes.
-func (o *op) counts(primaries []ring.NodeID) bool {
-	self := o.b.c.Self
-	return slices.Contains(primaries, self) || o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self)
-}
-
-// troubled reports whether some of the nodes cannot be reached, or is silent.
-func (b *batch) troubled(nodes []ring.NodeID) bool {
-	return slices.ContainsFunc(nodes, func(id ring.NodeID) bool {
-		peer := b.peer(id)
-		return id != b.c.Self && (!peer.up || peer.silent)
-	})
-}
-
-// wasSole reports whether the store had no others when the command ran, whatever the ring is by now.
-func (o *op) wasSole() bool {
-	for i := range o.Changes {
-		if o.Changes[i].Sole {
-			return true
-		}
-	}
-	return false
-}
-
-// asks reports whether other replicas must be consulted before the command runs.
-func (o *op) asks() bool { return !o.finished() && o.read.consults }
-
 // fail ends a command with an error. What it has replied is taken back: another node may run it, and reply.
 func (o *op) fail(err error) {
 	o.dropReply()
 	o.command.Err, o.state = err, opFailed
-}
-
-// lacked ends a command that too few replicas could be asked for, before it ran, unless its read is optional.
-func (o *op) lacked() {
-	if o.read.rule != readRequired {
-		return
-	}
-	if !o.read.lacking {
-		o.missed()
-		return
-	}
-	o.refuse()
 }
 
 // missed ends a command that too few replicas confirmed.

@@ -224,7 +224,7 @@ func (p *parcel) send() {
 func (p *parcel) answered(reply transport.Reply) {
 	if reply.Err == nil && reply.Status == StatusOtherRing {
 		p.box.c.Agree(p.peer, func(same bool) {
-			if c := p.box.c; same && p.ring == c.Ring().Version() && c.mayRepeat(p.sent) {
+			if c := p.box.c; same && p.ring == c.Ring().Version() && c.replica.mayRepeat(p.sent) {
 				p.send()
 			} else {
 				p.hand(transport.Reply{Err: errOtherRing})

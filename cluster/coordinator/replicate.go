@@ -325,7 +325,7 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 			missing = append(missing, item)
 		} else if status != replicaHas {
 			refused, full = true, full || status == replicaFull
-			d.b.c.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
+			d.b.c.replica.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
 		}
 		if status == replicaVoid && !o.once.void {
 			o.distrust()
@@ -336,7 +336,7 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 			refused = !gaps.again(d, item)
 		}
 		if refused {
-			d.b.c.touch(d.peer, item.change.Key)
+			d.b.c.replica.touch(d.peer, item.change.Key)
 		}
 	}
 	has = !refused && len(missing) == 0
@@ -344,4 +344,80 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 		o.hold()
 	}
 	return has, full
+}
+
+// outdated reports whether an op was planned by a ring that this node no longer has.
+func (o *op) outdated() bool { return o.table.Version() != o.b.c.Ring().Version() }
+
+// renew addresses the changes of open ops anew, to the stores that the present ring names, and adds to hintings. mu is held. The
+// answers to what was sent before count no more. It reports whether no op is open any more.
+func (b *batch) renew(before []*hinting) (deliveries []*delivery, hintings []*hinting, last bool) {
+	hintings = before
+	for i := range b.ops {
+		o := &b.ops[i]
+		if o.finished() || !o.outdated() {
+			continue
+		}
+		o.place(b.c.Ring())
+		deliveries, hintings = o.spread(deliveries, hintings)
+		last = o.conclude() || last
+	}
+	return deliveries, hintings, last
+}
+
+// effect is what a replica is told of the command with a change.
+func (o *op) effect(peer ring.NodeID, riders *dedup.Riders) effect {
+	if !o.mark.Marked() || !o.b.c.Peers.SpeaksV20(string(peer)) {
+		return effect{riders: riders}
+	}
+	return effect{o.mark, o.shortReply(), riders}
+}
+
+func (o *op) riders(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Riders {
+	return o.b.c.replica.riders(place{peer, key}, encoding, o.mark)
+}
+
+// ridersOf are those of a change as it is sent first. A delta has none: a replica takes it only on top of all earlier changes.
+func (o *op) ridersOf(peer ring.NodeID, change *engine.Change) *dedup.Riders {
+	if change.Delta != nil || !o.b.c.replica.unshared.Any() {
+		return nil
+	}
+	encoding, _ := change.Encoding()
+	return o.riders(peer, change.Key, encoding)
+}
+
+// hold notes that another store holds the changes. mu is held.
+func (o *op) hold() {
+	for _, key := range o.once.unshared {
+		o.b.c.replica.unshared.Shared(key, o.mark)
+	}
+	o.once.held, o.once.unshared = true, nil
+}
+
+// distrust notes that another attempt at the command takes effect: nobody is shown its keys until that of this one is taken back. mu is held.
+func (o *op) distrust() {
+	o.once.void = true
+	u := &o.b.c.replica.unsure
+	if o.b.doubt != nil {
+		u.hurry(o.b.doubt)
+		return
+	}
+	var keys []object.Key
+	for i := range o.Changes {
+		keys = append(keys, o.Changes[i].Key)
+	}
+	o.b.doubt = u.hold(keys)
+}
+
+// missed tells that the replica did not confirm the changes of the delivery: it may lack them, and nobody sends them
+// again.
+func (d *delivery) missed() {
+	if d.b.c.Missed == nil {
+		return
+	}
+	slots := &engine.SlotSet{}
+	for i := range d.items {
+		slots.Add(d.items[i].op.Slot)
+	}
+	d.b.c.Missed(d.peer, slots)
 }

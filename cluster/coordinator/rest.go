@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"sync"
@@ -80,46 +79,6 @@ func (p *pages) Next() ([]byte, error) {
 
 // Close ends the command.
 func (p *pages) Close() { p.once.Do(func() { close(p.gone) }) }
-
-// runPaged runs a command by itself. Once the first page has been handed over the command is done and may be used again, so what goes
-// on is a copy.
-func (o *op) runPaged(access *engine.Access) {
-	command, runner := o.command, o.b.c.Runner
-	command.Rest = nil
-	command.Reply = bytes.Clone(command.Reply) // without the room for what was found before it was stopped
-	p := &pages{access: access, queue: make(chan []byte), gone: make(chan struct{})}
-	p.first = func(page []byte) {
-		command.Reply = append(command.Reply, page...)
-		command.Rest = p
-		access.Answered()
-	}
-	own := *command
-	own.Reply, own.pages = nil, p
-	own.Args = make([][]byte, len(command.Args))
-	for i, arg := range command.Args {
-		own.Args[i] = bytes.Clone(arg)
-	}
-	p.err = errCut // should the runner panic
-	defer func() {
-		if p.first == nil {
-			close(p.queue)
-		}
-	}()
-	for _, m := range o.read.overlay {
-		m.Run(access)
-	}
-	runner.Run(access, &own)
-	switch {
-	case p.first != nil:
-		command.Reply = append(command.Reply, own.Reply...)
-		command.Rest = own.Rest
-	case access.Failed() == nil:
-		p.send(own.Reply)
-		if access.Failed() == nil {
-			p.err = nil
-		}
-	}
-}
 
 // Pieces are a Rest that is in memory.
 type Pieces [][]byte

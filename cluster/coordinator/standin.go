@@ -8,7 +8,6 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
-	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 )
@@ -34,72 +33,6 @@ type hintingItem struct {
 	owners []ring.NodeID
 	// now and coming say in which tallies the fallback counts: those of its owners.
 	now, coming bool
-}
-
-// standIn makes the op one of a node that is no primary of the slot: it runs on hints, which all primaries are owed.
-//
-// A part of a step does so under strict quorums, too, for no node may be a primary of all its keys. This node's store does not count then: R primaries are
-// asked, and W confirm.
-func (o *op) standIn() {
-	if o.b.step == nil && !slices.Contains(o.fallbacks, o.b.c.Self) {
-		o.fail(ErrNotReplica)
-		return
-	}
-	for _, id := range o.owners() {
-		o.StandsFor = append(o.StandsFor, engine.Owner(id))
-	}
-}
-
-// owners are the present and the coming primaries.
-func (o *op) owners() []ring.NodeID {
-	out := slices.Clone(o.primaries)
-	for _, id := range o.future {
-		if !slices.Contains(out, id) {
-			out = append(out, id)
-		}
-	}
-	return out
-}
-
-// candidate is the i-th node that can be asked for what it holds: first the primaries that answer, then the others, then
-// fallbacks. ok is false when it is none: this node itself, a node that cannot be reached, or one with another turn.
-func (o *op) candidate(i int) (id ring.NodeID, standIn, ok bool) {
-	n := len(o.primaries)
-	if i < 2*n {
-		id = o.primaries[i%n]
-	} else {
-		id, standIn = o.fallbacks[i-2*n], true
-	}
-	if id == o.b.c.Self || o.command.again() && !slices.Contains(o.command.promised, id) {
-		return id, standIn, false // of an attempt that has no effect it would be told, too
-	}
-	peer := o.b.peer(id)
-	return id, standIn, peer.up && (standIn || peer.silent == (i >= n))
-}
-
-// canAsk reports whether there may be more nodes to ask. No more fallbacks are asked than there are primaries.
-func (o *op) canAsk() bool {
-	n := len(o.primaries)
-	return o.read.next < 2*n || o.read.next < 2*n+len(o.fallbacks) && o.read.asked < n
-}
-
-// keepsHints reports whether this node keeps hints of all keys of a command.
-func (b *batch) keepsHints(o *op) bool {
-	for key := range o.command.Keys {
-		if b.hintDigest(key) == 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// hintDigest is that of the hint that this node keeps of a key, 0 when it keeps none.
-func (b *batch) hintDigest(key object.Key) causal.Digest {
-	own, _ := b.c.Store.Hint(key) // a failure shows again when the command runs
-	if own == nil {
-		return 0
-	}
-	return own.Context.Digest()
 }
 
 // replaceAway has fallbacks keep the changes of an op for the owners that cannot be reached. Where there are too few
@@ -269,7 +202,7 @@ func (h *hinting) statuses(r *wire.Reader, o *op, untold *untold) (kept, gap boo
 		}
 		if status == replicaGap {
 			gap = true
-			untold.note(h.b.c, h.peer, o.Changes[i].Key)
+			untold.note(&h.b.c.replica, h.peer, o.Changes[i].Key)
 		}
 		kept = kept && status == replicaHas
 	}
@@ -301,7 +234,7 @@ func (b *batch) flows() bool {
 // mayReplace reports whether there is still time for a fallback to confirm. It bounds how old what arrives there can be; for large
 // changes, of which the transport knows that they have been under way for long, it does not.
 func (b *batch) mayReplace() bool {
-	return !b.begun.IsZero() && b.c.mayRepeat(b.begun.Add(b.arrival))
+	return !b.begun.IsZero() && b.c.replica.mayRepeat(b.begun.Add(b.arrival))
 }
 
 func (h *hinting) brings(slots map[object.Slot]struct{}) {

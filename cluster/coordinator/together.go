@@ -1,8 +1,11 @@
 package coordinator
 
 import (
+	"encoding/binary"
 	"slices"
 
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/mutant"
@@ -14,13 +17,13 @@ import (
 //
 // The caller sees to it that nobody else changes these keys meanwhile, or siblings come of it.
 func (c *Coordinator) Together(parts []*Command, body engine.Body, done func()) bool {
-	if c.unsure.overdue() {
+	if c.replica.unsure.overdue() {
 		ready := func(bool) {
 			c.running.goOn(parts, done, func() {
 				callIfFinished(c.begin(parts, body, false, done), done)
 			})
 		}
-		if waits := c.unsure.wait(parts, c.Settings().Timeout/2, ready); waits {
+		if waits := c.replica.unsure.wait(parts, c.Settings().Timeout/2, ready); waits {
 			return false
 		}
 	}
@@ -122,4 +125,101 @@ func (s *step) Run(access *engine.Access) {
 	for i := range s.b.ops {
 		s.b.ops[i].noteLone(access)
 	}
+}
+
+// entrusted is the bundle of a step, and the node that keeps it; empty for none.
+type entrusted struct {
+	keeper ring.NodeID
+	id     uint64
+}
+
+// scatters reports whether the changes of a step go to different stores. mu is held.
+func (b *batch) scatters() bool {
+	var first []ring.NodeID
+	for i := range b.ops {
+		o := &b.ops[i]
+		if o.finished() || len(o.Changes) == 0 {
+			continue
+		}
+		owners := o.owners()
+		if first == nil {
+			first = owners
+		}
+		if len(owners) != len(first) || slices.ContainsFunc(owners, func(id ring.NodeID) bool { return !slices.Contains(first, id) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// entrust has another node keep the changes of a step before they are replicated, unless every store gets all of them.
+func (b *batch) entrust() {
+	b.mu.Lock()
+	if len(b.c.Ring().Nodes()) == 1 || !b.scatters() {
+		b.mu.Unlock()
+		b.replicate()
+		return
+	}
+	id := b.c.lastBundle.Add(1)
+	m := &message{b: binary.AppendUvarint(nil, id)}
+	var keepers []ring.NodeID
+	for i := range b.ops {
+		o := &b.ops[i]
+		if o.finished() || len(o.Changes) == 0 {
+			continue
+		}
+		for j := range o.Changes {
+			b.c.addChange(m, &o.Changes[j], effect{}, o.owners()...)
+		}
+		keepers = b.addKeepers(keepers, o)
+	}
+	b.mu.Unlock()
+	if m.size() > mostBundled {
+		keepers = nil
+	}
+	b.entrustTo(keepers, id, m)
+}
+
+// addKeepers adds nodes that can keep a bundle, up to as many as are tried. mu is held.
+func (b *batch) addKeepers(keepers []ring.NodeID, o *op) []ring.NodeID {
+	for _, id := range o.owners() {
+		if id == b.c.Self || len(keepers) == keepersTried || slices.Contains(keepers, id) {
+			continue
+		}
+		if peer := b.peer(id); peer.up && !peer.silent && b.c.Peers.SpeaksV20(string(id)) {
+			keepers = append(keepers, id)
+		}
+	}
+	return keepers
+}
+
+// entrustTo asks one after the other.
+func (b *batch) entrustTo(keepers []ring.NodeID, id uint64, m *message) {
+	if len(keepers) == 0 {
+		b.replicate()
+		return
+	}
+	keeper := keepers[0]
+	patience := claimPatience*b.patience(keeper) + transport.Arrival(m.size())
+	b.c.Peers.CallParts(string(keeper), KindBundle, 0, m.parts(nil), patience, func(reply transport.Reply) {
+		if reply.Err != nil || reply.Status != StatusOK {
+			b.entrustTo(keepers[1:], id, m)
+			return
+		}
+		b.entrusted = entrusted{keeper, id}
+		b.replicate()
+	})
+}
+
+// release tells the keeper that all changes have their stores. Where that is not so it goes on keeping them.
+func (e entrusted) release(b *batch) {
+	if e.keeper == "" {
+		return
+	}
+	for i := range b.ops {
+		if b.ops[i].failed() {
+			return
+		}
+	}
+	b.c.Peers.CallParts(string(e.keeper), KindBundle, 0, [][]byte{binary.AppendUvarint(nil, e.id)}, b.settings.Timeout, func(transport.Reply) {})
 }

@@ -80,18 +80,6 @@ func (d *drains) over() {
 	}
 }
 
-// unplan notes that the writes of a batch have run, or will not.
-func (b *batch) unplan() {
-	if !b.planned {
-		return
-	}
-	b.planned = false
-	for i := range b.ops {
-		b.c.drains.plan(b.ops[i].command, -1)
-	}
-	b.c.drains.over()
-}
-
 // waitTurn has commands wait for the steps that are in line for their keys. It reports false when there are none, and then the commands have been noted as
 // planned. A step joins the line before it looks at what is planned, so one of the two sees the other.
 func (c *Coordinator) waitTurn(commands []*Command, done func()) bool {
@@ -156,7 +144,7 @@ func (c *Coordinator) PeerFound(id string) { c.lost.Store(id, time.Time{}) }
 func (c *Coordinator) PeerLost(id string) {
 	c.turns.EndOf(id)
 	c.lost.Store(id, time.Now())
-	c.bringAll(id)
+	c.replica.bringAll(id)
 }
 
 const (

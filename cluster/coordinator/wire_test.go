@@ -120,7 +120,7 @@ func decodeRun(b []byte) ([]*Command, error) {
 
 // decodeReplicate reads the changes of a replicate request.
 func decodeReplicate(b []byte) ([]incoming, error) {
-	w := &served{c: &Coordinator{}}
+	w := &served{rep: &replica{}}
 	if err := w.replicate(&transport.Request{Payload: b}); err != nil {
 		return nil, err
 	}

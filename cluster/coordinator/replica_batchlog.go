@@ -1,10 +1,8 @@
 package coordinator
 
 import (
-	"encoding/binary"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -29,107 +27,8 @@ const (
 	keepersTried = 2
 )
 
-// entrusted is the bundle of a step, and the node that keeps it; empty for none.
-type entrusted struct {
-	keeper ring.NodeID
-	id     uint64
-}
-
-// scatters reports whether the changes of a step go to different stores. mu is held.
-func (b *batch) scatters() bool {
-	var first []ring.NodeID
-	for i := range b.ops {
-		o := &b.ops[i]
-		if o.finished() || len(o.Changes) == 0 {
-			continue
-		}
-		owners := o.owners()
-		if first == nil {
-			first = owners
-		}
-		if len(owners) != len(first) || slices.ContainsFunc(owners, func(id ring.NodeID) bool { return !slices.Contains(first, id) }) {
-			return true
-		}
-	}
-	return false
-}
-
-// entrust has another node keep the changes of a step before they are replicated, unless every store gets all of them.
-func (b *batch) entrust() {
-	b.mu.Lock()
-	if len(b.c.Ring().Nodes()) == 1 || !b.scatters() {
-		b.mu.Unlock()
-		b.replicate()
-		return
-	}
-	id := b.c.bundles.last.Add(1)
-	m := &message{b: binary.AppendUvarint(nil, id)}
-	var keepers []ring.NodeID
-	for i := range b.ops {
-		o := &b.ops[i]
-		if o.finished() || len(o.Changes) == 0 {
-			continue
-		}
-		for j := range o.Changes {
-			b.c.addChange(m, &o.Changes[j], effect{}, o.owners()...)
-		}
-		keepers = b.addKeepers(keepers, o)
-	}
-	b.mu.Unlock()
-	if m.size() > mostBundled {
-		keepers = nil
-	}
-	b.entrustTo(keepers, id, m)
-}
-
-// addKeepers adds nodes that can keep a bundle, up to as many as are tried. mu is held.
-func (b *batch) addKeepers(keepers []ring.NodeID, o *op) []ring.NodeID {
-	for _, id := range o.owners() {
-		if id == b.c.Self || len(keepers) == keepersTried || slices.Contains(keepers, id) {
-			continue
-		}
-		if peer := b.peer(id); peer.up && !peer.silent && b.c.Peers.SpeaksV20(string(id)) {
-			keepers = append(keepers, id)
-		}
-	}
-	return keepers
-}
-
-// entrustTo asks one after the other.
-func (b *batch) entrustTo(keepers []ring.NodeID, id uint64, m *message) {
-	if len(keepers) == 0 {
-		b.replicate()
-		return
-	}
-	keeper := keepers[0]
-	patience := claimPatience*b.patience(keeper) + transport.Arrival(m.size())
-	b.c.Peers.CallParts(string(keeper), KindBundle, 0, m.parts(nil), patience, func(reply transport.Reply) {
-		if reply.Err != nil || reply.Status != StatusOK {
-			b.entrustTo(keepers[1:], id, m)
-			return
-		}
-		b.entrusted = entrusted{keeper, id}
-		b.replicate()
-	})
-}
-
-// release tells the keeper that all changes have their stores. Where that is not so it goes on keeping them.
-func (e entrusted) release(b *batch) {
-	if e.keeper == "" {
-		return
-	}
-	for i := range b.ops {
-		if b.ops[i].failed() {
-			return
-		}
-	}
-	b.c.Peers.CallParts(string(e.keeper), KindBundle, 0, [][]byte{binary.AppendUvarint(nil, e.id)}, b.settings.Timeout, func(transport.Reply) {})
-}
-
 // bundles are those that this node keeps for others.
 type bundles struct {
-	last atomic.Uint64 // the latest of this node's own
-
 	mu   sync.Mutex // guards the rest
 	of   map[string][]*bundle
 	size int
@@ -220,12 +119,8 @@ func (b *bundle) concerned() []object.Slot {
 	return b.slots
 }
 
-// Entrusted reports whether this node may yet bring changes of a slot that another node has made. No tombstone of the slot may be forgotten meanwhile: what it
-// has removed would be back.
-func (c *Coordinator) Entrusted(slot object.Slot) bool { return c.bundles.concern(slot, time.Now()) }
-
-// ServeBundle keeps the changes of a step for a peer, or ends that.
-func (c *Coordinator) ServeBundle(request *transport.Request) {
+// serveBundle keeps the changes of a step for a peer, or ends that.
+func (rep *replica) serveBundle(request *transport.Request) {
 	r := wire.NewReader(request.Payload)
 	id := r.Uvarint()
 	switch {
@@ -233,25 +128,25 @@ func (c *Coordinator) ServeBundle(request *transport.Request) {
 		request.Respond(StatusRefused)
 		return
 	case r.Len() == 0:
-		c.bundles.end(request.From, id)
+		rep.bundles.end(request.From, id)
 	default:
-		kept := c.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.Rest())})
+		kept := rep.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.Rest())})
 		if !kept {
 			request.Respond(StatusRefused)
 			return
 		}
 	}
 	request.Respond(StatusOK)
-	if up, _ := c.Peers.Reach(request.From); !up {
-		c.bringAll(request.From) // it was lost meanwhile
+	if up, _ := rep.Peers.Reach(request.From); !up {
+		rep.bringAll(request.From) // it was lost meanwhile
 	}
 }
 
 // bringAll brings what a lost node may not have brought.
-func (c *Coordinator) bringAll(from string) {
-	for _, b := range c.bundles.take(from, time.Now()) {
+func (rep *replica) bringAll(from string) {
+	for _, b := range rep.bundles.take(from, time.Now()) {
 		if !mutant.ForgetsBundles {
-			c.running.start(func() { c.bring(from, b) })
+			rep.running.start(func() { rep.bring(from, b) })
 		}
 	}
 }
@@ -266,31 +161,31 @@ type brought struct {
 // bring has the replicas of each change take it: all that can be reached, and one at least. Changes that they have already do nothing.
 //
 // Nothing is reaped while a node is away, or keeps a bundle, so however old a change is it meets what has seen it. When the sender is back that holds for young changes only.
-func (c *Coordinator) bring(from string, b *bundle) {
+func (rep *replica) bring(from string, b *bundle) {
 	all, err := decodeBundle(b.items)
 	if err != nil {
-		c.Logger.Warn("the changes of a step cannot be read", "peer", from, "error", err)
+		rep.Logger.Warn("the changes of a step cannot be read", "peer", from, "error", err)
 		return
 	}
-	c.Logger.Info("a node was lost while it ran a transaction: its changes are brought to their replicas", "peer", from, "keys", len(all))
-	for begun := time.Now(); time.Since(begun) < keepFor && !c.running.over(); time.Sleep(c.Settings().HedgeDelay) {
-		if up, _ := c.Peers.Reach(from); up && !c.mayRepeat(b.at) {
+	rep.Logger.Info("a node was lost while it ran a transaction: its changes are brought to their replicas", "peer", from, "keys", len(all))
+	for begun := time.Now(); time.Since(begun) < keepFor && !rep.running.over(); time.Sleep(rep.Settings().HedgeDelay) {
+		if up, _ := rep.Peers.Reach(from); up && !rep.mayRepeat(b.at) {
 			return
 		}
-		if over := c.bringOnce(all); over {
+		if over := rep.bringOnce(all); over {
 			return
 		}
 	}
 }
 
 // bringOnce sends each replica that can be reached what it has not confirmed. It reports whether there was nothing left to send.
-func (c *Coordinator) bringOnce(all []brought) (over bool) {
-	table := c.Ring()
+func (rep *replica) bringOnce(all []brought) (over bool) {
+	table := rep.Ring()
 	over = true
 	to := map[ring.NodeID][]*brought{}
 	for i := range all {
 		item := &all[i]
-		for _, id := range c.lacking(table, item) {
+		for _, id := range rep.lacking(table, item) {
 			to[id] = append(to[id], item)
 		}
 		over = over && len(item.has) > 0
@@ -310,8 +205,8 @@ func (c *Coordinator) bringOnce(all []brought) (over bool) {
 				}
 			}
 		}
-		if id == c.Self {
-			took(c.takeIn(items))
+		if id == rep.Self {
+			took(rep.takeIn(items))
 			continue
 		}
 		var payload []byte
@@ -319,7 +214,7 @@ func (c *Coordinator) bringOnce(all []brought) (over bool) {
 			payload = append(payload, item.item...)
 		}
 		sent.Add(1)
-		c.Peers.CallParts(string(id), KindReplicate, table.Version(), [][]byte{payload}, c.Settings().Timeout, func(reply transport.Reply) {
+		rep.Peers.CallParts(string(id), KindReplicate, table.Version(), [][]byte{payload}, rep.Settings().Timeout, func(reply transport.Reply) {
 			defer sent.Done()
 			if reply.Err == nil && reply.Status == StatusOK {
 				took(reply.Payload)
@@ -331,11 +226,11 @@ func (c *Coordinator) bringOnce(all []brought) (over bool) {
 }
 
 // lacking are the replicas of a change that can be reached and have not confirmed it.
-func (c *Coordinator) lacking(table *ring.Table, item *brought) (out []ring.NodeID) {
+func (rep *replica) lacking(table *ring.Table, item *brought) (out []ring.NodeID) {
 	slot := item.key.Slot()
 	for _, id := range slices.Concat(table.Primaries(slot), table.Next(slot)) {
-		up, _ := c.Peers.Reach(string(id))
-		if (up || id == c.Self) && !slices.Contains(item.has, id) && !slices.Contains(out, id) {
+		up, _ := rep.Peers.Reach(string(id))
+		if (up || id == rep.Self) && !slices.Contains(item.has, id) && !slices.Contains(out, id) {
 			out = append(out, id)
 		}
 	}
@@ -343,7 +238,7 @@ func (c *Coordinator) lacking(table *ring.Table, item *brought) (out []ring.Node
 }
 
 // takeIn has this store take changes, and tells what became of each.
-func (c *Coordinator) takeIn(items []*brought) []byte {
+func (rep *replica) takeIn(items []*brought) []byte {
 	changes := make([]incoming, len(items))
 	tasks := make([]*engine.Task, len(items))
 	for i, item := range items {
@@ -352,7 +247,7 @@ func (c *Coordinator) takeIn(items []*brought) []byte {
 		in.Slot, in.Body = in.key.Slot(), in
 		tasks[i] = &in.Task
 	}
-	c.apply(tasks...)
+	rep.apply(tasks...)
 	out := make([]byte, len(changes))
 	for i := range changes {
 		out[i] = changes[i].status()

@@ -68,7 +68,7 @@ func TestTakingBackWaitsForOthers(t *testing.T) {
 		run(t, c.Store, key,
 			func(access *engine.Access) { access.Merge(key, theirs) },
 			func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("void")) })
-		if err := c.retake(&regret{key: key, mark: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}}); err != nil {
+		if err := c.replica.retake(&regret{key: key, mark: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}}); err != nil {
 			t.Errorf("it was not taken back: %v", err)
 		}
 		wantTwo(t, c.Store, key)
@@ -93,12 +93,12 @@ func TestLeftoverOfAnEarlierRun(t *testing.T) {
 		c.Settings = func() Settings { return settings }
 		c.Peers = latePeers{object: theirs, after: time.Now().Add(time.Second), away: true}
 		for range 2 {
-			if !c.hasLeftover(key) || c.hasLeftover(untouched) {
+			if !c.replica.hasLeftover(key) || c.replica.hasLeftover(untouched) {
 				t.Error("the store is sure of its last change, or not sure of what it has not changed")
 			}
 		}
 		time.Sleep(2 * time.Second) // of the bubble's fake clock
-		if c.hasLeftover(key) {
+		if c.replica.hasLeftover(key) {
 			t.Error("the store is not sure although it has given up its change")
 		}
 		wantTwo(t, c.Store, key)

@@ -88,35 +88,35 @@ func (r *refusals) all() []object.Key {
 }
 
 // refused notes a version of a key that the store has not taken, if that was for want of room and a fallback will keep it.
-func (c *Coordinator) refused(err error, key object.Key, version causal.Context) {
-	if !errors.Is(err, engine.ErrNoRoom) || len(c.Ring().Fallbacks(key.Slot())) == 0 {
+func (rep *replica) refused(err error, key object.Key, version causal.Context) {
+	if !errors.Is(err, engine.ErrNoRoom) || len(rep.Ring().Fallbacks(key.Slot())) == 0 {
 		return
 	}
-	if watch := c.refusals.note(key, version); watch {
-		c.lookAtRefusals()
+	if watch := rep.refusals.note(key, version); watch {
+		rep.lookAtRefusals()
 	}
 }
 
 // lookAtRefusals forgets, from time to time, what the store has by now.
-func (c *Coordinator) lookAtRefusals() {
+func (rep *replica) lookAtRefusals() {
 	time.AfterFunc(refusalsLooked, func() {
-		c.running.do(func() {
-			keys := c.refusals.all()
+		rep.running.do(func() {
+			keys := rep.refusals.all()
 			for _, key := range keys {
-				c.lacks(key)
+				rep.lacks(key)
 			}
 			if len(keys) > 0 {
-				c.lookAtRefusals()
+				rep.lookAtRefusals()
 			}
 		})
 	})
 }
 
 // lacksSome reports whether the store lacks something that it refused of one of some keys.
-func (c *Coordinator) lacksSome(keys func(yield func(object.Key) bool)) bool {
-	if c.refusals.some.Load() {
+func (rep *replica) lacksSome(keys func(yield func(object.Key) bool)) bool {
+	if rep.refusals.some.Load() {
 		for key := range keys {
-			if c.lacks(key) {
+			if rep.lacks(key) {
 				return true
 			}
 		}
@@ -125,15 +125,15 @@ func (c *Coordinator) lacksSome(keys func(yield func(object.Key) bool)) bool {
 }
 
 // lacks reports whether the store still lacks something that it refused of a key.
-func (c *Coordinator) lacks(key object.Key) bool {
-	refused, known := c.refusals.of(key)
+func (rep *replica) lacks(key object.Key) bool {
+	refused, known := rep.refusals.of(key)
 	if !known {
 		return false
 	}
-	own, err := c.Store.Peek(key)
+	own, err := rep.Store.Peek(key)
 	if err != nil || own == nil || !own.Context.CoversAll(refused) {
 		return true
 	}
-	c.refusals.forget(key, refused)
+	rep.refusals.forget(key, refused)
 	return false
 }

@@ -1,13 +1,12 @@
 package coordinator
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/kindredkv/kindred/cluster/dedup"
 	"github.com/kindredkv/kindred/cluster/ring"
-	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
@@ -20,27 +19,16 @@ import (
 // deltasBytes is about how many bytes of deltas are sent in one message.
 const deltasBytes = 128 << 10
 
-// CatchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any goroutine.
-func (c *Coordinator) CatchUp(peer ring.NodeID, key object.Key, done func(error)) {
+// catchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any goroutine.
+func (rep *replica) catchUp(peer ring.NodeID, key object.Key, done func(error)) {
 	at := place{peer, key}
-	c.pull(at, inPages(c.CopyFrom, at, func(err error) {
+	rep.pull(at, inPages(rep.CopyFrom, at, func(err error) {
 		if err != nil {
 			done(err)
 			return
 		}
-		c.push(at, inPages(c.CopyTo, at, done))
+		rep.push(at, inPages(rep.CopyTo, at, done))
 	}))
-}
-
-// Pull has this store get what it lacks of what a replica holds of a key, and Push the other way round. An object of which so much is
-// lacking that it must be sent whole, and that is too large for that, is engine.ErrTooLarge.
-func (c *Coordinator) Pull(peer ring.NodeID, key object.Key, done func(error)) {
-	c.pull(place{peer, key}, done)
-}
-
-// Push is described with Pull.
-func (c *Coordinator) Push(peer ring.NodeID, key object.Key, done func(error)) {
-	c.push(place{peer, key}, done)
 }
 
 // inPages is done, but for an object that turned out to be too large for a message: that is copied in pages first.
@@ -56,22 +44,22 @@ func inPages(copied func(ring.NodeID, object.Key, func(error)), at place, done f
 
 // copyLater has an object copied to a replica, or from it, without anybody waiting for that: it may take longer than any command. It is
 // done once for all that ask.
-func (c *Coordinator) copyLater(at place, copied func(ring.NodeID, object.Key, func(error))) {
-	c.pullsMu.Lock()
-	begun := c.copying[at]
-	c.copying[at] = true
-	c.pullsMu.Unlock()
+func (rep *replica) copyLater(at place, copied func(ring.NodeID, object.Key, func(error))) {
+	rep.pullsMu.Lock()
+	begun := rep.copying[at]
+	rep.copying[at] = true
+	rep.pullsMu.Unlock()
 	if begun {
 		return
 	}
 	copied(at.peer, at.key, func(err error) {
-		c.pullsMu.Lock()
-		delete(c.copying, at)
-		c.pullsMu.Unlock()
+		rep.pullsMu.Lock()
+		delete(rep.copying, at)
+		rep.pullsMu.Unlock()
 		if err != nil {
-			c.Logger.Warn("a large object could not be copied", "peer", at.peer, "error", err)
+			rep.Logger.Warn("a large object could not be copied", "peer", at.peer, "error", err)
 		}
-		c.touch(at.peer, at.key) // one of the two lacks what was written meanwhile
+		rep.touch(at.peer, at.key) // one of the two lacks what was written meanwhile
 	})
 }
 
@@ -85,32 +73,17 @@ var (
 // wholeTimeouts is how many timeouts it may take to read a whole object, or to join one.
 const wholeTimeouts = 5
 
-// call sends a request about one key.
-func (c *Coordinator) call(at place, kind uint8, payload *message, timeout time.Duration, done func([]byte, error)) {
-	c.Peers.CallParts(string(at.peer), kind, c.Ring().Version(), payload.parts(nil), timeout, func(reply transport.Reply) {
-		err := reply.Err
-		switch {
-		case err != nil:
-		case reply.Status == StatusRefused:
-			err = errRefused
-		case reply.Status != StatusOK:
-			err = errNotTaken
-		}
-		done(reply.Payload, err)
-	})
-}
-
 // push gives a replica what it lacks of what this store holds of a key. done is called once, from any goroutine.
-func (c *Coordinator) push(at place, done func(error)) {
-	own, err := c.Store.Digest(at.key)
+func (rep *replica) push(at place, done func(error)) {
+	own, err := rep.Store.Digest(at.key)
 	if err != nil {
 		done(err)
 		return
 	}
 	digest := message{b: appendDigestItem(nil, at.key, own)}
-	c.call(at, KindDigest, &digest, c.Settings().Timeout, func(payload []byte, err error) {
+	rep.call(at, KindDigest, &digest, rep.Settings().Timeout, func(payload []byte, err error) {
 		if errors.Is(err, errRefused) {
-			c.pushWhole(at, done) // a store that is being filled takes what it is given
+			rep.pushWhole(at, done) // a store that is being filled takes what it is given
 			return
 		}
 		if err != nil {
@@ -127,35 +100,35 @@ func (c *Coordinator) push(at place, done func(error)) {
 				done(err)
 				return
 			}
-			c.pushDeltas(at, seen, done)
+			rep.pushDeltas(at, seen, done)
 		default:
-			c.pushWhole(at, done)
+			rep.pushWhole(at, done)
 		}
 	})
 }
 
 // pushDeltas gives a replica that has seen a context the deltas that it lacks, or the whole object.
-func (c *Coordinator) pushDeltas(at place, seen causal.Context, done func(error)) {
-	deltas, ok := c.Store.DeltasSince(at.key, seen, deltasBytes)
+func (rep *replica) pushDeltas(at place, seen causal.Context, done func(error)) {
+	deltas, ok := rep.Store.DeltasSince(at.key, seen, deltasBytes)
 	if !ok {
-		c.pushWhole(at, done)
+		rep.pushWhole(at, done)
 		return
 	}
 	var payload message
 	size := 0
 	for _, delta := range deltas {
-		payload.change(at.key, c.maker(at, delta), formDelta, delta)
+		payload.change(at.key, rep.maker(at, delta), formDelta, delta)
 		size += len(delta)
 	}
-	c.Stats.CaughtUp.Add(uint64(len(deltas)))
-	c.call(at, KindReplicate, &payload, c.Settings().Timeout, func(reply []byte, err error) {
+	rep.stats.CaughtUp.Add(uint64(len(deltas)))
+	rep.call(at, KindReplicate, &payload, rep.Settings().Timeout, func(reply []byte, err error) {
 		if err != nil || len(reply) != len(deltas) {
 			done(errors.Join(err, errNotTaken))
 			return
 		}
 		for _, status := range reply {
 			if status != replicaHas {
-				c.pushWhole(at, done)
+				rep.pushWhole(at, done)
 				return
 			}
 		}
@@ -163,28 +136,28 @@ func (c *Coordinator) pushDeltas(at place, seen causal.Context, done func(error)
 			done(nil)
 			return
 		}
-		c.push(at, done)
+		rep.push(at, done)
 	})
 }
 
 // pushWhole gives a replica the whole object, unless that is too large for a message.
-func (c *Coordinator) pushWhole(at place, done func(error)) {
-	c.running.start(func() {
-		c.wholes <- struct{}{}
+func (rep *replica) pushWhole(at place, done func(error)) {
+	rep.running.start(func() {
+		rep.wholes <- struct{}{}
 		finish := func(err error) {
-			<-c.wholes
+			<-rep.wholes
 			done(err)
 		}
-		encoding, err := c.Store.WholeEncoding(at.key)
+		encoding, err := rep.Store.WholeEncoding(at.key)
 		if err != nil {
 			finish(err)
 			return
 		}
-		c.Stats.Refills.Add(1)
+		rep.stats.Refills.Add(1)
 		var payload message
-		c.unshared.Untell(at.key, string(at.peer))
-		payload.change(at.key, effect{riders: c.riders(at, encoding, dedup.Mark{})}, formObject, encoding)
-		c.call(at, KindReplicate, &payload, wholeTimeouts*c.Settings().Timeout, func(reply []byte, err error) {
+		rep.unshared.Untell(at.key, string(at.peer))
+		payload.change(at.key, effect{riders: rep.riders(at, encoding, dedup.Mark{})}, formObject, encoding)
+		rep.call(at, KindReplicate, &payload, wholeTimeouts*rep.Settings().Timeout, func(reply []byte, err error) {
 			if err == nil && (len(reply) != 1 || !Has(reply[0])) {
 				err = errNotTaken
 			}
@@ -195,61 +168,61 @@ func (c *Coordinator) pushWhole(at place, done func(error)) {
 
 // pull has this store get what a replica holds of a key that it lacks. done is called once, from any goroutine; when several ask for the same
 // it is done once for all.
-func (c *Coordinator) pull(at place, done func(error)) {
-	c.pullsMu.Lock()
-	waiting, under := c.pulls[at]
-	c.pulls[at] = append(waiting, done)
-	c.pullsMu.Unlock()
+func (rep *replica) pull(at place, done func(error)) {
+	rep.pullsMu.Lock()
+	waiting, under := rep.pulls[at]
+	rep.pulls[at] = append(waiting, done)
+	rep.pullsMu.Unlock()
 	if !under {
-		c.pullFrom(at, false)
+		rep.pullFrom(at, false)
 	}
 }
 
-func (c *Coordinator) pulled(at place, err error) {
-	c.pullsMu.Lock()
-	waiting := c.pulls[at]
-	delete(c.pulls, at)
-	c.pullsMu.Unlock()
+func (rep *replica) pulled(at place, err error) {
+	rep.pullsMu.Lock()
+	waiting := rep.pulls[at]
+	delete(rep.pulls, at)
+	rep.pullsMu.Unlock()
 	for _, done := range waiting {
 		done(err)
 	}
 }
 
 // pullFrom asks for a page of deltas, or for the whole object.
-func (c *Coordinator) pullFrom(at place, whole bool) {
+func (rep *replica) pullFrom(at place, whole bool) {
 	var seen causal.Context
-	if own, err := c.Store.Peek(at.key); err != nil {
-		c.pulled(at, err)
+	if own, err := rep.Store.Peek(at.key); err != nil {
+		rep.pulled(at, err)
 		return
 	} else if own != nil && !whole {
 		seen = own.Context
 	}
 	fetch := message{b: appendFetchItem(nil, at.key, seen)}
-	c.call(at, KindFetch, &fetch, wholeTimeouts*c.Settings().Timeout, func(reply []byte, err error) {
+	rep.call(at, KindFetch, &fetch, wholeTimeouts*rep.Settings().Timeout, func(reply []byte, err error) {
 		if err != nil {
-			c.pulled(at, err)
+			rep.pulled(at, err)
 			return
 		}
-		c.takePulled(at, seen, reply)
+		rep.takePulled(at, seen, reply)
 	})
 }
 
 // takePulled merges what a replica has answered with, and asks for more where there is more.
-func (c *Coordinator) takePulled(at place, seen causal.Context, payload []byte) {
+func (rep *replica) takePulled(at place, seen causal.Context, payload []byte) {
 	r := wire.NewReader(payload)
 	how := r.Byte()
 	switch how {
 	case digestSame:
-		c.pulled(at, r.Err(ErrMalformed))
+		rep.pulled(at, r.Err(ErrMalformed))
 		return
 	case digestLarge:
-		c.pulled(at, engine.ErrTooLarge)
+		rep.pulled(at, engine.ErrTooLarge)
 		return
 	}
 	changes, more, err := decodeFetched(how, r.Bytes())
 	err = errors.Join(err, r.Err(ErrMalformed))
 	if err != nil {
-		c.pulled(at, err)
+		rep.pulled(at, err)
 		return
 	}
 	tasks := make([]*engine.Task, len(changes))
@@ -262,23 +235,23 @@ func (c *Coordinator) takePulled(at place, seen causal.Context, payload []byte) 
 		for _, in := range changes {
 			switch {
 			case in.Err != nil:
-				c.pulled(at, in.Err)
+				rep.pulled(at, in.Err)
 				return
 			case in.gap && len(seen) > 0:
-				c.pullFrom(at, true)
+				rep.pullFrom(at, true)
 				return
 			case in.gap:
-				c.pulled(at, fmt.Errorf("%w: a delta in place of an object", ErrMalformed))
+				rep.pulled(at, fmt.Errorf("%w: a delta in place of an object", ErrMalformed))
 				return
 			}
 		}
 		if more {
-			c.pullFrom(at, false)
+			rep.pullFrom(at, false)
 			return
 		}
-		c.pulled(at, nil)
+		rep.pulled(at, nil)
 	}
-	callIfFinished(c.Store.Do(tasks, merged), merged)
+	callIfFinished(rep.Store.Do(tasks, merged), merged)
 }
 
 // A fetch request is a list of keys with the context that the asker has of each. The reply is as that to a digest request, but never has a
@@ -316,4 +289,25 @@ func decodeFetched(how byte, b []byte) (changes []*incoming, more bool, err erro
 		return nil, false, ErrMalformed
 	}
 	return changes, more, nil
+}
+
+// hintAt is what a fallback keeps of a key for others, nil for nothing.
+func (rep *replica) hintAt(id ring.NodeID, key object.Key) (hint *object.Object, err error) {
+	query := message{b: appendDigestItem(nil, key, 0)}
+	done := make(chan struct{})
+	rep.call(place{id, key}, KindHintDigest, &query, rep.Settings().Timeout, func(reply []byte, failed error) {
+		defer close(done)
+		r := wire.NewReader(reply)
+		how := r.Byte()
+		err = failed
+		if err != nil || how != digestDiffer {
+			return
+		}
+		if encoding := r.Bytes(); len(encoding) > 0 {
+			hint, err = object.Decode(bytes.Clone(encoding))
+		}
+		err = errors.Join(err, r.Err(ErrMalformed))
+	})
+	<-done
+	return hint, err
 }

@@ -113,20 +113,3 @@ func (l *loneChanges) missing(self causal.Node, slot object.Slot, mark dedup.Mar
 
 // errLone says that a change is kept for the sake of another that only this store has acknowledged.
 var errLone = errors.New("this store alone has acknowledged a later change of the key, or one shortly before")
-
-// noteLone notes what the command has changed, when this store alone may acknowledge it.
-func (o *op) noteLone(access *engine.Access) {
-	if o.choice.W != 1 || !o.writes || o.StandsFor != nil || len(o.primaries) < 2 || access.Refused() != nil {
-		return
-	}
-	for key := range o.Keys {
-		edit := access.Edited(key)
-		if edit == nil {
-			continue
-		}
-		o.once.lone = true
-		if err := o.b.c.lone.note(o.b.c.Store, o.Slot, loneChange{o.mark, edit.Dot().Time}); err != nil {
-			access.Refuse(err)
-		}
-	}
-}

@@ -2,11 +2,13 @@ package coordinator
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
@@ -74,7 +76,7 @@ func (w *served) compare() {
 	if len(w.queries) == 0 {
 		return
 	}
-	view := w.c.Store.OpenView()
+	view := w.rep.Store.OpenView()
 	defer view.Close()
 	for i := range w.queries {
 		view.Expect(w.queries[i].key)
@@ -96,7 +98,7 @@ func (w *served) compare() {
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.c.show(r.request, status, w.reply, w.shown(&r))
+		w.rep.show(r.request, status, w.reply, w.shown(&r))
 		w.sent()
 	}
 }
@@ -106,7 +108,7 @@ const wholesAtOnce = 2
 
 // serveFetch answers with what this store holds of the keys of a request, beyond what the asker has seen. Reading it may take long, so it is
 // done by a goroutine of its own.
-func (c *Coordinator) serveFetch(request *transport.Request) error {
+func (rep *replica) serveFetch(request *transport.Request) error {
 	type item struct {
 		key  object.Key
 		seen causal.Context
@@ -120,7 +122,7 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 		if err != nil || r.Failed() {
 			return ErrMalformed
 		}
-		if c.unsure.doubts(i.key) || c.lacks(i.key) {
+		if rep.unsure.doubts(i.key) || rep.lacks(i.key) {
 			request.Respond(StatusRefused)
 			return nil
 		}
@@ -129,29 +131,29 @@ func (c *Coordinator) serveFetch(request *transport.Request) error {
 	if len(items) == 0 {
 		return ErrMalformed
 	}
-	c.running.start(func() {
+	rep.running.start(func() {
 		var reply []byte
 		var all []shown
 		for _, i := range items {
 			var err error
-			reply, err = c.appendFetched(reply, i.key, i.seen)
+			reply, err = rep.appendFetched(reply, i.key, i.seen)
 			if err != nil {
-				c.Logger.Warn("a coordinator cannot be given an object", "error", err)
+				rep.Logger.Warn("a coordinator cannot be given an object", "error", err)
 				request.Respond(StatusRefused)
 				return
 			}
-			if c.unshared.Has(i.key) {
+			if rep.unshared.Has(i.key) {
 				all = append(all, shown{key: i.key})
 			}
 		}
-		c.show(request, StatusOK, reply, all)
+		rep.show(request, StatusOK, reply, all)
 	})
 	return nil
 }
 
 // appendFetched appends the answer about one key. A node that has seen nothing gets an object.
-func (c *Coordinator) appendFetched(b []byte, key object.Key, seen causal.Context) ([]byte, error) {
-	own, err := c.Store.Get(key)
+func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context) ([]byte, error) {
+	own, err := rep.Store.Get(key)
 	if err != nil {
 		return nil, err
 	}
@@ -162,18 +164,18 @@ func (c *Coordinator) appendFetched(b []byte, key object.Key, seen causal.Contex
 		return append(b, digestSame), nil
 	}
 	if len(seen) > 0 {
-		if deltas, ok := c.Store.DeltasSince(key, seen, deltasBytes); ok {
+		if deltas, ok := rep.Store.DeltasSince(key, seen, deltasBytes); ok {
 			size := 0
 			for _, d := range deltas {
 				size += len(d)
 			}
-			c.Stats.CaughtUp.Add(uint64(len(deltas)))
+			rep.stats.CaughtUp.Add(uint64(len(deltas)))
 			return wire.AppendBytes(append(b, digestDeltas), appendDeltas(nil, deltas, size >= deltasBytes)), nil
 		}
 	}
-	c.wholes <- struct{}{}
-	defer func() { <-c.wholes }()
-	encoding, err := c.Store.WholeEncoding(key)
+	rep.wholes <- struct{}{}
+	defer func() { <-rep.wholes }()
+	encoding, err := rep.Store.WholeEncoding(key)
 	if errors.Is(err, engine.ErrTooLarge) {
 		return append(b, digestLarge), nil
 	}
@@ -181,7 +183,59 @@ func (c *Coordinator) appendFetched(b []byte, key object.Key, seen causal.Contex
 		return nil, err
 	}
 	if own.Outline != nil {
-		c.Stats.Refills.Add(1)
+		rep.stats.Refills.Add(1)
 	}
 	return wire.AppendBytes(append(b, digestDiffer), encoding), nil
+}
+
+// refuseDoubtful refuses the latest request for digests when there is a doubt on one of its keys, or the store lacks some of it.
+func (w *served) refuseDoubtful() {
+	w.refuseIf(func(key object.Key) bool { return w.rep.unsure.doubts(key) || w.rep.lacks(key) })
+}
+
+// refuseIf refuses the last request for digests when one of its keys is unfit.
+func (w *served) refuseIf(unfit func(object.Key) bool) {
+	last := len(w.requests) - 1
+	r := w.requests[last]
+	if slices.ContainsFunc(w.queries[r.from:r.to], func(q digestQuery) bool { return unfit(q.key) }) {
+		w.queries, w.requests = w.queries[:r.from], w.requests[:last]
+		r.request.Respond(StatusRefused)
+	}
+}
+
+// Users is a Runner that counts the uses of keys.
+type Users interface {
+	// Read notes a read of a key that this node coordinates, and that another has run.
+	Read(key object.Key)
+}
+
+// near takes a request about near reads apart, or refuses it.
+func (w *served) near(request *transport.Request) error {
+	rep := w.rep
+	if rep.Lacks() || rep.holds() && !mutant.ConfirmsInTurns {
+		request.Respond(StatusRefused)
+		return nil
+	}
+	if err := w.digest(request); err != nil {
+		return err
+	}
+	w.refuseIf(func(key object.Key) bool { return !rep.Leads(key.Slot()) || rep.lacks(key) })
+	return nil
+}
+
+// noteNear counts a near read that was confirmed as a use of its key.
+func (w *served) noteNear(key object.Key) {
+	if users, ok := w.rep.Runner.(Users); ok {
+		users.Read(key)
+	}
+}
+
+// shown are the objects with unshared changes in the reply to a request for digests.
+func (w *served) shown(r *servedRequest) (all []shown) {
+	for j := r.from; j < r.to && !r.brings(); j++ {
+		if q := &w.queries[j]; q.own != nil && !q.seen && w.rep.unshared.Has(q.key) {
+			all = append(all, shown{q.key, object.ContextOf(q.own)})
+		}
+	}
+	return all
 }

@@ -59,17 +59,17 @@ func (k *keeping) status() byte {
 }
 
 // serveHint keeps the changes of a request as hints.
-func (c *Coordinator) serveHint(request *transport.Request) error {
+func (rep *replica) serveHint(request *transport.Request) error {
 	all, err := decodeHints(request.Payload)
 	if err != nil {
 		return err
 	}
-	table := c.Ring()
+	table := rep.Ring()
 	tasks := make([]*engine.Task, len(all))
 	for i, k := range all {
 		k.Slot, k.Body = k.key.Slot(), k
-		k.primary = slices.Contains(table.Primaries(k.Slot), c.Self)
-		k.begin(c.once)
+		k.primary = slices.Contains(table.Primaries(k.Slot), rep.Self)
+		k.begin(rep.once)
 		tasks[i] = &k.Task
 	}
 	respond := func() {
@@ -79,16 +79,16 @@ func (c *Coordinator) serveHint(request *transport.Request) error {
 				k.forget()
 			}
 			if k.Err != nil && k.primary {
-				c.refused(k.Err, k.key, k.object.Context)
+				rep.refused(k.Err, k.key, k.object.Context)
 			}
 			reply[i] = k.status()
 			if reply[i] == replicaFull {
-				c.Stats.HintsDropped.Add(1)
+				rep.stats.HintsDropped.Add(1)
 			}
 		}
-		c.respond(request, StatusOK, reply)
+		rep.respond(request, StatusOK, reply)
 	}
-	callIfFinished(c.Store.Do(tasks, respond), respond)
+	callIfFinished(rep.Store.Do(tasks, respond), respond)
 	return nil
 }
 
@@ -164,7 +164,7 @@ func readKeeping(r *wire.Reader) (*keeping, error) {
 // serveHintDigest compares the hints that this node keeps with what the coordinator holds. The reply is that of a digest
 // request, with nothing for an object where there is no hint. The work is the applier's, so that hints which came before are
 // seen.
-func (c *Coordinator) serveHintDigest(request *transport.Request) error {
+func (rep *replica) serveHintDigest(request *transport.Request) error {
 	all, err := decodeHintQueries(request.Payload)
 	if err != nil {
 		return err
@@ -183,9 +183,9 @@ func (c *Coordinator) serveHintDigest(request *transport.Request) error {
 				reply = wire.AppendBytes(append(reply, digestDiffer), q.hint)
 			}
 		}
-		c.respond(request, StatusOK, reply)
+		rep.respond(request, StatusOK, reply)
 	}
-	callIfFinished(c.Store.Do(tasks, respond), respond)
+	callIfFinished(rep.Store.Do(tasks, respond), respond)
 	return nil
 }
 

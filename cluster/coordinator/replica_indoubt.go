@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,31 +32,6 @@ type doubt struct {
 }
 
 func (u *unsure) now() int64 { return time.Since(u.begun).Microseconds() }
-
-// begin notes the marked commands among those that are about to run. It returns nil when there are none.
-func (u *unsure) begin(ops []op) *doubt {
-	var d *doubt
-	for i := range ops {
-		o := &ops[i]
-		if o.finished() || !o.mark.Marked() {
-			continue
-		}
-		if d == nil {
-			d = u.take()
-			d.before = math.MaxInt64 // when another node is asked is not known here
-			if !o.command.Before.IsZero() {
-				d.before = o.command.Before.Sub(u.begun).Microseconds()
-			}
-		}
-		for key := range o.command.Keys {
-			d.keys = append(d.keys, key)
-		}
-	}
-	if d != nil {
-		u.add(d)
-	}
-	return d
-}
 
 // hold has nobody shown some keys from now on.
 func (u *unsure) hold(keys []object.Key) *doubt {
@@ -210,98 +184,4 @@ func (u *unsure) doubts(key object.Key) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.of(func(yield func(object.Key) bool) { yield(key) }) != nil
-}
-
-// goOn executes commands whose keys were in doubt. Where that lasts they run on what there is: a node that is cut off must go on.
-func (c *Coordinator) goOn(commands []*Command, done func(), over bool) {
-	c.running.goOn(commands, done, func() {
-		run := c.start
-		if over {
-			run = c.Execute
-		}
-		callIfFinished(run(commands, done), done)
-	})
-}
-
-// Doubts reports whether what this store holds of a key may have to be taken back, so that nobody is to be given it without marks.
-func (c *Coordinator) Doubts(key object.Key) bool { return c.unsure.concerns(key) }
-
-// sure ends the doubt on the keys of a batch whose commands have their outcomes, unless something is to be taken back.
-func (b *batch) sure() {
-	if !b.writes {
-		return
-	}
-	b.mu.Lock()
-	d := b.doubt
-	for i := range b.ops {
-		if b.ops[i].once.void {
-			d = nil
-		}
-	}
-	if d != nil {
-		b.doubt = nil
-	}
-	b.mu.Unlock()
-	if d != nil {
-		b.c.unsure.end(d)
-	}
-}
-
-// distrust notes that another attempt at the command takes effect: nobody is shown its keys until that of this one is taken back. mu is held.
-func (o *op) distrust() {
-	o.once.void = true
-	u := &o.b.c.unsure
-	if o.b.doubt != nil {
-		u.hurry(o.b.doubt)
-		return
-	}
-	var keys []object.Key
-	for i := range o.Changes {
-		keys = append(keys, o.Changes[i].Key)
-	}
-	o.b.doubt = u.hold(keys)
-}
-
-// refuseDoubtful refuses the latest request for digests when there is a doubt on one of its keys, or the store lacks some of it.
-func (w *served) refuseDoubtful() {
-	w.refuseIf(func(key object.Key) bool { return w.c.unsure.doubts(key) || w.c.lacks(key) })
-}
-
-// refuseIf refuses the last request for digests when one of its keys is unfit.
-func (w *served) refuseIf(unfit func(object.Key) bool) {
-	last := len(w.requests) - 1
-	r := w.requests[last]
-	if slices.ContainsFunc(w.queries[r.from:r.to], func(q digestQuery) bool { return unfit(q.key) }) {
-		w.queries, w.requests = w.queries[:r.from], w.requests[:last]
-		r.request.Respond(StatusRefused)
-	}
-}
-
-// noteBehind notes that this node may lack for a while what others have acknowledged.
-func (c *Coordinator) noteBehind(d time.Duration) {
-	if until := c.unsure.now() + d.Microseconds(); until > c.behind.Load() {
-		c.behind.Store(until)
-	}
-}
-
-const (
-	// behindFor is how many hedge delays it takes until all is read that has waited for this node while it stood still.
-	behindFor = 5
-	// behindAfterCut is how long it takes until hints and repair have brought what was written while nodes could not reach each other.
-	behindAfterCut = 10 * time.Second
-)
-
-// PeersChanged notes that a peer has come or gone.
-func (c *Coordinator) PeersChanged() { c.noteBehind(behindAfterCut) }
-
-func (c *Coordinator) isBehind() bool {
-	until := c.behind.Load()
-	if until == 0 {
-		return false
-	}
-	if c.unsure.now() < until {
-		return true
-	}
-	c.behind.CompareAndSwap(until, 0)
-	return false
 }

@@ -15,86 +15,40 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// takeBack sees to the marked commands whose changes no other store has taken. Nothing of the batch is under way any more.
-//
-// Where another attempt takes effect the changes are taken back: the store gives up what it knows of their keys, for what the other replicas
-// hold. Whatever was acknowledged is there. Where no store has answered, as when this process stood still for long, they are asked first.
-func (b *batch) takeBack() {
-	d := b.doubt
-	b.doubt = nil
-	var open []regret
-	var unshared map[dedup.Mark][]object.Key
-	for i := range b.ops {
-		o := &b.ops[i]
-		if !o.mark.Marked() || o.once.held || o.once.lone || !o.once.void && !o.failed() || len(o.Changes) == 0 {
-			o.unrun()
-			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
-		}
-		if unshared == nil {
-			unshared = map[dedup.Mark][]object.Key{}
-		}
-		unshared[o.mark] = slices.Clone(o.once.unshared)
-		for j := range o.Changes {
-			open = append(open, regret{key: o.Changes[j].Key, mark: o.mark, replicas: o.owners(), void: o.once.void})
-		}
-	}
-	if len(open) == 0 {
-		if d != nil {
-			b.c.unsure.end(d)
-		}
-		return
-	}
-	if d == nil {
-		keys := make([]object.Key, len(open))
-		for i := range open {
-			keys[i] = open[i].key
-		}
-		d = b.c.unsure.hold(keys)
-	}
-	c := b.c
-	c.running.start(func() {
-		for i := range open {
-			c.settleOpen(&open[i])
-		}
-		c.settleUnshared(unshared)
-		c.unsure.end(d)
-	})
-}
-
 // settleOpen finds out whether a change is to be taken back, and does it.
-func (c *Coordinator) settleOpen(r *regret) {
+func (rep *replica) settleOpen(r *regret) {
 	for !r.void {
 		known := false
-		r.void, known = c.askLater(r)
+		r.void, known = rep.askLater(r)
 		if known {
 			break
 		}
-		time.Sleep(c.Settings().HedgeDelay)
-		if c.running.over() {
+		time.Sleep(rep.Settings().HedgeDelay)
+		if rep.running.over() {
 			return
 		}
 	}
 	if !r.void || mutant.KeepsOvertaken {
 		return
 	}
-	c.Stats.TakenBack.Add(1)
-	if err := c.retake(r); err != nil {
-		c.Logger.Warn("a change that another node has made as well could not be taken back", "error", err)
+	rep.stats.TakenBack.Add(1)
+	if err := rep.retake(r); err != nil {
+		rep.Logger.Warn("a change that another node has made as well could not be taken back", "error", err)
 	}
 }
 
 // askLater asks the other replicas whether a later attempt at the command takes effect. One answer suffices where all but this store are
 // needed for an acknowledgement, as with two of three. A replica that knows of none reserves the command: repair brings it the change without the mark.
-func (c *Coordinator) askLater(r *regret) (later, known bool) {
+func (rep *replica) askLater(r *regret) (later, known bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for _, id := range r.replicas {
-		if id == c.Self || !c.Peers.SpeaksV20(string(id)) {
+		if id == rep.Self || !rep.Peers.SpeaksV20(string(id)) {
 			continue
 		}
 		m := message{b: appendMark(wire.AppendKey(nil, r.key), r.mark)}
 		all.Add(1)
-		c.call(place{id, r.key}, KindReserve, &m, c.Settings().Timeout, func(reply []byte, err error) {
+		rep.call(place{id, r.key}, KindReserve, &m, rep.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
 			mu.Lock()
 			defer mu.Unlock()
@@ -122,21 +76,21 @@ type regret struct {
 const retakeFor = 5
 
 // retake has this store hold what the other replicas hold of a key, when they have all that it has of others: no change of another node may be lost.
-func (c *Coordinator) retake(r *regret) error {
+func (rep *replica) retake(r *regret) error {
 	if r.until != 0 {
-		c.leftovers.deciding.Add(1)
-		defer c.leftovers.deciding.Add(-1)
+		rep.leftovers.deciding.Add(1)
+		defer rep.leftovers.deciding.Add(-1)
 	}
-	end := time.Now().Add(retakeFor * c.Settings().Timeout)
+	end := time.Now().Add(retakeFor * rep.Settings().Timeout)
 	for {
-		if r.until != 0 && c.replicated(r) {
+		if r.until != 0 && rep.replicated(r) {
 			return nil
 		}
-		theirs, err := c.others(r)
+		theirs, err := rep.others(r)
 		if err == nil {
-			t := &retaking{key: r.key, mark: r.mark, theirs: theirs, until: r.until, c: c}
+			t := &retaking{key: r.key, mark: r.mark, theirs: theirs, until: r.until, rep: rep}
 			t.Slot, t.Body = r.key.Slot(), t
-			c.apply(&t.Task)
+			rep.apply(&t.Task)
 			if t.lone {
 				return errLone
 			}
@@ -145,10 +99,10 @@ func (c *Coordinator) retake(r *regret) error {
 				err = errBehind
 			}
 		}
-		if err == nil || time.Now().After(end) || c.running.over() {
+		if err == nil || time.Now().After(end) || rep.running.over() {
 			return err
 		}
-		time.Sleep(c.Settings().HedgeDelay / 4)
+		time.Sleep(rep.Settings().HedgeDelay / 4)
 	}
 }
 
@@ -157,20 +111,20 @@ var errBehind = errors.New("the other replicas lack some of the key")
 
 // others joins what all other replicas that can be reached hold of a key, and what fallbacks keep of it. Replicas that have something to take back
 // themselves refuse, and are left out.
-func (c *Coordinator) others(r *regret) (*object.Object, error) {
+func (rep *replica) others(r *regret) (*object.Object, error) {
 	var mu sync.Mutex
 	var joined *object.Object
 	var fault error
 	asked, answered := 0, 0
 	var all sync.WaitGroup
 	for _, id := range r.replicas {
-		if up, _ := c.Peers.Reach(string(id)); id == c.Self || !up {
+		if up, _ := rep.Peers.Reach(string(id)); id == rep.Self || !up {
 			continue
 		}
 		asked++
 		all.Add(1)
 		fetch := message{b: appendFetchItem(nil, r.key, nil)}
-		c.call(place{id, r.key}, KindFetch, &fetch, c.Settings().Timeout, func(reply []byte, err error) {
+		rep.call(place{id, r.key}, KindFetch, &fetch, rep.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
 			var theirs *object.Object
 			if err == nil {
@@ -188,11 +142,11 @@ func (c *Coordinator) others(r *regret) (*object.Object, error) {
 		})
 	}
 	all.Wait()
-	for _, id := range c.Ring().Fallbacks(r.key.Slot()) {
-		if up, silence := c.Peers.Reach(string(id)); id == c.Self || !up || silence > 0 {
+	for _, id := range rep.Ring().Fallbacks(r.key.Slot()) {
+		if up, silence := rep.Peers.Reach(string(id)); id == rep.Self || !up || silence > 0 {
 			continue
 		}
-		if hint, err := c.hintAt(id, r.key); err == nil && hint != nil { // what is missed so is delivered later
+		if hint, err := rep.hintAt(id, r.key); err == nil && hint != nil { // what is missed so is delivered later
 			joined = object.Join(joined, hint)
 		}
 	}
@@ -226,7 +180,7 @@ type retaking struct {
 	mark   dedup.Mark
 	theirs *object.Object
 	until  causal.Time
-	c      *Coordinator
+	rep    *replica
 	taken  bool
 	lone   bool // nothing is taken back: others may lack what this store has acknowledged alone
 }
@@ -234,23 +188,23 @@ type retaking struct {
 // Run is described with Access.Retake.
 func (r *retaking) Run(access *engine.Access) {
 	own := access.Raw(r.key)
-	r.lone = r.until == 0 && r.c.lone.missing(r.c.Store.Node(), r.Slot, r.mark, own, r.theirs)
+	r.lone = r.until == 0 && r.rep.lone.missing(r.rep.Store.Node(), r.Slot, r.mark, own, r.theirs)
 	if r.lone {
 		return
 	}
 	had := slices.Clone(contextOf(own))
-	r.taken = access.Retake(r.key, r.theirs, r.c.Store.Node(), r.until)
+	r.taken = access.Retake(r.key, r.theirs, r.rep.Store.Node(), r.until)
 	if !r.taken {
 		return
 	}
-	c, key := r.c, r.key
-	undone := c.unshared.TakeBack(key, had, contextOf(r.theirs)) // what was changed on top goes with it
+	rep, key := r.rep, r.key
+	undone := rep.unshared.TakeBack(key, had, contextOf(r.theirs)) // what was changed on top goes with it
 	for _, mark := range undone {
-		c.once.Undo(mark)
+		rep.once.Undo(mark)
 	}
-	c.once.Undo(r.mark)
+	rep.once.Undo(r.mark)
 	if len(undone) > 0 {
-		time.AfterFunc(c.Settings().Timeout, func() { c.unshared.Expire(key, undone...) })
+		time.AfterFunc(rep.Settings().Timeout, func() { rep.unshared.Expire(key, undone...) })
 	}
 }
 

@@ -1,0 +1,199 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
+)
+
+// plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
+func (o *op) plan(b *batch, command *Command, table *ring.Table) {
+	o.b, o.command, o.mark = b, command, command.Mark
+	o.Slot, o.Body, o.Large, o.By = command.Slot, o, command.large(), command.By
+	o.writes = command.Mode&Write != 0
+	if o.writes {
+		b.c.writing[o.Slot].Add(1)
+		if n := len(command.Known); n > 1 {
+			o.Room = b.changes.Take(n)
+		}
+	}
+	o.place(table)
+	o.read.rule = ruleFor(command.Mode, o.choice, len(o.fallbacks), o.writes && o.mayBeStale())
+	o.read.consults = o.choice.R > 1 && o.read.rule != readSkipped
+	if !slices.Contains(o.primaries, b.c.Self) {
+		o.standIn()
+		o.guest = b.step != nil && !b.troubled(o.primaries)
+		// The body of a step sees what primaries have, whatever R is.
+		o.read.consults = o.read.consults || b.step != nil && command.Mode&Read != 0
+	}
+	need := 1
+	if command.Mode&Write != 0 {
+		need = int(o.choice.W)
+	}
+	if command.Mode&Read != 0 {
+		need = max(need, int(o.choice.R))
+	}
+	switch {
+	case o.finished():
+	case o.writes && o.future != nil && !o.canCome():
+		o.refuse()
+	case need > 1:
+		up := b.reachable(o.primaries)
+		o.read.lacking = up < int(o.choice.R)
+		if up < need && up+b.reachable(o.fallbacks) < need {
+			o.refuse()
+		}
+	}
+}
+
+// place plans a command by a ring.
+func (o *op) place(table *ring.Table) {
+	o.table, o.primaries, o.future, o.fallbacks = table, table.Primaries(o.Slot), nil, nil
+	o.command.Leads = len(o.primaries) > 0 && o.primaries[0] == o.b.c.Self
+	if table.Changing() {
+		o.future = table.Next(o.Slot)
+	}
+	o.choice = o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.primaries))
+	if o.choice.Strict != quorum.Strict {
+		o.fallbacks = table.Fallbacks(o.Slot)
+	}
+}
+
+// canCome reports whether a write can reach as many nodes as it needs: those that will hold the slot, and those that may keep a hint for them.
+// A node that has just started knows of the change of the ring before it has found all the others.
+func (o *op) canCome() bool {
+	up := o.b.reachable(o.future)
+	for _, id := range o.fallbacks {
+		if !slices.Contains(o.future, id) && o.b.isUp(id) {
+			up++
+		}
+	}
+	return up >= o.writesToCome()
+}
+
+// counts reports whether this node's own store is one of those that a quorum among some primaries is made of. It is not when a
+// newer ring gives the command's slot to other nodes.
+func (o *op) counts(primaries []ring.NodeID) bool {
+	self := o.b.c.Self
+	return slices.Contains(primaries, self) || o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self)
+}
+
+// refuse ends a command before anything was done, so that another node may be asked.
+func (o *op) refuse() {
+	o.b.c.Stats.ClusterDown.Add(1)
+	o.fail(ErrClusterDown)
+}
+
+// standIn makes the op one of a node that is no primary of the slot: it runs on hints, which all primaries are owed.
+//
+// A part of a step does so under strict quorums, too, for no node may be a primary of all its keys. This node's store does not count then: R primaries are
+// asked, and W confirm.
+func (o *op) standIn() {
+	if o.b.step == nil && !slices.Contains(o.fallbacks, o.b.c.Self) {
+		o.fail(ErrNotReplica)
+		return
+	}
+	for _, id := range o.owners() {
+		o.StandsFor = append(o.StandsFor, engine.Owner(id))
+	}
+}
+
+// owners are the present and the coming primaries.
+func (o *op) owners() []ring.NodeID {
+	out := slices.Clone(o.primaries)
+	for _, id := range o.future {
+		if !slices.Contains(out, id) {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// readRule says whether a command reads from R replicas before it runs.
+type readRule uint8
+
+const (
+	readSkipped    readRule = iota
+	readBestEffort          // the command also runs when the replicas do not answer in time
+	readAwaited             // the command also runs when replicas refuse the read, as one that is bootstrapping does
+	readRequired
+)
+
+// ruleFor decides whether a command reads first.
+//
+// A blind write, such as a plain SET, supersedes only what the local store holds. If the store lacks an acknowledged
+// write, the two become concurrent. So a blind write skips the read only under a sloppy quorum, and only where the
+// store is not suspected to be stale. It waits for the read when the write needs the same replicas anyway.
+func ruleFor(mode Mode, choice quorum.Choice, fallbacks int, stale bool) readRule {
+	switch {
+	case mode&Read != 0:
+		return readRequired
+	case mode&Write == 0, choice.R <= 1, !stale && choice.Strict != quorum.Strict:
+		return readSkipped
+	case fallbacks == 0 && choice.W >= choice.R:
+		return readAwaited
+	default:
+		return readBestEffort
+	}
+}
+
+// mayBeStale reports whether the local store may lack acknowledged writes of the command's keys: this node was paused
+// or cut off, or the slot's writes normally go through another node.
+func (o *op) mayBeStale() bool {
+	if o.b.behind || o.command.again() {
+		return true
+	}
+	return o.b.step == nil && o.b.firstUp(o.primaries) != o.b.c.Self
+}
+
+// firstUp is the first of the nodes that is connected, or none.
+func (b *batch) firstUp(nodes []ring.NodeID) ring.NodeID {
+	for _, id := range nodes {
+		if id == b.c.Self || b.isUp(id) {
+			return id
+		}
+	}
+	return ""
+}
+
+// peerState is whether a node can be reached, and does not answer.
+type peerState struct {
+	id     ring.NodeID
+	up     bool
+	silent bool
+}
+
+// reachable counts the nodes that can take part, this one included.
+func (b *batch) reachable(nodes []ring.NodeID) int {
+	n := 0
+	for _, id := range nodes {
+		if id == b.c.Self || b.isUp(id) {
+			n++
+		}
+	}
+	return n
+}
+
+// isUp reports whether a node could be reached when the batch first asked.
+func (b *batch) isUp(id ring.NodeID) bool { return b.peer(id).up }
+
+func (b *batch) peer(id ring.NodeID) peerState {
+	for i := range b.up {
+		if b.up[i].id == id {
+			return b.up[i]
+		}
+	}
+	up, silence := b.c.Peers.Reach(string(id))
+	b.up = append(b.up, peerState{id, up, silence > 0})
+	return b.up[len(b.up)-1]
+}
+
+// troubled reports whether some of the nodes cannot be reached, or is silent.
+func (b *batch) troubled(nodes []ring.NodeID) bool {
+	return slices.ContainsFunc(nodes, func(id ring.NodeID) bool {
+		peer := b.peer(id)
+		return id != b.c.Self && (!peer.up || peer.silent)
+	})
+}
