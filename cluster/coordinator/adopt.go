@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// errAgain says that stores are to be asked again: the effect which one held could not be had, for it may have been taken back, or too many have not
-// answered.
+// errAgain says that stores are to be asked again: the effect which one held could not be had, for it may have been
+// taken back, or too many have not answered.
 var errAgain = errors.New("it is not known whether a command has taken effect")
 
 // adopt has this store, and as many others as the command asks for, hold the effect that one of them has.
@@ -69,8 +69,8 @@ func (l *claim) adopt(item *claimed) error {
 	return nil
 }
 
-// get has this store get what a holder has of a key. Where that is a fallback its hint may have been delivered meanwhile, and gone: then a replica
-// has it.
+// get has this store get what a holder has of a key. Where that is a fallback its hint may have been delivered
+// meanwhile, and gone: then a replica has it.
 func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool {
 	c := l.c
 	if i := slices.IndexFunc(item.held, func(id ring.NodeID) bool { return slices.Contains(replicas, id) }); i >= 0 {
@@ -98,13 +98,15 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 	return m.Err == nil
 }
 
-// stillHolds asks a store once more whether it holds the effect of a command. It may have taken that back before it gave its keys away.
+// stillHolds asks a store once more whether it holds the effect of a command. It may have taken that back before it
+// gave its keys away.
 func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
 	key := command.Key(command.FirstKey)
 	holds := make(chan bool, 1)
-	c.replica.call(place{id, key}, KindClaim, &message{b: appendMark(wire.AppendKey(nil, key), command.Mark)}, c.Settings().Timeout, func(reply []byte, err error) {
-		holds <- err == nil && len(reply) > 0 && dedup.Answer(reply[0]) == dedup.Held
-	})
+	c.replica.call(place{id, key}, KindClaim, &message{b: appendMark(wire.AppendKey(nil, key), command.Mark)},
+		c.Settings().Timeout, func(reply []byte, err error) {
+			holds <- err == nil && len(reply) > 0 && dedup.Answer(reply[0]) == dedup.Held
+		})
 	return <-holds
 }
 

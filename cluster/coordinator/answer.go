@@ -60,8 +60,8 @@ func (q *question) answer(err error) {
 	b.unref()
 }
 
-// count counts the answers, and asks others where there are none. It is called with mu held, and reports whether the step
-// ends with this.
+// count counts the answers, and asks others where there are none. It is called with mu held, and reports whether the
+// step ends with this.
 func (q *question) count(err error) (questions []*question, last bool) {
 	b := q.b
 	none := false
@@ -110,9 +110,9 @@ func (q *question) count(err error) (questions []*question, last bool) {
 	return questions, last
 }
 
-// weigh has what a replica answered merged before the command runs, where it is news. Most often it is none: replica and
-// coordinator compare at different moments, and among many writes of one key some are always on their way. It reports whether
-// there is news that must be pulled. mu is held.
+// weigh has what a replica answered merged before the command runs, where it is news. Most often it is none: replica
+// and coordinator compare at different moments, and among many writes of one key some are always on their way. It
+// reports whether there is news that must be pulled. mu is held.
 func (q *question) weigh(item *questionItem) (pull bool) {
 	theirs := item.seen
 	if item.answer != nil {
@@ -167,7 +167,8 @@ func (q *question) pullOf(pull *question, item *questionItem) *question {
 	return pull
 }
 
-// pull has this store get what the replica holds of the question's keys. The answer is then what the replica has shown before.
+// pull has this store get what the replica holds of the question's keys. The answer is then what the replica has shown
+// before.
 func (q *question) pull() {
 	var failed atomic.Pointer[error]
 	left := atomic.Int32{}
@@ -200,7 +201,8 @@ func (q *question) pullsFor(o *op) bool {
 	return q != nil && q.items[len(q.items)-1].op == o
 }
 
-// decode reads what the replica holds of each key, where that is not what we hold: the object, or the context of a large one.
+// decode reads what the replica holds of each key, where that is not what we hold: the object, or the context of a
+// large one.
 func (q *question) decode(r *wire.Reader) (err error) {
 	for i := range q.items {
 		item := &q.items[i]
@@ -241,8 +243,9 @@ type lag struct {
 	seen causal.Context // what the replica has seen of the key
 }
 
-// lag notes that a replica lacks some of a key, unless that may be on its way: while writes of the slot wait for confirmations of
-// theirs, replicas of a busy key are always a little behind. What gets lost on its way is noticed by its sender. mu is held.
+// lag notes that a replica lacks some of a key, unless that may be on its way: while writes of the slot wait for
+// confirmations of theirs, replicas of a busy key are always a little behind. What gets lost on its way is noticed by
+// its sender. mu is held.
 func (b *batch) lag(l lag) {
 	slot := l.key.Slot()
 	others := b.c.writing[slot].Load()

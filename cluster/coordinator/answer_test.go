@@ -42,7 +42,8 @@ func TestLargeObjectsAreAnsweredByTheirContext(t *testing.T) {
 		key := object.Key{Name: "k"}
 		own := c.served.write(writing{key, size})
 		reply := make(chan transport.Reply, 1)
-		c.Call("served", KindDigest, appendDigestItem(nil, key, 77), time.Minute, func(r transport.Reply) { reply <- r })
+		c.Call("served", KindDigest, appendDigestItem(nil, key, 77), time.Minute,
+			func(r transport.Reply) { reply <- r })
 		got := <-reply
 		r := wire.NewReader(got.Payload)
 		if how := r.Byte(); got.Err != nil || how != form {
@@ -69,8 +70,8 @@ func (p *fetches) CallParts(_ string, kind uint8, _ uint64, _ [][]byte, _ time.D
 	}
 }
 
-// What a replica answers about a large object is fetched only when it is news. Where it lacks something it is sent that, unless the
-// reason may be that writes are on their way.
+// What a replica answers about a large object is fetched only when it is news. Where it lacks something it is sent
+// that, unless the reason may be that writes are on their way.
 func TestOnlyNewsIsFetched(t *testing.T) {
 	for _, test := range []struct {
 		name                     string
@@ -79,7 +80,8 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 		runs, fetches, catchesUp bool
 	}{
 		{"behind", func(before, _ causal.Context) causal.Context { return before }, false, true, false, true},
-		{"behind while others write", func(before, _ causal.Context) causal.Context { return before }, true, true, false, false},
+		{"behind while others write", func(before, _ causal.Context) causal.Context { return before },
+			true, true, false, false},
 		{"ahead", func(_, own causal.Context) causal.Context {
 			return own.With(causal.Dot{Actor: causal.Actor{Node: 9}, Time: own.Newest() + 1})
 		}, false, false, true, false},
@@ -101,15 +103,20 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 			b.ref(1)
 			o := &b.ops[0]
 			o.b, o.table, o.tally = b, c.Ring(), quorum.NewTally(1, 0)
-			o.command = &Command{Args: [][]byte{[]byte("GET"), []byte("k")}, FirstKey: 1, LastKey: 1, Slot: key.Slot(), Mode: Read}
+			o.command = &Command{
+				Args: [][]byte{[]byte("GET"), []byte("k")}, FirstKey: 1, LastKey: 1, Slot: key.Slot(), Mode: Read,
+			}
 			o.choice.R, o.read.consults = 2, true
 			o.Slot, o.Body = key.Slot(), o
 			o.tally.Asked()
 			q := &question{b: b, peer: ownerA, ring: c.Ring().Version(), items: []questionItem{{op: o, key: key}}}
-			payload := wire.AppendBytes([]byte{digestSeen}, causal.AppendContext(nil, test.seen(before.Context, own.Context)))
+			payload := wire.AppendBytes([]byte{digestSeen},
+				causal.AppendContext(nil, test.seen(before.Context, own.Context)))
 			q.received(readerOf(payload), nil)
-			if fetches, catchesUp := peers.n.Load() > 0, c.gaps.any(); ran != test.runs || fetches != test.fetches || catchesUp != test.catchesUp {
-				t.Errorf("the command has run %v, what the replica holds is fetched %v, and it is sent what it lacks %v", ran, fetches, catchesUp)
+			if fetches, catchesUp := peers.n.Load() > 0, c.gaps.any(); ran != test.runs || fetches != test.fetches ||
+				catchesUp != test.catchesUp {
+				t.Errorf("the command has run %v, what the replica holds is fetched %v, and it is sent what it "+
+					"lacks %v", ran, fetches, catchesUp)
 			}
 		})
 	}

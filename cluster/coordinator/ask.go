@@ -221,8 +221,9 @@ func (b *batch) patience(peer ring.NodeID) time.Duration {
 	return b.settings.Patience(b.c.Peers.Late(string(peer)))
 }
 
-// hedge asks one more replica for every command that is still waiting for answers, or has changes that are not confirmed kept
-// by one more fallback. It returns after which time to do so again; 0 when there is nobody left. A best-effort read that all are late for ends.
+// hedge asks one more replica for every command that is still waiting for answers, or has changes that are not
+// confirmed kept by one more fallback. It returns after which time to do so again; 0 when there is nobody left. A
+// best-effort read that all are late for ends.
 func (b *batch) hedge() (again time.Duration) {
 	b.mu.Lock()
 	var questions []*question
@@ -298,8 +299,9 @@ func (o *op) noteReadError(err error) {
 	}
 }
 
-// candidate is the i-th node that can be asked for what it holds: first the primaries that answer, then the others, then
-// fallbacks. ok is false when it is none: this node itself, a node that cannot be reached, or one with another turn.
+// candidate is the i-th node that can be asked for what it holds: first the primaries that answer, then the others,
+// then fallbacks. ok is false when it is none: this node itself, a node that cannot be reached, or one with another
+// turn.
 func (o *op) candidate(i int) (id ring.NodeID, standIn, ok bool) {
 	n := len(o.primaries)
 	if i < 2*n {

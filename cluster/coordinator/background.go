@@ -9,7 +9,8 @@ type background struct {
 	running sync.WaitGroup
 }
 
-// start runs f on a goroutine of its own, unless end was called: the store may be closed then. It reports whether it does.
+// start runs f on a goroutine of its own, unless end was called: the store may be closed then. It reports whether it
+// does.
 func (b *background) start(f func()) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,5 +60,6 @@ func (b *background) end() {
 	b.running.Wait()
 }
 
-// Close returns when the coordinator no longer reads the store for other nodes. Commands must have ended, and the connections of peers.
+// Close returns when the coordinator no longer reads the store for other nodes. Commands must have ended, and the
+// connections of peers.
 func (c *Coordinator) Close() { c.running.end() }

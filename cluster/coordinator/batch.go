@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// batch is the commands of one Execute on their way through ask, run and replicate. It is used again when nobody refers to
-// it any more: its Execute, messages without an answer, and the hedger.
+// batch is the commands of one Execute on their way through ask, run and replicate. It is used again when nobody refers
+// to it any more: its Execute, messages without an answer, and the hedger.
 type batch struct {
 	c        *Coordinator
 	settings Settings
@@ -53,7 +53,8 @@ type batch struct {
 	deliveries pool[delivery]
 	hintings   []*hinting // what went to fallbacks
 	doubt      *doubt     // on the keys of marked commands; nil when there are none
-	// begun is when changes went out, lateAt when a node that has not confirmed them is late and fallbacks may be needed; zero for never.
+	// begun is when changes went out, lateAt when a node that has not confirmed them is late and fallbacks may be
+	// needed; zero for never.
 	begun, lateAt time.Time
 	arrival       time.Duration // of the largest of them
 	entrusted     entrusted

@@ -17,8 +17,9 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// claim is a batch with commands that another coordinator was asked to run before. The stores of their keys are asked for them first. Where one
-// holds the effect this store gets it, and the command has the reply that was noted. All others run.
+// claim is a batch with commands that another coordinator was asked to run before. The stores of their keys are asked
+// for them first. Where one holds the effect this store gets it, and the command has the reply that was noted. All
+// others run.
 type claim struct {
 	c        *Coordinator
 	settings Settings
@@ -69,16 +70,17 @@ func (c *Coordinator) claim(commands []*Command, done func()) {
 	c.claimUntil(commands, done, time.Now().Add(c.Settings().Timeout))
 }
 
-// claimUntil is claim, and asks again no later than at a time. Each time is a claim of its own: answers to an earlier one may still come.
+// claimUntil is claim, and asks again no later than at a time. Each time is a claim of its own: answers to an earlier
+// one may still come.
 func (c *Coordinator) claimUntil(commands []*Command, done func(), until time.Time) {
 	l := &claim{c: c, settings: c.Settings(), commands: commands, done: done, until: until}
 	l.decides = l.settle
 	l.ask()
 }
 
-// Abandon has the stores of a command promise to take no attempt at it any more: its client is about to get the reply of one, and a later one is at a
-// node that stands still. When that goes on it must not run the command behind what the client does next. done is called once, from another goroutine,
-// when the stores have answered.
+// Abandon has the stores of a command promise to take no attempt at it any more: its client is about to get the reply
+// of one, and a later one is at a node that stands still. When that goes on it must not run the command behind what the
+// client does next. done is called once, from another goroutine, when the stores have answered.
 func (c *Coordinator) Abandon(command *Command, done func()) {
 	command.Mark = command.Mark.Last()
 	l := &claim{c: c, settings: c.Settings(), commands: []*Command{command}, decides: done, done: done}
@@ -134,9 +136,10 @@ func (l *claim) askOthers() {
 			command := l.items[i].command
 			m.b = appendMark(wire.AppendKey(m.b, command.Key(command.FirstKey)), command.Mark)
 		}
-		l.c.Peers.CallParts(string(id), KindClaim, table.Version(), m.parts(nil), l.settings.Timeout, func(reply transport.Reply) {
-			l.answered(id, items, reply, silence == 0)
-		})
+		l.c.Peers.CallParts(string(id), KindClaim, table.Version(), m.parts(nil), l.settings.Timeout,
+			func(reply transport.Reply) {
+				l.answered(id, items, reply, silence == 0)
+			})
 	}
 	if patience > 0 {
 		time.AfterFunc(max(claimPatience*patience, l.settings.HedgeDelay), l.decide)
@@ -144,8 +147,8 @@ func (l *claim) askOthers() {
 	l.one()
 }
 
-// mostUnheard is how many stores may be left out: the earlier coordinator, most often. Two could have acknowledged the command between them, where
-// fallbacks count.
+// mostUnheard is how many stores may be left out: the earlier coordinator, most often. Two could have acknowledged the
+// command between them, where fallbacks count.
 const mostUnheard = 1
 
 // voters are the other stores that may hold the effect of a command, and whether they can be asked for it.
@@ -190,7 +193,8 @@ func (c *Coordinator) isGone(id ring.NodeID) bool {
 	return !lost.IsZero() && time.Since(lost) >= rememberEffects // a connection ends before PeerLost is called
 }
 
-// claimPatience is how many times longer than for a read stores are waited for: a store that is passed over may hold the effect.
+// claimPatience is how many times longer than for a read stores are waited for: a store that is passed over may hold
+// the effect.
 const claimPatience = 5
 
 // answered takes what a store says of some items.
@@ -308,7 +312,8 @@ func (l *claim) settle() {
 	callIfFinished(finished, l.done)
 }
 
-// consulted is how many other stores a command asks before it runs. A further attempt asks those alone that have promised to refuse the earlier ones.
+// consulted is how many other stores a command asks before it runs. A further attempt asks those alone that have
+// promised to refuse the earlier ones.
 func (l *claim) consulted(table *ring.Table, command *Command) int {
 	primaries := table.Primaries(command.Slot)
 	choice := command.Quorum.Or(l.settings.Quorum).Within(len(primaries))

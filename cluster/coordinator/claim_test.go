@@ -15,7 +15,8 @@ import (
 
 const thirdNode = ring.NodeID("2123456789abcdef0123456789abcdef01234567")
 
-// answeringPeers are two replicas that can be reached. They answer each kind of request with one byte. What has no answer is lost.
+// answeringPeers are two replicas that can be reached. They answer each kind of request with one byte. What has no
+// answer is lost.
 type answeringPeers struct {
 	noPeers
 	answers  map[ring.NodeID]map[uint8]byte
@@ -25,7 +26,9 @@ type answeringPeers struct {
 func (answeringPeers) Reach(string) (bool, time.Duration) { return true, 0 }
 func (answeringPeers) SpeaksV20(string) bool              { return true }
 
-func (p answeringPeers) CallParts(id string, kind uint8, _ uint64, _ [][]byte, _ time.Duration, done func(transport.Reply)) {
+func (p answeringPeers) CallParts(
+	id string, kind uint8, _ uint64, _ [][]byte, _ time.Duration, done func(transport.Reply),
+) {
 	reply := transport.Reply{Err: transport.ErrLost}
 	if answer, ok := p.answers[ring.NodeID(id)][kind]; ok {
 		reply = transport.Reply{Status: StatusOK, Payload: []byte{answer}}
@@ -39,13 +42,16 @@ func (p answeringPeers) CallParts(id string, kind uint8, _ uint64, _ [][]byte, _
 // setAmong has a node of three run an attempt at a SET. It reports whether the node has reserved the command.
 func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byte) (reserved bool, err error) {
 	c := alone(t)
-	nodes := []ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}, {ID: thirdNode, State: ring.Member}}
+	nodes := []ring.Node{
+		{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}, {ID: thirdNode, State: ring.Member},
+	}
 	table := ring.Build(nodes, 16, 3)
 	peers := answeringPeers{answers: answers, reserved: &atomic.Bool{}}
 	c.Ring, c.Peers = func() *ring.Table { return table }, peers
 	key, _, _ := sampleChange()
 	command := &Command{
-		Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
+		Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
+		Step: 1, Slot: key.Slot(), DB: key.DB,
 		Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 	}
 	command.Mark.Attempt = attempt
@@ -64,7 +70,8 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 func TestAnEffectThatIsTakenBackMayBeElsewhere(t *testing.T) {
 	for answer, want := range map[dedup.Answer]error{dedup.Free: nil, dedup.Undone: ErrNoQuorum} {
 		synctest.Test(t, func(t *testing.T) {
-			_, err := setAmong(t, 1, map[ring.NodeID]map[uint8]byte{otherNode: {KindClaim: byte(answer), KindReplicate: replicaHas}})
+			_, err := setAmong(t, 1,
+				map[ring.NodeID]map[uint8]byte{otherNode: {KindClaim: byte(answer), KindReplicate: replicaHas}})
 			if !errors.Is(err, want) {
 				t.Errorf("answer %d: %v, want %v", answer, err, want)
 			}
@@ -72,7 +79,8 @@ func TestAnEffectThatIsTakenBackMayBeElsewhere(t *testing.T) {
 	}
 }
 
-// Repair brings a change without its mark. So a coordinator that keeps a change which no replica took reserves the command.
+// Repair brings a change without its mark. So a coordinator that keeps a change which no replica took reserves the
+// command.
 func TestAChangeThatStaysIsReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reserved, err := setAmong(t, 0, map[ring.NodeID]map[uint8]byte{otherNode: {KindReserve: byte(dedup.Free)}})

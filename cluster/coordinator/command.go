@@ -37,27 +37,29 @@ const (
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.
 type Command struct {
-	// Args are the command's name and arguments. They stay unchanged until the command is done; those of StableArg bytes and more for
-	// good, since copying them would be most of their cost.
+	// Args are the command's name and arguments. They stay unchanged until the command is done; those of StableArg
+	// bytes and more for good, since copying them would be most of their cost.
 	Args [][]byte
 	// FirstKey, LastKey and Step are the positions of the keys in Args, as in the command table; all keys are in Slot.
 	FirstKey, LastKey, Step int
 	Slot                    object.Slot
 	DB                      uint8
-	// Element is the position of a member or field of the first key, for the store to look it up ahead; 0 for none. It does not travel.
+	// Element is the position of a member or field of the first key, for the store to look it up ahead; 0 for none. It
+	// does not travel.
 	Element int
-	// Known are keys that the submitter has made already, for Key not to copy their names. They need not be all, and do not travel.
+	// Known are keys that the submitter has made already, for Key not to copy their names. They need not be all, and do
+	// not travel.
 	Known []object.Key
 	// Proto is the RESP version, 2 or 3, that the reply is encoded in.
 	Proto  uint8
 	Mode   Mode
 	Quorum quorum.Choice
-	// Mark names a write that may be given to several coordinators, and takes effect once. Before is when the next may be asked: from then
-	// on this one does not begin with it. The zero time: at any time.
+	// Mark names a write that may be given to several coordinators, and takes effect once. Before is when the next may
+	// be asked: from then on this one does not begin with it. The zero time: at any time.
 	Mark   dedup.Mark
 	Before time.Time
-	// MayBeNear says that a read of one key may run on any replica that holds the same as its coordinator. Near says that it is to: see near.go.
-	// The router sets that. Neither travels.
+	// MayBeNear says that a read of one key may run on any replica that holds the same as its coordinator. Near says
+	// that it is to: see near.go. The router sets that. Neither travels.
 	MayBeNear, Near bool
 	// Leads says that the node which runs the command is the first primary of Slot, as it does while all is well. The
 	// coordinator sets it.
@@ -68,17 +70,20 @@ type Command struct {
 
 	// Reply is the encoded RESP reply, appended to by the runner. It is to be sent only when Err is nil.
 	Reply []byte
-	// Rest is what follows Reply, nil when that is all. Only a command that is Paged has one, and its receiver must close it.
+	// Rest is what follows Reply, nil when that is all. Only a command that is Paged has one, and its receiver must
+	// close it.
 	Rest Rest
 	// Err is why there is no reply: ErrClusterDown, ErrNoQuorum or another error of this package.
 	Err error
 
 	// Silent says that nobody is told of what the command does to keys, by way of Events. It does not travel.
 	Silent bool
-	// Events are what the command did to keys, for subscribers. The runner adds them, in order, and begins anew each time it runs the command.
+	// Events are what the command did to keys, for subscribers. The runner adds them, in order, and begins anew each
+	// time it runs the command.
 	Events []events.Event
 
-	// happened says that a store was found to hold the effect of an earlier attempt: whatever stores say from then on, the command is not to run again.
+	// happened says that a store was found to hold the effect of an earlier attempt: whatever stores say from then on,
+	// the command is not to run again.
 	happened bool
 	// promised are the replicas that take no effect of earlier attempts at a marked command, when there were some.
 	promised []ring.NodeID

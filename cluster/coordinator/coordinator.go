@@ -8,17 +8,17 @@
 //  2. run: the commands run against this node's store, in order. What differs now gets a dot.
 //  3. replicate: the changes go to all other primaries at once. A command is answered when W stores have it.
 //
-// Unless a command is strict, the next fallbacks of the preference list stand in for primaries that are away, and for those
-// that are late when they are needed (standin.go): they keep hints for them. A node that coordinates though it is no primary
-// runs commands on its hints (Task.StandsFor).
+// Unless a command is strict, the next fallbacks of the preference list stand in for primaries that are away, and for
+// those that are late when they are needed (standin.go): they keep hints for them. A node that coordinates though it is
+// no primary runs commands on its hints (Task.StandsFor).
 //
 // A batch of plain SETs skips the first step and one of GETs the last, so each takes one round trip. Since a read has
 // first merged what R stores know, and a write is known to W of them, a read sees every write acknowledged before it
 // when R+W > N.
 //
 // The package has two sides. Coordinator, batch and op run commands, with a file for each phase: plan.go, ask.go and
-// answer.go, run.go, replicate.go and standin.go, finish.go. The type replica, in replica*.go, is the other end of their
-// messages, and serve.go hands each request to one side. DeCandia et al., Dynamo (2007), sections 4.5 and 4.6.
+// answer.go, run.go, replicate.go and standin.go, finish.go. The type replica, in replica*.go, is the other end of
+// their messages, and serve.go hands each request to one side. DeCandia et al., Dynamo (2007), sections 4.5 and 4.6.
 package coordinator
 
 import (
@@ -40,14 +40,13 @@ import (
 
 // Peers carries requests to other nodes.
 type Peers interface {
-	// Reach reports whether there is a connection to the node, and whether it is silent: for how long it had left calls without
-	// an answer when it was last suspected, 0 when it has been heard since.
+	// Reach reports whether there is a connection to the node, and whether it is silent: for how long it had left calls
+	// without an answer when it was last suspected, 0 when it has been heard since.
 	Reach(id string) (up bool, silence time.Duration)
 	// Suspect has the silence of the node noted if it is at least so long.
 	Suspect(id string, after time.Duration)
-	// CallParts sends a request that goes by the ring of a version, and calls done once, from any goroutine, with the reply or why
-	// there is none.
-	// The payload comes in parts, and must not be changed before that.
+	// CallParts sends a request that goes by the ring of a version, and calls done once, from any goroutine, with the
+	// reply or why there is none. The payload comes in parts, and must not be changed before that.
 	CallParts(id string, kind uint8, ring uint64, payload [][]byte, timeout time.Duration, done func(transport.Reply))
 	// Hold and Release enclose calls that are to be sent together.
 	Hold()
@@ -65,8 +64,8 @@ type Peers interface {
 type Settings struct {
 	// Quorum is R and W where neither connection nor command says otherwise.
 	Quorum quorum.Choice
-	// HedgeDelay is how long a replica may keep a read waiting before the next is asked too, where nothing is known of how long
-	// it takes. Patience tells the rest.
+	// HedgeDelay is how long a replica may keep a read waiting before the next is asked too, where nothing is known of
+	// how long it takes. Patience tells the rest.
 	HedgeDelay time.Duration
 	// Timeout is how long a command may take. Messages that were under way for longer are refused.
 	Timeout time.Duration
@@ -87,11 +86,11 @@ type Options struct {
 	Lacks func() bool
 	// Leads, when set, reports whether this node coordinates a slot, as far as it knows.
 	Leads func(object.Slot) bool
-	// Agree, when set, has this node and another tell each other what they know of the ring. It must not block; done is called
-	// once, from any goroutine, with whether both have the same ring now.
+	// Agree, when set, has this node and another tell each other what they know of the ring. It must not block; done is
+	// called once, from any goroutine, with whether both have the same ring now.
 	Agree func(peer ring.NodeID, done func(same bool))
-	// CopyFrom has this store cover what another holds of a key that is too large for a message, CopyTo the other way round. They must not
-	// block; done is called once, from any goroutine.
+	// CopyFrom has this store cover what another holds of a key that is too large for a message, CopyTo the other way
+	// round. They must not block; done is called once, from any goroutine.
 	CopyFrom, CopyTo func(peer ring.NodeID, key object.Key, done func(error))
 	// Events, when set, tells what commands did to keys.
 	Events *events.Order
@@ -128,13 +127,13 @@ type Coordinator struct {
 // Stats counts what the quorum paths met since the node started.
 type Stats struct {
 	ReadRepairs, Hedges, NoQuorum, ClusterDown atomic.Uint64
-	// DeltaGaps counts deltas that a replica could not apply; CaughtUp those that replicas were sent later, and Refills the large objects that
-	// they were sent instead.
+	// DeltaGaps counts deltas that a replica could not apply; CaughtUp those that replicas were sent later, and Refills
+	// the large objects that they were sent instead.
 	DeltaGaps, CaughtUp, Refills atomic.Uint64
 	// HintsDropped counts changes that this node was to keep for primaries and had no room for.
 	HintsDropped atomic.Uint64
-	// Claims counts commands that another coordinator was asked to run before, Adopted those whose effect was found, and TakenBack the keys whose
-	// change was taken back, since another attempt at its command took effect.
+	// Claims counts commands that another coordinator was asked to run before, Adopted those whose effect was found,
+	// and TakenBack the keys whose change was taken back, since another attempt at its command took effect.
 	Claims, Adopted, TakenBack atomic.Uint64
 	// OtherRing counts requests of coordinators that had another ring than this node.
 	OtherRing atomic.Uint64
@@ -167,8 +166,8 @@ func New(o Options) *Coordinator {
 	return c
 }
 
-// Hold keeps what is executed from now on from running and from being sent, until Release: a caller that is about to execute
-// many batches has them share commits and messages. The time between must be short.
+// Hold keeps what is executed from now on from running and from being sent, until Release: a caller that is about to
+// execute many batches has them share commits and messages. The time between must be short.
 func (c *Coordinator) Hold() {
 	c.Peers.Hold()
 	c.outbox.hold()
@@ -182,13 +181,14 @@ func (c *Coordinator) Release() {
 	c.Peers.Release()
 }
 
-// Holds reports whether commands may have to wait here before they run. The ring may be another by then, and this node no replica of their slots.
+// Holds reports whether commands may have to wait here before they run. The ring may be another by then, and this node
+// no replica of their slots.
 func (c *Coordinator) Holds() bool {
 	return c.takeover.under.Load() > 0 || c.turns.Busy() || c.replica.unsure.overdue()
 }
 
-// Execute runs commands whose slots this node replicates, or for whose replicas it stands in. It returns true when all are done; otherwise done is called
-// once, later, from another goroutine.
+// Execute runs commands whose slots this node replicates, or for whose replicas it stands in. It returns true when all
+// are done; otherwise done is called once, later, from another goroutine.
 func (c *Coordinator) Execute(commands []*Command, done func()) bool {
 	if c.replica.unsure.overdue() {
 		longest := c.Settings().Timeout / 2
@@ -230,7 +230,8 @@ func callIfFinished(finished bool, done func()) {
 	}
 }
 
-// begin runs commands whose turn it is, or a step that they are the parts of. planned says that their writes are noted: see drains.
+// begin runs commands whose turn it is, or a step that they are the parts of. planned says that their writes are noted:
+// see drains.
 func (c *Coordinator) begin(commands []*Command, step engine.Body, planned bool, done func()) bool {
 	b := c.newBatch(len(commands), done)
 	b.planned = planned
@@ -262,9 +263,10 @@ func (c *Coordinator) begin(commands []*Command, step engine.Body, planned bool,
 	return true
 }
 
-// Patience is how long to wait for an answer before another node is asked too: until it is later than nearly all have been, within
-// a tenth of the hedge delay and ten times that. While all nodes are slow for having too much to do, asking more of them would
-// only make them slower; and a node that was away has a bad average when it comes back. 0: there is no hedging.
+// Patience is how long to wait for an answer before another node is asked too: until it is later than nearly all have
+// been, within a tenth of the hedge delay and ten times that. While all nodes are slow for having too much to do,
+// asking more of them would only make them slower; and a node that was away has a bad average when it comes back. 0:
+// there is no hedging.
 func (s *Settings) Patience(late time.Duration) time.Duration {
 	if late <= 0 {
 		return s.HedgeDelay
@@ -272,11 +274,12 @@ func (s *Settings) Patience(late time.Duration) time.Duration {
 	return min(max(late, s.HedgeDelay/10), s.longestPatience())
 }
 
-// longestPatience is the longest that Patience can be, and the longest that the hedger is asked to wait: a command that waits in it for longer holds
-// up those behind.
+// longestPatience is the longest that Patience can be, and the longest that the hedger is asked to wait: a command that
+// waits in it for longer holds up those behind.
 func (s *Settings) longestPatience() time.Duration { return 10 * s.HedgeDelay }
 
-// goOn executes commands whose keys were in doubt. Where that lasts they run on what there is: a node that is cut off must go on.
+// goOn executes commands whose keys were in doubt. Where that lasts they run on what there is: a node that is cut off
+// must go on.
 func (c *Coordinator) goOn(commands []*Command, done func(), over bool) {
 	c.running.goOn(commands, done, func() {
 		run := c.start
@@ -297,7 +300,8 @@ func (c *Coordinator) noteBehind(d time.Duration) {
 const (
 	// behindFor is how many hedge delays it takes until all is read that has waited for this node while it stood still.
 	behindFor = 5
-	// behindAfterCut is how long it takes until hints and repair have brought what was written while nodes could not reach each other.
+	// behindAfterCut is how long it takes until hints and repair have brought what was written while nodes could not
+	// reach each other.
 	behindAfterCut = 10 * time.Second
 )
 
@@ -316,7 +320,8 @@ func (c *Coordinator) isBehind() bool {
 	return false
 }
 
-// Written takes those slots out of a set of which this coordinator has no write under way: all replicas have answered each, or are given up.
+// Written takes those slots out of a set of which this coordinator has no write under way: all replicas have answered
+// each, or are given up.
 func (c *Coordinator) Written(slots *engine.SlotSet) {
 	for slot := range slots.All() {
 		if c.writing[slot].Load() == 0 {

@@ -51,7 +51,8 @@ func (b *batch) sure() {
 	}
 }
 
-// tellEvents tells what commands did that are about to be answered. A command that too few replicas have confirmed has changed its keys here.
+// tellEvents tells what commands did that are about to be answered. A command that too few replicas have confirmed has
+// changed its keys here.
 func (b *batch) tellEvents() {
 	for i := range b.ops {
 		if o := &b.ops[i]; o.noted != nil {
@@ -62,8 +63,8 @@ func (b *batch) tellEvents() {
 	}
 }
 
-// finishReads finishes a batch that has only read. Where it has seen what is taken back it runs anew. It waits for half a timeout at most: a node
-// that is cut off must go on.
+// finishReads finishes a batch that has only read. Where it has seen what is taken back it runs anew. It waits for half
+// a timeout at most: a node that is cut off must go on.
 func (b *batch) finishReads() {
 	all, commands := b.unsharedReads()
 	if len(all) == 0 || mutant.ReadsUnshared {
@@ -90,7 +91,8 @@ func (b *batch) finishReads() {
 	})
 }
 
-// unsharedReads are the keys with unshared changes that the batch has read. Where there are some, commands are all that have a reply.
+// unsharedReads are the keys with unshared changes that the batch has read. Where there are some, commands are all that
+// have a reply.
 func (b *batch) unsharedReads() (all []shown, commands []*Command) {
 	if b.step != nil || !b.c.replica.unshared.Any() {
 		return nil, nil
@@ -131,10 +133,12 @@ func (b *batch) settled() {
 	}
 }
 
-// takeBack sees to the marked commands whose changes no other store has taken. Nothing of the batch is under way any more.
+// takeBack sees to the marked commands whose changes no other store has taken. Nothing of the batch is under way any
+// more.
 //
-// Where another attempt takes effect the changes are taken back: the store gives up what it knows of their keys, for what the other replicas
-// hold. Whatever was acknowledged is there. Where no store has answered, as when this process stood still for long, they are asked first.
+// Where another attempt takes effect the changes are taken back: the store gives up what it knows of their keys, for
+// what the other replicas hold. Whatever was acknowledged is there. Where no store has answered, as when this process
+// stood still for long, they are asked first.
 func (b *batch) takeBack() {
 	d := b.doubt
 	b.doubt = nil
@@ -144,7 +148,8 @@ func (b *batch) takeBack() {
 		o := &b.ops[i]
 		if !o.mark.Marked() || o.once.held || o.once.lone || !o.once.void && !o.failed() || len(o.Changes) == 0 {
 			o.unrun()
-			continue // with W=1 the client may have been told that it is done, and no other attempt need have taken effect
+			// with W=1 the client may have been told that it is done, and no other attempt need have taken effect
+			continue
 		}
 		if unshared == nil {
 			unshared = map[dedup.Mark][]object.Key{}
@@ -179,8 +184,8 @@ func (b *batch) takeBack() {
 
 // repair sends what replicas lack to them. Nobody waits for it.
 //
-// What is sent has no marks. A replica that has promised to take no such attempt would get the effect of a marked command with it. So keys of these
-// wait until the batch is settled.
+// What is sent has no marks. A replica that has promised to take no such attempt would get the effect of a marked
+// command with it. So keys of these wait until the batch is settled.
 func (b *batch) repair() {
 	lags := b.lags
 	b.lags = b.lags[:0]

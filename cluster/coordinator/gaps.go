@@ -9,12 +9,14 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// A replica has a gap when it has not seen what a delta builds on. A small object is then sent whole. Of a large one the delta is sent again
-// after a moment: most often what is missing is another coordinator's delta, on its way on another connection. Only when that does not help
-// the replica gets what it lacks, once for however many deltas (replica_catchup.go). What is written to the key meanwhile waits and follows in order:
-// each delta builds on the one before, so a delta that went ahead would have a gap as well.
+// A replica has a gap when it has not seen what a delta builds on. A small object is then sent whole. Of a large one
+// the delta is sent again after a moment: most often what is missing is another coordinator's delta, on its way on
+// another connection. Only when that does not help the replica gets what it lacks, once for however many deltas
+// (replica_catchup.go). What is written to the key meanwhile waits and follows in order: each delta builds on the one
+// before, so a delta that went ahead would have a gap as well.
 
-// maxGaps is how often a change is sent again that a replica could not apply. A replica that loses again what it was given is down, or nearly.
+// maxGaps is how often a change is sent again that a replica could not apply. A replica that loses again what it was
+// given is down, or nearly.
 const maxGaps = 4
 
 // errGap says that there is no time left to send a replica what it needs for a delta.
@@ -29,8 +31,8 @@ type gapsOf struct {
 	untold untold
 }
 
-// again has a change sent to the replica once more. It reports false when there is no time left for that. b.mu is held. The changes of
-// one command stay together, for they are confirmed together.
+// again has a change sent to the replica once more. It reports false when there is no time left for that. b.mu is held.
+// The changes of one command stay together, for they are confirmed together.
 func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
 	b := d.b
 	b.c.Stats.DeltaGaps.Add(1)
@@ -153,8 +155,8 @@ func (c *Coordinator) fill(at place) {
 	})
 }
 
-// resume sends what waits at a place, in one message. What has become too old counts as not confirmed, and so does all when the replica could
-// not be given what it lacks.
+// resume sends what waits at a place, in one message. What has become too old counts as not confirmed, and so does all
+// when the replica could not be given what it lacks.
 func (c *Coordinator) resume(at place, filled bool, err error) {
 	g := &c.gaps
 	var late []*delivery
@@ -178,7 +180,8 @@ func (c *Coordinator) resume(at place, filled bool, err error) {
 	c.Release()
 }
 
-// holdBack takes the commands out of a delivery whose changes must wait for others of their keys, and returns the rest; nil for nothing.
+// holdBack takes the commands out of a delivery whose changes must wait for others of their keys, and returns the rest;
+// nil for nothing.
 func (b *batch) holdBack(d *delivery) *delivery {
 	g := &b.c.gaps
 	b.mu.Lock()

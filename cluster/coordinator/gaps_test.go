@@ -35,7 +35,9 @@ type gappingPeer struct {
 
 func (*gappingPeer) Reach(string) (bool, time.Duration) { return true, 0 }
 
-func (p *gappingPeer) CallParts(_ string, _ uint8, _ uint64, parts [][]byte, _ time.Duration, done func(transport.Reply)) {
+func (p *gappingPeer) CallParts(
+	_ string, _ uint8, _ uint64, parts [][]byte, _ time.Duration, done func(transport.Reply),
+) {
 	changes, err := decodeReplicate(bytes.Join(parts, nil))
 	reply := transport.Reply{Err: err}
 	p.mu.Lock()
@@ -65,11 +67,13 @@ func TestGapsInSeveralKeysOfACommand(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := alone(t)
-			table := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 2)
+			table := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16,
+				2)
 			peer := &gappingPeer{first: map[string]byte{"{k}a": want.a, "{k}b": want.b}}
 			c.Ring, c.Peers, c.Runner = func() *ring.Table { return table }, peer, settingAll{}
 			command := &Command{
-				Args: [][]byte{[]byte("touch"), []byte("{k}a"), []byte("{k}b")}, FirstKey: 1, LastKey: 2, Step: 1, Slot: object.SlotOf("k"),
+				Args: [][]byte{[]byte("touch"), []byte("{k}a"), []byte("{k}b")}, FirstKey: 1, LastKey: 2, Step: 1,
+				Slot: object.SlotOf("k"),
 				Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 			}
 			done := make(chan struct{})
@@ -79,7 +83,8 @@ func TestGapsInSeveralKeysOfACommand(t *testing.T) {
 			peer.mu.Lock()
 			defer peer.mu.Unlock()
 			slices.Sort(peer.taken)
-			if !errors.Is(command.Err, want.err) || want.err == nil && !slices.Equal(peer.taken, []string{"{k}a", "{k}b"}) {
+			if !errors.Is(command.Err, want.err) ||
+				want.err == nil && !slices.Equal(peer.taken, []string{"{k}a", "{k}b"}) {
 				t.Errorf("%s: %v, and the replica has %v", name, command.Err, peer.taken)
 			}
 		})

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// hedger wakes batches that wait for an answer. They all wait for about the same while, so one timer and a queue serve them
-// all: a timer for each was a tenth of what a read cost.
+// hedger wakes batches that wait for an answer. They all wait for about the same while, so one timer and a queue serve
+// them all: a timer for each was a tenth of what a read cost.
 type hedger struct {
 	mu      sync.Mutex // guards the three below
 	waiting []hedge    // in the order of their times, nearly: a batch may be woken late by the difference of two delays
@@ -31,7 +31,8 @@ func (h *hedger) add(b *batch, after time.Duration) {
 	}
 }
 
-// forget gives up the references to a batch that waits for nothing any more. So it is used again while the processor's cache has it. The caller has a reference.
+// forget gives up the references to a batch that waits for nothing any more. So it is used again while the processor's
+// cache has it. The caller has a reference.
 func (h *hedger) forget(b *batch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

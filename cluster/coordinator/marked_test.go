@@ -45,7 +45,9 @@ func ridden(riders dedup.Riders) []byte {
 // riddenHint is a request to keep that object.
 func riddenHint(riders dedup.Riders) []byte {
 	key, o, _ := sampleChange()
-	return joined(func(m *message) { m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{riders: &riders}) })
+	return joined(func(m *message) {
+		m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{riders: &riders})
+	})
 }
 
 func claimOf(attempt uint8) []byte {
@@ -55,10 +57,12 @@ func claimOf(attempt uint8) []byte {
 	return appendMark(wire.AppendKey(nil, key), mark)
 }
 
-// TestAReplicaTakesOneAttempt: what a replica says to the coordinators of two attempts depends on which of them comes first.
+// TestAReplicaTakesOneAttempt: what a replica says to the coordinators of two attempts depends on which of them comes
+// first.
 func TestAReplicaTakesOneAttempt(t *testing.T) {
 	held := wire.AppendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
-	rider, told := dedup.Riders{Effects: []dedup.Effect{{Mark: sampleMark, Reply: []byte(":1\r\n")}}}, dedup.Riders{After: sampleMark}
+	rider, told := dedup.Riders{Effects: []dedup.Effect{{Mark: sampleMark, Reply: []byte(":1\r\n")}}},
+		dedup.Riders{After: sampleMark}
 	free := []byte{byte(dedup.Free)}
 	type step struct {
 		kind uint8
@@ -67,29 +71,39 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 	}
 	for name, steps := range map[string][]step{
 		"the change arrives first": {
-			{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held}, {KindReplicate, markedChange(1), []byte{replicaVoid}},
+			{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held},
+			{KindReplicate, markedChange(1), []byte{replicaVoid}},
 		},
 		"the claim arrives first": {
-			{KindClaim, claimOf(1), []byte{byte(dedup.Free)}}, {KindReplicate, markedChange(0), []byte{replicaVoid}}, {KindReplicate, markedChange(1), []byte{replicaHas}},
+			{KindClaim, claimOf(1), []byte{byte(dedup.Free)}}, {KindReplicate, markedChange(0), []byte{replicaVoid}},
+			{KindReplicate, markedChange(1), []byte{replicaHas}},
 		},
 		"the change is to be kept for another": {
-			{KindHint, markedHint(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held}, {KindHint, markedHint(1), []byte{replicaVoid}},
+			{KindHint, markedHint(0), []byte{replicaHas}}, {KindClaim, claimOf(1), held},
+			{KindHint, markedHint(1), []byte{replicaVoid}},
 		},
-		"the change rides with another": {{KindReplicate, ridden(rider), []byte{replicaHas}}, {KindClaim, claimOf(1), held}},
-		"it rides with a hint":          {{KindHint, riddenHint(rider), []byte{replicaHas}}, {KindClaim, claimOf(1), held}},
-		"it rides behind the claim":     {{KindClaim, claimOf(1), free}, {KindReplicate, ridden(rider), []byte{replicaRefuse}}, {KindHint, riddenHint(rider), []byte{replicaRefuse}}},
+		"the change rides with another": {{KindReplicate, ridden(rider), []byte{replicaHas}},
+			{KindClaim, claimOf(1), held}},
+		"it rides with a hint": {{KindHint, riddenHint(rider), []byte{replicaHas}},
+			{KindClaim, claimOf(1), held}},
+		"it rides behind the claim": {{KindClaim, claimOf(1), free}, {KindReplicate, ridden(rider),
+			[]byte{replicaRefuse}}, {KindHint, riddenHint(rider), []byte{replicaRefuse}}},
 		"the message with its mark is lost": {
 			{KindReplicate, ridden(told), []byte{replicaGap}}, {KindHint, riddenHint(told), []byte{replicaGap}},
 			{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReplicate, ridden(told), []byte{replicaHas}},
 		},
 		"the command is reserved": {
-			{KindReserve, claimOf(0), free}, {KindClaim, claimOf(1), []byte{byte(dedup.Unsure)}}, {KindReplicate, markedChange(1), []byte{replicaVoid}},
+			{KindReserve, claimOf(0), free}, {KindClaim, claimOf(1), []byte{byte(dedup.Unsure)}},
+			{KindReplicate, markedChange(1), []byte{replicaVoid}},
 			{KindReplicate, markedChange(0), []byte{replicaHas}},
 		},
-		"it is reserved behind the claim":          {{KindClaim, claimOf(1), free}, {KindReserve, claimOf(0), []byte{byte(dedup.Later)}}},
-		"it is reserved behind an earlier attempt": {{KindReplicate, markedChange(0), []byte{replicaHas}}, {KindReserve, claimOf(1), []byte{byte(dedup.Later)}}},
+		"it is reserved behind the claim": {{KindClaim, claimOf(1), free},
+			{KindReserve, claimOf(0), []byte{byte(dedup.Later)}}},
+		"it is reserved behind an earlier attempt": {{KindReplicate, markedChange(0), []byte{replicaHas}},
+			{KindReserve, claimOf(1), []byte{byte(dedup.Later)}}},
 		"it comes behind the claim": {
-			{KindClaim, claimOf(1), []byte{byte(dedup.Free)}}, {KindHint, markedHint(0), []byte{replicaVoid}}, {KindHint, markedHint(1), []byte{replicaHas}},
+			{KindClaim, claimOf(1), []byte{byte(dedup.Free)}}, {KindHint, markedHint(0), []byte{replicaVoid}},
+			{KindHint, markedHint(1), []byte{replicaHas}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +117,8 @@ func TestAReplicaTakesOneAttempt(t *testing.T) {
 	}
 }
 
-// TestAMarkedCommandIsNotRunAgain: a coordinator that holds the effect of an earlier attempt answers as that was answered, and changes nothing.
+// TestAMarkedCommandIsNotRunAgain: a coordinator that holds the effect of an earlier attempt answers as that was
+// answered, and changes nothing.
 func TestAMarkedCommandIsNotRunAgain(t *testing.T) {
 	c := newCaller(t)
 	run := func(attempt uint8) string {
@@ -127,8 +142,8 @@ func TestAMarkedCommandIsNotRunAgain(t *testing.T) {
 	}
 }
 
-// TestAnEffectThatWasFoundOnce: a store held the effect of an earlier attempt, and is silent when it is asked again. The command is not run, for this store may
-// have some of the effect. Once this store has all of it, it says so.
+// TestAnEffectThatWasFoundOnce: a store held the effect of an earlier attempt, and is silent when it is asked again.
+// The command is not run, for this store may have some of the effect. Once this store has all of it, it says so.
 func TestAnEffectThatWasFoundOnce(t *testing.T) {
 	c := alone(t)
 	settle := func(found bool) *Command {
@@ -152,7 +167,8 @@ func TestAnEffectThatWasFoundOnce(t *testing.T) {
 	}
 }
 
-// TestDoubts: keys of a command whose time is over are shown to nobody until it is settled, and not for longer than one is ready to wait.
+// TestDoubts: keys of a command whose time is over are shown to nobody until it is settled, and not for longer than one
+// is ready to wait.
 func TestDoubts(t *testing.T) {
 	u := unsure{begun: time.Now()}
 	command := sampleCommand()
@@ -242,8 +258,8 @@ func FuzzServeMarked(f *testing.F) {
 	})
 }
 
-// TestNothingOvertakesALateCommand: when a write comes too late, and so goes to another node, what the client has sent behind it goes there, too. A read that
-// ran here would not see the write.
+// TestNothingOvertakesALateCommand: when a write comes too late, and so goes to another node, what the client has sent
+// behind it goes there, too. A read that ran here would not see the write.
 func TestNothingOvertakesALateCommand(t *testing.T) {
 	c := alone(t)
 	command := func(key string, mode Mode) *Command {

@@ -7,8 +7,8 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// message is the payload of a request while it is put together. Large values are not copied into it: it refers to them where they
-// are, in the row that the store keeps, and the transport takes them from there.
+// message is the payload of a request while it is put together. Large values are not copied into it: it refers to them
+// where they are, in the row that the store keeps, and the transport takes them from there.
 type message struct {
 	b    []byte
 	refs []reference

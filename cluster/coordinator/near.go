@@ -8,13 +8,15 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A near read runs on the replica that the client has asked, in place of the slot's coordinator. It takes one round trip between nodes, and not two:
+// A near read runs on the replica that the client has asked, in place of the slot's coordinator. It takes one round
+// trip between nodes, and not two:
 //
 //  1. The replica sends the coordinator the digest of what it holds (KindNear).
 //  2. The coordinator says whether it holds the same. It refuses where it would not run a read at once itself.
 //  3. Where both hold the same, the reply is the one that the coordinator would have given after asking this replica.
 //
-// In any other case nothing is merged or repaired. All near reads of the batch end with ErrFar, and go to their coordinators in their order.
+// In any other case nothing is merged or repaired. All near reads of the batch end with ErrFar, and go to their
+// coordinators in their order.
 
 // ErrFar says that a near read did not run, and is to be sent to its coordinator.
 var ErrFar = errors.New("the coordinator has not confirmed a read")
@@ -65,14 +67,16 @@ func (b *batch) giveUpNear() (last bool) {
 	return last
 }
 
-// endsSoon reports whether two clocks can disagree about the deadline of a near read's key. That of its coordinator then decides.
+// endsSoon reports whether two clocks can disagree about the deadline of a near read's key. That of its coordinator
+// then decides.
 func (o *op) endsSoon(access *engine.Access) bool {
 	held := access.Raw(o.command.Key(o.command.FirstKey))
 	if held == nil {
 		return false
 	}
 	deadline := held.Deadline()
-	return deadline != object.NoDeadline && max(deadline-access.Now(), access.Now()-deadline) <= o.b.c.Store.MaxDrift().Milliseconds()
+	return deadline != object.NoDeadline &&
+		max(deadline-access.Now(), access.Now()-deadline) <= o.b.c.Store.MaxDrift().Milliseconds()
 }
 
 // sendFar ends all near reads of the batch with ErrFar.

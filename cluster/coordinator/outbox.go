@@ -15,13 +15,13 @@ import (
 // message to each node: the connections of one round of a client's event loop, and the batches that one message from a
 // peer moves on. At one command per round trip a message of its own for each command was most of what the command cost.
 //
-// Requests of a kind are lists, and so are the replies: joining two requests gives one request, whose reply is the replies
-// to both, one behind the other. Nobody waits for the others: a reply to a list is sent when the replica has looked at all,
-// which it does at once.
+// Requests of a kind are lists, and so are the replies: joining two requests gives one request, whose reply is the
+// replies to both, one behind the other. Nobody waits for the others: a reply to a list is sent when the replica has
+// looked at all, which it does at once.
 //
-// Messages that are not short may be overtaken by others on their way. That is what they are cut for, and for most of what is
-// sent it does not matter: whole objects are joined in any order. It does for two things, which therefore wait until the long message
-// with changes of their slot has been answered:
+// Messages that are not short may be overtaken by others on their way. That is what they are cut for, and for most of
+// what is sent it does not matter: whole objects are joined in any order. It does for two things, which therefore wait
+// until the long message with changes of their slot has been answered:
 //
 //   - deltas: a delta that overtakes another of its key finds a gap, and the whole object is sent in its place;
 //   - digests: a digest that overtakes a change finds a difference that is none, and the object goes back and forth.
@@ -71,8 +71,8 @@ const (
 	freeParcels = 16
 )
 
-// post sends a request of some items that goes by the ring of a version, or the part of one. to is told of the reply once, maybe
-// before post returns. The message is copied, but for what it refers to.
+// post sends a request of some items that goes by the ring of a version, or the part of one. to is told of the reply
+// once, maybe before post returns. The message is copied, but for what it refers to.
 func (o *outbox) post(peer ring.NodeID, kind uint8, version uint64, m *message, items int, to receiver) {
 	o.mu.Lock()
 	var p *parcel
@@ -215,12 +215,14 @@ func (o *outbox) send(parcels []*parcel) {
 
 func (p *parcel) send() {
 	c := p.box.c
-	c.Peers.CallParts(string(p.peer), p.kind, p.ring, p.cut, c.Settings().Timeout+transport.Arrival(p.message.size()), p.done)
+	c.Peers.CallParts(string(p.peer), p.kind, p.ring, p.cut, c.Settings().Timeout+transport.Arrival(p.message.size()),
+		p.done)
 }
 
 // answered takes the reply.
 //
-// A peer that has another ring is told of this node's, and tells of its own. When it was the one behind it gets the request again.
+// A peer that has another ring is told of this node's, and tells of its own. When it was the one behind it gets the
+// request again.
 func (p *parcel) answered(reply transport.Reply) {
 	if reply.Err == nil && reply.Status == StatusOtherRing {
 		p.box.c.Agree(p.peer, func(same bool) {
@@ -302,8 +304,8 @@ func (p probe) received(r *wire.Reader, err error) {
 func (probe) brings(map[object.Slot]struct{})       {}
 func (probe) follows(map[object.Slot]struct{}) bool { return true }
 
-// Probe tells when a node has in its store all changes that this one sent it before, or that it cannot be asked. done is called once,
-// maybe before Probe returns.
+// Probe tells when a node has in its store all changes that this one sent it before, or that it cannot be asked. done
+// is called once, maybe before Probe returns.
 func (c *Coordinator) Probe(peer ring.NodeID, done func(ok bool)) {
 	var m message
 	m.b = appendDigestItem(nil, object.Key{}, 0)

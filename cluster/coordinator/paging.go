@@ -11,9 +11,9 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// The rest of a reply stays at the node that made it, and the node that asked for the reply fetches it page by page, each when there is room
-// for it: so neither of them has more of it in memory, and a page is not long in the way of other messages. While the client
-// does not read, the holder is told now and then that it is still wanted.
+// The rest of a reply stays at the node that made it, and the node that asked for the reply fetches it page by page,
+// each when there is room for it: so neither of them has more of it in memory, and a page is not long in the way of
+// other messages. While the client does not read, the holder is told now and then that it is still wanted.
 
 const (
 	// restKept is for how long the rest of a reply is kept that nobody asks for.

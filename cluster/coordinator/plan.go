@@ -61,8 +61,9 @@ func (o *op) place(table *ring.Table) {
 	}
 }
 
-// canCome reports whether a write can reach as many nodes as it needs: those that will hold the slot, and those that may keep a hint for them.
-// A node that has just started knows of the change of the ring before it has found all the others.
+// canCome reports whether a write can reach as many nodes as it needs: those that will hold the slot, and those that
+// may keep a hint for them. A node that has just started knows of the change of the ring before it has found all the
+// others.
 func (o *op) canCome() bool {
 	up := o.b.reachable(o.future)
 	for _, id := range o.fallbacks {
@@ -73,8 +74,8 @@ func (o *op) canCome() bool {
 	return up >= o.writesToCome()
 }
 
-// counts reports whether this node's own store is one of those that a quorum among some primaries is made of. It is not when a
-// newer ring gives the command's slot to other nodes.
+// counts reports whether this node's own store is one of those that a quorum among some primaries is made of. It is not
+// when a newer ring gives the command's slot to other nodes.
 func (o *op) counts(primaries []ring.NodeID) bool {
 	self := o.b.c.Self
 	return slices.Contains(primaries, self) || o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self)
@@ -88,8 +89,8 @@ func (o *op) refuse() {
 
 // standIn makes the op one of a node that is no primary of the slot: it runs on hints, which all primaries are owed.
 //
-// A part of a step does so under strict quorums, too, for no node may be a primary of all its keys. This node's store does not count then: R primaries are
-// asked, and W confirm.
+// A part of a step does so under strict quorums, too, for no node may be a primary of all its keys. This node's store
+// does not count then: R primaries are asked, and W confirm.
 func (o *op) standIn() {
 	if o.b.step == nil && !slices.Contains(o.fallbacks, o.b.c.Self) {
 		o.fail(ErrNotReplica)

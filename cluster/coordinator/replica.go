@@ -104,12 +104,13 @@ func (rep *replica) serve(from string, request *transport.Request, work *served)
 	return work, err
 }
 
-// A quorum is one of stores that have the same ring as the coordinator at the time of their answers, and so had it since the
-// request came. Else what a store confirms could be gone with the slots that it has given away meanwhile, and a read could ask
-// stores that are no longer written to. cluster/DESIGN.md has the argument.
+// A quorum is one of stores that have the same ring as the coordinator at the time of their answers, and so had it
+// since the request came. Else what a store confirms could be gone with the slots that it has given away meanwhile, and
+// a read could ask stores that are no longer written to. cluster/DESIGN.md has the argument.
 //
-// Requests carry the version of the ring that they were planned by. A store that has another refuses: the two tell each other what
-// they know, and either the request is sent again, for the store was behind, or the coordinator plans anew, for it was itself.
+// Requests carry the version of the ring that they were planned by. A store that has another refuses: the two tell each
+// other what they know, and either the request is sent again, for the store was behind, or the coordinator plans anew,
+// for it was itself.
 
 // errOtherRing says that a peer has another ring than the request was planned by.
 var errOtherRing = errors.New("the peer has another ring")
@@ -136,8 +137,8 @@ func (rep *replica) respond(request *transport.Request, status uint8, reply []by
 	request.Respond(status, reply)
 }
 
-// mayRepeat reports whether a message that was made at a time may be sent again: peers refuse what is older than the timeout,
-// and what remembers removed keys goes on the premise that nothing arrives that is older than one and a half.
+// mayRepeat reports whether a message that was made at a time may be sent again: peers refuse what is older than the
+// timeout, and what remembers removed keys goes on the premise that nothing arrives that is older than one and a half.
 func (rep *replica) mayRepeat(made time.Time) bool {
 	return time.Since(made) < rep.Settings().Timeout/2
 }
@@ -150,17 +151,18 @@ type place struct {
 
 // call sends a request about one key.
 func (rep *replica) call(at place, kind uint8, payload *message, timeout time.Duration, done func([]byte, error)) {
-	rep.Peers.CallParts(string(at.peer), kind, rep.Ring().Version(), payload.parts(nil), timeout, func(reply transport.Reply) {
-		err := reply.Err
-		switch {
-		case err != nil:
-		case reply.Status == StatusRefused:
-			err = errRefused
-		case reply.Status != StatusOK:
-			err = errNotTaken
-		}
-		done(reply.Payload, err)
-	})
+	rep.Peers.CallParts(string(at.peer), kind, rep.Ring().Version(), payload.parts(nil), timeout,
+		func(reply transport.Reply) {
+			err := reply.Err
+			switch {
+			case err != nil:
+			case reply.Status == StatusRefused:
+				err = errRefused
+			case reply.Status != StatusOK:
+				err = errNotTaken
+			}
+			done(reply.Payload, err)
+		})
 }
 
 // apply has this store run tasks, and waits for them.

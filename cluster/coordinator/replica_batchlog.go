@@ -13,15 +13,17 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// With more nodes than replicas no store gets all changes of a step. Should the node that runs it be lost while they go out, some stores would have theirs
-// and others not. So another node, the keeper, has them all first, as a bundle. When it loses the sender it brings every change to its replicas.
+// With more nodes than replicas no store gets all changes of a step. Should the node that runs it be lost while they go
+// out, some stores would have theirs and others not. So another node, the keeper, has them all first, as a bundle. When
+// it loses the sender it brings every change to its replicas.
 
 const (
 	// mostBundled bounds a bundle, in bytes. A larger step goes without.
 	mostBundled = 8 << 20
 	// mostKept bounds the bundles that a node keeps, in bytes.
 	mostKept = 64 << 20
-	// keepFor is for how long it keeps one whose end it has not heard of: the sender has brought all by then, or its hints have.
+	// keepFor is for how long it keeps one whose end it has not heard of: the sender has brought all by then, or its
+	// hints have.
 	keepFor = time.Minute
 	// keepersTried is how many nodes are asked to keep a bundle. When none answers the step goes on without.
 	keepersTried = 2
@@ -158,16 +160,19 @@ type brought struct {
 	has  []ring.NodeID
 }
 
-// bring has the replicas of each change take it: all that can be reached, and one at least. Changes that they have already do nothing.
+// bring has the replicas of each change take it: all that can be reached, and one at least. Changes that they have
+// already do nothing.
 //
-// Nothing is reaped while a node is away, or keeps a bundle, so however old a change is it meets what has seen it. When the sender is back that holds for young changes only.
+// Nothing is reaped while a node is away, or keeps a bundle, so however old a change is it meets what has seen it. When
+// the sender is back that holds for young changes only.
 func (rep *replica) bring(from string, b *bundle) {
 	all, err := decodeBundle(b.items)
 	if err != nil {
 		rep.Logger.Warn("the changes of a step cannot be read", "peer", from, "error", err)
 		return
 	}
-	rep.Logger.Info("a node was lost while it ran a transaction: its changes are brought to their replicas", "peer", from, "keys", len(all))
+	rep.Logger.Info("a node was lost while it ran a transaction: its changes are brought to their replicas",
+		"peer", from, "keys", len(all))
 	for begun := time.Now(); time.Since(begun) < keepFor && !rep.running.over(); time.Sleep(rep.Settings().HedgeDelay) {
 		if up, _ := rep.Peers.Reach(from); up && !rep.mayRepeat(b.at) {
 			return
@@ -178,7 +183,8 @@ func (rep *replica) bring(from string, b *bundle) {
 	}
 }
 
-// bringOnce sends each replica that can be reached what it has not confirmed. It reports whether there was nothing left to send.
+// bringOnce sends each replica that can be reached what it has not confirmed. It reports whether there was nothing left
+// to send.
 func (rep *replica) bringOnce(all []brought) (over bool) {
 	table := rep.Ring()
 	over = true
@@ -200,7 +206,8 @@ func (rep *replica) bringOnce(all []brought) (over bool) {
 			mu.Lock()
 			defer mu.Unlock()
 			for i, item := range items {
-				if i < len(statuses) && (statuses[i] == replicaHas || statuses[i] == replicaGap) { // what it lacks besides comes by anti-entropy
+				// what it lacks besides comes by anti-entropy
+				if i < len(statuses) && (statuses[i] == replicaHas || statuses[i] == replicaGap) {
 					item.has = append(item.has, id)
 				}
 			}
@@ -214,12 +221,13 @@ func (rep *replica) bringOnce(all []brought) (over bool) {
 			payload = append(payload, item.item...)
 		}
 		sent.Add(1)
-		rep.Peers.CallParts(string(id), KindReplicate, table.Version(), [][]byte{payload}, rep.Settings().Timeout, func(reply transport.Reply) {
-			defer sent.Done()
-			if reply.Err == nil && reply.Status == StatusOK {
-				took(reply.Payload)
-			}
-		})
+		rep.Peers.CallParts(string(id), KindReplicate, table.Version(), [][]byte{payload}, rep.Settings().Timeout,
+			func(reply transport.Reply) {
+				defer sent.Done()
+				if reply.Err == nil && reply.Status == StatusOK {
+					took(reply.Payload)
+				}
+			})
 	}
 	sent.Wait()
 	return false

@@ -9,7 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestBundles: a node keeps what it is given until that ends, or it loses the sender. Old bundles go, and there is a bound.
+// TestBundles: a node keeps what it is given until that ends, or it loses the sender. Old bundles go, and there is a
+// bound.
 func TestBundles(t *testing.T) {
 	var k bundles
 	now := time.Now()
@@ -50,7 +51,8 @@ func TestBundles(t *testing.T) {
 // FuzzBundle gives the reader of bundles any bytes. What it takes is what it was given.
 func FuzzBundle(f *testing.F) {
 	key, o, delta := sampleChange()
-	f.Add(appendReplicateItem(appendReplicateItem(nil, key, object.Append(nil, o), nil), key, nil, object.AppendDelta(nil, delta)))
+	f.Add(appendReplicateItem(appendReplicateItem(nil, key, object.Append(nil, o), nil), key, nil,
+		object.AppendDelta(nil, delta)))
 	f.Add([]byte{0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		all, err := decodeBundle(b)

@@ -13,13 +13,15 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// How two replicas of a large collection become equal: the one with more gives the other the changes that it lacks, from the store's
-// backlog, or the whole object where that does not reach back far enough. Redis calls these partial and full resynchronization.
+// How two replicas of a large collection become equal: the one with more gives the other the changes that it lacks,
+// from the store's backlog, or the whole object where that does not reach back far enough. Redis calls these partial
+// and full resynchronization.
 
 // deltasBytes is about how many bytes of deltas are sent in one message.
 const deltasBytes = 128 << 10
 
-// catchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any goroutine.
+// catchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any
+// goroutine.
 func (rep *replica) catchUp(peer ring.NodeID, key object.Key, done func(error)) {
 	at := place{peer, key}
 	rep.pull(at, inPages(rep.CopyFrom, at, func(err error) {
@@ -42,8 +44,8 @@ func inPages(copied func(ring.NodeID, object.Key, func(error)), at place, done f
 	}
 }
 
-// copyLater has an object copied to a replica, or from it, without anybody waiting for that: it may take longer than any command. It is
-// done once for all that ask.
+// copyLater has an object copied to a replica, or from it, without anybody waiting for that: it may take longer than
+// any command. It is done once for all that ask.
 func (rep *replica) copyLater(at place, copied func(ring.NodeID, object.Key, func(error))) {
 	rep.pullsMu.Lock()
 	begun := rep.copying[at]
@@ -66,7 +68,8 @@ func (rep *replica) copyLater(at place, copied func(ring.NodeID, object.Key, fun
 var (
 	// errNotTaken says that a replica has not taken what it was sent.
 	errNotTaken = errors.New("the replica has not taken it")
-	// errRefused says that a replica does not answer for what it holds: its store lacks data, or the request was too old.
+	// errRefused says that a replica does not answer for what it holds: its store lacks data, or the request was too
+	// old.
 	errRefused = errors.New("the replica refuses to answer")
 )
 
@@ -166,8 +169,8 @@ func (rep *replica) pushWhole(at place, done func(error)) {
 	})
 }
 
-// pull has this store get what a replica holds of a key that it lacks. done is called once, from any goroutine; when several ask for the same
-// it is done once for all.
+// pull has this store get what a replica holds of a key that it lacks. done is called once, from any goroutine; when
+// several ask for the same it is done once for all.
 func (rep *replica) pull(at place, done func(error)) {
 	rep.pullsMu.Lock()
 	waiting, under := rep.pulls[at]
@@ -254,8 +257,9 @@ func (rep *replica) takePulled(at place, seen causal.Context, payload []byte) {
 	callIfFinished(rep.Store.Do(tasks, merged), merged)
 }
 
-// A fetch request is a list of keys with the context that the asker has of each. The reply is as that to a digest request, but never has a
-// context; and where the asker lacks a few deltas it has 3 and these, and where the object is too large for a message 4 alone.
+// A fetch request is a list of keys with the context that the asker has of each. The reply is as that to a digest
+// request, but never has a context; and where the asker lacks a few deltas it has 3 and these, and where the object is
+// too large for a message 4 alone.
 func appendFetchItem(b []byte, key object.Key, seen causal.Context) []byte {
 	return wire.AppendBytes(wire.AppendKey(b, key), causal.AppendContext(nil, seen))
 }

@@ -16,11 +16,11 @@ import (
 // has what the coordinator of a later attempt does first.
 
 const (
-	// rememberEffects is for how long a store knows which marked commands its changes came from: a client's command may be given to the next
-	// coordinator until its own node has waited for the one before.
+	// rememberEffects is for how long a store knows which marked commands its changes came from: a client's command may
+	// be given to the next coordinator until its own node has waited for the one before.
 	rememberEffects = 10 * time.Second
-	// rememberPromises is for how long it refuses the changes of attempts that were overtaken. Nodes that were stopped for longer are removed
-	// from their connections, and what they send is too old.
+	// rememberPromises is for how long it refuses the changes of attempts that were overtaken. Nodes that were stopped
+	// for longer are removed from their connections, and what they send is too old.
 	rememberPromises = 15 * time.Minute
 )
 

@@ -103,11 +103,12 @@ func (w *served) compare() {
 	}
 }
 
-// wholesAtOnce is how many whole objects are read for others at a time. Each may take as much memory as a message can hold.
+// wholesAtOnce is how many whole objects are read for others at a time. Each may take as much memory as a message can
+// hold.
 const wholesAtOnce = 2
 
-// serveFetch answers with what this store holds of the keys of a request, beyond what the asker has seen. Reading it may take long, so it is
-// done by a goroutine of its own.
+// serveFetch answers with what this store holds of the keys of a request, beyond what the asker has seen. Reading it
+// may take long, so it is done by a goroutine of its own.
 func (rep *replica) serveFetch(request *transport.Request) error {
 	type item struct {
 		key  object.Key
@@ -188,7 +189,8 @@ func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context)
 	return wire.AppendBytes(append(b, digestDiffer), encoding), nil
 }
 
-// refuseDoubtful refuses the latest request for digests when there is a doubt on one of its keys, or the store lacks some of it.
+// refuseDoubtful refuses the latest request for digests when there is a doubt on one of its keys, or the store lacks
+// some of it.
 func (w *served) refuseDoubtful() {
 	w.refuseIf(func(key object.Key) bool { return w.rep.unsure.doubts(key) || w.rep.lacks(key) })
 }

@@ -92,8 +92,8 @@ func (rep *replica) serveHint(request *transport.Request) error {
 	return nil
 }
 
-// A hint request is a list of changes: key, owners, and the whole object. Of a marked command 0 comes before the number of owners, with the mark and
-// the reply. hintRiders and the riders come before both.
+// A hint request is a list of changes: key, owners, and the whole object. Of a marked command 0 comes before the number
+// of owners, with the mark and the reply. hintRiders and the riders come before both.
 func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by effect) {
 	m.b = wire.AppendKey(m.b, key)
 	if by.riders != nil {
@@ -161,9 +161,9 @@ func readKeeping(r *wire.Reader) (*keeping, error) {
 	return k, err
 }
 
-// serveHintDigest compares the hints that this node keeps with what the coordinator holds. The reply is that of a digest
-// request, with nothing for an object where there is no hint. The work is the applier's, so that hints which came before are
-// seen.
+// serveHintDigest compares the hints that this node keeps with what the coordinator holds. The reply is that of a
+// digest request, with nothing for an object where there is no hint. The work is the applier's, so that hints which
+// came before are seen.
 func (rep *replica) serveHintDigest(request *transport.Request) error {
 	all, err := decodeHintQueries(request.Payload)
 	if err != nil {

@@ -86,7 +86,8 @@ func FuzzDecodeHintQueries(f *testing.F) {
 		for _, q := range all {
 			again = appendDigestItem(again, q.key, causal.Digest(q.theirs))
 		}
-		if got, err := decodeHintQueries(again); err != nil || len(got) != len(all) || len(again) > len(b) && !bytes.Equal(again, b) {
+		if got, err := decodeHintQueries(again); err != nil || len(got) != len(all) ||
+			len(again) > len(b) && !bytes.Equal(again, b) {
 			t.Fatalf("%x is encoded again as %x, %v", b, again, err)
 		}
 	})

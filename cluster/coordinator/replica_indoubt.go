@@ -10,9 +10,9 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// unsure are the keys of marked commands that run here and are not confirmed yet. While a command is in time nobody else is asked to run it. Once
-// it is overdue, as when this process stood still, another node may have run it, and what this store holds of its keys may have to be taken back.
-// Until that is known nobody is shown these keys.
+// unsure are the keys of marked commands that run here and are not confirmed yet. While a command is in time nobody
+// else is asked to run it. Once it is overdue, as when this process stood still, another node may have run it, and what
+// this store holds of its keys may have to be taken back. Until that is known nobody is shown these keys.
 type unsure struct {
 	begun time.Time
 	// earliest is when the first of doubts is overdue, in microseconds since begun; 0 when there are none.
@@ -146,7 +146,8 @@ func (u *unsure) of(keys func(yield func(object.Key) bool)) *doubt {
 	return nil
 }
 
-// wait has resume called when the doubt on a key of some commands is over, or has lasted so long. It reports false when there is none.
+// wait has resume called when the doubt on a key of some commands is over, or has lasted so long. It reports false when
+// there is none.
 func (u *unsure) wait(commands []*Command, longest time.Duration, resume func(over bool)) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -18,7 +18,8 @@ import (
 type loneChanges struct {
 	mu    sync.Mutex // guards the rest
 	slots map[object.Slot]*[2]loneChange
-	// before is the last time at which an earlier run may have made such a change. This run has not yet made any when it is read.
+	// before is the last time at which an earlier run may have made such a change. This run has not yet made any when
+	// it is read.
 	before causal.Time
 	read   bool
 	// until is the time up to which the disk says that there may be some.
@@ -103,8 +104,10 @@ func (l *loneChanges) missing(self causal.Node, slot object.Slot, mark dedup.Mar
 		if e.Node != self || newest.at < e.Birth {
 			continue
 		}
-		// All that are older than newest are covered when it is. It may be of another key of the slot: then this errs on the side of what was acknowledged.
-		if theirs == nil || !theirs.Context.Covers(causal.Dot(e)) && !theirs.Context.Covers(causal.Dot{Actor: e.Actor, Time: newest.at}) {
+		// All that are older than newest are covered when it is. It may be of another key of the slot: then this errs
+		// on the side of what was acknowledged.
+		if theirs == nil || !theirs.Context.Covers(causal.Dot(e)) &&
+			!theirs.Context.Covers(causal.Dot{Actor: e.Actor, Time: newest.at}) {
 			return true
 		}
 	}

@@ -21,15 +21,17 @@ func TestLoneChanges(t *testing.T) {
 		theirs *object.Object
 		want   bool
 	}{
-		"none":                                {nil, nil, false},
-		"only the command's own":              {[]loneChange{{void, 110}}, nil, false},
-		"one before it":                       {[]loneChange{{other, 105}, {void, 110}}, nil, true},
-		"one after it":                        {[]loneChange{{void, 105}, {other, 110}}, nil, true},
-		"one that others have":                {[]loneChange{{other, 105}, {void, 110}}, holding(105), false},
-		"one that others have and do":         {[]loneChange{{other, 105}, {other, 108}, {void, 110}}, holding(105), true},
-		"one before later ones of other keys": {[]loneChange{{other, 105}, {void, 110}, {at: 120}, {at: 121}}, nil, true},
-		"an unmarked one":                     {[]loneChange{{at: 104}, {void, 110}}, nil, true},
-		"one of an earlier birth":             {[]loneChange{{other, 90}, {void, 110}}, nil, false},
+		"none":                   {nil, nil, false},
+		"only the command's own": {[]loneChange{{void, 110}}, nil, false},
+		"one before it":          {[]loneChange{{other, 105}, {void, 110}}, nil, true},
+		"one after it":           {[]loneChange{{void, 105}, {other, 110}}, nil, true},
+		"one that others have":   {[]loneChange{{other, 105}, {void, 110}}, holding(105), false},
+		"one that others have and do": {[]loneChange{{other, 105}, {other, 108}, {void, 110}}, holding(105),
+			true},
+		"one before later ones of other keys": {[]loneChange{{other, 105}, {void, 110}, {at: 120}, {at: 121}}, nil,
+			true},
+		"an unmarked one":         {[]loneChange{{at: 104}, {void, 110}}, nil, true},
+		"one of an earlier birth": {[]loneChange{{other, 90}, {void, 110}}, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := alone(t).Store
@@ -49,7 +51,8 @@ func TestLoneChanges(t *testing.T) {
 	}
 }
 
-// TestLoneChangesOfEarlierRuns: a store that has acknowledged alone knows it after a restart, also when it does so again.
+// TestLoneChangesOfEarlierRuns: a store that has acknowledged alone knows it after a restart, also when it does so
+// again.
 func TestLoneChangesOfEarlierRuns(t *testing.T) {
 	store := alone(t).Store
 	var first, second, third loneChanges

@@ -15,9 +15,9 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A coordinator can die when a change is on its disk and no other store has it. Another node makes the next attempt at the command, and when the
-// first is back nothing on its disk tells that its change was overtaken. So stores that have promised to take no earlier attempt remember the keys,
-// and tell each peer when it connects, before anything else.
+// A coordinator can die when a change is on its disk and no other store has it. Another node makes the next attempt at
+// the command, and when the first is back nothing on its disk tells that its change was overtaken. So stores that have
+// promised to take no earlier attempt remember the keys, and tell each peer when it connects, before anything else.
 
 // overtaken are the keys of promises.
 type overtaken struct {
@@ -26,7 +26,8 @@ type overtaken struct {
 }
 
 const (
-	// mostOvertaken is from how many keys on the old ones are forgotten. Promises are made for what was under way to a node when it was lost.
+	// mostOvertaken is from how many keys on the old ones are forgotten. Promises are made for what was under way to a
+	// node when it was lost.
 	mostOvertaken = 1 << 16
 	// overtakenAtOnce is how many keys a message names.
 	overtakenAtOnce = 500
@@ -76,11 +77,13 @@ func (rep *replica) tellOvertaken(peer ring.NodeID) {
 		messages = append(messages, m)
 	}
 	for i := range messages {
-		rep.Peers.CallParts(string(peer), KindOvertaken, 0, messages[i].parts(nil), rep.Settings().Timeout, func(transport.Reply) {})
+		rep.Peers.CallParts(string(peer), KindOvertaken, 0, messages[i].parts(nil), rep.Settings().Timeout,
+			func(transport.Reply) {})
 	}
 }
 
-// serveOvertaken takes back changes that an earlier run of this store has made of some keys, and that no other replica has.
+// serveOvertaken takes back changes that an earlier run of this store has made of some keys, and that no other replica
+// has.
 func (rep *replica) serveOvertaken(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	var open []regret
@@ -112,11 +115,12 @@ func (rep *replica) serveOvertaken(request *transport.Request) error {
 	return nil
 }
 
-// lastMoments is how long before its end a store can have made changes that it did not send, its clock's reserve included.
+// lastMoments is how long before its end a store can have made changes that it did not send, its clock's reserve
+// included.
 const lastMoments = causal.Reserve + 5*time.Second
 
-// leftBehind reports whether this store has changed a key shortly before its last run ended. Where some client asked for W=1 then, that change alone may
-// have been acknowledged, and is kept.
+// leftBehind reports whether this store has changed a key shortly before its last run ended. Where some client asked
+// for W=1 then, that change alone may have been acknowledged, and is kept.
 func (rep *replica) leftBehind(key object.Key) bool {
 	own, err := rep.Store.Peek(key)
 	if err != nil || own == nil || rep.Settings().Quorum.W < 2 {
@@ -127,12 +131,14 @@ func (rep *replica) leftBehind(key object.Key) bool {
 		return false
 	}
 	return slices.ContainsFunc(own.Context, func(e causal.Entry) bool {
-		return e.Node == rep.Store.Node() && e.Time <= end && e.Time.Milliseconds() > end.Milliseconds()-lastMoments.Milliseconds()
+		return e.Node == rep.Store.Node() && e.Time <= end &&
+			e.Time.Milliseconds() > end.Milliseconds()-lastMoments.Milliseconds()
 	})
 }
 
-// A coordinator can die when a change is on its disk and no other store has it, and be back before another node makes the next attempt at the command. Then
-// it is asked whether it has the effect, and its disk does not tell. So it gives up first what all other replicas lack, and until then its answer is that it is not sure.
+// A coordinator can die when a change is on its disk and no other store has it, and be back before another node makes
+// the next attempt at the command. Then it is asked whether it has the effect, and its disk does not tell. So it gives
+// up first what all other replicas lack, and until then its answer is that it is not sure.
 
 // leftovers are the keys that this node was asked for, and has changed shortly before it was started.
 type leftovers struct {
@@ -167,8 +173,8 @@ func (l *leftovers) end(key object.Key, settled bool) {
 	}
 }
 
-// hasLeftover reports whether this store may have a change of a key from before it was started that no other has, and sees to it that this ends. Later than
-// rememberEffects nobody makes a further attempt at a command from before.
+// hasLeftover reports whether this store may have a change of a key from before it was started that no other has, and
+// sees to it that this ends. Later than rememberEffects nobody makes a further attempt at a command from before.
 func (rep *replica) hasLeftover(key object.Key) bool {
 	if time.Since(rep.unsure.begun) >= rememberEffects || !rep.leftBehind(key) {
 		return false

@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// refusals are the keys of which this store has refused changes for want of room. Fallbacks keep these, and count towards W. So the store is no part of a
-// quorum that reads such a key until it has what it refused.
+// refusals are the keys of which this store has refused changes for want of room. Fallbacks keep these, and count
+// towards W. So the store is no part of a quorum that reads such a key until it has what it refused.
 type refusals struct {
 	some atomic.Bool // there are some
 
@@ -24,15 +24,15 @@ type refusals struct {
 	watched bool      // somebody looks from time to time
 }
 
-// maxRefusals bounds the keys that are remembered. Beyond it any one is forgotten for the next, as a node forgets all when it is started again: hints
-// and repair bring what it lacks in any case.
+// maxRefusals bounds the keys that are remembered. Beyond it any one is forgotten for the next, as a node forgets all
+// when it is started again: hints and repair bring what it lacks in any case.
 const maxRefusals = 100_000
 
 const (
 	// refusalsLooked is how often the node looks whether its store has by now what it refused.
 	refusalsLooked = 10 * time.Second
-	// refusalsKept is after which time without another refusal hints and repair have brought everything. What a key has lost since, as with a
-	// tombstone that is reaped, would count as lacking for ever.
+	// refusalsKept is after which time without another refusal hints and repair have brought everything. What a key has
+	// lost since, as with a tombstone that is reaped, would count as lacking for ever.
 	refusalsKept = 10 * time.Minute
 )
 
@@ -75,7 +75,8 @@ func (r *refusals) of(key object.Key) (refused causal.Context, known bool) {
 	return refused, known
 }
 
-// all returns the keys, for somebody to look at. It forgets them when they are old, and then nobody has to look any more.
+// all returns the keys, for somebody to look at. It forgets them when they are old, and then nobody has to look any
+// more.
 func (r *refusals) all() []object.Key {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,7 +88,8 @@ func (r *refusals) all() []object.Key {
 	return slices.Collect(maps.Keys(r.keys))
 }
 
-// refused notes a version of a key that the store has not taken, if that was for want of room and a fallback will keep it.
+// refused notes a version of a key that the store has not taken, if that was for want of room and a fallback will keep
+// it.
 func (rep *replica) refused(err error, key object.Key, version causal.Context) {
 	if !errors.Is(err, engine.ErrNoRoom) || len(rep.Ring().Fallbacks(key.Slot())) == 0 {
 		return

@@ -37,8 +37,9 @@ func (rep *replica) settleOpen(r *regret) {
 	}
 }
 
-// askLater asks the other replicas whether a later attempt at the command takes effect. One answer suffices where all but this store are
-// needed for an acknowledgement, as with two of three. A replica that knows of none reserves the command: repair brings it the change without the mark.
+// askLater asks the other replicas whether a later attempt at the command takes effect. One answer suffices where all
+// but this store are needed for an acknowledgement, as with two of three. A replica that knows of none reserves the
+// command: repair brings it the change without the mark.
 func (rep *replica) askLater(r *regret) (later, known bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
@@ -67,15 +68,17 @@ type regret struct {
 	mark     dedup.Mark
 	replicas []ring.NodeID
 	void     bool // another attempt takes effect, as a replica has said
-	// until, when it is not 0, says that the change is of an earlier run of this store, whose last time it is. Only what all other replicas lack is
-	// taken back then.
+	// until, when it is not 0, says that the change is of an earlier run of this store, whose last time it is. Only
+	// what all other replicas lack is taken back then.
 	until causal.Time
 }
 
-// retakeFor is for how many timeouts of commands it is tried to take a change back. The other replicas may have to wait for what a slow node has sent them.
+// retakeFor is for how many timeouts of commands it is tried to take a change back. The other replicas may have to wait
+// for what a slow node has sent them.
 const retakeFor = 5
 
-// retake has this store hold what the other replicas hold of a key, when they have all that it has of others: no change of another node may be lost.
+// retake has this store hold what the other replicas hold of a key, when they have all that it has of others: no change
+// of another node may be lost.
 func (rep *replica) retake(r *regret) error {
 	if r.until != 0 {
 		rep.leftovers.deciding.Add(1)
@@ -109,8 +112,8 @@ func (rep *replica) retake(r *regret) error {
 // errBehind says that other replicas have not got all yet that this store has from them.
 var errBehind = errors.New("the other replicas lack some of the key")
 
-// others joins what all other replicas that can be reached hold of a key, and what fallbacks keep of it. Replicas that have something to take back
-// themselves refuse, and are left out.
+// others joins what all other replicas that can be reached hold of a key, and what fallbacks keep of it. Replicas that
+// have something to take back themselves refuse, and are left out.
 func (rep *replica) others(r *regret) (*object.Object, error) {
 	var mu sync.Mutex
 	var joined *object.Object

@@ -59,7 +59,8 @@ func wantTwo(t *testing.T, s *engine.Store, key object.Key) {
 
 const otherNode = ring.NodeID("1123456789abcdef0123456789abcdef01234567")
 
-// TestTakingBackWaitsForOthers: a change is given up only when the other replicas have what this store has of a third. On slow links that takes longer than a command may.
+// TestTakingBackWaitsForOthers: a change is given up only when the other replicas have what this store has of a third.
+// On slow links that takes longer than a command may.
 func TestTakingBackWaitsForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := alone(t)
@@ -68,21 +69,23 @@ func TestTakingBackWaitsForOthers(t *testing.T) {
 		run(t, c.Store, key,
 			func(access *engine.Access) { access.Merge(key, theirs) },
 			func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("void")) })
-		if err := c.replica.retake(&regret{key: key, mark: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}}); err != nil {
+		err := c.replica.retake(&regret{key: key, mark: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}})
+		if err != nil {
 			t.Errorf("it was not taken back: %v", err)
 		}
 		wantTwo(t, c.Store, key)
 	})
 }
 
-// TestLeftoverOfAnEarlierRun: a store that has just been started and is asked for a command is not sure of a key that it has changed shortly before, until it has given up
-// what no other replica has. Later it is sure of all.
+// TestLeftoverOfAnEarlierRun: a store that has just been started and is asked for a command is not sure of a key that
+// it has changed shortly before, until it has given up what no other replica has. Later it is sure of all.
 func TestLeftoverOfAnEarlierRun(t *testing.T) {
 	dir := t.TempDir()
 	key, theirs, _ := sampleChange()
 	untouched := object.Key{Name: "untouched"}
 	synctest.Test(t, func(t *testing.T) {
-		run(t, aloneOn(t, dir).Store, key, func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("left behind")) })
+		run(t, aloneOn(t, dir).Store, key,
+			func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("left behind")) })
 	})
 	synctest.Test(t, func(t *testing.T) {
 		c := aloneOn(t, dir)
@@ -114,7 +117,9 @@ type overtakingPeers struct{ latePeers }
 
 func (overtakingPeers) SpeaksV20(string) bool { return true }
 
-func (p overtakingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
+func (p overtakingPeers) CallParts(
+	id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply),
+) {
 	if kind == KindReplicate {
 		done(transport.Reply{Status: StatusOK, Payload: []byte{replicaVoid}})
 		return
@@ -122,7 +127,8 @@ func (p overtakingPeers) CallParts(id string, kind uint8, ring uint64, parts [][
 	p.latePeers.CallParts(id, kind, ring, parts, timeout, done)
 }
 
-// TestWhatIsAcknowledgedAloneStays: with W=1 a change stays although the other replica has that of another attempt. With W=2 it is taken back.
+// TestWhatIsAcknowledgedAloneStays: with W=1 a change stays although the other replica has that of another attempt.
+// With W=2 it is taken back.
 func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 	for w, want := range map[uint8]string{1: "new", 2: "two"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -132,7 +138,8 @@ func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 			key, theirs, _ := sampleChange()
 			c.Peers = overtakingPeers{latePeers{object: theirs}}
 			command := &Command{
-				Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
+				Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1,
+				LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
 				Mode: Write, Quorum: quorum.Choice{R: 1, W: w, Strict: quorum.Strict},
 			}
 			done := make(chan struct{})
@@ -153,7 +160,9 @@ func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 // refusingPeers take no change, and say so a moment later. They hold the effect of a later attempt.
 type refusingPeers struct{ overtakingPeers }
 
-func (p refusingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
+func (p refusingPeers) CallParts(
+	id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply),
+) {
 	switch kind {
 	case KindReplicate:
 		time.AfterFunc(time.Millisecond, func() { done(transport.Reply{Err: transport.ErrLost}) })
@@ -164,7 +173,8 @@ func (p refusingPeers) CallParts(id string, kind uint8, ring uint64, parts [][]b
 	}
 }
 
-// A submitter may use its command for another as soon as it has been told. A change that has failed is taken back nevertheless.
+// A submitter may use its command for another as soon as it has been told. A change that has failed is taken back
+// nevertheless.
 func TestTakingBackNeedsNothingOfTheCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := alone(t)
@@ -173,7 +183,8 @@ func TestTakingBackNeedsNothingOfTheCommand(t *testing.T) {
 		key, theirs, _ := sampleChange()
 		c.Peers = refusingPeers{overtakingPeers{latePeers{object: theirs}}}
 		command := &Command{
-			Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
+			Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
+			Step: 1, Slot: key.Slot(), DB: key.DB,
 			Mode: Write, Quorum: quorum.Choice{R: 1, W: 2, Strict: quorum.Strict},
 		}
 		told := make(chan error, 1)

@@ -15,8 +15,9 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A whole object has the changes of all commands on its key. While only this store holds the change of a marked command, no other may get it without
-// the mark. So objects that are sent for other commands name such commands as riders.
+// A whole object has the changes of all commands on its key. While only this store holds the change of a marked
+// command, no other may get it without the mark. So objects that are sent for other commands name such commands as
+// riders.
 
 // settleUnshared notes that this store has taken back the changes of some commands, or keeps them.
 func (rep *replica) settleUnshared(keys map[dedup.Mark][]object.Key) {
@@ -91,8 +92,8 @@ func readRiders(r *wire.Reader) *dedup.Riders {
 	return riders
 }
 
-// The change of a marked command may be taken back for as long as only this store holds it. An answer or a read that has seen such a change waits
-// until another store has it.
+// The change of a marked command may be taken back for as long as only this store holds it. An answer or a read that
+// has seen such a change waits until another store has it.
 
 // shown is what an answer has of a key.
 type shown struct {
@@ -100,7 +101,8 @@ type shown struct {
 	context causal.Context // nil: all that the store has
 }
 
-// whenShared has then called once, when other stores hold all that is shown, or some of it was taken back. then must not block.
+// whenShared has then called once, when other stores hold all that is shown, or some of it was taken back. then must
+// not block.
 func (rep *replica) whenShared(all []shown, then func(kept bool)) {
 	var left atomic.Int32
 	var undone atomic.Bool

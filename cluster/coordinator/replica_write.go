@@ -47,8 +47,8 @@ type servedRequest struct {
 
 func (r *servedRequest) brings() bool { return r.request.Kind == KindReplicate }
 
-// submit starts the work. Without changes, among those before it or from the same peer and not yet in the store, digests
-// are compared at once.
+// submit starts the work. Without changes, among those before it or from the same peer and not yet in the store,
+// digests are compared at once.
 func (w *served) submit() {
 	if len(w.changes) == 0 && w.merging.Load() == 0 {
 		w.compare()

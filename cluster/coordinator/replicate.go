@@ -59,8 +59,8 @@ func (d *delivery) follows(slots map[object.Slot]struct{}) bool {
 
 // replicate sends what the commands changed to the other replicas, and finishes those that need nobody else.
 //
-// Where this node has got another ring since, commands are planned anew: what its own store took before counts by the ring that it
-// has now.
+// Where this node has got another ring since, commands are planned anew: what its own store took before counts by the
+// ring that it has now.
 func (b *batch) replicate() {
 	b.mu.Lock()
 	var deliveries []*delivery
@@ -209,7 +209,8 @@ func (o *op) conclude() (last bool) {
 // address adds a change to the deliveries to the replicas that can be reached.
 func (o *op) address(deliveries []*delivery, change *engine.Change) []*delivery {
 	for _, id := range o.primaries {
-		deliveries = o.addressTo(deliveries, id, deliveryItem{op: o, change: change, now: true, coming: slices.Contains(o.future, id)})
+		deliveries = o.addressTo(deliveries, id,
+			deliveryItem{op: o, change: change, now: true, coming: slices.Contains(o.future, id)})
 	}
 	for _, id := range o.future {
 		if !slices.Contains(o.primaries, id) {
@@ -314,8 +315,8 @@ func (d *delivery) received(r *wire.Reader, err error) {
 	b.unref()
 }
 
-// statuses reads what the replica says to the changes of one command: whether it has all of them, and whether it lacks room. Where only gaps are in the way,
-// all changes with a gap are sent again. mu is held.
+// statuses reads what the replica says to the changes of one command: whether it has all of them, and whether it lacks
+// room. Where only gaps are in the way, all changes with a gap are sent again. mu is held.
 func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) (has, full bool) {
 	o, refused := items[0].op, false
 	var missing []deliveryItem
@@ -349,8 +350,8 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 // outdated reports whether an op was planned by a ring that this node no longer has.
 func (o *op) outdated() bool { return o.table.Version() != o.b.c.Ring().Version() }
 
-// renew addresses the changes of open ops anew, to the stores that the present ring names, and adds to hintings. mu is held. The
-// answers to what was sent before count no more. It reports whether no op is open any more.
+// renew addresses the changes of open ops anew, to the stores that the present ring names, and adds to hintings. mu is
+// held. The answers to what was sent before count no more. It reports whether no op is open any more.
 func (b *batch) renew(before []*hinting) (deliveries []*delivery, hintings []*hinting, last bool) {
 	hintings = before
 	for i := range b.ops {
@@ -377,7 +378,8 @@ func (o *op) riders(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Ri
 	return o.b.c.replica.riders(place{peer, key}, encoding, o.mark)
 }
 
-// ridersOf are those of a change as it is sent first. A delta has none: a replica takes it only on top of all earlier changes.
+// ridersOf are those of a change as it is sent first. A delta has none: a replica takes it only on top of all earlier
+// changes.
 func (o *op) ridersOf(peer ring.NodeID, change *engine.Change) *dedup.Riders {
 	if change.Delta != nil || !o.b.c.replica.unshared.Any() {
 		return nil
@@ -394,7 +396,8 @@ func (o *op) hold() {
 	o.once.held, o.once.unshared = true, nil
 }
 
-// distrust notes that another attempt at the command takes effect: nobody is shown its keys until that of this one is taken back. mu is held.
+// distrust notes that another attempt at the command takes effect: nobody is shown its keys until that of this one is
+// taken back. mu is held.
 func (o *op) distrust() {
 	o.once.void = true
 	u := &o.b.c.replica.unsure

@@ -8,17 +8,19 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Long replies are not made in memory. A command that walks over many rows runs on a goroutine of its own (engine.Access.Alone), and hands
-// over what it has whenever that is a page: the first is its Reply, with which it counts as done, and its Rest brings the others, each when
-// it is asked for. A large string is handed over as it is in the store, without a copy.
+// Long replies are not made in memory. A command that walks over many rows runs on a goroutine of its own
+// (engine.Access.Alone), and hands over what it has whenever that is a page: the first is its Reply, with which it
+// counts as done, and its Rest brings the others, each when it is asked for. A large string is handed over as it is in
+// the store, without a copy.
 
 // PageBytes is about how much of a long reply is in memory at a time: it is a little more, by one element.
 const PageBytes = 128 << 10
 
 // Rest is the part of a reply that is not there yet. One goroutine at a time may use it.
 type Rest interface {
-	// Next returns more of the reply, io.EOF behind the last of it. Any other error leaves the reply incomplete for good. What
-	// it returns belongs to the caller, but for a string of a megabyte or more, which is the store's and must not be changed.
+	// Next returns more of the reply, io.EOF behind the last of it. Any other error leaves the reply incomplete for
+	// good. What it returns belongs to the caller, but for a string of a megabyte or more, which is the store's and
+	// must not be changed.
 	Next() ([]byte, error)
 	// Close gives up what has not been asked for.
 	Close()

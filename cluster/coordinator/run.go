@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// run runs the commands in order. A batch without writes needs no applier, but where it must merge first; and where it has
-// asked, it has looked its keys up already, unless they have changed since.
+// run runs the commands in order. A batch without writes needs no applier, but where it must merge first; and where it
+// has asked, it has looked its keys up already, unless they have changed since.
 func (b *batch) run() {
 	if b.step != nil {
 		b.runStep()
@@ -75,8 +75,8 @@ func (b *batch) ran() {
 	}
 }
 
-// errorOf is the error of a command for its sender: a store that is closed, has failed or has no room is one node's affair, and no news to
-// clients as long as others can take over.
+// errorOf is the error of a command for its sender: a store that is closed, has failed or has no room is one node's
+// affair, and no news to clients as long as others can take over.
 func errorOf(err error) error {
 	switch {
 	case errors.Is(err, engine.ErrClosed):
@@ -127,8 +127,8 @@ func (o *op) Run(access *engine.Access) {
 	o.note(access)
 }
 
-// follows reports whether a command of the same slot that came before has not run here, and goes to another node: where that goes this one goes too, or
-// the two would change places. Commands of a slot run one after the other.
+// follows reports whether a command of the same slot that came before has not run here, and goes to another node: where
+// that goes this one goes too, or the two would change places. Commands of a slot run one after the other.
 func (o *op) follows(left func(before *op) bool) bool {
 	for i := range o.b.ops {
 		before := &o.b.ops[i]
@@ -164,8 +164,8 @@ func (o *op) wasSole() bool {
 	return false
 }
 
-// runPaged runs a command by itself. Once the first page has been handed over the command is done and may be used again, so what goes
-// on is a copy.
+// runPaged runs a command by itself. Once the first page has been handed over the command is done and may be used
+// again, so what goes on is a copy.
 func (o *op) runPaged(access *engine.Access) {
 	command, runner := o.command, o.b.c.Runner
 	command.Rest = nil
@@ -204,8 +204,9 @@ func (o *op) runPaged(access *engine.Access) {
 	}
 }
 
-// mayBegin reports whether the command may run here: no later attempt was promised, and if it is the first its time is not over. Further attempts have
-// asked the other stores, so they may take the time that it takes: on slow links all would be late.
+// mayBegin reports whether the command may run here: no later attempt was promised, and if it is the first its time is
+// not over. Further attempts have asked the other stores, so they may take the time that it takes: on slow links all
+// would be late.
 func (o *op) mayBegin() bool {
 	if !o.mark.Marked() {
 		return true

@@ -108,8 +108,8 @@ func (c *Coordinator) serveRunSoon(request *transport.Request) error {
 	return c.serveRun(request, r.Rest(), time.Now().Add(left), left < 0)
 }
 
-// RunParts encodes commands as the payload of a request, in parts, and names its kind. within is how soon they are to be begun; 0 for at
-// any time. marks says that the node understands marked commands.
+// RunParts encodes commands as the payload of a request, in parts, and names its kind. within is how soon they are to
+// be begun; 0 for at any time. marks says that the node understands marked commands.
 func RunParts(commands []*Command, within time.Duration, marks bool) (kind uint8, payload [][]byte) {
 	var m message
 	kind = KindRun
@@ -132,7 +132,8 @@ func RunParts(commands []*Command, within time.Duration, marks bool) (kind uint8
 	return kind, m.parts(nil)
 }
 
-// DecodeOutcomes reads the reply to a request to run commands into its commands. What is left of their replies is fetched from the peer.
+// DecodeOutcomes reads the reply to a request to run commands into its commands. What is left of their replies is
+// fetched from the peer.
 func DecodeOutcomes(payload []byte, commands []*Command, peers Caller, peer string) error {
 	r := wire.NewReader(payload)
 	far := func(id uint64) Rest { return newFarRest(peers, peer, id) }
@@ -144,13 +145,14 @@ func DecodeOutcomes(payload []byte, commands []*Command, peers Caller, peer stri
 
 // Other packages reach the replica through the methods below.
 
-// CatchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any goroutine.
+// CatchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any
+// goroutine.
 func (c *Coordinator) CatchUp(peer ring.NodeID, key object.Key, done func(error)) {
 	c.replica.catchUp(peer, key, done)
 }
 
-// Pull has this store get what it lacks of what a replica holds of a key, and Push the other way round. An object of which so much is
-// lacking that it must be sent whole, and that is too large for that, is engine.ErrTooLarge.
+// Pull has this store get what it lacks of what a replica holds of a key, and Push the other way round. An object of
+// which so much is lacking that it must be sent whole, and that is too large for that, is engine.ErrTooLarge.
 func (c *Coordinator) Pull(peer ring.NodeID, key object.Key, done func(error)) {
 	c.replica.pull(place{peer, key}, done)
 }
@@ -160,7 +162,8 @@ func (c *Coordinator) Push(peer ring.NodeID, key object.Key, done func(error)) {
 	c.replica.push(place{peer, key}, done)
 }
 
-// Doubts reports whether what this store holds of a key may have to be taken back, so that nobody is to be given it without marks.
+// Doubts reports whether what this store holds of a key may have to be taken back, so that nobody is to be given it
+// without marks.
 func (c *Coordinator) Doubts(key object.Key) bool { return c.replica.unsure.concerns(key) }
 
 // TellOvertaken tells a peer of keys for which it may hold a change that was overtaken before it was lost.
@@ -171,8 +174,8 @@ func (c *Coordinator) TellOvertaken(peer ring.NodeID) {
 // RollingBack reports whether this node is deciding about writes of its last run, which takes all their replicas.
 func (c *Coordinator) RollingBack() bool { return c.replica.leftovers.deciding.Load() > 0 }
 
-// Entrusted reports whether this node may yet bring changes of a slot that another node has made. No tombstone of the slot may be forgotten meanwhile: what it
-// has removed would be back.
+// Entrusted reports whether this node may yet bring changes of a slot that another node has made. No tombstone of the
+// slot may be forgotten meanwhile: what it has removed would be back.
 func (c *Coordinator) Entrusted(slot object.Slot) bool {
 	return c.replica.bundles.concern(slot, time.Now())
 }

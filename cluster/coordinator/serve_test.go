@@ -43,7 +43,8 @@ func aloneOn(t testing.TB, dir string) *Coordinator {
 	return c
 }
 
-// caller is a peer of a coordinator that is alone: a node with a connection to it, whose messages are not a coordinator's.
+// caller is a peer of a coordinator that is alone: a node with a connection to it, whose messages are not a
+// coordinator's.
 type caller struct {
 	*transport.Transport
 	served  *Coordinator
@@ -109,7 +110,8 @@ func (c *caller) content(t testing.TB) string {
 func TestServeRefusesGarbage(t *testing.T) {
 	c := newCaller(t)
 	key, o, d := sampleChange()
-	if r := c.ask(t, KindReplicate, appendChange(nil, key, o, nil)); r.Status != StatusOK || !bytes.Equal(r.Payload, []byte{replicaHas}) {
+	if r := c.ask(t, KindReplicate, appendChange(nil, key, o, nil)); r.Status != StatusOK ||
+		!bytes.Equal(r.Payload, []byte{replicaHas}) {
 		t.Fatalf("a change is answered %d %x", r.Status, r.Payload)
 	}
 	before := c.content(t)
@@ -125,10 +127,13 @@ func TestServeRefusesGarbage(t *testing.T) {
 		for n := 1; n < len(items[1]); n++ {
 			message := append(bytes.Clone(items[0]), items[1][:n]...)
 			if r := c.ask(t, kind, message); r.Status != StatusRefused {
-				t.Errorf("kind %d with %d of %d bytes of the second item is answered %d %q", kind, n, len(items[1]), r.Status, r.Payload)
+				t.Errorf("kind %d with %d of %d bytes of the second item is answered %d %q",
+					kind, n, len(items[1]), r.Status, r.Payload)
 			}
 		}
-		for _, message := range [][]byte{nil, {0xff}, bytes.Repeat([]byte{0xff}, 100), []byte("GET / HTTP/1.1\r\n\r\n")} {
+		for _, message := range [][]byte{
+			nil, {0xff}, bytes.Repeat([]byte{0xff}, 100), []byte("GET / HTTP/1.1\r\n\r\n"),
+		} {
 			if r := c.ask(t, kind, message); r.Status != StatusRefused {
 				t.Errorf("kind %d with %q is answered %d %q", kind, message, r.Status, r.Payload)
 			}
@@ -159,7 +164,8 @@ func TestServeRefusesLateCommands(t *testing.T) {
 	for _, within := range []time.Duration{time.Millisecond, time.Hour} {
 		kind, payload := RunParts([]*Command{sampleCommand()}, within, false)
 		late := within < time.Second
-		if r := c.ask(t, kind, bytes.Join(payload, nil)); (r.Status == StatusLate) != late || (r.Status == StatusOK) == late {
+		r := c.ask(t, kind, bytes.Join(payload, nil))
+		if (r.Status == StatusLate) != late || (r.Status == StatusOK) == late {
 			t.Errorf("to be begun within %v, it is answered %d", within, r.Status)
 		}
 		if (c.content(t) == before) != late {
@@ -182,7 +188,8 @@ func TestServeRefusesTheFuture(t *testing.T) {
 	b := appendChange(nil, object.Key{Name: "future"}, o, nil)
 	b = appendChange(b, key, now, nil)
 	b = appendChange(b, object.Key{Name: "future"}, o, d)
-	if r := c.ask(t, KindReplicate, b); r.Status != StatusOK || !bytes.Equal(r.Payload, []byte{replicaRefuse, replicaHas, replicaRefuse}) {
+	r := c.ask(t, KindReplicate, b)
+	if r.Status != StatusOK || !bytes.Equal(r.Payload, []byte{replicaRefuse, replicaHas, replicaRefuse}) {
 		t.Errorf("it is answered %d %x", r.Status, r.Payload)
 	}
 	if got, err := c.served.Store.Get(object.Key{Name: "future"}); got != nil || err != nil {
@@ -190,8 +197,8 @@ func TestServeRefusesTheFuture(t *testing.T) {
 	}
 }
 
-// A command that writes although its mode says that it does not, and one at which its runner panics, are each answered by an
-// error; the node goes on.
+// A command that writes although its mode says that it does not, and one at which its runner panics, are each answered
+// by an error; the node goes on.
 func TestServeSurvivesALyingCommand(t *testing.T) {
 	c := newCaller(t)
 	before := c.content(t)
@@ -275,7 +282,8 @@ func FuzzConfirmation(f *testing.F) {
 		for i := range batch.ops {
 			o := &batch.ops[i]
 			key, obj, delta := sampleChange()
-			o.b, o.command, o.table, o.tally, o.coming = batch, &Command{}, c.Ring(), quorum.NewTally(1, 0), quorum.NewTally(0, 0)
+			o.b, o.command, o.table, o.tally, o.coming = batch, &Command{}, c.Ring(),
+				quorum.NewTally(1, 0), quorum.NewTally(0, 0)
 			o.tally.Asked()
 			change := engine.NewChange(key, obj, object.AppendDelta(nil, delta))
 			d.items = append(d.items, deliveryItem{op: o, change: &change, now: true})

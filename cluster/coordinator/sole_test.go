@@ -17,7 +17,8 @@ func (then pushing) Run(access *engine.Access, c *Command) {
 	then()
 }
 
-// A node joins while a command runs in a store that is still sole. The change has no delta, and the node that joins is filled with it.
+// A node joins while a command runs in a store that is still sole. The change has no delta, and the node that joins is
+// filled with it.
 func TestTheChangeOfASoleStoreIsNotSent(t *testing.T) {
 	c := alone(t)
 	c.Store.SetSole(true)
@@ -25,7 +26,10 @@ func TestTheChangeOfASoleStoreIsNotSent(t *testing.T) {
 	both := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 3)
 	for i, then := range []pushing{func() {}, func() { c.Ring = func() *ring.Table { return both } }} {
 		c.Runner = then
-		command := &Command{Args: [][]byte{[]byte("lpush"), []byte(key.Name)}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB, Mode: Write}
+		command := &Command{
+			Args: [][]byte{[]byte("lpush"), []byte(key.Name)}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(),
+			DB: key.DB, Mode: Write,
+		}
 		done := make(chan struct{})
 		if !c.Execute([]*Command{command}, func() { close(done) }) {
 			<-done

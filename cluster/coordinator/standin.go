@@ -14,7 +14,8 @@ import (
 
 // Sloppy quorums. Every change has as many stores as the slot has primaries: for each that cannot be reached, the next
 // fallback that can keeps a hint, at once. While a command waits for its quorum, those that are late or were lost are
-// replaced too. A fallback counts as the store that it is, whichever node it stands in for, and only when it has kept the change.
+// replaced too. A fallback counts as the store that it is, whichever node it stands in for, and only when it has kept
+// the change.
 
 // hinting is a request to one fallback: to keep the changes of some of the batch's commands.
 type hinting struct {
@@ -119,8 +120,8 @@ func (o *op) addHint(hintings []*hinting, id ring.NodeID, owners []ring.NodeID) 
 	return hintings
 }
 
-// maxHinted bounds the cells, in bytes, of a collection in rows of which there are hints. A hint is a whole object, and each
-// write of a large one would move all of it.
+// maxHinted bounds the cells, in bytes, of a collection in rows of which there are hints. A hint is a whole object, and
+// each write of a large one would move all of it.
 const maxHinted = 1 << 20
 
 // hintOf is the object that a hint of a change holds, nil for an object that is too large.
@@ -192,7 +193,8 @@ func (h *hinting) received(r *wire.Reader, err error) {
 	b.unref()
 }
 
-// statuses reads what the fallback says to the changes of a command: whether it has kept all, and whether it has missed some riders. mu is held.
+// statuses reads what the fallback says to the changes of a command: whether it has kept all, and whether it has missed
+// some riders. mu is held.
 func (h *hinting) statuses(r *wire.Reader, o *op, untold *untold) (kept, gap bool) {
 	kept = true
 	for i := range o.Changes {
@@ -212,8 +214,8 @@ func (h *hinting) statuses(r *wire.Reader, o *op, untold *untold) (kept, gap boo
 	return kept, gap
 }
 
-// flows reports whether large changes are still on their way to some store. None of them is late then, nor before as much time has
-// passed again. mu is held.
+// flows reports whether large changes are still on their way to some store. None of them is late then, nor before as
+// much time has passed again. mu is held.
 func (b *batch) flows() bool {
 	if b.arrival == 0 {
 		return false
@@ -231,8 +233,8 @@ func (b *batch) flows() bool {
 	return flows
 }
 
-// mayReplace reports whether there is still time for a fallback to confirm. It bounds how old what arrives there can be; for large
-// changes, of which the transport knows that they have been under way for long, it does not.
+// mayReplace reports whether there is still time for a fallback to confirm. It bounds how old what arrives there can
+// be; for large changes, of which the transport knows that they have been under way for long, it does not.
 func (b *batch) mayReplace() bool {
 	return !b.begun.IsZero() && b.c.replica.mayRepeat(b.begun.Add(b.arrival))
 }

@@ -11,9 +11,10 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Together runs a body on the keys of several commands, which are the parts of one step: one for each slot and database. No part is run by
-// itself; each is planned, asked for, replicated and acknowledged like a command. The body runs only if every part may, and the step was done when no part
-// has an error. It returns true when that is known; otherwise done is called once, later, from another goroutine.
+// Together runs a body on the keys of several commands, which are the parts of one step: one for each slot and
+// database. No part is run by itself; each is planned, asked for, replicated and acknowledged like a command. The body
+// runs only if every part may, and the step was done when no part has an error. It returns true when that is known;
+// otherwise done is called once, later, from another goroutine.
 //
 // The caller sees to it that nobody else changes these keys meanwhile, or siblings come of it.
 func (c *Coordinator) Together(parts []*Command, body engine.Body, done func()) bool {
@@ -79,7 +80,8 @@ func (s *step) part(key object.Key) int {
 	return -1
 }
 
-// runStep runs the body of a step, behind what other replicas have more of its keys. Where one of its parts may not run, none does.
+// runStep runs the body of a step, behind what other replicas have more of its keys. Where one of its parts may not
+// run, none does.
 func (b *batch) runStep() {
 	for i := range b.ops {
 		if failed := b.ops[i].command.Err; failed != nil && !mutant.RunsInPart {
@@ -145,7 +147,8 @@ func (b *batch) scatters() bool {
 		if first == nil {
 			first = owners
 		}
-		if len(owners) != len(first) || slices.ContainsFunc(owners, func(id ring.NodeID) bool { return !slices.Contains(first, id) }) {
+		if len(owners) != len(first) ||
+			slices.ContainsFunc(owners, func(id ring.NodeID) bool { return !slices.Contains(first, id) }) {
 			return true
 		}
 	}
@@ -221,5 +224,6 @@ func (e entrusted) release(b *batch) {
 			return
 		}
 	}
-	b.c.Peers.CallParts(string(e.keeper), KindBundle, 0, [][]byte{binary.AppendUvarint(nil, e.id)}, b.settings.Timeout, func(transport.Reply) {})
+	b.c.Peers.CallParts(string(e.keeper), KindBundle, 0, [][]byte{binary.AppendUvarint(nil, e.id)}, b.settings.Timeout,
+		func(transport.Reply) {})
 }

@@ -14,9 +14,10 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A step works on keys that several nodes coordinate. It runs at one node, and has each of the others let it have its turn at their keys first:
-// from then on their commands on these keys wait until the step is over. What a step has is an order, never the truth: a node that hears nothing of it for
-// longer than a command may take goes on, and then the two are concurrent writes like any others.
+// A step works on keys that several nodes coordinate. It runs at one node, and has each of the others let it have its
+// turn at their keys first: from then on their commands on these keys wait until the step is over. What a step has is
+// an order, never the truth: a node that hears nothing of it for longer than a command may take goes on, and then the
+// two are concurrent writes like any others.
 
 // drains waits until the writes have run that were planned before a step had its turn.
 type drains struct {
@@ -80,8 +81,9 @@ func (d *drains) over() {
 	}
 }
 
-// waitTurn has commands wait for the steps that are in line for their keys. It reports false when there are none, and then the commands have been noted as
-// planned. A step joins the line before it looks at what is planned, so one of the two sees the other.
+// waitTurn has commands wait for the steps that are in line for their keys. It reports false when there are none, and
+// then the commands have been noted as planned. A step joins the line before it looks at what is planned, so one of the
+// two sees the other.
 func (c *Coordinator) waitTurn(commands []*Command, done func()) bool {
 	for _, command := range commands {
 		c.drains.plan(command, 1)
@@ -113,18 +115,22 @@ func (c *Coordinator) waitTurn(commands []*Command, done func()) bool {
 	return waits
 }
 
-// straying is how often a step has to come again that asks this node for keys of another coordinator, as this one sees it. Either the step's node or this one is
-// about to find out which node that is.
+// straying is how often a step has to come again that asks this node for keys of another coordinator, as this one sees
+// it. Either the step's node or this one is about to find out which node that is.
 const straying = 5
 
-// TakeTurn has a step wait for its turn at keys that this node coordinates. come is called when it has come, and until EndTurn nobody else changes them
-// here. It reports false when the step is to come again, for an older one is in line, or the keys have just come to this node.
+// TakeTurn has a step wait for its turn at keys that this node coordinates. come is called when it has come, and until
+// EndTurn nobody else changes them here. It reports false when the step is to come again, for an older one is in line,
+// or the keys have just come to this node.
 func (c *Coordinator) TakeTurn(id locks.ID, keys []object.Key, come func()) bool {
 	if mutant.SkipsTurns {
 		come()
 		return true
 	}
-	if slices.ContainsFunc(keys, func(key object.Key) bool { return c.takesOver(key.Slot()) || id.Try < straying && !c.Leads(key.Slot()) }) {
+	if slices.ContainsFunc(keys, func(key object.Key) bool {
+		return c.takesOver(key.Slot()) ||
+			id.Try < straying && !c.Leads(key.Slot())
+	}) {
 		return false
 	}
 	if queued := c.turns.Take(id, keys, false, func() { c.drains.await(keys, come) }); !queued {

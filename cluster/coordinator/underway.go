@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Underway counts writes that are under way at a node, so that somebody can wait for all that have begun. Those that begin later hold nobody up: they are
-// counted apart.
+// Underway counts writes that are under way at a node, so that somebody can wait for all that have begun. Those that
+// begin later hold nobody up: they are counted apart.
 type Underway struct {
 	phase atomic.Uint32
 	count [2]atomic.Int64 // by phase

@@ -30,22 +30,26 @@ const (
 	KindPage uint8 = 6
 	// KindFetch asks a replica for what it holds beyond what the coordinator has seen.
 	KindFetch uint8 = 7
-	// KindRunSoon is KindRun of commands that are not to be begun later than so many microseconds after they were sent: the payload
-	// begins with their number.
+	// KindRunSoon is KindRun of commands that are not to be begun later than so many microseconds after they were sent:
+	// the payload begins with their number.
 	KindRunSoon uint8 = 10
 	// KindProbe asks for a sign of life.
 	KindProbe uint8 = 11
-	// KindRunMarked is KindRunSoon with marked commands among the others. The number is 0 when they may be begun at any time.
+	// KindRunMarked is KindRunSoon with marked commands among the others. The number is 0 when they may be begun at any
+	// time.
 	KindRunMarked uint8 = 12
-	// KindClaim asks a replica whether it holds the effect of an earlier attempt at a command, and not to take it any more.
+	// KindClaim asks a replica whether it holds the effect of an earlier attempt at a command, and not to take it any
+	// more.
 	KindClaim uint8 = 13
 	// KindOvertaken names keys for which the peer may hold a change that was overtaken before it was lost.
 	KindOvertaken uint8 = 14
 	// KindTurn is about the turn of a step at keys that the node coordinates.
 	KindTurn uint8 = 15
-	// KindBundle has a node keep the changes of a step: a number, and items as those of KindReplicate. Without items the keeping ends. Since protocol version 20.
+	// KindBundle has a node keep the changes of a step: a number, and items as those of KindReplicate. Without items
+	// the keeping ends. Since protocol version 20.
 	KindBundle uint8 = 66
-	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Since protocol version 20.
+	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Since protocol
+	// version 20.
 	KindReserve uint8 = 68
 	// KindNear is KindDigest of a replica that runs reads in place of their coordinator. Since protocol version 20.
 	KindNear uint8 = 69
@@ -56,8 +60,8 @@ const (
 	StatusOK uint8 = iota
 	// StatusRefused says that the request was not looked at: it was too old, or not understood.
 	StatusRefused
-	// StatusOtherRing says that the request was made by a ring that is not the one of this node. What it brought may have been
-	// taken, and does not count.
+	// StatusOtherRing says that the request was made by a ring that is not the one of this node. What it brought may
+	// have been taken, and does not count.
 	StatusOtherRing
 	// StatusLate says that commands came later than they were to be begun, and were not.
 	StatusLate
@@ -72,8 +76,8 @@ func appendDigestItem(b []byte, key object.Key, d causal.Digest) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(d))
 }
 
-// A digest reply has an item for each key in turn: 0 when the replica's digest is the same, else 1 and its object; or, when that is large, 2 and
-// its context.
+// A digest reply has an item for each key in turn: 0 when the replica's digest is the same, else 1 and its object; or,
+// when that is large, 2 and its context.
 const (
 	digestSame   = 0
 	digestDiffer = 1
@@ -135,12 +139,14 @@ func (m *message) changeOf(c *engine.Change, by effect) {
 	}
 	encoding, ok := c.Encoding()
 	if !ok {
-		panic("coordinator: a change without a delta lacks some of its object") // a replica would take that for all there is
+		// a replica would take that for all there is
+		panic("coordinator: a change without a delta lacks some of its object")
 	}
 	m.change(c.Key, by, formObject, encoding)
 }
 
-// addChange appends what brings some replicas an edit. Where one of them does not understand a change of parts of a string, it is the whole string.
+// addChange appends what brings some replicas an edit. Where one of them does not understand a change of parts of a
+// string, it is the whole string.
 func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to ...ring.NodeID) {
 	takes := func(id ring.NodeID) bool { return id == c.Self || c.Peers.SpeaksV20(string(id)) }
 	if change.Patched && slices.ContainsFunc(to, func(id ring.NodeID) bool { return !takes(id) }) {
@@ -283,7 +289,8 @@ func outcomeOf(err error) byte {
 	return outcomeOther
 }
 
-// AppendObject appends a whole object to a replicate request that is not a coordinator's: a hint on its way to its owner.
+// AppendObject appends a whole object to a replicate request that is not a coordinator's: a hint on its way to its
+// owner.
 func AppendObject(b []byte, key object.Key, encoding []byte) []byte {
 	return appendReplicateItem(b, key, encoding, nil)
 }

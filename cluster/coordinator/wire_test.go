@@ -76,18 +76,23 @@ func sampleChange() (object.Key, *object.Object, *object.Delta) {
 func someCommand(t *rapid.T) *Command {
 	args := rapid.SliceOfN(binaryText(20_000), 1, 6).Draw(t, "args")
 	return &Command{
-		Args: args, Slot: object.Slot(rapid.IntRange(0, object.Slots-1).Draw(t, "slot")), DB: rapid.Byte().Draw(t, "db"),
-		FirstKey: rapid.IntRange(0, 1<<20).Draw(t, "first"), LastKey: rapid.IntRange(math.MinInt32, len(args)).Draw(t, "last"),
-		Step: rapid.IntRange(0, 1<<20).Draw(t, "step"), Proto: rapid.Byte().Draw(t, "proto"), Mode: Mode(rapid.Byte().Draw(t, "mode")),
+		Args: args, Slot: object.Slot(rapid.IntRange(0, object.Slots-1).Draw(t, "slot")),
+		DB:       rapid.Byte().Draw(t, "db"),
+		FirstKey: rapid.IntRange(0, 1<<20).Draw(t, "first"),
+		LastKey:  rapid.IntRange(math.MinInt32, len(args)).Draw(t, "last"),
+		Step:     rapid.IntRange(0, 1<<20).Draw(t, "step"), Proto: rapid.Byte().Draw(t, "proto"),
+		Mode: Mode(rapid.Byte().Draw(t, "mode")),
 		Quorum: quorum.Choice{
-			R: rapid.Byte().Draw(t, "r"), W: rapid.Byte().Draw(t, "w"), Strict: quorum.Strictness(rapid.Byte().Draw(t, "strict")),
+			R: rapid.Byte().Draw(t, "r"), W: rapid.Byte().Draw(t, "w"),
+			Strict: quorum.Strictness(rapid.Byte().Draw(t, "strict")),
 		},
 	}
 }
 
 func sampleCommand() *Command {
 	return &Command{
-		Args: [][]byte{[]byte("SET"), []byte("k"), {}}, Slot: object.SlotOf("k"), FirstKey: 1, LastKey: 1, Step: 1, Proto: 3,
+		Args: [][]byte{[]byte("SET"), []byte("k"), {}}, Slot: object.SlotOf("k"), FirstKey: 1,
+		LastKey: 1, Step: 1, Proto: 3,
 		Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 	}
 }
@@ -281,7 +286,8 @@ func TestOutcomeRoundTrip(t *testing.T) {
 				t.Fatalf("outcome %d is %v, want %v", i, got[i].Err, want[i].Err)
 			}
 		}
-		if DecodeOutcomes(b, got[1:], noPeers{}, "") == nil || DecodeOutcomes(b, append(got, &Command{}), noPeers{}, "") == nil {
+		if DecodeOutcomes(b, got[1:], noPeers{}, "") == nil ||
+			DecodeOutcomes(b, append(got, &Command{}), noPeers{}, "") == nil {
 			t.Fatal("outcomes of another number of commands were taken")
 		}
 	})
@@ -316,8 +322,9 @@ func decoders() map[string]struct {
 			}
 			return err
 		}},
-		"reply":       {appendOutcome(nil, &Command{Reply: []byte("+OK\r\n")}, nil), outcome},
-		"begun":       {appendOutcome(nil, &Command{Reply: []byte("$9"), Rest: &Pieces{}}, func(Rest) uint64 { return 7 }), outcome},
+		"reply": {appendOutcome(nil, &Command{Reply: []byte("+OK\r\n")}, nil), outcome},
+		"begun": {appendOutcome(nil, &Command{Reply: []byte("$9"), Rest: &Pieces{}},
+			func(Rest) uint64 { return 7 }), outcome},
 		"named error": {appendOutcome(nil, &Command{Err: ErrNoQuorum}, nil), outcome},
 		"other error": {appendOutcome(nil, &Command{Err: errors.New("no")}, nil), outcome},
 	}
@@ -415,7 +422,8 @@ func FuzzDecodeRun(f *testing.F) {
 				t.Fatalf("%+v", c)
 			}
 		}
-		if got, err := decodeRun(appendRun(commands)); err != nil || !reflect.DeepEqual(appendRun(got), appendRun(commands)) {
+		if got, err := decodeRun(appendRun(commands)); err != nil ||
+			!reflect.DeepEqual(appendRun(got), appendRun(commands)) {
 			t.Fatalf("%v, %v", got, err)
 		}
 	})
