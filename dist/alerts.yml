@@ -1,4 +1,4 @@
-# Alerts of Kindred for Prometheus: name this file under rule_files. Each tells what to do.
+# Prometheus alerts for Kindred: list this file under rule_files. Each description says what to do.
 groups:
   - name: kindred
     rules:
@@ -15,7 +15,7 @@ groups:
           severity: critical
         annotations:
           summary: "A node cannot be scraped."
-          description: "{{ $labels.instance }}: See whether it runs and what its log says."
+          description: "{{ $labels.instance }}: Check that it is running, and read its log."
       - alert: KindredNodeNotReady
         expr: 'kindred_ready == 0'
         for: 15m
@@ -23,7 +23,7 @@ groups:
           severity: warning
         annotations:
           summary: "A node runs, but is not ready for clients."
-          description: "{{ $labels.instance }}: Its /readyz says why. A node that is being filled needs only time."
+          description: "{{ $labels.instance }}: Its /readyz says why. A bootstrapping node only needs time."
       - alert: KindredNoQuorum
         expr: 'kindred_slots_without_quorum > 0'
         for: 1m
@@ -31,7 +31,7 @@ groups:
           severity: critical
         annotations:
           summary: "Some slots are degraded: their reads may miss writes, and without fallbacks their commands fail."
-          description: "{{ $labels.instance }}: Start the nodes that are away: kindred status."
+          description: "{{ $labels.instance }}: Start the nodes that are down: kindred status."
       - alert: KindredMemberAway
         expr: 'kindred_members_alive < kindred_members'
         for: 5m
@@ -39,14 +39,14 @@ groups:
           severity: warning
         annotations:
           summary: "One more failure may cost a quorum."
-          description: "{{ $labels.instance }}: Start the node, or remove it for good: kindred remove."
+          description: "{{ $labels.instance }}: Start the node, or remove it permanently: kindred remove."
       - alert: KindredDiskNearlyFull
         expr: 'kindred_disk_nearly_full == 1'
         labels:
           severity: critical
         annotations:
-          summary: "The node refuses what adds data."
-          description: "{{ $labels.instance }}: Make room on its disk, or delete keys."
+          summary: "The node rejects writes that add data."
+          description: "{{ $labels.instance }}: Free disk space, or delete keys."
       - alert: KindredCommandsFail
         expr: 'rate(kindred_noquorum_total[5m]) + rate(kindred_clusterdown_total[5m]) > 0'
         for: 5m
@@ -54,7 +54,7 @@ groups:
           severity: warning
         annotations:
           summary: "Clients get -NOQUORUM or -CLUSTERDOWN."
-          description: "{{ $labels.instance }}: kindred doctor tells what is in the way."
+          description: "{{ $labels.instance }}: Run kindred doctor to find the cause."
       - alert: KindredClockAhead
         expr: 'kindred_members_refused_for_clock > 0'
         for: 1m
@@ -62,21 +62,21 @@ groups:
           severity: critical
         annotations:
           summary: "A node is refused until its clock is right."
-          description: "{{ $labels.instance }}: Have the clocks of all machines synchronized: chronyc tracking."
+          description: "{{ $labels.instance }}: Synchronize the clocks of all machines: chronyc tracking."
       - alert: KindredHintsGrow
         expr: 'kindred_hints_bytes > 64e6 and deriv(kindred_hints_bytes[30m]) > 0'
         for: 30m
         labels:
           severity: warning
         annotations:
-          summary: "What is kept for a node that is away grows."
-          description: "{{ $labels.instance }}: Start that node, or remove it for good: kindred hints."
+          summary: "Hints for a node that is down keep growing."
+          description: "{{ $labels.instance }}: Start that node, or remove it permanently: kindred hints."
       - alert: KindredHintsDropped
         expr: 'increase(kindred_hints_dropped_total[1h]) > 0'
         labels:
           severity: warning
         annotations:
-          summary: "Hints were let go, so repair has to bring what they kept."
+          summary: "Hints were dropped, so anti-entropy must repair their keys."
           description: "{{ $labels.instance }}: kindred repair start incremental --all -w, when all nodes are back."
       - alert: KindredTombstonesHeld
         expr: 'sum without (reason) (kindred_tombstones_held{reason!="young"}) > 1e6'
@@ -84,15 +84,15 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Marks of removed keys cannot go."
-          description: "{{ $labels.instance }}: kindred repair status tells why: most often a node is away."
+          summary: "Tombstones cannot be reaped."
+          description: "{{ $labels.instance }}: kindred repair status shows why: usually a node is down."
       - alert: KindredValuesDropped
         expr: 'increase(kindred_siblings_dropped_total[1h]) > 0'
         labels:
           severity: warning
         annotations:
           summary: "There were more concurrent values than max-siblings."
-          description: "{{ $labels.instance }}: Settle them by RESOLVE, or write such keys through collections."
+          description: "{{ $labels.instance }}: Resolve them with RESOLVE, or store such data in collections."
       - alert: KindredConnectionsRefused
         expr: 'increase(kindred_connections_rejected_total[5m]) > 0'
         labels:

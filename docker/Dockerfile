@@ -4,11 +4,11 @@ COPY kindred /kindred
 # For TLS to object stores and to a Redis that is followed.
 COPY ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY kindred.conf /etc/kindred/kindred.conf
-# Nothing in an empty image can change an owner later, and a volume begins with the owner of what it covers.
+# Nothing in an empty image can change an owner later, and a volume inherits the owner of its mount point.
 COPY --chown=65532:65532 data /data
 USER 65532:65532
 VOLUME /data
-# The file that holds when the arguments name none, so that directives alone add to it.
+# The default configuration file, so that arguments can be just additional directives.
 ENV KINDRED_CONFIG=/etc/kindred/kindred.conf
 # Clients, clients of a Redis Cluster, health and metrics, peers, gossip.
 EXPOSE 6379 7379 9379 16379 17379/tcp 17379/udp

@@ -20,7 +20,7 @@ x-secret: &secret
   read_only: true
 
 # A node is advertised by its name, because its address may be another one after a restart. All are given the same list;
-# the first of it begins the cluster.
+# its first entry founds the cluster.
 services:
   node1:
     <<: *node

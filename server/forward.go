@@ -27,7 +27,7 @@ func (n *Node) roundTrip(
 	near, far := net.Pipe()
 	defer near.Close()
 	go n.clients.ServeAs(pipeConn{far, from}, frontend.Single, begin)
-	return console.Converse(near, commands, timeout)
+	return console.RoundTrip(near, commands, timeout)
 }
 
 var errNoUser = errors.New("there is no such user at this node")
@@ -89,7 +89,7 @@ func (b consoleBackend) Login(from net.Addr, user, password string) (console.Use
 const loginTimeout = 10 * time.Second
 
 // Valid implements console.Backend.
-func (b consoleBackend) Holds(u console.User) bool {
+func (b consoleBackend) Valid(u console.User) bool {
 	standing := b.handler.Standing(u.Name)
 	return standing.Proof == u.Proof && u.Proof != [32]byte{}
 }

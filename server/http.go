@@ -85,7 +85,7 @@ func clientCertificates(r *http.Request) []*x509.Certificate {
 // newConsole returns the console's handler. It responds with 404 while the console directive is no.
 func (n *Node) newConsole() http.Handler {
 	pages := console.New(console.Options{
-		Backend: consoleBackend{n}, Cookie: console.CookieFor(n.live.Config().HTTPPort()), Sealed: isTLS,
+		Backend: consoleBackend{n}, Cookie: console.CookieFor(n.live.Config().HTTPPort()), IsTLS: isTLS,
 		Refuse: n.refusesConsole, Now: n.seams.Now,
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -21,12 +21,12 @@ var oversized = map[string]string{
 
 func TestFilesAndFunctionsAreShort(t *testing.T) {
 	used := map[string]bool{}
-	check := func(name string, lines, maxConns int) {
-		if lines <= maxConns {
+	check := func(name string, lines, limit int) {
+		if lines <= limit {
 			return
 		}
 		if used[name] = true; oversized[name] == "" {
-			t.Errorf("%s has %d lines, more than %d", name, lines, maxConns)
+			t.Errorf("%s has %d lines, more than %d", name, lines, limit)
 		}
 	}
 	for name, p := range listPackages(t) {

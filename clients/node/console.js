@@ -61,7 +61,7 @@ async function checkBytes(page) {
 }
 
 async function checkPages(page) {
-  const pages = { "#/": "Nodes", "#/ring": "Who holds what", "#/load": "Commands now", "#/keys": "of", "#/siblings": "Which keys have several values?", "#/repair": "Keys mended" };
+  const pages = { "#/": "Nodes", "#/ring": "Data placement", "#/load": "Current commands", "#/keys": "of", "#/siblings": "Keys with siblings", "#/repair": "Keys repaired" };
   for (const [hash, what] of Object.entries(pages)) {
     for (const width of [1280, 360]) {
       await page.setViewport({ width, height: 740 });
@@ -139,8 +139,8 @@ async function checkPlainUser(page, client) {
     await client.aclSetUser("plain", ["reset", "on", ">secret", "~*", "+@all", denied]);
     await page.evaluate(async () => (await import("/console/api.js")).login("plain", "secret"));
     await page.reload();
-    await go(page, "#/", "this user needs the right");
-    same((await page.$eval("body", (b) => b.innerText)).includes("does not answer"), false, `an alarm with ${denied}`);
+    await go(page, "#/", "this user needs permission");
+    same((await page.$eval("body", (b) => b.innerText)).includes("is not responding"), false, `an alarm with ${denied}`);
     await go(page, "#/keys?match=con:&key=con:hash", "<i>value</i>");
   }
   await page.goto("about:blank");

@@ -54,7 +54,8 @@ func save(t *testing.T, a Archive, at time.Time, changed content, earlier *Manif
 		}
 		w.Begin(b)
 		for name, value := range changed[b] {
-			if err := w.Add(backup.Record{Key: object.Key{Name: name}, Size: len(value), Object: []byte(value)}); err != nil {
+			err := w.Add(backup.Record{Key: object.Key{Name: name}, Size: len(value), Object: []byte(value)})
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -149,7 +150,7 @@ func TestBackupsHaveWhatWasWritten(t *testing.T) {
 	}
 }
 
-// A bucket that was given up in the middle is there once.
+// A bucket that was abandoned and read again appears once.
 func TestAbandonedBucketsAreWrittenAgain(t *testing.T) {
 	a := Archive{Folder(t.TempDir())}
 	w := a.NewWriter(t.Context())
@@ -173,7 +174,7 @@ func TestAbandonedBucketsAreWrittenAgain(t *testing.T) {
 	equal(t, load(t, a, m), map[string]string{"k": string(large[:20])})
 }
 
-// What a backup that was cut off has left goes after a day, and nothing else does.
+// Files of an interrupted backup are pruned after a day, and nothing else is.
 func TestPruneRemovesWhatNothingNames(t *testing.T) {
 	dir := t.TempDir()
 	a := Archive{Folder(dir)}
@@ -228,17 +229,18 @@ func TestDamageIsFound(t *testing.T) {
 			if err == nil {
 				err = r.Unit(context.Background(), 0, func(backup.Record) error { return nil })
 			}
-			if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNotThere) {
+			if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrNotFound) {
 				t.Errorf("%s: read with %v", folder, err)
 			}
 		}
 	}
 }
 
-// Files of a later version are refused with what to do.
+// A newer format is rejected with advice.
 func TestLaterFormat(t *testing.T) {
 	a := Archive{Folder(t.TempDir())}
-	if err := a.Storage.Put(t.Context(), manifests+"x"+ending, []byte(`{"format": 3, "version": "9.0"}`)); err != nil {
+	if err := a.Storage.Put(t.Context(), manifests+"x"+extension,
+		[]byte(`{"format": 3, "version": "9.0"}`)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := a.Backups(t.Context()); err == nil || !strings.Contains(err.Error(), "9.0, or a later one") {

@@ -16,31 +16,34 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// bucket is a storage in an object store that speaks S3.
+// bucket is a Storage in an S3-compatible object store.
 type bucket struct {
 	client       *minio.Client
 	name, prefix string
-	// hasBasePath says that requests are signed again on their way, which chunk signatures would not survive.
+	// hasBasePath means that requests are re-signed in transit, which would break chunk signatures.
 	hasBasePath bool
 }
 
-// amazon is where the store is that needs no address.
+// amazon is the default endpoint.
 const amazon = "https://s3.amazonaws.com"
 
-// errNoCredentials says where credentials are looked for. They are never asked of the machine's metadata address.
-var errNoCredentials = errors.New("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or have them in ~/.aws/credentials")
+// errNoCredentials names the sources of credentials. The instance metadata service is never queried.
+var errNoCredentials = errors.New(
+	"no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or have them in ~/.aws/credentials")
 
-// openBucket opens s3://BUCKET/PREFIX, by what the environment says of the store, as other tools read it.
+// openBucket opens s3://BUCKET/PREFIX, configured by the standard AWS environment variables.
 func openBucket(address string) (Storage, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(address, "s3://"), "/")
 	if name == "" || strings.ContainsAny(name, "@:?#") {
-		return nil, fmt.Errorf("%q is no bucket: s3://BUCKET/PREFIX", name)
+		return nil, fmt.Errorf("%q is not a bucket: use s3://BUCKET/PREFIX", name)
 	}
 	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), amazon))
-	if err != nil || endpoint.Host == "" || endpoint.Scheme != "https" && endpoint.Scheme != "http" {
-		return nil, errors.New("AWS_ENDPOINT_URL is no address, as https://HOST:PORT")
+	if err != nil || endpoint.Host == "" || (endpoint.Scheme != "https" && endpoint.Scheme != "http") {
+		return nil, errors.New("AWS_ENDPOINT_URL must be a URL such as https://HOST:PORT")
 	}
-	keys := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}})
+	keys := credentials.NewChainCredentials([]credentials.Provider{
+		&credentials.EnvAWS{}, &credentials.FileAWSCredentials{},
+	})
 	if found, err := keys.GetWithContext(nil); err != nil || found.AccessKeyID == "" {
 		return nil, errNoCredentials
 	}
@@ -52,7 +55,8 @@ func openBucket(address string) (Storage, error) {
 	if err != nil {
 		return nil, err
 	}
-	if prefix = strings.Trim(prefix, "/"); prefix != "" {
+	prefix = strings.Trim(prefix, "/")
+	if prefix != "" {
 		prefix += "/"
 	}
 	return &bucket{client, name, prefix, options.Transport != nil}, nil
@@ -106,7 +110,7 @@ func download(ctx context.Context, attempt func(context.Context) error) error {
 	}
 }
 
-// Get is Storage's.
+// Get implements Storage.
 func (b *bucket) Get(ctx context.Context, name string) (data []byte, err error) {
 	err = download(ctx, func(ctx context.Context) error {
 		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
@@ -117,20 +121,20 @@ func (b *bucket) Get(ctx context.Context, name string) (data []byte, err error) 
 		return errors.Join(err, body.Close())
 	})
 	if minio.ToErrorResponse(err).Code == "NoSuchKey" {
-		err = ErrNotThere
+		err = ErrNotFound
 	}
 	return data, err
 }
 
-// Put is Storage's: a store shows an object when it has all of it. Content-MD5 is the checksum that every store takes,
-// and a bucket with Object Lock refuses uploads without one.
+// Put implements Storage; S3 uploads are atomic. Content-MD5 is the checksum that every store accepts, and a bucket
+// with Object Lock rejects uploads without one.
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: b.hasBasePath}
 	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)), options)
 	return err
 }
 
-// List is Storage's.
+// List implements Storage.
 func (b *bucket) List(ctx context.Context, prefix string) (out []File, err error) {
 	err = download(ctx, func(ctx context.Context) error {
 		out = nil
@@ -145,7 +149,7 @@ func (b *bucket) List(ctx context.Context, prefix string) (out []File, err error
 	return out, err
 }
 
-// Delete is Storage's.
+// Delete implements Storage.
 func (b *bucket) Delete(ctx context.Context, name string) error {
 	return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
 }

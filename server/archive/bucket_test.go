@@ -28,7 +28,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	key := strings.TrimPrefix(r.URL.Path, "/backups/")
-	object, there := s.objects[key]
+	object, existing := s.objects[key]
 	switch {
 	case r.Method == http.MethodGet && key == "":
 		s.list(w, r.URL.Query().Get("prefix"))
@@ -43,7 +43,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodDelete:
 		delete(s.objects, key)
 		w.WriteHeader(http.StatusNoContent)
-	case there:
+	case existing:
 		w.Header().Set("ETag", `"x"`)
 		w.Header().Set("Last-Modified", begun.Format(http.TimeFormat))
 		_, _ = w.Write(object)
@@ -111,14 +111,15 @@ func TestBackupsInABucket(t *testing.T) {
 		t.Errorf("pruned %+v, %v", out, err)
 	}
 	equal(t, load(t, a, later), want)
-	if _, err := storage.Get(t.Context(), manifests+m.Name+ending); !errors.Is(err, ErrNotThere) {
+	if _, err := storage.Get(t.Context(), manifests+m.Name+extension); !errors.Is(err, ErrNotFound) {
 		t.Errorf("the older backup is read with %v", err)
 	}
 }
 
-// Without credentials nobody is asked for some.
+// Without credentials, no metadata service is queried.
 func TestBucketWithoutCredentials(t *testing.T) {
-	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY", "AWS_SESSION_TOKEN"} {
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_ACCESS_KEY", "AWS_SECRET_ACCESS_KEY",
+		"AWS_SECRET_KEY", "AWS_SESSION_TOKEN"} {
 		t.Setenv(name, "")
 	}
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", t.TempDir()+"/none")

@@ -1,11 +1,12 @@
-// Package archive keeps backups in a folder or an object store.
+// Package archive stores backups in a directory or an object store.
 //
-//	backups/TIME.json   one backup: when it was taken, its index, and what the cluster shares
-//	indexes/HASH        which packs have which buckets, and the hash of what each bucket held
-//	packs/HASH          objects, some megabytes
+//	backups/TIME.json  a backup's manifest: its time, its index, and the cluster-wide settings
+//	indexes/HASH       the packs that hold each bucket, and a hash of each bucket's contents
+//	packs/HASH         a few megabytes of objects
 //
-// Files are named by the SHA-256 of what is in them, and never change. A backup is there once its file in backups/ is, which is written last: a backup that is
-// cut off leaves only packs that nothing names. A bucket that has not changed since the backup before stays in the pack that it is in.
+// Indexes and packs are immutable and named by their SHA-256. The manifest is written last and commits the backup, so
+// an interrupted backup leaves only unreferenced files. Backups are incremental: an unchanged bucket stays in its
+// existing pack. Start reading at Writer and Reader.
 package archive
 
 import (
@@ -24,29 +25,29 @@ const (
 )
 
 var (
-	// ErrNotThere is that of a file that a storage does not have.
-	ErrNotThere = errors.New("there is no such file")
-	// ErrDamaged says that a file is not what was written.
+	// ErrNotFound means that a Storage does not have a file.
+	ErrNotFound = errors.New("there is no such file")
+	// ErrDamaged means that a file is corrupt.
 	ErrDamaged = errors.New("the file is damaged")
 )
 
-// File is one of a storage.
+// File describes a file in a Storage.
 type File struct {
 	Name    string
 	Size    int64
 	Changed time.Time
 }
 
-// Storage is where files are. Names have slashes. Methods may be called from any goroutine.
+// Storage is a file store with slash-separated names. It is safe for concurrent use.
 type Storage interface {
-	// Get reads a file, or fails with ErrNotThere.
+	// Get reads a file, or fails with ErrNotFound.
 	Get(ctx context.Context, name string) ([]byte, error)
-	// Put writes a file, all or nothing. It is durable when Put returns.
+	// Put writes a file atomically. It is durable when Put returns.
 	Put(ctx context.Context, name string, data []byte) error
-	// List has the files whose names begin with a prefix that ends with a slash.
+	// List returns the files under a prefix, which must end with a slash.
 	List(ctx context.Context, prefix string) ([]File, error)
-	// Delete removes a file. A file that is not there is no error.
+	// Delete removes a file. A missing file is not an error.
 	Delete(ctx context.Context, name string) error
-	// String names the storage for people.
+	// String names the storage in messages.
 	String() string
 }

@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// Folder is a storage in a folder. Others than its owner cannot read it.
+// Folder is a Storage in a directory that only its owner can read.
 type Folder string
 
 func (f Folder) String() string { return string(f) }
 
 func (f Folder) path(name string) string { return filepath.Join(string(f), filepath.FromSlash(name)) }
 
-// Get is Storage's.
+// Get implements Storage.
 func (f Folder) Get(_ context.Context, name string) ([]byte, error) {
 	data, err := os.ReadFile(f.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, ErrNotThere
+		return nil, ErrNotFound
 	}
 	return data, err
 }
 
-// unfinished begins the names of files that are being written.
+// unfinished is the name prefix of temporary files.
 const unfinished = ".writing-"
 
-// Put is Storage's: the file is written under another name, synced, and renamed.
+// Put implements Storage by writing a temporary file, syncing it and renaming it.
 func (f Folder) Put(_ context.Context, name string, data []byte) (err error) {
 	path := f.path(name)
 	dir := filepath.Dir(path)
@@ -41,7 +41,7 @@ func (f Folder) Put(_ context.Context, name string, data []byte) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			_ = os.Remove(file.Name()) // the first error is the one to tell
+			_ = os.Remove(file.Name()) // report the first error
 		}
 	}()
 	_, err = file.Write(data)
@@ -65,7 +65,7 @@ func syncFolder(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// List is Storage's.
+// List implements Storage.
 func (f Folder) List(_ context.Context, prefix string) (out []File, err error) {
 	entries, err := os.ReadDir(f.path(prefix))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -84,7 +84,7 @@ func (f Folder) List(_ context.Context, prefix string) (out []File, err error) {
 	return out, err
 }
 
-// Delete is Storage's.
+// Delete implements Storage.
 func (f Folder) Delete(_ context.Context, name string) error {
 	if err := os.Remove(f.path(name)); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -92,5 +92,5 @@ func (f Folder) Delete(_ context.Context, name string) error {
 	return nil
 }
 
-// isUnfinished reports whether a file was left unfinished.
+// isUnfinished reports whether name is a temporary file.
 func isUnfinished(name string) bool { return strings.Contains(name, "/"+unfinished) }

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// Manifest is the file of one backup.
+// Manifest describes one backup.
 type Manifest struct {
 	Format int `json:"format"`
-	// Version is that of the nodes.
+	// Version is the nodes' software version.
 	Version string `json:"version"`
-	// Time is the moment that the backup is of.
+	// Time is the time of the snapshot.
 	Time time.Time `json:"time"`
-	// Nodes are the members that were read, Away those that were not.
+	// Nodes are the members that were read, and Away those that were unreachable.
 	Nodes []string `json:"nodes"`
 	Away  []string `json:"away,omitempty"`
 	// Cluster is the cluster-name, and Members are the ids of all nodes. Both are missing from older backups.
@@ -26,21 +26,21 @@ type Manifest struct {
 	Members []string `json:"members,omitempty"`
 	// Adopts names the latest backup of each other cluster whose series this backup continues.
 	Adopts []string `json:"adopts,omitempty"`
-	// Logical says that the records are Dumps.
+	// Logical means that the records are Dumps.
 	Logical bool `json:"logical,omitempty"`
-	// Incomplete says that so many nodes were away that writes may be missing.
+	// Incomplete means that enough nodes were down for writes to be missing.
 	Incomplete bool `json:"incomplete,omitempty"`
-	// Databases are what clients called those that are stored under the numbers from 0 on.
+	// Databases maps each stored database number to the number that clients used.
 	Databases []int  `json:"databases"`
 	Index     string `json:"index"`
-	// Keys were copied anew for this backup, in Packs of so many Bytes. TotalBytes is what all packs have that it names.
+	// Keys and Bytes count what this backup copied. TotalBytes is the size of all packs that it references.
 	Keys       int64 `json:"keys_copied"`
 	Bytes      int64 `json:"bytes_copied"`
 	TotalBytes int64 `json:"bytes"`
-	// Settings are what the cluster shares: users with the hashes of their passwords, functions, scripts and directives.
+	// Settings are the cluster-wide metadata: users with their password hashes, functions, scripts and directives.
 	Settings []Setting `json:"settings"`
 
-	// Name is that of the file, without folder and ending.
+	// Name is the manifest's file name without directory and extension.
 	Name string `json:"-"`
 }
 
@@ -54,16 +54,16 @@ const (
 	manifests = "backups/"
 	indexes   = "indexes/"
 	packs     = "packs/"
-	ending    = ".json"
+	extension = ".json"
 )
 
-// TimeForm is how backups are named.
+// TimeForm is the time layout of backup names.
 const TimeForm = "2006-01-02T15-04-05Z"
 
-// Archive is what a storage has of backups.
+// Archive is the set of backups in a Storage.
 type Archive struct{ Storage Storage }
 
-// Backups are those that are there, the oldest first.
+// Backups returns all backups, oldest first.
 func (a Archive) Backups(ctx context.Context) ([]*Manifest, error) {
 	files, err := a.Storage.List(ctx, manifests)
 	if err != nil {
@@ -71,13 +71,13 @@ func (a Archive) Backups(ctx context.Context) ([]*Manifest, error) {
 	}
 	var out []*Manifest
 	for _, f := range files {
-		name, ok := strings.CutSuffix(strings.TrimPrefix(f.Name, manifests), ending)
+		name, ok := strings.CutSuffix(strings.TrimPrefix(f.Name, manifests), extension)
 		if !ok || isUnfinished(f.Name) {
 			continue
 		}
 		data, err := a.Storage.Get(ctx, f.Name)
-		if errors.Is(err, ErrNotThere) {
-			continue // removed since
+		if errors.Is(err, ErrNotFound) {
+			continue // removed since the listing
 		}
 		m := &Manifest{Name: name}
 		if err == nil {
@@ -87,7 +87,8 @@ func (a Archive) Backups(ctx context.Context) ([]*Manifest, error) {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
 		if m.Format < 1 || m.Format > Format {
-			return nil, fmt.Errorf("%s has format %d, and this version knows those up to %d: use the version that wrote it, %s, or a later one",
+			return nil, fmt.Errorf("%s has format %d, and this version knows those up to %d: use the version that "+
+				"wrote it, %s, or a later one",
 				f.Name, m.Format, Format, m.Version)
 		}
 		out = append(out, m)
@@ -122,7 +123,7 @@ func (a Archive) Pack(ctx context.Context, p *Pack) ([]byte, error) {
 // garbled without an error.
 const readsBeforeDamaged = 3
 
-// read reads a file that is named by its hash, and checks it.
+// read reads a content-addressed file and verifies its hash.
 func (a Archive) read(ctx context.Context, folder, hash string) ([]byte, error) {
 	for range readsBeforeDamaged {
 		data, err := a.Storage.Get(ctx, folder+hash)
@@ -136,10 +137,10 @@ func (a Archive) read(ctx context.Context, folder, hash string) ([]byte, error) 
 	return nil, fmt.Errorf("%s%s: %w", folder, hash, ErrDamaged)
 }
 
-// IsDamage reports whether an error says that a file is wrong or missing, rather than that it could not be read.
-func IsDamage(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotThere) }
+// IsDamage reports whether err means a corrupt or missing file, as opposed to a failed read.
+func IsDamage(err error) bool { return errors.Is(err, ErrDamaged) || errors.Is(err, ErrNotFound) }
 
-// finish writes the file that makes a backup of an index.
+// finish writes the index and then the manifest, which commits the backup.
 func (a Archive) finish(ctx context.Context, m *Manifest, x *Index) error {
 	data := x.encode()
 	m.Format, m.Index = formatObjects, HashOf(data).String()
@@ -149,17 +150,17 @@ func (a Archive) finish(ctx context.Context, m *Manifest, x *Index) error {
 	if err := a.Storage.Put(ctx, indexes+m.Index, data); err != nil {
 		return err
 	}
-	there, err := a.Storage.List(ctx, manifests)
+	existing, err := a.Storage.List(ctx, manifests)
 	if err != nil {
 		return err
 	}
 	m.Name = m.Time.UTC().Format(TimeForm)
-	for n := 2; slices.ContainsFunc(there, func(f File) bool { return f.Name == manifests+m.Name+ending }); n++ {
+	for n := 2; slices.ContainsFunc(existing, func(f File) bool { return f.Name == manifests+m.Name+extension }); n++ {
 		m.Name = fmt.Sprintf("%s-%d", m.Time.UTC().Format(TimeForm), n)
 	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return err
 	}
-	return a.Storage.Put(ctx, manifests+m.Name+ending, text)
+	return a.Storage.Put(ctx, manifests+m.Name+extension, text)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Open finds the storage that a user names: s3://BUCKET/PREFIX, or a folder.
+// Open returns the Storage for s3://BUCKET/PREFIX or a directory.
 func Open(name string) (Storage, error) {
 	if strings.HasPrefix(name, "s3://") {
 		return openBucket(name)

@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// abandonedAfter is the age from which on a file that no backup names is taken for what a backup has left that was cut off.
+// abandonedAfter is the age at which an unreferenced file is considered left over from an interrupted backup.
 const abandonedAfter = 24 * time.Hour
 
-// Worn are the packs of which less than half would be used by a backup that keeps some buckets. What they have is better copied anew.
-func (x *Index) Worn(keeps func(Entry) bool) map[uint32]bool {
+// Sparse returns the packs of which less than half would stay in use if the buckets selected by keeps were kept. Their
+// contents should be copied again.
+func (x *Index) Sparse(keeps func(Entry) bool) map[uint32]bool {
 	used := make([]uint32, len(x.Packs))
 	for _, e := range x.Buckets {
 		if keeps(e) {
@@ -19,13 +20,13 @@ func (x *Index) Worn(keeps func(Entry) bool) map[uint32]bool {
 			}
 		}
 	}
-	worn := map[uint32]bool{}
+	sparse := map[uint32]bool{}
 	for i, p := range x.Packs {
 		if 2*used[i] < p.Buckets {
-			worn[uint32(i)] = true
+			sparse[uint32(i)] = true
 		}
 	}
-	return worn
+	return sparse
 }
 
 // Pruned is what Prune has removed.
@@ -62,14 +63,14 @@ func (a Archive) Prune(ctx context.Context, current *Manifest, keep int, now tim
 			continue
 		}
 		if err := note(used, m); err != nil {
-			return out, err // nothing is removed by an index that cannot be read
+			return out, err // remove nothing if an index cannot be read
 		}
 	}
 	for _, m := range old {
 		if err := note(gone, m); err != nil && !IsDamage(err) {
 			return out, err
 		}
-		if err := a.Storage.Delete(ctx, manifests+m.Name+ending); err != nil {
+		if err := a.Storage.Delete(ctx, manifests+m.Name+extension); err != nil {
 			return out, err
 		}
 		out.Backups++
@@ -81,7 +82,7 @@ func (a Archive) Prune(ctx context.Context, current *Manifest, keep int, now tim
 		}
 		for _, f := range files {
 			old := now.Sub(f.Changed) > abandonedAfter
-			if folder == manifests && !isUnfinished(f.Name) || used[f.Name] || !gone[f.Name] && !old {
+			if (folder == manifests && !isUnfinished(f.Name)) || used[f.Name] || (!gone[f.Name] && !old) {
 				continue
 			}
 			if err := a.Storage.Delete(ctx, f.Name); err != nil {

@@ -8,18 +8,19 @@ import (
 	"github.com/kindredkv/kindred/cluster/backup"
 )
 
-// Reader goes through a backup in units, which can be read in any order: a pack with all buckets that are in it alone, or one bucket that takes several packs.
+// Reader reads a backup in units, in any order. A unit is either a pack with all buckets that it holds completely, or
+// one bucket that spans several packs.
 type Reader struct {
 	archive Archive
 	index   *Index
-	where   map[backup.Bucket]uint32 // the pack of buckets that take one
+	where   map[backup.Bucket]uint32 // the pack of each single-pack bucket
 	units   []unit
 	logical bool // each pack is a unit, and all its records count
 }
 
 type unit struct {
-	packs  []uint32      // by their places in the index
-	bucket backup.Bucket // of several packs
+	packs  []uint32      // positions in Index.Packs
+	bucket backup.Bucket // if it spans several packs
 	size   int64
 }
 
@@ -58,13 +59,13 @@ func (a Archive) Open(ctx context.Context, m *Manifest) (*Reader, error) {
 	return r, nil
 }
 
-// Units is how many there are.
+// Units returns the number of units.
 func (r *Reader) Units() int { return len(r.units) }
 
-// Bytes is what the packs of a unit take.
+// Bytes returns the size of a unit's packs.
 func (r *Reader) Bytes(i int) int64 { return r.units[i].size }
 
-// Unit visits the records of a unit in order. What they have is good for the visit only.
+// Unit visits the records of a unit in order. A record's memory is valid only during the visit.
 func (r *Reader) Unit(ctx context.Context, i int, visit func(backup.Record) error) error {
 	u := &r.units[i]
 	for _, at := range u.packs {
@@ -77,7 +78,7 @@ func (r *Reader) Unit(ctx context.Context, i int, visit func(backup.Record) erro
 			}
 			bucket := backup.PlaceOf(record.Key).Bucket()
 			where, single := r.where[bucket]
-			if r.logical || len(u.packs) == 1 && single && where == at || len(u.packs) > 1 && bucket == u.bucket {
+			if r.logical || (len(u.packs) == 1 && single && where == at) || (len(u.packs) > 1 && bucket == u.bucket) {
 				err = visit(record)
 			}
 		}
@@ -99,8 +100,8 @@ type Checked struct {
 	Damaged []string `json:"damaged"`
 }
 
-// Verify reads all that backups name, each file once, and compares it with its hash. It fails when there is no backup,
-// and when a file cannot be read, which says nothing about the file.
+// Verify reads each file that a backup references once, and checks its hash. It fails if there is no backup, or on a
+// read error, which does not imply corruption.
 func (a Archive) Verify(ctx context.Context, progress func(Checked)) (out Checked, err error) {
 	all, err := a.Backups(ctx)
 	if err != nil {

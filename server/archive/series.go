@@ -13,8 +13,8 @@ type Origin struct {
 // Origin returns the cluster that the backup was taken from.
 func (m *Manifest) Origin() Origin { return Origin{m.Cluster, slices.Concat(m.Nodes, m.Members)} }
 
-// same reports whether two origins are one cluster. Names alone do not tell, since most clusters have the default one.
-// Node ids alone do not either, since a cluster can be started from copies of another's directories.
+// same reports whether two origins are the same cluster. The name is not enough, since most clusters have the default
+// one. Nor are node ids, since a cluster can be started from copies of another's directories.
 func (o Origin) same(other Origin) bool {
 	if o.Cluster != "" && other.Cluster != "" && o.Cluster != other.Cluster {
 		return false
@@ -58,8 +58,8 @@ func Find(groups []Series, o Origin) Series {
 	return nil
 }
 
-// expendable returns the backups that may go when keep are to stay. The one named current stays whatever the clocks
-// said, and so does the newest complete one.
+// expendable returns the backups to delete when the newest keep are retained. It always spares current, regardless of
+// timestamps, and the newest complete backup.
 func (s Series) expendable(current string, keep int) []*Manifest {
 	var complete *Manifest
 	for _, m := range s {

@@ -13,39 +13,39 @@ import (
 const (
 	// packBytes is the size of records at which a pack is full.
 	packBytes = 8 << 20
-	// pieceBytes is the most that one record has of an object.
+	// pieceBytes is the maximum object data in one record.
 	pieceBytes = 1 << 20
-	// writtenAtOnce is how many packs are written at a time.
-	writtenAtOnce = 4
+	// maxUploads is the number of packs written concurrently.
+	maxUploads = 4
 )
 
-// Writer writes one backup. It is for one goroutine.
+// Writer writes one backup. It is not safe for concurrent use.
 type Writer struct {
 	ctx     context.Context
 	archive Archive
 	x       Index
-	known   map[Hash]uint32 // packs of the backup before, by their places in x
+	known   map[Hash]uint32 // positions in x of the previous backup's packs
 
-	records []byte // of the pack that is being filled
-	filling []int  // the buckets that have something in it, by their places in x.Buckets
+	records []byte // the open pack
+	filling []int  // positions in x.Buckets of the buckets in the open pack
 	bucket  backup.Bucket
-	packs   []uint32 // that the present bucket has filled
-	begun   int      // where it begins in records
+	packs   []uint32 // packs that the current bucket has filled
+	begun   int      // offset of the current bucket in records
 
 	keys, bytes int64
 
-	room    chan struct{}
+	uploads chan struct{}
 	writing sync.WaitGroup
 	mu      sync.Mutex // guards failed
-	failed  error      // of writing a pack
+	failed  error      // errors from writing packs
 }
 
 // NewWriter begins a backup.
 func (a Archive) NewWriter(ctx context.Context) *Writer {
-	return &Writer{ctx: ctx, archive: a, known: map[Hash]uint32{}, room: make(chan struct{}, writtenAtOnce)}
+	return &Writer{ctx: ctx, archive: a, known: map[Hash]uint32{}, uploads: make(chan struct{}, maxUploads)}
 }
 
-// Keep has a bucket stay where an earlier backup has it.
+// Keep reuses a bucket from an earlier backup.
 func (w *Writer) Keep(earlier *Index, e Entry) {
 	kept := Entry{Bucket: e.Bucket, Stamp: e.Stamp}
 	for _, p := range e.Packs {
@@ -64,7 +64,8 @@ func (w *Writer) Keep(earlier *Index, e Entry) {
 // Begin begins a bucket.
 func (w *Writer) Begin(b backup.Bucket) { w.bucket, w.packs, w.begun = b, nil, len(w.records) }
 
-// Add adds an object to the bucket, or a part of one. Of a record that has only the beginning, Rest adds the rest.
+// Add adds an object, or a part of one, to the bucket. If the record holds only the first part, Rest adds the
+// remainder.
 func (w *Writer) Add(r backup.Record) error {
 	if r.Form == backup.Whole || r.Form == backup.First {
 		w.keys++
@@ -105,10 +106,11 @@ func (w *Writer) End(stamp uint64) {
 	w.begun = len(w.records)
 }
 
-// Abandon takes back what the bucket has got, for it is read again. Packs that it has filled stay, and are not named for it.
+// Abandon discards the current bucket so that it can be read again. Packs that it filled remain, but are not referenced
+// for it.
 func (w *Writer) Abandon() { w.records = w.records[:w.begun] }
 
-// full ends the pack when it is full.
+// full flushes the open pack if it is full.
 func (w *Writer) full() error {
 	if len(w.records) < packBytes {
 		return nil
@@ -116,7 +118,7 @@ func (w *Writer) full() error {
 	return w.flush()
 }
 
-// flush writes the pack that is being filled.
+// flush writes the open pack in the background.
 func (w *Writer) flush() error {
 	if len(w.records) == 0 {
 		return nil
@@ -136,38 +138,38 @@ func (w *Writer) flush() error {
 	w.bytes += int64(len(data))
 	w.records, w.filling, w.begun = w.records[:0], w.filling[:0], 0
 	select {
-	case w.room <- struct{}{}:
+	case w.uploads <- struct{}{}:
 	case <-w.ctx.Done():
 		return w.ctx.Err()
 	}
 	w.writing.Go(func() {
-		defer func() { <-w.room }()
+		defer func() { <-w.uploads }()
 		if err := w.archive.Storage.Put(w.ctx, packs+p.Hash.String(), data); err != nil {
 			w.mu.Lock()
 			w.failed = errors.Join(w.failed, err)
 			w.mu.Unlock()
 		}
 	})
-	return w.fault()
+	return w.err()
 }
 
-func (w *Writer) fault() error {
+func (w *Writer) err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.failed
 }
 
-// Written is how many keys and bytes there are so far, without those of earlier backups.
+// Written returns the keys and bytes written so far, excluding those reused from earlier backups.
 func (w *Writer) Written() (keys, bytes int64) { return w.keys, w.bytes + int64(len(w.records)) }
 
-// errPruned says that another process has removed packs that this backup goes on from.
-var errPruned = errors.New("another process has removed files that this backup goes on from: begin it again")
+// errPruned means that another process has removed packs that this backup reuses.
+var errPruned = errors.New("another process has removed files that this backup reuses: run it again")
 
-// Finish makes a backup of all that was written and kept.
+// Finish commits the backup.
 func (w *Writer) Finish(m *Manifest) error {
 	err := w.flush()
 	w.writing.Wait()
-	if err = errors.Join(err, w.fault()); err != nil {
+	if err = errors.Join(err, w.err()); err != nil {
 		return err
 	}
 	slices.SortFunc(w.x.Buckets, func(a, b Entry) int { return int(a.Bucket) - int(b.Bucket) })
@@ -175,13 +177,13 @@ func (w *Writer) Finish(m *Manifest) error {
 	if err != nil {
 		return err
 	}
-	there := map[string]bool{}
+	existing := map[string]bool{}
 	for _, f := range files {
-		there[f.Name] = true
+		existing[f.Name] = true
 	}
 	m.Keys, m.Bytes, m.TotalBytes = w.keys, w.bytes, 0
 	for _, p := range w.x.Packs {
-		if !there[packs+p.Hash.String()] {
+		if !existing[packs+p.Hash.String()] {
 			return errPruned
 		}
 		m.TotalBytes += int64(p.Size)
@@ -189,5 +191,5 @@ func (w *Writer) Finish(m *Manifest) error {
 	return w.archive.finish(w.ctx, m, &w.x)
 }
 
-// Close waits until nothing is being written.
+// Close waits for pending writes.
 func (w *Writer) Close() { w.writing.Wait() }

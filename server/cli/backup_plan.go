@@ -88,7 +88,7 @@ func sift(all []wanted, earlier *archive.Index) (kept []archive.Entry, rest []wa
 		stamps[w.bucket] = w.stamp
 	}
 	same := func(e archive.Entry) bool { return e.Stamp != 0 && stamps[e.Bucket] == e.Stamp }
-	worn := earlier.Worn(same)
+	worn := earlier.Sparse(same)
 	stays := map[backup.Bucket]bool{}
 	for _, e := range earlier.Buckets {
 		if same(e) && !slices.ContainsFunc(e.Packs, func(p uint32) bool { return worn[p] }) {

@@ -7,21 +7,21 @@ import (
 	"net/http"
 )
 
-// The limits of request bodies. Each connection may hold a small body, and only one at a time a large one.
+// Limits on request bodies. Every connection may hold a small body, but only one at a time a large one.
 const (
-	// longestLogin is all that is read from a client that has not logged in.
-	longestLogin = 16 << 10
-	// longestSmall is more than the pages send, except to write a value.
-	longestSmall = 64 << 10
-	// longestRequest lets the console set values of a few megabytes.
-	longestRequest = 16 << 20
+	// maxLoginBody is the most that is read from a client that has not logged in.
+	maxLoginBody = 16 << 10
+	// maxSmallBody is more than the pages send, except to write a value.
+	maxSmallBody = 64 << 10
+	// maxRequestBody lets the console set values of a few megabytes.
+	maxRequestBody = 16 << 20
 )
 
-// admitBody bounds the body of a logged-in user's request. One that is large or of unknown length waits for its turn,
-// which lasts until release is called. ok is false if the client has gone meanwhile.
+// admitBody limits the body of a logged-in user's request. A body that is large or of unknown length waits for a
+// semaphore, which is held until release is called. ok is false if the client disconnects first.
 func (c *Console) admitBody(w http.ResponseWriter, r *http.Request) (release func(), ok bool) {
-	r.Body = http.MaxBytesReader(w, r.Body, longestRequest)
-	if r.ContentLength >= 0 && r.ContentLength <= longestSmall {
+	r.Body = http.MaxBytesReader(w, r.Body, maxRequestBody)
+	if r.ContentLength >= 0 && r.ContentLength <= maxSmallBody {
 		return func() {}, true
 	}
 	select {
@@ -32,7 +32,7 @@ func (c *Console) admitBody(w http.ResponseWriter, r *http.Request) (release fun
 	}
 }
 
-// decode reads a bounded body of JSON. If it cannot, it answers the request and returns false.
+// decode reads a size-limited JSON body. On failure it sends an error response and returns false.
 func decode(w http.ResponseWriter, r *http.Request, into any) bool {
 	err := json.NewDecoder(r.Body).Decode(into)
 	if long, ok := errors.AsType[*http.MaxBytesError](err); ok {

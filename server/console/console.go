@@ -13,44 +13,44 @@ import (
 
 // Backend is the cluster behind a console. Its methods may be called from any goroutine.
 type Backend interface {
-	// Login authenticates a client that comes from an address, by the rules for clients of Redis.
+	// Login authenticates a client at an address, by the same rules as a Redis client.
 	Login(from net.Addr, user, password string) (User, error)
-	// Holds reports whether a user that has logged in may go on: the user and the password are still there.
-	Holds(u User) bool
-	// Run has a node run commands of a user. An empty node is the nearest. Commands and replies are in RESP 2.
+	// Valid reports whether a logged-in user still exists and has the same password.
+	Valid(u User) bool
+	// Run runs commands as a user on a node, by default the local one. Commands and replies are in RESP2.
 	Run(u User, from net.Addr, node string, commands []byte, timeout time.Duration) ([]byte, error)
 	// May reports whether a user may run a command.
 	May(u User, args [][]byte) bool
 }
 
-// ErrPassword says that a login needs a password.
+// ErrPassword means that a login needs a password.
 var ErrPassword = errors.New("a password is needed")
 
-// Options are the parts of a Console.
+// Options configure a Console.
 type Options struct {
 	Backend Backend
-	// Cookie is the name of the cookie. Servers of one host share cookies, so each needs a name of its own.
+	// Cookie is the name of the session cookie. Servers on one host share cookies, so each needs its own name.
 	Cookie string
-	// Sealed reports whether a request came over TLS; nil: r.TLS tells.
-	Sealed func(r *http.Request) bool
-	// Refuse is why nobody may log in by a request; empty when somebody may. nil: always.
+	// IsTLS reports whether a request came over TLS. If nil, r.TLS decides.
+	IsTLS func(r *http.Request) bool
+	// Refuse returns why a request may not log in, or "" if it may. If nil, all may.
 	Refuse func(r *http.Request) string
-	// Extra has further routes below /console/, for users that have logged in.
+	// Extra holds additional routes under /console/, for logged-in users.
 	Extra map[string]http.HandlerFunc
-	// Mode tells the pages what they are for: "" a cluster, "demo" the demo.
+	// Mode is "" for a cluster and "demo" for the demo.
 	Mode string
 	Now  func() time.Time
 }
 
-// Console serves the pages below /console/ and what they ask.
+// Console serves the pages and their API under /console/.
 type Console struct {
 	Options
 	sessions *sessions
 	origins  *http.CrossOriginProtection
 	mux      *http.ServeMux
 
-	requests, asks chan struct{} // hold one for each that is under way
-	large          chan struct{} // holds one while a request with a large body is served
+	requests, nodeRequests chan struct{} // semaphores for HTTP requests and node requests in progress
+	large                  chan struct{} // semaphore for the one request with a large body
 }
 
 //go:embed web
@@ -58,41 +58,44 @@ var embedded embed.FS
 
 // New returns a Console.
 func New(o Options) *Console {
-	if o.Sealed == nil {
-		o.Sealed = func(r *http.Request) bool { return r.TLS != nil }
+	if o.IsTLS == nil {
+		o.IsTLS = func(r *http.Request) bool { return r.TLS != nil }
 	}
 	if o.Refuse == nil {
 		o.Refuse = func(*http.Request) string { return "" }
 	}
-	c := &Console{Options: o, sessions: newSessions(o.Now), origins: http.NewCrossOriginProtection(), mux: http.NewServeMux(),
-		requests: make(chan struct{}, requestsAtOnce), asks: make(chan struct{}, asksAtOnce),
+	c := &Console{Options: o, sessions: newSessions(o.Now), origins: http.NewCrossOriginProtection(),
+		mux:      http.NewServeMux(),
+		requests: make(chan struct{}, maxConcurrentRequests), nodeRequests: make(chan struct{},
+			maxConcurrentNodeRequests),
 		large: make(chan struct{}, 1)}
 	files, err := fs.Sub(embedded, "web")
 	if err != nil {
 		panic("console: " + err.Error()) // the folder is embedded above
 	}
 	c.mux.Handle("GET /console/", http.StripPrefix("/console", c.files(files)))
-	c.mux.HandleFunc("GET /console/session", c.tell)
-	c.mux.HandleFunc("POST /console/session", c.own(c.login))
-	c.mux.HandleFunc("DELETE /console/session", c.own(c.logout))
-	c.mux.HandleFunc("POST /console/run", c.own(c.known(c.run)))
-	c.mux.HandleFunc("POST /console/may", c.own(c.known(c.may)))
+	c.mux.HandleFunc("GET /console/session", c.getSession)
+	c.mux.HandleFunc("POST /console/session", c.sameOrigin(c.login))
+	c.mux.HandleFunc("DELETE /console/session", c.sameOrigin(c.logout))
+	c.mux.HandleFunc("POST /console/run", c.sameOrigin(c.authenticated(c.run)))
+	c.mux.HandleFunc("POST /console/may", c.sameOrigin(c.authenticated(c.may)))
 	for route, serve := range o.Extra {
-		c.mux.HandleFunc("POST /console/"+route, c.own(c.known(func(w http.ResponseWriter, r *http.Request, _ User) { serve(w, r) })))
+		c.mux.HandleFunc("POST /console/"+route,
+			c.sameOrigin(c.authenticated(func(w http.ResponseWriter, r *http.Request, _ User) { serve(w, r) })))
 	}
 	return c
 }
 
-// ServeHTTP is http.Handler's.
+// ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for name, value := range fixed {
+	for name, value := range securityHeaders {
 		w.Header().Set(name, value)
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	c.mux.ServeHTTP(w, r)
 }
 
-// files serves what the browser loads. It is asked for anew each time, so pages are always those of the node's version.
+// files serves the static files. Browsers must revalidate them, so the pages always match the node's version.
 func (c *Console) files(files fs.FS) http.Handler {
 	serve := http.FileServerFS(files)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -101,10 +104,10 @@ func (c *Console) files(files fs.FS) http.Handler {
 	})
 }
 
-// own lets only requests of the console's own pages pass.
-func (c *Console) own(serve http.HandlerFunc) http.HandlerFunc {
+// sameOrigin admits only requests from the console's own pages.
+func (c *Console) sameOrigin(serve http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if why := c.foreign(r); why != "" {
+		if why := c.crossSite(r); why != "" {
 			fail(w, http.StatusForbidden, why)
 			return
 		}
@@ -112,8 +115,8 @@ func (c *Console) own(serve http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// known lets only users pass that have logged in.
-func (c *Console) known(serve func(http.ResponseWriter, *http.Request, User)) http.HandlerFunc {
+// authenticated admits only logged-in users.
+func (c *Console) authenticated(serve func(http.ResponseWriter, *http.Request, User)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		u, ok := c.user(r)
 		if !ok {
@@ -129,7 +132,7 @@ func (c *Console) known(serve func(http.ResponseWriter, *http.Request, User)) ht
 	}
 }
 
-// user is the sender of a request.
+// user returns the user of a request's session.
 func (c *Console) user(r *http.Request) (User, bool) {
 	cookie, err := r.Cookie(c.Cookie)
 	if err != nil {
@@ -139,7 +142,7 @@ func (c *Console) user(r *http.Request) (User, bool) {
 	if !ok || c.Refuse(r) != "" || barred(u, r) != "" {
 		return User{}, false
 	}
-	if !c.Backend.Holds(u) {
+	if !c.Backend.Valid(u) {
 		c.sessions.end(cookie.Value)
 		return User{}, false
 	}
@@ -153,23 +156,23 @@ type whoami struct {
 	Mode string `json:"mode"`
 }
 
-// tell answers with the user that has logged in, empty for none.
-func (c *Console) tell(w http.ResponseWriter, r *http.Request) {
+// getSession responds with the logged-in user, which is empty if there is none.
+func (c *Console) getSession(w http.ResponseWriter, r *http.Request) {
 	u, _ := c.user(r)
-	answer(w, http.StatusOK, whoami{u.Name, u.Open, c.Mode})
+	respond(w, http.StatusOK, whoami{u.Name, u.Open, c.Mode})
 }
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
-	var wanted struct{ User, Password string }
-	r.Body = http.MaxBytesReader(w, r.Body, longestLogin)
-	if !decode(w, r, &wanted) {
+	var body struct{ User, Password string }
+	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBody)
+	if !decode(w, r, &body) {
 		return
 	}
 	if why := c.Refuse(r); why != "" {
 		fail(w, http.StatusForbidden, why)
 		return
 	}
-	u, err := c.Backend.Login(addressOf(r), wanted.User, wanted.Password)
+	u, err := c.Backend.Login(addressOf(r), body.User, body.Password)
 	if err != nil {
 		fail(w, http.StatusUnauthorized, err.Error())
 		return
@@ -179,7 +182,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	http.SetCookie(w, c.cookie(r, c.sessions.begin(u), int(sessionLife/time.Second)))
-	answer(w, http.StatusOK, whoami{u.Name, u.Open, c.Mode})
+	respond(w, http.StatusOK, whoami{u.Name, u.Open, c.Mode})
 }
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
@@ -192,19 +195,20 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 
 func (c *Console) cookie(r *http.Request, token string, age int) *http.Cookie {
 	return &http.Cookie{
-		Name: c.Cookie, Value: token, Path: "/console/", MaxAge: age, HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: c.Sealed(r),
+		Name: c.Cookie, Value: token, Path: "/console/", MaxAge: age, HttpOnly: true,
+		SameSite: http.SameSiteStrictMode, Secure: c.IsTLS(r),
 	}
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
+func respond(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // a browser that is gone needs no answer
+	_ = json.NewEncoder(w).Encode(v) // fails only if the browser has disconnected
 }
 
 func fail(w http.ResponseWriter, status int, why string) {
-	answer(w, status, map[string]string{"error": why})
+	respond(w, status, map[string]string{"error": why})
 }
 
-// CookieFor is the name of the cookie of a server at a port.
+// CookieFor returns the cookie name for a server on a port.
 func CookieFor(port int) string { return fmt.Sprint("kindred-console-", port) }

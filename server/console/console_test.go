@@ -28,7 +28,7 @@ func (f *fake) Login(from net.Addr, user, password string) (User, error) {
 	return User{Name: "u" + user, Open: f.open}, nil
 }
 
-func (f *fake) Holds(User) bool { return !f.gone }
+func (f *fake) Valid(User) bool { return !f.gone }
 
 func (f *fake) Run(_ User, _ net.Addr, node string, commands []byte, _ time.Duration) ([]byte, error) {
 	if node == "away" {
@@ -62,7 +62,7 @@ func (b *browser) send(method, path, body string) *httptest.ResponseRecorder {
 	b.t.Helper()
 	r := httptest.NewRequest(method, "http://127.0.0.1:9379"+path, strings.NewReader(body))
 	r.RemoteAddr = "127.0.0.1:5000"
-	r.Header.Set(ownHeader, "1")
+	r.Header.Set(csrfHeader, "1")
 	for _, c := range b.cookies {
 		r.AddCookie(c)
 	}
@@ -88,7 +88,9 @@ func (b *browser) want(status int, method, path, body string) string {
 
 func begin(t *testing.T, f *fake) (*browser, *time.Time) {
 	now := time.Unix(1_800_000_000, 0)
-	return &browser{t: t, console: New(Options{Backend: f, Cookie: CookieFor(9379), Now: func() time.Time { return now }})}, &now
+	return &browser{
+		t: t, console: New(Options{Backend: f, Cookie: CookieFor(9379), Now: func() time.Time { return now }}),
+	}, &now
 }
 
 func TestSession(t *testing.T) {
@@ -153,13 +155,13 @@ func TestSessionsAreBounded(t *testing.T) {
 	}
 }
 
-// What other sites have a browser send is refused, whatever cookie comes with it.
+// Cross-site requests are rejected, even with a valid cookie.
 func TestForeignRequests(t *testing.T) {
 	header := func(name, value string) func(*http.Request) {
 		return func(r *http.Request) { r.Header.Set(name, value) }
 	}
 	for name, change := range map[string]func(*http.Request){
-		"no header of its own": header(ownHeader, ""),
+		"no header of its own": header(csrfHeader, ""),
 		"another origin":       header("Origin", "http://evil.example"),
 		"another port":         header("Origin", "http://127.0.0.1:80"),
 		"another site":         header("Sec-Fetch-Site", "cross-site"),
@@ -177,11 +179,13 @@ func TestForeignRequests(t *testing.T) {
 	}
 }
 
-// Without a password every visitor of the page is in, so it must not be reached by a name that leads here, nor through a proxy.
+// Without a password every visitor is logged in, so DNS rebinding and proxies must be rejected.
 func TestOpenConsole(t *testing.T) {
 	for host, want := range map[string]int{
-		"127.0.0.1:9379": 200, "localhost:9379": 200, "LOCALHOST": 200, "[::1]:9379": 200, "[::1]": 200, "10.0.0.7:9379": 200,
-		"evil.example:9379": 403, "evil.example": 403, "127.0.0.1.evil.example": 403, "localhost.evil.example": 403, "": 403,
+		"127.0.0.1:9379": 200, "localhost:9379": 200, "LOCALHOST": 200, "[::1]:9379": 200,
+		"[::1]": 200, "10.0.0.7:9379": 200,
+		"evil.example:9379": 403, "evil.example": 403, "127.0.0.1.evil.example": 403,
+		"localhost.evil.example": 403, "": 403,
 	} {
 		b, _ := begin(t, &fake{open: true})
 		b.change = func(r *http.Request) { r.Host = host }
@@ -212,42 +216,48 @@ func TestRun(t *testing.T) {
 	b, _ := begin(t, f)
 	b.want(200, "POST", "/console/session", `{"password":"right"}`)
 	for body, want := range map[string]string{
-		`{"asks":[{"commands":[["GET","a"],["GET","error"]]}]}`:                    `{"answers":[{"replies":["a",{"error":"ERR no"}]}]}`,
-		`{"asks":[{"node":"away","commands":[["GET","a"]]},{"commands":[["b"]]}]}`: `{"answers":[{"error":"it is away"},{"replies":["b"]}]}`,
-		`{"asks":[{"db":7,"commands":[["GET","a"]]}]}`:                             `{"answers":[{"replies":["a"]}]}`,
-		`{"asks":[{"commands":[]}]}`:                                               `{"answers":[{"replies":[]}]}`,
-		`{"asks":[{"commands":[[]]}]}`:                                             `{"answers":[{"error":"a command is empty"}]}`,
+		`{"asks":[{"commands":[["GET","a"],["GET","error"]]}]}`: `{"answers":[{"replies":["a",{"error":"ERR no"}]}]}`,
+		`{"asks":[{"node":"away","commands":[["GET","a"]]},{"commands":[["b"]]}]}`: `{"answers":[{"error":"it is ` +
+			`away"},{"replies":["b"]}]}`,
+		`{"asks":[{"db":7,"commands":[["GET","a"]]}]}`: `{"answers":[{"replies":["a"]}]}`,
+		`{"asks":[{"commands":[]}]}`:                   `{"answers":[{"replies":[]}]}`,
+		`{"asks":[{"commands":[[]]}]}`: `{"answers":[{"error":"a command ` +
+			`is empty"}]}`,
 		// Each character is a byte, both ways.
-		`{"asks":[{"commands":[["\u0000\u00ff\"\\\n</script>"]]}]}`: `{"answers":[{"replies":["\u0000ÿ\"\\\u000a</script>"]}]}`,
+		`{"asks":[{"commands":[["\u0000\u00ff\"\\\n</script>"]]}]}`: `{"answers":[{"replies":` +
+			`["\u0000ÿ\"\\\u000a</script>"]}]}`,
 	} {
 		if got := b.want(200, "POST", "/console/run", body); got != want {
 			t.Errorf("%s answers %s, want %s", body, got, want)
 		}
 	}
 	b.want(400, "POST", "/console/run", `{"asks":[{"commands":[["\u0100"]]}]}`)
-	b.want(400, "POST", "/console/run", `{"asks":[{"commands":[["`+strings.Repeat("x", longestRequest)+`"]]}]}`)
-	if got := b.want(200, "POST", "/console/may", `{"commands":[["GET","a"],["SET","a"],[]]}`); got != `{"may":[true,false,false]}`+"\n" {
+	b.want(400, "POST", "/console/run", `{"asks":[{"commands":[["`+strings.Repeat("x", maxRequestBody)+`"]]}]}`)
+	if got := b.want(200,
+		"POST", "/console/may", `{"commands":[["GET","a"],["SET","a"],[]]}`); got != `{"may":[true,false,false]}`+"\n" {
 		t.Errorf("the rights are %s", got)
 	}
 }
 
-// The replies to one request are bounded together, and the first are given.
+// The replies to one request share a size limit, and those within it are returned.
 func TestRunIsBounded(t *testing.T) {
 	b, _ := begin(t, &fake{})
 	b.want(200, "POST", "/console/session", `{"password":"right"}`)
-	half := strings.Repeat("x", longestReplies*2/5)
+	half := strings.Repeat("x", maxReplyBytes*2/5)
 	one := `{"commands":[["` + half + `"]]}`
 	if got := b.want(200, "POST", "/console/run", `{"asks":[`+one+`,`+one+`]}`); strings.Contains(got, "longer than") {
 		t.Error("what has room is refused")
 	}
-	many := strings.Repeat(`{"commands":[["GET","a"]]},`, mostAsks-1) + `{"commands":[["GET","a"]]}`
-	if got := b.want(200, "POST", "/console/run", `{"asks":[`+many+`]}`); strings.Count(got, `["a"]`) != mostAsks {
+	many := strings.Repeat(`{"commands":[["GET","a"]]},`, maxNodeRequests-1) + `{"commands":[["GET","a"]]}`
+	if got := b.want(200, "POST", "/console/run", `{"asks":[`+many+`]}`); strings.Count(got,
+		`["a"]`) != maxNodeRequests {
 		t.Errorf("%d nodes are asked", strings.Count(got, `["a"]`))
 	}
 	b.want(400, "POST", "/console/run", `{"asks":[`+many+`,{}]}`)
-	var room atomic.Int64
-	room.Store(3)
-	if got := b.console.ask(User{}, nil, &ask{Commands: [][]text{{text("GET"), text("a")}}}, &room); !strings.Contains(string(got), "longer than") {
+	var budget atomic.Int64
+	budget.Store(3)
+	if got := b.console.runOnNode(User{}, nil, &nodeRequest{Commands: [][]text{{text("GET"), text("a")}}},
+		&budget); !strings.Contains(string(got), "longer than") {
 		t.Errorf("%s", got)
 	}
 }
@@ -276,7 +286,8 @@ func TestFiles(t *testing.T) {
 		t.Errorf("the page is %d %s", w.Code, w.Body)
 	}
 	for name, part := range map[string]string{
-		"Content-Security-Policy": "frame-ancestors 'none'", "X-Frame-Options": "DENY", "X-Content-Type-Options": "nosniff",
+		"Content-Security-Policy": "frame-ancestors 'none'", "X-Frame-Options": "DENY",
+		"X-Content-Type-Options": "nosniff",
 	} {
 		if got := w.Header().Get(name); !strings.Contains(got, part) {
 			t.Errorf("%s is %q", name, got)
@@ -291,7 +302,9 @@ func TestFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, bad := range []string{"innerHTML", "outerHTML", "insertAdjacentHTML", "eval(", "style=\"", "onclick=\"", "https://", "url("} {
+		for _, bad := range []string{
+			"innerHTML", "outerHTML", "insertAdjacentHTML", "eval(", "style=\"", "onclick=\"", "https://", "url(",
+		} {
 			if strings.Contains(string(text), bad) {
 				t.Errorf("%s has %s", f.Name(), bad)
 			}

@@ -1,14 +1,14 @@
-// Package console is the page by which people look at a cluster, and look after it, in a browser.
+// Package console is the web console for monitoring and operating a cluster.
 //
-// It knows no figure of its own. The browser asks one route, /console/run, which runs commands of Redis and of Kindred as the user that
-// logged in, at any node, and puts their replies into JSON. So a user sees and changes what that user may see and change over RESP.
-// The Backend behind it is a node, or the demo with its five.
+// It keeps no statistics of its own. The browser calls one route, /console/run, which runs commands on any node as the
+// logged-in user and returns the replies as JSON. A user can therefore see and change exactly what they could over
+// RESP. The Backend is a node, or the demo with its five nodes.
 //
-//	console.go   the routes
-//	guard.go     what a request must have before anything is done for it
-//	session.go   the users that have logged in
-//	run.go       commands in, replies out
-//	web/         what the browser gets: plain HTML, CSS and ES modules, embedded as they are
+//	console.go  the routes
+//	guard.go    security headers and origin checks
+//	session.go  login sessions
+//	run.go      runs commands and encodes their replies
+//	web/        plain HTML, CSS and ES modules, embedded without a build step
 //
-// Keys and values are bytes. In JSON each byte is one character, U+0000 to U+00FF, both ways.
+// Keys and values are bytes. In JSON, in both directions, each byte is one character from U+0000 to U+00FF.
 package console

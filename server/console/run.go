@@ -17,28 +17,28 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// ask is what a page wants of one node.
-type ask struct {
+// nodeRequest is a batch of commands for one node.
+type nodeRequest struct {
 	Node     string   `json:"node"`
 	DB       int      `json:"db"`
 	Commands [][]text `json:"commands"`
-	// Timeout is in milliseconds; 0: runPatience, which also bounds it.
+	// Timeout is in milliseconds. runTimeout is its default and its maximum.
 	Timeout int `json:"timeout"`
 }
 
-func (a *ask) patience() time.Duration {
+func (a *nodeRequest) timeout() time.Duration {
 	if a.Timeout <= 0 {
-		return runPatience
+		return runTimeout
 	}
-	return min(time.Duration(a.Timeout)*time.Millisecond, runPatience)
+	return min(time.Duration(a.Timeout)*time.Millisecond, runTimeout)
 }
 
-// text is bytes, of which each is a character in JSON.
+// text is a byte string that has one character per byte in JSON.
 type text []byte
 
-var errNoBytes = errors.New("a character is no byte")
+var errNoBytes = errors.New("a character is above U+00FF")
 
-// UnmarshalJSON is json.Unmarshaler's.
+// UnmarshalJSON implements json.Unmarshaler.
 func (t *text) UnmarshalJSON(b []byte) error {
 	var s string
 	if err := json.Unmarshal(b, &s); err != nil {
@@ -55,43 +55,43 @@ func (t *text) UnmarshalJSON(b []byte) error {
 }
 
 const (
-	// runPatience is how long a node may take for what a page asks.
-	runPatience = 10 * time.Second
-	// mostAsks bounds how many nodes are asked by one request.
-	mostAsks = 256
-	// requestsAtOnce and asksAtOnce bound the replies that are in memory. What is beyond them waits.
-	requestsAtOnce = 32
-	asksAtOnce     = 32
+	// runTimeout limits a nodeRequest.
+	runTimeout = 10 * time.Second
+	// maxNodeRequests limits the node requests in one HTTP request.
+	maxNodeRequests = 256
+	// These limit concurrency, and with it the memory for replies. Further requests wait.
+	maxConcurrentRequests     = 32
+	maxConcurrentNodeRequests = 32
 )
 
 // run serves {asks: [{node, db, commands}]} with {answers: [{replies} or {error}]}.
 func (c *Console) run(w http.ResponseWriter, r *http.Request, u User) {
-	var wanted struct {
-		Asks []ask `json:"asks"`
+	var body struct {
+		Asks []nodeRequest `json:"asks"`
 	}
-	if !decode(w, r, &wanted) {
+	if !decode(w, r, &body) {
 		return
 	}
-	if len(wanted.Asks) > mostAsks {
+	if len(body.Asks) > maxNodeRequests {
 		fail(w, http.StatusBadRequest, "the request is not understood")
 		return
 	}
 	c.requests <- struct{}{}
 	defer func() { <-c.requests }()
-	answers := make([][]byte, len(wanted.Asks))
-	var asking sync.WaitGroup
-	var room atomic.Int64
-	room.Store(longestReplies)
-	for i := range wanted.Asks {
-		asking.Go(func() {
-			c.asks <- struct{}{}
-			defer func() { <-c.asks }()
-			answers[i] = c.ask(u, addressOf(r), &wanted.Asks[i], &room)
+	answers := make([][]byte, len(body.Asks))
+	var wg sync.WaitGroup
+	var budget atomic.Int64
+	budget.Store(maxReplyBytes)
+	for i := range body.Asks {
+		wg.Go(func() {
+			c.nodeRequests <- struct{}{}
+			defer func() { <-c.nodeRequests }()
+			answers[i] = c.runOnNode(u, addressOf(r), &body.Asks[i], &budget)
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = io.WriteString(w, `{"answers":[`) // a browser that is gone needs no answer
+	_, _ = io.WriteString(w, `{"answers":[`) // fails only if the browser has disconnected
 	for i, b := range answers {
 		if i > 0 {
 			_, _ = io.WriteString(w, ",")
@@ -101,8 +101,9 @@ func (c *Console) run(w http.ResponseWriter, r *http.Request, u User) {
 	_, _ = io.WriteString(w, "]}")
 }
 
-// ask is the answer of one node, as JSON. Its replies take of the room that all of a request have.
-func (c *Console) ask(u User, from net.Addr, a *ask, room *atomic.Int64) []byte {
+// runOnNode runs one node request and returns the response as JSON. Its replies are charged to budget, which all node
+// requests of an HTTP request share.
+func (c *Console) runOnNode(u User, from net.Addr, a *nodeRequest, budget *atomic.Int64) []byte {
 	var commands []byte
 	extra := 0
 	if a.DB != 0 {
@@ -115,11 +116,11 @@ func (c *Console) ask(u User, from net.Addr, a *ask, room *atomic.Int64) []byte 
 		}
 		commands = AppendCommand(commands, args)
 	}
-	raw, err := c.Backend.Run(u, from, a.Node, commands, a.patience())
+	raw, err := c.Backend.Run(u, from, a.Node, commands, a.timeout())
 	if err != nil {
 		return appendFailure(nil, err)
 	}
-	if room.Add(-int64(len(raw))) < 0 {
+	if budget.Add(-int64(len(raw))) < 0 {
 		return appendFailure(nil, errLong)
 	}
 	replies := newReplies(raw)
@@ -147,17 +148,17 @@ func (c *Console) ask(u User, from net.Addr, a *ask, room *atomic.Int64) []byte 
 
 // may serves {commands} with {may: [bool]}.
 func (c *Console) may(w http.ResponseWriter, r *http.Request, u User) {
-	var wanted struct {
+	var body struct {
 		Commands [][]text `json:"commands"`
 	}
-	if !decode(w, r, &wanted) {
+	if !decode(w, r, &body) {
 		return
 	}
-	out := make([]bool, len(wanted.Commands))
-	for i, args := range wanted.Commands {
+	out := make([]bool, len(body.Commands))
+	for i, args := range body.Commands {
 		out[i] = len(args) > 0 && c.Backend.May(u, plain(args))
 	}
-	answer(w, http.StatusOK, map[string][]bool{"may": out})
+	respond(w, http.StatusOK, map[string][]bool{"may": out})
 }
 
 func plain(args []text) [][]byte {
@@ -168,7 +169,7 @@ func plain(args []text) [][]byte {
 	return out
 }
 
-// AppendCommand appends a command as clients send it.
+// AppendCommand appends a command in RESP.
 func AppendCommand[T ~[]byte](b []byte, args []T) []byte {
 	b = fmt.Appendf(b, "*%d\r\n", len(args))
 	for _, a := range args {
@@ -178,42 +179,43 @@ func AppendCommand[T ~[]byte](b []byte, args []T) []byte {
 	return b
 }
 
-// ErrorOf is the error that a reply is; nil when it is none.
+// ErrorOf returns the error in a RESP reply, or nil.
 func ErrorOf(reply []byte) error {
 	_, err := newReplies(reply).Receive()
 	return err
 }
 
-// newReplies reads replies that have arrived.
+// newReplies returns a parser for buffered replies.
 func newReplies(raw []byte) redis.Conn {
-	return redis.NewConn(arrived{Reader: bytes.NewReader(raw)}, 0, 0)
+	return redis.NewConn(bufferConn{Reader: bytes.NewReader(raw)}, 0, 0)
 }
 
-// arrived is a connection that has brought all it will.
-type arrived struct {
+// bufferConn is a read-only connection over a buffer.
+type bufferConn struct {
 	net.Conn
 	io.Reader
 }
 
-func (a arrived) Read(b []byte) (int, error)    { return a.Reader.Read(b) }
-func (arrived) Close() error                    { return nil }
-func (arrived) SetReadDeadline(time.Time) error { return nil }
+func (a bufferConn) Read(b []byte) (int, error)    { return a.Reader.Read(b) }
+func (bufferConn) Close() error                    { return nil }
+func (bufferConn) SetReadDeadline(time.Time) error { return nil }
 
 func appendFailure(b []byte, err error) []byte {
 	b = append(b, `{"error":`...)
 	return append(appendText(b, err.Error()), '}')
 }
 
-// exact bounds the integers that JavaScript has without rounding.
-const exact = 1 << 53
+// maxExact bounds the integers that JavaScript represents exactly.
+const maxExact = 1 << 53
 
-// appendReply appends a reply as JSON: a text, a number, null, an array, or {error}. An integer that JavaScript would round is a text.
+// appendReply appends a reply as JSON: a string, a number, null, an array or {error}. An integer that JavaScript would
+// round becomes a string.
 func appendReply(b []byte, reply any) []byte {
 	switch v := reply.(type) {
 	case nil:
 		return append(b, "null"...)
 	case int64:
-		if v > -exact && v < exact {
+		if v > -maxExact && v < maxExact {
 			return strconv.AppendInt(b, v, 10)
 		}
 		return appendText(b, strconv.FormatInt(v, 10))
@@ -236,7 +238,7 @@ func appendReply(b []byte, reply any) []byte {
 	panic(fmt.Sprintf("console: a reply in RESP 2 is a %T", reply))
 }
 
-// appendText appends bytes as a text of JSON, each as one character.
+// appendText appends bytes as a JSON string, one character per byte.
 func appendText[T string | []byte](b []byte, s T) []byte {
 	const hex = "0123456789abcdef"
 	b = append(b, '"')

@@ -11,21 +11,21 @@ import (
 // User is a user that has logged in.
 type User struct {
 	Name string
-	// Open says that no password was needed.
+	// Open means that no password was needed.
 	Open bool
-	// Proof stands for the password: the Backend sees by it that another one holds.
+	// Proof is a fingerprint of the credentials, by which the Backend detects a password change.
 	Proof [sha256.Size]byte
 }
 
 const (
-	// sessionIdle ends the session of a page that asks no more, and sessionLife any.
+	// sessionIdle is the idle timeout of a session, and sessionLife its maximum age.
 	sessionIdle = 15 * time.Minute
 	sessionLife = 12 * time.Hour
-	// maxSessions bounds the memory for them. Beyond it the session that is idle for longest ends.
+	// maxSessions limits memory. Beyond it, the least recently used session is evicted.
 	maxSessions = 1000
 )
 
-// sessions are kept in memory, by the hash of the token that the browser has.
+// sessions are kept in memory, keyed by the hash of the browser's token.
 type sessions struct {
 	now func() time.Time
 
@@ -52,7 +52,7 @@ func (s *sessions) begin(u User) string {
 	now := s.now()
 	oldest, since := [sha256.Size]byte{}, now
 	for id, one := range s.all {
-		if one.over(now) {
+		if one.expired(now) {
 			delete(s.all, id)
 		} else if !one.used.After(since) {
 			oldest, since = id, one.used
@@ -65,11 +65,11 @@ func (s *sessions) begin(u User) string {
 	return token
 }
 
-func (s *session) over(now time.Time) bool {
+func (s *session) expired(now time.Time) bool {
 	return now.Sub(s.used) > sessionIdle || now.Sub(s.begun) > sessionLife
 }
 
-// find returns the user of a token, and notes that the session is used.
+// find returns the user of a token, and refreshes the session's idle timeout.
 func (s *sessions) find(token string) (User, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *sessions) find(token string) (User, bool) {
 		return User{}, false
 	}
 	now := s.now()
-	if one.over(now) {
+	if one.expired(now) {
 		delete(s.all, id)
 		return User{}, false
 	}

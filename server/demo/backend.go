@@ -12,16 +12,16 @@ import (
 	"github.com/kindredkv/kindred/server/console"
 )
 
-// backend is the cluster as the console of the demo asks it: over the nodes' client ports.
+// backend is the demo's console.Backend. It reaches the nodes through their client ports.
 type backend struct {
 	nodes []*node
-	used  func() // is called when the link was used
+	used  func() // called after a login link is used
 
 	mu   sync.Mutex // guards once
-	once string     // the password that lets one browser in
+	once string     // the current one-time password
 }
 
-// link is a new password that holds once.
+// link generates a new one-time password.
 func (b *backend) link() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -29,9 +29,9 @@ func (b *backend) link() string {
 	return b.once
 }
 
-var errUsed = errors.New("this link was used already: take the latest that the terminal shows")
+var errUsed = errors.New("this link was already used: open the latest one in the terminal")
 
-// Login is console.Backend's.
+// Login implements console.Backend.
 func (b *backend) Login(_ net.Addr, _, password string) (console.User, error) {
 	b.mu.Lock()
 	good := b.once != "" && subtle.ConstantTimeCompare([]byte(password), []byte(b.once)) == 1
@@ -46,17 +46,20 @@ func (b *backend) Login(_ net.Addr, _, password string) (console.User, error) {
 	return console.User{Name: "demo"}, nil
 }
 
-// Holds is console.Backend's.
-func (*backend) Holds(console.User) bool { return true }
+// Valid implements console.Backend.
+func (*backend) Valid(console.User) bool { return true }
 
-// May is console.Backend's.
+// May implements console.Backend.
 func (*backend) May(console.User, [][]byte) bool { return true }
 
-var errNoNode = errors.New("no node serves: bring one back")
+var errNoNode = errors.New("no node is up: bring one back")
 
-// Run is console.Backend's. The nearest node is the first that serves.
+// Run implements console.Backend. The default node is the first one that is serving.
 func (b *backend) Run(_ console.User, _ net.Addr, id string, commands []byte, timeout time.Duration) ([]byte, error) {
-	at := slices.IndexFunc(b.nodes, func(n *node) bool { return n.identity() == id || id == "" && n.condition() == serving })
+	at := slices.IndexFunc(b.nodes, func(n *node) bool {
+		return n.identity() == id ||
+			(id == "" && n.condition() == serving)
+	})
 	if at < 0 {
 		return nil, errNoNode
 	}
@@ -64,6 +67,6 @@ func (b *backend) Run(_ console.User, _ net.Addr, id string, commands []byte, ti
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = c.Close() }() // all was read
-	return console.Converse(c, commands, timeout)
+	defer func() { _ = c.Close() }() // everything was read
+	return console.RoundTrip(c, commands, timeout)
 }

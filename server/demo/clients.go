@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// clients is how many there are, and clientPause what each waits between two commands: together some thousand commands a second.
+	// The number of clients and the pause between their commands: a few thousand commands per second in total.
 	clients     = 20
 	clientPause = 10 * time.Millisecond
-	// answerPatience is how long a client waits for its node before it goes to another, and clientPatience how long for any.
-	answerPatience = time.Second
-	clientPatience = 10 * time.Second
+	// nodeTimeout is how long a client waits before it fails over to another node, and clientTimeout how long in total.
+	nodeTimeout   = time.Second
+	clientTimeout = 10 * time.Second
 )
 
-// client writes numbers under a key of its own and reads them back, at one node. When that does not answer it goes to the next, as clients that know
-// several addresses do, and later back.
+// client writes increasing numbers to its own key and reads them back. If its home node does not respond, it fails over
+// to the next, like a client with several addresses, and returns later.
 type client struct {
 	nodes []*node
 	home  int
@@ -27,17 +27,21 @@ type client struct {
 	conn  redis.Conn
 	tally *tally
 	key   string
-	// repeated are numbers that were written twice, for the first node did not answer in time. Its write may come late, over a greater number.
+	// repeated holds numbers that were written twice after a timeout. The first write may still arrive late and
+	// overwrite a greater number.
 	repeated map[int64]bool
 }
 
 func newClient(i int, nodes []*node, t *tally) *client {
-	return &client{nodes: nodes, home: i % len(nodes), at: i % len(nodes), tally: t, key: fmt.Sprint("demo:client:", i), repeated: map[int64]bool{}}
+	return &client{
+		nodes: nodes, home: i % len(nodes), at: i % len(nodes), tally: t, key: fmt.Sprint("demo:client:", i),
+		repeated: map[int64]bool{},
+	}
 }
 
-// run goes on until ctx ends.
+// run runs until ctx is canceled.
 func (c *client) run(ctx context.Context) {
-	defer c.leave()
+	defer c.disconnect()
 	acknowledged, next := int64(0), int64(0)
 	for pause := time.NewTicker(clientPause); ctx.Err() == nil; <-pause.C {
 		next++
@@ -57,13 +61,13 @@ func (c *client) run(ctx context.Context) {
 			c.tally.read(got, acknowledged)
 		}
 		if c.at != c.home && c.nodes[c.home].condition() == serving && next%100 == 0 {
-			c.leave()
+			c.disconnect()
 			c.at = c.home
 		}
 	}
 }
 
-// do runs a command that may run twice, at one node after the other until one answers. moved says that it took more than one.
+// do runs an idempotent command, trying nodes in order until one responds. moved reports a failover.
 func (c *client) do(ctx context.Context, command string, args ...any) (reply any, moved bool, err error) {
 	began := time.Now()
 	for {
@@ -73,14 +77,14 @@ func (c *client) do(ctx context.Context, command string, args ...any) (reply any
 		case ctx.Err() != nil:
 			return nil, moved, ctx.Err()
 		case err == nil:
-			c.tally.answered(waited, moved)
+			c.tally.succeeded(waited, moved)
 			return reply, moved, nil
-		case waited > clientPatience:
+		case waited > clientTimeout:
 			c.tally.each(func(n *Counts) { n.Failed++ })
 			return nil, moved, err
 		}
-		// -CLUSTERDOWN and -NOQUORUM are answers of a node that is cut off.
-		c.leave()
+		// Fail over on error replies too: a partitioned node returns -CLUSTERDOWN or -NOQUORUM.
+		c.disconnect()
 		c.at = (c.at + 1) % len(c.nodes)
 		if !moved {
 			c.tally.each(func(n *Counts) { n.Moved++ })
@@ -91,7 +95,7 @@ func (c *client) do(ctx context.Context, command string, args ...any) (reply any
 
 func (c *client) try(command string, args []any) (any, error) {
 	if c.conn == nil {
-		conn, err := dial(c.nodes[c.at], answerPatience)
+		conn, err := dial(c.nodes[c.at], nodeTimeout)
 		if err != nil {
 			return nil, err
 		}
@@ -100,9 +104,9 @@ func (c *client) try(command string, args []any) (any, error) {
 	return c.conn.Do(command, args...)
 }
 
-func (c *client) leave() {
+func (c *client) disconnect() {
 	if c.conn != nil {
-		_ = c.conn.Close() // nothing is under way
+		_ = c.conn.Close() // no command is in flight
 		c.conn = nil
 	}
 }

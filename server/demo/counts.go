@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// Counts are what clients noticed.
+// Counts are the clients' observations.
 type Counts struct {
 	Commands int64 `json:"commands"`
-	// Failed are commands that no node has answered well, after all were tried.
+	// Failed counts commands that succeeded on no node.
 	Failed int64 `json:"failed"`
-	// Stale are reads that showed less than the client's latest acknowledged write, Lost those that showed nothing.
+	// Stale counts reads older than the client's latest acknowledged write, and Lost reads that found nothing.
 	Stale int64 `json:"stale"`
 	Lost  int64 `json:"lost"`
-	// Moved is how often a client went to another node, for its own did not answer.
+	// Moved counts failovers to another node.
 	Moved int64 `json:"moved"`
-	// Longest is the longest that a client of a node that went on has waited, and Longer that of a client that had to move. In microseconds.
+	// Longest is the maximum latency without a failover and Longer the maximum with one, in microseconds.
 	Longest int64 `json:"longest"`
 	Longer  int64 `json:"longer"`
 }
 
-// tally counts since the demo began, and since something was last done to a node.
+// tally keeps counts since the start of the demo, and since the last action on a node.
 type tally struct {
 	mu         sync.Mutex // guards both
 	all, since Counts
@@ -33,8 +33,8 @@ func (t *tally) each(change func(*Counts)) {
 	change(&t.since)
 }
 
-// answered notes a command that was answered in the end.
-func (t *tally) answered(waited time.Duration, moved bool) {
+// succeeded records a command that eventually succeeded.
+func (t *tally) succeeded(waited time.Duration, moved bool) {
 	t.each(func(c *Counts) {
 		c.Commands++
 		if moved {
@@ -45,7 +45,7 @@ func (t *tally) answered(waited time.Duration, moved bool) {
 	})
 }
 
-// read notes what a read showed of a number that had been written. A greater number is a write whose answer was lost.
+// read records a read. A number greater than want comes from a write whose acknowledgment was lost.
 func (t *tally) read(got, want int64) {
 	t.each(func(c *Counts) {
 		switch {
@@ -57,7 +57,7 @@ func (t *tally) read(got, want int64) {
 	})
 }
 
-// begin counts anew since now.
+// begin resets the counts since the last action.
 func (t *tally) begin() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -18,39 +18,41 @@ import (
 	"github.com/kindredkv/kindred/server/console"
 )
 
-// Options are how the demo runs.
+// Options configure the demo.
 type Options struct {
-	// Dir has the data of the nodes. Empty: a folder that is removed at the end.
+	// Dir holds the nodes' data. Empty: a temporary directory that is removed on exit.
 	Dir string
-	// Port is that of the console; those of the nodes follow. 0: the first that are free from 7100 on.
+	// Port is the console's port; the nodes use the following ones. 0: the first free range from 7100.
 	Port int
-	// Browser opens the console in one, where there is a desktop.
+	// Browser opens the console in a browser, if there is a desktop.
 	Browser bool
-	// Program is what runs a node, before the arguments of `kindred serve`. The folder to be removed stands between.
+	// Program returns the command that runs a node, to which the arguments of `kindred serve` are appended. It gets the
+	// temporary directory to remove, if any.
 	Program func(folder string) []string
 }
 
-// size is how many nodes there are.
+// size is the number of nodes.
 const size = 5
 
-// demo is a demo that runs.
+// demo is a running demo.
 type demo struct {
 	ctx   context.Context
 	nodes []*node
 	tally tally
-	story story
-	watch sync.WaitGroup // scenes under way
+	log   eventLog
+	watch sync.WaitGroup // clients and running scenes
 }
 
-// Run runs the demo until ctx ends, and then ends all that it has begun.
+// Run runs the demo until ctx is canceled, and then stops everything it started.
 func Run(ctx context.Context, o Options, out io.Writer) (err error) {
 	port := o.Port
 	if port == 0 {
-		if port = freePorts(); port == 0 {
+		port = freePorts()
+		if port == 0 {
 			return errors.New("found no free ports: name some with --port")
 		}
 	}
-	dir, folder, err := place(o.Dir)
+	dir, folder, err := dataDir(o.Dir)
 	if err != nil {
 		return err
 	}
@@ -79,8 +81,8 @@ func Run(ctx context.Context, o Options, out io.Writer) (err error) {
 	return d.serve(port, o.Browser, dir, out)
 }
 
-// place is where the data goes, and the folder that is to be removed; empty for none.
-func place(wanted string) (dir, folder string, err error) {
+// dataDir returns the data directory, and the temporary directory to remove on exit, if any.
+func dataDir(wanted string) (dir, folder string, err error) {
 	if wanted == "" {
 		folder, err = os.MkdirTemp("", "kindred-demo-")
 		return folder, folder, err
@@ -101,7 +103,8 @@ func (d *demo) begin() error {
 	}
 	for _, n := range d.nodes {
 		if !await(d.ctx, func() bool {
-			return n.condition() == killed || field(n, "members_alive") == strconv.Itoa(size) && field(n, "node_state") == "member"
+			return n.condition() == killed ||
+				(field(n, "members_alive") == strconv.Itoa(size) && field(n, "node_state") == "member")
 		}) || n.condition() == killed {
 			if d.ctx.Err() != nil {
 				return nil
@@ -109,17 +112,17 @@ func (d *demo) begin() error {
 			log, _ := os.ReadFile(n.logFile)
 			return fmt.Errorf("the node at port %d does not start:\n%s", n.port, log[max(0, len(log)-2000):])
 		}
-		n.observe() // a folder that was used before has nodes with identities of their own
+		n.observe() // in a reused directory the nodes already have ids
 	}
 	if err := seed(d.nodes[0]); err != nil {
 		return err
 	}
-	d.story.tell("Five nodes run, and %d clients write and read.", clients)
+	d.log.add("Five nodes are up, and %d clients are writing and reading.", clients)
 	for i := range clients {
 		d.watch.Go(func() { newClient(i, d.nodes, &d.tally).run(d.ctx) })
 	}
 	d.watch.Go(func() {
-		for looks := time.NewTicker(time.Second); d.ctx.Err() == nil; <-looks.C {
+		for ticker := time.NewTicker(time.Second); d.ctx.Err() == nil; <-ticker.C {
 			for _, n := range d.nodes {
 				n.observe()
 			}
@@ -128,7 +131,7 @@ func (d *demo) begin() error {
 	return nil
 }
 
-// serve shows the console until the demo is to end.
+// serve serves the console until the demo ends.
 func (d *demo) serve(port int, browser bool, dir string, out io.Writer) error {
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
@@ -145,9 +148,11 @@ func (d *demo) serve(port int, browser bool, dir string, out io.Writer) error {
 	s := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, MaxHeaderBytes: 16 << 10}
 	failed := make(chan error, 1)
 	go func() { failed <- s.Serve(l) }()
-	defer func() { _ = s.Close() }() // browsers see it end
+	defer func() { _ = s.Close() }() // disconnects the browsers
 	first := link()
-	if _, err := fmt.Fprintf(out, "\n  The console:  %s\n  A client:     redis-cli -p %d\n  Data, logs:   %s\n\nCtrl-C ends it all.\n", first, d.nodes[0].port, dir); err != nil {
+	if _, err := fmt.Fprintf(out,
+		"\n  The console:  %s\n  A client:     redis-cli -p %d\n  Data, logs:   %s\n\nCtrl-C ends it all.\n",
+		first, d.nodes[0].port, dir); err != nil {
 		return err
 	}
 	if browser {
@@ -161,7 +166,7 @@ func (d *demo) serve(port int, browser bool, dir string, out io.Writer) error {
 	}
 }
 
-// act does something to a node, and follows what comes of it.
+// act applies an action to a node and narrates the result.
 func (d *demo) act(n *node, what string) error {
 	was := n.condition()
 	if err := n.do(what); err != nil {
@@ -170,20 +175,20 @@ func (d *demo) act(n *node, what string) error {
 	d.tally.begin()
 	switch what {
 	case "kill":
-		d.story.tell("%d was killed. The others take over what it did.", n.port)
+		d.log.add("%d was killed. The other nodes take over its slots.", n.port)
 	case "pause":
-		d.story.tell("%d stands still: its connections are there, and it does not answer.", n.port)
+		d.log.add("%d is paused: its connections stay open, but it does not respond.", n.port)
 	case "cut":
-		d.story.tell("%d was cut off from the other nodes. Clients still reach it.", n.port)
+		d.log.add("%d was cut off from the other nodes. Clients still reach it.", n.port)
 		d.watch.Go(func() { d.writeBothSides(n) })
 	case "back":
-		d.story.tell("%d is back.", n.port)
+		d.log.add("%d is back.", n.port)
 		d.watch.Go(func() { d.watchReturn(n, was) })
 	}
 	return nil
 }
 
-// end ends the nodes, side by side.
+// end stops the nodes in parallel.
 func (d *demo) end(kept bool) {
 	var ending sync.WaitGroup
 	for _, n := range d.nodes {
@@ -192,10 +197,10 @@ func (d *demo) end(kept bool) {
 	ending.Wait()
 }
 
-// The ports of a node that follow from that for clients.
+// offsets are the distances of a node's ports from its client port.
 var offsets = []int{0, 1000, 3000, 10_000, 11_000}
 
-// freePorts is a port for the console that is free, with those of the nodes behind it; 0 when none was found.
+// freePorts returns a free console port that is followed by free ports for the nodes, or 0.
 func freePorts() int {
 	for port := 7100; port < 7900; port += 10 {
 		if free(port) && allFree(port+1, port+size) {
@@ -224,7 +229,7 @@ func free(port int) bool {
 	return err == nil
 }
 
-// openBrowser opens a page where there is a desktop. It is a help, so nothing depends on it.
+// openBrowser opens a link if there is a desktop. It is best effort.
 func openBrowser(link string) {
 	opener := ""
 	switch {
@@ -236,6 +241,6 @@ func openBrowser(link string) {
 		return
 	}
 	if c := exec.Command(opener, link); c.Start() == nil {
-		go func() { _ = c.Wait() }() // how it ended does not matter
+		go func() { _ = c.Wait() }() // the exit status does not matter
 	}
 }

@@ -11,9 +11,9 @@ import (
 // What clients noticed is counted as it was.
 func TestTally(t *testing.T) {
 	var c tally
-	c.answered(5*time.Millisecond, false)
-	c.answered(3*time.Millisecond, false)
-	c.answered(time.Second, true)
+	c.succeeded(5*time.Millisecond, false)
+	c.succeeded(3*time.Millisecond, false)
+	c.succeeded(time.Second, true)
 	for _, r := range []struct{ got, want int64 }{{0, 0}, {7, 7}, {8, 7}, {6, 7}, {0, 7}} {
 		c.read(r.got, r.want)
 	}
@@ -22,13 +22,13 @@ func TestTally(t *testing.T) {
 		t.Errorf("%+v, %+v", all, since)
 	}
 	c.begin()
-	c.answered(time.Millisecond, false)
+	c.succeeded(time.Millisecond, false)
 	if all, since := c.now(); all.Commands != 4 || since != (Counts{Commands: 1, Longest: 1000}) {
 		t.Errorf("%+v, %+v", all, since)
 	}
 }
 
-// Nothing passes a closed fence, in either direction, and nothing is lost: it passes later, as after a cable is mended.
+// A closed fence blocks both directions without losing data: it is delivered when the fence opens.
 func TestFence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFence()

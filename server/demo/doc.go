@@ -1,15 +1,15 @@
-// Package demo is `kindred demo`: a cluster of five nodes on this machine with load on it, the console open, and buttons that kill a node, stop it, or
-// cut it off from the others.
+// Package demo implements `kindred demo`: a local five-node cluster under load, with a console whose buttons kill,
+// pause or partition a node.
 //
-// Each node is a process of its own, of the same program, and is a node as any other but for one thing: a fence stands between it and the others, which
-// the demo can close. `kindred serve` has no fence.
+// Each node is a separate process of this program. It differs from `kindred serve` only in a fence around its peer
+// traffic, which the demo closes to simulate a network partition.
 //
-//	demo.go      beginning and end
-//	nodes.go     the processes, and what is done to them
-//	node.go      within such a process
-//	fence.go     what a cut cable does to connections; gossip.go: and to packets
-//	clients.go   the load; counts.go: what its clients notice
-//	scenes.go    what is written while a node is cut off, and how it is told
-//	backend.go   what the console asks
-//	routes.go    what its page of the demo asks
+//	demo.go     startup and shutdown
+//	nodes.go    the node processes and the actions on them
+//	node.go     the code that runs inside a node process
+//	fence.go    the partition for connections; gossip.go has it for packets
+//	clients.go  the load; counts.go has the clients' observations
+//	scenes.go   concurrent writes during a partition, and the event log
+//	backend.go  the console's backend
+//	routes.go   the API of the demo page
 package demo

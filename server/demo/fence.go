@@ -9,7 +9,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// fence stands between a node and the others. Closed it does what a cut cable does: nothing arrives, and nobody is told.
+// fence simulates a network partition between a node and its peers. While it is closed, nothing arrives and no error is
+// reported.
 type fence struct {
 	mu   sync.Mutex    // guards open
 	open chan struct{} // closed while bytes may pass
@@ -51,14 +52,14 @@ func (f *fence) set(open bool) {
 	}
 }
 
-// fenced is the network of a node: what goes to other nodes, and comes to the port for them, passes the fence. Clients do not.
+// fenced is a node's network. Peer connections go through the fence; client connections do not.
 type fenced struct {
 	transport.Network
 	fence *fence
-	port  int // where the node accepts others
+	port  int // the peer port
 }
 
-// Listen is transport.Network's.
+// Listen implements transport.Network.
 func (n fenced) Listen(address string) (net.Listener, error) {
 	l, err := n.Network.Listen(address)
 	if _, port, _ := net.SplitHostPort(address); err != nil || port != strconv.Itoa(n.port) {
@@ -67,7 +68,7 @@ func (n fenced) Listen(address string) (net.Listener, error) {
 	return fencedListener{l, n.fence}, nil
 }
 
-// Dial is transport.Network's.
+// Dial implements transport.Network.
 func (n fenced) Dial(ctx context.Context, address string) (net.Conn, error) {
 	select {
 	case <-n.fence.gate():
@@ -113,20 +114,20 @@ func (c fencedConn) wait() {
 	}
 }
 
-// Read is net.Conn's.
+// Read implements net.Conn.
 func (c fencedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.wait()
 	return n, err
 }
 
-// Write is net.Conn's.
+// Write implements net.Conn.
 func (c fencedConn) Write(b []byte) (int, error) {
 	c.wait()
 	return c.Conn.Write(b)
 }
 
-// Close is net.Conn's.
+// Close implements net.Conn.
 func (c fencedConn) Close() error {
 	c.once.Do(func() { close(c.closed) })
 	return c.Conn.Close()

@@ -19,7 +19,7 @@ type gossip struct {
 	ended   chan struct{}
 }
 
-var errCut = errors.New("the way to the other node is cut")
+var errCut = errors.New("the network is partitioned")
 
 func newGossip(f *fence, host string, port int) (*gossip, error) {
 	below, err := memberlist.NewNetTransport(&memberlist.NetTransportConfig{
@@ -29,12 +29,12 @@ func newGossip(f *fence, host string, port int) (*gossip, error) {
 		return nil, err
 	}
 	g := &gossip{below, f, make(chan *memberlist.Packet), make(chan net.Conn), make(chan struct{})}
-	go g.take()
+	go g.receive()
 	return g, nil
 }
 
-// take lets through what may pass, and drops the rest.
-func (g *gossip) take() {
+// receive forwards incoming packets and streams, or drops them while the fence is closed.
+func (g *gossip) receive() {
 	for {
 		select {
 		case p := <-g.NetTransport.PacketCh():
@@ -60,18 +60,18 @@ func (g *gossip) take() {
 	}
 }
 
-// PacketCh is memberlist.Transport's.
+// PacketCh implements memberlist.Transport.
 func (g *gossip) PacketCh() <-chan *memberlist.Packet { return g.packets }
 
-// StreamCh is memberlist.Transport's.
+// StreamCh implements memberlist.Transport.
 func (g *gossip) StreamCh() <-chan net.Conn { return g.streams }
 
-// WriteTo is memberlist.Transport's.
+// WriteTo implements memberlist.Transport.
 func (g *gossip) WriteTo(b []byte, to string) (time.Time, error) {
 	return g.WriteToAddress(b, memberlist.Address{Addr: to})
 }
 
-// WriteToAddress is memberlist.NodeAwareTransport's. As with UDP, nobody is told that a packet is lost.
+// WriteToAddress implements memberlist.NodeAwareTransport. As with UDP, packets are dropped silently.
 func (g *gossip) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
 	if !g.fence.passes() {
 		return time.Now(), nil
@@ -79,12 +79,12 @@ func (g *gossip) WriteToAddress(b []byte, to memberlist.Address) (time.Time, err
 	return g.NetTransport.WriteToAddress(b, to)
 }
 
-// DialTimeout is memberlist.Transport's.
+// DialTimeout implements memberlist.Transport.
 func (g *gossip) DialTimeout(to string, timeout time.Duration) (net.Conn, error) {
 	return g.DialAddressTimeout(memberlist.Address{Addr: to}, timeout)
 }
 
-// DialAddressTimeout is memberlist.NodeAwareTransport's.
+// DialAddressTimeout implements memberlist.NodeAwareTransport.
 func (g *gossip) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	if !g.fence.passes() {
 		return nil, errCut
@@ -92,7 +92,7 @@ func (g *gossip) DialAddressTimeout(to memberlist.Address, timeout time.Duration
 	return g.NetTransport.DialAddressTimeout(to, timeout)
 }
 
-// Shutdown is memberlist.Transport's.
+// Shutdown implements memberlist.Transport.
 func (g *gossip) Shutdown() error {
 	close(g.ended)
 	return g.NetTransport.Shutdown()

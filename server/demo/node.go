@@ -12,22 +12,23 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// What the demo tells a node, a line each.
+// The control commands that the demo sends to a node, one per line.
 const (
-	wordCut  = "cut"
-	wordMend = "mend"
+	controlCut  = "cut"
+	controlHeal = "mend"
 )
 
-// Serve runs a node of the demo, by the arguments of `kindred serve`. Control has what the demo tells it. Its end is that of the demo, whatever ended
-// that: the node goes at once, and takes the folder along that the demo has made for all of them; empty: there is none.
+// Serve runs a demo node with the arguments of `kindred serve`, reading commands from control. EOF on control means
+// that the demo has exited, for whatever reason: the node removes the temporary directory folder, if not empty, and
+// exits immediately.
 func Serve(args []string, control io.Reader, folder string, stderr io.Writer, version string) error {
 	f := newFence()
 	go func() {
 		for lines := bufio.NewScanner(control); lines.Scan(); {
 			switch lines.Text() {
-			case wordCut:
+			case controlCut:
 				f.set(false)
-			case wordMend:
+			case controlHeal:
 				f.set(true)
 			}
 		}
@@ -40,7 +41,7 @@ func Serve(args []string, control io.Reader, folder string, stderr io.Writer, ve
 		s := server.SystemSeams()
 		s.Network = fenced{transport.TCP{}, f, c.PeerPort()}
 		gossip, err := newGossip(f, host, c.GossipPort())
-		// A connection of another program may have the port for a moment, or the process that this one follows.
+		// The previous process, or another program's connection, may hold the port briefly.
 		for tries := 0; err != nil && tries < 30; tries++ {
 			time.Sleep(100 * time.Millisecond)
 			gossip, err = newGossip(f, host, c.GossipPort())
@@ -51,5 +52,5 @@ func Serve(args []string, control io.Reader, folder string, stderr io.Writer, ve
 	return server.RunOn(seams, args, strings.NewReader(""), stderr, version)
 }
 
-// host is where all of the demo is.
+// host is the address of all the demo's listeners.
 const host = "127.0.0.1"

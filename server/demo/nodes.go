@@ -18,7 +18,7 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// condition is what has been done to a node.
+// condition is the state that the demo has put a node in.
 type condition string
 
 const (
@@ -36,7 +36,7 @@ type node struct {
 	logFile string
 
 	mu      sync.Mutex // guards all below
-	id      string     // 40 hexadecimal digits; another when the node joins anew
+	id      string     // 40 hexadecimal digits; changes when the node rejoins
 	state   condition
 	process *exec.Cmd
 	control io.WriteCloser
@@ -57,7 +57,7 @@ func (n *node) identity() string {
 	return n.id
 }
 
-// observe asks the node for its id, and whether it is still a member: people may have it leave.
+// observe refreshes the node's id and membership: the user may have made it leave.
 func (n *node) observe() {
 	if n.condition() != serving && n.condition() != left {
 		return
@@ -73,19 +73,23 @@ func (n *node) observe() {
 	}
 }
 
-// newNode describes a node that has its data below dir, and joins another unless that is nil.
+// newNode describes a node with its data under dir. It joins first, unless that is nil.
 func newNode(program []string, dir string, port int, first *node) *node {
 	var id [20]byte
 	_, _ = rand.Read(id[:]) // it never fails
-	n := &node{id: hex.EncodeToString(id[:]), port: port, logFile: filepath.Join(dir, fmt.Sprint(port, ".log")), state: killed}
-	n.args = append(program[:len(program):len(program)], "--port", strconv.Itoa(port), "--dir", filepath.Join(dir, strconv.Itoa(port)), "--bind", host)
+	n := &node{
+		id: hex.EncodeToString(id[:]), port: port, logFile: filepath.Join(dir, fmt.Sprint(port, ".log")), state: killed,
+	}
+	n.args = append(program[:len(program):len(program)], "--port", strconv.Itoa(port),
+		"--dir", filepath.Join(dir, strconv.Itoa(port)), "--bind", host)
 	if first != nil {
 		n.args = append(n.args, "--join", first.address())
 	}
 	return n
 }
 
-// start starts the process. It is in a group of its own: what a terminal sends is for the demo, which ends its nodes itself.
+// start starts the process in its own process group, so that terminal signals reach only the demo, which stops the
+// nodes itself.
 func (n *node) start() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -93,14 +97,14 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Close() }() // the process has its own
-	// The identity of a store that is there already stays.
+	defer func() { _ = log.Close() }() // the child has its own descriptor
+	// An existing store keeps its node id.
 	args := n.args
 	if _, err := os.Stat(filepath.Join(filepath.Dir(n.logFile), strconv.Itoa(n.port))); errors.Is(err, os.ErrNotExist) {
 		args = append(args[:len(args):len(args)], "--node-id", n.id)
 	}
 	p := exec.Command(args[0], args[1:]...)
-	p.Stdout, p.Stderr, p.SysProcAttr = log, log, apart()
+	p.Stdout, p.Stderr, p.SysProcAttr = log, log, ownProcessGroup()
 	if n.control, err = p.StdinPipe(); err != nil {
 		return err
 	}
@@ -110,7 +114,7 @@ func (n *node) start() error {
 	ended := make(chan struct{})
 	n.process, n.ended, n.state = p, ended, serving
 	go func() {
-		_ = p.Wait() // how it ended is in its log
+		_ = p.Wait() // its log has the cause
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.process == p {
@@ -123,7 +127,7 @@ func (n *node) start() error {
 
 var errNotNow = errors.New("that cannot be done to the node as it is now")
 
-// do does something to the node: kill, pause, cut or bring back.
+// do applies an action to the node: kill, pause, cut or back.
 func (n *node) do(what string) error {
 	n.mu.Lock()
 	state, process, control, ended := n.state, n.process, n.control, n.ended
@@ -134,17 +138,17 @@ func (n *node) do(what string) error {
 	case what == "pause" && state == serving:
 		next, err = paused, process.Process.Signal(stopSignal)
 	case what == "cut" && state == serving:
-		_, err = io.WriteString(control, wordCut+"\n")
+		_, err = io.WriteString(control, controlCut+"\n")
 		next = cutOff
 	case what == "back" && state == paused:
-		next, err = serving, process.Process.Signal(goOnSignal)
+		next, err = serving, process.Process.Signal(continueSignal)
 	case what == "back" && state == cutOff:
-		_, err = io.WriteString(control, wordMend+"\n")
+		_, err = io.WriteString(control, controlHeal+"\n")
 		next = serving
 	case what == "back" && (state == killed || state == left):
-		_ = process.Process.Kill() // it may have ended
+		_ = process.Process.Kill() // it may have exited
 		n.mu.Unlock()
-		<-ended // it has its ports until then
+		<-ended // wait until it releases its ports
 		return n.start()
 	}
 	if err == nil {
@@ -154,7 +158,7 @@ func (n *node) do(what string) error {
 	return err
 }
 
-// end ends the process for good. A process with a folder of the user's is given time to write everything.
+// end terminates the process. If its data is kept, it first gets time to shut down cleanly.
 func (n *node) end(kept bool) {
 	n.mu.Lock()
 	process, control, ended := n.process, n.control, n.ended
@@ -163,11 +167,11 @@ func (n *node) end(kept bool) {
 		return
 	}
 	if kept {
-		_ = process.Process.Signal(goOnSignal) // it may have ended
+		_ = process.Process.Signal(continueSignal) // it may have exited
 		_ = process.Process.Signal(syscall.SIGTERM)
 		select {
 		case <-ended:
-		case <-time.After(endPatience):
+		case <-time.After(stopTimeout):
 		}
 	}
 	_ = process.Process.Kill()
@@ -175,19 +179,20 @@ func (n *node) end(kept bool) {
 	_ = control.Close()
 }
 
-// endPatience is how long a node may take to write everything.
-const endPatience = 15 * time.Second
+// stopTimeout limits a node's clean shutdown.
+const stopTimeout = 15 * time.Second
 
-// ask runs a command at the node, over a connection of its own.
-func (n *node) ask(timeout time.Duration, command string, args ...any) (any, error) {
+// call runs a command on the node over a new connection.
+func (n *node) call(timeout time.Duration, command string, args ...any) (any, error) {
 	c, err := dial(n, timeout)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = c.Close() }() // nothing is under way
+	defer func() { _ = c.Close() }() // no command is in flight
 	return c.Do(command, args...)
 }
 
 func dial(n *node, timeout time.Duration) (redis.Conn, error) {
-	return redis.Dial("tcp", n.address(), redis.DialConnectTimeout(timeout), redis.DialReadTimeout(timeout), redis.DialWriteTimeout(timeout))
+	return redis.Dial("tcp", n.address(), redis.DialConnectTimeout(timeout), redis.DialReadTimeout(timeout),
+		redis.DialWriteTimeout(timeout))
 }

@@ -4,7 +4,7 @@ package demo
 
 import "syscall"
 
-// Other systems cannot stop a process, and say so.
+// Other systems cannot pause a process: sending these signals returns an error.
 const (
 	stopSignal = syscall.Signal(0)
 	goOnSignal = syscall.Signal(0)

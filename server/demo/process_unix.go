@@ -5,9 +5,10 @@ package demo
 import "syscall"
 
 const (
-	stopSignal = syscall.SIGSTOP
-	goOnSignal = syscall.SIGCONT
+	stopSignal     = syscall.SIGSTOP
+	continueSignal = syscall.SIGCONT
 )
 
-// apart puts a process into a group of its own. When the demo ends in any way while the process is stopped, the system has the group go on.
-func apart() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+// ownProcessGroup puts a process into its own group. If the demo exits while the process is stopped, the kernel resumes
+// the orphaned group.
+func ownProcessGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

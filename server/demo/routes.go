@@ -5,16 +5,16 @@ import (
 	"net/http"
 )
 
-// picture is what the page of the demo shows.
-type picture struct {
-	Nodes  []nodePicture `json:"nodes"`
-	All    Counts        `json:"all"`
-	Since  Counts        `json:"since"`
-	Events []Event       `json:"events"`
-	Key    string        `json:"key"`
+// demoState is the state that the demo page shows.
+type demoState struct {
+	Nodes  []nodeState `json:"nodes"`
+	All    Counts      `json:"all"`
+	Since  Counts      `json:"since"`
+	Events []Event     `json:"events"`
+	Key    string      `json:"key"`
 }
 
-type nodePicture struct {
+type nodeState struct {
 	ID    string    `json:"id"`
 	Port  int       `json:"port"`
 	State condition `json:"state"`
@@ -25,18 +25,18 @@ func (d *demo) routes() map[string]http.HandlerFunc {
 }
 
 func (d *demo) showState(w http.ResponseWriter, _ *http.Request) {
-	p := picture{Events: d.story.told(), Key: cityKey}
+	p := demoState{Events: d.log.list(), Key: cityKey}
 	p.All, p.Since = d.tally.now()
 	for _, n := range d.nodes {
-		p.Nodes = append(p.Nodes, nodePicture{n.identity(), n.port, n.condition()})
+		p.Nodes = append(p.Nodes, nodeState{n.identity(), n.port, n.condition()})
 	}
-	answer(w, http.StatusOK, p)
+	respond(w, http.StatusOK, p)
 }
 
 func (d *demo) doToNode(w http.ResponseWriter, r *http.Request) {
 	var wanted struct{ Node, What string }
 	if err := json.NewDecoder(r.Body).Decode(&wanted); err != nil {
-		answer(w, http.StatusBadRequest, map[string]string{"error": "the request is not understood"})
+		respond(w, http.StatusBadRequest, map[string]string{"error": "the request is not understood"})
 		return
 	}
 	for _, n := range d.nodes {
@@ -44,17 +44,17 @@ func (d *demo) doToNode(w http.ResponseWriter, r *http.Request) {
 			continue
 		}
 		if err := d.act(n, wanted.What); err != nil {
-			answer(w, http.StatusConflict, map[string]string{"error": err.Error()})
+			respond(w, http.StatusConflict, map[string]string{"error": err.Error()})
 			return
 		}
-		answer(w, http.StatusOK, struct{}{})
+		respond(w, http.StatusOK, struct{}{})
 		return
 	}
-	answer(w, http.StatusNotFound, map[string]string{"error": "there is no such node"})
+	respond(w, http.StatusNotFound, map[string]string{"error": "there is no such node"})
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
+func respond(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // a browser that is gone needs no answer
+	_ = json.NewEncoder(w).Encode(v) // fails only if the browser has disconnected
 }

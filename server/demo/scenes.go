@@ -12,51 +12,51 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// Event is something that happened, for people to read.
+// Event is an entry of the demo's event log.
 type Event struct {
 	At   int64  `json:"at"` // Unix milliseconds
 	Text string `json:"text"`
 }
 
-// story is what has happened, the latest last.
-type story struct {
+// eventLog holds the most recent events, oldest first.
+type eventLog struct {
 	mu     sync.Mutex // guards events
 	events []Event
 }
 
-// mostEvents bounds the story.
-const mostEvents = 100
+// maxEvents limits the event log.
+const maxEvents = 100
 
-func (s *story) tell(format string, args ...any) {
+func (s *eventLog) add(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.events = append(s.events, Event{time.Now().UnixMilli(), fmt.Sprintf(format, args...)})
-	s.events = s.events[max(0, len(s.events)-mostEvents):]
+	s.events = s.events[max(0, len(s.events)-maxEvents):]
 }
 
-func (s *story) told() []Event {
+func (s *eventLog) list() []Event {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.events)
 }
 
-// cityKey is written on both sides of a cut.
+// cityKey is written on both sides of a partition.
 const cityKey = "demo:city"
 
 const (
-	look     = 100 * time.Millisecond // between two looks
-	askLimit = 2 * time.Second
-	// sceneLimit is how long something is waited for that a scene is about.
-	sceneLimit = time.Minute
+	pollInterval = 100 * time.Millisecond // used by await
+	callTimeout  = 2 * time.Second
+	// sceneTimeout limits each wait in a scene.
+	sceneTimeout = time.Minute
 )
 
-// await looks until something holds; false when it does not within a minute, or the demo ends.
+// await polls until the condition holds. It returns false after sceneTimeout or when the demo ends.
 func await(ctx context.Context, holds func() bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, sceneLimit)
+	ctx, cancel := context.WithTimeout(ctx, sceneTimeout)
 	defer cancel()
 	for !holds() {
 		select {
-		case <-time.After(look):
+		case <-time.After(pollInterval):
 		case <-ctx.Done():
 			return false
 		}
@@ -64,51 +64,57 @@ func await(ctx context.Context, holds func() bool) bool {
 	return true
 }
 
-// writeBothSides has a client at each side of the cut write one key, when the two sides know of it. The side of the node that is alone takes a write
-// only where one copy is enough.
+// writeBothSides writes the same key on both sides of a partition, once the partition is detected. The isolated node
+// accepts the write only with W=1.
 func (d *demo) writeBothSides(n *node) {
 	other := d.other(n)
-	if other == nil || !await(d.ctx, func() bool { return n.condition() != cutOff || field(n, "members_alive") == "1" }) || n.condition() != cutOff {
+	if other == nil || !await(d.ctx, func() bool {
+		return n.condition() != cutOff ||
+			field(n, "members_alive") == "1"
+	}) || n.condition() != cutOff {
 		return
 	}
 	write := func(at *node, city string, command string, args ...any) bool {
 		return await(d.ctx, func() bool {
-			_, err := at.ask(askLimit, command, args...)
+			_, err := at.call(callTimeout, command, args...)
 			return err == nil || n.condition() != cutOff
 		}) && n.condition() == cutOff
 	}
-	if write(other, "Bern", "SET", cityKey, "Bern") && write(n, "Basel", "QUORUM", "W", 1, "--", "SET", cityKey, "Basel") {
-		d.story.tell("Both sides have written %s: %d has Basel, and the others have Bern. Bring %d back, and see both.", cityKey, n.port, n.port)
+	if write(other, "Bern", "SET", cityKey, "Bern") &&
+		write(n, "Basel", "QUORUM", "W", 1, "--", "SET", cityKey, "Basel") {
+		d.log.add("Both sides have written %s: %d has Basel, and the others have Bern. Bring %d back, and see both.",
+			cityKey, n.port, n.port)
 	}
 }
 
-// watchReturn tells when a node that was away has everything that it missed.
+// watchReturn logs when a returning node has caught up.
 func (d *demo) watchReturn(n *node, was condition) {
 	began := time.Now()
 	if !await(d.ctx, func() bool {
-		return n.condition() != serving || field(n, "members_alive") == fmt.Sprint(len(d.nodes)) && d.owed(n) == 0
+		return n.condition() != serving ||
+			(field(n, "members_alive") == fmt.Sprint(len(d.nodes)) && d.pendingHints(n) == 0)
 	}) {
 		return
 	}
 	if n.condition() != serving {
 		return
 	}
-	d.story.tell("%d is with the others again, and has what was written meanwhile, after %.1f s.", n.port, time.Since(began).Seconds())
+	d.log.add("%d has rejoined and caught up, after %.1f s.", n.port, time.Since(began).Seconds())
 	if was != cutOff {
 		return
 	}
 	if await(d.ctx, func() bool { return d.cities() > 1 }) {
-		d.story.tell("%s has two values, for neither side knew of the other's. Keep one, or write another over both.", cityKey)
+		d.log.add("%s has two values, because the writes were concurrent. Keep one, or overwrite both.", cityKey)
 	}
 }
 
-// owed is how many keys the other nodes keep for one.
-func (d *demo) owed(n *node) (keys int64) {
+// pendingHints counts the hints that the other nodes hold for n.
+func (d *demo) pendingHints(n *node) (keys int64) {
 	for _, other := range d.nodes {
 		if other == n || other.condition() != serving {
 			continue
 		}
-		owners, err := redis.Values(other.ask(askLimit, "HINTS"))
+		owners, err := redis.Values(other.call(callTimeout, "HINTS"))
 		if err != nil {
 			return 1 // not known yet
 		}
@@ -117,7 +123,8 @@ func (d *demo) owed(n *node) (keys int64) {
 				Owner string `redis:"owner"`
 				Keys  int64  `redis:"keys"`
 			}
-			if values, err := redis.Values(o, nil); err == nil && redis.ScanStruct(values, &hint) == nil && hint.Owner == n.identity() {
+			values, err := redis.Values(o, nil)
+			if err == nil && redis.ScanStruct(values, &hint) == nil && hint.Owner == n.identity() {
 				keys += hint.Keys
 			}
 		}
@@ -125,20 +132,20 @@ func (d *demo) owed(n *node) (keys int64) {
 	return keys
 }
 
-// cities is how many values the key has that both sides write.
+// cities returns the number of siblings of cityKey.
 func (d *demo) cities() int {
 	for _, n := range d.nodes {
 		if n.condition() != serving {
 			continue
 		}
-		if values, err := redis.Values(n.ask(askLimit, "SIBLINGS", cityKey)); err == nil {
+		if values, err := redis.Values(n.call(callTimeout, "SIBLINGS", cityKey)); err == nil {
 			return len(values) - 1
 		}
 	}
 	return 0
 }
 
-// other is a node that serves beside one; nil when there is none.
+// other returns a serving node other than n, or nil.
 func (d *demo) other(n *node) *node {
 	for _, o := range d.nodes {
 		if o != n && o.condition() == serving {
@@ -148,9 +155,9 @@ func (d *demo) other(n *node) *node {
 	return nil
 }
 
-// field is one of INFO's section on the cluster, empty while the node does not answer.
+// field returns a field of INFO kindred, or "" if the node does not respond.
 func field(n *node, name string) string {
-	text, err := redis.String(n.ask(askLimit, "INFO", "kindred"))
+	text, err := redis.String(n.call(callTimeout, "INFO", "kindred"))
 	if err != nil {
 		return ""
 	}
@@ -159,13 +166,13 @@ func field(n *node, name string) string {
 	return value
 }
 
-// seed writes some keys of all types, for the browser of keys.
+// seed writes sample keys of all types for the key browser.
 func seed(n *node) error {
-	c, err := dial(n, clientPatience)
+	c, err := dial(n, clientTimeout)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }() // nothing is under way
+	defer func() { _ = c.Close() }() // no command is in flight
 	var errs []error
 	for _, line := range strings.Split(strings.TrimSpace(seeds), "\n") {
 		words := strings.Fields(line)

@@ -84,7 +84,7 @@ func TestDemo(t *testing.T) {
 	d.page.want(200, `"mode":"demo"`, "session", `{"password":"`+once+`"}`)
 	second := d.node.page()
 	second.port = 0
-	second.want(401, "used already", "session", `{"password":"`+once+`"}`)
+	second.want(401, "already used", "session", `{"password":"`+once+`"}`)
 
 	last := d.state().Nodes[4]
 	do := func(what string) { d.page.want(200, "{}", "demo/do", `{"node":"`+last.ID+`","what":"`+what+`"}`) }
@@ -95,7 +95,7 @@ func TestDemo(t *testing.T) {
 	await(t, "siblings", d.told("has two values"))
 	do("kill")
 	do("back")
-	await(t, "the node is repaired", func() bool { return strings.Count(events(d), "has what was written meanwhile") == 2 })
+	await(t, "the node is repaired", func() bool { return strings.Count(events(d), "has rejoined and caught up") == 2 })
 	if now := d.state(); now.All.Commands == 0 || now.All.Lost != 0 || now.All.Failed != 0 {
 		t.Errorf("clients noticed %+v", now.All)
 	}

@@ -1,4 +1,4 @@
-// The one way to the cluster: commands, run as the user that logged in.
+// The console's API: commands that run as the logged-in user.
 
 /** @typedef {string | number | null | Failure | any[]} Reply */
 /** @typedef {{ error: string }} Failure */
@@ -6,38 +6,38 @@
 /** @typedef {{ replies: Reply[], error?: undefined } | { error: string, replies?: undefined }} Answer */
 /** @typedef {{ user: string, open: boolean, mode: string }} Session */
 
-/** Away says that the server behind the page does not answer. */
-export class Away extends Error {}
-/** LoggedOut says that the session has ended. */
+/** Thrown when the node that serves the page does not respond. */
+export class Unreachable extends Error {}
+/** Thrown when the session has ended. */
 export class LoggedOut extends Error {}
 
 /**
  * @param {string} method
  * @param {string} route
  * @param {any} [body]
- * @param {number} [patience] milliseconds
+ * @param {number} [timeout] milliseconds
  */
-async function request(method, route, body, patience = 15_000) {
+async function request(method, route, body, timeout = 15_000) {
   let answer;
   try {
     answer = await fetch(`/console/${route}`, {
       method,
       headers: { "Kindred-Console": "1", "Content-Type": "application/json" },
       body: body === undefined ? null : JSON.stringify(body),
-      signal: AbortSignal.timeout(patience),
+      signal: AbortSignal.timeout(timeout),
     });
   } catch {
-    throw new Away("This node does not answer.");
+    throw new Unreachable("This node is not responding.");
   }
   if (answer.status === 204) return null;
-  const said = await answer.json().catch(() => ({ error: `The node answers with status ${answer.status}.` }));
+  const said = await answer.json().catch(() => ({ error: `The node responded with status ${answer.status}.` }));
   if (answer.status === 401 && route !== "session") throw new LoggedOut(said.error);
   if (!answer.ok) throw new Error(said.error);
   return said;
 }
 
 /**
- * Who has logged in; the user is empty when nobody has.
+ * Returns the session; its user is empty if nobody is logged in.
  * @returns {Promise<Session>}
  */
 export const session = () => request("GET", "session");
@@ -52,7 +52,7 @@ export const login = (user, password) => request("POST", "session", { user, pass
 export const logout = () => request("DELETE", "session");
 
 /**
- * Asks nodes side by side.
+ * Runs commands on several nodes in parallel.
  * @param {Ask[]} asks
  * @returns {Promise<Answer[]>}
  */
@@ -62,7 +62,7 @@ export async function ask(asks) {
 }
 
 /**
- * Runs one command. What it refuses is thrown.
+ * Runs one command. An error reply is thrown.
  * @param {(string | number)[]} command
  * @param {{ node?: string, db?: number }} [at]
  * @returns {Promise<any>}
@@ -80,10 +80,11 @@ export async function run(command, at = {}) {
  * @param {(string | number)[][]} commands
  * @returns {Promise<boolean[]>}
  */
-export const may = async (...commands) => (await request("POST", "may", { commands: commands.map((args) => args.map(String)) })).may;
+export const may = async (...commands) =>
+  (await request("POST", "may", { commands: commands.map((args) => args.map(String)) })).may;
 
 /**
- * Asks the demo, which has routes of its own.
+ * Calls one of the demo's routes.
  * @param {string} route
  * @param {any} [body]
  */
@@ -96,7 +97,7 @@ export const demo = (route, body = {}) => request("POST", `demo/${route}`, body)
 export const failed = (reply) => typeof reply === "object" && reply !== null && !Array.isArray(reply);
 
 /**
- * A reply of names and values, one after the other, by name.
+ * Converts a reply of alternating names and values to an object.
  * @param {any} reply
  * @returns {Record<string, any>}
  */

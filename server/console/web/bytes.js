@@ -1,5 +1,5 @@
-// Keys and values are bytes. Here they are strings in which each character is one byte, as the server sends them. What people see and type is
-// text: UTF-8 as it reads, and anything else escaped as redis-cli does.
+// Keys and values are bytes. Here they are strings in which each character is one byte, as the server sends them. What
+// people see and type is text: UTF-8 as it reads, and anything else escaped as redis-cli does.
 
 // Without ignoreBOM the decoder would drop a leading byte order mark.
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -19,12 +19,12 @@ function fromArray(array) {
   return parts.join("");
 }
 
-// Controls, and characters that change how others are shown: somebody could have a key look like another by them.
+// Control and formatting characters, which could make one key look like another.
 const unseen = /[\p{Cc}\p{Cf}\p{Cs}\p{Co}\p{Cn}\u2028\u2029]/u;
 const unseenInLines = /[^\P{Cc}\n\t]|[\p{Cf}\p{Cs}\p{Co}\p{Cn}\u2028\u2029]/u;
 
 /**
- * The text that bytes are, or null when they are no text that can be shown as it is.
+ * Decodes bytes as UTF-8, or returns null if they are not safely printable.
  * @param {string} bytes
  * @param {boolean} [lines] newlines and tabs may be in it
  * @returns {string | null}
@@ -38,7 +38,15 @@ export function textOf(bytes, lines) {
   }
 }
 
-const escapes = new Map([["\\", "\\\\"], ['"', '\\"'], ["\n", "\\n"], ["\r", "\\r"], ["\t", "\\t"], ["\x07", "\\a"], ["\b", "\\b"]]);
+const escapes = new Map([
+  ["\\", "\\\\"],
+  ['"', '\\"'],
+  ["\n", "\\n"],
+  ["\r", "\\r"],
+  ["\t", "\\t"],
+  ["\x07", "\\a"],
+  ["\b", "\\b"],
+]);
 
 /**
  * Bytes between quotation marks, as redis-cli prints them and reads them again.
@@ -48,11 +56,11 @@ export function quoted(bytes) {
   return `"${bytes.replace(/[\\"]|[^ -~]/g, (c) => escapes.get(c) ?? `\\x${c.charCodeAt(0).toString(16).padStart(2, "0")}`)}"`;
 }
 
-/** What is taken for bytes between quotation marks when somebody types it. */
+/** Matches input that is a quoted byte string. */
 const marked = /^"([^"\\]|\\.)*"$/s;
 
 /**
- * What can be copied, changed and typed again for the same bytes.
+ * Formats bytes so that bytesOf parses them back.
  * @param {string} bytes
  * @param {boolean} [lines]
  */
@@ -61,10 +69,16 @@ export function shown(bytes, lines) {
   return text === null || marked.test(text) ? quoted(bytes) : text;
 }
 
-const unescapes = new Map([["n", "\n"], ["r", "\r"], ["t", "\t"], ["a", "\x07"], ["b", "\b"]]);
+const unescapes = new Map([
+  ["n", "\n"],
+  ["r", "\r"],
+  ["t", "\t"],
+  ["a", "\x07"],
+  ["b", "\b"],
+]);
 
 /**
- * The bytes of what somebody typed: text, or bytes between quotation marks as redis-cli takes them.
+ * Parses input: plain text, or a quoted byte string in redis-cli's syntax.
  * @param {string} typed
  */
 export function bytesOf(typed) {

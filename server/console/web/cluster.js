@@ -1,12 +1,12 @@
-// The cluster as it is: every node is asked for its own figures, at short intervals while somebody looks.
+// The cluster's state. Every node is polled for its statistics while the page is visible.
 
-import { ask, Away, failed, info, LoggedOut, may, pairs } from "./api.js";
+import { ask, Unreachable, failed, info, LoggedOut, may, pairs } from "./api.js";
 import { histograms, percentile, since, sum } from "./latency.js";
 
 /** @typedef {import("./latency.js").Histogram} Histogram */
 
 /**
- * @typedef {object} Member a node, as the one that was asked sees it and as it tells of itself
+ * @typedef {object} Member a node's entry in RING NODES, and its own statistics
  * @property {string} id
  * @property {string} address of its client port
  * @property {string} host
@@ -20,40 +20,40 @@ import { histograms, percentile, since, sum } from "./latency.js";
  * @property {number} coordinates slots
  * @property {number} clockAhead milliseconds
  * @property {string} version
- * @property {string} store the number that its writes carry
- * @property {Record<string, string> | null} info null while it does not tell
- * @property {string} error why it does not
- * @property {Map<string, Histogram>} recent what its commands took since the look before
- * @property {number} rate commands of clients a second
- * @property {number} errors errors answered a second
- * @property {number} owed bytes of hints that others keep for it
+ * @property {string} store the store id in its writes
+ * @property {Record<string, string> | null} info null if it did not respond
+ * @property {string} error why info is null
+ * @property {Map<string, Histogram>} recent command latencies since the previous poll
+ * @property {number} rate client commands per second
+ * @property {number} errors quorum errors per second
+ * @property {number} hintBytes bytes of hints that others keep for it
  */
 
-/** @typedef {{ at: number, rate: number, errors: number, p50: number, p99: number }} Moment */
+/** @typedef {{ at: number, rate: number, errors: number, p50: number, p99: number }} Point */
 
-/** How long the page remembers, and how often it asks. */
+/** The poll interval in milliseconds, and the number of points kept for charts. */
 export const pause = 2000;
-const moments = 150;
+const maxPoints = 150;
 
-/** @typedef {{ at: number, info: Record<string, string>, histograms: Map<string, Histogram>, owes: Map<string, number> }} Look */
+/** @typedef {{ at: number, info: Record<string, string>, histograms: Map<string, Histogram>, hints: Map<string, number> }} Sample */
 
 export class Cluster {
   /** @type {Member[]} */
   members = [];
-  /** @type {Moment[]} */
+  /** @type {Point[]} */
   history = [];
-  /** Why nothing is known of now; empty while all is well. */
-  away = "";
-  /** Why the node, which does answer, tells this user nothing about the cluster; empty when it does. */
+  /** Why the last poll failed; empty if it succeeded. */
+  unreachable = "";
+  /** Why this user may not see the cluster; empty if they may. */
   refused = "";
-  /** The user may ask how long commands take, and what is kept for others. What is refused would stand in ACL LOG each time. */
+  /** Permissions for LATENCY and HINTS, checked once so that polling does not fill ACL LOG. */
   rights = { latency: false, hints: false };
   known = false;
-  /** Clients have read strings with several values since the page was opened. */
+  /** Clients have read strings with siblings since the page was opened. */
   siblings = false;
-  /** @type {Map<string, Look>} */
-  #looks = new Map();
-  /** Some node was looked at twice, so that there are rates. */
+  /** @type {Map<string, Sample>} */
+  #samples = new Map();
+  /** Some node has been polled twice, so rates are available. */
   #measured = false;
 
   /** @param {string} id */
@@ -78,54 +78,56 @@ export class Cluster {
     return this.without === 0 || Number(about.members_alive) >= needed;
   }
 
-  /** Finds out what the user may ask, and returns whether that is enough to see the cluster. */
-  async #mayLook() {
+  /** Checks the user's permissions, and returns whether they suffice to see the cluster. */
+  async #checkPermissions() {
     const [ring, figures, latency, hints] = await may(["RING", "NODES"], ["INFO"], ["LATENCY", "HISTOGRAM"], ["HINTS"]);
     this.rights = { latency, hints };
-    this.away = "";
-    this.refused = ring && figures ? "" : "To see the cluster, this user needs the right to run RING NODES and INFO.";
+    this.unreachable = "";
+    this.refused = ring && figures ? "" : "To see the cluster, this user needs permission to run RING NODES and INFO.";
     return !this.refused;
   }
 
-  /** Looks at all nodes once. */
-  async look() {
+  /** Polls all nodes once. */
+  async poll() {
     const near = { timeout: 5000, commands: [["RING", "NODES"]] };
     const others = this.members.filter((m) => m.alive && m.state !== "removed").map((m) => m.id);
     let answers;
     try {
-      if ((!this.known || this.refused) && !await this.#mayLook()) return;
+      if ((!this.known || this.refused) && !(await this.#checkPermissions())) return;
       const figures = [["INFO", "server", "clients", "memory", "stats", "kindred"]];
       if (this.rights.latency) figures.push(["LATENCY", "HISTOGRAM"]);
       if (this.rights.hints) figures.push(["HINTS"]);
       answers = await ask([near, ...others.map((node) => ({ node, timeout: 1500, commands: figures }))]);
     } catch (e) {
       if (e instanceof LoggedOut) throw e;
-      this.away = e instanceof Away ? e.message : String(/** @type {Error} */ (e).message);
+      this.unreachable = e instanceof Unreachable ? e.message : String(/** @type {Error} */ (e).message);
       return;
     }
     const [first, ...rest] = answers;
     const nodes = first.replies?.[0];
     if (failed(nodes)) {
-      [this.away, this.refused] = ["", `The node refuses RING NODES: ${nodes.error}`];
+      [this.unreachable, this.refused] = ["", `The node refuses RING NODES: ${nodes.error}`];
       return;
     }
     if (!Array.isArray(nodes)) {
-      this.away = first.error ?? "The node does not tell of the ring.";
+      this.unreachable = first.error ?? "The node did not return the ring.";
       return;
     }
-    this.away = "";
-    this.members = nodes.map((reply) => memberOf(pairs(reply))).sort((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }));
+    this.unreachable = "";
+    this.members = nodes
+      .map((reply) => memberOf(pairs(reply)))
+      .sort((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }));
     rest.forEach((answer, i) => this.#take(others[i], answer));
-    for (const look of this.#looks.values()) {
-      for (const [owner, bytes] of look.owes) {
+    for (const sample of this.#samples.values()) {
+      for (const [owner, bytes] of sample.hints) {
         const m = this.member(owner);
-        if (m) m.owed += bytes;
+        if (m) m.hintBytes += bytes;
       }
     }
-    // The first look learns who there is.
+    // The first poll only discovers the members.
     if (!this.known && others.length === 0 && this.members.length > 0) {
       this.known = true;
-      await this.look();
+      await this.poll();
       return;
     }
     if (this.#measured) this.#remember();
@@ -144,28 +146,28 @@ export class Cluster {
     const hints = this.rights.hints ? replies.shift() : null;
     if (answer.error !== undefined || failed(text)) {
       m.error = answer.error ?? /** @type {import("./api.js").Failure} */ (text).error;
-      this.#looks.delete(id);
+      this.#samples.delete(id);
       return;
     }
     m.info = info(text);
-    m.info.connected_clients = String(Number(m.info.connected_clients) - 1); // one is this question
-    const look = {
+    m.info.connected_clients = String(Number(m.info.connected_clients) - 1); // exclude the console's own connection
+    const sample = {
       at: Number(m.info.server_time_usec) / 1e6,
       info: m.info,
       histograms: Array.isArray(latencies) ? histograms(latencies) : new Map(),
-      owes: new Map(Array.isArray(hints) ? hints.map(pairs).map((h) => [h.owner, h.bytes]) : []),
+      hints: new Map(Array.isArray(hints) ? hints.map(pairs).map((h) => [h.owner, h.bytes]) : []),
     };
-    const before = this.#looks.get(id);
-    this.#looks.set(id, look);
-    const seconds = before ? look.at - before.at : 0;
+    const before = this.#samples.get(id);
+    this.#samples.set(id, sample);
+    const seconds = before ? sample.at - before.at : 0;
     if (!before || seconds <= 0) return;
     this.#measured = true;
-    for (const [name, now] of look.histograms) {
+    for (const [name, now] of sample.histograms) {
       const added = since(now, before.histograms.get(name));
       if (added.calls > 0) m.recent.set(name, added);
     }
     /** @param {string} field */
-    const grown = (field) => Math.max(0, Number(look.info[field]) - Number(before.info[field])) / seconds;
+    const grown = (field) => Math.max(0, Number(sample.info[field]) - Number(before.info[field])) / seconds;
     m.rate = !this.rights.latency ? grown("total_commands_processed") : sum([...m.recent.values()]).calls / seconds;
     this.siblings ||= grown("siblings_seen") > 0;
     m.errors = grown("noquorum_errors") + grown("clusterdown_errors");
@@ -174,8 +176,14 @@ export class Cluster {
   #remember() {
     const all = sum(this.members.flatMap((m) => [...m.recent.values()]));
     const add = (/** @type {"rate" | "errors"} */ field) => this.members.reduce((n, m) => n + m[field], 0);
-    this.history.push({ at: Date.now(), rate: add("rate"), errors: add("errors"), p50: percentile(all, 0.5), p99: percentile(all, 0.99) });
-    if (this.history.length > moments) this.history.shift();
+    this.history.push({
+      at: Date.now(),
+      rate: add("rate"),
+      errors: add("errors"),
+      p50: percentile(all, 0.5),
+      p99: percentile(all, 0.99),
+    });
+    if (this.history.length > maxPoints) this.history.shift();
   }
 }
 
@@ -186,8 +194,25 @@ export class Cluster {
 function memberOf(n) {
   const host = n.host.includes(":") ? `[${n.host}]` : n.host;
   return {
-    id: n.id, address: `${host}:${n.port}`, host, httpPort: n["http-port"] ?? 0, self: n.self === 1, zone: n.zone, weight: n.weight, state: n.state,
-    alive: n.alive === 1, replicates: n.replicates, coordinates: n.coordinates, clockAhead: n["clock-ahead"], version: n.version, store: n.store,
-    info: null, error: "", recent: new Map(), rate: 0, errors: 0, owed: 0,
+    id: n.id,
+    address: `${host}:${n.port}`,
+    host,
+    httpPort: n["http-port"] ?? 0,
+    self: n.self === 1,
+    zone: n.zone,
+    weight: n.weight,
+    state: n.state,
+    alive: n.alive === 1,
+    replicates: n.replicates,
+    coordinates: n.coordinates,
+    clockAhead: n["clock-ahead"],
+    version: n.version,
+    store: n.store,
+    info: null,
+    error: "",
+    recent: new Map(),
+    rate: 0,
+    errors: 0,
+    hintBytes: 0,
   };
 }

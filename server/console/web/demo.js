@@ -1,4 +1,4 @@
-// What do clients notice when a node fails?
+// The Demo page: what clients observe when a node fails.
 
 import { demo, may, run } from "./api.js";
 import { h } from "./dom.js";
@@ -22,7 +22,7 @@ export function demonstration(app) {
   let conflict = null;
   let allowed = false;
 
-  async function look() {
+  async function poll() {
     now = await demo("state");
     const key = /** @type {Picture} */ (now).key;
     const reply = await run(["SIBLINGS", key]).catch(() => null);
@@ -35,48 +35,98 @@ export function demonstration(app) {
    */
   const act = async (node, what) => {
     await demo("do", { node, what });
-    await look();
+    await poll();
   };
 
   /** @param {{ id: string, port: number, state: string }} n */
   function row(n) {
     const m = app.cluster.member(n.id);
-    const does = n.state === "serves" ? (m ? condition(m) : state("note", "starts")) : state("bad", n.state);
+    const does = n.state === "serves" ? (m ? condition(m) : state("note", "starting")) : state("bad", n.state);
     return {
-      key: n.id, class: n.state === "serves" ? "" : "away",
+      key: n.id,
+      class: n.state === "serves" ? "" : "away",
       cells: [
-        String(n.port), does, m?.info && n.state === "serves" ? brief(m.rate) : "–",
-        h("div", { class: "buttons" }, n.state === "serves"
-          ? [button(app, "Kill", () => act(n.id, "kill")), button(app, "Pause", () => act(n.id, "pause")), button(app, "Cut off", () => act(n.id, "cut"))]
-          : button(app, "Bring back", () => act(n.id, "back"), { class: "main" })),
+        String(n.port),
+        does,
+        m?.info && n.state === "serves" ? brief(m.rate) : "–",
+        h(
+          "div",
+          { class: "buttons" },
+          n.state === "serves"
+            ? [
+                button(app, "Kill", () => act(n.id, "kill")),
+                button(app, "Pause", () => act(n.id, "pause")),
+                button(app, "Cut off", () => act(n.id, "cut")),
+              ]
+            : button(app, "Bring back", () => act(n.id, "back"), { class: "main" }),
+        ),
       ],
     };
   }
 
   /** @param {Counts} c */
-  const noticed = (c) => facts([
-    ["Commands answered", count(c.commands)], ["Commands that failed", tell(c.failed)], ["Writes lost", tell(c.lost)], ["Reads that were stale", tell(c.stale)],
-    ["Longest wait", c.longest ? latency(c.longest) : "–"], ["Clients that moved", count(c.moved)], ["Their longest wait", c.longer ? latency(c.longer) : "–"],
-  ]);
+  const noticed = (c) =>
+    facts([
+      ["Commands completed", count(c.commands)],
+      ["Failed commands", errorCount(c.failed)],
+      ["Lost writes", errorCount(c.lost)],
+      ["Stale reads", errorCount(c.stale)],
+      ["Max latency", c.longest ? latency(c.longest) : "–"],
+      ["Client failovers", count(c.moved)],
+      ["Max failover latency", c.longer ? latency(c.longer) : "–"],
+    ]);
 
   return {
     title: "Demo",
-    look,
-    open: () => app.act(async () => { [allowed] = await may(["RESOLVE", "k", "t", "v"]); await look(); }),
-    draw: () => now && [
-      h("div", { class: "split" },
-        h("div", null,
-          h("h1", null, "Break a node, and see what clients notice."),
-          h("p", { class: "lead" }, "Five nodes run on this machine. Twenty clients write numbers and read them back, four at each node. A client whose node does not answer goes to the next one."),
-          table("Nodes", ["Port", "State", { name: "Commands/s", number: true }, { name: "Do something to it", wide: true }], now.nodes.map(row))),
-        h("div", { class: "beside" }, ring(app.cluster.members, { center: [`${app.cluster.members.filter((m) => m.alive).length} / ${now.nodes.length}`, "nodes reachable"] }))),
-      h("h2", null, "What clients have noticed ", h("small", null, "since something was last done to a node")), noticed(now.since),
-      conflict && sideBySide(app, conflict, allowed, look),
-      h("h2", null, "What has happened"),
-      h("ol", { class: "story", "aria-live": "polite" }, [...now.events].reverse().map((e) => h("li", { "data-key": `${e.at}${e.text}` }, h("time", null, clock(e.at)), " ", e.text))),
-    ],
+    poll,
+    open: () =>
+      app.act(async () => {
+        [allowed] = await may(["RESOLVE", "k", "t", "v"]);
+        await poll();
+      }),
+    draw: () =>
+      now && [
+        h(
+          "div",
+          { class: "split" },
+          h(
+            "div",
+            null,
+            h("h1", null, "Break a node, and see what clients notice."),
+            h(
+              "p",
+              { class: "lead" },
+              "Five nodes run on this machine. Twenty clients write numbers and read them back, four at each node. " +
+                "A client fails over to the next node if its own does not respond.",
+            ),
+            table(
+              "Nodes",
+              ["Port", "State", { name: "Commands/s", number: true }, { name: "Actions", wide: true }],
+              now.nodes.map(row),
+            ),
+          ),
+          h(
+            "div",
+            { class: "beside" },
+            ring(app.cluster.members, {
+              center: [`${app.cluster.members.filter((m) => m.alive).length} / ${now.nodes.length}`, "nodes reachable"],
+            }),
+          ),
+        ),
+        h("h2", null, "What clients have noticed ", h("small", null, "since the last action")),
+        noticed(now.since),
+        conflict && sideBySide(app, conflict, allowed, poll),
+        h("h2", null, "Events"),
+        h(
+          "ol",
+          { class: "story", "aria-live": "polite" },
+          [...now.events]
+            .reverse()
+            .map((e) => h("li", { "data-key": `${e.at}${e.text}` }, h("time", null, clock(e.at)), " ", e.text)),
+        ),
+      ],
   };
 }
 
-/** @param {number} n of something that is not to happen */
-const tell = (n) => (n === 0 ? state("ok", "0") : state("bad", count(n)));
+/** @param {number} n a count that should be zero */
+const errorCount = (n) => (n === 0 ? state("ok", "0") : state("bad", count(n)));

@@ -1,5 +1,5 @@
-// Elements are made by h and svg, from text and never from markup. A page is made anew whenever something has changed, and patch brings what is on
-// the screen to it: what is equal stays, so focus, selection and what somebody is typing do too.
+// h and svg build elements from text, never from markup. A page is rebuilt on every change, and patch applies the
+// differences to the DOM, which preserves focus, selection and typed input.
 
 /** @typedef {Node | string | number | null | undefined | false | Child[]} Child */
 /** @typedef {Record<string, any>} Props */
@@ -7,7 +7,7 @@
 const handlers = ["onclick", "onsubmit", "oninput", "onchange", "onkeydown", "onclose", "ontoggle"];
 
 /**
- * The nodes that children are, one after the other.
+ * Flattens children into DOM nodes.
  * @param {Child[]} children
  * @returns {Node[]}
  */
@@ -62,7 +62,7 @@ export function svg(tag, props = null, ...children) {
 const keyOf = (node) => (node instanceof Element ? node.getAttribute("data-key") : null);
 
 /**
- * Whether one node can become the other.
+ * Whether old can be patched into next.
  * @param {Node} old
  * @param {Node} next
  */
@@ -74,7 +74,7 @@ const alike = (old, next) => old.nodeName === next.nodeName && keyOf(old) === ke
  */
 function patchElement(old, next) {
   for (const { name } of [...old.attributes]) {
-    // What somebody has opened stays open.
+    // Keep a <details> open if the user opened it.
     if (!next.hasAttribute(name) && name !== "open") old.removeAttribute(name);
   }
   for (const { name, value } of [...next.attributes]) {
@@ -85,7 +85,7 @@ function patchElement(old, next) {
 }
 
 /**
- * Has an element show other children.
+ * Updates an element's children in place.
  * @param {Element} parent
  * @param {Child[]} wanted
  */

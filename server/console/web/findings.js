@@ -1,4 +1,4 @@
-// What is wrong with the cluster, what that means for clients, and what to do. The worst comes first.
+// The cluster's problems, most severe first, each with its impact on clients and a remedy.
 
 import { count, many, percent, size } from "./format.js";
 
@@ -15,7 +15,14 @@ const slots = 16384;
 export function findings(c) {
   const out = /** @type {Finding[]} */ ([]);
   if (c.self?.state === "removed") {
-    return [{ level: "bad", what: `${c.self.address}, the node behind this page, has left the cluster`, means: "What it knows of the others is old.", todo: "Open the console of another node." }];
+    return [
+      {
+        level: "bad",
+        what: `${c.self.address}, the node serving this page, has left the cluster`,
+        means: "Its view of the cluster is stale.",
+        todo: "Open the console of another node.",
+      },
+    ];
   }
   const members = c.members.filter((m) => m.state !== "removed");
   const gone = members.filter((m) => !m.alive);
@@ -23,49 +30,94 @@ export function findings(c) {
   if (c.without > 0) {
     const keys = `the keys of ${many(c.without, "slot")}`;
     out.push({
-      level: "bad", what: `${percent(c.without / slots)} of all keys ${c.serves ? "are degraded" : "have no quorum"}`,
+      level: "bad",
+      what: `${percent(c.without / slots)} of all keys ${c.serves ? "are degraded" : "have no quorum"}`,
       means: c.serves
         ? `Fallbacks serve ${keys}. Writes succeed, and reads may miss earlier writes.`
         : `Clients get -CLUSTERDOWN or -NOQUORUM for ${keys}.`,
-      todo: gone.length > 0 ? `Start ${names}.` : "Look at the logs of the nodes, and at the network between them.",
+      todo: gone.length > 0 ? `Start ${names}.` : "Check the nodes' logs and the network between them.",
     });
   }
   if (gone.length > 0) {
     out.push({
-      level: c.without > 0 ? "bad" : "warn", what: gone.length === 1 ? `${names} cannot be reached` : `${gone.length} nodes cannot be reached: ${names}`,
-      means: c.without > 0 ? "Too many replicas are away at once." : "Other nodes stand in, and keep its writes for it. Another failure may cost a quorum.",
-      todo: "Start it, and it gets what it missed by itself. If it is gone for good, have it removed or replaced.", link: ["#/ring", "Change the ring"],
+      level: c.without > 0 ? "bad" : "warn",
+      what: gone.length === 1 ? `${names} cannot be reached` : `${gone.length} nodes cannot be reached: ${names}`,
+      means:
+        c.without > 0
+          ? "Too many replicas are down at once."
+          : "Fallbacks keep its writes as hints. Another failure may cost a quorum.",
+      todo: "Start it, and it catches up automatically. If it is permanently lost, remove or replace it.",
+      link: ["#/ring", "Change the ring"],
     });
   }
   for (const m of members) {
     if (m.clockAhead > 0) {
-      out.push({ level: "bad", what: `The clock of ${m.address} is ${count(m.clockAhead / 1000)} s ahead`, means: "The others refuse it.", todo: "Set its clock right." });
+      out.push({
+        level: "bad",
+        what: `The clock of ${m.address} is ${count(m.clockAhead / 1000)} s ahead`,
+        means: "The other nodes reject it.",
+        todo: "Correct its clock.",
+      });
     }
     if (m.alive && /version is older/.test(m.error)) {
-      out.push({ level: "note", what: `${m.address} runs an older version`, means: "Its figures are missing here until it is upgraded.", todo: "" });
+      out.push({
+        level: "note",
+        what: `${m.address} runs an older version`,
+        means: "Its statistics are missing here until it is upgraded.",
+        todo: "",
+      });
     } else if (m.alive && !m.info && m.error) {
-      out.push({ level: "warn", what: `${m.address} does not tell of itself`, means: `${m.error}.`, todo: "Its figures are missing here. Look at its log if that stays." });
+      out.push({
+        level: "warn",
+        what: `${m.address} does not report its statistics`,
+        means: `${m.error}.`,
+        todo: "Its statistics are missing here. Check its log if this persists.",
+      });
     }
     if (m.info?.disk_nearly_full === "1") {
       out.push({
-        level: "bad", what: `The disk of ${m.address} is nearly full`, means: `It has ${size(Number(m.info.disk_free_bytes))} left, and refuses what adds data.`,
-        todo: "Make room on it, or delete keys.",
+        level: "bad",
+        what: `The disk of ${m.address} is nearly full`,
+        means: `It has ${size(Number(m.info.disk_free_bytes))} left, and rejects writes that add data.`,
+        todo: "Free disk space, or delete keys.",
       });
     }
     if (m.info?.repair_paused === "1") {
-      out.push({ level: "note", what: `Repair is paused at ${m.address}`, means: "Replicas that differ stay so.", todo: "Resume it.", link: ["#/repair", "Repair"] });
+      out.push({
+        level: "note",
+        what: `Repair is paused at ${m.address}`,
+        means: "Divergent replicas are not repaired.",
+        todo: "Resume it.",
+        link: ["#/repair", "Repair"],
+      });
     }
   }
   if (members.some((m) => m.info?.ring_changing === "1")) {
-    out.push({ level: "note", what: "The ring is changing", means: "Data moves between nodes. Clients notice nothing.", todo: "", link: ["#/ring", "Follow it"] });
+    out.push({
+      level: "note",
+      what: "The ring is changing",
+      means: "Data is moving between nodes. Clients are not affected.",
+      todo: "",
+      link: ["#/ring", "Show progress"],
+    });
   }
   if (c.siblings) {
-    out.push({ level: "note", what: "Clients read keys that have several values", means: "They get the newest.", todo: "", link: ["#/siblings", "Find and settle them"] });
-  }
-  const owed = members.reduce((n, m) => n + m.owed, 0);
-  if (owed > 0 && gone.length === 0) {
     out.push({
-      level: "note", what: `${size(owed)} of writes wait for nodes that were away`, means: "They are sent as soon as those are back.", todo: "", link: ["#/repair", "Hints"],
+      level: "note",
+      what: "Clients read keys that have siblings",
+      means: "They get the newest value.",
+      todo: "",
+      link: ["#/siblings", "Find and resolve them"],
+    });
+  }
+  const hintBytes = members.reduce((n, m) => n + m.hintBytes, 0);
+  if (hintBytes > 0 && gone.length === 0) {
+    out.push({
+      level: "note",
+      what: `${size(hintBytes)} of hints are pending`,
+      means: "They are delivered as soon as their nodes are back.",
+      todo: "",
+      link: ["#/repair", "Hints"],
     });
   }
   const weight = { bad: 0, warn: 1, note: 2 };
@@ -78,16 +130,18 @@ export function findings(c) {
  * @returns {{ level: Level | "ok", text: string }}
  */
 export function verdict(c) {
-  if (c.away) return { level: "bad", text: "This node does not answer" };
+  if (c.unreachable) return { level: "bad", text: "This node is not responding" };
   if (c.refused) return { level: "note", text: "Keys only" };
-  if (!c.known) return { level: "note", text: "Looking" };
+  if (!c.known) return { level: "note", text: "Loading" };
   if (c.self?.state === "removed") return { level: "bad", text: "This node has left" };
   const members = c.members.filter((m) => m.state !== "removed");
   const gone = members.filter((m) => !m.alive).length;
   if (c.without > 0) {
     return { level: "bad", text: `${percent(c.without / slots)} of keys ${c.serves ? "degraded" : "without quorum"}` };
   }
-  if (gone > 0) return { level: "warn", text: `${gone} of ${many(members.length, "node")} away` };
+  if (gone > 0) return { level: "warn", text: `${gone} of ${many(members.length, "node")} down` };
   const worst = findings(c)[0]?.level;
-  return worst === "bad" || worst === "warn" ? { level: worst, text: "Needs a look" } : { level: "ok", text: "All well" };
+  return worst === "bad" || worst === "warn"
+    ? { level: worst, text: "Needs attention" }
+    : { level: "ok", text: "Healthy" };
 }

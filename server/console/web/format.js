@@ -59,16 +59,16 @@ export const many = (n, thing) => `${count(n)} ${thing}${n === 1 ? "" : "s"}`;
 export const short = (id) => id.slice(0, 8);
 
 /**
- * A moment of the day, in the browser's time zone.
+ * The time of day, in the browser's time zone.
  * @param {number} at Unix milliseconds
  */
 export const clock = (at) => new Date(at).toTimeString().slice(0, 8);
 
 /**
- * A moment with its day.
+ * The date and time.
  * @param {number} at Unix milliseconds
  */
-export function moment(at) {
+export function dateTime(at) {
   const d = new Date(at);
   const two = (/** @type {number} */ n) => String(n).padStart(2, "0");
   return `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ${clock(at)}`;

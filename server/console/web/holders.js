@@ -1,4 +1,4 @@
-// What each replica has of a key.
+// The state of a key on each replica.
 
 import { pairs, run } from "./api.js";
 import { count, size } from "./format.js";
@@ -22,15 +22,29 @@ import { state, table } from "./parts.js";
 export async function holders(key, db) {
   const where = pairs(await run(["RING", "WHERE", key], { db }));
   const replicas = /** @type {Record<string, any>[]} */ (where.replicas.map(pairs));
-  // Fallbacks are of interest only where they stand in for somebody.
+  // Show a fallback only if it holds the key.
   const shown = replicas.filter((r) => r.role !== "fallback" || (r.kind && r.kind !== "none"));
   return {
-    key, slot: where.slot, equal: where.equal === 1, primaries: replicas.filter((r) => r.role === "primary").map((r) => r.node),
+    key,
+    slot: where.slot,
+    equal: where.equal === 1,
+    primaries: replicas.filter((r) => r.role === "primary").map((r) => r.node),
     siblings: replicas.some((r) => r.versions > r.cells),
-    table: (c) => table("Replicas of the key", ["Node", "Role", "Has", { name: "Size", number: true }, { name: "Versions", number: true }, "Digest"],
-      shown.map((r) => ({
-        key: r.node,
-        cells: [c.member(r.node)?.address ?? r.node.slice(0, 8), r.role, r.error ? state("bad", r.error) : r.kind === "none" ? "nothing" : r.kind, r.error ? "–" : size(r.bytes), r.error ? "–" : count(r.versions), r.digest?.slice(0, 8) ?? "–"],
-      }))),
+    table: (c) =>
+      table(
+        "Replicas of the key",
+        ["Node", "Role", "Type", { name: "Size", number: true }, { name: "Versions", number: true }, "Digest"],
+        shown.map((r) => ({
+          key: r.node,
+          cells: [
+            c.member(r.node)?.address ?? r.node.slice(0, 8),
+            r.role,
+            r.error ? state("bad", r.error) : r.kind === "none" ? "nothing" : r.kind,
+            r.error ? "–" : size(r.bytes),
+            r.error ? "–" : count(r.versions),
+            r.digest?.slice(0, 8) ?? "–",
+          ],
+        })),
+      ),
   };
 }

@@ -1,12 +1,13 @@
-// How long commands take, from what LATENCY HISTOGRAM has counted since a node started. The difference of two looks is what happened between them.
+// Command latencies from LATENCY HISTOGRAM. Its counts are cumulative, so an interval is the difference of two polls.
 
 import { pairs } from "./api.js";
 
-/** What a command's calls took: how many were no slower than each bound, in microseconds. */
+/** A cumulative histogram: the number of calls at or below each bound, in microseconds. */
 /** @typedef {{ calls: number, bounds: Map<number, number> }} Histogram */
 
-// Commands that look after the cluster, as the console's own, say nothing of how clients are served.
-const upkeep = /^(acl|auth|client|cluster|command|config|hello|hints|hotkeys|info|latency|memory|monitor|ping|quit|repair|ring|select|slowlog)(\||$)/;
+// Administrative commands, such as the console's own, are excluded from client latencies.
+const administrative =
+  /^(acl|auth|client|cluster|command|config|hello|hints|hotkeys|info|latency|memory|monitor|ping|quit|repair|ring|select|slowlog)(\||$)/;
 
 /**
  * @param {any} reply of LATENCY HISTOGRAM
@@ -15,7 +16,7 @@ const upkeep = /^(acl|auth|client|cluster|command|config|hello|hints|hotkeys|inf
 export function histograms(reply) {
   const out = new Map();
   for (const [name, value] of Object.entries(pairs(reply))) {
-    if (upkeep.test(name)) continue;
+    if (administrative.test(name)) continue;
     const { calls, histogram_usec: counts } = pairs(value);
     const bounds = new Map();
     for (let i = 0; i + 1 < counts.length; i += 2) bounds.set(counts[i], counts[i + 1]);
@@ -25,7 +26,7 @@ export function histograms(reply) {
 }
 
 /**
- * What a histogram counts at a bound: bounds at which nothing was added are left out of it.
+ * The cumulative count at a bound. Histograms omit empty buckets.
  * @param {Histogram | undefined} h
  * @param {number} bound
  */
@@ -36,7 +37,7 @@ function upTo(h, bound) {
 }
 
 /**
- * What was added since an earlier look. A node that has started again counts from 0.
+ * The difference from an earlier poll. A restarted node counts from 0.
  * @param {Histogram} now
  * @param {Histogram | undefined} before
  * @returns {Histogram}
@@ -61,7 +62,7 @@ export function sum(all) {
 }
 
 /**
- * The bound that a part of the calls keeps, in microseconds; 0 when there were none. Bounds double, so it is up to twice what the calls took.
+ * A percentile in microseconds, or 0 without calls. Buckets are powers of two, so it may be up to twice the true value.
  * @param {Histogram} h
  * @param {number} part
  */

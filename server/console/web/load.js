@@ -1,4 +1,4 @@
-// What is slow, and what is used most?
+// The Load page: command latencies, hot keys and the slow log.
 
 import { ask, may, pairs, run } from "./api.js";
 import { quoted, textOf } from "./bytes.js";
@@ -29,7 +29,7 @@ export function load(app) {
   let order = "latest";
   let shown = few;
 
-  async function look() {
+  async function poll() {
     const nodes = app.cluster.members.filter((m) => m.alive && m.state !== "removed");
     if (nodes.length === 0) return;
     const commands = [...(maySample ? [["HOTKEYS", 30]] : []), ...(mayLog ? [["SLOWLOG", "GET", 50]] : [])];
@@ -44,9 +44,28 @@ export function load(app) {
         const s = pairs(sample);
         const rate = (1000 * s.sample) / Math.max(1, s.milliseconds);
         uses += s.uses * rate;
-        hot.push(...s.keys.map((/** @type {[string, number, number, number]} */ [key, db, reads, writes]) => ({ key, db, reads: reads * rate, writes: writes * rate, node: nodes[i].address })));
+        hot.push(
+          ...s.keys.map((/** @type {[string, number, number, number]} */ [key, db, reads, writes]) => ({
+            key,
+            db,
+            reads: reads * rate,
+            writes: writes * rate,
+            node: nodes[i].address,
+          })),
+        );
       }
-      if (Array.isArray(log)) slow.push(...log.map(([id, at, micros, args, client, name]) => ({ id: `${nodes[i].id}/${id}`, at, micros, args, client, name, node: nodes[i].address })));
+      if (Array.isArray(log))
+        slow.push(
+          ...log.map(([id, at, micros, args, client, name]) => ({
+            id: `${nodes[i].id}/${id}`,
+            at,
+            micros,
+            args,
+            client,
+            name,
+            node: nodes[i].address,
+          })),
+        );
     });
     hot.sort((a, b) => b.reads + b.writes - a.reads - a.writes);
     slow = slow.filter((s) => s.name !== "console");
@@ -59,40 +78,141 @@ export function load(app) {
     const all = [...by].map(([name, parts]) => ({ name, h: sum(parts) })).sort((a, b) => b.h.calls - a.h.calls);
     const total = sum(all.map((c) => c.h)).calls;
     const rate = app.cluster.members.reduce((n, m) => n + m.rate, 0);
-    return table("Commands of the last seconds", ["Command", number("Calls/s"), number("Share"), number("Half within"), number("99 % within"), number("All within")],
-      all.map(({ name, h: of }) => ({ key: name, cells: [name.replace("|", " ").toUpperCase(), brief((rate * of.calls) / (total || 1)), percent(of.calls / (total || 1)), latency(percentile(of, 0.5)), latency(percentile(of, 0.99)), latency(percentile(of, 1))] })),
-      !app.cluster.rights.latency ? "To see this the user needs the right to run LATENCY HISTOGRAM." : "Clients have sent no commands in the last seconds.");
+    return table(
+      "Commands of the last seconds",
+      ["Command", number("Calls/s"), number("Share"), number("p50"), number("p99"), number("Max")],
+      all.map(({ name, h: of }) => ({
+        key: name,
+        cells: [
+          name.replace("|", " ").toUpperCase(),
+          brief((rate * of.calls) / (total || 1)),
+          percent(of.calls / (total || 1)),
+          latency(percentile(of, 0.5)),
+          latency(percentile(of, 0.99)),
+          latency(percentile(of, 1)),
+        ],
+      })),
+      !app.cluster.rights.latency
+        ? "To see this, the user needs permission to run LATENCY HISTOGRAM."
+        : "Clients have sent no commands in the last seconds.",
+    );
   }
 
   const reset = async () => {
-    if (!await confirm({ title: "Empty the slow log of all nodes?", text: "Its entries are gone then.", yes: "Empty it", danger: true })) return;
+    if (
+      !(await confirm({
+        title: "Reset the slow log on all nodes?",
+        text: "All its entries will be deleted.",
+        yes: "Reset",
+        danger: true,
+      }))
+    )
+      return;
     await Promise.all(app.cluster.members.filter((m) => m.alive).map((m) => run(["SLOWLOG", "RESET"], { node: m.id })));
-    await look();
+    await poll();
   };
 
   return {
     title: "Load",
-    look,
-    open: () => app.act(async () => { [maySample, mayLog, mayReset] = await may(["HOTKEYS"], ["SLOWLOG", "GET"], ["SLOWLOG", "RESET"]); await look(); }),
+    poll,
+    open: () =>
+      app.act(async () => {
+        [maySample, mayLog, mayReset] = await may(["HOTKEYS"], ["SLOWLOG", "GET"], ["SLOWLOG", "RESET"]);
+        await poll();
+      }),
     draw: () => [
-      h("h1", null, "What is slow, and what is used most"),
-      h("p", { class: "lead" }, "Measured by the nodes, of all clients. Times are bounds that double: what is shown is at most twice what a command took."),
-      h("h2", null, "Commands now"), commands(),
-      h("h2", null, "Keys used most"),
-      h("p", { class: "lead" }, "Of the last 10 to 20 seconds, from a sample of one command in 64."),
-      table("Keys used most", [{ name: "Key", wide: true }, number("Reads/s"), number("Writes/s"), number("Share"), number("Database"), "Led by"],
-        hot.slice(0, 20).map((k) => ({ key: `${k.db}/${k.key}`, cells: [h("a", { href: `#/keys?db=${k.db}&key=${encodeURIComponent(k.key)}` }, user(k.key, 80)), brief(k.reads), brief(k.writes), percent((k.reads + k.writes) / (uses || 1)), count(k.db), k.node] })),
-        !maySample ? "To see this the user needs the right to run HOTKEYS." : "No key was used much lately."),
-      h("h2", null, "Slow commands"),
-      slow.length > 0 && h("div", { class: "buttons" },
-        h("label", null, "Order", h("select", { onchange: (/** @type {any} */ e) => { order = e.target.value; app.draw(); } }, h("option", { value: "latest" }, "latest first"), h("option", { value: "slowest" }, "slowest first"))),
-        mayReset && button(app, "Empty the log", reset)),
-      table("Slow commands of all nodes", [{ name: "Command", wide: true }, number("Took"), "Ago", "Node", "Client"],
-        slow.sort((a, b) => (order === "latest" ? b.at - a.at : b.micros - a.micros)).slice(0, shown).map((s) => ({
-          key: s.id, cells: [h("bdi", { class: "bytes" }, s.args.map((a) => (a !== "" && !/[\s"\\]/.test(a) ? textOf(a) : null) ?? quoted(a)).join(" ")), latency(s.micros), span(Date.now() / 1000 - s.at), s.node, s.name || s.client],
+      h("h1", null, "Latency and hot keys"),
+      h("p", { class: "lead" }, "Measured by the nodes, for all clients. Latencies are rounded up to a power of two."),
+      h("h2", null, "Current commands"),
+      commands(),
+      h("h2", null, "Hot keys"),
+      h("p", { class: "lead" }, "Over the last 10 to 20 seconds, from a sample of one command in 64."),
+      table(
+        "Hot keys",
+        [
+          { name: "Key", wide: true },
+          number("Reads/s"),
+          number("Writes/s"),
+          number("Share"),
+          number("Database"),
+          "Coordinator",
+        ],
+        hot.slice(0, 20).map((k) => ({
+          key: `${k.db}/${k.key}`,
+          cells: [
+            h("a", { href: `#/keys?db=${k.db}&key=${encodeURIComponent(k.key)}` }, user(k.key, 80)),
+            brief(k.reads),
+            brief(k.writes),
+            percent((k.reads + k.writes) / (uses || 1)),
+            count(k.db),
+            k.node,
+          ],
         })),
-        !mayLog ? "To see this the user needs the right to run SLOWLOG GET." : "No command took longer than slowlog-log-slower-than."),
-      slow.length > shown && h("p", null, h("button", { type: "button", onclick: () => { shown = slow.length; app.draw(); } }, `Show all ${slow.length}`)),
+        !maySample ? "To see this, the user needs permission to run HOTKEYS." : "No hot keys recently.",
+      ),
+      h("h2", null, "Slow commands"),
+      slow.length > 0 &&
+        h(
+          "div",
+          { class: "buttons" },
+          h(
+            "label",
+            null,
+            "Order",
+            h(
+              "select",
+              {
+                onchange: (/** @type {any} */ e) => {
+                  order = e.target.value;
+                  app.draw();
+                },
+              },
+              h("option", { value: "latest" }, "latest first"),
+              h("option", { value: "slowest" }, "slowest first"),
+            ),
+          ),
+          mayReset && button(app, "Reset the log", reset),
+        ),
+      table(
+        "Slow commands of all nodes",
+        [{ name: "Command", wide: true }, number("Duration"), "Age", "Node", "Client"],
+        slow
+          .sort((a, b) => (order === "latest" ? b.at - a.at : b.micros - a.micros))
+          .slice(0, shown)
+          .map((s) => ({
+            key: s.id,
+            cells: [
+              h(
+                "bdi",
+                { class: "bytes" },
+                s.args.map((a) => (a !== "" && !/[\s"\\]/.test(a) ? textOf(a) : null) ?? quoted(a)).join(" "),
+              ),
+              latency(s.micros),
+              span(Date.now() / 1000 - s.at),
+              s.node,
+              s.name || s.client,
+            ],
+          })),
+        !mayLog
+          ? "To see this, the user needs permission to run SLOWLOG GET."
+          : "No command took longer than slowlog-log-slower-than.",
+      ),
+      slow.length > shown &&
+        h(
+          "p",
+          null,
+          h(
+            "button",
+            {
+              type: "button",
+              onclick: () => {
+                shown = slow.length;
+                app.draw();
+              },
+            },
+            `Show all ${slow.length}`,
+          ),
+        ),
     ],
   };
 }

@@ -8,12 +8,34 @@ export function loginPage(app) {
     const form = new FormData(/** @type {HTMLFormElement} */ (e.target));
     app.act(async () => app.enter(await login(String(form.get("user")), String(form.get("password")))));
   };
-  return h("main", { class: "login", "data-key": "login" },
+  return h(
+    "main",
+    { class: "login", "data-key": "login" },
     h("h1", null, "Kindred"),
-    h("p", null, "Log in as a client of the cluster does: with the password of clients, or as a user with that user's."),
-    h("form", { onsubmit: submit },
-      h("label", null, "User", h("input", { name: "user", autocomplete: "username", autocapitalize: "none", spellcheck: "false", placeholder: "default" })),
-      h("label", null, "Password", h("input", { name: "password", type: "password", autocomplete: "current-password", autofocus: true })),
+    h("p", null, "Log in with the client password, or with an ACL user and its password."),
+    h(
+      "form",
+      { onsubmit: submit },
+      h(
+        "label",
+        null,
+        "User",
+        h("input", {
+          name: "user",
+          autocomplete: "username",
+          autocapitalize: "none",
+          spellcheck: "false",
+          placeholder: "default",
+        }),
+      ),
+      h(
+        "label",
+        null,
+        "Password",
+        h("input", { name: "password", type: "password", autocomplete: "current-password", autofocus: true }),
+      ),
       h("button", { class: "main", disabled: app.busy }, "Log in"),
-      app.fault && h("p", { class: "fault", role: "alert" }, app.fault.replace(/^[A-Z]+ /, ""))));
+      app.error && h("p", { class: "fault", role: "alert" }, app.error.replace(/^[A-Z]+ /, "")),
+    ),
+  );
 }

@@ -1,6 +1,6 @@
-// Begins the console: who is there, which page is open, and when the cluster is looked at.
+// The console's entry point: session, routing and polling.
 
-import { Away, LoggedOut, login, logout, may, session } from "./api.js";
+import { Unreachable, LoggedOut, login, logout, may, session } from "./api.js";
 import { changes } from "./changes.js";
 import { Cluster, pause } from "./cluster.js";
 import { demonstration } from "./demo.js";
@@ -15,24 +15,24 @@ import { siblings } from "./siblings.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 /**
- * A page. Its draw gives what is to be seen now.
+ * A page. draw returns its current content.
  * @typedef {object} Page
  * @property {string} title
  * @property {() => Child} draw
- * @property {(query: URLSearchParams) => void} [open] the address has changed
- * @property {() => any} [look] follows each look at the cluster
+ * @property {(query: URLSearchParams) => void} [open] called when the URL changes
+ * @property {() => any} [poll] called after each poll of the cluster
  */
 
-/** All that is drawn is in it. Dialogs stand beside it. */
+/** The container of everything but dialogs. */
 const root = h("div");
 
-/** What pages have of the console. */
+/** The application state that all pages share. */
 export class App {
   cluster = new Cluster();
   /** @type {import("./api.js").Session} */
   session = { user: "", open: false, mode: "" };
-  /** What went wrong last, until the next thing is done. */
-  fault = "";
+  /** The last error, shown until the next action. */
+  error = "";
   /** @type {Map<string, Page>} */
   pages = new Map();
   #drawing = false;
@@ -44,7 +44,7 @@ export class App {
   #seesAll;
 
   /**
-   * Those keys that the user may read. SCAN has the names of all.
+   * Filters names to the keys that the user may read; SCAN ignores key permissions.
    * @param {string[]} names
    */
   async readable(names) {
@@ -62,7 +62,7 @@ export class App {
     return this.pages.get(this.path) ?? /** @type {Page} */ (this.pages.get(""));
   }
 
-  /** Shows what has changed, soon. */
+  /** Schedules a redraw. */
   draw() {
     if (this.#drawing) return;
     this.#drawing = true;
@@ -73,18 +73,18 @@ export class App {
   }
 
   /**
-   * Does something for a button, and shows what came of it.
+   * Runs a user action, and shows its result or error.
    * @param {() => any} what
    */
   async act(what) {
-    this.fault = "";
+    this.error = "";
     this.#busy++;
     this.draw();
     try {
       await what();
     } catch (e) {
       if (e instanceof LoggedOut) this.leave();
-      else this.fault = /** @type {Error} */ (e).message;
+      else this.error = /** @type {Error} */ (e).message;
     }
     this.#busy--;
     this.draw();
@@ -101,9 +101,15 @@ export class App {
     this.cluster = new Cluster();
     this.pages = new Map();
     if (who.mode === "demo") this.pages.set("demo", demonstration(this));
-    this.pages.set("", overview(this)).set("ring", changes(this)).set("load", load(this)).set("keys", keys(this)).set("siblings", siblings(this)).set("repair", repair(this));
+    this.pages
+      .set("", overview(this))
+      .set("ring", changes(this))
+      .set("load", load(this))
+      .set("keys", keys(this))
+      .set("siblings", siblings(this))
+      .set("repair", repair(this));
     this.open();
-    this.look();
+    this.poll();
   }
 
   leave() {
@@ -114,56 +120,100 @@ export class App {
 
   open() {
     if (!this.session.user) return;
-    this.fault = "";
+    this.error = "";
     this.page.open?.(new URLSearchParams(location.hash.split("?")[1] ?? ""));
     document.title = `${this.page.title} · Kindred`;
     this.draw();
   }
 
-  /** Looks at the cluster, again and again while the page can be seen. */
-  async look() {
+  /** Polls the cluster periodically while the page is visible. */
+  async poll() {
     clearTimeout(this.#timer);
     if (!document.hidden) {
       try {
-        await this.cluster.look();
-        await this.page.look?.();
+        await this.cluster.poll();
+        await this.page.poll?.();
       } catch (e) {
         if (e instanceof LoggedOut) return this.leave();
-        if (!(e instanceof Away)) this.fault = /** @type {Error} */ (e).message;
+        if (!(e instanceof Unreachable)) this.error = /** @type {Error} */ (e).message;
       }
       this.draw();
     }
-    this.#timer = setTimeout(() => this.look(), pause);
+    this.#timer = setTimeout(() => this.poll(), pause);
   }
 }
 
 /**
- * What is around each page.
+ * The header and navigation around each page.
  * @param {App} app
  */
 function frame(app) {
   const now = verdict(app.cluster);
   const page = app.page;
   return [
-    h("a", { class: "skip", href: "#main", onclick: (/** @type {Event} */ e) => { e.preventDefault(); document.getElementById("main")?.focus(); } }, "Skip to the page"),
-    h("header", { class: "bar" },
+    h(
+      "a",
+      {
+        class: "skip",
+        href: "#main",
+        onclick: (/** @type {Event} */ e) => {
+          e.preventDefault();
+          document.getElementById("main")?.focus();
+        },
+      },
+      "Skip to the page",
+    ),
+    h(
+      "header",
+      { class: "bar" },
       h("a", { class: "brand", href: "#/" }, "Kindred"),
       h("a", { class: `verdict ${now.level}`, href: "#/", role: "status" }, now.text),
-      h("nav", { "aria-label": "Pages" }, h("ul", null, [...app.pages].map(([path, p]) =>
-        h("li", null, h("a", { href: `#/${path}`, "aria-current": p === page && "page" }, p.title))))),
-      h("div", { class: "who" }, h("span", null, app.session.user), !app.session.open && h("button", { type: "button", class: "plain", onclick: () => app.act(async () => { await logout(); app.leave(); }) }, "Log out"))),
-    h("main", { id: "main", tabindex: "-1", "data-key": app.path },
-      app.fault && h("p", { class: "fault", role: "alert" }, app.fault),
-      app.cluster.away && away(app),
-      app.cluster.refused && !keyPages.includes(app.path) ? refused(app) : page.draw()),
+      h(
+        "nav",
+        { "aria-label": "Pages" },
+        h(
+          "ul",
+          null,
+          [...app.pages].map(([path, p]) =>
+            h("li", null, h("a", { href: `#/${path}`, "aria-current": p === page && "page" }, p.title)),
+          ),
+        ),
+      ),
+      h(
+        "div",
+        { class: "who" },
+        h("span", null, app.session.user),
+        !app.session.open &&
+          h(
+            "button",
+            {
+              type: "button",
+              class: "plain",
+              onclick: () =>
+                app.act(async () => {
+                  await logout();
+                  app.leave();
+                }),
+            },
+            "Log out",
+          ),
+      ),
+    ),
+    h(
+      "main",
+      { id: "main", tabindex: "-1", "data-key": app.path },
+      app.error && h("p", { class: "fault", role: "alert" }, app.error),
+      app.cluster.unreachable && unreachableNotice(app),
+      app.cluster.refused && !keyPages.includes(app.path) ? refused(app) : page.draw(),
+    ),
   ];
 }
 
-/** The pages that work without the right to look at the cluster. */
+/** The pages that work without permission to see the cluster. */
 const keyPages = ["keys", "siblings"];
 
 /**
- * What stands in the place of a page about the cluster for a user who may not see it.
+ * Replaces a cluster page for a user who may not see it.
  * @param {App} app
  */
 const refused = (app) => [
@@ -173,32 +223,54 @@ const refused = (app) => [
 ];
 
 /**
- * What to do when the node behind the page is gone: its cluster goes on, and so do the consoles of the others.
+ * The notice for when the node that serves the page is down, with links to the other nodes' consoles.
  * @param {App} app
  */
-function away(app) {
+function unreachableNotice(app) {
   const others = app.cluster.members.filter((m) => !m.self && m.alive && m.httpPort > 0);
-  return h("section", { class: "finding bad", role: "alert" },
-    h("h2", null, "The node behind this page does not answer"),
-    h("p", null, app.cluster.away, " What you see is from before."),
-    others.length > 0 && app.session.mode === "" && h("p", null, "Go on at another node: ",
-      others.map((m) => [h("a", { href: `${location.protocol}//${m.host.includes(":") ? `[${m.host}]` : m.host}:${m.httpPort}/console/` }, m.address), " "])));
+  return h(
+    "section",
+    { class: "finding bad", role: "alert" },
+    h("h2", null, "The node serving this page is not responding"),
+    h("p", null, app.cluster.unreachable, " The data shown is stale."),
+    others.length > 0 &&
+      app.session.mode === "" &&
+      h(
+        "p",
+        null,
+        "Continue on another node: ",
+        others.map((m) => [
+          h(
+            "a",
+            { href: `${location.protocol}//${m.host.includes(":") ? `[${m.host}]` : m.host}:${m.httpPort}/console/` },
+            m.address,
+          ),
+          " ",
+        ]),
+      ),
+  );
 }
 
 async function begin() {
   document.body.append(root);
   const app = new App();
   addEventListener("hashchange", () => app.open());
-  document.addEventListener("visibilitychange", () => { if (!document.hidden && app.session.user) app.look(); });
-  // The demo gives its address with a password that holds once.
+  document.addEventListener("visibilitychange", () => {
+    if (!document.hidden && app.session.user) app.poll();
+  });
+  // The demo's link contains a one-time password.
   const once = /^#once=(\w+)$/.exec(location.hash)?.[1] ?? "";
   if (once) history.replaceState(null, "", "#/demo");
   let who = await session();
-  // Where no password is set, there is nobody to ask for one.
+  // Without a password, log in automatically.
   if (!who.user) who = await login("", once).catch(() => who);
   app.session = who;
   if (who.user) app.enter(who);
   else app.draw();
 }
 
-begin().catch((/** @type {Error} */ e) => patch(root, [h("main", null, h("p", { class: "fault", role: "alert" }, e.message, " Load the page again when the node runs."))]));
+begin().catch((/** @type {Error} */ e) =>
+  patch(root, [
+    h("main", null, h("p", { class: "fault", role: "alert" }, e.message, " Reload the page when the node is up.")),
+  ]),
+);

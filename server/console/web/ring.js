@@ -1,5 +1,5 @@
-// The ring as a figure: an arc for each node, as long as its share of all copies, side by side with those of its zone. What it shows stands in the
-// tables, too, so screen readers pass it over.
+// The ring as a figure: an arc for each node, proportional to its share of replicas and grouped by zone. It is hidden
+// from screen readers, because the tables have the same data.
 
 import { svg } from "./dom.js";
 
@@ -12,7 +12,8 @@ const middle = size / 2;
  * @param {number} turn 0 to 1, clockwise from the top
  * @param {number} radius
  */
-const at = (turn, radius) => `${(middle + radius * Math.sin(2 * Math.PI * turn)).toFixed(2)} ${(middle - radius * Math.cos(2 * Math.PI * turn)).toFixed(2)}`;
+const at = (turn, radius) =>
+  `${(middle + radius * Math.sin(2 * Math.PI * turn)).toFixed(2)} ${(middle - radius * Math.cos(2 * Math.PI * turn)).toFixed(2)}`;
 
 /**
  * @param {number} from
@@ -30,7 +31,8 @@ function arc(from, to, radius) {
  * @param {number} to
  * @param {number} radius
  */
-const back = (from, to, radius) => `M${at(Math.min(to, from + 0.9999), radius)}A${radius} ${radius} 0 ${to - from > 0.5 ? 1 : 0} 0 ${at(from, radius)}`;
+const back = (from, to, radius) =>
+  `M${at(Math.min(to, from + 0.9999), radius)}A${radius} ${radius} 0 ${to - from > 0.5 ? 1 : 0} 0 ${at(from, radius)}`;
 
 /**
  * A name along an arc, upright in the lower half as well.
@@ -66,7 +68,9 @@ export function names(members) {
  * @param {{ marks?: Map<string, string>, center: [string, string] }} options marks are put on nodes by their ids
  */
 export function ring(members, { marks, center }) {
-  const placed = members.filter((m) => m.replicates > 0).sort((a, b) => a.zone.localeCompare(b.zone) || a.address.localeCompare(b.address, "en", { numeric: true }));
+  const placed = members
+    .filter((m) => m.replicates > 0)
+    .sort((a, b) => a.zone.localeCompare(b.zone) || a.address.localeCompare(b.address, "en", { numeric: true }));
   const total = placed.reduce((n, m) => n + m.replicates, 0) || 1;
   const zones = new Set(placed.map((m) => m.zone));
   const name = names(placed);
@@ -80,7 +84,12 @@ export function ring(members, { marks, center }) {
     const center = (turn + end) / 2;
     const kind = !m.alive ? "away" : m.state === "member" ? "" : "moving";
     const mark = marks?.get(m.id);
-    parts.push(svg("path", { class: `node ${kind} ${marks ? (mark ? "marked" : "dim") : ""}`, d: arc(turn + gap / 2, end - gap / 2, 86) }));
+    parts.push(
+      svg("path", {
+        class: `node ${kind} ${marks ? (mark ? "marked" : "dim") : ""}`,
+        d: arc(turn + gap / 2, end - gap / 2, 86),
+      }),
+    );
     if (end - turn > 0.035) {
       const [x, y] = at(center, 86).split(" ");
       parts.push(svg("text", { x, y, class: "name" }, mark ?? name(m)));
@@ -91,9 +100,21 @@ export function ring(members, { marks, center }) {
   }
   if (zones.size > 1) {
     for (const [zone, [from, to]] of spans) {
-      parts.push(svg("path", { class: "zone", d: arc(from + gap, to - gap, 112) }), ...along(zone || "no zone", from, to, `zone-${[...spans.keys()].indexOf(zone)}`));
+      parts.push(
+        svg("path", { class: "zone", d: arc(from + gap, to - gap, 112) }),
+        ...along(zone || "no zone", from, to, `zone-${[...spans.keys()].indexOf(zone)}`),
+      );
     }
   }
-  return svg("svg", { viewBox: zones.size > 1 ? `0 0 ${size} ${size}` : `30 30 ${size - 60} ${size - 60}`, class: "ring", "aria-hidden": "true" }, parts,
-    svg("text", { x: middle, y: middle - 6, class: "center" }, center[0]), svg("text", { x: middle, y: middle + 16, class: "center-small" }, center[1]));
+  return svg(
+    "svg",
+    {
+      viewBox: zones.size > 1 ? `0 0 ${size} ${size}` : `30 30 ${size - 60} ${size - 60}`,
+      class: "ring",
+      "aria-hidden": "true",
+    },
+    parts,
+    svg("text", { x: middle, y: middle - 6, class: "center" }, center[0]),
+    svg("text", { x: middle, y: middle + 16, class: "center-small" }, center[1]),
+  );
 }

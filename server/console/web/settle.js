@@ -1,9 +1,9 @@
-// Values that did not know of each other, side by side, and the buttons that settle them.
+// Shows siblings side by side, with buttons to resolve them.
 
 import { ask, run } from "./api.js";
 import { bytesOf, shown } from "./bytes.js";
 import { h } from "./dom.js";
-import { moment, size } from "./format.js";
+import { dateTime, size } from "./format.js";
 import { button, confirm, user } from "./parts.js";
 
 /** @typedef {{ value: string | null, store: string, at: number, type: string }} Sibling */
@@ -19,7 +19,13 @@ import { button, confirm, user } from "./parts.js";
 export function conflictOf(reply, db, key, field = null) {
   if (!Array.isArray(reply) || reply.length < 3) return null;
   const [token, ...values] = reply;
-  return { db, key, field, token, values: values.map(([value, store, at, type]) => ({ value, store, at, type: type ?? "string" })) };
+  return {
+    db,
+    key,
+    field,
+    token,
+    values: values.map(([value, store, at, type]) => ({ value, store, at, type: type ?? "string" })),
+  };
 }
 
 /**
@@ -31,7 +37,9 @@ export function conflictOf(reply, db, key, field = null) {
 export async function conflicts(db, key, fields) {
   const commands = fields ? fields.map((f) => ["SIBLINGS", key, "FIELD", f]) : [["SIBLINGS", key]];
   const [answer] = await ask([{ db, commands }]);
-  return (answer.replies ?? []).map((reply, i) => conflictOf(reply, db, key, fields ? fields[i] : null)).filter((c) => c !== null);
+  return (answer.replies ?? [])
+    .map((reply, i) => conflictOf(reply, db, key, fields ? fields[i] : null))
+    .filter((c) => c !== null);
 }
 
 /**
@@ -51,10 +59,30 @@ export function sideBySide(app, c, allowed, settled) {
   const settle = async (v, value) => {
     const keeps = v && v.value === null ? `the ${v.type}` : h("span", { class: "quote" }, user(value, 300, true));
     const yes = await confirm({
-      title: "Settle the values?", yes: "Settle", text: [h("p", null, "Key ", of), h("p", null, "It keeps ", keeps, `. The ${c.values.length > 2 || !v ? "other values go" : "other value goes"}.`)],
+      title: "Resolve the siblings?",
+      yes: "Resolve",
+      text: [
+        h("p", null, "Key ", of),
+        h(
+          "p",
+          null,
+          "It keeps ",
+          keeps,
+          `. The ${c.values.length > 2 || !v ? "other values are discarded" : "other value is discarded"}.`,
+        ),
+      ],
     });
     if (!yes) return;
-    await run(["RESOLVE", c.key, c.token, ...(mixed && v ? ["KIND", v.type] : [value]), ...(c.field !== null ? ["FIELD", c.field] : [])], { db: c.db });
+    await run(
+      [
+        "RESOLVE",
+        c.key,
+        c.token,
+        ...(mixed && v ? ["KIND", v.type] : [value]),
+        ...(c.field !== null ? ["FIELD", c.field] : []),
+      ],
+      { db: c.db },
+    );
     await settled();
   };
 
@@ -64,15 +92,46 @@ export function sideBySide(app, c, allowed, settled) {
     app.act(() => settle(null, bytesOf(value)));
   };
 
-  const text = c.values.map((v) => v.value).filter((v) => v !== null).map((v) => shown(v, true)).join("\n");
-  return h("section", { class: "conflict", "data-key": `${c.db}/${c.key}/${c.field}` },
+  const text = c.values
+    .map((v) => v.value)
+    .filter((v) => v !== null)
+    .map((v) => shown(v, true))
+    .join("\n");
+  return h(
+    "section",
+    { class: "conflict", "data-key": `${c.db}/${c.key}/${c.field}` },
     h("h3", null, of, ` has ${c.values.length} values`),
-    h("div", { class: "siblings" }, c.values.map((v, i) =>
-      h("div", { class: i === 0 ? "sibling newest" : "sibling" },
-        h("p", { class: "detail" }, i === 0 ? "Newest, shown to clients" : "Concurrent", ` · ${moment(v.at)} · written at ${app.cluster.members.find((m) => m.store === v.store)?.address ?? `store ${v.store.slice(0, 8)}`}`),
-        h("pre", null, v.value === null ? `a ${v.type}` : user(v.value, 2000, true)),
-        v.value !== null && v.value.length > 2000 && h("p", { class: "detail" }, `${size(v.value.length)} in all`),
-        allowed && button(app, "Keep this one", () => settle(v, v.value ?? ""))))),
-    allowed && !mixed && h("details", null, h("summary", null, "Write another value over all"),
-      h("form", { onsubmit: other }, h("textarea", { name: "value", rows: 3, "aria-label": "Another value" }, text), h("button", null, "Settle with this"))));
+    h(
+      "div",
+      { class: "siblings" },
+      c.values.map((v, i) =>
+        h(
+          "div",
+          { class: i === 0 ? "sibling newest" : "sibling" },
+          h(
+            "p",
+            { class: "detail" },
+            i === 0 ? "Newest, shown to clients" : "Concurrent",
+            ` · ${dateTime(v.at)} · written at ${app.cluster.members.find((m) => m.store === v.store)?.address ?? `store ${v.store.slice(0, 8)}`}`,
+          ),
+          h("pre", null, v.value === null ? `a ${v.type}` : user(v.value, 2000, true)),
+          v.value !== null && v.value.length > 2000 && h("p", { class: "detail" }, `${size(v.value.length)} in all`),
+          allowed && button(app, "Keep this one", () => settle(v, v.value ?? "")),
+        ),
+      ),
+    ),
+    allowed &&
+      !mixed &&
+      h(
+        "details",
+        null,
+        h("summary", null, "Replace all with another value"),
+        h(
+          "form",
+          { onsubmit: other },
+          h("textarea", { name: "value", rows: 3, "aria-label": "Another value" }, text),
+          h("button", null, "Resolve with this value"),
+        ),
+      ),
+  );
 }

@@ -64,7 +64,7 @@ export class Value {
     }
     if (!kinds[type]) return;
     this.total = await this.run(kinds[type].length, key);
-    // Large elements may not fit into one answer: then fewer are asked for.
+    // Large elements may not fit into one response: retry with fewer.
     for (let n = page; ; n = Math.ceil(n / 10)) {
       try {
         return await this.#page(n);
@@ -113,22 +113,45 @@ export class Value {
     const next = !this.done && button(this.app, "More", () => this.more(), { disabled: this.app.busy });
     if (this.type === "string") {
       const text = textOf(this.text, true);
-      const copies = button(this.app, this.copied ? "Copied" : "Copy", async () => { await copy(shown(this.text, true)); this.copied = true; });
+      const copies = button(this.app, this.copied ? "Copied" : "Copy", async () => {
+        await copy(shown(this.text, true));
+        this.copied = true;
+      });
       return [
-        text === null && h("p", { class: "detail" }, "These bytes are no plain text. They are escaped as redis-cli does."),
-        this.text === "" ? h("p", { class: "empty" }, "An empty string.") : h("pre", { class: "value", tabindex: 0 }, shown(this.text, true)),
-        h("div", { class: "buttons" }, copies, next, !this.done && h("span", { class: "lead" }, `${size(this.text.length)} of ${size(this.total)}`)),
+        text === null && h("p", { class: "detail" }, "This value is not plain text. It is escaped as in redis-cli."),
+        this.text === ""
+          ? h("p", { class: "empty" }, "An empty string.")
+          : h("pre", { class: "value", tabindex: 0 }, shown(this.text, true)),
+        h(
+          "div",
+          { class: "buttons" },
+          copies,
+          next,
+          !this.done && h("span", { class: "lead" }, `${size(this.text.length)} of ${size(this.total)}`),
+        ),
       ];
     }
     const kind = kinds[this.type];
     if (!kind) return h("p", { class: "empty" }, `The console cannot show a ${this.type}.`);
     return [
-      table("Value", kind.columns.map((name, i) => ({ name, wide: i === kind.columns.length - 1 })),
-        this.rows.map((row, i) => ({ key: String(i), cells: this.type === "stream" ? [row[0], entry(row.slice(1))] : row.map((cell) => user(cell, 2000)) })), "Reading…"),
+      table(
+        "Value",
+        kind.columns.map((name, i) => ({ name, wide: i === kind.columns.length - 1 })),
+        this.rows.map((row, i) => ({
+          key: String(i),
+          cells: this.type === "stream" ? [row[0], entry(row.slice(1))] : row.map((cell) => user(cell, 2000)),
+        })),
+        "Reading…",
+      ),
       next,
     ];
   }
 }
 
-/** @param {string[]} fields names and values by turns */
-const entry = (fields) => h("dl", { class: "entry" }, fields.map((_, i) => i % 2 === 0 && [h("dt", null, user(fields[i])), h("dd", null, user(fields[i + 1], 2000))]));
+/** @param {string[]} fields alternating names and values */
+const entry = (fields) =>
+  h(
+    "dl",
+    { class: "entry" },
+    fields.map((_, i) => i % 2 === 0 && [h("dt", null, user(fields[i])), h("dd", null, user(fields[i + 1], 2000))]),
+  );
