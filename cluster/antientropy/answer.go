@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // answer answers a question of a comparison. allowed says whether the asker may ask about a slot.
@@ -19,9 +20,9 @@ func answer(view View, kind uint8, question []byte, allowed func(object.Slot) bo
 }
 
 func answerSet(view View, kind uint8, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
-	r := reader{b: question}
-	set := r.slots()
-	if err := r.err(); err != nil {
+	r := wire.NewReader(question)
+	set := readSlots(&r)
+	if err := r.Err(ErrMalformed); err != nil {
 		return nil, err
 	}
 	for slot := range object.Slot(object.Slots) {
@@ -50,9 +51,9 @@ func answerBuckets(view View, question []byte, allowed func(object.Slot) bool) (
 		return nil, ErrMalformed
 	}
 	var out []byte
-	for r := (reader{b: question}); len(r.b) > 0; {
-		slot := object.Slot(r.uint16())
-		if r.failed || slot >= object.Slots {
+	for r := wire.NewReader(question); r.Len() > 0; {
+		slot := object.Slot(r.Uint16())
+		if r.Failed() || slot >= object.Slots {
 			return nil, ErrMalformed
 		}
 		if !allowed(slot) {

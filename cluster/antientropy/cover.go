@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A store may drop its copy of a slot when other replicas cover every version in it: each key's context there covers the
@@ -78,16 +79,16 @@ func (r *Repairer) hold(ctx context.Context, peer ring.NodeID, slots *engine.Slo
 	if err != nil {
 		return 0, err
 	}
-	answered := reader{b: answer}
-	epoch = answered.uint64()
-	return epoch, answered.err()
+	answered := wire.NewReader(answer)
+	epoch = answered.Uint64()
+	return epoch, answered.Err(ErrMalformed)
 }
 
 // serveHold answers with the epoch of the store when all that was merged before is on disk.
 func (r *Repairer) serveHold(payload []byte, set *engine.SlotSet) ([]byte, error) {
-	asked := reader{b: payload}
-	version, slots := asked.uint64(), asked.slots()
-	if err := asked.err(); err != nil {
+	asked := wire.NewReader(payload)
+	version, slots := asked.Uint64(), readSlots(&asked)
+	if err := asked.Err(ErrMalformed); err != nil {
 		return nil, err
 	}
 	if both, _ := intersect(slots, set); *both != *slots || r.o.Ring().Version() != version {

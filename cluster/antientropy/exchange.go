@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Exchange is one comparison of this node's replica of some slots with a peer's. It does no I/O: Next gives the question
@@ -124,15 +125,15 @@ func (x *Exchange) Unexplained() []object.Slot { return x.unexplained }
 func (x *Exchange) Compared() int { return x.compared }
 
 func (x *Exchange) takeGroups(answer []byte) error {
-	r := reader{b: answer}
+	r := wire.NewReader(answer)
 	own := groupHashes(x.view, x.open)
 	var differing uint64
 	for g := range own {
-		if r.uint64() != own[g] {
+		if r.Uint64() != own[g] {
 			differing |= 1 << g
 		}
 	}
-	if err := r.err(); err != nil {
+	if err := r.Err(ErrMalformed); err != nil {
 		return err
 	}
 	x.grouped = false
@@ -145,18 +146,18 @@ func (x *Exchange) takeGroups(answer []byte) error {
 }
 
 func (x *Exchange) takeRoots(answer []byte) error {
-	r := reader{b: answer}
+	r := wire.NewReader(answer)
 	var differing []object.Slot
 	for slot := range object.Slot(object.Slots) {
 		if !x.open.Has(slot) {
 			continue
 		}
 		tree := x.view.Tree(slot)
-		if r.uint64() != tree.Root() {
+		if r.Uint64() != tree.Root() {
 			differing = append(differing, slot)
 		}
 	}
-	if err := r.err(); err != nil {
+	if err := r.Err(ErrMalformed); err != nil {
 		return err
 	}
 	x.open, x.slots = nil, differing
@@ -191,15 +192,15 @@ func (x *Exchange) takeBuckets(answer []byte) error {
 
 // compareTrees is what differs between the own and the peer's trees of the slots that were asked for, bucket by bucket.
 func (x *Exchange) compareTrees(answer []byte) ([]merkle.Tree, error) {
-	r := reader{b: answer}
+	r := wire.NewReader(answer)
 	differences := make([]merkle.Tree, x.asked)
 	for i, slot := range x.slots[:x.asked] {
 		own := x.view.Tree(slot)
 		for bucket := range own {
-			differences[i][bucket] = own[bucket] ^ r.uint64()
+			differences[i][bucket] = own[bucket] ^ r.Uint64()
 		}
 	}
-	return differences, r.err()
+	return differences, r.Err(ErrMalformed)
 }
 
 // lookAgain keeps the slots that differ to be asked for once more. It reports whether there are any.

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transfer"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Serve answers a request of a kind that this package handles, from a node of the ring. age is how long ago it was sent.
@@ -71,7 +72,7 @@ func (r *Repairer) serveObjects(payload []byte, set *engine.SlotSet, all bool) (
 		default:
 			encoded = object.Append(encoded[:0], own)
 			out = append(out, objectHere)
-			out = appendBytes(out, encoded)
+			out = wire.AppendBytes(out, encoded)
 		}
 	}
 	return out, nil

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A question of kindAgree is the version of the ring and the tombstones, as items. An answer is how old messages can be at
@@ -25,12 +26,12 @@ func appendAgreeRequest(ring uint64, items []item) []byte {
 }
 
 func decodeAgreeRequest(b []byte) (ring uint64, items []item, err error) {
-	r := reader{b: b}
-	ring = r.uint64()
-	if r.failed {
+	r := wire.NewReader(b)
+	ring = r.Uint64()
+	if r.Failed() {
 		return 0, nil, ErrMalformed
 	}
-	items, err = decodeItems(r.b, tombstonesAtOnce)
+	items, err = decodeItems(r.Rest(), tombstonesAtOnce)
 	return ring, items, err
 }
 
@@ -60,23 +61,23 @@ func (o *opinion) append(b []byte) []byte {
 const maxOldest = 2 * time.Hour
 
 func decodeOpinion(b []byte, asked int) (*opinion, error) {
-	r := reader{b: b}
-	oldest := r.uint64()
+	r := wire.NewReader(b)
+	oldest := r.Uint64()
 	if oldest > uint64(maxOldest.Milliseconds()) {
 		return nil, ErrMalformed
 	}
 	o := &opinion{oldest: time.Duration(oldest) * time.Millisecond, states: make([]state, asked)}
 	for i := range o.states {
 		s := &o.states[i]
-		switch s.state = r.byte(); s.state {
+		switch s.state = r.Byte(); s.state {
 		case agreeNothing:
-			s.changed = r.uint64()
+			s.changed = r.Uint64()
 		case agreeHolds, agreeDiffers, agreeHints:
 		default:
 			return nil, ErrMalformed
 		}
 	}
-	return o, r.err()
+	return o, r.Err(ErrMalformed)
 }
 
 // verdict decides about each tombstone by what all nodes say: held is why it stays, and reap says that it need not.

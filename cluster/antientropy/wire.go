@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The kinds of requests. They are part of the peer protocol.
@@ -60,73 +61,12 @@ const (
 // ErrMalformed says that a peer's message cannot be decoded.
 var ErrMalformed = errors.New("malformed message of an exchange")
 
-// reader takes a message apart. After a failure it yields nothing more.
-type reader struct {
-	b      []byte
-	failed bool
-}
-
-func (r *reader) take(n uint64) []byte {
-	if n > uint64(len(r.b)) {
-		r.b, r.failed = nil, true
-		return nil
-	}
-	out := r.b[:n:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *reader) byte() byte {
-	if b := r.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *reader) uint16() uint16 {
-	if b := r.take(2); b != nil {
-		return binary.BigEndian.Uint16(b)
-	}
-	return 0
-}
-
-func (r *reader) uint64() uint64 {
-	if b := r.take(8); b != nil {
-		return binary.BigEndian.Uint64(b)
-	}
-	return 0
-}
-
-// bytes reads a length and that many bytes, which share memory with the message.
-func (r *reader) bytes() []byte {
-	n, size := binary.Uvarint(r.b)
-	if size <= 0 {
-		r.b, r.failed = nil, true
-		return nil
-	}
-	r.b = r.b[size:]
-	return r.take(n)
-}
-
-func (r *reader) key() object.Key {
-	db := r.byte()
-	return object.Key{DB: db, Name: string(r.bytes())}
-}
-
-func (r *reader) slots() *engine.SlotSet {
+func readSlots(r *wire.Reader) *engine.SlotSet {
 	set := &engine.SlotSet{}
 	for i := range set {
-		set[i] = r.uint64()
+		set[i] = r.Uint64()
 	}
 	return set
-}
-
-// err is ErrMalformed unless all was read without a failure.
-func (r *reader) err() error {
-	if r.failed || len(r.b) > 0 {
-		return ErrMalformed
-	}
-	return nil
 }
 
 func appendSlots(b []byte, set *engine.SlotSet) []byte {
@@ -134,17 +74,6 @@ func appendSlots(b []byte, set *engine.SlotSet) []byte {
 		b = binary.BigEndian.AppendUint64(b, word)
 	}
 	return b
-}
-
-func appendBytes(b, p []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(p)))
-	return append(b, p...)
-}
-
-func appendKey(b []byte, key object.Key) []byte {
-	b = append(b, key.DB)
-	b = binary.AppendUvarint(b, uint64(len(key.Name)))
-	return append(b, key.Name...)
 }
 
 // A request for leaves is the place to begin at and the ranges, in the order of their slots.
@@ -158,39 +87,39 @@ func appendLeavesRequest(b []byte, from Place, ranges []Range) []byte {
 }
 
 func decodeLeavesRequest(b []byte) (from Place, ranges []Range, err error) {
-	r := reader{b: b}
-	from = Place(r.uint64())
-	for len(r.b) > 0 && len(ranges) < bucketsAtOnce {
-		next := Range{Slot: object.Slot(r.uint16()), Buckets: r.uint16()}
+	r := wire.NewReader(b)
+	from = Place(r.Uint64())
+	for r.Len() > 0 && len(ranges) < bucketsAtOnce {
+		next := Range{Slot: object.Slot(r.Uint16()), Buckets: r.Uint16()}
 		if next.Slot >= object.Slots || len(ranges) > 0 && next.Slot <= ranges[len(ranges)-1].Slot {
 			return 0, nil, ErrMalformed
 		}
 		ranges = append(ranges, next)
 	}
-	return from, ranges, r.err()
+	return from, ranges, r.Err(ErrMalformed)
 }
 
 // An answer of leaves is the place to go on at, and for each leaf its key and digest. The place follows from the key.
 func appendLeaf(b []byte, l *Leaf) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(l.Digest))
-	return appendKey(b, l.Key)
+	return wire.AppendKey(b, l.Key)
 }
 
 func decodeLeaves(b []byte) (next Place, leaves []Leaf, err error) {
-	r := reader{b: b}
-	next = Place(r.uint64())
-	for len(r.b) > 0 {
-		l := Leaf{Digest: causal.Digest(r.uint64()), Key: r.key()}
+	r := wire.NewReader(b)
+	next = Place(r.Uint64())
+	for r.Len() > 0 {
+		l := Leaf{Digest: causal.Digest(r.Uint64()), Key: r.Key()}
 		l.Place = placeOf(l.Key)
 		leaves = append(leaves, l)
 	}
-	return next, leaves, r.err()
+	return next, leaves, r.Err(ErrMalformed)
 }
 
 // A request for objects is a list of keys, each with the digest that was seen of it.
 func appendItem(b []byte, key object.Key, d causal.Digest) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(d))
-	return appendKey(b, key)
+	return wire.AppendKey(b, key)
 }
 
 // item is a key with a digest.
@@ -200,13 +129,13 @@ type item struct {
 }
 
 func decodeItems(b []byte, limit int) ([]item, error) {
-	r := reader{b: b}
+	r := wire.NewReader(b)
 	var items []item
-	for len(r.b) > 0 && len(items) < limit {
-		d := causal.Digest(r.uint64())
-		items = append(items, item{r.key(), d})
+	for r.Len() > 0 && len(items) < limit {
+		d := causal.Digest(r.Uint64())
+		items = append(items, item{r.Key(), d})
 	}
-	return items, r.err()
+	return items, r.Err(ErrMalformed)
 }
 
 // An answer of objects has for each key in turn a state, and the object behind objectHere. It may end early: the rest is
@@ -225,14 +154,14 @@ type foundObject struct {
 }
 
 func decodeObjects(b []byte, asked int) ([]foundObject, error) {
-	r := reader{b: b}
+	r := wire.NewReader(b)
 	var out []foundObject
-	for len(r.b) > 0 && len(out) < asked {
-		f := foundObject{state: r.byte()}
+	for r.Len() > 0 && len(out) < asked {
+		f := foundObject{state: r.Byte()}
 		switch f.state {
 		case objectHere:
 			var err error
-			if f.object, err = object.Decode(append([]byte(nil), r.bytes()...)); err != nil {
+			if f.object, err = object.Decode(append([]byte(nil), r.Bytes()...)); err != nil {
 				return nil, err
 			}
 			if len(f.object.Context) == 0 {
@@ -247,5 +176,5 @@ func decodeObjects(b []byte, asked int) ([]foundObject, error) {
 	if len(out) == 0 {
 		return nil, ErrMalformed
 	}
-	return out, r.err()
+	return out, r.Err(ErrMalformed)
 }

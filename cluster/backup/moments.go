@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/merkle"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 const (
@@ -172,20 +173,15 @@ type Held struct {
 
 // DecodeHeld reads what Moment.Held has written.
 func DecodeHeld(b []byte) (out []Held, err error) {
-	const head, size = 3, 3 + 16*merkle.Buckets
-	for ; len(b) >= size; b = b[size:] {
-		h := Held{Slot: object.Slot(binary.BigEndian.Uint16(b)), Known: b[2] == 1}
+	for r := wire.NewReader(b); r.Len() > 0; {
+		h := Held{Slot: object.Slot(r.Uint16()), Known: r.Byte() == 1}
 		for i := range h.Tree {
-			h.Tree[i] = binary.BigEndian.Uint64(b[head+16*i:])
-			h.Hints[i] = binary.BigEndian.Uint64(b[head+16*i+8:])
+			h.Tree[i], h.Hints[i] = r.Uint64(), r.Uint64()
 		}
-		if h.Slot >= object.Slots {
+		if r.Failed() || h.Slot >= object.Slots {
 			return nil, ErrMalformed
 		}
 		out = append(out, h)
-	}
-	if len(b) > 0 {
-		return nil, ErrMalformed
 	}
 	return out, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // ErrMalformed says that bytes are not records.
@@ -43,41 +44,17 @@ func (r *Record) Append(b []byte) []byte { return append(r.appendHead(b, len(r.O
 func (r *Record) AppendHead(b []byte) []byte { return r.appendHead(b, r.Size) }
 
 func (r *Record) appendHead(b []byte, here int) []byte {
-	b = append(b, byte(r.Form), r.Key.DB)
-	b = binary.AppendUvarint(b, uint64(len(r.Key.Name)))
-	b = append(b, r.Key.Name...)
+	b = wire.AppendKey(append(b, byte(r.Form)), r.Key)
 	b = binary.AppendUvarint(b, uint64(r.Size))
 	return binary.AppendUvarint(b, uint64(here))
 }
 
 // Next reads the record at the front of b, and returns what is behind it. The object shares memory with b.
 func Next(b []byte) (r Record, rest []byte, err error) {
-	if len(b) < 2 || Form(b[0]) > Rest {
-		return r, nil, ErrMalformed
+	in := wire.NewReader(b)
+	r = Record{Form: Form(in.Byte()), Key: in.Key(), Size: int(in.UvarintMax(1 << 40)), Object: in.Bytes()}
+	if in.Failed() || r.Form > Rest || len(r.Object) > r.Size {
+		return Record{}, nil, ErrMalformed
 	}
-	r.Form, r.Key.DB = Form(b[0]), b[1]
-	name, b, ok := cut(b[2:])
-	if !ok {
-		return r, nil, ErrMalformed
-	}
-	r.Key.Name = string(name)
-	size, n := binary.Uvarint(b)
-	if n <= 0 || size > 1<<40 {
-		return r, nil, ErrMalformed
-	}
-	r.Size = int(size)
-	if r.Object, b, ok = cut(b[n:]); !ok || len(r.Object) > r.Size {
-		return r, nil, ErrMalformed
-	}
-	return r, b, nil
-}
-
-// cut reads a length and that many bytes from the front of b.
-func cut(b []byte) (part, rest []byte, ok bool) {
-	n, size := binary.Uvarint(b)
-	if size <= 0 || n > uint64(len(b)-size) {
-		return nil, nil, false
-	}
-	b = b[size:]
-	return b[:n:n], b[n:], true
+	return r, in.Rest(), nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The kinds of requests between services. They are part of the peer protocol.
@@ -62,30 +63,21 @@ func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 
 // A key is its type, database, and name with its length.
 func appendKey(b []byte, k Key) []byte {
-	b = append(b, byte(k.Kind), k.DB)
-	b = binary.AppendUvarint(b, uint64(len(k.Name)))
-	return append(b, k.Name...)
+	return wire.AppendBytes(append(b, byte(k.Kind), k.DB), k.Name)
 }
 
-func takeKey(b []byte) (k Key, rest []byte, err error) {
-	if len(b) < 2 {
-		return k, nil, ErrMalformed
-	}
-	k.Kind, k.DB = object.Kind(b[0]), b[1]
-	n, rest, err := takeNumber(b[2:])
-	if err != nil || n > uint64(len(rest)) {
-		return k, nil, ErrMalformed
-	}
-	k.Name = string(rest[:n])
-	return k, rest[n:], nil
+func readKey(r *wire.Reader) (k Key) {
+	k.Kind, k.DB, k.Name = object.Kind(r.Byte()), r.Byte(), r.Text()
+	return k
 }
 
-func takeNumber(b []byte) (n uint64, rest []byte, err error) {
-	n, size := binary.Uvarint(b)
-	if size <= 0 {
-		return 0, nil, ErrMalformed
+// readCount reads a number that must not be 0, and caps it at unlimited.
+func readCount(r *wire.Reader) int64 {
+	n := r.Uvarint()
+	if n == 0 {
+		r.Fail()
 	}
-	return n, b[size:], nil
+	return int64(min(n, unlimited))
 }
 
 // A watch request is a list of keys, each with the state of its queue.
@@ -108,49 +100,28 @@ func appendState(b []byte, s state) []byte {
 	return b
 }
 
-func takeState(b []byte) (s state, rest []byte, err error) {
-	if s.at, b, err = takeNumber(b); err != nil {
-		return s, nil, err
+func readState(r *wire.Reader) (s state) {
+	s.at = r.Uvarint()
+	for groups := r.UvarintMax(maxLine); groups > 0 && !r.Failed(); groups-- {
+		s.line = append(s.line, group{age: readAge(r), clients: readCount(r), each: readCount(r)})
 	}
-	groups, b, err := takeNumber(b)
-	if err != nil || groups > maxLine {
-		return s, nil, ErrMalformed
-	}
-	for range groups {
-		var g group
-		if g.age, b, err = takeAge(b); err != nil {
-			return s, nil, err
-		}
-		for _, n := range []*int64{&g.clients, &g.each} {
-			var u uint64
-			if u, b, err = takeNumber(b); err != nil || u == 0 {
-				return s, nil, ErrMalformed
-			}
-			*n = int64(min(u, unlimited))
-		}
-		s.line = append(s.line, g)
-	}
-	return s, b, nil
+	return s
 }
 
 // maxAge bounds ages that others tell, so that they can be counted with.
 const maxAge = 100 * 365 * 24 * time.Hour
 
-func takeAge(b []byte) (age time.Duration, rest []byte, err error) {
-	ms, rest, err := takeNumber(b)
-	return time.Duration(min(ms, uint64(maxAge.Milliseconds()))) * time.Millisecond, rest, err
+func readAge(r *wire.Reader) time.Duration {
+	return time.Duration(min(r.Uvarint(), uint64(maxAge.Milliseconds()))) * time.Millisecond
 }
 
 func decodeNotices(b []byte) (notices []notice, err error) {
-	for len(b) > 0 {
-		var n notice
-		if n.key, b, err = takeKey(b); err != nil {
-			return nil, err
-		}
-		if n.state, b, err = takeState(b); err != nil {
-			return nil, err
-		}
-		notices = append(notices, n)
+	r := wire.NewReader(b)
+	for r.Len() > 0 {
+		notices = append(notices, notice{readKey(&r), readState(&r)})
+	}
+	if r.Failed() {
+		return nil, ErrMalformed
 	}
 	return notices, nil
 }
@@ -161,15 +132,9 @@ func appendOffer(b []byte, k Key, n int64) []byte {
 }
 
 func decodeOffer(b []byte) (k Key, n int, err error) {
-	k, b, err = takeKey(b)
-	if err != nil {
-		return k, 0, err
-	}
-	count, b, err := takeNumber(b)
-	if err != nil || len(b) > 0 || count == 0 {
-		return k, 0, ErrMalformed
-	}
-	return k, int(min(count, unlimited)), nil
+	r := wire.NewReader(b)
+	k, n = readKey(&r), int(readCount(&r))
+	return k, n, r.Err(ErrMalformed)
 }
 
 // An answer is how many have taken something, and the state of the queue.
@@ -178,13 +143,8 @@ func appendAnswer(b []byte, a answer) []byte {
 }
 
 func decodeAnswer(b []byte) (a answer, err error) {
-	took, b, err := takeNumber(b)
-	if err != nil {
-		return a, err
-	}
-	a.took = int(min(took, unlimited))
-	if a.state, b, err = takeState(b); err != nil || len(b) > 0 {
-		return a, ErrMalformed
-	}
-	return a, nil
+	r := wire.NewReader(b)
+	a.took = int(min(r.Uvarint(), unlimited))
+	a.state = readState(&r)
+	return a, r.Err(ErrMalformed)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Replica is the state of a Redis replica and of its replication stream.
@@ -48,8 +49,6 @@ type answer struct {
 	records []changelog.Record
 }
 
-const answerHead = 3 * 8
-
 var errMalformed = errors.New("malformed answer to a poll of a change log")
 
 func encodeAnswer(next, end, barrier uint64, records [][]byte) []byte {
@@ -64,15 +63,15 @@ func encodeAnswer(next, end, barrier uint64, records [][]byte) []byte {
 }
 
 func decodeAnswer(b []byte) (a answer, err error) {
-	switch {
-	case len(b) == 0:
+	if len(b) == 0 {
 		return a, ErrLost
-	case len(b) < answerHead:
-		return a, errMalformed
 	}
-	number := binary.LittleEndian.Uint64
-	a.next, a.end, a.barrier = number(b), number(b[8:]), number(b[16:])
-	for b = b[answerHead:]; len(b) > 0; {
+	head := wire.NewReader(b)
+	a.next, a.end, a.barrier = head.Uint64LE(), head.Uint64LE(), head.Uint64LE()
+	if head.Failed() {
+		return answer{}, errMalformed
+	}
+	for b = head.Rest(); len(b) > 0; {
 		var r changelog.Record
 		if r, b, err = changelog.Decode(b); err != nil {
 			return a, err

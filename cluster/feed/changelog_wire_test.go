@@ -6,6 +6,9 @@ import (
 	"github.com/kindredkv/kindred/engine/changelog"
 )
 
+// answerHead is the size of the three numbers that begin an answer.
+const answerHead = 3 * 8
+
 func FuzzAnswer(f *testing.F) {
 	record := changelog.Record{Kind: changelog.Message, Changes: []changelog.Change{{Effect: []byte("x")}}}
 	good := encodeAnswer(1, 2, 3, [][]byte{record.Encode(), record.Encode()})

@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Change is a key that has changed in a store. Databases are not told apart, as in what Redis tells clients.
@@ -156,8 +157,9 @@ func (s *Keys) Serve(from ring.NodeID, r *transport.Request) {
 
 // serve calls reply once, perhaps later, or returns an error.
 func (s *Keys) serve(payload []byte, reply func([]byte)) error {
-	knows, rest, err := decodePosition(payload)
-	if err != nil || len(rest) > 0 {
+	r := wire.NewReader(payload)
+	knows := readPosition(&r)
+	if !r.Done() {
 		return ErrMalformed
 	}
 	now := s.o.Now()

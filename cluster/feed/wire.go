@@ -3,6 +3,8 @@ package feed
 import (
 	"encoding/binary"
 	"errors"
+
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // KindChanges asks a node for what has changed in its store. It is part of the peer protocol.
@@ -30,12 +32,7 @@ func appendPosition(b []byte, p position) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, p.run), p.last)
 }
 
-func decodePosition(b []byte) (p position, rest []byte, err error) {
-	if len(b) < 16 {
-		return p, nil, ErrMalformed
-	}
-	return position{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}, b[16:], nil
-}
+func readPosition(r *wire.Reader) position { return position{r.Uint64LE(), r.Uint64LE()} }
 
 // news is what a follower is told: where it is now, and what has changed since it asked last, unless some of that is lost.
 type news struct {
@@ -45,10 +42,7 @@ type news struct {
 }
 
 func appendNews(b []byte, n news) []byte {
-	b = append(appendPosition(b, n.position), 0)
-	if n.lost {
-		b[len(b)-1] = 1
-	}
+	b = wire.AppendBool(appendPosition(b, n.position), n.lost)
 	for _, c := range n.changes {
 		b = appendChange(b, c)
 	}
@@ -56,21 +50,12 @@ func appendNews(b []byte, n news) []byte {
 }
 
 func decodeNews(b []byte) (n news, err error) {
-	if n.position, b, err = decodePosition(b); err != nil {
-		return n, err
+	r := wire.NewReader(b)
+	n.position, n.lost = readPosition(&r), r.Bool()
+	for r.Len() > 0 {
+		n.changes = append(n.changes, readChange(&r))
 	}
-	if len(b) == 0 || b[0] > 1 {
-		return n, ErrMalformed
-	}
-	n.lost = b[0] == 1
-	for b = b[1:]; len(b) > 0; {
-		var c Change
-		if c, b, err = decodeChange(b); err != nil {
-			return n, err
-		}
-		n.changes = append(n.changes, c)
-	}
-	return n, nil
+	return n, r.Err(ErrMalformed)
 }
 
 // A change is the length of the name, doubled, and one more when it is somebody's doing; the name, the digest, and whose doing it is.
@@ -87,24 +72,14 @@ func appendChange(b []byte, c Change) []byte {
 	return b
 }
 
-func decodeChange(b []byte) (c Change, rest []byte, err error) {
-	head, n := binary.Uvarint(b)
-	if n <= 0 || head>>1 > uint64(len(b)) {
-		return c, nil, ErrMalformed
-	}
-	b = b[n:]
-	name, size := int(head>>1), int(head>>1)+8
+func readChange(r *wire.Reader) Change {
+	head := r.Uvarint()
+	c := Change{Name: string(r.Take(head >> 1)), Digest: r.Uint64LE()}
 	if head&1 == 1 {
-		size += 8
-	}
-	if len(b) < size {
-		return c, nil, ErrMalformed
-	}
-	c.Name, c.Digest = string(b[:name]), binary.LittleEndian.Uint64(b[name:])
-	if head&1 == 1 {
-		if c.By = binary.LittleEndian.Uint64(b[name+8:]); c.By == 0 {
-			return c, nil, ErrMalformed
+		c.By = r.Uint64LE()
+		if c.By == 0 {
+			r.Fail()
 		}
 	}
-	return c, b[size:], nil
+	return c
 }

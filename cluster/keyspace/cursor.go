@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // foundKey is a key with its place.
@@ -123,7 +124,6 @@ const (
 	// withExpired stands in the place of a type in a request for ScanRequest.Expired.
 	withExpired object.Kind = 0xff
 
-	scanHeader = 2 + 8 + 4
 	// maxScanCount bounds what one step holds in memory.
 	maxScanCount = 1 << 20
 	// scanOthers is how many keys a step passes that its client does not see, as those of other databases and removed ones. With Redis a
@@ -134,13 +134,13 @@ const (
 // serveScan answers with the place where it stopped and the keys found before it, each with its place.
 func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	set, b, err := peers.TakeSlots(payload)
-	if err != nil || len(b) < scanHeader {
+	r := wire.NewReader(b)
+	db, kind := r.Byte(), object.Kind(r.Byte())
+	start, budget, match := r.Uint64(), int(r.Uint32()), string(r.Rest())
+	if err != nil || r.Failed() {
 		return nil, coordinator.ErrMalformed
 	}
-	db, kind := b[0], object.Kind(b[1])
-	from := peers.PositionOf(binary.BigEndian.Uint64(b[2:]))
-	budget := int(binary.BigEndian.Uint32(b[10:]))
-	match := string(b[scanHeader:])
+	from := peers.PositionOf(start)
 	now := k.now().UnixMilli()
 	if kind == withExpired {
 		kind, now = object.None, 0
@@ -167,8 +167,7 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 		case match != "" && !glob.Match(match, key.Name):
 		default:
 			out = binary.BigEndian.AppendUint64(out, cursor)
-			out = binary.AppendUvarint(out, uint64(len(key.Name)))
-			out = append(out, key.Name...)
+			out = wire.AppendBytes(out, key.Name)
 		}
 		return true
 	})
@@ -176,22 +175,13 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 }
 
 func decodeScan(b []byte) (stopped uint64, keys []foundKey, err error) {
-	if len(b) < 8 {
-		return 0, nil, coordinator.ErrMalformed
+	r := wire.NewReader(b)
+	stopped = r.Uint64()
+	for r.Len() > 0 {
+		keys = append(keys, foundKey{r.Uint64(), r.Text()})
 	}
-	stopped, b = binary.BigEndian.Uint64(b), b[8:]
-	for len(b) > 0 {
-		if len(b) < 9 {
-			return 0, nil, coordinator.ErrMalformed
-		}
-		cursor := binary.BigEndian.Uint64(b)
-		length, size := binary.Uvarint(b[8:])
-		if size <= 0 || length > uint64(len(b)-8-size) {
-			return 0, nil, coordinator.ErrMalformed
-		}
-		b = b[8+size:]
-		keys = append(keys, foundKey{cursor, string(b[:length])})
-		b = b[length:]
+	if r.Failed() {
+		return 0, nil, coordinator.ErrMalformed
 	}
 	return stopped, keys, nil
 }

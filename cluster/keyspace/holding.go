@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // maxHoldingDots bounds the dots that a Holding names.
@@ -88,35 +89,23 @@ func appendHolding(b []byte, h *Holding) []byte {
 	return b
 }
 
-const dotSize = 24
-
 // decodeHolding reads what appendHolding wrote.
-func decodeHolding(b []byte) (h Holding, err error) {
-	if h.Context, b, err = causal.DecodeContext(nil, b); err != nil || len(b) == 0 {
+func decodeHolding(b []byte) (Holding, error) {
+	context, rest, err := causal.DecodeContext(nil, b)
+	if err != nil {
 		return Holding{}, coordinator.ErrMalformed
 	}
-	h.Kind, b = object.Kind(b[0]), b[1:]
-	deadline, size := binary.Varint(b)
-	if size <= 0 {
+	r := wire.NewReader(rest)
+	h := Holding{Context: context, Kind: object.Kind(r.Byte()), Deadline: r.Varint()}
+	for _, count := range []*int{&h.Cells, &h.Versions, &h.Bytes} {
+		*count = int(r.UvarintMax(maxCount))
+	}
+	for range r.UvarintMax(maxHoldingDots) {
+		actor := causal.Actor{Node: causal.Node(r.Uint64()), Birth: causal.Time(r.Uint64())}
+		h.Dots = append(h.Dots, causal.Dot{Actor: actor, Time: causal.Time(r.Uint64())})
+	}
+	if !r.Done() {
 		return Holding{}, coordinator.ErrMalformed
-	}
-	h.Deadline, b = deadline, b[size:]
-	var counts [4]uint64
-	for i := range counts {
-		if counts[i], size = binary.Uvarint(b); size <= 0 || counts[i] > maxCount {
-			return Holding{}, coordinator.ErrMalformed
-		}
-		b = b[size:]
-	}
-	h.Cells, h.Versions, h.Bytes = int(counts[0]), int(counts[1]), int(counts[2])
-	if counts[3] > maxHoldingDots || uint64(len(b)) != counts[3]*dotSize {
-		return Holding{}, coordinator.ErrMalformed
-	}
-	for ; len(b) > 0; b = b[dotSize:] {
-		h.Dots = append(h.Dots, causal.Dot{
-			Actor: causal.Actor{Node: causal.Node(binary.BigEndian.Uint64(b)), Birth: causal.Time(binary.BigEndian.Uint64(b[8:]))},
-			Time:  causal.Time(binary.BigEndian.Uint64(b[16:])),
-		})
 	}
 	return h, nil
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
+// dotSize is the size of an encoded dot.
+const dotSize = 3 * 8
+
 func dotAt(node causal.Node, at causal.Time) causal.Dot {
 	return causal.Dot{Actor: causal.Actor{Node: node, Birth: 1}, Time: at}
 }

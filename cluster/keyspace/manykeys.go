@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Operations on many keys ask each node about the slots that the asker sees it coordinate. The asker names the slots,
@@ -115,10 +116,10 @@ func (k *Keyspace) Count(ctx context.Context, db uint8, scope Scope, slot object
 		return sum, err
 	}
 	for _, a := range answers {
-		for _, total := range []*int64{&sum.Keys, &sum.Expiring, &sum.ExpiringFields} {
-			n, size := binary.Uvarint(a)
-			*total, a = *total+int64(n), a[max(0, size):]
-		}
+		r := wire.NewReader(a) // counts that an older node does not send are read as 0
+		sum.Keys += int64(r.Uvarint())
+		sum.Expiring += int64(r.Uvarint())
+		sum.ExpiringFields += int64(r.Uvarint())
 	}
 	return sum, nil
 }
@@ -137,6 +138,12 @@ func (k *Keyspace) serveCount(hints bool, payload []byte) ([]byte, error) {
 	return binary.AppendUvarint(out, uint64(k.store.ExpiringFields(set, rest[0]))), nil
 }
 
+// keysCounted is the number of keys in a reply of serveCount.
+func keysCounted(reply []byte) uint64 {
+	r := wire.NewReader(reply)
+	return r.Uvarint()
+}
+
 // RandomKey is some key of a database; false when there is none.
 func (k *Keyspace) RandomKey(ctx context.Context, db uint8, choice quorum.Choice) (string, bool, error) {
 	asked, err := k.scope(Whole, 0, choice.Or(k.peers.Settings().Quorum))
@@ -149,14 +156,13 @@ func (k *Keyspace) RandomKey(ctx context.Context, db uint8, choice quorum.Choice
 	}
 	var total uint64
 	for _, a := range counts {
-		count, _ := binary.Uvarint(a)
-		total += count
+		total += keysCounted(a)
 	}
 	// Nodes in the order of a draw weighted by their number of keys: one whose keys have all expired has none to give.
 	for len(counts) > 0 && total > 0 {
 		draw := rand.Uint64N(total)
 		for of, a := range counts {
-			count, _ := binary.Uvarint(a)
+			count := keysCounted(a)
 			if draw >= count {
 				draw -= count
 				continue

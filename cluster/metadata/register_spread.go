@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Peers are the other nodes.
@@ -124,11 +126,12 @@ func (r *Register) pull(id string) {
 
 // learn takes the answer to a page, and returns up to which key it holds.
 func (r *Register) learn(answer []byte) (reached string, err error) {
-	key, rest, err := cutBytes(answer)
-	if err != nil {
-		return "", err
+	in := wire.NewReader(answer)
+	reached = in.Text()
+	if in.Failed() {
+		return "", ErrMalformed
 	}
-	return string(key), r.take(rest)
+	return reached, r.take(in.Rest())
 }
 
 func (r *Register) take(message []byte) error {
@@ -161,7 +164,7 @@ func (r *Register) Serve(from string, message []byte) ([]byte, error) {
 			return nil, err
 		}
 		items, reached := r.known.Load().beyond(p)
-		return appendItems(appendBytes(nil, reached), items), nil
+		return appendItems(wire.AppendBytes(nil, reached), items), nil
 	case step == stepForget && len(rest) == 16:
 		return nil, r.forgetUpTo(binary.BigEndian.Uint64(rest), binary.BigEndian.Uint64(rest[8:]))
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // ErrMalformed says that a message or a row cannot be decoded.
@@ -33,20 +35,6 @@ func parseItem(key string, row []byte) (k keyed, err error) {
 	return keyed{key, newItem(key, binary.BigEndian.Uint64(row), set, row[rowHead:len(row):len(row)])}, nil
 }
 
-func appendBytes[T string | []byte](b []byte, s T) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
-}
-
-// cutBytes takes what appendBytes has written off the front of b.
-func cutBytes(b []byte) (s, rest []byte, err error) {
-	n, size := binary.Uvarint(b)
-	if size <= 0 || n > uint64(len(b)-size) {
-		return nil, nil, ErrMalformed
-	}
-	end := size + int(n)
-	return b[size:end:end], b[end:], nil
-}
-
 func appendItems(b []byte, items []keyed) []byte {
 	size := 0
 	for i := range items {
@@ -55,7 +43,7 @@ func appendItems(b []byte, items []keyed) []byte {
 	b = slices.Grow(b, size)
 	for i := range items {
 		k := &items[i]
-		b = appendBytes(b, k.key)
+		b = wire.AppendBytes(b, k.key)
 		b = binary.AppendUvarint(b, uint64(rowHead+len(k.value)))
 		b = k.appendRow(b)
 	}
@@ -64,15 +52,12 @@ func appendItems(b []byte, items []keyed) []byte {
 
 // parseItems reads items up to the end of a message.
 func parseItems(b []byte) (items []keyed, err error) {
-	for len(b) > 0 {
-		var key, row []byte
-		if key, b, err = cutBytes(b); err != nil {
-			return nil, err
+	for r := wire.NewReader(b); r.Len() > 0; {
+		key, row := r.Text(), r.Bytes()
+		if r.Failed() {
+			return nil, ErrMalformed
 		}
-		if row, b, err = cutBytes(b); err != nil {
-			return nil, err
-		}
-		k, err := parseItem(string(key), bytes.Clone(row))
+		k, err := parseItem(key, bytes.Clone(row))
 		if err != nil {
 			return nil, err
 		}
@@ -92,29 +77,20 @@ type page struct {
 type seen struct{ version, hash uint64 }
 
 func (p *page) encode(b []byte) []byte {
-	b = appendBytes(appendBytes(b, p.after), p.upTo)
+	b = wire.AppendBytes(wire.AppendBytes(b, p.after), p.upTo)
 	for key, s := range p.have {
-		b = appendBytes(b, key)
+		b = wire.AppendBytes(b, key)
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, s.version), s.hash)
 	}
 	return b
 }
 
-func parsePage(b []byte) (p page, err error) {
-	var key []byte
-	for _, end := range []*string{&p.after, &p.upTo} {
-		if key, b, err = cutBytes(b); err != nil {
-			return p, err
-		}
-		*end = string(key)
+func parsePage(b []byte) (page, error) {
+	r := wire.NewReader(b)
+	p := page{after: r.Text(), upTo: r.Text(), have: map[string]seen{}}
+	for r.Len() > 0 {
+		key := r.Text()
+		p.have[key] = seen{r.Uint64(), r.Uint64()}
 	}
-	p.have = map[string]seen{}
-	for len(b) > 0 {
-		if key, b, err = cutBytes(b); err != nil || len(b) < 16 {
-			return p, ErrMalformed
-		}
-		p.have[string(key)] = seen{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}
-		b = b[16:]
-	}
-	return p, nil
+	return p, r.Err(ErrMalformed)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // The kinds of requests between services. They are part of the peer protocol.
@@ -73,27 +74,6 @@ func (s *Service) serve(from ring.NodeID, kind uint8, payload []byte, reply func
 	return nil
 }
 
-func takeNumber(b []byte) (n uint64, rest []byte, err error) {
-	n, size := binary.Uvarint(b)
-	if size <= 0 {
-		return 0, nil, ErrMalformed
-	}
-	return n, b[size:], nil
-}
-
-// Texts go with their length.
-func appendText[T string | []byte](b []byte, text T) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
-}
-
-func takeText(b []byte) (text, rest []byte, err error) {
-	n, rest, err := takeNumber(b)
-	if err != nil || n > uint64(len(rest)) {
-		return nil, nil, ErrMalformed
-	}
-	return rest[:n:n], rest[n:], nil
-}
-
 // foreignBit in the kind of a message is Message.Foreign.
 const foreignBit = 0x80
 
@@ -106,20 +86,16 @@ func appendMessage(b []byte, m Message) []byte {
 	if m.Foreign {
 		kind |= foreignBit
 	}
-	return appendText(appendText(append(b, kind), m.Channel), m.Payload)
+	return wire.AppendBytes(wire.AppendBytes(append(b, kind), m.Channel), m.Payload)
 }
 
 func decodeMessages(b []byte) (messages []Message, err error) {
-	for len(b) > 0 {
-		m := Message{Kind: subscription.Kind(b[0] &^ foreignBit), Foreign: b[0]&foreignBit != 0}
-		if m.Kind != subscription.Channel && m.Kind != subscription.Shard {
+	for r := wire.NewReader(b); r.Len() > 0; {
+		kind := r.Byte()
+		m := Message{Kind: subscription.Kind(kind &^ foreignBit), Foreign: kind&foreignBit != 0}
+		m.Channel, m.Payload = r.Bytes(), r.Bytes()
+		if r.Failed() || (m.Kind != subscription.Channel && m.Kind != subscription.Shard) {
 			return nil, ErrMalformed
-		}
-		if m.Channel, b, err = takeText(b[1:]); err != nil {
-			return nil, err
-		}
-		if m.Payload, b, err = takeText(b); err != nil {
-			return nil, err
 		}
 		messages = append(messages, m)
 	}
@@ -135,12 +111,12 @@ func appendReceivers(b []byte, receivers []int64) []byte {
 }
 
 func decodeReceivers(b []byte) (receivers []int64, err error) {
-	for len(b) > 0 {
-		var n uint64
-		if n, b, err = takeNumber(b); err != nil {
-			return nil, err
-		}
-		receivers = append(receivers, int64(n))
+	r := wire.NewReader(b)
+	for r.Len() > 0 {
+		receivers = append(receivers, int64(r.Uvarint()))
+	}
+	if r.Failed() {
+		return nil, ErrMalformed
 	}
 	return receivers, nil
 }
@@ -154,10 +130,9 @@ func appendFollow(b []byte, run, knows uint64) []byte {
 }
 
 func decodeFollow(b []byte) (run, knows uint64, err error) {
-	if len(b) != 16 {
-		return 0, 0, ErrMalformed
-	}
-	return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), nil
+	r := wire.NewReader(b)
+	run, knows = r.Uint64LE(), r.Uint64LE()
+	return run, knows, r.Err(ErrMalformed)
 }
 
 // news is what a follower is told.
@@ -167,18 +142,11 @@ type news struct {
 	changes   []subscription.Change
 }
 
-const (
-	goneBit  = 0x80
-	newsHead = 8 + 8 + 1
-)
+const goneBit = 0x80
 
 // News are the process, the number of the latest change, whether they are whole, and changes: a kind with a bit for what is gone, and a hash or a pattern.
 func appendNews(b []byte, n news) []byte {
-	b = appendFollow(b, n.run, n.last)
-	b = append(b, 0)
-	if n.whole {
-		b[len(b)-1] = 1
-	}
+	b = wire.AppendBool(appendFollow(b, n.run, n.last), n.whole)
 	for _, c := range n.changes {
 		b = appendChange(b, c)
 	}
@@ -192,68 +160,55 @@ func appendChange(b []byte, c subscription.Change) []byte {
 	}
 	b = append(b, kind)
 	if c.Kind == subscription.Pattern {
-		return appendText(b, c.Pattern)
+		return wire.AppendBytes(b, c.Pattern)
 	}
 	return binary.LittleEndian.AppendUint64(b, c.Hash)
 }
 
 func decodeNews(b []byte) (n news, err error) {
-	if len(b) < newsHead || b[newsHead-1] > 1 {
-		return n, ErrMalformed
-	}
-	n.run, n.last, _ = decodeFollow(b[:newsHead-1])
-	n.whole, b = b[newsHead-1] == 1, b[newsHead:]
-	for len(b) > 0 {
-		c := subscription.Change{Gone: b[0]&goneBit != 0, Kind: subscription.Kind(b[0] &^ goneBit)}
-		b = b[1:]
+	r := wire.NewReader(b)
+	n.run, n.last, n.whole = r.Uint64LE(), r.Uint64LE(), r.Bool()
+	for r.Len() > 0 {
+		kind := r.Byte()
+		c := subscription.Change{Gone: kind&goneBit != 0, Kind: subscription.Kind(kind &^ goneBit)}
 		switch {
 		case c.Kind == subscription.Pattern:
-			var text []byte
-			if text, b, err = takeText(b); err != nil {
-				return n, err
-			}
-			c.Pattern = string(text)
-		case c.Kind > subscription.Shard || len(b) < 8:
-			return n, ErrMalformed
+			c.Pattern = r.Text()
+		case c.Kind > subscription.Shard:
+			r.Fail()
 		default:
-			c.Hash, b = binary.LittleEndian.Uint64(b), b[8:]
+			c.Hash = r.Uint64LE()
 		}
 		n.changes = append(n.changes, c)
 	}
-	return n, nil
+	return n, r.Err(ErrMalformed)
 }
 
 // A question is a kind of topic, whether their names or their numbers of subscribers are wanted, and texts: a pattern, or names.
 func appendQuestion(b []byte, q Question) []byte {
-	b = append(b, byte(q.Kind), 0)
+	b = wire.AppendBool(append(b, byte(q.Kind)), q.Names != nil)
 	if q.Names != nil {
-		b[len(b)-1] = 1
 		for _, name := range q.Names {
-			b = appendText(b, name)
+			b = wire.AppendBytes(b, name)
 		}
 		return b
 	}
-	return appendText(b, q.Pattern)
+	return wire.AppendBytes(b, q.Pattern)
 }
 
 func decodeQuestion(b []byte) (q Question, err error) {
-	if len(b) < 2 || b[0] > byte(subscription.Shard) || b[1] > 1 {
-		return q, ErrMalformed
-	}
-	q.Kind = subscription.Kind(b[0])
-	if b[1] == 1 {
+	r := wire.NewReader(b)
+	q.Kind = subscription.Kind(r.Byte())
+	if r.Bool() {
 		q.Names = []string{}
+		for r.Len() > 0 {
+			q.Names = append(q.Names, r.Text())
+		}
+	} else if r.Len() > 0 {
+		q.Pattern = r.Text()
 	}
-	for b = b[2:]; len(b) > 0; {
-		var text []byte
-		if text, b, err = takeText(b); err != nil {
-			return q, err
-		}
-		if q.Names == nil {
-			q.Pattern = string(text)
-			break
-		}
-		q.Names = append(q.Names, string(text))
+	if r.Failed() || q.Kind > subscription.Shard {
+		return Question{}, ErrMalformed
 	}
 	return q, nil
 }
@@ -261,22 +216,18 @@ func decodeQuestion(b []byte) (q Question, err error) {
 // Topics are their names with the numbers of their subscribers.
 func appendTopics(b []byte, topics []Topic) []byte {
 	for _, t := range topics {
-		b = binary.AppendUvarint(appendText(b, t.Name), uint64(t.Subscribers))
+		b = binary.AppendUvarint(wire.AppendBytes(b, t.Name), uint64(t.Subscribers))
 	}
 	return b
 }
 
 func decodeTopics(b []byte) (topics []Topic, err error) {
-	for len(b) > 0 {
-		var name []byte
-		var n uint64
-		if name, b, err = takeText(b); err != nil {
-			return nil, err
-		}
-		if n, b, err = takeNumber(b); err != nil {
-			return nil, err
-		}
-		topics = append(topics, Topic{string(name), int64(n)})
+	r := wire.NewReader(b)
+	for r.Len() > 0 {
+		topics = append(topics, Topic{r.Text(), int64(r.Uvarint())})
+	}
+	if r.Failed() {
+		return nil, ErrMalformed
 	}
 	return topics, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // PageBytes is the size at which a page is full.
@@ -34,12 +35,7 @@ func (p *Page) Add(cursor uint64, key object.Key, o *object.Object) bool {
 		return false
 	}
 	p.last = cursor
-	p.b = append(p.b, key.DB)
-	p.b = binary.AppendUvarint(p.b, uint64(len(key.Name)))
-	p.b = append(p.b, key.Name...)
-	encoded := object.Append(nil, o)
-	p.b = binary.AppendUvarint(p.b, uint64(len(encoded)))
-	p.b = append(p.b, encoded...)
+	p.b = wire.AppendBytes(wire.AppendKey(p.b, key), object.Append(nil, o))
 	return true
 }
 
@@ -76,36 +72,23 @@ func (i *Item) Run(access *engine.Access) { access.Merge(i.Key, i.Object) }
 
 // DecodePage reads a page: the cursor to go on with, and the objects.
 func DecodePage(b []byte) (next uint64, items []*Item, err error) {
-	if len(b) < 8 {
+	r := wire.NewReader(b)
+	next = r.Uint64()
+	for r.Len() > 0 {
+		key, encoded := r.Key(), r.Bytes()
+		if r.Failed() {
+			break
+		}
+		o, err := object.Decode(bytes.Clone(encoded))
+		if err != nil {
+			return 0, nil, err
+		}
+		items = append(items, &Item{Key: key, Object: o})
+	}
+	if r.Failed() {
 		return 0, nil, ErrMalformed
 	}
-	next, b = binary.BigEndian.Uint64(b), b[8:]
-	for len(b) > 0 {
-		item := &Item{Key: object.Key{DB: b[0]}}
-		var name, encoded []byte
-		if name, b, err = cut(b[1:]); err != nil {
-			return 0, nil, err
-		}
-		if encoded, b, err = cut(b); err != nil {
-			return 0, nil, err
-		}
-		item.Key.Name = string(name)
-		if item.Object, err = object.Decode(bytes.Clone(encoded)); err != nil {
-			return 0, nil, err
-		}
-		items = append(items, item)
-	}
 	return next, items, nil
-}
-
-// cut reads a length and that many bytes from the front of b.
-func cut(b []byte) (part, rest []byte, err error) {
-	n, size := binary.Uvarint(b)
-	if size <= 0 || n > uint64(len(b)-size) {
-		return nil, nil, ErrMalformed
-	}
-	b = b[size:]
-	return b[:n], b[n:], nil
 }
 
 // Merge merges the objects into the store and waits until they are there.

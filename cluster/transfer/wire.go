@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // A request of Copies begins with what it wants:
@@ -44,36 +45,34 @@ func pageRequest(id uint64, from object.CellName) []byte {
 func dropRequest(id uint64) []byte { return binary.BigEndian.AppendUint64([]byte{copyDrop}, id) }
 
 func takeRequest(key object.Key, context causal.Context) []byte {
-	b := binary.AppendUvarint([]byte{copyTake, key.DB}, uint64(len(key.Name)))
-	return causal.AppendContext(append(b, key.Name...), context)
+	return causal.AppendContext(wire.AppendKey([]byte{copyTake}, key), context)
 }
 
 func decodeRequest(b []byte) (r copyRequest, err error) {
-	if len(b) < 2 {
-		return r, ErrMalformed
-	}
-	r.what = b[0]
+	in := wire.NewReader(b)
+	r.what = in.Byte()
 	switch r.what {
 	case copyOpen:
-		r.key = object.Key{DB: b[1], Name: string(b[2:])}
-	case copyPage, copyDrop:
-		if len(b) < 1+8 || r.what == copyDrop && len(b) > 1+8 {
-			return r, ErrMalformed
-		}
-		r.id, r.from = binary.BigEndian.Uint64(b[1:]), object.CellName(b[1+8:])
+		r.key = object.Key{DB: in.Byte(), Name: string(in.Rest())}
+	case copyPage:
+		r.id, r.from = in.Uint64(), object.CellName(in.Rest())
+	case copyDrop:
+		r.id = in.Uint64()
 	case copyTake:
-		name, rest, err := cut(b[2:])
-		if err != nil {
-			return r, err
-		}
-		r.key = object.Key{DB: b[1], Name: string(name)}
-		if r.context, rest, err = causal.DecodeContext(nil, rest); err != nil || len(rest) > 0 {
-			return r, ErrMalformed
-		}
+		r.key, r.context = in.Key(), readContext(&in)
 	default:
-		return r, ErrMalformed
+		in.Fail()
 	}
-	return r, nil
+	return r, in.Err(ErrMalformed)
+}
+
+// readContext reads a context that ends the message.
+func readContext(r *wire.Reader) causal.Context {
+	context, rest, err := causal.DecodeContext(nil, r.Rest())
+	if err != nil || len(rest) > 0 {
+		r.Fail()
+	}
+	return context
 }
 
 func appendOpened(b []byte, id uint64, context causal.Context) []byte {
@@ -81,24 +80,19 @@ func appendOpened(b []byte, id uint64, context causal.Context) []byte {
 }
 
 func decodeOpened(b []byte) (id uint64, context causal.Context, err error) {
-	if len(b) < 8 {
+	r := wire.NewReader(b)
+	id, context = r.Uint64(), readContext(&r)
+	if r.Failed() || len(context) == 0 {
 		return 0, nil, ErrMalformed
 	}
-	context, rest, err := causal.DecodeContext(nil, b[8:])
-	if err != nil || len(rest) > 0 || len(context) == 0 {
-		return 0, nil, ErrMalformed
-	}
-	return binary.BigEndian.Uint64(b), context, nil
+	return id, context, nil
 }
 
 // encodePage puts what is known of a page behind its cells: there they need not be copied.
 func encodePage(cells []byte, next object.CellName, more bool) []byte {
 	b := append(cells, next...)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(next)))
-	if more {
-		return append(b, 1)
-	}
-	return append(b, 0)
+	return wire.AppendBool(b, more)
 }
 
 func decodePage(b []byte) (p page) {

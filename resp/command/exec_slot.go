@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -95,26 +95,18 @@ func ExecInSlot(c *Call) {
 		c.Fail(ErrSyntax)
 		return
 	}
-	plan, args := c.Args[end], c.Args[end+1:]
-	number := func() int {
-		n, size := binary.Uvarint(plan)
-		plan = plan[max(0, size):]
-		if size <= 0 {
-			return -1
-		}
-		return int(min(n, math.MaxInt32))
-	}
+	plan, args := wire.NewReader(c.Args[end]), c.Args[end+1:]
 	commands := make([][][]byte, 0, 8)
-	for left := number(); left > 0; left-- {
-		n := number()
-		if n < 1 || n > len(args) {
+	for left := plan.Uvarint(); left > 0; left-- {
+		n := plan.Uvarint()
+		if n < 1 || n > uint64(len(args)) {
 			c.Fail(ErrSyntax)
 			return
 		}
 		commands, args = append(commands, args[:n]), args[n:]
 	}
-	watched := len(plan) / versionSize
-	if len(args) > 0 || len(plan)%versionSize != 0 || watched > n {
+	watched := plan.Len() / versionSize
+	if plan.Failed() || len(args) > 0 || plan.Len()%versionSize != 0 || watched > n {
 		c.Fail(ErrSyntax)
 		return
 	}
@@ -124,7 +116,7 @@ func ExecInSlot(c *Call) {
 		return
 	}
 	for i := range watched {
-		if changedSince(c.Access, c.Key(end-watched+i), plan[i*versionSize:][:versionSize]) {
+		if changedSince(c.Access, c.Key(end-watched+i), plan.Take(versionSize)) {
 			c.Reply.NullArray()
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/kindredkv/kindred/cluster/backup"
+	"github.com/kindredkv/kindred/internal/wire"
 )
 
 // Hash names a file by what is in it.
@@ -70,26 +71,27 @@ func decodeIndex(data []byte) (*Index, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{b: b}
-	packs, buckets := r.number(), r.number()
+	r := wire.NewReader(b)
+	packs, buckets := r.Uint32(), r.Uint32()
 	x := &Index{}
 	for range packs {
 		var p Pack
-		copy(p.Hash[:], r.bytes(len(p.Hash)))
-		p.Size, p.Buckets = r.number(), r.number()
-		if r.short {
+		copy(p.Hash[:], r.Take(sha256.Size))
+		p.Size, p.Buckets = r.Uint32(), r.Uint32()
+		if r.Failed() {
 			break
 		}
 		x.Packs = append(x.Packs, p)
 	}
 	for range buckets {
-		e := Entry{Bucket: backup.Bucket(r.number()), Stamp: uint64(r.number())<<32 | uint64(r.number())}
-		for range r.number() {
-			if e.Packs = append(e.Packs, r.number()); r.short {
+		e := Entry{Bucket: backup.Bucket(r.Uint32()), Stamp: r.Uint64()}
+		for range r.Uint32() {
+			e.Packs = append(e.Packs, r.Uint32())
+			if r.Failed() {
 				break
 			}
 		}
-		if r.short || e.Bucket >= backup.Buckets {
+		if r.Failed() || e.Bucket >= backup.Buckets {
 			return nil, fmt.Errorf("%w: an index that ends early", ErrDamaged)
 		}
 		for _, p := range e.Packs {
@@ -99,29 +101,11 @@ func decodeIndex(data []byte) (*Index, error) {
 		}
 		x.Buckets = append(x.Buckets, e)
 	}
-	if r.short || len(r.b) > 0 {
+	if !r.Done() {
 		return nil, fmt.Errorf("%w: no index", ErrDamaged)
 	}
 	return x, nil
 }
-
-// reader takes numbers from the front of bytes; short says that there were too few.
-type reader struct {
-	b     []byte
-	short bool
-}
-
-func (r *reader) bytes(n int) []byte {
-	if len(r.b) < n {
-		r.b, r.short = nil, true
-		return make([]byte, n)
-	}
-	out := r.b[:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *reader) number() uint32 { return binary.BigEndian.Uint32(r.bytes(4)) }
 
 var (
 	encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(2))
