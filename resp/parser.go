@@ -3,6 +3,8 @@ package resp
 import (
 	"bytes"
 	"math"
+
+	"github.com/kindredkv/kindred/internal/redisint"
 )
 
 // Bounds of the protocol, which are Redis's.
@@ -112,7 +114,7 @@ func (p *Parser) head(data []byte, b Bounds) (Status, ProtocolError) {
 		}
 		return Incomplete, NoError
 	}
-	count, ok := parseLength(line[1:])
+	count, ok := redisint.Parse(line[1:])
 	switch {
 	case !ok || count > MaxArgs:
 		return Invalid, ErrMultibulkLength
@@ -161,7 +163,7 @@ func (p *Parser) length(data []byte, b Bounds) (Status, ProtocolError) {
 	if line[0] != '$' {
 		return Invalid, errExpectedDollar(line[0])
 	}
-	n, ok := parseLength(line[1:])
+	n, ok := redisint.Parse(line[1:])
 	switch {
 	case !ok || n < 0 || n > b.MaxBulk:
 		return Invalid, ErrBulkLength
@@ -234,33 +236,6 @@ func (p *Parser) inline(data []byte, argv [][]byte) (_ [][]byte, n int, v Status
 	}
 	p.reset(v)
 	return argv, i + 1, v, f
-}
-
-// parseLength reads a number as Redis does: decimal digits with at most a minus sign before them, no leading zeros, in 64
-// bits.
-func parseLength(b []byte) (int64, bool) {
-	digits := b
-	negative := len(b) > 0 && b[0] == '-'
-	if negative {
-		digits = b[1:]
-	}
-	if len(digits) == 0 || len(digits) > 19 {
-		return 0, false
-	}
-	if digits[0] == '0' {
-		return 0, len(b) == 1
-	}
-	var n uint64
-	for _, c := range digits {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-		n = n*10 + uint64(c-'0') // 19 digits fit
-	}
-	if negative {
-		return -int64(n), n <= math.MaxInt64+1
-	}
-	return int64(n), n <= math.MaxInt64
 }
 
 // Used is the memory in bytes that the arguments of the incomplete command need, without their contents.

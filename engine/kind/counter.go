@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/causal"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/redisint"
 )
 
 // tally is a string taken apart: the newest value and what is to be added to it.
@@ -65,7 +66,7 @@ func (t *tally) integer() (amount, bool) {
 	var base int64
 	if t.base != nil {
 		var ok bool
-		if base, ok = ParseInt(t.base); !ok {
+		if base, ok = redisint.Parse(t.base); !ok {
 			return amount{}, false
 		}
 	}
@@ -121,7 +122,7 @@ func (t *tally) add(delta int64) (Addition, int64, error) {
 	sum, ok := t.integer()
 	if !ok {
 		// Fractions may have come together to an integer that fits.
-		shown, fits := ParseInt(t.text())
+		shown, fits := redisint.Parse(t.text())
 		if !fits {
 			return Addition{}, 0, ErrNotInteger
 		}

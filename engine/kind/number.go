@@ -6,29 +6,6 @@ import (
 	"strings"
 )
 
-// ParseInt reads a 64-bit integer in the one form that Redis takes for one: no sign but a leading '-', no leading zero,
-// no blank.
-func ParseInt(b []byte) (int64, bool) {
-	digits, negative := b, false
-	if len(b) > 0 && b[0] == '-' {
-		digits, negative = b[1:], true
-	}
-	if len(digits) == 0 || len(digits) > 19 || digits[0] == '0' && len(b) > 1 {
-		return 0, false
-	}
-	var n uint64
-	for _, c := range digits {
-		if c < '0' || c > '9' {
-			return 0, false
-		}
-		n = n*10 + uint64(c-'0')
-	}
-	if negative {
-		return -int64(n), n <= 1<<63
-	}
-	return int64(n), n < 1<<63
-}
-
 // The range of x86's 80-bit long double, as binary exponents of a mantissa in [0.5, 1).
 const (
 	mantissaBits = 64

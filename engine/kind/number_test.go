@@ -10,24 +10,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestParseInt(t *testing.T) {
-	for text, want := range map[string]int64{
-		"0": 0, "1": 1, "-1": -1, "10": 10, "9223372036854775807": math.MaxInt64, "-9223372036854775808": math.MinInt64,
-	} {
-		if got, ok := ParseInt([]byte(text)); !ok || got != want {
-			t.Errorf("%q: %d, %v", text, got, ok)
-		}
-	}
-	for _, text := range []string{
-		"", "-", "+1", " 1", "1 ", "01", "-0", "00", "-01", "1a", "1.0", "9223372036854775808", "-9223372036854775809",
-		"18446744073709551617", "99999999999999999999",
-	} {
-		if got, ok := ParseInt([]byte(text)); ok {
-			t.Errorf("%q was read as %d", text, got)
-		}
-	}
-}
-
 // The wanted texts were printed by Redis: SET k <text>, INCRBYFLOAT k 0.
 func TestFloatText(t *testing.T) {
 	for text, want := range map[string]string{

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kindredkv/kindred/internal/redisint"
 )
 
 // kind is how values of type T are written in a configuration. Errors are Redis's texts where Redis has one.
@@ -51,8 +53,8 @@ func outOfRange(low, high int64) error {
 
 // parseInt parses a decimal integer in its one canonical form: no sign but '-', no leading zeros, as Redis's string2ll.
 func parseInt(s string) (int64, error) {
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil || strconv.FormatInt(n, 10) != s {
+	n, ok := redisint.Parse([]byte(s))
+	if !ok {
 		return 0, errNotInteger
 	}
 	return n, nil
