@@ -113,9 +113,6 @@ const (
 	// skipPause is how long buckets that were left alone stay so, at least; patience is for how long a peer's may be left
 	// alone by all exchanges.
 	skipPause, patience = time.Second, 30 * time.Second
-	// restShare is how many times what a fruitless exchange took the next one waits: repair that finds nothing may cost a
-	// twentieth of a processor. Slots with very many keys that are written all the time would cost much more.
-	restShare = 20
 	// worthwhile is how many keys an exchange may have compared for each that it joined, and still count as fruitful. Under load some
 	// writes take longer than recheckPause; looking for more of them among very many keys costs more than the few are worth.
 	worthwhile = 1000

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // peer is what a Repairer knows of another node. The Repairer's lock guards it.
@@ -60,6 +61,10 @@ func (p *peer) overdue() bool {
 	return !p.skippedAt.IsZero() && time.Since(p.skippedAt) >= patience
 }
 
+// fruitlessDutyCycle holds exchanges that find nothing to about a twentieth of a processor. Slots with very many keys
+// that are written all the time would cost much more.
+var fruitlessDutyCycle = throttle.DutyCycle{RestRatio: 20, MaxRest: retryMax}
+
 // succeed notes how an exchange went. What was left alone is looked at again soon. After an exchange that found nothing
 // the next one waits in proportion to what this one cost.
 func (p *peer) succeed(j *job) {
@@ -75,7 +80,7 @@ func (p *peer) succeed(j *job) {
 		}
 		p.retryAt = time.Now().Add(skipPause)
 	}
-	if rest := time.Now().Add(min(restShare*j.busy, retryMax)); !j.fruitful && rest.After(p.retryAt) {
+	if rest := time.Now().Add(fruitlessDutyCycle.RestAfter(j.busy)); !j.fruitful && rest.After(p.retryAt) {
 		p.retryAt = rest
 	}
 }

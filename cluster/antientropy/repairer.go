@@ -16,7 +16,7 @@ import (
 type Repairer struct {
 	o      Options
 	view   View
-	pace   throttle.Pace
+	pace   throttle.RateLimiter
 	shared sharedSlots
 	stats  counters
 	paused atomic.Bool

@@ -16,7 +16,7 @@ import (
 // goroutine, before Run too.
 type Replayer struct {
 	o     Options
-	pace  throttle.Pace
+	pace  throttle.RateLimiter
 	stats counters
 	begun int64         // Unix milliseconds
 	wake  chan struct{} // an owner may have come back

@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/events"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 const (
@@ -20,11 +21,11 @@ const (
 	// expireBatch is how many keys a sole store forgets together: a client may have to wait for as many. expireRound is how many are removed under
 	// one round of quorums, which takes longer than the keys do.
 	expireBatch, expireRound = 256, 256
-	// expireQuick is how long a batch takes at most where nobody else needs the processors.
-	expireQuick = 4 * time.Millisecond
-	// shortestRest is about the least that a timer waits.
-	shortestRest = time.Millisecond
 )
+
+// expireDutyCycle rests for half as long as a batch took, since compactions follow on another processor, and for as
+// long as it took when others need the processors.
+var expireDutyCycle = throttle.DutyCycle{RestRatio: 1, Uncontended: 4 * time.Millisecond}
 
 // Expire removes expired keys of the slots that this node coordinates, until the node stops. Keys whose coordinator does
 // not remove them, since it is away or never knew of the deadline, are passed by, and met again on the next way
@@ -57,23 +58,14 @@ func (w *Sweeper) expireWithin(most time.Duration) time.Duration {
 	return most
 }
 
-// expireDue goes once through all that is due. It rests after each batch, for half as long as that took: compactions follow on another processor.
-// Where others need the processors it rests for twice as long.
+// expireDue goes once through all that is due, and rests after each batch.
 func (w *Sweeper) expireDue() (err error) {
-	var owed time.Duration
+	worker := expireDutyCycle.Start()
 	for place := engine.DuePlace(nil); w.peers.Context().Err() == nil && !w.paused() && !w.isHeld(); {
-		begun := time.Now()
 		if place, err = w.expireSome(place); err != nil || place == nil {
 			return err
 		}
-		took := time.Since(begun)
-		if took <= expireQuick {
-			took /= 2
-		}
-		if owed += took; owed >= shortestRest {
-			w.peers.Sleep(owed)
-			owed = 0
-		}
+		worker.Yield(w.peers.Context())
 	}
 	return nil
 }

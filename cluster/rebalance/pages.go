@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/peers"
@@ -57,7 +58,7 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 
 // takePage merges a page, fetches what is too large for it, and notes where the next begins.
 func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int) error {
-	err := b.merge(items, b.stints(f.id))
+	err := b.merge(items, b.pageWorker(f.id))
 	if err == nil {
 		err = b.fetchLarge(id, large)
 	}
@@ -70,27 +71,31 @@ func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*
 	return nil
 }
 
-// stints are those of a node's work on one page of a change. Where copies of keys are missing, speed comes before the clients' latency, and nodes do not rest.
-func (b *Rebalancer) stints(change uint64) *throttle.Stints {
+// pageDutyCycle has the work on a page run half of the time. The cap is for work that has waited for the disk.
+var pageDutyCycle = throttle.DutyCycle{RestRatio: 1, MaxRest: 20 * time.Millisecond}
+
+// pageWorker throttles a node's work on one page of a change. It is nil while copies of keys are missing: then speed
+// comes before the clients' latency.
+func (b *Rebalancer) pageWorker(change uint64) *throttle.Worker {
 	if change == 0 || len(peers.GoneOf(b.peers.Ring())) > 0 {
 		return nil
 	}
-	return throttle.BeginStints()
+	return pageDutyCycle.Start()
 }
 
-// mergedAtOnce is how many objects of a page a stint merges between two looks at the clock.
+// mergedAtOnce is how many objects of a page are merged between two looks at the clock.
 const mergedAtOnce = 128
 
 // merge merges the objects of a page.
-func (b *Rebalancer) merge(items []*transfer.Item, stints *throttle.Stints) error {
-	if stints == nil {
+func (b *Rebalancer) merge(items []*transfer.Item, worker *throttle.Worker) error {
+	if worker == nil {
 		return transfer.Merge(b.store, items)
 	}
 	for some := range slices.Chunk(items, mergedAtOnce) {
 		if err := transfer.Merge(b.store, some); err != nil {
 			return err
 		}
-		stints.Step(b.peers.Context())
+		worker.Yield(b.peers.Context())
 	}
 	return nil
 }
@@ -112,10 +117,10 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 		return nil, peers.ErrNotYet
 	}
 	cursor := binary.BigEndian.Uint64(rest)
-	page, stints := transfer.NewPage(peers.EndOfKeys), b.stints(change)
+	page, worker := transfer.NewPage(peers.EndOfKeys), b.pageWorker(change)
 	var failed error
 	err = b.store.Scan(set, peers.PositionOf(cursor), func(p engine.Place, key object.Key, o *object.Object) bool {
-		stints.Step(b.peers.Context())
+		worker.Yield(b.peers.Context())
 		switch {
 		case b.store.InPages(o):
 			o = transfer.TooLarge

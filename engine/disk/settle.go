@@ -5,17 +5,20 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Dirty rows get to the tables out of turn for a reader that walks, and when no more come. That may be all of a turn at once, and commits go on meanwhile.
 const (
-	// stintBytes is how many bytes the tables are given between two pauses: a millisecond of work.
-	stintBytes = 128 << 10
-	// rest is the pause of work in the background. Flushes and compactions follow from it, and with all of them at work a commit waits for a processor.
-	rest = 3 * time.Millisecond
+	// stintBytes is how many bytes the tables are given between two pauses, and stintTime about how long that takes.
+	stintBytes, stintTime = 128 << 10, time.Millisecond
 	// burstStints is after how many stints Pebble has to catch up. Memtables fill faster than it flushes them, and it stops all commits when they are too many.
 	burstStints = 16
 )
+
+// settleDutyCycle throttles Settle. Flushes and compactions follow from its work, and with all of them running a commit
+// waits for a processor.
+var settleDutyCycle = throttle.DutyCycle{RestRatio: 3}
 
 // settle gives the tables all that is dirty in some slots, for somebody who waits.
 // A commit that the lock has woken is next on this processor, and may not run before this goroutine yields.
@@ -26,7 +29,7 @@ func (d *Disk) Settle() error {
 	return d.behind.settleBy(0, object.Slots, func() {
 		if !d.Short() {
 			select {
-			case <-time.After(rest):
+			case <-time.After(settleDutyCycle.RestAfter(stintTime)):
 			case <-d.stop:
 			}
 		}

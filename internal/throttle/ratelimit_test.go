@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// TestPace spends, pauses and stops. Its clock is that of a synctest bubble.
-func TestPace(t *testing.T) {
+// TestRateLimiter spends, pauses and stops. Its clock is that of a synctest bubble.
+func TestRateLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var rate atomic.Int64
 		rate.Store(100)
-		p := Pace{Rate: rate.Load}
+		p := RateLimiter{Rate: rate.Load}
 		took := func() time.Duration {
 			began := time.Now()
 			if err := p.Wait(t.Context()); err != nil {

@@ -1,4 +1,5 @@
-// Package throttle keeps background work below a rate in bytes a second.
+// Package throttle limits background work: by bytes per second with a RateLimiter, or by its share of time with a
+// DutyCycle.
 package throttle
 
 import (
@@ -7,8 +8,9 @@ import (
 	"time"
 )
 
-// Pace keeps work below a rate: a sender that has spent bytes pays for them with time before the next step.
-type Pace struct {
+// RateLimiter keeps work below a rate. The cost of a step is known only afterwards and has no upper bound, so callers
+// Spend after a step and Wait before the next. It is safe for concurrent use.
+type RateLimiter struct {
 	// Rate is in bytes a second; 0 stops everybody.
 	Rate func() int64
 
@@ -25,7 +27,7 @@ const (
 )
 
 // Spend notes bytes that were used. They are paid for at the rate of now.
-func (p *Pace) Spend(n int) {
+func (p *RateLimiter) Spend(n int) {
 	rate := p.Rate()
 	if rate <= 0 {
 		return
@@ -39,7 +41,7 @@ func (p *Pace) Spend(n int) {
 }
 
 // Wait returns when what was spent is paid for and the rate is not 0, or when ctx ends, with its error.
-func (p *Pace) Wait(ctx context.Context) error {
+func (p *RateLimiter) Wait(ctx context.Context) error {
 	for {
 		p.mu.Lock()
 		owed := time.Until(p.free)
