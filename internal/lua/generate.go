@@ -1,6 +1,8 @@
 package lua
 
-import "fmt"
+import (
+	"fmt"
+)
 
 // generator writes the code of one function.
 type generator struct {
@@ -16,15 +18,7 @@ type generator struct {
 
 // generate compiles a function and those in it.
 func generate(fn *function, chunk string, traced bool) (p *proto, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			fault, ok := r.(syntaxError)
-			if !ok {
-				panic(r)
-			}
-			err = Error{Value: String(string(fault))}
-		}
-	}()
+	defer catchSyntaxError(&err)
 	return compileFunction(fn, chunk, traced), nil
 }
 

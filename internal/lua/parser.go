@@ -1,6 +1,8 @@
 package lua
 
-import "fmt"
+import (
+	"fmt"
+)
 
 // The limits of Lua 5.1 for a text.
 const (
@@ -23,17 +25,20 @@ type parser struct {
 	levels int
 }
 
+// catchSyntaxError is deferred, and turns a panic with a syntaxError into *err.
+func catchSyntaxError(err *error) {
+	if r := recover(); r != nil {
+		fault, ok := r.(syntaxError)
+		if !ok {
+			panic(r)
+		}
+		*err = Error{Value: String(string(fault))}
+	}
+}
+
 // parse returns the tree of a text as a function that takes any arguments.
 func parse(src, chunk string) (fn *function, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			fault, ok := r.(syntaxError)
-			if !ok {
-				panic(r)
-			}
-			err = Error{Value: String(string(fault))}
-		}
-	}()
+	defer catchSyntaxError(&err)
 	p := &parser{lexer: lexer{src: src, chunk: chunkName(chunk), line: 1}}
 	if len(src) > 0 && src[0] == '#' {
 		for p.pos < len(src) && src[p.pos] != '\n' {

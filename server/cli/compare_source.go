@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -44,34 +42,21 @@ func (m *masters) owner(key string) *client { return m.conns[m.owners[object.Slo
 
 // login returns the address of the Redis, and how to connect to it.
 func (s *RedisSource) login(timeout time.Duration) (address string, how *Asking, err error) {
-	at, err := url.Parse(s.URL) // its error would show the password
-	if err != nil || at.Scheme != "redis" && at.Scheme != "rediss" || at.Hostname() == "" ||
-		strings.Trim(at.Path, "/") != "" {
+	at, err := parseRedisURL(s.URL, s.PasswordFile)
+	switch {
+	case errors.Is(err, errURLSyntax), errors.Is(err, errURLForm):
 		return "", nil, errors.New("the Redis is given as redis://HOST:PORT, or rediss://HOST:PORT for TLS, without " +
 			"a database. A / or @ in a password is written as %2F or %40")
+	case err != nil:
+		return "", nil, err
+	case at.user != "" && at.password == "":
+		return "", nil, errNoPassword
 	}
-	password, inURL := at.User.Password()
-	switch {
-	case inURL:
-	case s.PasswordFile != "":
-		text, err := os.ReadFile(s.PasswordFile)
-		if err != nil {
-			return "", nil, err
-		}
-		password = strings.TrimRight(string(text), "\r\n")
-	default:
-		password = os.Getenv("KINDRED_FOLLOW_AUTH")
-	}
-	if at.User.Username() != "" && password == "" {
-		return "", nil, errors.New("a user was given without a password: " + passwordHint)
-	}
-	return net.JoinHostPort(at.Hostname(), cmp.Or(at.Port(), defaultPort)), &Asking{
-		User: at.User.Username(), Password: password, Timeout: timeout,
-		TLS: at.Scheme == "rediss", CACert: s.RedisCACert, Cert: s.RedisCert, Key: s.RedisKey, Insecure: s.RedisTrust,
+	return net.JoinHostPort(at.host, at.port), &Asking{
+		User: at.user, Password: at.password, Timeout: timeout,
+		TLS: at.tls, CACert: s.RedisCACert, Cert: s.RedisCert, Key: s.RedisKey, Insecure: s.RedisTrust,
 	}, nil
 }
-
-const passwordHint = "set KINDRED_FOLLOW_AUTH, or use --password-file"
 
 // dialRedis connects to a Redis. It never sends the password that the environment has for Kindred.
 func dialRedis(how *Asking, address string) (*client, error) {

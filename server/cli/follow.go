@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -95,38 +94,18 @@ func (c *FollowCommand) progress(node *client) (*followAnswer, error) {
 
 // target are the arguments of FOLLOW START.
 func (c *FollowCommand) target() (args []any, err error) {
-	at, err := url.Parse(c.URL)
+	at, err := parseRedisURL(c.URL, c.PasswordFile)
 	if err != nil {
-		return nil, errors.New("the URL is none: a / or @ in a password is written as %2F or %40, and KINDRED_FOLLOW_AUTH takes it as it is") // the error has all of it
+		return nil, err
 	}
-	if at.Scheme != "redis" && at.Scheme != "rediss" || at.Hostname() == "" || strings.Trim(at.Path, "/") != "" {
-		return nil, errors.New("what to follow is given as redis://HOST:PORT, or rediss://HOST:PORT for TLS, without a database: all are taken")
+	args = []any{"START", at.host, at.port}
+	switch {
+	case at.password != "" && at.user != "":
+		args = append(args, "AUTH2", at.user, at.password)
+	case at.password != "":
+		args = append(args, "AUTH", at.password)
 	}
-	port := at.Port()
-	if port == "" {
-		port = defaultPort
-	}
-	args = []any{"START", at.Hostname(), port}
-	password, known := at.User.Password()
-	if user := at.User.Username(); !known {
-		if password = os.Getenv("KINDRED_FOLLOW_AUTH"); c.PasswordFile != "" {
-			text, err := os.ReadFile(c.PasswordFile)
-			if err != nil {
-				return nil, err
-			}
-			password = strings.TrimRight(string(text), "\r\n")
-		}
-		if user != "" && password == "" {
-			return nil, errors.New("a user was given without a password: set KINDRED_FOLLOW_AUTH, or use --password-file")
-		}
-	}
-	switch user := at.User.Username(); {
-	case password != "" && user != "":
-		args = append(args, "AUTH2", user, password)
-	case password != "":
-		args = append(args, "AUTH", password)
-	}
-	if at.Scheme == "rediss" {
+	if at.tls {
 		args = append(args, "TLS")
 	}
 	if c.RedisTrust {
