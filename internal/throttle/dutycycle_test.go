@@ -30,8 +30,10 @@ func TestWorker(t *testing.T) {
 		begin       func() *Worker
 		work, rests []time.Duration
 	}{
-		"small pieces add up":     {half.Start, []time.Duration{600 * micro, 600 * micro, 600 * micro}, []time.Duration{0, 1200 * micro, 0}},
-		"a slow piece rests long": {half.Start, []time.Duration{5000 * micro, time.Second}, []time.Duration{5000 * micro, 20_000 * micro}},
+		"small pieces add up": {half.Start, []time.Duration{600 * micro, 600 * micro, 600 * micro},
+			[]time.Duration{0, 1200 * micro, 0}},
+		"a slow piece rests long": {half.Start, []time.Duration{5000 * micro, time.Second},
+			[]time.Duration{5000 * micro, 20_000 * micro}},
 		"urgent work never rests": {func() *Worker { return nil }, []time.Duration{time.Second}, []time.Duration{0}},
 	} {
 		t.Run(name, func(t *testing.T) {
