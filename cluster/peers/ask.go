@@ -7,19 +7,11 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 	"github.com/kindredkv/kindred/cluster/ring"
 	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/internal/throttle"
 )
 
 // Sleep waits for a while. It reports false when the node stops.
-func (p *Peers) Sleep(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-p.Context().Done():
-		return false
-	}
-}
+func (p *Peers) Sleep(d time.Duration) bool { return throttle.Sleep(p.Context(), d) == nil }
 
 // ErrAway says that a node cannot be reached.
 var ErrAway = errors.New("the node cannot be reached")
