@@ -58,7 +58,7 @@ var floors = []string{
 	"engine/presence engine/rank engine/text",
 
 	"internal/geo internal/glob internal/hyperloglog internal/lua internal/mem internal/mutant " +
-		"internal/testkit internal/throttle internal/tlsstream internal/wire",
+		"internal/redisint internal/testkit internal/throttle internal/tlsstream internal/wire",
 }
 
 // pure packages do no I/O, read no clock and start no goroutine; what they may import shows it.
@@ -73,7 +73,9 @@ var pure = map[string][]string{
 	"engine/merkle":  {"engine/object", "engine/causal"},
 	"internal/geo":   {},
 	"internal/glob":  {},
-	"engine/kind":    {"engine/object", "engine/causal", "internal/hyperloglog", "engine/rank", "internal/mem"},
+	"engine/kind": {
+		"engine/object", "engine/causal", "internal/hyperloglog", "engine/rank", "internal/mem", "internal/redisint",
+	},
 	"engine/usage":   {"engine/object"},
 	"engine/overlay": {"engine/object", "engine/causal", "engine/kind", "engine/rank", "engine/row"},
 	"engine/row":     {"engine/object", "engine/causal", "engine/merkle", "internal/mutant"},
@@ -82,6 +84,8 @@ var pure = map[string][]string{
 	"resp/tracking":  {},
 
 	"internal/hyperloglog": {},
+	"internal/redisint":    {},
+	"internal/wire":        {},
 
 	"cluster/subscription": {"internal/glob"},
 }
