@@ -254,6 +254,9 @@ func (c *client) queue(o *op) {
 // Streams have one group, which is made when it is not there.
 const group = "g"
 
+// cmdDeliver is what XREADGROUP sends to the coordinator of each stream: key group consumer id|> count noack.
+const cmdDeliver = "kindred.xreadgroup"
+
 func (c *client) entries(o *op) {
 	switch x := c.rng.IntN(100); {
 	case x < 40:
@@ -261,7 +264,7 @@ func (c *client) entries(o *op) {
 	case x < 50:
 		o.mode, o.args = changes, []string{"xgroup", "create", o.key, group, "0", "mkstream"}
 	case x < 65:
-		o.mode, o.args = changes, []string{"xreadgroup", "group", group, "c" + strconv.Itoa(c.number), "count", "2", "streams", o.key, ">"}
+		o.command(changes, cmdDeliver, group, "c"+strconv.Itoa(c.number), ">", "2", "0")
 	case x < 75 && c.delivered[o.key] != "":
 		o.command(repeatable, "xack", group, c.delivered[o.key])
 	case x < 80:
@@ -273,16 +276,12 @@ func (c *client) entries(o *op) {
 	}
 }
 
-// keyAt is the place of the key in a command of n arguments.
-func keyAt(n int, name string) int {
-	switch name {
-	case "xgroup":
+// keyAt is the place of the key in a command.
+func keyAt(name string) int {
+	if name == "xgroup" {
 		return 2
-	case "xreadgroup":
-		return n - 2
-	default:
-		return 1
 	}
+	return 1
 }
 
 // entryID finds the IDs of entries in a reply.
@@ -310,8 +309,12 @@ func (c *client) do(o *op) {
 		command = &cluster.Command{Err: errNodeDied}
 	}
 	o.settle(command)
-	if o.outcome == acknowledged && o.args[0] == "xreadgroup" {
-		c.delivered[o.key] = string(entryID.Find(command.Reply))
+	if o.outcome == refused && strings.Contains(o.err.Error(), "does not know the command") {
+		c.w.wrong("%s: %v", o.args[0], o.err)
+	}
+	if o.outcome == acknowledged && o.args[0] == cmdDeliver {
+		o.got = string(entryID.Find(command.Reply))
+		c.delivered[o.key] = o.got
 	}
 	if o.outcome == acknowledged && o.key[:1] == jobs {
 		o.got = bulkIn(command.Reply)
@@ -335,7 +338,7 @@ var errNodeDied = errors.New("the client's node died")
 
 // envelope is the command as it travels.
 func (o *op) envelope(choice quorum.Choice) *cluster.Command {
-	first := envelopeArgs + keyAt(len(o.args), o.args[0])
+	first := envelopeArgs + keyAt(o.args[0])
 	c := &cluster.Command{FirstKey: first, LastKey: first, Step: 1, Mode: o.mode, Proto: 2, Slot: object.SlotOf(o.key), Quorum: choice}
 	c.MayBeNear = o.mode == reads
 	for _, a := range append([]string{envelope, strconv.Itoa(o.id)}, o.args...) {

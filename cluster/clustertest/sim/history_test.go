@@ -45,7 +45,7 @@ type op struct {
 	outcome    outcome
 	err        error
 	context    causal.Context // what a read answered with
-	got        string         // what a pop of a queue answered with; empty for nothing
+	got        string         // what a pop of a queue, or a delivery, answered with; empty for nothing
 	run        int            // which run of a node answered a read; 0 when that is not known
 	atFallback bool           // it answered of what it keeps for replicas
 	mayRepeat  bool           // clients ask for W=1, so it can take effect twice: see Lost coordinators in ../../DESIGN.md

@@ -321,11 +321,17 @@ func (w *world) checkEqualTrees() (out []violation) {
 	return out
 }
 
+// deliveriesLine is in the output of a seed in which XREADGROUP has delivered entries.
+const deliveriesLine = "deliveries to consumer groups"
+
 // tell prints what was broken, with the story of the first keys concerned.
 func (w *world) tell(h *history, f final, broken []violation) {
-	count := map[outcome]int{}
+	count, deliveries := map[outcome]int{}, 0
 	for _, o := range h.ops {
 		count[o.outcome]++
+		if o.args[0] == cmdDeliver && o.got != "" {
+			deliveries++
+		}
 	}
 	var repaired, reaped uint64
 	for _, m := range w.members {
@@ -338,6 +344,9 @@ func (w *world) tell(h *history, f final, broken []violation) {
 		len(h.ops), count[acknowledged], count[indeterminate], count[refused], repaired, reaped, len(broken))
 	if w.queues.pushed > 0 {
 		fmt.Printf("  %s\n", w.queues)
+	}
+	if deliveries > 0 {
+		fmt.Printf("  %d %s\n", deliveries, deliveriesLine)
 	}
 	fmt.Printf("  %s\n", tallyOf(w.transfers, w.looks))
 	told := map[string]bool{}

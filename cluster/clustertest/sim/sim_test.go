@@ -37,13 +37,15 @@ func TestSeeds(t *testing.T) {
 	}
 	next := make(chan uint64)
 	var failed []uint64
-	var mu sync.Mutex // guards failed and the output
+	var delivered bool
+	var mu sync.Mutex // guards failed, delivered and the output
 	var running sync.WaitGroup
 	for range *workers {
 		running.Go(func() {
 			for seed := range next {
 				out, err := runSeed(seed, brief || *short)
 				mu.Lock()
+				delivered = delivered || bytes.Contains(out, []byte(deliveriesLine))
 				if err != nil {
 					failed = append(failed, seed)
 					t.Errorf("seed %d: %v\n%s", seed, err, out)
@@ -59,6 +61,9 @@ func TestSeeds(t *testing.T) {
 	}
 	close(next)
 	running.Wait()
+	if brief && !delivered {
+		t.Error("XREADGROUP has delivered nothing in any seed")
+	}
 	for _, seed := range failed {
 		t.Logf("seed %d failed; to repeat it: %s", seed, again(seed, brief || *short))
 	}

@@ -64,7 +64,7 @@ func (r runner) Run(access *engine.Access, c *cluster.Command) {
 	if string(c.Args[0]) == envelope {
 		id, _ = strconv.Atoi(string(c.Args[1]))
 		inner.Args = c.Args[envelopeArgs:]
-		at := keyAt(len(inner.Args), string(inner.Args[0]))
+		at := keyAt(string(inner.Args[0]))
 		inner.FirstKey, inner.LastKey, inner.Step = at, at, 1
 	}
 	key := inner.Key(inner.FirstKey)
