@@ -47,6 +47,8 @@ func allOrNone(words []string) bool {
 	return words[0] == "(integer) 0" || words[0] == fmt.Sprint("(integer) ", isolatedKeys)
 }
 
+func none(words []string) bool { return words[0] == "(integer) 0" }
+
 // wide is what makes the fields of a hash too many bytes for one row.
 var wide = strings.Repeat("x", 200)
 
@@ -63,6 +65,8 @@ var isolations = []isolation{
 	{"LRANGE", "multi;[rpush l V" + wide + ";]ltrim l -24 -1;exec", "lrange l 0 -1", noneOrEqual},
 	{"HGETs in a transaction", "hset h [K V" + wide + "]", "multi;[hget h K;]exec", allEqual},
 	{"PUBLISH in a transaction", "multi;[set K V;publish c m;]exec", "multi;mget [K];exec", allEqual},
+	{"FLUSHDB in a transaction", "multi;[set K V;]flushdb;exec", "exists [K]", none},
+	{"FLUSHALL amid a transaction", "multi;[set K V;]flushall;set other V;exec", "exists [K]", none},
 	{"other commands in a transaction", "multi;[set K V;unwatch;client id;script load return;]exec", "multi;mget [K];exec", allEqual},
 }
 

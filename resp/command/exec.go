@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
@@ -50,8 +51,9 @@ func execMulti(r *Request) {
 	e.reply()
 }
 
-// execution runs the commands of a transaction. Those on keys take effect together, as one step. Of other commands between them, messages go out when the step has
-// taken effect, and questions are answered ahead of it. The rest, as FLUSHALL and HELLO, cannot be part of it: they run between two steps.
+// execution runs the commands of a transaction. Those on keys take effect together, as one step, with flushes and swaps
+// (see exec_flush.go). Of other commands between them, messages go out when the step has taken effect, and questions
+// are answered ahead of it. The rest, as HELLO, cannot be part of it: they run between two steps.
 type execution struct {
 	r       *Request
 	watched []frontend.Watched
@@ -89,14 +91,12 @@ func (e *execution) add(args [][]byte, amid bool) {
 		return
 	}
 	h.Stats.addCalls(callCount{spec: spec, calls: 1})
-	if spec.joinsStep() || amid && spec.publishes() || e.keyed && (spec.readsKeyspace() || spec.looksUpScripts()) {
+	if spec.joinsStep() || amid && spec.publishes() || e.keyed && (spec.readsKeyspace() || spec.looksUpScripts()) ||
+		e.includes(spec) {
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
 		return
 	}
-	r := &Request{
-		Ctx: e.r.Ctx, Handler: h, Session: e.r.Session, Args: args, Quorum: e.r.Quorum, Reply: own, spec: spec, Databases: h.Cluster.Databases(),
-		queued: true,
-	}
+	r := e.request(spec, args, own)
 	switch {
 	case spec.Inner != nil:
 		if inner := spec.Inner(r); inner != nil {
@@ -114,6 +114,15 @@ func (e *execution) add(args [][]byte, amid bool) {
 		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
 	default:
 		e.between(r)
+	}
+}
+
+// request is a command of the transaction that runs outside a step.
+func (e *execution) request(spec *Spec, args [][]byte, reply *resp.Writer) *Request {
+	h := e.r.Handler
+	return &Request{
+		Ctx: e.r.Ctx, Handler: h, Session: e.r.Session, Args: args, Quorum: e.r.Quorum, Reply: reply, spec: spec,
+		Databases: h.Cluster.Databases(), queued: true,
 	}
 }
 
@@ -138,6 +147,7 @@ func (e *execution) between(r *Request) {
 		return
 	}
 	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
+	r.Databases = r.Handler.Cluster.Databases() // the step may have swapped them
 	mark := len(e.out.Buf)
 	r.runHere()
 	e.admission.committed = true
@@ -323,7 +333,12 @@ func (e *execution) flush() {
 	if e.failed || len(e.stretch) == 0 && (e.began || len(e.watched) == 0) {
 		return
 	}
-	s := e.step()
+	var s stretchStep
+	if slices.ContainsFunc(e.stretch, queued.flushes) {
+		s = e.flushingStep()
+	} else {
+		s = e.step()
+	}
 	s.finish(e.r, e.r.Atomically(s.keys, s.readOnly, s.body))
 }
 

@@ -50,6 +50,7 @@ type Step struct {
 	leases       leases
 	swapped      *metadata.Databases // after the swaps in last
 	flushed      flushes             // whose keys the step has removed
+	flushLimit   int64               // replaces maxFlushed unless it is 0
 }
 
 // Do runs a command and appends its reply.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// FLUSHDB, FLUSHALL and SWAPDB work on all nodes, so the store's transaction cannot run them. A script gets their
-// effect in their place all the same:
+// FLUSHDB, FLUSHALL and SWAPDB work on all nodes, so the store's transaction cannot run them. A script or a
+// transaction gets their effect in their place all the same:
 //
 //   - SWAPDB changes the mapping that the rest of the step uses. The cluster's mapping follows after the commit.
 //   - A flush is pending at first. If no command on keys follows, the cluster runs it after the commit, on a database
@@ -168,7 +169,7 @@ func (s *Step) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case int64(len(keys))+count.Keys > maxFlushed:
+	case int64(len(keys))+count.Keys > cmp.Or(s.flushLimit, maxFlushed):
 		return nil, errFlushTooLarge
 	case count.Keys == 0 && s.h.Cluster.Sole(): // in a cluster the replica that counts may lag
 		return keys, nil

@@ -292,9 +292,32 @@ func (c *fakeCluster) SwapDatabases(_ context.Context, a, b uint8) error {
 	return nil
 }
 
-func (c *fakeCluster) Flush(_ context.Context, db int) error {
+func (c *fakeCluster) Flush(ctx context.Context, db int) error {
 	c.flushed = append(c.flushed, db)
-	return c.store.Clear()
+	if db < 0 {
+		return c.store.Clear()
+	}
+	if cleared, err := c.store.ClearOnly(uint8(db)); cleared || err != nil {
+		return err
+	}
+	for request := (keyspace.ScanRequest{DB: uint8(db), Count: 1000}); ; {
+		page, err := c.Scan(ctx, request)
+		for _, name := range page.Keys {
+			c.remove(object.Key{DB: uint8(db), Name: name})
+		}
+		if request.Cursor = page.Next; page.Next == 0 || err != nil {
+			return err
+		}
+	}
+}
+
+func (c *fakeCluster) remove(key object.Key) {
+	step := &engine.Step{Part: func(object.Key) int { return 0 }, Tasks: []*engine.Task{{Slot: key.Slot()}}}
+	step.Body = bodyFunc(func(access *engine.Access) { access.Remove([]object.Key{key}) })
+	done := make(chan struct{})
+	if !c.store.Together(step, func() { close(done) }) {
+		<-done
+	}
 }
 
 func (c *fakeCluster) Status() cluster.Status { return c.status }

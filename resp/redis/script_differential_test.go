@@ -122,9 +122,7 @@ func TestKeyspaceCommandsKeepTheirPlace(t *testing.T) {
 		ways := map[string][][][]byte{
 			"script":                {inScript("2", commands)},
 			"script in transaction": {commandOf("multi"), inScript("2", commands), commandOf("exec")},
-		}
-		if !slices.Contains(lines, "flushdb") { // the fake cluster flushes all databases
-			ways["transaction"] = slices.Concat(batchOf("multi"), commands, batchOf("exec"))
+			"transaction":           slices.Concat(batchOf("multi"), commands, batchOf("exec")),
 		}
 		for way, batch := range ways {
 			s := n.session()

@@ -118,7 +118,7 @@ func TestTransactionThatFailsHalfway(t *testing.T) {
 		n := newKeyspace(t)
 		s := n.session()
 		n.cluster.downAt = downAt
-		n.run(s, "multi", "set a 1", "flushdb", "set b 1")
+		n.run(s, "multi", "set a 1", "client setname a", "set b 1")
 		if got := fmt.Sprint(n.reply(t, s, batchOf("exec"))); !strings.HasPrefix(got, want) {
 			t.Errorf("step %d fails: %s", downAt, got)
 		}
