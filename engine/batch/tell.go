@@ -41,7 +41,7 @@ func (b *Batch) changedKeys(yield func(object.Key) bool) {
 // noteObserved remembers what the batch has changed, until it is forgotten. That a store lets go of what it knew of a removed key is no change.
 func (b *Batch) noteObserved() {
 	for _, k := range b.order {
-		if k.changedForClients() {
+		if _, watched := k.changedForClients(); watched {
 			b.observed = append(b.observed, watch.Change{Key: k.Key, Digest: k.digest, By: k.by})
 		}
 	}
@@ -52,16 +52,23 @@ func (b *Batch) noteObserved() {
 	}
 }
 
-// changedForClients reports whether the batch has changed what a command can read of the key.
-func (k *Key) changedForClients() bool {
-	return k.changed && !(nothing(k.Before) && nothing(k.Object)) && !object.SameContent(k.Before, k.Object)
+// changedForClients reports whether the batch has changed what a command can read of the key, and what WATCH and
+// caches go by.
+func (k *Key) changedForClients() (content, watched bool) {
+	if !k.changed || nothing(k.Before) && nothing(k.Object) {
+		return false, false
+	}
+	return object.CompareRevisions(k.Before, k.Object)
 }
+
+// CountAs has the last Put of the key count as n changes instead of one.
+func (k *Key) CountAs(n int) { k.writes += n - 1 }
 
 // countChanges adds the batch's writes to Base.Changes.
 func (b *Batch) countChanges() {
 	n := 0
 	for _, k := range b.order {
-		if k.changedForClients() {
+		if content, _ := k.changedForClients(); content {
 			n += k.writes
 		}
 	}

@@ -25,7 +25,10 @@ type Edit struct {
 	// attributes has the bit 1<<kind for each type that a touched cell belongs to without making the key exist.
 	attributes uint8
 
-	redundant, unwatched int // how many of touches were marked so: see Revision
+	redundant, unwatched int  // how many of touches were marked so: see Revision
+	signalled            bool // see Signal
+	counted              bool // Count was called
+	count                int  // the sum of its arguments
 
 	folded *Object // what Object shows, but for the touches since; nil where nothing was folded: see Fold
 	since  []int   // places in changed of what was touched after the last Fold

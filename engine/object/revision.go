@@ -15,7 +15,8 @@ import (
 type Revision struct {
 	// Content changes with everything that a command can read.
 	Content causal.Digest
-	// Watched is what WATCH compares. As in Redis, it ignores the consumer groups of a stream.
+	// Watched is what WATCH and client-side caches go by. As in Redis, it ignores the consumer groups of a stream, and
+	// changes with an LTRIM that removes nothing.
 	Watched causal.Digest
 }
 
@@ -38,27 +39,45 @@ func (o *Object) Revision() Revision {
 
 func digestIn(b []byte) causal.Digest { return causal.Digest(binary.BigEndian.Uint64(b)) }
 
-// SameContent reports whether only redundant edits lie between two states of a key. Either may be nil.
-func SameContent(before, after *Object) bool {
-	return before != nil && after != nil && len(after.Cells) > 0 && after.Cells[0].Name.Kind() == None &&
-		after.Cell(revisionCell) != nil && before.Revision().Content == after.Revision().Content
+// CompareRevisions reports which parts of the revision differ between two states of a key. Either may be nil.
+func CompareRevisions(before, after *Object) (content, watched bool) {
+	if before == nil || after == nil || len(after.Cells) == 0 || after.Cells[0].Name.Kind() != None ||
+		after.Cell(revisionCell) == nil {
+		return true, true
+	}
+	a, b := before.Revision(), after.Revision()
+	return a.Content != b.Content, a.Watched != b.Watched
 }
 
 // MarkRedundant declares that the changes since Touches returned a number have changed nothing that clients can see.
 func (e *Edit) MarkRedundant(since int) { e.redundant += e.touches - since }
 
-// MarkUnwatched declares that WATCH is to ignore the changes since Touches returned a number.
+// MarkUnwatched declares that WATCH and caches are to ignore the changes since Touches returned a number.
 func (e *Edit) MarkUnwatched(since int) { e.unwatched += e.touches - since }
+
+// Signal has WATCH and caches take the key as changed, even if the edit changes nothing.
+func (e *Edit) Signal() { e.signalled = true }
+
+// Count declares that a command has changed n elements of the key.
+func (e *Edit) Count(n int) { e.counted, e.count = true, e.count+n }
+
+// Changes is how many changes the edit counts as: the sum of Count, or 1 without it.
+func (e *Edit) Changes() int {
+	if e.counted {
+		return e.count
+	}
+	return 1
+}
 
 // Effects is Touches without the changes that were marked as redundant.
 func (e *Edit) Effects() int { return e.touches - e.redundant }
 
 // Redundant reports whether the edit has changes, and all were marked as redundant.
-func (e *Edit) Redundant() bool { return e.touches > 0 && e.redundant == e.touches }
+func (e *Edit) Redundant() bool { return e.touches > 0 && e.redundant == e.touches && !e.signalled }
 
 // KeepRevision carries the base's revision over, as far as all changes were marked. It must be the last change.
 func (e *Edit) KeepRevision() {
-	if e.touches == 0 || e.redundant+e.unwatched != e.touches {
+	if e.touches == 0 && !e.signalled || e.redundant+e.unwatched != e.touches {
 		return
 	}
 	if e.base.Tombstone() || e.cleared && e.unwatched > 0 {
@@ -67,6 +86,9 @@ func (e *Edit) KeepRevision() {
 	r, digest := e.base.Revision(), e.base.Context.With(e.dot).Digest()
 	if e.unwatched > 0 {
 		r.Content = digest
+	}
+	if e.signalled {
+		r.Watched = digest
 	}
 	b := make([]byte, 0, revisionSize)
 	for _, d := range [...]causal.Digest{digest, r.Content, r.Watched} {

@@ -17,6 +17,8 @@ func (access *Access) settleRedundant() {
 		out.Edits = slices.DeleteFunc(out.Edits, func(e Edited) bool { return e.Edit.Redundant() })
 	}
 	if access.base.noRevisions.Load() {
+		// Without its revision an edit that was only signalled would be empty.
+		out.Edits = slices.DeleteFunc(out.Edits, func(e Edited) bool { return e.Edit.Touches() == 0 })
 		return
 	}
 	for i := range out.Edits {

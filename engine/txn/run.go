@@ -193,5 +193,7 @@ func (e *Edited) SoleChange(base *Base) Change {
 
 // Put makes the result part of a batch.
 func (e *Edited) Put(in *batch.Batch, by uint64) *batch.Key {
-	return in.Put(e.Key, e.result, e.room, by)
+	k := in.Put(e.Key, e.result, e.room, by)
+	k.CountAs(e.Edit.Changes())
+	return k
 }

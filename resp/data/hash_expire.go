@@ -164,9 +164,11 @@ func expireField(c *command.Call, key object.Key, o *object.Object, field []byte
 		return unmet
 	case at <= c.Access.ExpiryTime():
 		kind.RemoveField(c.Access.Edit(key), field)
+		countChanges(c, key, 1)
 		return fieldGone
 	default:
 		kind.SetFieldDeadline(c.Access.Edit(key), field, at)
+		countChanges(c, key, 1)
 		return deadlineSet
 	}
 }
@@ -191,6 +193,7 @@ func hPersist(c *command.Call) {
 			c.Reply.Int(noDeadline)
 		default:
 			kind.SetFieldDeadline(c.Access.Edit(key), field, object.NoDeadline)
+			countChanges(c, key, 1)
 			c.Reply.Int(deadlineSet)
 		}
 	}

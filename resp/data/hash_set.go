@@ -38,6 +38,7 @@ func setFields(c *command.Call) (added int64, ok bool) {
 			added++
 		}
 	}
+	e.Count(len(c.Args)/2 - 1)
 	return added, true
 }
 
@@ -77,6 +78,7 @@ func hDel(c *command.Call) {
 		}
 	}
 	End(c, key)
+	countChanges(c, key, removed)
 	c.Reply.Int(removed)
 }
 

@@ -67,6 +67,7 @@ func hSetEx(c *command.Call) {
 		return
 	}
 	e := begin(c, key)
+	e.Count(len(options.fields) / 2)
 	for i := 0; i < len(options.fields); i += 2 {
 		field, at := options.fields[i], options.at
 		if options.keepTTL {
@@ -98,7 +99,9 @@ func removeFields(c *command.Call, o *object.Object, args [][]byte, step int) {
 	key := c.Key(1)
 	for i := 0; i < len(args); i += step {
 		if kind.HasField(o, args[i]) { // an edit must not be empty
-			kind.RemoveField(c.Access.Edit(key), args[i])
+			if e := c.Access.Edit(key); kind.RemoveField(e, args[i]) {
+				e.Count(1)
+			}
 		}
 	}
 	End(c, key)
@@ -150,6 +153,7 @@ func hGetEx(c *command.Call) {
 			at, exists := deadlineNow(c, key, o, field)
 			if exists && (options.expires || options.persist && at != object.NoDeadline) {
 				kind.SetFieldDeadline(c.Access.Edit(key), field, options.at)
+				countChanges(c, key, 1)
 			}
 		}
 	}

@@ -32,7 +32,9 @@ func pushedIfThere(side kind.Side) func(*command.Call) {
 }
 
 func push(c *command.Call, key object.Key, o *object.Object, side kind.Side, values ...[]byte) {
-	kind.Push(begin(c, key), side, values...)
+	e := begin(c, key)
+	kind.Push(e, side, values...)
+	e.Count(len(values))
 	c.Reply.Int(count(o, object.List) + int64(len(values)))
 }
 
@@ -78,6 +80,7 @@ func popEnd(c *command.Call, key object.Key, side kind.Side, n int64) [][]byte {
 	e := c.Access.Edit(key)
 	values := kind.Pop(e, side, n)
 	kind.End(e)
+	e.Count(len(values))
 	return values
 }
 

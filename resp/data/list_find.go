@@ -76,6 +76,7 @@ func lRem(c *command.Call) {
 		kind.RemoveItem(c.Access.Edit(key), s)
 	}
 	End(c, key)
+	countChanges(c, c.Key(1), len(spots))
 	c.Reply.Int(int64(len(spots)))
 }
 

@@ -120,6 +120,9 @@ func lTrim(c *command.Call) {
 		e := c.Access.Edit(key)
 		kind.Trim(e, first, n)
 		kind.End(e)
+		e.Count(int(length - n))
+	} else if o != nil {
+		c.Access.Edit(key).Signal() // as in Redis
 	}
 	c.Reply.SimpleString("OK")
 }

@@ -57,8 +57,11 @@ func lMove(c *command.Call) {
 			kind.Push(e, to, value)
 		} else {
 			kind.End(e)
-			kind.Push(begin(c, target), to, value)
+			pushed := begin(c, target)
+			kind.Push(pushed, to, value)
+			pushed.Count(0) // a move is one change
 		}
+		e.Count(1)
 		c.Reply.Bulk(value)
 	}
 }

@@ -138,13 +138,11 @@ func noteRemoved(n *command.Notes) {
 }
 
 func noteSet(n *command.Notes) {
-	if !n.Changed(0) {
+	if !n.There(0) { // its deadline has passed
+		n.Emptied(0)
 		return
 	}
-	if !n.There(0) { // its deadline has passed
-		if n.Keys[0].Was {
-			n.Emptied(0)
-		}
+	if !n.Changed(0) {
 		return
 	}
 	n.Replaced(0)

@@ -25,6 +25,7 @@ func sAdd(c *command.Call) {
 	if added == 0 {
 		e.MarkRedundant(before)
 	}
+	e.Count(int(added))
 	c.Reply.Int(added)
 }
 
@@ -43,6 +44,7 @@ func sRem(c *command.Call) {
 		}
 	}
 	End(c, key)
+	countChanges(c, key, removed)
 	c.Reply.Int(removed)
 }
 
@@ -171,6 +173,7 @@ func pop(c *command.Call, key object.Key, o *object.Object, n int64) (popped []s
 		kind.RemoveMember(e, []byte(member))
 	}
 	kind.End(e)
+	e.Count(len(popped))
 	return popped
 }
 

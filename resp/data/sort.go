@@ -389,6 +389,7 @@ func storeItems(c *command.Call) {
 		kind.Clear(e)
 		if len(values) > 0 {
 			kind.Push(e, kind.Right, values...)
+			e.Count(len(values))
 		}
 	}
 	c.Reply.Int(int64(len(values)))

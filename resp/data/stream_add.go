@@ -218,6 +218,7 @@ func xTrim(c *command.Call) {
 	if len(doomed) > 0 {
 		a.trim.Drop(c.Access.Edit(key), o, doomed)
 	}
+	countChanges(c, c.Key(1), len(doomed))
 	c.Reply.Int(int64(len(doomed)))
 }
 
@@ -246,6 +247,7 @@ func xDel(c *command.Call) {
 	if removed > 0 {
 		kind.EndRemovals(c.Access.Edit(key))
 	}
+	countChanges(c, c.Key(1), removed)
 	c.Reply.Int(removed)
 }
 

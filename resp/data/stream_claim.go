@@ -115,6 +115,7 @@ func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamI
 	case !there:
 		if p != nil {
 			kind.RemovePending(c.Access.Edit(claim.key), claim.group, id)
+			countChanges(c, claim.key, 1)
 		}
 		return
 	case p == nil && !claim.force:
@@ -132,6 +133,7 @@ func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamI
 		p.CountDelivery()
 	}
 	kind.PutPending(c.Access.Edit(claim.key), claim.group, id, *p)
+	countChanges(c, claim.key, 1)
 	claim.given = true
 	if claim.justID {
 		c.Reply.BulkString(id.String())
@@ -184,6 +186,7 @@ func xAutoClaim(c *command.Call) {
 	var gone []kind.StreamID
 	n, found := gather(c, func(add func()) { next, gone = claimFrom(c, claim, o, start, limit, add) })
 	noteNewConsumer(c, claim.key, o, claim.group, c.Args[3], claim.given)
+	countChanges(c, claim.key, len(gone))
 	c.Reply.Array(3)
 	c.Reply.BulkString(next.String())
 	c.Reply.Array(n)

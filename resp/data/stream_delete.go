@@ -126,6 +126,7 @@ func xDelEx(c *command.Call) {
 		outcome := int64(entryMissing)
 		if deleteEntry(c, d.stream, id) {
 			outcome, deleted = entryDeleted, true
+			countChanges(c, key, 1)
 		}
 		c.Reply.Int(outcome)
 	}
@@ -169,6 +170,7 @@ func xAckDel(c *command.Call) {
 		return
 	}
 	e := c.Access.Edit(key)
+	e.Count(len(acknowledged))
 	if d.policy == kind.DeleteReferences {
 		d.references.Drop(func() *object.Edit { return e }, acknowledged)
 	} else {

@@ -49,17 +49,19 @@ func xReadGroupOne(c *command.Call) {
 // noteNewConsumer notes that a consumer has asked, and whether it is given something.
 func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, name []byte, given bool) {
 	now := c.Access.Now()
-	consumer := kind.ConsumerOf(o, group, name)
+	consumer, created := kind.ConsumerOf(o, group, name), 0
 	switch {
 	case consumer == nil:
-		consumer = &kind.Consumer{Active: -1}
+		consumer, created = &kind.Consumer{Active: -1}, 1
 	case !given && now-consumer.Seen < seenInterval:
 		return
 	}
 	if consumer.Seen = now; given {
 		consumer.Active = now
 	}
-	kind.PutConsumer(c.Access.Edit(key), group, name, *consumer)
+	e := c.Access.Edit(key)
+	kind.PutConsumer(e, group, name, *consumer)
+	e.Count(created)
 }
 
 // deliver gives a consumer what its group was not given yet. Unless minIdle is negative it claims pending entries
@@ -86,6 +88,7 @@ func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minI
 		c.Reply.NullArray()
 		return
 	}
+	countChanges(c, key, 1)
 	if !noAck {
 		p := kind.Pending{Consumer: string(name), Delivered: c.Access.Now(), Deliveries: 1}
 		d.PutPending(c.Access.Edit(key), group, p)

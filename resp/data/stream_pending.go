@@ -32,6 +32,7 @@ func xAck(c *command.Call) {
 	if len(ids) > 0 {
 		kind.RemovePending(c.Access.Edit(key), group, ids...)
 	}
+	countChanges(c, c.Key(1), len(ids))
 	c.Reply.Int(int64(len(ids)))
 }
 

@@ -98,6 +98,7 @@ func xNack(c *command.Call) {
 			released++
 		}
 	}
+	countChanges(c, c.Key(1), released)
 	c.Reply.Int(released)
 }
 

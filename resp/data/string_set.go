@@ -2,6 +2,7 @@ package data
 
 import (
 	"slices"
+	"time"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/kind"
@@ -72,7 +73,19 @@ func setMode(args [][]byte) cluster.Mode {
 		return sets
 	}
 	o, _ := parseSet(args, 3, forSet)
+	if o.unit.absolute() && o.passed(time.Now()) {
+		return o.mode() | cluster.Read // it removes the key, as DEL does
+	}
 	return o.mode()
+}
+
+// passed reports whether the time of EXAT or PXAT is over.
+func (o *setOptions) passed(now time.Time) bool {
+	at, _ := command.ParseInt(o.expire)
+	if o.unit.seconds() {
+		return at <= now.Unix()
+	}
+	return at <= now.UnixMilli()
 }
 
 func (o *setOptions) mode() cluster.Mode {
@@ -128,7 +141,12 @@ func set(c *command.Call) {
 	if !proceed {
 		return
 	}
-	writeString(c, key, c.Args[2], at, options.keepTTL, seen)
+	// A deadline that has passed since setMode leaves an expired value: a blind write cannot remove what it has not read.
+	if at != object.NoDeadline && at <= c.Access.ExpiryTime() && seen == nil && c.Command.Mode&cluster.Read != 0 {
+		c.Access.Remove([]object.Key{key})
+	} else {
+		writeString(c, key, c.Args[2], at, options.keepTTL, seen)
+	}
 	if !answered {
 		c.Reply.SimpleString("OK")
 	}
@@ -230,7 +248,9 @@ func mSet(c *command.Call) {
 
 func setPairs(c *command.Call) {
 	for i := 1; i < len(c.Args); i += 2 {
-		kind.Set(c.Access.Edit(c.Key(i)), c.Args[i+1], false)
+		e := c.Access.Edit(c.Key(i))
+		kind.Set(e, c.Args[i+1], false)
+		e.Count(1) // a key may be named twice
 	}
 }
 

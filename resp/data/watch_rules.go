@@ -5,13 +5,14 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// groupCommands change only the consumer groups and the last ID of a stream. As in Redis, that does not abort WATCH.
+// groupCommands change only the consumer groups, the last ID or the settings of a stream. As in Redis, that neither
+// aborts WATCH nor invalidates caches.
 var groupCommands = map[string]bool{
 	"xack": true, "xclaim": true, "xautoclaim": true, "xgroup": true, "kindred.xreadgroup": true,
-	"xnack": true, "xsetid": true,
+	"xnack": true, "xsetid": true, "xcfgset": true,
 }
 
-// WithWatchRules makes the commands on consumer groups invisible to WATCH.
+// WithWatchRules makes the commands on consumer groups invisible to WATCH and to client-side caches.
 func WithWatchRules(specs []command.Spec) []command.Spec {
 	for i := range specs {
 		s := &specs[i]
@@ -54,5 +55,13 @@ func touches(c *command.Call, key object.Key) int {
 func markRedundant(c *command.Call, key object.Key, since int) {
 	if e := c.Access.Edited(key); e != nil {
 		e.MarkRedundant(since)
+	}
+}
+
+// countChanges declares how many elements of a key a command has changed, for rdb_changes_since_last_save. A key
+// counts as one change without it.
+func countChanges[N int | int64](c *command.Call, key object.Key, n N) {
+	if e := c.Access.Edited(key); e != nil && n > 0 {
+		e.Count(int(n))
 	}
 }

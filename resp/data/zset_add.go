@@ -136,6 +136,7 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 	if added+changed == 0 {
 		markRedundant(c, key, untouched)
 	}
+	countChanges(c, key, added+changed)
 	switch {
 	case rules.incr && done:
 		c.Reply.Double(shown)
@@ -171,6 +172,7 @@ func zRem(c *command.Call) {
 		}
 	}
 	End(c, key)
+	countChanges(c, key, removed)
 	c.Reply.Int(removed)
 }
 
@@ -215,4 +217,5 @@ func removeScored(c *command.Call, key object.Key, found []kind.Spot) {
 		kind.RemoveScored(e, []byte(s.Member()))
 	}
 	kind.End(e)
+	e.Count(len(found))
 }

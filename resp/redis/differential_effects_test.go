@@ -3,7 +3,9 @@ package redis
 import (
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,8 +15,9 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// TestEffectsAgreeWithRedis8 compares the side effects of random commands: their keyspace events, and whether they
-// abort a WATCH of one of their arguments. Half of them run on a store that has other replicas.
+// TestEffectsAgreeWithRedis8 compares the side effects of random commands: their keyspace events, whether they abort
+// a WATCH of one of their arguments or invalidate it in caches, and how many changes they count as.
+// Half of them run on a store that has other replicas.
 func TestEffectsAgreeWithRedis8(t *testing.T) {
 	commands := 2000
 	if testing.Short() {
@@ -52,6 +55,38 @@ type effects struct {
 	node         *node
 	session      *frontend.Session
 	generator    *generator
+
+	mu          sync.Mutex // guards invalidated
+	invalidated []string
+}
+
+func (e *effects) observe(changed []engine.Observed, _ bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, c := range changed {
+		if c.Key.DB == 0 {
+			e.invalidated = append(e.invalidated, c.Key.Name)
+		}
+	}
+}
+
+// takeInvalidated returns the keys of database 0 that the node has invalidated since the last call.
+func (e *effects) takeInvalidated() (keys []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	keys, e.invalidated = e.invalidated, nil
+	return keys
+}
+
+// changesIn returns rdb_changes_since_last_save of a reply to INFO.
+func (e *effects) changesIn(info any) uint64 {
+	_, rest, _ := strings.Cut(info.(string), "rdb_changes_since_last_save:")
+	digits, _, _ := strings.Cut(rest, "\r")
+	n, err := strconv.ParseUint(digits, 10, 64)
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	return n
 }
 
 func newEffects(t *testing.T, f *family) *effects {
@@ -63,6 +98,8 @@ func newEffects(t *testing.T, f *family) *effects {
 	e.node = newKeyspaceOver(t, engine.DefaultOptions())
 	e.node.settings.Events, _ = events.Parse(classes)
 	e.session = e.node.session()
+	e.node.cluster.store.SetObserver(e.observe)
+	e.node.cluster.store.Observe(true)
 	return e
 }
 
@@ -73,7 +110,11 @@ func (e *effects) compare(args [][]byte) {
 	}
 	watched := args[1+e.generator.rng.IntN(min(2, len(args)-1))]
 	batch := append([][][]byte{{[]byte("watch"), watched}, args}, batchOf("multi", "exec", "publish turn x")...)
-	theirs, theirEvents := e.redis.doAll(batch), e.heard.events()
+	info, before := batchOf("info persistence"), e.node.cluster.store.Stats().Changes
+	e.takeInvalidated()
+	theirs, theirEvents := e.redis.doAll(slices.Concat(info, batch, info)), e.heard.events()
+	theirChanges := e.changesIn(theirs[len(theirs)-1]) - e.changesIn(theirs[0])
+	theirs = theirs[1:]
 	ours, ourEvents := e.node.replies(e.t, e.session, batch), e.node.cluster.events()
 	_, theyFail := theirs[1].(replyError)
 	_, weFail := ours[1].(replyError)
@@ -81,24 +122,35 @@ func (e *effects) compare(args [][]byte) {
 		e.reset()
 		return
 	}
-	// SET with a deadline that has passed leaves an expired key, which Redis does not make.
-	ourEvents = slices.DeleteFunc(ourEvents, func(event string) bool { return strings.HasPrefix(event, "expired ") })
 	if !slices.Equal(ourEvents, theirEvents) {
 		e.t.Errorf("seed %d: EVENTS %s %.100q: %q, want %q", testkit.Seed, name, args, ourEvents, theirEvents)
 	}
-	if !reflect.DeepEqual(ours[3], theirs[3]) && !unlikeWatch(name, len(theirEvents) > 0, ours[3]) {
+	if got := e.node.cluster.store.Stats().Changes - before; got != theirChanges && !unlikeCount[name] {
+		e.t.Errorf("seed %d: CHANGES %s %.100q: %d, want %d", testkit.Seed, name, args, got, theirChanges)
+	}
+	if unlikeWatch[name] {
+		return
+	}
+	// Redis invalidates a key exactly when it aborts those who watch it.
+	_, ran := theirs[3].([]any)
+	if got := slices.Contains(e.takeInvalidated(), string(watched)); got == ran {
+		e.t.Errorf("seed %d: INVALIDATED %s %.100q of %q: %t", testkit.Seed, name, args, watched, got)
+	}
+	if !reflect.DeepEqual(ours[3], theirs[3]) {
 		e.t.Errorf("seed %d: WATCH %s %.100q of %q: EXEC is %v, want %v",
 			testkit.Seed, name, args, watched, ours[3], theirs[3])
 	}
 }
 
-// unlikeWatch reports whether WATCH is known to differ: Redis aborts after an LTRIM that removes nothing and when
-// PFCOUNT caches its result. It goes on after PFDEBUG, and after SET of a missing key with a deadline that has passed.
-func unlikeWatch(name string, hasEvents bool, ourExec any) bool {
-	if _, ran := ourExec.([]any); ran {
-		return name == "ltrim" || name == "pfcount"
-	}
-	return name == "pfdebug" || name == "set" && !hasEvents
+// unlikeWatch are the commands that depend on how Redis stores a HyperLogLog: it aborts WATCH when PFCOUNT caches its
+// result, and goes on when PFDEBUG changes the encoding.
+var unlikeWatch = map[string]bool{"pfcount": true, "pfdebug": true}
+
+// unlikeCount are the commands for which Redis counts the registers of a HyperLogLog, one change for two keys, or
+// each member of a stored search.
+var unlikeCount = map[string]bool{
+	"pfadd": true, "pfcount": true, "rename": true, "renamenx": true, "move": true,
+	"georadius": true, "georadiusbymember": true, "geosearchstore": true,
 }
 
 // reset empties both servers after a command that may have left them with different data. Replies are compared by
