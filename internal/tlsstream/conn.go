@@ -9,29 +9,29 @@ import (
 	"time"
 )
 
-// Conn is a connection that may speak TLS. Its first Read finds out, unless it must. A Write that has timed out can be repeated, with the
-// bytes that it did not take.
+// Conn is a server-side connection on which TLS is optional or required. If it is optional, the first Read detects it.
+// Unlike with tls.Conn, a Write that has timed out can be retried with the unwritten bytes.
 type Conn struct {
 	net.Conn
-	config   func() *tls.Config
-	must     bool
-	patience time.Duration
+	config  func() *tls.Config
+	must    bool
+	timeout time.Duration
 
 	begin  sync.Once
-	failed error
-	stream *Stream // nil for a client that speaks in the clear, or has said nothing
-	early  []byte  // what it said first
+	err    error
+	stream *Stream // nil for plaintext, and before the handshake
+	early  []byte  // plaintext read while detecting TLS
 
-	mu     sync.Mutex   // orders writes
-	readBy atomic.Value // the deadline of reads, a time.Time: the handshake has its own
+	mu           sync.Mutex   // serializes writes
+	readDeadline atomic.Value // the caller's read deadline (time.Time), restored after the handshake
 }
 
-// NewConn is a connection that must speak TLS, or, without must, may.
-func NewConn(nc net.Conn, config func() *tls.Config, must bool, patience time.Duration) *Conn {
-	return &Conn{Conn: nc, config: config, must: must, patience: patience}
+// NewConn wraps nc. TLS is required if must is true, and optional otherwise. timeout bounds the handshake.
+func NewConn(nc net.Conn, config func() *tls.Config, must bool, timeout time.Duration) *Conn {
+	return &Conn{Conn: nc, config: config, must: must, timeout: timeout}
 }
 
-// Handshake finds out what the client speaks, and does the handshake.
+// Handshake detects whether the client uses TLS and, if so, performs the handshake. Later calls return the same result.
 func (c *Conn) Handshake() error {
 	c.begin.Do(func() {
 		var hello []byte
@@ -39,29 +39,32 @@ func (c *Conn) Handshake() error {
 			first := make([]byte, 512)
 			n, err := c.Conn.Read(first)
 			if err != nil {
-				c.failed = err
+				c.err = err
 				return
 			}
-			if hello = first[:n]; !IsTLS(hello) {
+			hello = first[:n]
+			if !IsTLS(hello) {
 				c.early = hello
 				return
 			}
 		}
-		if c.stream, c.failed = Handshake(c.Conn, hello, c.config(), c.patience); c.failed != nil {
+		c.stream, c.err = Handshake(c.Conn, hello, c.config(), c.timeout)
+		if c.err != nil {
 			return
 		}
-		c.stream.Use(direct{c.Conn})
-		if by, ok := c.readBy.Load().(time.Time); ok {
-			c.failed = c.Conn.SetReadDeadline(by)
+		c.stream.Use(blockingTransport{c.Conn})
+		if by, ok := c.readDeadline.Load().(time.Time); ok {
+			c.err = c.Conn.SetReadDeadline(by)
 		}
 	})
-	return c.failed
+	return c.err
 }
 
-// Sealed reports whether the client speaks TLS. It waits until that is known.
+// IsEncrypted reports whether the client uses TLS. It blocks until that is known.
 func (c *Conn) Sealed() bool { return c.Handshake() == nil && c.stream != nil }
 
-// Shown are the certificates that the client has shown, its own first. Whether they are to be trusted depends on Config.
+// PeerCertificates returns the client's certificate chain, leaf first. Whether it has been verified depends on the
+// tls.Config.
 func (c *Conn) Shown() []*x509.Certificate {
 	if !c.Sealed() {
 		return nil
@@ -69,19 +72,19 @@ func (c *Conn) Shown() []*x509.Certificate {
 	return c.stream.tls.ConnectionState().PeerCertificates
 }
 
-// SetReadDeadline is net.Conn's.
+// SetReadDeadline implements net.Conn.
 func (c *Conn) SetReadDeadline(t time.Time) error {
-	c.readBy.Store(t)
+	c.readDeadline.Store(t)
 	return c.Conn.SetReadDeadline(t)
 }
 
-// SetDeadline is net.Conn's.
+// SetDeadline implements net.Conn.
 func (c *Conn) SetDeadline(t time.Time) error {
-	c.readBy.Store(t)
+	c.readDeadline.Store(t)
 	return c.Conn.SetDeadline(t)
 }
 
-// Read is net.Conn's.
+// Read implements net.Conn.
 func (c *Conn) Read(b []byte) (int, error) {
 	if err := c.Handshake(); err != nil {
 		return 0, err
@@ -97,7 +100,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// Write is net.Conn's. What is written to a client that need not speak TLS, before it has said anything, is in the clear.
+// Write implements net.Conn. If TLS is optional and the client has sent nothing yet, b is sent in plaintext.
 func (c *Conn) Write(b []byte) (n int, err error) {
 	if c.must {
 		if err := c.Handshake(); err != nil {
@@ -117,35 +120,35 @@ func (c *Conn) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// CloseWrite ends the sending side.
+// CloseWrite shuts down the sending side.
 func (c *Conn) CloseWrite() error {
-	c.Farewell()
+	c.CloseNotify()
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return net.ErrClosed
 }
 
-// Farewell tells the client that nothing more comes. Nothing may be written at the same time.
-func (c *Conn) Farewell() {
+// CloseNotify sends the TLS close_notify alert. It must not be called concurrently with Write.
+func (c *Conn) CloseNotify() {
 	if c.stream != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		_ = c.Conn.SetWriteDeadline(time.Now().Add(farewellPatience))
+		_ = c.Conn.SetWriteDeadline(time.Now().Add(closeNotifyTimeout))
 		c.stream.End()
 	}
 }
 
-// farewellPatience is how long a client is waited for that does not read.
-const farewellPatience = 10 * time.Millisecond
+// closeNotifyTimeout bounds how long CloseNotify waits for a client that does not read.
+const closeNotifyTimeout = 10 * time.Millisecond
 
-// direct is a transport that waits.
-type direct struct{ nc net.Conn }
+// blockingTransport is a Transport over a net.Conn.
+type blockingTransport struct{ nc net.Conn }
 
-func (d direct) Receive(b []byte) (int, error) { return d.nc.Read(b) }
-func (d direct) Send(b []byte) (int, error)    { return d.nc.Write(b) }
+func (d blockingTransport) Receive(b []byte) (int, error) { return d.nc.Read(b) }
+func (d blockingTransport) Send(b []byte) (int, error)    { return d.nc.Write(b) }
 
-// Listener gives connections that may speak TLS, or must.
+// Listener accepts connections on which TLS is optional or, if Must is set, required.
 type Listener struct {
 	net.Listener
 	Config   func() *tls.Config
@@ -153,7 +156,7 @@ type Listener struct {
 	Patience time.Duration
 }
 
-// Accept is net.Listener's.
+// Accept implements net.Listener. It returns a *Conn.
 func (l *Listener) Accept() (net.Conn, error) {
 	nc, err := l.Listener.Accept()
 	if err != nil {

@@ -1,7 +1,9 @@
-// Package tlsstream is TLS for connections whose bytes somebody else moves.
+// Package tlsstream provides TLS over non-blocking sockets.
 //
-// crypto/tls reads from a connection and writes to one, and waits for both. An event loop must not wait, and a connection whose write has timed
-// out cannot go on. So a Stream gives crypto/tls a transport that never waits: what it reads is what has come, and what it writes is kept until the socket takes it.
+// crypto/tls expects a blocking connection, and cannot continue after a write has timed out. Neither suits an event
+// loop. A [Stream] therefore gives crypto/tls a transport that never blocks: reads return the bytes that have arrived,
+// and encrypted output is buffered until the socket accepts it.
 //
-// A Conn is a Stream on a net.Conn, for callers that may wait, and a Listener gives such, also to clients that may or may not speak TLS.
+// [Conn] wraps a Stream as a net.Conn for callers that may block. [Listener] accepts such connections, and can serve
+// TLS and plaintext clients on one port.
 package tlsstream

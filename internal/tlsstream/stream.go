@@ -8,56 +8,57 @@ import (
 	"time"
 )
 
-// ErrAgain says that nothing has come, or that nothing more can be sent now.
+// ErrAgain reports that a read or write would block, like EAGAIN.
 var ErrAgain error = again{}
 
-// again is a temporary error: a tls.Conn goes on after such.
+// again is a temporary net.Error, after which a tls.Conn can still be read.
 type again struct{}
 
 func (again) Error() string   { return "nothing can be moved now" }
 func (again) Timeout() bool   { return true }
 func (again) Temporary() bool { return true }
 
-// Transport moves the bytes of a Stream. Receive returns ErrAgain, or another temporary error, when nothing has come, and io.EOF at the end. Send may take a part.
+// Transport carries a Stream's encrypted bytes. Receive returns ErrAgain or another temporary error if no data is
+// available, and io.EOF at the end of the stream. Send may write only a part of b.
 type Transport interface {
 	Receive(b []byte) (int, error)
 	Send(b []byte) (int, error)
 }
 
-// Stream is a connection that speaks TLS, after the handshake. One goroutine may read while another writes.
+// Stream is a TLS connection after its handshake. One goroutine may read while another writes.
 type Stream struct {
 	tls  *tls.Conn
 	wire *wire
 
-	// Outline is the largest buffer that is used again.
-	Outline int
-	owed    int // bytes that are sealed, and that Write has not said it took
+	// MaxKeptBuffer is the capacity of the largest output buffer that is reused.
+	Outline  int
+	inFlight int // plaintext bytes that are encrypted but not yet reported as written
 
-	mu     sync.Mutex // guards the two below: a reader may have to answer for TLS itself
-	sealed []byte     // what is to be sent, of which sent bytes are
-	sent   int
+	mu         sync.Mutex // guards the fields below: a Read may write TLS messages too
+	ciphertext []byte     // pending output, of which the first sent bytes are written
+	sent       int
 }
 
-// longestSeal bounds what is sealed at a time, and so what is kept of what the socket does not take.
-const longestSeal = 64 << 10
+// maxEncrypt bounds the bytes encrypted per Write, and thereby the output buffered for a full socket.
+const maxEncrypt = 64 << 10
 
-// Handshake makes a connection of a client speak TLS. hello is what was read from it already. It is over the connection that the handshake goes; what
-// follows goes over the transport that Use is given.
-func Handshake(nc net.Conn, hello []byte, config *tls.Config, patience time.Duration) (*Stream, error) {
+// Handshake performs the server side of a TLS handshake over nc. hello holds any bytes already read from nc. The caller
+// must then call Use to set the transport for further traffic.
+func Handshake(nc net.Conn, hello []byte, config *tls.Config, timeout time.Duration) (*Stream, error) {
 	w := &wire{Conn: nc, early: hello}
-	return shake(nc, w, tls.Server(w, config), patience)
+	return runHandshake(nc, w, tls.Server(w, config), timeout)
 }
 
-// Begin is the client's side of Handshake.
-func Begin(nc net.Conn, config *tls.Config, patience time.Duration) (*Stream, error) {
+// ClientHandshake is the client side of Handshake.
+func Begin(nc net.Conn, config *tls.Config, timeout time.Duration) (*Stream, error) {
 	w := &wire{Conn: nc}
-	return shake(nc, w, tls.Client(w, config), patience)
+	return runHandshake(nc, w, tls.Client(w, config), timeout)
 }
 
-func shake(nc net.Conn, w *wire, conn *tls.Conn, patience time.Duration) (*Stream, error) {
+func runHandshake(nc net.Conn, w *wire, conn *tls.Conn, timeout time.Duration) (*Stream, error) {
 	s := &Stream{tls: conn, wire: w, Outline: 4 << 10}
 	w.stream = s
-	if err := nc.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	if err := s.tls.Handshake(); err != nil {
@@ -66,43 +67,45 @@ func shake(nc net.Conn, w *wire, conn *tls.Conn, patience time.Duration) (*Strea
 	return s, nc.SetDeadline(time.Time{})
 }
 
-// Owed is how many bytes behind those that Write took may have arrived: they are sealed, and some of that is sent. Nobody may write at the same time.
-func (s *Stream) Owed() int { return s.owed }
+// InFlight returns how many bytes beyond those reported by Write may have reached the peer: they are encrypted and
+// partly sent. It must not be called concurrently with Write.
+func (s *Stream) Owed() int { return s.inFlight }
 
-// Key is something that both ends of this very connection know, and nobody else (RFC 5705). A process that passes bytes on has two connections, with two keys.
+// Key exports keying material that only the two ends of this connection know (RFC 5705). A proxy that terminates TLS
+// has two connections with different keys.
 func (s *Stream) Key(label string) ([]byte, error) {
 	state := s.tls.ConnectionState()
 	return state.ExportKeyingMaterial(label, nil, 32)
 }
 
-// Use has the stream go on over a transport.
+// Use sets the transport for the traffic after the handshake.
 func (s *Stream) Use(t Transport) { s.wire.transport = t }
 
-// Read returns what has come. It returns ErrAgain, or another temporary error of the transport, when there is nothing.
+// Read returns decrypted data. If none is available, it returns ErrAgain or the transport's own temporary error.
 func (s *Stream) Read(b []byte) (int, error) { return s.tls.Read(b) }
 
-// Write seals and sends some of b, and returns how much. When the socket takes no more it returns an error, temporary as that of the transport; the next
-// Write must begin with the bytes that this one has not taken.
+// Write encrypts and sends a prefix of b, and returns its length. If the socket is full, it returns the transport's
+// temporary error, and the next Write must start with the same unwritten bytes.
 func (s *Stream) Write(b []byte) (int, error) {
-	if s.owed == 0 {
-		if err := s.flush(); err != nil { // something that TLS has to say
+	if s.inFlight == 0 {
+		if err := s.flush(); err != nil { // pending TLS control messages
 			return 0, err
 		}
-		n := min(len(b), longestSeal)
+		n := min(len(b), maxEncrypt)
 		if _, err := s.tls.Write(b[:n]); err != nil {
 			return 0, err
 		}
-		s.owed = n
+		s.inFlight = n
 	}
 	if err := s.flush(); err != nil {
 		return 0, err
 	}
-	n := min(s.owed, len(b))
-	s.owed -= n
+	n := min(s.inFlight, len(b))
+	s.inFlight -= n
 	return n, nil
 }
 
-// flush sends what is sealed.
+// flush sends the buffered ciphertext.
 func (s *Stream) flush() error {
 	for b := s.unsent(0); len(b) > 0; {
 		n, err := s.wire.transport.Send(b)
@@ -114,30 +117,31 @@ func (s *Stream) flush() error {
 	return nil
 }
 
-// unsent is what is to be sent after n bytes more have been.
+// unsent records that n more bytes were sent, and returns the remaining ciphertext.
 func (s *Stream) unsent(n int) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent += n
-	if s.sent == len(s.sealed) {
-		if s.sealed, s.sent = s.sealed[:0], 0; cap(s.sealed) > s.Outline {
-			s.sealed = nil
+	if s.sent == len(s.ciphertext) {
+		s.ciphertext, s.sent = s.ciphertext[:0], 0
+		if cap(s.ciphertext) > s.Outline {
+			s.ciphertext = nil
 		}
 	}
-	return s.sealed[s.sent:]
+	return s.ciphertext[s.sent:]
 }
 
-// End tells the client that nothing more comes, as far as the socket takes that now.
+// End sends the close_notify alert, as far as the socket accepts it.
 func (s *Stream) End() {
 	if s.flush() == nil && s.tls.CloseWrite() == nil {
 		_ = s.flush()
 	}
 }
 
-// wire is the connection as crypto/tls sees it.
+// wire is the net.Conn that crypto/tls sees.
 type wire struct {
 	net.Conn            // during the handshake
-	early     []byte    // what was read before
+	early     []byte    // bytes read before the handshake
 	transport Transport // after the handshake
 	stream    *Stream
 }
@@ -164,15 +168,15 @@ func (w *wire) Write(b []byte) (int, error) {
 	}
 	w.stream.mu.Lock()
 	defer w.stream.mu.Unlock()
-	w.stream.sealed = append(w.stream.sealed, b...)
+	w.stream.ciphertext = append(w.stream.ciphertext, b...)
 	return len(b), nil
 }
 
-// Close is called by crypto/tls after a fault. The mover of the bytes closes the connection.
+// Close does nothing. crypto/tls may call it after an error, but the transport's owner closes the socket.
 func (w *wire) Close() error { return nil }
 
-// SetWriteDeadline has no meaning, for Write does not wait.
+// SetWriteDeadline does nothing, because Write does not block after the handshake.
 func (w *wire) SetWriteDeadline(time.Time) error { return nil }
 
-// IsTLS reports whether the first bytes of a client begin a handshake.
+// IsTLS reports whether a client's first bytes start a TLS handshake record.
 func IsTLS(b []byte) bool { return len(b) > 0 && b[0] == 0x16 }

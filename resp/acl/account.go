@@ -2,18 +2,18 @@ package acl
 
 import "sync/atomic"
 
-// Account is a user as connections know it: what becomes of the user's rules holds for them at once.
+// Account is a connection's reference to a user. Changes to the user's rules apply to all its connections at once.
 type Account struct{ user atomic.Pointer[User] }
 
-// NewAccount is the account of a user.
+// NewAccount returns an account for u.
 func NewAccount(u *User) *Account {
 	a := &Account{}
 	a.user.Store(u)
 	return a
 }
 
-// User has the rules in force; nil when the user was removed.
+// User returns the current rules, or nil if the user was deleted.
 func (a *Account) User() *User { return a.user.Load() }
 
-// Change puts other rules in force, nil to remove the user for good.
+// Change replaces the rules. A nil u deletes the user permanently.
 func (a *Account) Change(u *User) { a.user.Store(u) }

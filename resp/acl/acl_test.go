@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// few are some commands: GET and SET on a key, a container with two subcommands, PUBLISH, and AUTH for anyone.
+// few returns a small command table: GET, SET, a container with two subcommands, PUBLISH, and AUTH for anyone.
 func few() *Commands {
 	key := func(access Access) func([][]byte) Keys {
 		return func([][]byte) Keys { return Keys{First: 1, Last: 1, Step: 1, Access: access} }
@@ -84,7 +84,8 @@ func TestChannels(t *testing.T) {
 		channel       string
 		pattern, want bool
 	}{
-		{"news.1", false, true}, {"news.1", true, false}, {"news.*", true, true}, {"x", false, true}, {"y", false, false},
+		{"news.1", false, true}, {"news.1", true, false}, {"news.*", true, true},
+		{"x", false, true}, {"y", false, false},
 	} {
 		if got := u.MayUse([]byte(tt.channel), tt.pattern); got != tt.want {
 			t.Errorf("%s, a pattern: %t: %t", tt.channel, tt.pattern, got)
@@ -92,12 +93,16 @@ func TestChannels(t *testing.T) {
 	}
 }
 
-// A user's text makes the same user, whatever the rules were.
+// A user's text recreates the same user, whatever the rules were.
 func TestTextMakesTheSameUser(t *testing.T) {
 	c := few()
-	words := []string{"on", "nopass", ">pw", "~a", "%R~b", "%W~b", "%RW~*", "~*", "resetkeys", "&c", "&*", "resetchannels", "+@all", "-@all", "+@read", "-@admin",
-		"+config", "-config|set", "+set|x", "(+get", "~q)", "(%R~z -@all &y +@write)", "~\u00a0\u0085", "skip-sanitize-payload", "+get", "-get"}
-	lines := []string{"get a", "set b 1", "config get x", "config set x 1", "set x 1", "publish c 1", "get z", "set q 1"}
+	words := []string{"on", "nopass", ">pw", "~a", "%R~b", "%W~b", "%RW~*", "~*", "resetkeys", "&c", "&*",
+		"resetchannels", "+@all", "-@all", "+@read", "-@admin",
+		"+config", "-config|set", "+set|x", "(+get", "~q)", "(%R~z -@all &y +@write)",
+		"~\u00a0\u0085", "skip-sanitize-payload", "+get", "-get"}
+	lines := []string{
+		"get a", "set b 1", "config get x", "config set x 1", "set x 1", "publish c 1", "get z", "set q 1",
+	}
 	for seed := range uint64(2000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		u := user(t, c, "")
@@ -121,7 +126,7 @@ func TestTextMakesTheSameUser(t *testing.T) {
 	}
 }
 
-// Rules about commands of a later version are kept for the nodes that have these.
+// Rules for commands of a later version are preserved for the nodes that know them.
 func TestUnknownCommandsOfOthers(t *testing.T) {
 	c := few()
 	const text = "on sanitize-payload ~* &* +@all -vset -config|later"
@@ -142,7 +147,8 @@ func TestUnknownCommandsOfOthers(t *testing.T) {
 func TestPasswords(t *testing.T) {
 	c := few()
 	for rules, want := range map[string]bool{
-		"on >pw": true, "on >other >pw": true, "on >other": false, "off >pw": false, "on": false, "on nopass": true, "on >pw <pw": false, "on >pw resetpass": false,
+		"on >pw": true, "on >other >pw": true, "on >other": false, "off >pw": false, "on": false, "on nopass": true,
+		"on >pw <pw": false, "on >pw resetpass": false,
 	} {
 		if got := user(t, c, rules).Takes([]byte("pw")); got != want {
 			t.Errorf("%s: %t", rules, got)
@@ -160,10 +166,13 @@ func TestParseFile(t *testing.T) {
 		t.Fatalf("%v %v", users, err)
 	}
 	_, err = c.ParseFile("f", "nope\nuser a +nope +later\nuser a on\nuser b #secret >other\nuser c (+get\n", false)
-	const want = "f:1 should start with user keyword followed by the username. f:2: Error in applying operation '+nope': Unknown command or category name in ACL. " +
-		"f:2: Error in applying operation '+later': Unknown command or category name in ACL. WARNING: Duplicate user 'a' found on line 3. " +
-		"f:4: The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters. f:5: Unmatched parenthesis in selector definition. " +
-		"WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
+	const want = "f:1 should start with user keyword followed by the username. f:2: Error in applying operation " +
+		"'+nope': Unknown command or category name in ACL. " +
+		"f:2: Error in applying operation '+later': Unknown command or category name in ACL. WARNING: Duplicate user " +
+		"'a' found on line 3. " +
+		"f:4: The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters. " +
+		"f:5: Unmatched parenthesis in selector definition. WARNING: ACL errors detected, no change to the " +
+		"previously active ACL rules was performed"
 	if err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}
@@ -179,7 +188,8 @@ func TestLog(t *testing.T) {
 	add("a", 0)
 	add("b", time.Second)
 	add("a", time.Second)
-	if got := l.Last(10); len(got) != 2 || got[0].Object != "a" || got[0].Count != 2 || got[0].ID != 0 || got[0].Updated.Sub(got[0].Created) != 2*time.Second {
+	if got := l.Last(10); len(got) != 2 || got[0].Object != "a" || got[0].Count != 2 || got[0].ID != 0 ||
+		got[0].Updated.Sub(got[0].Created) != 2*time.Second {
 		t.Errorf("%+v", got)
 	}
 	add("a", 2*time.Minute)
@@ -187,7 +197,8 @@ func TestLog(t *testing.T) {
 	if got := l.Last(10); len(got) != 3 || got[0].ID != 3 || got[1].Count != 1 || l.Refused(DeniedKey) != 5 {
 		t.Errorf("%+v, %d refused", got, l.Refused(DeniedKey))
 	}
-	if l.Reset(); len(l.Last(10)) != 0 {
+	l.Reset()
+	if len(l.Last(10)) != 0 {
 		t.Error("it was not forgotten")
 	}
 }

@@ -6,41 +6,42 @@ import (
 	"github.com/kindredkv/kindred/internal/glob"
 )
 
-// Denied says why something is not allowed. Of two reasons the greater is told.
+// Denied is the reason for a denial. If selectors deny for different reasons, the greatest is reported.
 type Denied uint8
 
-// The reasons.
+// Reasons for a denial.
 const (
 	Allowed Denied = iota
 	DeniedCommand
 	DeniedKey
 	DeniedChannel
-	DeniedAuth // a wrong password, for the log
+	DeniedAuth // failed authentication; used only in the log
 )
 
 // Unlimited reports whether the user may do everything, so that nothing need be checked.
 func (u *User) Unlimited() bool { return u.unlimited }
 
-// Check tells whether the user may run a command, and if not the argument that is in the way: 0 for the command itself.
+// Check reports whether the user may run a command. On denial, at is the index of the offending argument, or 0 for the
+// command itself.
 func (u *User) Check(c *Command, args [][]byte) (why Denied, at int) {
 	if u.unlimited {
 		return Allowed, 0
 	}
 	why = DeniedCommand
 	for _, s := range u.selectors {
-		reason, place := s.check(c, args)
+		reason, index := s.check(c, args)
 		if reason == Allowed {
 			return Allowed, 0
 		}
-		if reason > why || reason == why && place > at {
-			why, at = reason, place
+		if reason > why || (reason == why && index > at) {
+			why, at = reason, index
 		}
 	}
 	return why, at
 }
 
 func (s *selector) check(c *Command, args [][]byte) (why Denied, at int) {
-	if c.Closed || !s.allCommands && !c.Anyone && !s.allows(c, args) {
+	if c.Closed || (!s.allCommands && !c.Anyone && !s.allows(c, args)) {
 		return DeniedCommand, 0
 	}
 	if !s.allKeys && c.Keys != nil {
@@ -66,7 +67,7 @@ func (s *selector) allows(c *Command, args [][]byte) bool {
 	return len(first) > 0 && len(args) > 1 && slices.Contains(first, lower(string(args[1])))
 }
 
-// deniedKey is the first key that is not allowed, 0 for none.
+// deniedKey returns the argument index of the first denied key, or 0 if all are allowed.
 func (s *selector) deniedKey(keys Keys, args [][]byte) int {
 	if keys.First > 0 {
 		for i := keys.First; i <= keys.Last; i += keys.Step {
@@ -94,15 +95,15 @@ func (s *selector) allowsKey(key []byte, access Access) bool {
 
 func (s *selector) allowsChannel(channel []byte, pattern bool) bool {
 	for _, c := range s.channels {
-		if pattern && c == string(channel) || !pattern && glob.Match(c, string(channel)) {
+		if (pattern && c == string(channel)) || (!pattern && glob.Match(c, string(channel))) {
 			return true
 		}
 	}
 	return false
 }
 
-// MayReadAll reports whether the user may run a command that reads keys which are not among its arguments: one selector must allow the command,
-// and to read every key.
+// MayReadAll reports whether the user may run a command that reads keys not named in its arguments. A single selector
+// must allow both the command and reading every key.
 func (u *User) MayReadAll(c *Command, args [][]byte) bool {
 	return u.unlimited || slices.ContainsFunc(u.selectors, func(s *selector) bool {
 		why, _ := s.check(c, args)
@@ -112,7 +113,9 @@ func (u *User) MayReadAll(c *Command, args [][]byte) bool {
 	})
 }
 
-// MayUse reports whether the user may publish to a channel or subscribe to it, or to a pattern of channels.
+// MayUse reports whether the user may publish or subscribe to a channel, or subscribe to a channel pattern.
 func (u *User) MayUse(channel []byte, pattern bool) bool {
-	return u.unlimited || slices.ContainsFunc(u.selectors, func(s *selector) bool { return s.allChannels || s.allowsChannel(channel, pattern) })
+	return u.unlimited || slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return s.allChannels || s.allowsChannel(channel, pattern)
+	})
 }

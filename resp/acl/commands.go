@@ -5,19 +5,20 @@ import (
 	"strings"
 )
 
-// Command is a command as rules see it.
+// Command describes a command for ACL checks.
 type Command struct {
-	// ID is the command's place among all.
+	// ID is the command's index in Commands.
 	ID int
-	// Name is in lower case, "container|name" of a subcommand.
+	// Name is in lower case; a subcommand has the form "container|name".
 	Name string
 	// Categories has a bit for each category that the command is in.
 	Categories uint32
-	// Anyone says that no user needs a permission to run it.
+	// Anyone is true if the command needs no permission.
 	Anyone bool
-	// Closed says that only a user that may do everything can run it: it may do more than its arguments tell.
+	// Closed restricts the command to unrestricted users, because it can access more than its arguments name.
 	Closed bool
-	// Keys and Channels find those among the arguments, whose number suits the command. nil: there are none.
+	// Keys and Channels locate the keys and channels in args, whose arity has been checked. They are nil if the command
+	// has none.
 	Keys     func(args [][]byte) Keys
 	Channels func(args [][]byte) []Channel
 
@@ -25,14 +26,14 @@ type Command struct {
 	children []*Command
 }
 
-// Commands are all commands that rules can name.
+// Commands is the table of commands that rules can name.
 type Commands struct {
 	categories []string // by bit
 	all        []*Command
 	byName     map[string]*Command
 }
 
-// NewCommands takes the names of the categories, by bit, and all commands, by ID.
+// NewCommands builds the table from the category names, indexed by bit, and the commands, indexed by ID.
 func NewCommands(categories []string, commands []Command) *Commands {
 	c := &Commands{categories: categories, byName: make(map[string]*Command, len(commands))}
 	for i := range commands {
@@ -49,13 +50,13 @@ func NewCommands(categories []string, commands []Command) *Commands {
 	return c
 }
 
-// Command is that of an ID.
+// Command returns the command with the given ID.
 func (c *Commands) Command(id int) *Command { return c.all[id] }
 
-// find is the command of a name in any case, nil for none.
+// find looks up a command by name, ignoring case. It returns nil if there is none.
 func (c *Commands) find(name string) *Command { return c.byName[lower(name)] }
 
-// category is the bit of a category, 0 for none.
+// category returns a category's bit, or 0 if it is unknown.
 func (c *Commands) category(name string) uint32 {
 	i := slices.Index(c.categories, lower(name))
 	if i < 0 {
@@ -64,7 +65,7 @@ func (c *Commands) category(name string) uint32 {
 	return 1 << i
 }
 
-// Keys are the keys among the arguments of a command: from First to Last, each Step, if First is not 0; and More.
+// Keys locates a command's key arguments: every Step-th from First to Last, unless First is 0, plus those in More.
 type Keys struct {
 	First, Last, Step int
 	Access            Access
@@ -80,7 +81,7 @@ type Key struct {
 // Channel is a channel among the arguments of a command.
 type Channel struct {
 	At int
-	// Pattern says that it is a pattern of channels. Only the same pattern among the rules allows it.
+	// Pattern is true for a channel pattern, which only an identical pattern in the rules allows.
 	Pattern bool
 }
 

@@ -1,8 +1,9 @@
-// Package acl is what users may do: Redis's access control lists, as rules on values, without a connection or a file.
+// Package acl implements Redis's access control lists as pure functions on values, without I/O. Start reading at
+// user.go, then check.go.
 //
-// A User has passwords and selectors, the first of which is its own rules and the others those in parentheses. A command is allowed when one
-// selector alone allows all of it: the command, the keys among its arguments, and the channels.
+// A [User] has passwords and selectors. The first selector holds the user's root rules, and the others the rules given
+// in parentheses. A command is allowed if a single selector allows the command, all its keys and all its channels.
 //
-// Users are values. Commands.Apply makes another one of a user and some rules, as ACL SETUSER does, and Text gives the rules back,
-// from which Apply makes the same user again. So a user can be kept and sent to other nodes as text.
+// Users are immutable. [Commands.Apply] derives a new user from a list of rules, as ACL SETUSER does. [User.Text]
+// returns rules that recreate the user, so users can be stored and replicated as text.
 package acl

@@ -5,25 +5,28 @@ import (
 	"strings"
 )
 
-// fault is what is wrong with a rule, in Redis's words; so they begin with capitals.
-type fault string
+// errorText is an error with Redis's wording, which is why it is capitalized.
+type errorText string
 
-func (f fault) Error() string { return string(f) }
+func (f errorText) Error() string { return string(f) }
 
-// The faults of rules.
+// Errors in rules.
 const (
-	ErrUnknown     fault = "Unknown command or category name in ACL"
-	ErrSyntax      fault = "Syntax error"
-	ErrAllKeys     fault = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
-	ErrAllChannels fault = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
-	ErrNoPassword  fault = "The password you are trying to remove from the user does not exist"
-	ErrHash        fault = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
-	ErrFirstArg    fault = "Allowing first-arg of a subcommand is not supported"
-	// ErrName is of a name that no user can have.
-	ErrName fault = "Usernames can't contain spaces or null characters"
+	ErrUnknown errorText = "Unknown command or category name in ACL"
+	ErrSyntax  errorText = "Syntax error"
+	ErrAllKeys errorText = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does " +
+		"not have any effect. Try 'resetkeys' to start with an empty list of patterns"
+	ErrAllChannels errorText = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and " +
+		"does not have any effect. Try 'resetchannels' to start with an empty list of channels"
+	ErrNoPassword errorText = "The password you are trying to remove from the user does not exist"
+	ErrHash       errorText = "The password hash must be exactly 64 characters and contain only lowercase " +
+		"hexadecimal characters"
+	ErrFirstArg errorText = "Allowing first-arg of a subcommand is not supported"
+	// ErrName reports an invalid user name.
+	ErrName errorText = "Usernames can't contain spaces or null characters"
 )
 
-// RuleError says which rule has a fault.
+// RuleError identifies the rule that caused an error.
 type RuleError struct {
 	Rule string
 	Err  error
@@ -35,7 +38,7 @@ func (e *RuleError) Error() string {
 
 func (e *RuleError) Unwrap() error { return e.Err }
 
-// Loggable is an error of Apply as a log may have it: without a rule that may be a password.
+// Loggable returns an error from Apply in a form that is safe to log: without the rule, if that may be a password.
 func Loggable(err error) error {
 	var of *RuleError
 	if errors.As(err, &of) && !strings.ContainsRune("+-~%&(", rune((of.Rule + " ")[0])) {
@@ -44,7 +47,7 @@ func Loggable(err error) error {
 	return err
 }
 
-// ParenthesisError says that a selector does not end.
+// ParenthesisError reports a selector without a closing parenthesis.
 type ParenthesisError struct{ From string }
 
 func (e *ParenthesisError) Error() string {

@@ -6,15 +6,16 @@ import (
 	"strings"
 )
 
-// FileError has all faults of a file of users.
-type FileError struct{ Faults []string }
+// FileError lists all errors in an ACL file.
+type FileError struct{ Errors []string }
 
 func (e *FileError) Error() string {
-	return strings.Join(e.Faults, " ") + " WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
+	return strings.Join(e.Errors, " ") +
+		" WARNING: ACL errors detected, no change to the previously active ACL rules was performed"
 }
 
-// ParseFile reads a file of users as ACL LOAD does: lines of the form "user name rule …", and empty ones. name is that of the file, for errors,
-// which tell all faults.
+// ParseFile parses an ACL file as ACL LOAD does. Each line is empty or has the form "user name rule …". name is the
+// file's name, for error messages. The error, if any, is a *FileError.
 func (c *Commands) ParseFile(name, text string, allChannels bool) ([]*User, error) {
 	var users []*User
 	var all FileError
@@ -41,21 +42,21 @@ func (c *Commands) ParseFile(name, text string, allChannels bool) ([]*User, erro
 		seen[u.Name] = true
 		users = append(users, c.parseRules(u, words[2:], allChannels, at, &all))
 	}
-	if len(all.Faults) > 0 {
+	if len(all.Errors) > 0 {
 		return nil, &all
 	}
 	return users, nil
 }
 
-// parseRules applies the rules of a line one by one, to tell all commands that there are not. Of other faults the first is told, for others may follow
-// from it; and not the rule, which may be a password.
+// parseRules applies a line's rules one by one, so that every unknown command is reported. Of other errors it reports
+// only the first, since the rest may follow from it, and omits the rule, which may be a password.
 func (c *Commands) parseRules(u *User, rules []string, allChannels bool, at string, all *FileError) *User {
 	rules, err := joinSelectors(rules)
 	if err != nil {
 		all.add("%s: Unmatched parenthesis in selector definition.", at)
 		return u
 	}
-	told := false
+	reported := false
 	for _, rule := range rules {
 		next, err := c.Apply(u, []string{rule}, allChannels)
 		switch {
@@ -63,14 +64,14 @@ func (c *Commands) parseRules(u *User, rules []string, allChannels bool, at stri
 			u = next
 		case errors.Is(err, ErrUnknown):
 			all.add("%s: Error in applying operation '%s': %s.", at, rule, ErrUnknown)
-		case !told:
+		case !reported:
 			all.add("%s: %s.", at, errors.Unwrap(err))
-			told = true
+			reported = true
 		}
 	}
 	return u
 }
 
 func (e *FileError) add(format string, args ...any) {
-	e.Faults = append(e.Faults, fmt.Sprintf(format, args...))
+	e.Errors = append(e.Errors, fmt.Sprintf(format, args...))
 }

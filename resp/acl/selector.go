@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Access is what is done to a key.
+// Access is a set of permissions on a key.
 type Access uint8
 
 // The kinds of access.
@@ -14,7 +14,7 @@ const (
 	Write
 )
 
-// keyPattern allows some access to the keys that match.
+// keyPattern grants access to the keys that match a glob pattern.
 type keyPattern struct {
 	pattern string
 	access  Access
@@ -31,17 +31,17 @@ func (p keyPattern) text() string {
 	}
 }
 
-// selector is one set of rules. It is not changed once its user is made.
+// selector is one set of rules. It is immutable once its user is built.
 type selector struct {
-	allCommands bool // every command is allowed
-	allKeys     bool
-	allChannels bool
-	begunFull   bool // the rules for commands begin with +@all
-	allowed     bits
-	firstArgs   map[int][]string // first arguments with which a command is allowed that is not otherwise, in lower case
-	rules       []string         // for commands, behind +@all or -@all, in their order
-	keys        []keyPattern
-	channels    []string
+	allCommands   bool // every command is allowed
+	allKeys       bool
+	allChannels   bool
+	startsWithAll bool // the command rules start with +@all
+	allowed       bits
+	firstArgs     map[int][]string // by command ID: lower-case first arguments that allow an otherwise denied command
+	rules         []string         // command rules after +@all or -@all, in order
+	keys          []keyPattern
+	channels      []string
 }
 
 func (c *Commands) newSelector(allChannels bool) *selector {
@@ -59,7 +59,7 @@ func (s *selector) clone() *selector {
 	return &next
 }
 
-// apply takes one rule. With lenient rules that name unknown commands are kept, and mean nothing here.
+// apply applies one rule. If lenient is set, a rule that names an unknown command is kept but has no effect.
 func (s *selector) apply(c *Commands, rule string, lenient bool) error {
 	switch lower(rule) {
 	case "allkeys", "~*":
@@ -83,7 +83,7 @@ func (s *selector) apply(c *Commands, rule string, lenient bool) error {
 		case '+', '-':
 			err := s.applyCommand(c, rule[1:], rule[0] == '+')
 			if err == ErrUnknown && lenient {
-				s.note(lower(rule))
+				s.record(lower(rule))
 				return nil
 			}
 			return err
@@ -94,11 +94,11 @@ func (s *selector) apply(c *Commands, rule string, lenient bool) error {
 }
 
 func (s *selector) allowAll(c *Commands, on bool) {
-	s.allCommands, s.begunFull, s.allowed = on, on, c.newBits(on)
+	s.allCommands, s.startsWithAll, s.allowed = on, on, c.newBits(on)
 	s.firstArgs, s.rules = nil, nil
 }
 
-// addKeys takes ~pattern, or %R~pattern and the like.
+// addKeys applies a rule such as ~pattern or %R~pattern.
 func (s *selector) addKeys(rule string) error {
 	if s.allKeys {
 		return ErrAllKeys
@@ -106,7 +106,8 @@ func (s *selector) addKeys(rule string) error {
 	p := keyPattern{rule[1:], Read | Write}
 	if rule[0] == '%' {
 		var ok bool
-		if p, ok = parseAccess(rule[1:]); !ok {
+		p, ok = parseAccess(rule[1:])
+		if !ok {
 			return ErrSyntax
 		}
 	}
@@ -121,7 +122,7 @@ func (s *selector) addKeys(rule string) error {
 	return nil
 }
 
-// parseAccess reads R~pattern, W~pattern or RW~pattern.
+// parseAccess parses R~pattern, W~pattern or RW~pattern.
 func parseAccess(text string) (p keyPattern, ok bool) {
 	letters, pattern, _ := strings.Cut(text, "~")
 	for _, l := range strings.ToUpper(letters) {
@@ -147,7 +148,7 @@ func (s *selector) addChannels(pattern string) error {
 	return nil
 }
 
-// applyCommand takes what follows + or -.
+// applyCommand applies a +name (on) or -name rule.
 func (s *selector) applyCommand(c *Commands, name string, on bool) error {
 	sign := map[bool]string{true: "+", false: "-"}[on]
 	if strings.HasPrefix(name, "@") {
@@ -160,7 +161,7 @@ func (s *selector) applyCommand(c *Commands, name string, on bool) error {
 				s.allow(command, on)
 			}
 		}
-		s.note(sign + lower(name))
+		s.record(sign + lower(name))
 		return nil
 	}
 	if i := strings.LastIndexByte(name, '|'); on && i >= 0 {
@@ -174,7 +175,7 @@ func (s *selector) applyCommand(c *Commands, name string, on bool) error {
 			return ErrSyntax
 		case container.children == nil:
 			s.allowFirst(container.ID, lower(name[i+1:]))
-			s.note(sign + lower(name))
+			s.record(sign + lower(name))
 			return nil
 		}
 	}
@@ -183,7 +184,7 @@ func (s *selector) applyCommand(c *Commands, name string, on bool) error {
 		return ErrUnknown
 	}
 	s.allow(command, on)
-	s.note(sign + command.Name)
+	s.record(sign + command.Name)
 	return nil
 }
 
@@ -208,18 +209,18 @@ func (s *selector) allowFirst(id int, args ...string) {
 	}
 }
 
-// note keeps a rule for commands, in place of those that it makes void.
-func (s *selector) note(rule string) {
+// record appends a command rule and removes the rules that it supersedes.
+func (s *selector) record(rule string) {
 	s.rules = slices.DeleteFunc(s.rules, func(old string) bool {
 		return old[1:] == rule[1:] || strings.HasPrefix(old[1:], rule[1:]+"|")
 	})
 	s.rules = append(s.rules, rule)
 }
 
-// commandsText are the rules for commands.
+// commandsText returns the command rules as text.
 func (s *selector) commandsText() string {
 	first := "-@all"
-	if s.begunFull {
+	if s.startsWithAll {
 		first = "+@all"
 	}
 	return strings.Join(append([]string{first}, s.rules...), " ")
@@ -231,8 +232,9 @@ func (s *selector) keysText() string {
 	}
 	patterns := make([]string, len(s.keys))
 	for i, k := range s.keys {
-		if patterns[i] = k.text(); patterns[i] == "~*" && len(s.keys) > 1 {
-			patterns[i] = "%RW~*" // no pattern may stand beside ~*
+		patterns[i] = k.text()
+		if patterns[i] == "~*" && len(s.keys) > 1 {
+			patterns[i] = "%RW~*" // ~* cannot be combined with other patterns
 		}
 	}
 	return strings.Join(patterns, " ")
@@ -257,7 +259,7 @@ func (s *selector) text() string {
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
-// lower has ASCII letters in lower case, and leaves other bytes as they are.
+// lower converts ASCII letters to lower case and leaves other bytes unchanged.
 func lower(s string) string {
 	if !strings.ContainsFunc(s, func(r rune) bool { return 'A' <= r && r <= 'Z' }) {
 		return s
@@ -273,10 +275,10 @@ func lower(s string) string {
 
 const spaces = " \t\n\v\f\r"
 
-// fields are the words of a text. Only ASCII has spaces.
+// fields splits s at ASCII white space.
 func fields(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return strings.ContainsRune(spaces, r) })
 }
 
-// hasSpace reports whether a name or a pattern has what would end it in a file.
+// hasSpace reports whether s contains white space or NUL, which would end it in an ACL file.
 func hasSpace(s string) bool { return strings.ContainsAny(s, spaces+"\x00") }

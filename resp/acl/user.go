@@ -11,20 +11,20 @@ import (
 // Default is the name of the user that a connection has before it authenticates.
 const Default = "default"
 
-// User is somebody with a set of permissions. It is not changed: Apply makes another one.
+// User is an ACL user. It is immutable: Apply returns a new one.
 type User struct {
-	Name      string
-	on        bool
-	noPass    bool // any password will do
-	unchecked bool // skip-sanitize-payload
-	passwords []string
-	selectors []*selector // the first has the user's own rules
+	Name         string
+	on           bool
+	noPass       bool // any password is accepted
+	skipSanitize bool // skip-sanitize-payload
+	passwords    []string
+	selectors    []*selector // the first holds the root rules
 
 	unlimited bool // may do everything
 	text      string
 }
 
-// NewUser is a user that may do nothing, and cannot authenticate. allChannels is acl-pubsub-default.
+// NewUser returns a disabled user that may run no command. allChannels is acl-pubsub-default.
 func (c *Commands) NewUser(name string, allChannels bool) (*User, error) {
 	if hasSpace(name) {
 		return nil, ErrName
@@ -32,7 +32,7 @@ func (c *Commands) NewUser(name string, allChannels bool) (*User, error) {
 	return finished(&User{Name: name, selectors: []*selector{c.newSelector(allChannels)}}), nil
 }
 
-// NewDefault is the default user as it is to begin with: it may do everything, without a password.
+// NewDefault returns the initial default user, which may do everything and needs no password.
 func (c *Commands) NewDefault() *User {
 	s := c.newSelector(true)
 	s.allKeys = true
@@ -47,12 +47,13 @@ func finished(u *User) *User {
 	return u
 }
 
-// Apply is the user after some rules, as ACL SETUSER takes them: all or, with an error, none. allChannels is acl-pubsub-default.
+// Apply returns u with the rules applied, as in ACL SETUSER. On error, no rule is applied. allChannels is
+// acl-pubsub-default.
 func (c *Commands) Apply(u *User, rules []string, allChannels bool) (*User, error) {
 	return c.applyAll(u, rules, allChannels, false)
 }
 
-// Restore is the user of that name whose Text is given. Commands that do not exist here are left to nodes that know them.
+// Restore recreates a user from its name and Text. Rules for unknown commands are preserved for nodes that know them.
 func (c *Commands) Restore(name, text string) (*User, error) {
 	u, err := c.NewUser(name, false)
 	if err != nil {
@@ -79,7 +80,7 @@ func (c *Commands) applyAll(u *User, rules []string, allChannels, lenient bool) 
 	return finished(&next), nil
 }
 
-// joinSelectors puts selectors together whose rules come as several.
+// joinSelectors joins each parenthesized selector that spans several arguments into one rule.
 func joinSelectors(rules []string) (out []string, err error) {
 	open := -1
 	for i, rule := range rules {
@@ -102,7 +103,7 @@ func joinSelectors(rules []string) (out []string, err error) {
 	return out, nil
 }
 
-// apply takes one rule.
+// apply applies one rule.
 func (u *User) apply(c *Commands, rule string, allChannels, lenient bool) error {
 	switch lower(rule) {
 	case "":
@@ -112,9 +113,9 @@ func (u *User) apply(c *Commands, rule string, allChannels, lenient bool) error 
 	case "off":
 		u.on = false
 	case "skip-sanitize-payload":
-		u.unchecked = true
+		u.skipSanitize = true
 	case "sanitize-payload":
-		u.unchecked = false
+		u.skipSanitize = false
 	case "nopass":
 		u.noPass, u.passwords = true, nil
 	case "resetpass":
@@ -148,7 +149,7 @@ func (u *User) addSelector(c *Commands, rules string, allChannels, lenient bool)
 	return nil
 }
 
-// applyPassword takes >password, #hash, <password or !hash.
+// applyPassword applies >password, #hash, <password or !hash.
 func (u *User) applyPassword(rule string) error {
 	hash := rule[1:]
 	if rule[0] == '>' || rule[0] == '<' {
@@ -159,7 +160,8 @@ func (u *User) applyPassword(rule string) error {
 	at := slices.Index(u.passwords, hash)
 	switch {
 	case rule[0] == '>' || rule[0] == '#':
-		if u.noPass = false; at < 0 {
+		u.noPass = false
+		if at < 0 {
 			u.passwords = append(u.passwords, hash)
 		}
 	case at < 0:
@@ -170,14 +172,14 @@ func (u *User) applyPassword(rule string) error {
 	return nil
 }
 
-// HashPassword is the hash that a rule names a password by.
+// HashPassword returns the hex SHA-256 hash by which rules refer to a password.
 func HashPassword(password string) string {
 	sum := sha256.Sum256([]byte(password))
 	return hex.EncodeToString(sum[:])
 }
 
-// Takes reports whether the user, nil where there is none, can authenticate with a password. The time it takes tells neither how much of the
-// password is right nor whether there is the user.
+// AcceptsPassword reports whether the user, which may be nil, can authenticate with password. To resist timing attacks
+// it hashes the password even for a nil user, and compares in constant time.
 func (u *User) Takes(password []byte) bool {
 	hash := []byte(HashPassword(string(password)))
 	if u == nil || !u.on || u.noPass {
@@ -196,7 +198,7 @@ func (u *User) On() bool { return u.on }
 // NoPass reports whether the user needs no password.
 func (u *User) NoPass() bool { return u.noPass }
 
-// Flags are those that ACL GETUSER shows.
+// Flags returns the flags that ACL GETUSER shows.
 func (u *User) Flags() []string {
 	pick := func(on bool, yes, no string) string {
 		if on {
@@ -208,16 +210,16 @@ func (u *User) Flags() []string {
 	if u.noPass {
 		flags = append(flags, "nopass")
 	}
-	return append(flags, pick(u.unchecked, "skip-sanitize-payload", "sanitize-payload"))
+	return append(flags, pick(u.skipSanitize, "skip-sanitize-payload", "sanitize-payload"))
 }
 
-// Passwords are the hashes of the user's passwords.
+// Passwords returns the hashes of the user's passwords.
 func (u *User) Passwords() []string { return u.passwords }
 
 // Rules is a selector as ACL GETUSER shows it.
 type Rules struct{ Commands, Keys, Channels string }
 
-// Rules are those of the user itself and then those of the further selectors.
+// Rules returns the root rules, followed by those of the other selectors.
 func (u *User) Rules() []Rules {
 	out := make([]Rules, len(u.selectors))
 	for i, s := range u.selectors {
@@ -226,7 +228,8 @@ func (u *User) Rules() []Rules {
 	return out
 }
 
-// Text has all rules, as ACL LIST shows them behind the name. A user with all of them has the same permissions and passwords.
+// Text returns the user's rules as ACL LIST shows them after the name. Applying them recreates the same permissions and
+// passwords.
 func (u *User) Text() string { return u.text }
 
 func (u *User) describe() string {

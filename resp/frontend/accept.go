@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// Serve accepts connections from a listener until an error, which it returns; after Shutdown ErrServerClosed. It
-// closes the listener; nobody else should.
+// Serve accepts connections from l until it fails, and returns the error: ErrServerClosed after Shutdown. Serve owns l
+// and closes it.
 func (s *Server) Serve(l net.Listener, p Persona) error {
 	defer l.Close()
 	accept := func() error { return s.acceptOne(l, p) }
 	source := io.Closer(l)
-	if byLoop, file := s.acceptToLoops(l, p); byLoop != nil {
-		accept, source = byLoop, file
+	if acceptToLoop, file := s.acceptToLoops(l, p); acceptToLoop != nil {
+		accept, source = acceptToLoop, file
 		defer file.Close()
 		l.Close()
 	}
@@ -35,7 +35,7 @@ func (s *Server) Serve(l net.Listener, p Persona) error {
 		case errors.Is(err, net.ErrClosed), errors.Is(err, os.ErrClosed):
 			return err
 		default:
-			// Such as no more file descriptors: some may come free.
+			// The error may be temporary, such as running out of file descriptors. Back off and retry.
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			s.logger.Warn("accepting a client connection", "error", err)
 			s.wait(pause)
@@ -43,7 +43,7 @@ func (s *Server) Serve(l net.Listener, p Persona) error {
 	}
 }
 
-// acceptOne takes a connection and serves it on a goroutine.
+// acceptOne accepts one connection and serves it on its own goroutine.
 func (s *Server) acceptOne(l net.Listener, p Persona) error {
 	nc, err := l.Accept()
 	if err != nil {
@@ -79,7 +79,7 @@ func (s *Server) isClosed() bool {
 	return s.closed
 }
 
-// wait sleeps, but not beyond the start of Shutdown for long.
+// wait sleeps for d, or until Shutdown has closed the last connection.
 func (s *Server) wait(d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -89,7 +89,7 @@ func (s *Server) wait(d time.Duration) {
 	}
 }
 
-// refusal is the reply to a connection from an address, empty when it is welcome.
+// refusal returns the protected-mode error for a connection from remote, or "" if the connection is allowed.
 func (s *Server) refusal(network, remote string) string {
 	l := s.limits.Load()
 	if !l.ProtectedMode || l.NeedsAuth || isLocal(network, remote) {
@@ -98,8 +98,7 @@ func (s *Server) refusal(network, remote string) string {
 	return "-" + errProtected + "\r\n"
 }
 
-// isLocal reports that an address is of this machine. An address that says nothing of a machine, as on networks in
-// memory, is not.
+// isLocal reports whether addr is on this machine. Addresses of unknown networks, such as simulated ones, are not.
 func isLocal(network, addr string) bool {
 	if !strings.HasPrefix(network, "tcp") {
 		return network == "unix" || network == "pipe"

@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/internal/tlsstream"
 )
 
-// loopSet is the event loops of a server.
+// loopSet holds a server's event loops. Connections are assigned to them round-robin.
 type loopSet struct {
 	all  []*loop
 	next atomic.Uint32
@@ -27,12 +27,12 @@ func (s *loopSet) counters() []*counters {
 	}
 	var all []*counters
 	for _, l := range s.all {
-		all = append(all, &l.counted)
+		all = append(all, &l.ioCounters)
 	}
 	return all
 }
 
-// stop ends the loops.
+// stop asks every loop to exit.
 func (s *loopSet) stop() {
 	if s == nil {
 		return
@@ -42,19 +42,19 @@ func (s *loopSet) stop() {
 	}
 }
 
-// acceptToLoops returns a function that accepts one connection and gives it to a loop, and what it reads from, to be
-// closed. It returns nil when connections of the listener are to have goroutines.
+// acceptToLoops returns a function that accepts one connection and hands it to an event loop, and the file it accepts
+// from, which the caller must close. It returns nil if l's connections must use the goroutine driver.
 func (s *Server) acceptToLoops(l net.Listener, p Persona) (func() error, io.Closer) {
-	how, _ := l.(*tlsstream.Listener)
-	if how != nil {
-		l = how.Listener
+	tlsListener, _ := l.(*tlsstream.Listener)
+	if tlsListener != nil {
+		l = tlsListener.Listener
 	}
 	var file *os.File
 	err, path := net.ErrClosed, ""
-	if s.wanted < 0 {
+	if s.numLoops < 0 {
 		return nil, nil
 	}
-	// A listener cannot be waited for without accepting; a file of the same socket can.
+	// A net.Listener cannot be polled without accepting, but a file for the same socket can.
 	switch l := l.(type) {
 	case *net.TCPListener:
 		file, err = l.File()
@@ -71,10 +71,10 @@ func (s *Server) acceptToLoops(l net.Listener, p Persona) (func() error, io.Clos
 		file.Close()
 		return nil, nil
 	}
-	return func() error { return loops.accept(s, raw, p, how, path) }, file
+	return func() error { return loops.accept(s, raw, p, tlsListener, path) }, file
 }
 
-// startLoops starts the loops, once. It returns nil when that is not possible.
+// startLoops starts the event loops on its first call. It returns nil if none could be started.
 func (s *Server) startLoops() *loopSet {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,14 +82,14 @@ func (s *Server) startLoops() *loopSet {
 		return s.loops
 	}
 	set := &loopSet{}
-	n := s.wanted
+	n := s.numLoops
 	if n == 0 {
 		n = max(1, runtime.GOMAXPROCS(0)/2)
 	}
 	for range n {
 		l, err := newLoop(s)
 		if err != nil {
-			s.logger.Warn("no event loop, connections get goroutines", "error", err)
+			s.logger.Warn("cannot start event loop", "error", err)
 			break
 		}
 		set.all = append(set.all, l)
@@ -97,13 +97,16 @@ func (s *Server) startLoops() *loopSet {
 	}
 	if len(set.all) > 0 {
 		s.loops = set
-		s.driven.Store(set)
+		s.activeLoops.Store(set)
 	}
 	return s.loops
 }
 
-// accept takes a connection past the runtime's own poller, which would watch it as well. path is that of a socket file, empty for TCP.
-func (set *loopSet) accept(s *Server, raw syscall.RawConn, p Persona, how *tlsstream.Listener, path string) error {
+// accept accepts a connection by a raw system call, so that the Go runtime's poller does not watch it too. path is the
+// path of a Unix socket, or "" for TCP.
+func (set *loopSet) accept(
+	s *Server, raw syscall.RawConn, p Persona, tlsListener *tlsstream.Listener, path string,
+) error {
 	var fd int
 	var peer unix.Sockaddr
 	var err error
@@ -120,34 +123,37 @@ func (set *loopSet) accept(s *Server, raw syscall.RawConn, p Persona, how *tlsst
 		return err
 	}
 	if path != "" {
-		set.admit(s, fd, p, ends{"unix", path + ":0", path + ":0"}, nil, nil)
+		set.admit(s, fd, p, endpoints{"unix", path + ":0", path + ":0"}, nil, nil)
 		return nil
 	}
 	own, _ := unix.Getsockname(fd)
-	of := ends{"tcp", addressOf(peer), addressOf(own)}
-	if how != nil && how.Must {
-		set.shake(s, fd, nil, how, p, of)
+	addrs := endpoints{"tcp", addressOf(peer), addressOf(own)}
+	if tlsListener != nil && tlsListener.Must {
+		set.handshake(s, fd, nil, tlsListener, p, addrs)
 		return nil
 	}
-	set.admit(s, fd, p, of, nil, how)
+	set.admit(s, fd, p, addrs, nil, tlsListener)
 	return nil
 }
 
-// ends are the addresses of a connection, as CLIENT LIST shows them.
-type ends struct{ network, remote, local string }
+// endpoints holds a connection's addresses as CLIENT LIST shows them.
+type endpoints struct{ network, remote, local string }
 
-// admit makes a descriptor a connection of a loop, or refuses it. stream is for a client that speaks TLS, either for a client that may.
-func (set *loopSet) admit(s *Server, fd int, p Persona, of ends, stream *tlsstream.Stream, either *tlsstream.Listener) {
+// admit hands the socket fd to an event loop, or refuses the connection. stream is non-nil if the client has completed
+// a TLS handshake; optionalTLS is non-nil if it may still start one.
+func (set *loopSet) admit(
+	s *Server, fd int, p Persona, addrs endpoints, stream *tlsstream.Stream, optionalTLS *tlsstream.Listener,
+) {
 	l := set.all[int(set.next.Add(1))%len(set.all)]
-	c := &sock{loop: l, stream: stream, either: either}
+	c := &loopConn{loop: l, stream: stream, optionalTLS: optionalTLS}
 	if stream != nil {
-		stream.Use(socket{c})
+		stream.Use(socketTransport{c})
 	}
-	c.fd, c.link, c.counted = fd, c, &l.counted
+	c.fd, c.driver, c.ioCounters = fd, c, &l.ioCounters
 	c.done = c.finish
-	s.open(&c.conn, p, of.remote, of.local)
+	s.open(&c.conn, p, addrs.remote, addrs.local)
 	c.TLS = stream != nil
-	if text := s.refusal(of.network, of.remote); text != "" {
+	if text := s.refusal(addrs.network, addrs.remote); text != "" {
 		s.rejected.Add(1)
 		c.refuse(text)
 		return
@@ -160,23 +166,23 @@ func (set *loopSet) admit(s *Server, fd int, p Persona, of ends, stream *tlsstre
 		}
 		return
 	}
-	tune(fd, s.limits.Load().KeepAlive)
+	setSocketOptions(fd, s.limits.Load().KeepAlive)
 	s.handler.Opened(&c.Session)
 	if !l.post(task{c, actAdopt}) {
 		unix.Close(fd)
-		s.forget(&c.conn)
+		s.unregister(&c.conn)
 	}
 }
 
-// refuse tells a client why and closes its connection.
-func (s *sock) refuse(text string) {
+// refuse sends the client an error reply and closes the connection.
+func (s *loopConn) refuse(text string) {
 	_, _ = s.sendSome([]byte(text))
-	s.farewell()
+	s.closeNotify()
 	unix.Close(s.fd)
 }
 
-// tune sets the options that the net package would have set.
-func tune(fd int, keepAlive time.Duration) {
+// setSocketOptions sets the TCP options that package net would have set.
+func setSocketOptions(fd int, keepAlive time.Duration) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 	if keepAlive <= 0 {
 		return
@@ -188,7 +194,7 @@ func tune(fd int, keepAlive time.Duration) {
 	_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 3)
 }
 
-// addressOf is a socket address as host:port.
+// addressOf formats a socket address as host:port.
 func addressOf(sa unix.Sockaddr) string {
 	switch a := sa.(type) {
 	case *unix.SockaddrInet4:

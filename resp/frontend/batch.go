@@ -6,39 +6,39 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Bounds of a batch. They keep one connection's pipeline from holding up the others of its loop, and the memory of its
-// replies within reach of the output limits.
+// Batch limits. They keep one connection's pipeline from delaying the other connections of its loop, and keep the
+// replies from growing far past the output limits.
 const (
 	maxBatch      = 1024    // commands
 	maxBatchBytes = 4 << 20 // bytes of commands
-	// keptArgs is the largest batch memory that is used again, in arguments.
-	keptArgs = 8 << 10
+	// maxPooledArgs is the capacity, in arguments, of the largest batch that is reused.
+	maxPooledArgs = 8 << 10
 )
 
-// batch is commands that run together, with the memory for them.
+// batch holds the commands that are passed to the Handler in one call.
 type batch struct {
 	commands [][][]byte
-	args     [][]byte // those of all commands, one behind the other
+	args     [][]byte // backing array for the arguments of all commands
 }
 
-// clear drops the commands, so that the buffers they point into can go.
+// clear drops the commands, so that the buffers they point into can be freed.
 func (b *batch) clear() {
 	clear(b.commands)
 	clear(b.args)
 	b.commands, b.args = b.commands[:0], b.args[:0]
 }
 
-// reusable reports that a batch is worth keeping.
-func (b *batch) reusable() bool { return cap(b.args) <= keptArgs }
+// reusable reports whether the batch is small enough to pool.
+func (b *batch) reusable() bool { return cap(b.args) <= maxPooledArgs }
 
-// collect takes complete commands from in. A fault behind them is returned with them.
+// collect moves complete commands from in to the batch. On a protocol error, the commands before it stay in the batch.
 func (b *batch) collect(in *input, limits *Limits, authenticated bool) resp.ProtocolError {
 	allowed := resp.Bounds{MaxBulk: limits.MaxBulk, Unauthenticated: limits.NeedsAuth && !authenticated}
-	most := maxBatch
+	limit := maxBatch
 	if allowed.Unauthenticated {
-		most = 1 // the next command may be allowed more
+		limit = 1 // the command may be AUTH, which raises the limits for the next
 	}
-	for size := len(in.data); len(b.commands) < most && size-len(in.data) < maxBatchBytes; {
+	for size := len(in.data); len(b.commands) < limit && size-len(in.data) < maxBatchBytes; {
 		start := len(b.args)
 		args, v, f := in.take(allowed, b.args)
 		if v == resp.Invalid {
@@ -56,8 +56,8 @@ func (b *batch) collect(in *input, limits *Limits, authenticated bool) resp.Prot
 	return resp.NoError
 }
 
-// isHTTP reports the first word of a line of HTTP. Browsers can be made to send such to a local server, with commands in
-// what follows: cross protocol scripting.
+// isHTTP reports whether name is the first word of a line of an HTTP request. A web page can make a browser send such a
+// request to a local server, with commands in its body (cross-protocol scripting).
 func isHTTP(name []byte) bool {
 	switch len(name) {
 	case 4:

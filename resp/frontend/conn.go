@@ -7,149 +7,153 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// link is what a driver does for one of its connections. All but end and drain are called by the goroutine that drives the
-// connection.
-type link interface {
-	// send writes bytes, or keeps them in the connection's output while the socket is full. It reports whether it kept the
-	// buffer itself. An error ends the connection, by the driver.
+// driver is the I/O side of a connection, implemented by loopConn and goroutineConn. Unless a method says otherwise,
+// only the goroutine that currently drives the connection may call it.
+type driver interface {
+	// send writes b, queueing whatever the socket does not accept. It reports whether it took ownership of b. After a
+	// write error the driver closes the connection.
 	send(b []byte) (took bool)
-	// lendBatch and takeBatch, lendBuffer and takeBuffer hand memory to the connection for the time that it is busy.
-	lendBatch() *batch
-	takeBatch(b *batch)
-	lendBuffer() []byte
-	takeBuffer(b []byte)
-	// end closes the connection now, from any goroutine; replies are lost.
-	end()
-	// drain ends it when the running batch is done and the replies are sent, from any goroutine.
+	// getBatch and getBuffer lend memory to the connection while it is busy; putBatch and putBuffer return it.
+	getBatch() *batch
+	putBatch(b *batch)
+	getBuffer() []byte
+	putBuffer(b []byte)
+	// abort closes the connection at once and drops unsent replies. Any goroutine may call it.
+	abort()
+	// drain closes the connection once the running batch is done and its replies are sent. Any goroutine may call it.
 	drain()
-	// pass sends early, from any goroutine, while the handler is at work.
-	pass()
-	// unload sends early and gives back what was lent for a batch that the handler has copied, from any goroutine.
-	unload()
-	// tell says that something was pushed, from any goroutine. The driver sends it as soon as that may be.
-	tell()
+	// flushEarly sends conn.early while the handler is still running. Any goroutine may call it.
+	flushEarly()
+	// releaseInput sends conn.early and returns the memory lent for a blocked batch, which the handler has copied. Any
+	// goroutine may call it.
+	releaseInput()
+	// notifyPush tells the driver that push messages are queued, to be sent as soon as ordering allows. Any goroutine
+	// may call it.
+	notifyPush()
 }
 
-// conn moves one connection through the steps that the package comment tells of; what it cannot do itself its driver does
-// through link. One goroutine at a time drives it.
+// conn is the driver-independent state machine of a connection; the package comment describes its phases. One goroutine
+// at a time drives it, along one of two paths:
 //
-//	advance → serve → (served → serve …) → settle      the handler finished every batch at once
-//	advance → serve, later resume → served → serve …   it did not: the connection is suspended in between
+//	synchronous:  advance → serve → afterBatch → (serve → afterBatch …) → settle
+//	suspended:    advance → serve … the handler calls done … resume → afterBatch → advance
 type conn struct {
 	Session
-	server  *Server
-	fd      int
-	link    link
-	counted *counters
-	done    func() // given to Handler.Serve
+	server     *Server
+	fd         int
+	driver     driver
+	ioCounters *counters
+	done       func() // passed to Handler.Serve
 
-	in      input
-	out     output
-	running *batch             // not nil while a batch is made or runs
-	fault   resp.ProtocolError // found behind the commands of running
-	closing bool               // nothing is read any more; the connection ends when out is empty
+	in          input
+	out         output
+	running     *batch             // non-nil while a batch is being collected or run
+	protocolErr resp.ProtocolError // protocol error that follows the commands in running
+	closing     bool               // no more commands are read; close once out is empty
 
-	chargedIn, chargedOut int64 // what Server.memory holds for in and out
-	chargedBatch          int64 // and for the handler's copy of a batch
+	chargedIn, chargedOut int64 // bytes charged to Server.memory for in and out
+	chargedBatch          int64 // bytes charged for the handler's copy of a batch
 
-	// What others look at.
-	doomed    atomic.Bool              // kill has been called
+	// The remaining fields are shared with other goroutines.
+	killed    atomic.Bool              // kill has been called
 	stopping  atomic.Bool              // drain has been called
-	suspended suspension               // the handler goes on with a batch
-	waiting   atomic.Bool              // it waits for other clients
-	early     atomic.Pointer[[][]byte] // replies that are to be sent before it goes on
-	sending   atomic.Bool              // Send waits, for room
-	lost      atomic.Bool              // nothing can be sent any more
-	room      chan struct{}            // has room for one
-	leaving   atomic.Bool              // closing
-	holding   atomic.Int64             // chargedIn + chargedOut
+	suspended suspension               // the handler is finishing a batch asynchronously
+	blocked   atomic.Bool              // the batch is blocked on other clients, as in BLPOP
+	early     atomic.Pointer[[][]byte] // replies to send before those in Out
+	sending   atomic.Bool              // Send is waiting for the output to drain
+	lost      atomic.Bool              // nothing more can be sent
+	writable  chan struct{}            // wakes Send; capacity 1
+	leaving   atomic.Bool              // copy of closing
+	holding   atomic.Int64             // total bytes charged to Server.memory
 	copied    atomic.Int64             // bytes of the handler's copy of the batch
-	queued    atomic.Int64             // out.unsent
-	blocks    atomic.Int64             // len(out.blocks)
-	query     atomic.Int64             // bytes received when the batch began
-	hungUp    atomic.Int64             // Unix milliseconds since when the client sends no more; 0 while it may
-	trusted   atomic.Bool              // Authenticated
-	softSince atomic.Int64             // Unix milliseconds since when queued is beyond OutputSoft; 0 while it is not
+	queued    atomic.Int64             // copy of out.unsent
+	blocks    atomic.Int64             // copy of len(out.blocks)
+	query     atomic.Int64             // bytes of input when the batch began
+	hungUp    atomic.Int64             // when the client closed its sending side, in Unix ms, or 0
+	trusted   atomic.Bool              // copy of Authenticated
+	softSince atomic.Int64             // when queued exceeded the soft limit, in Unix ms, or 0
 
-	pushes     pushes
-	subscriber atomic.Bool // the client is subscribed to something, or monitors
+	pushes     pushQueue
+	subscriber atomic.Bool // the client has subscriptions or runs MONITOR
 }
 
-// advance serves what has come in. False: the handler goes on with a batch, and resume is next.
+// advance serves all complete commands in the input. It returns false if the handler suspended a batch; the driver then
+// calls resume when the handler is done.
 func (c *conn) advance() bool {
 	for c.collect() {
 		if !c.serve() {
 			return false
 		}
-		c.served()
+		c.afterBatch()
 	}
 	c.settle()
 	return true
 }
 
-// resume continues after the handler is done with a batch.
+// resume continues after the handler has finished a suspended batch. Its result is that of advance.
 func (c *conn) resume() bool {
-	// Before the end is seen: a client that waited for longer than Timeout has not been idle.
+	// Update lastUsed first, so that the sweeper does not take a client that was blocked for longer than Timeout as
+	// idle.
 	c.lastUsed.Store(time.Now().UnixMilli())
 	c.suspended.end()
 	c.server.suspended.Add(-1)
-	c.served()
+	c.afterBatch()
 	return c.advance()
 }
 
-// abandon follows a batch of a connection that was closed while it ran.
+// abandon cleans up after a suspended batch whose connection was closed while it ran.
 func (c *conn) abandon() {
 	c.suspended.end()
 	c.server.suspended.Add(-1)
 	if c.running != nil {
 		c.running.clear()
-		c.link.takeBatch(c.running)
+		c.driver.putBatch(c.running)
 	}
 	c.running, c.Out.Buf = nil, nil
 	c.early.Store(nil)
 	c.charge(&c.chargedBatch, 0)
 }
 
-// unload gives back what was lent for the batch that runs, which the handler has copied.
-func (c *conn) unload() {
+// releaseInput returns the memory lent for the running batch, which the handler has copied.
+func (c *conn) releaseInput() {
 	if c.running != nil {
 		c.running.clear()
-		c.link.takeBatch(c.running)
+		c.driver.putBatch(c.running)
 		c.running = nil
 	}
-	c.in.keep()
+	c.in.detach()
 	c.charge(&c.chargedIn, c.in.size())
 	c.charge(&c.chargedBatch, c.copied.Load())
 }
 
-// readAhead takes bytes that came while the handler is at work.
+// readAhead buffers bytes that arrive while the handler is running.
 func (c *conn) readAhead(b []byte) {
-	c.in.ahead(b)
+	c.in.appendCopy(b)
 	c.charge(&c.chargedIn, c.in.size())
 	if c.in.query() > c.server.limits.Load().MaxQuery {
 		c.kill(byQuery)
 	}
 }
 
-// collect makes the next batch. It reports false when there is none.
+// collect builds the next batch and reports whether it has any commands.
 func (c *conn) collect() bool {
-	if c.closing || c.fault != resp.NoError || len(c.in.data) == 0 {
+	if c.closing || c.protocolErr != resp.NoError || len(c.in.data) == 0 {
 		return false
 	}
 	if c.running == nil {
-		c.running = c.link.lendBatch()
+		c.running = c.driver.getBatch()
 	}
 	if q := int64(len(c.in.data)); q != c.query.Load() {
 		c.query.Store(q)
 	}
-	c.fault = c.running.collect(&c.in, c.server.limits.Load(), c.Authenticated)
+	c.protocolErr = c.running.collect(&c.in, c.server.limits.Load(), c.Authenticated)
 	return len(c.running.commands) > 0
 }
 
-// serve runs the batch.
+// serve passes the batch to the handler. It returns false if the handler finishes it asynchronously.
 func (c *conn) serve() bool {
 	if c.Out.Buf == nil {
-		c.Out.Buf = c.link.lendBuffer()
+		c.Out.Buf = c.driver.getBuffer()
 	}
 	if c.server.handler.Serve(&c.Session, c.running.commands, c.done) {
 		return true
@@ -159,8 +163,8 @@ func (c *conn) serve() bool {
 	return false
 }
 
-// served follows every batch.
-func (c *conn) served() {
+// afterBatch updates the connection's state once a batch has finished.
+func (c *conn) afterBatch() {
 	if c.running != nil {
 		c.running.clear()
 	}
@@ -168,35 +172,36 @@ func (c *conn) served() {
 	if c.Authenticated != c.trusted.Load() {
 		c.trusted.Store(c.Authenticated)
 	}
-	if c.Close || c.doomed.Load() || c.stopping.Load() {
+	if c.Close || c.killed.Load() || c.stopping.Load() {
 		c.stop()
 	}
-	if len(c.Out.Buf) >= keptOut/2 {
+	if len(c.Out.Buf) >= maxPooledReply/2 {
 		c.flush()
 	}
 }
 
-// settle follows when all that came in has been served: replies are sent, memory is given back.
+// settle runs when no complete command is left. It reports a pending protocol error, sends the replies and returns
+// borrowed memory.
 func (c *conn) settle() {
 	if c.running != nil {
-		c.link.takeBatch(c.running)
+		c.driver.putBatch(c.running)
 		c.running = nil
 	}
-	if c.fault != resp.NoError && !c.closing {
-		if c.fault != resp.ErrCrossProtocol {
+	if c.protocolErr != resp.NoError && !c.closing {
+		if c.protocolErr != resp.ErrCrossProtocol {
 			if c.Out.Buf == nil {
-				c.Out.Buf = c.link.lendBuffer()
+				c.Out.Buf = c.driver.getBuffer()
 			}
-			c.Out.Error("ERR Protocol error: " + string(c.fault))
+			c.Out.Error("ERR Protocol error: " + string(c.protocolErr))
 		}
-		c.server.noteFault(c)
+		c.server.noteProtocolError(c)
 		c.stop()
 	}
 	c.flush()
 	if c.closing {
 		c.in.drop()
 	} else {
-		c.in.keep()
+		c.in.detach()
 		if c.in.query() > c.server.limits.Load().MaxQuery {
 			c.kill(byQuery)
 		}
@@ -204,13 +209,13 @@ func (c *conn) settle() {
 	c.charge(&c.chargedIn, c.in.size())
 }
 
-// stop lets the connection end when its replies have been sent.
+// stop marks the connection to be closed once its replies are sent.
 func (c *conn) stop() {
 	c.closing = true
 	c.leaving.Store(true)
 }
 
-// flush sends the replies and gives their buffer back.
+// flush sends the replies and releases their buffer.
 func (c *conn) flush() {
 	c.sendEarly()
 	b := c.Out.Buf
@@ -218,7 +223,7 @@ func (c *conn) flush() {
 	c.sendReplies(b)
 }
 
-// sendEarly sends the replies to what stands before a command that waits.
+// sendEarly sends the replies that the handler queued with Send, Queue or BeginWait.
 func (c *conn) sendEarly() {
 	if early := c.early.Swap(nil); early != nil {
 		for _, b := range *early {
@@ -231,14 +236,18 @@ func (c *conn) sendReplies(b []byte) {
 	if b == nil {
 		return
 	}
-	took := len(b) > 0 && !c.doomed.Load() && c.link.send(b)
+	took := false
+	if len(b) > 0 && !c.killed.Load() {
+		took = c.driver.send(b)
+	}
 	if !took {
-		c.link.takeBuffer(b[:0])
+		c.driver.putBuffer(b[:0])
 	}
 }
 
-// wrote follows every change of out: it looks at the output limits. The driver calls it, one call at a time.
-func (c *conn) wrote() {
+// outputChanged updates the memory accounting and enforces the output limits. The driver calls it after every change to
+// out, never concurrently.
+func (c *conn) outputChanged() {
 	unsent := c.out.unsent
 	if unsent == 0 && c.queued.Load() == 0 {
 		return
@@ -249,7 +258,7 @@ func (c *conn) wrote() {
 	l := c.server.limits.Load()
 	bound := l.output(c.subscriber.Load())
 	switch {
-	case bound.Hard > 0 && unsent > bound.Hard, unsent > maxStrangerOutput && l.NeedsAuth && !c.trusted.Load():
+	case bound.Hard > 0 && unsent > bound.Hard, unsent > maxUnauthenticatedOutput && l.NeedsAuth && !c.trusted.Load():
 		c.kill(byOutput)
 	case bound.Soft == 0 || unsent <= bound.Soft:
 		c.softSince.Store(0)
@@ -258,10 +267,11 @@ func (c *conn) wrote() {
 	}
 }
 
-// maxStrangerOutput bounds the unread replies before authentication.
-const maxStrangerOutput = 1 << 10
+// maxUnauthenticatedOutput bounds the unread replies of a client that has not authenticated.
+const maxUnauthenticatedOutput = 1 << 10
 
-// charge brings memory that the connection holds to the server's account.
+// charge sets one of the connection's memory accounts to held, and evicts clients if the server's total exceeds
+// MaxMemory.
 func (c *conn) charge(account *int64, held int64) {
 	change := held - *account
 	if change == 0 {
@@ -274,14 +284,15 @@ func (c *conn) charge(account *int64, held int64) {
 	}
 }
 
-// OutputExceeded reports that the replies are more than the connection may have waiting. The connection is then cut, and
-// the handler need not go on with the batch.
+// OutputExceeded reports whether the pending replies exceed the output limits. If so it kills the connection, and the
+// handler may skip the rest of the batch.
 func (s *Session) OutputExceeded() bool {
 	c := s.conn
 	l := c.server.limits.Load()
-	now := s.made()
+	now := s.buffered()
 	waiting := now + c.queued.Load()
-	if hard := l.output(c.subscriber.Load()).Hard; hard > 0 && waiting > hard || now > keptOut && c.server.memory.Load()+now > l.MaxMemory {
+	hard := l.output(c.subscriber.Load()).Hard
+	if hard > 0 && waiting > hard || now > maxPooledReply && c.server.memory.Load()+now > l.MaxMemory {
 		c.kill(byOutput)
 		return true
 	}

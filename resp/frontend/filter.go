@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// Filter selects connections, as CLIENT LIST and CLIENT KILL do. A connection has to pass all that is set; the zero
-// Filter passes every one.
+// Filter selects connections for CLIENT LIST and CLIENT KILL. A connection must match every field that is set; the zero
+// Filter matches all connections.
 type Filter struct {
-	// IDs: one of these, when not nil.
+	// IDs, if non-nil, lists the client ids that match.
 	IDs []uint64
 	// Addr and LocalAddr are host:port, and IP is the host of Addr; User is a user's name.
 	Addr, LocalAddr, IP, User string
-	// Name, LibName and LibVer are what the client says of itself.
+	// Name, LibName and LibVer are the values of CLIENT SETNAME and CLIENT SETINFO.
 	Name, LibName, LibVer string
 	// Flags and Capa are letters as in CLIENT LIST. The connection must have all of them.
 	Flags, Capa string
-	// Age and Idle are the least age and idle time of the connection, in whole seconds.
+	// Age and Idle are the minimum age and idle time of the connection, in whole seconds.
 	Age, Idle int64
-	// DB is the selected database, when not nil.
+	// DB, if non-nil, is the selected database.
 	DB *uint8
-	// None passes no connection: for values that no client can have.
+	// None matches no connection. It represents a condition that no client can meet.
 	None bool
-	// Type is the kind of client, as CLIENT LIST TYPE has it.
+	// Type is the client type, as in CLIENT LIST TYPE.
 	Type ClientType
-	// Skip is a session that does not pass, usually the caller's.
+	// Skip is a session that never matches, usually the caller's.
 	Skip *Session
-	// Not excludes the connections that pass any of these.
+	// Not excludes the connections that match any of these filters.
 	Not []Filter
 }
 
@@ -48,7 +48,7 @@ func (f *Filter) matchesConnection(s *Session) bool {
 		seconds(now, s.Created) >= f.Age && seconds(now, time.UnixMilli(s.lastUsed.Load())) >= f.Idle
 }
 
-// matchesState checks what commands change.
+// matchesState checks the fields that commands can change.
 func (f *Filter) matchesState(s *Session) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,27 +62,27 @@ func unsetOr(wanted, value string) bool { return wanted == "" || wanted == value
 
 func hasLetters(letters, wanted string) bool { return strings.Trim(wanted, letters) == "" }
 
-// hostOf is empty for an address that has no host.
+// hostOf returns the host part of address, or "" if it has none.
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
 	return host
 }
 
-// ClientType is a kind of clients.
+// ClientType is a class of clients, as in CLIENT LIST TYPE.
 type ClientType uint8
 
 const (
-	// AnyClient is every client.
+	// AnyClient matches every client.
 	AnyClient ClientType = iota
-	// NormalClient is one without subscriptions.
+	// NormalClient is a client without subscriptions.
 	NormalClient
-	// SubscribedClient is one with some.
+	// SubscribedClient is a client with at least one subscription.
 	SubscribedClient
 	// ReplicaClient is a server that replicates this one.
 	ReplicaClient
 )
 
-// clientType needs s.mu.
+// clientType classifies the session. s.mu must be held.
 func (s *Session) clientType() ClientType {
 	switch {
 	case s.Replica:

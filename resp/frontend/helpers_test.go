@@ -33,10 +33,10 @@ import (
 type tester struct {
 	server  *Server
 	release chan struct{}
-	held    chan struct{} // told of every HOLD and HANG
-	hungUp  chan struct{} // told when HANG was ended by the context
+	held    chan struct{} // signaled by every HOLD and HANG
+	hungUp  chan struct{} // signaled when the context ends a HANG
 	closed  chan *Session
-	queued  chan int64 // what waited for the client at most, told at the end of every PAGES
+	queued  chan int64 // receives the peak queued output at the end of every PAGES
 
 	mu      sync.Mutex
 	batches []int // sizes, in order
@@ -44,7 +44,8 @@ type tester struct {
 
 func newTester() *tester {
 	return &tester{
-		release: make(chan struct{}, 100), held: make(chan struct{}, 100), hungUp: make(chan struct{}, 100), closed: make(chan *Session, 100_000),
+		release: make(chan struct{}, 100), held: make(chan struct{}, 100), hungUp: make(chan struct{}, 100),
+		closed: make(chan *Session, 100_000),
 		queued: make(chan int64, 100),
 	}
 }
@@ -68,14 +69,15 @@ func (h *tester) Serve(s *Session, batch [][][]byte, done func()) bool {
 			}()
 			return false
 		}
-		if h.run(s, args); s.Close || s.OutputExceeded() {
+		h.run(s, args)
+		if s.Close || s.OutputExceeded() {
 			break
 		}
 	}
 	return true
 }
 
-// own copies commands, whose memory is given back while they wait.
+// own copies commands, whose memory is released while they are blocked.
 func own(batch [][][]byte) [][][]byte {
 	out := make([][][]byte, len(batch))
 	for i, args := range batch {
@@ -138,27 +140,27 @@ func (h *tester) run(s *Session, args [][]byte) {
 	}
 }
 
-// On a busy machine a test that is sending may not get a processor for longer than a client has.
+// On a busy machine a sending test may be descheduled for longer than the default lingerQuiet.
 func TestMain(m *testing.M) {
 	lingerQuiet = time.Second
 	os.Exit(m.Run())
 }
 
-// drivers are the two that every test of behavior runs with.
+// drivers lists the two drivers that every behavioral test runs with.
 var drivers = map[string]int{"loops": 2, "goroutines": -1}
 
-// sealedToo has these tests run over TLS as well.
-var sealedToo = flag.Bool("sealed", false, "run the tests of drivers over TLS, too")
+// alsoOverTLS makes eachDriver run its tests over TLS as well.
+var alsoOverTLS = flag.Bool("sealed", false, "run the tests of drivers over TLS, too")
 
 // eachDriver runs a test with both drivers, over TCP.
 func eachDriver(t *testing.T, change func(*Limits), test func(t *testing.T, h *tester, dial func() *client)) {
-	inTheClear(t, change, test)
-	if *sealedToo {
+	overPlaintext(t, change, test)
+	if *alsoOverTLS {
 		overTLS(t, change, test)
 	}
 }
 
-func inTheClear(t *testing.T, change func(*Limits), test func(t *testing.T, h *tester, dial func() *client)) {
+func overPlaintext(t *testing.T, change func(*Limits), test func(t *testing.T, h *tester, dial func() *client)) {
 	for name, loops := range drivers {
 		t.Run(name, func(t *testing.T) {
 			h, addr := start(t, loops, nil, change)
@@ -167,8 +169,9 @@ func inTheClear(t *testing.T, change func(*Limits), test func(t *testing.T, h *t
 	}
 }
 
-// start starts a server on a loopback address and stops it at the end of the test. With sealed its clients may speak TLS, or must.
-func start(t testing.TB, loops int, sealed *tlsstream.Listener, change func(*Limits)) (*tester, string) {
+// start starts a server on a loopback address and stops it at the end of the test. A non-nil TLS listener makes TLS
+// optional or required.
+func start(t testing.TB, loops int, tlsSide *tlsstream.Listener, change func(*Limits)) (*tester, string) {
 	limits := DefaultLimits()
 	if change != nil {
 		change(&limits)
@@ -180,9 +183,9 @@ func start(t testing.TB, loops int, sealed *tlsstream.Listener, change func(*Lim
 		t.Fatal(err)
 	}
 	addr := l.Addr().String()
-	if sealed != nil {
-		sealed.Listener = l
-		l = sealed
+	if tlsSide != nil {
+		tlsSide.Listener = l
+		l = tlsSide
 	}
 	served := make(chan error, 1)
 	go func() { served <- h.server.Serve(l, Single) }()
@@ -209,8 +212,8 @@ type client struct {
 	r *bufio.Reader
 }
 
-// patience bounds the waiting of tests, on the real clock.
-const patience = 20 * time.Second
+// testTimeout bounds every wait in the tests, in real time.
+const testTimeout = 20 * time.Second
 
 func connect(t testing.TB, addr string) *client {
 	t.Helper()
@@ -224,14 +227,14 @@ func connect(t testing.TB, addr string) *client {
 	return c
 }
 
-// wait gives what the client does next its time, however long the test has run.
-func (c *client) wait() { _ = c.SetDeadline(time.Now().Add(patience)) }
+// wait renews the connection's deadline.
+func (c *client) wait() { _ = c.SetDeadline(time.Now().Add(testTimeout)) }
 
 // tcp is the connection below TLS, if there is any.
 func (c *client) tcp() *net.TCPConn {
 	nc := c.Conn
-	if sealed, ok := nc.(*tls.Conn); ok {
-		nc = sealed.NetConn()
+	if tlsSide, ok := nc.(*tls.Conn); ok {
+		nc = tlsSide.NetConn()
 	}
 	return nc.(*net.TCPConn)
 }
@@ -267,13 +270,13 @@ func (c *client) expectEnd(want string) {
 
 func (c *client) addr() string { return c.LocalAddr().String() }
 
-// await waits for a word on a channel.
+// await receives a value from a channel, or fails the test on timeout.
 func await[T any](t testing.TB, from <-chan T) T {
 	t.Helper()
 	select {
 	case v := <-from:
 		return v
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("waited in vain")
 		panic("unreachable")
 	}

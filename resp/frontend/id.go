@@ -2,26 +2,26 @@ package frontend
 
 import "time"
 
-// A client id is unique in the cluster and across restarts, and later connections have greater ids:
+// Client ids are unique across the cluster and across restarts, and increase with each connection to a node:
 //
-//	milliseconds since idEpoch (41 bits)  number of the node (12 bits)
+//	milliseconds since idEpoch (41 bits) | node number (12 bits)
 //
-// That is below 2⁵³, which JavaScript clients need. A node that accepts more than one connection in a millisecond
-// borrows the following ones.
+// Ids stay below 2⁵³, as JavaScript clients require. A node that accepts several connections in one millisecond borrows
+// from the following milliseconds.
 
-// NodeNumbers is how many node numbers client ids can tell apart.
+// NodeNumbers is the number of distinct node numbers that a client id can hold.
 const NodeNumbers = 1 << 12
 
 // idEpoch is the start of 2025, in Unix milliseconds. 41 bits last for 69 years.
 const idEpoch = 1_735_689_600_000
 
-// nextID is the id of the connection after that with the id last.
+// nextID returns the client id that follows last.
 func nextID(last uint64, node int, now time.Time) uint64 {
 	tick := max(last/NodeNumbers+1, uint64(max(0, now.UnixMilli()-idEpoch)))
 	return tick*NodeNumbers + uint64(node)
 }
 
-// newID numbers a connection. s.mu is held.
+// newID allocates a client id. s.mu must be held.
 func (s *Server) newID() uint64 {
 	if s.nodeNumber == nil {
 		s.lastID++

@@ -6,41 +6,41 @@ import (
 )
 
 const (
-	// directRead is the size of a command in progress from which on its bytes are read straight into its buffer.
+	// directRead is the size of a partial command at which further bytes are read directly into its own buffer.
 	directRead = 16 << 10
-	// keptSpans is how many spans a connection keeps between commands.
-	keptSpans = 32
+	// maxKeptSpans is the number of argument spans that a connection's parser keeps between commands.
+	maxKeptSpans = 32
 )
 
-// input is what a connection has received and not consumed. The driver lends it a buffer to parse from; what is
-// incomplete at the end moves to a buffer of the connection's own. That one holds a single incomplete command and is at
-// most twice as large as what came of it, so that announcing much costs the client as much as it costs the server, and
-// its growth copies each byte about once: time is linear in the bytes however they arrive.
+// input holds the bytes that a connection has received but not consumed. Commands are parsed in place from a buffer
+// lent by the driver, and a trailing partial command is then moved to a buffer that the connection owns. That buffer is
+// at most twice the size of the bytes received, so announcing a large argument allocates nothing. It grows by doubling,
+// so time is linear in the input however it is fragmented.
 type input struct {
 	data  []byte // starts at the first byte of a command
-	own   []byte // what data is in, from its first byte to its capacity; nil when the driver lent it, or it is empty
+	own   []byte // the owned buffer behind data; nil if data is borrowed or empty
 	parse resp.Parser
 }
 
-// add takes bytes that the driver lends until keep.
+// add appends b, which the driver lends until the next call to detach.
 func (in *input) add(b []byte) {
 	if len(in.data) == 0 {
 		in.data, in.own = b, nil
 		return
 	}
-	in.ahead(b)
+	in.appendCopy(b)
 }
 
-// ahead takes a copy of bytes that come while commands that were taken are in use.
-func (in *input) ahead(b []byte) {
+// appendCopy appends a copy of b. It is safe while commands parsed earlier are still in use.
+func (in *input) appendCopy(b []byte) {
 	in.grow(len(b))
 	in.data = append(in.data, b...)
 	in.own = in.data
 }
 
-// room is where to read the rest of a large command to, nil when the driver should lend a buffer. It never reaches
-// beyond the command as far as that is known, unless the command is about to go on.
-func (in *input) room() []byte {
+// space returns the buffer to read the remainder of a large command into, or nil if the driver should lend one. The
+// buffer grows no further than the known extent of the command requires.
+func (in *input) space() []byte {
 	if len(in.data) < directRead {
 		return nil
 	}
@@ -50,32 +50,32 @@ func (in *input) room() []byte {
 	return in.data[len(in.data):cap(in.data)]
 }
 
-// filled tells that n bytes were read to room.
+// filled records that n bytes were read into space.
 func (in *input) filled(n int) {
 	in.data = in.data[:len(in.data)+n]
 	in.own = in.data
 }
 
-// argumentArrived reports that the argument that was coming in is complete, so that more can be known of the command.
+// argumentArrived reports whether the current argument is complete, so that parsing can make progress.
 func (in *input) argumentArrived() bool { return len(in.data) >= in.parse.Need() }
 
-// grow makes place for n more bytes: the capacity doubles, but stops at the end of the argument that is coming in when
-// that is nearer.
+// grow makes space for n more bytes. The capacity doubles, but stops at the end of the current argument if that comes
+// first.
 func (in *input) grow(n int) {
-	least := len(in.data) + n
-	if cap(in.data) >= least {
+	needed := len(in.data) + n
+	if cap(in.data) >= needed {
 		return
 	}
-	size := max(least, 2*len(in.data))
-	if room := in.parse.Room(); room >= least && room < size {
-		size = room
+	size := max(needed, 2*len(in.data))
+	if space := in.parse.Room(); space >= needed && space < size {
+		size = space
 	}
 	grown := mem.Room(size)[:len(in.data)]
 	mem.Copy(grown, in.data)
 	in.data, in.own = grown, grown
 }
 
-// take parses the command at the start of what came. After faulty, it must not be called again.
+// take parses and consumes the next command. It must not be called again after it has returned resp.Invalid.
 func (in *input) take(b resp.Bounds, argv [][]byte) ([][]byte, resp.Status, resp.ProtocolError) {
 	for {
 		var n int
@@ -89,10 +89,10 @@ func (in *input) take(b resp.Bounds, argv [][]byte) ([][]byte, resp.Status, resp
 	}
 }
 
-// keep is called when nothing is left to take and the arguments taken are no longer in use: the driver's buffer is free
-// afterwards.
-func (in *input) keep() {
-	in.parse.Shrink(keptSpans)
+// detach copies any unparsed bytes out of the driver's buffer, which the driver may then reuse. The arguments returned
+// by take must be out of use.
+func (in *input) detach() {
+	in.parse.Shrink(maxKeptSpans)
 	switch {
 	case len(in.data) == 0:
 		in.data, in.own = nil, nil
@@ -100,24 +100,24 @@ func (in *input) keep() {
 		in.own = append(make([]byte, 0, max(minOwn, len(in.data))), in.data...)
 		in.data = in.own
 	case len(in.own) != len(in.data):
-		// A command that began behind others moves to the front, once.
+		// The partial command follows consumed ones. Move it to the front, once.
 		in.data = append(make([]byte, 0, max(minOwn, len(in.data))), in.data...)
 		in.own = in.data
 	}
 }
 
-// minOwn is the least size of a connection's own buffer.
+// minOwn is the minimum size of a connection's own buffer.
 const minOwn = 64
 
-// size is the memory that the connection itself holds.
+// size returns the memory that the input owns.
 func (in *input) size() int64 {
 	return int64(cap(in.own)) + in.parse.Held()
 }
 
-// query is what the command in progress has cost so far.
+// query returns the bytes that count against Limits.MaxQuery.
 func (in *input) query() int64 {
 	return int64(len(in.data)) + in.parse.Used()
 }
 
-// drop forgets everything.
+// drop discards all contents.
 func (in *input) drop() { *in = input{} }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestLargeArgumentsThatDoNotCome ends connections while a large argument is on its way, in each of the ways that there are. Others are served
-// meanwhile, and nobody is taken for somebody else.
+// TestLargeArgumentsThatDoNotCome closes connections in every possible way during a large argument. Other clients must
+// still be served, and no connection may be confused with another.
 func TestLargeArgumentsThatDoNotCome(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		part := bytes.Repeat([]byte("0123456789abcdef"), 3<<20/16)
@@ -22,7 +22,7 @@ func TestLargeArgumentsThatDoNotCome(t *testing.T) {
 			sent := make(chan struct{})
 			go func() {
 				defer close(sent)
-				_, _ = leaver.Write(part) // it may be cut before the end
+				_, _ = leaver.Write(part) // the server may close the connection first
 			}()
 			if i%2 == 0 {
 				<-sent
@@ -32,7 +32,7 @@ func TestLargeArgumentsThatDoNotCome(t *testing.T) {
 				_ = leaver.tcp().SetLinger(0)
 				leaver.Close()
 			case 1:
-				time.Sleep(time.Duration(i) * 50 * time.Microsecond) // for the end to meet it at different places
+				time.Sleep(time.Duration(i) * 50 * time.Microsecond) // vary where the close meets the read
 				other.send("KILL %s\r\n", leaver.addr())
 				other.expect(":1\r\n")
 			case 2:
@@ -53,7 +53,8 @@ func TestLargeArgumentsThatDoNotCome(t *testing.T) {
 	})
 }
 
-// TestLargeArgumentsAtOnce has several connections send large arguments, in bursts that end within one, with small commands before and behind.
+// TestLargeArgumentsAtOnce sends large arguments on several connections, in bursts that end mid-argument, with small
+// commands before and after.
 func TestLargeArgumentsAtOnce(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, _ *tester, dial func() *client) {
 		const clients, commands = 4, 5

@@ -2,41 +2,42 @@ package frontend
 
 import "time"
 
-// Limits bound what clients may cost. All bytes are counted per connection unless told otherwise. A Limits in use is
-// immutable.
+// Limits bounds the resources that clients may use. Sizes are in bytes and per connection unless noted. A Limits must
+// not be modified while in use.
 type Limits struct {
-	// MaxClients is the number of connections; more are refused. At least 1.
+	// MaxClients is the maximum number of connections. It must be at least 1.
 	MaxClients int
-	// Timeout closes connections that were idle for so long, to the second; 0: never.
+	// Timeout is the idle time after which a connection is closed, checked once a second. 0 disables it.
 	Timeout time.Duration
-	// KeepAlive is the interval of TCP keep-alive probes for new connections; 0: none.
+	// KeepAlive is the TCP keep-alive interval for new connections. 0 disables it.
 	KeepAlive time.Duration
-	// NeedsAuth says that a password is set: clients must authenticate, and have little room until they do.
+	// NeedsAuth is true if clients must authenticate. Tight size limits apply until they do.
 	NeedsAuth bool
 	// ProtectedMode refuses clients from other machines while NeedsAuth is false.
 	ProtectedMode bool
-	// MaxBulk is the length of one argument (proto-max-bulk-len).
+	// MaxBulk is the maximum length of one argument (proto-max-bulk-len).
 	MaxBulk int64
-	// MaxQuery is the bytes of one command, with the memory to describe it (client-query-buffer-limit).
+	// MaxQuery is the maximum size of one command, including parser state (client-query-buffer-limit).
 	MaxQuery int64
-	// OutputHard is the unread replies at which a connection is cut; OutputSoft those that it may have for OutputSoftFor
-	// only (client-output-buffer-limit normal). 0: MaxMemory alone bounds them.
+	// A connection is closed when its unread replies exceed OutputHard, or exceed OutputSoft for longer than
+	// OutputSoftFor (client-output-buffer-limit normal). With 0, only MaxMemory bounds them.
 	OutputHard, OutputSoft int64
 	OutputSoftFor          time.Duration
-	// Subscribers are the same for connections that are subscribed to channels (client-output-buffer-limit pubsub).
+	// Subscribers is the output limit for Pub/Sub and MONITOR clients (client-output-buffer-limit pubsub).
 	Subscribers OutputLimit
-	// MaxMemory is the bytes that all connections together may hold in input and replies. Beyond it the connection that
-	// holds most is cut, as by Redis's maxmemory-clients. At least 1.
+	// MaxMemory bounds the input and output buffers of all connections together. Above it the largest connections are
+	// closed, as with Redis's maxmemory-clients. It must be at least 1.
 	MaxMemory int64
 }
 
-// OutputLimit bounds the unread replies of a connection: it is cut at Hard bytes, and when it has had Soft bytes for SoftFor. 0: no bound.
+// OutputLimit bounds a connection's unread replies. The connection is closed above Hard bytes, or after SoftFor above
+// Soft bytes. 0 means no limit.
 type OutputLimit struct {
 	Hard, Soft int64
 	SoftFor    time.Duration
 }
 
-// output is the bound of a connection, which may be that of a subscriber.
+// output returns the output limit for a subscriber or a normal client.
 func (l *Limits) output(subscriber bool) OutputLimit {
 	if subscriber {
 		return l.Subscribers
@@ -44,7 +45,7 @@ func (l *Limits) output(subscriber bool) OutputLimit {
 	return OutputLimit{l.OutputHard, l.OutputSoft, l.OutputSoftFor}
 }
 
-// DefaultLimits are those of Redis, with a bound on the memory of all connections.
+// DefaultLimits returns Redis's defaults, plus a bound on the total memory of all connections.
 func DefaultLimits() Limits {
 	return Limits{
 		MaxClients: 10_000, KeepAlive: 300 * time.Second, ProtectedMode: true,

@@ -8,43 +8,44 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// A connection that ends while its client is still sending must not be closed at once: the system answers what comes
-// after that by a reset, and a reset destroys replies that are on their way. So the server first ends its own side, and
-// reads and discards until the client has closed too. How long it does so is bounded.
+// Closing a socket while the client is still sending makes the kernel send a reset, which destroys replies in flight.
+// The server therefore does a lingering close: it shuts down its sending side, then reads and discards input until the
+// client closes too or a time limit passes.
 const (
-	// lingerLast is the time for a last read.
+	// lingerLast is the timeout of the final read.
 	lingerLast = 20 * time.Millisecond
-	// lingerMost is how long a client may go on sending in all.
-	lingerMost = 3 * time.Second
+	// maxLinger bounds the total duration of a lingering close.
+	maxLinger = 3 * time.Second
 )
 
-// lingerQuiet is how long nothing may come before a client counts as done with sending. Tests have more patience with themselves.
+// lingerQuiet is how long a client must send nothing to count as done. It is a variable so that tests can raise it.
 var lingerQuiet = 250 * time.Millisecond
 
-// lingers reports whether the connection ends without the client's doing, so that there may be more to come.
+// lingers reports whether the server is closing the connection gracefully on its own initiative, so that the client may
+// still be sending.
 func (c *conn) lingers() bool {
-	return (c.stopping.Load() || c.fault != resp.NoError) && !c.doomed.Load()
+	return (c.stopping.Load() || c.protocolErr != resp.NoError) && !c.killed.Load()
 }
 
-// linger ends the sending side and discards what still comes.
-func (t *talk) linger() {
+// linger shuts down the sending side and discards further input.
+func (t *goroutineConn) linger() {
 	half, ok := t.nc.(interface{ CloseWrite() error })
 	if !ok || !t.lingers() || half.CloseWrite() != nil {
 		return
 	}
 	discarded := make([]byte, smallRead)
-	end := time.Now().Add(lingerMost)
+	end := time.Now().Add(maxLinger)
 	last := false
-	for quiet := time.Now().Add(lingerQuiet); time.Now().Before(end) && !t.doomed.Load(); {
+	for quiet := time.Now().Add(lingerQuiet); time.Now().Before(end) && !t.killed.Load(); {
 		_ = t.nc.SetReadDeadline(quiet)
 		n, err := t.nc.Read(discarded)
 		switch {
 		case n > 0:
 			quiet, last = time.Now().Add(lingerQuiet), false
 		case errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(quiet):
-			// The deadline was drain's.
+			// The read was interrupted by drain.
 		case errors.Is(err, os.ErrDeadlineExceeded) && !last:
-			// A read that runs late is told of its deadline and not of what has come meanwhile.
+			// A read that is scheduled late reports its deadline even if data has arrived. Try once more.
 			quiet, last = time.Now().Add(lingerLast), true
 		case err != nil:
 			return

@@ -6,35 +6,35 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lingering is the state of a connection whose sending side has ended.
+// lingering is the state of a connection during a lingering close.
 type lingering struct {
-	until  int64 // Unix milliseconds
-	active bool  // something came since the last look
+	until  int64 // deadline in Unix milliseconds
+	active bool  // data has arrived since the last check
 }
 
-// linger ends the sending side of a connection that has nothing left to send, and discards what still comes.
-func (l *loop) linger(s *sock) {
+// linger shuts down the sending side of a connection that has nothing left to send, and discards further input.
+func (l *loop) linger(s *loopConn) {
 	if s.lingering != nil {
 		return
 	}
-	s.farewell()
+	s.closeNotify()
 	if err := unix.Shutdown(s.fd, unix.SHUT_WR); err != nil {
 		l.close(s)
 		return
 	}
-	s.lingering = &lingering{until: l.now + lingerMost.Milliseconds()}
-	s.lookLater()
+	s.lingering = &lingering{until: l.now + maxLinger.Milliseconds()}
+	s.scheduleLingerCheck()
 	l.discard(s)
 }
 
-// lookLater has the loop look whether the client is done.
-func (s *sock) lookLater() {
-	time.AfterFunc(lingerQuiet, func() { s.loop.post(task{s, actLook}) })
+// scheduleLingerCheck arranges for the loop to call checkLinger after lingerQuiet.
+func (s *loopConn) scheduleLingerCheck() {
+	time.AfterFunc(lingerQuiet, func() { s.loop.post(task{s, actCheckLinger}) })
 }
 
-// look closes a connection that was quiet since the last look. It reads first: a loop that is behind has the news of what came only
-// after this.
-func (l *loop) look(s *sock) {
+// checkLinger closes a lingering connection that has sent nothing since the last check, or whose deadline has passed.
+// It reads first, because a busy loop may not have seen the socket's latest event yet.
+func (l *loop) checkLinger(s *loopConn) {
 	if !s.closed && !s.lingering.active {
 		s.readable = true
 		l.discard(s)
@@ -45,18 +45,18 @@ func (l *loop) look(s *sock) {
 		l.close(s)
 	default:
 		s.lingering.active = false
-		s.lookLater()
+		s.scheduleLingerCheck()
 	}
 }
 
-// discard reads what nobody wants any more, and closes the connection at its end.
-func (l *loop) discard(s *sock) {
-	for turn := 0; s.readable && !s.closed && !s.severed; turn++ {
-		if turn == readsPerTurn {
+// discard reads and drops input, and closes the connection at EOF.
+func (l *loop) discard(s *loopConn) {
+	for i := 0; s.readable && !s.closed && !s.closePending; i++ {
+		if i == maxReadsPerRound {
 			l.again = append(l.again, s)
 			return
 		}
-		n, err := readNow(s.fd, l.memory.chunk().room())
+		n, err := readNow(s.fd, l.memory.chunk().space())
 		switch {
 		case err == unix.EAGAIN:
 			s.readable = false
@@ -65,7 +65,7 @@ func (l *loop) discard(s *sock) {
 			l.close(s)
 		default:
 			s.lingering.active = true
-			l.counted.read(n)
+			l.ioCounters.read(n)
 		}
 	}
 }

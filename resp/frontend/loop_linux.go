@@ -8,66 +8,68 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// loop drives many TCP connections by one goroutine over epoll. It waits for all of them at once, reads and serves those
-// that have something to read, and then sends the replies. At one command per round trip this costs two system calls a
-// command and no switch between goroutines, which a goroutine per connection cannot do.
+// loop is an event loop: one goroutine that drives many connections over epoll. Each round it waits for events, reads
+// and serves the ready connections, and sends their replies. Without pipelining, a command costs two system calls and
+// no goroutine switch. The package comment explains why the loop exists.
 //
-// Sockets are registered once and edge-triggered: the kernel tells of a change, and the loop remembers what is readable.
-// So a suspended connection needs no system call to be left alone. Others post tasks. Everything about a connection is done by
-// the owner of the loop: its goroutine but for the time that it waits, when a goroutine that posts a task may own it and perform the
-// task on the spot. A reply that a message from another node brings is thus sent by the goroutine that got the message;
-// waking the loop for it costs more than the reply.
+// Sockets are registered once, edge-triggered, and the loop remembers which are readable, so suspending a connection
+// needs no system call.
 //
-// A socket is known to epoll by descriptor and generation, since the number of a closed descriptor may be in use again
-// while an event for the old one is still waiting to be handled.
+// Only the loop's owner touches its connections; other goroutines post tasks. The owner is normally the loop's
+// goroutine. While that sleeps, a goroutine that posts a task may take ownership and run the task inline (see help). A
+// reply that depends on a response from another node is thus written by the goroutine that received the response, which
+// is cheaper than waking the loop.
+//
+// Events identify a socket by descriptor and generation, because a closed descriptor's number may be reused while an
+// event for the old socket is still pending.
 type loop struct {
-	server  *Server
-	epoll   int
-	wake    int // an eventfd that ends the waiting
-	waiter  waiter
-	counted counters
+	server     *Server
+	epoll      int
+	wake       int // eventfd that wakes the loop
+	waiter     waiter
+	ioCounters counters
 
-	own sync.Mutex // held by the owner, to which what follows belongs
+	owner sync.Mutex // held by the loop's owner; guards the fields up to mu
 
-	socks      []*sock // by descriptor
+	conns      []*loopConn // indexed by descriptor
 	generation int32
-	now        int64   // Unix milliseconds when the loop last woke
-	again      []*sock // readable, but it was the turn of others
-	unsent     []*sock // have replies that the socket may take, but it was the turn of others
-	replied    []*sock // have replies to be sent at the end of the round
+	now        int64       // Unix milliseconds when the loop last woke
+	again      []*loopConn // still readable, but used up their reads for the round
+	unsent     []*loopConn // still writable, but used up their writes for the round
+	replied    []*loopConn // have replies to send at the end of the round
 	memory     loopMemory
 	quit       bool
 
-	mu      sync.Mutex // guards what follows
-	tasks   []task     // at most a few for each connection
-	spare   []task     // an empty list for the next exchange
-	asleep  bool       // the loop is waiting, or about to; a task has to be helped with
-	helped  bool       // somebody has, since the loop last waited
+	mu      sync.Mutex // guards the fields below
+	tasks   []task     // at most a few per connection
+	spare   []task     // empty slice to swap with tasks
+	asleep  bool       // the loop is sleeping or about to; whoever posts a task must run it
+	helped  bool       // another goroutine has run tasks since the loop last slept
 	stopped bool       // the descriptors are closed
 }
 
-// task is what others want of the loop.
+// task is a request from another goroutine to the loop.
 type task struct {
-	sock *sock
+	conn *loopConn
 	do   action
 }
 
 type action uint8
 
 const (
-	actAdopt   action = iota // drive a new connection
-	actResume                // the handler is done with a batch
-	actEnd                   // close at once
-	actDrain                 // close when all is answered
-	actLook                  // close when the client is done with sending
-	actPass                  // send early
-	actUnload                // give back what was lent for the running batch
-	actArrived               // a large argument has come, or what there was of it
-	actPush                  // send what was pushed
-	actQuit                  // end the loop
+	actAdopt        action = iota // start driving a new connection
+	actResume                     // the handler has finished a suspended batch
+	actAbort                      // close at once
+	actDrain                      // close once all replies are sent
+	actCheckLinger                // close a lingering connection if the client is done
+	actFlushEarly                 // send conn.early
+	actReleaseInput               // return the memory lent for a blocked batch
+	actReadDone                   // a background read has finished
+	actPush                       // send queued push messages
+	actQuit                       // exit the loop
 )
 
-// wakeEvent stands for the descriptor of the eventfd.
+// wakeEvent identifies the eventfd in epoll events.
 const wakeEvent = -1
 
 func newLoop(s *Server) (*loop, error) {
@@ -82,7 +84,8 @@ func newLoop(s *Server) (*loop, error) {
 	}
 	l := &loop{server: s, epoll: epoll, wake: wake, waiter: waiter{epoll: epoll}}
 	l.memory.account = &s.memory
-	err = unix.EpollCtl(epoll, unix.EPOLL_CTL_ADD, wake, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: wakeEvent})
+	err = unix.EpollCtl(epoll, unix.EPOLL_CTL_ADD, wake,
+		&unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: wakeEvent})
 	if err != nil {
 		unix.Close(wake)
 		unix.Close(epoll)
@@ -93,12 +96,12 @@ func newLoop(s *Server) (*loop, error) {
 
 // run is the loop's goroutine.
 //
-// A round reads and serves first and sends the replies at its end. A client that is woken by its reply has its next command
-// ready by then with more others, and each round does more.
+// A round first reads and serves, and sends all replies at its end. Clients then wake to several replies at once, their
+// next commands arrive together, and each round does more work.
 func (l *loop) run() {
 	events := make([]unix.EpollEvent, 256)
-	l.own.Lock()
-	defer l.own.Unlock()
+	l.owner.Lock()
+	defer l.owner.Unlock()
 	for !l.quit {
 		l.waiter.round()
 		n := l.poll(events)
@@ -110,7 +113,7 @@ func (l *loop) run() {
 		l.readAgain()
 		l.server.release()
 		l.writeAgain()
-		l.performAll()
+		l.runTasks()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,8 +123,8 @@ func (l *loop) run() {
 	unix.Close(l.wake)
 }
 
-// poll waits for events, or returns 0 when there is something else to do. A look that does not wait comes first: under
-// load it finds events, and is a system call that the scheduler need not know of.
+// poll waits for events, or returns 0 if other work is pending. It tries a non-blocking poll first, which finds events
+// under load and bypasses the Go scheduler.
 func (l *loop) poll(events []unix.EpollEvent) int {
 	if n := pollNow(l.epoll, events); n > 0 {
 		return n
@@ -133,19 +136,19 @@ func (l *loop) poll(events []unix.EpollEvent) int {
 	if busy {
 		return 0
 	}
-	l.own.Unlock()
+	l.owner.Unlock()
 	n := l.waiter.wait(events, helped)
-	l.own.Lock()
+	l.owner.Lock()
 	l.mu.Lock()
 	l.asleep = false
 	l.mu.Unlock()
 	return n
 }
 
-// busy reports whether there is something to do without an event. mu is held.
+// busy reports whether there is work that needs no event. l.mu must be held.
 func (l *loop) busy() bool { return len(l.tasks) > 0 || len(l.again) > 0 || len(l.unsent) > 0 }
 
-// post gives the loop a task. It reports false when the loop has ended.
+// post queues a task, and may run it on the calling goroutine. It returns false if the loop has exited.
 func (l *loop) post(t task) bool {
 	l.mu.Lock()
 	if l.stopped {
@@ -153,7 +156,7 @@ func (l *loop) post(t task) bool {
 		return false
 	}
 	l.tasks = append(l.tasks, t)
-	help := l.asleep && l.server.pushing.Load() == 0 // else EndPushes looks
+	help := l.asleep && l.server.pushing.Load() == 0 // otherwise EndPushes runs the task
 	if help {
 		l.asleep, l.helped = false, true
 	}
@@ -164,33 +167,34 @@ func (l *loop) post(t task) bool {
 	return true
 }
 
-// help performs tasks while the loop waits.
+// help runs tasks on the calling goroutine while the loop sleeps:
 //
-//  1. The loop says that it is asleep, gives itself up, and waits.
-//  2. A task is posted; the poster finds it asleep, takes the loop over, and performs what is there.
-//  3. It says that the loop is asleep again, which it is or has just ceased to be, and gives it back.
+//  1. The loop sets asleep, unlocks owner and waits for events.
+//  2. A goroutine posts a task, finds asleep set, clears it, locks owner and runs all queued tasks.
+//  3. It sets asleep again, although the loop may just have woken, and unlocks owner.
 //
-// Where the loop has woken in the meantime it owns itself, and looks for tasks before it waits again. The owner may also be
-// another helper that has looked for the last time; so the loop is woken.
+// If owner is already locked, the holder is either the loop, which checks for tasks before it sleeps again, or another
+// helper that may have made its last check. To cover the second case, help wakes the loop.
 func (l *loop) help() {
-	if !l.own.TryLock() {
+	if !l.owner.TryLock() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.rouse()
+		l.wakeUp()
 		return
 	}
-	defer l.own.Unlock()
-	l.performAll()
+	defer l.owner.Unlock()
+	l.runTasks()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.asleep = !l.busy() && !l.quit
 	if !l.asleep {
-		l.rouse()
+		l.wakeUp()
 	}
 }
 
-// rouse ends the waiting. It is called with mu held, under which the descriptor is closed. The write never blocks.
-func (l *loop) rouse() {
+// wakeUp interrupts the loop's wait, without blocking. l.mu must be held, so that the eventfd is not closed
+// concurrently.
+func (l *loop) wakeUp() {
 	if !l.stopped {
 		var one [8]byte
 		binary.NativeEndian.PutUint64(one[:], 1)
@@ -198,8 +202,8 @@ func (l *loop) rouse() {
 	}
 }
 
-// performAll performs the tasks that there are, and sends the replies of the round.
-func (l *loop) performAll() {
+// runTasks runs the queued tasks and sends the round's replies.
+func (l *loop) runTasks() {
 	l.mu.Lock()
 	tasks := l.tasks
 	l.tasks, l.spare = l.spare[:0], nil
@@ -208,7 +212,7 @@ func (l *loop) performAll() {
 		l.replyFirst()
 	}
 	for _, t := range tasks {
-		l.perform(t)
+		l.runTask(t)
 	}
 	clear(tasks)
 	l.mu.Lock()
@@ -217,49 +221,50 @@ func (l *loop) performAll() {
 	l.sendReplies()
 }
 
-// replyFirst sends the replies of the round ahead of its tasks. Clients that publish go on while many subscribers are written to, and the next round has
-// more for each of these. What was pushed to a client itself goes out with its reply.
+// replyFirst sends the round's replies before its tasks run. Publishers can then continue while many subscribers are
+// written to, and the next round has more messages per subscriber. A client with pending push messages is skipped, so
+// that they go out in one write with its reply.
 func (l *loop) replyFirst() {
 	for _, s := range l.replied {
-		if !s.pushes.some.Load() {
+		if !s.pushes.pending.Load() {
 			s.sendReply()
 		}
 	}
 }
 
-func (l *loop) perform(t task) {
+func (l *loop) runTask(t task) {
 	switch t.do {
 	case actAdopt:
-		l.adopt(t.sock)
+		l.adopt(t.conn)
 	case actResume:
-		l.resume(t.sock)
-	case actEnd:
-		l.close(t.sock)
+		l.resume(t.conn)
+	case actAbort:
+		l.close(t.conn)
 	case actDrain:
-		l.drain(t.sock)
-	case actLook:
-		l.look(t.sock)
-	case actPass:
-		t.sock.sendEarly()
-		t.sock.took()
-		l.readAhead(t.sock)
-	case actUnload:
-		l.unload(t.sock)
-	case actArrived:
-		l.arrived(t.sock)
+		l.drain(t.conn)
+	case actCheckLinger:
+		l.checkLinger(t.conn)
+	case actFlushEarly:
+		t.conn.sendEarly()
+		t.conn.signalProgress()
+		l.readAhead(t.conn)
+	case actReleaseInput:
+		l.releaseInput(t.conn)
+	case actReadDone:
+		l.finishBackgroundRead(t.conn)
 	case actPush:
-		l.push(t.sock)
+		l.push(t.conn)
 	case actQuit:
 		l.quit = true
 	}
 }
 
-// handle is told of a change of a socket.
+// handle processes one epoll event.
 func (l *loop) handle(e *unix.EpollEvent) {
 	if e.Fd == wakeEvent {
 		return // edge-triggered: the eventfd need not be read
 	}
-	s := l.socks[e.Fd]
+	s := l.conns[e.Fd]
 	if s == nil || s.generation != e.Pad {
 		return
 	}
@@ -274,12 +279,12 @@ func (l *loop) handle(e *unix.EpollEvent) {
 	if e.Events&ended != 0 {
 		s.ended = true
 		s.hungUp.CompareAndSwap(0, l.now)
-		if s.waiting.Load() { // BeginWait looks at hungUp
+		if s.blocked.Load() { // otherwise BeginWait checks hungUp
 			s.hangUp()
 		}
 	}
 	if e.Events&(unix.EPOLLHUP|unix.EPOLLERR) != 0 {
-		s.hangUp() // nobody reads replies any more
+		s.hangUp() // replies cannot be delivered
 		if s.closing {
 			l.close(s)
 			return
@@ -288,20 +293,20 @@ func (l *loop) handle(e *unix.EpollEvent) {
 	l.read(s)
 }
 
-// readAgain gives those another turn that had to let others go first.
+// readAgain continues the connections that used up their reads for a round.
 func (l *loop) readAgain() {
-	turns := l.again
+	ready := l.again
 	l.again = nil
-	for _, s := range turns {
+	for _, s := range ready {
 		l.read(s)
 	}
 }
 
-// writeAgain is readAgain for those that write.
+// writeAgain continues the connections that used up their writes for a round.
 func (l *loop) writeAgain() {
-	turns := l.unsent
+	ready := l.unsent
 	l.unsent = nil
-	for _, s := range turns {
+	for _, s := range ready {
 		s.unsent = false
 		if !s.closed {
 			l.write(s)

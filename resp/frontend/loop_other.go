@@ -7,13 +7,13 @@ import (
 	"net"
 )
 
-// loopSet is the event loops: none on this system.
+// loopSet is empty: event loops exist only on Linux.
 type loopSet struct{}
 
-// acceptToLoops would return a function that accepts connections for event loops.
+// acceptToLoops returns nil, which selects the goroutine driver.
 func (s *Server) acceptToLoops(net.Listener, Persona) (func() error, io.Closer) { return nil, nil }
 
-func (*Server) attend() {}
+func (*Server) runDeferredTasks() {}
 
 func (*loopSet) counters() []*counters { return nil }
 func (*loopSet) stop()                 {}

@@ -3,42 +3,43 @@ package frontend
 import "sync/atomic"
 
 const (
-	// chunkRoom is the least room that a read is offered.
-	chunkRoom = 16 << 10
-	// keptChunks, keptBatches and keptBuffers bound what a loop keeps for reuse.
-	keptChunks, keptBatches, keptBuffers = 16, 32, 512
+	// minChunkSpace is the minimum buffer space offered to a read.
+	minChunkSpace = 16 << 10
+	// These bound the loop's free lists.
+	maxFreeChunks, maxFreeBatches, maxFreeBuffers = 16, 32, 512
 )
 
-// chunk is a buffer that the reads of a loop's connections go to, one behind the other. A connection holds it while its
-// commands run. As a rule they are done before the next read, and the same bytes of memory are used again.
+// chunk is a reference-counted read buffer shared by a loop's connections; successive reads are appended to it. A
+// connection holds a reference while its commands run. They usually finish before the next read, which then reuses the
+// same memory.
 type chunk struct {
-	data    []byte
-	used    int
-	holders int
+	data []byte
+	used int
+	refs int
 }
 
-func (c *chunk) room() []byte { return c.data[c.used:] }
+func (c *chunk) space() []byte { return c.data[c.used:] }
 
-// take gives the n bytes read to room to a holder.
+// take returns the n bytes just read into space, and adds a reference.
 func (c *chunk) take(n int) []byte {
 	b := c.data[c.used : c.used+n : c.used+n]
 	c.used += n
-	c.holders++
+	c.refs++
 	return b
 }
 
-// loopMemory is what a loop lends its connections while they are busy. It belongs to the loop's goroutine.
+// loopMemory pools the memory that a loop lends to busy connections. Only the loop's owner may use it.
 type loopMemory struct {
-	account *atomic.Int64 // of the bytes in chunks
+	account *atomic.Int64 // is charged for the chunks
 	current *chunk
-	chunks  []*chunk // free ones
+	chunks  []*chunk // free list
 	batches []*batch
 	buffers [][]byte
 }
 
-// chunk returns one with room.
+// chunk returns a chunk with at least minChunkSpace free.
 func (m *loopMemory) chunk() *chunk {
-	if m.current != nil && len(m.current.room()) >= chunkRoom {
+	if m.current != nil && len(m.current.space()) >= minChunkSpace {
 		return m.current
 	}
 	if last := len(m.chunks) - 1; last >= 0 {
@@ -50,25 +51,26 @@ func (m *loopMemory) chunk() *chunk {
 	return m.current
 }
 
-// release gives a chunk back on behalf of one holder; nil is none.
+// release drops one reference to c, which may be nil.
 func (m *loopMemory) release(c *chunk) {
 	if c == nil {
 		return
 	}
-	if c.holders--; c.holders > 0 {
+	c.refs--
+	if c.refs > 0 {
 		return
 	}
 	c.used = 0
 	switch {
 	case c == m.current:
-	case len(m.chunks) < keptChunks:
+	case len(m.chunks) < maxFreeChunks:
 		m.chunks = append(m.chunks, c)
 	default:
 		m.account.Add(-chunkSize)
 	}
 }
 
-func (m *loopMemory) lendBatch() *batch {
+func (m *loopMemory) getBatch() *batch {
 	last := len(m.batches) - 1
 	if last < 0 {
 		return new(batch)
@@ -78,13 +80,13 @@ func (m *loopMemory) lendBatch() *batch {
 	return b
 }
 
-func (m *loopMemory) takeBatch(b *batch) {
-	if b.reusable() && len(m.batches) < keptBatches {
+func (m *loopMemory) putBatch(b *batch) {
+	if b.reusable() && len(m.batches) < maxFreeBatches {
 		m.batches = append(m.batches, b)
 	}
 }
 
-func (m *loopMemory) lendBuffer() []byte {
+func (m *loopMemory) getBuffer() []byte {
 	last := len(m.buffers) - 1
 	if last < 0 {
 		return make([]byte, 0, 512)
@@ -94,8 +96,8 @@ func (m *loopMemory) lendBuffer() []byte {
 	return b
 }
 
-func (m *loopMemory) takeBuffer(b []byte) {
-	if cap(b) <= keptOut && len(m.buffers) < keptBuffers {
+func (m *loopMemory) putBuffer(b []byte) {
+	if cap(b) <= maxPooledReply && len(m.buffers) < maxFreeBuffers {
 		m.buffers = append(m.buffers, b)
 	} else {
 		Free(b)

@@ -7,43 +7,44 @@ import (
 	"unsafe"
 )
 
-// Replies of more than a few kilobytes are made in memory that is used again: allocated anew for each, the garbage collector would go
-// through the whole heap every few thousand replies. It comes in sizes of its own, by which it is known when it comes back. What the store
-// sends from where it is, is larger than all of them.
+// Replies larger than a few kilobytes are built in pooled buffers. Allocating each would trigger a garbage collection
+// every few thousand replies. The size classes are deliberately unusual, so that Free can recognize a pooled buffer by
+// its capacity. Values that the store sends without copying are larger than every class.
 
 const (
-	// smallestRoom is the size of the first kind of memory; each of the others is twice the one before. The eighth above a power of
-	// two is for the element that goes beyond a page.
-	smallestRoom = 9 << 10
-	roomKinds    = 7
+	// minSizeClass is the smallest class; each further class doubles it. The eighth above a power of two leaves space
+	// for the element that overflows a page of a reply.
+	minSizeClass   = 9 << 10
+	numSizeClasses = 7
 )
 
-var rooms [roomKinds]sync.Pool // of *byte, the first of the room
+var bufferPools [numSizeClasses]sync.Pool // of *byte, pointing to the start of a buffer
 
-// roomKind is the smallest kind of memory that has so many bytes; roomKinds or more when none has.
-func roomKind(size int) int { return bits.Len(uint(max(0, size-1) / smallestRoom)) }
+// sizeClass returns the smallest class that holds size bytes, or at least numSizeClasses if none does.
+func sizeClass(size int) int { return bits.Len(uint(max(0, size-1) / minSizeClass)) }
 
-// Grow is slices.Grow for replies. It takes b over.
+// Grow is like slices.Grow but uses pooled buffers. It takes ownership of b.
 func Grow(b []byte, n int) []byte {
-	kind := roomKind(len(b) + n)
-	if n <= cap(b)-len(b) || len(b)+n < smallestRoom/2 || kind >= roomKinds {
+	kind := sizeClass(len(b) + n)
+	if n <= cap(b)-len(b) || len(b)+n < minSizeClass/2 || kind >= numSizeClasses {
 		return slices.Grow(b, n)
 	}
-	size := smallestRoom << kind
-	var room []byte
-	if p, ok := rooms[kind].Get().(*byte); ok {
-		room = unsafe.Slice(p, size)[:0]
+	size := minSizeClass << kind
+	var space []byte
+	if p, ok := bufferPools[kind].Get().(*byte); ok {
+		space = unsafe.Slice(p, size)[:0]
 	} else {
-		room = make([]byte, 0, size)
+		space = make([]byte, 0, size)
 	}
-	room = append(room, b...)
+	space = append(space, b...)
 	Free(b)
-	return room
+	return space
 }
 
-// Free gives memory back that Grow may have returned. Nobody may use it any more. Other memory is left alone.
+// Free returns b to the pool if it has the capacity of a pooled buffer, and ignores it otherwise. b must not be used
+// afterwards.
 func Free(b []byte) {
-	if kind := roomKind(cap(b)); kind < roomKinds && cap(b) == smallestRoom<<kind {
-		rooms[kind].Put(unsafe.SliceData(b))
+	if kind := sizeClass(cap(b)); kind < numSizeClasses && cap(b) == minSizeClass<<kind {
+		bufferPools[kind].Put(unsafe.SliceData(b))
 	}
 }

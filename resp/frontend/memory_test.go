@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What Grow returns holds what it was given, has the room that was asked for, and shares it with no holder that has not given it back.
+// Grow preserves the contents, provides the requested capacity, and never returns a buffer that is still in use.
 func TestGrownMemoryIsNobodyElses(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type held struct {
@@ -41,9 +41,9 @@ func TestGrownMemoryIsNobodyElses(t *testing.T) {
 	})
 }
 
-// Memory of others may be handed to Free: what the store sends must not come back as room for a reply.
+// Free may be given foreign buffers: a value that the store sends must never be reused for a reply.
 func TestMemoryOfOthersIsLeftAlone(t *testing.T) {
-	for _, size := range []int{0, 1, smallestRoom - 1, smallestRoom + 1, smallestRoom << roomKinds, 1 << 20} {
+	for _, size := range []int{0, 1, minSizeClass - 1, minSizeClass + 1, minSizeClass << numSizeClasses, 1 << 20} {
 		foreign := make([]byte, size)
 		Free(foreign)
 		for range 3 {

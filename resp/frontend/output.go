@@ -4,24 +4,24 @@ package frontend
 const chunkSize = 64 << 10
 
 const (
-	// blockSize is what small replies that wait are gathered in.
+	// blockSize is the size of the blocks in which small queued replies are coalesced.
 	blockSize = 16 << 10
-	// keptOut is the largest reply buffer that is used again.
-	keptOut = 64 << 10
+	// maxPooledReply is the capacity of the largest reply buffer that a driver reuses.
+	maxPooledReply = 64 << 10
 )
 
-// output is the replies that the socket did not take yet, in order.
+// output queues the replies that the socket has not accepted yet.
 type output struct {
 	blocks [][]byte
-	sent   int   // bytes of blocks[0] that are sent
-	unsent int64 // bytes that wait
-	held   int64 // the capacity of blocks
+	sent   int   // bytes of blocks[0] already sent
+	unsent int64 // total bytes queued
+	held   int64 // total capacity of blocks
 }
 
 func (o *output) empty() bool { return len(o.blocks) == 0 }
 
-// add queues what is behind the first sent bytes, and reports whether it took the buffer itself rather than a copy. Bytes can be sent
-// only where nothing waits.
+// add queues b[sent:], and reports whether it took ownership of b rather than copying it. sent must be 0 unless the
+// queue is empty.
 func (o *output) add(b []byte, sent int) (took bool) {
 	if len(b) == sent {
 		return false
@@ -38,7 +38,7 @@ func (o *output) add(b []byte, sent int) (took bool) {
 		o.blocks[last] = append(o.blocks[last], b...)
 		return false
 	}
-	// The first block is as small as can be: most connections that must wait do so with little.
+	// Keep the first block small: most connections queue only a little.
 	size := blockSize
 	if len(o.blocks) == 0 {
 		size = max(len(b), 1<<10)
@@ -48,10 +48,10 @@ func (o *output) add(b []byte, sent int) (took bool) {
 	return false
 }
 
-// next is what to send now.
+// next returns the bytes to write next.
 func (o *output) next() []byte { return o.blocks[0][o.sent:] }
 
-// wrote tells that n bytes of next were sent.
+// wrote records that n bytes of next were sent.
 func (o *output) wrote(n int) {
 	o.sent += n
 	o.unsent -= int64(n)
@@ -68,5 +68,5 @@ func (o *output) wrote(n int) {
 	}
 }
 
-// drop forgets everything.
+// drop discards all contents.
 func (o *output) drop() { *o = output{} }

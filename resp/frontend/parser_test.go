@@ -14,14 +14,14 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// parseAll feeds chunks to an input as a driver does and returns the commands and the fault at the end.
+// parseAll feeds chunks to an input as a driver does, and returns the commands and the final protocol error.
 func parseAll(chunks [][]byte, l Limits, authenticated bool) (commands [][]string, f resp.ProtocolError) {
 	var in input
 	for _, chunk := range chunks {
 		for len(chunk) > 0 && f == resp.NoError {
 			n := len(chunk)
-			if room := in.room(); room != nil {
-				n = copy(room, chunk)
+			if space := in.space(); space != nil {
+				n = copy(space, chunk)
 				in.filled(n)
 			} else {
 				lent := bytes.Clone(chunk)
@@ -37,7 +37,7 @@ func parseAll(chunks [][]byte, l Limits, authenticated bool) (commands [][]strin
 				more = len(b.commands) > 0
 			}
 			if f == resp.NoError {
-				in.keep()
+				in.detach()
 			}
 		}
 	}
@@ -60,7 +60,8 @@ func TestParser(t *testing.T) {
 		fault    resp.ProtocolError
 	}{
 		{"one", "*1\r\n$4\r\nPING\r\n", [][]string{{"PING"}}, ""},
-		{"pipeline", "*1\r\n$4\r\nPING\r\nPING\r\n*2\r\n$4\r\nECHO\r\n$0\r\n\r\n", [][]string{{"PING"}, {"PING"}, {"ECHO", ""}}, ""},
+		{"pipeline", "*1\r\n$4\r\nPING\r\nPING\r\n*2\r\n$4\r\nECHO\r\n$0\r\n\r\n",
+			[][]string{{"PING"}, {"PING"}, {"ECHO", ""}}, ""},
 		{"binary", "*2\r\n$1\r\na\r\n$4\r\n\r\n\x00$\r\n", [][]string{{"a", "\r\n\x00$"}}, ""},
 		{"incomplete", "*2\r\n$1\r\na\r\n$4\r\nab", nil, ""},
 		{"ignored", "*0\r\n*-1\r\n\r\n\n  \r\n*-9223372036854775808\r\nPING\r\n", [][]string{{"PING"}}, ""},
@@ -106,7 +107,7 @@ func TestParser(t *testing.T) {
 	}
 }
 
-func TestParserOfStrangers(t *testing.T) {
+func TestParserBeforeAuth(t *testing.T) {
 	l := DefaultLimits()
 	l.NeedsAuth = true
 	for in, want := range map[string]resp.ProtocolError{
@@ -156,8 +157,8 @@ func TestParserOfPieces(t *testing.T) {
 	})
 }
 
-// TestDribble sends a large argument in small reads. Time has to be linear and memory at most twice what came; the options behind the
-// argument take no more.
+// TestDribble sends a large argument in small reads. Time has to be linear and memory at most twice what came; the
+// options behind the argument take no more.
 func TestDribble(t *testing.T) {
 	const head = "*5\r\n$3\r\nSET\r\n$67108838\r\n"
 	const size, step = 64<<20 - len(head) - 2, 700 // the allocator adds nothing to memory for just that
@@ -170,8 +171,8 @@ func TestDribble(t *testing.T) {
 	feed := func(p []byte) {
 		for len(p) > 0 {
 			n := len(p)
-			if room := in.room(); room != nil {
-				n = copy(room, p)
+			if space := in.space(); space != nil {
+				n = copy(space, p)
 				in.filled(n)
 			} else {
 				in.add(p[:n:n])
@@ -184,7 +185,7 @@ func TestDribble(t *testing.T) {
 				t.Fatalf("%d bytes are held for %d that came", got, len(in.data))
 			}
 			if len(b.commands) == 0 {
-				in.keep()
+				in.detach()
 			}
 		}
 	}
@@ -241,7 +242,8 @@ func TestBatchIsBounded(t *testing.T) {
 func FuzzParser(f *testing.F) {
 	for _, seed := range []string{
 		"*1\r\n$4\r\nPING\r\n", "*2\r\n$1\r\na\r\n$3\r\nabc\r\nGET \"a\\x41\" 'b'\r\n", "*4000000000\r\n",
-		"*1\r\n$9223372036854775807\r\nPING\r\n", "*-1\r\n*0\r\n\r\n", "*3\r\n$-1\r\n", "*1\r\n$\r\n", "POST / HTTP/1.1\r\n",
+		"*1\r\n$9223372036854775807\r\nPING\r\n",
+		"*-1\r\n*0\r\n\r\n", "*3\r\n$-1\r\n", "*1\r\n$\r\n", "POST / HTTP/1.1\r\n",
 	} {
 		f.Add([]byte(seed), uint64(1))
 	}

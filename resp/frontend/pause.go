@@ -17,16 +17,16 @@ const (
 	PauseAll
 )
 
-// pause is a CLIENT PAUSE.
+// pause is the state of CLIENT PAUSE.
 type pause struct {
-	mu    sync.Mutex // guards all below
+	mu    sync.Mutex // guards the fields below
 	mode  PauseMode
 	until time.Time
 	ended chan struct{} // closed when the pause is over
 	timer *time.Timer
 }
 
-// Pause holds commands back for a time. A pause in force already is never made weaker or shorter by it.
+// Pause holds commands back for d. It never weakens or shortens a pause that is already in force.
 func (s *Server) Pause(mode PauseMode, d time.Duration) {
 	p := &s.pause
 	p.mu.Lock()
@@ -42,7 +42,7 @@ func (s *Server) Pause(mode PauseMode, d time.Duration) {
 	if p.timer != nil {
 		p.timer.Stop()
 	}
-	p.timer = time.AfterFunc(time.Until(p.until), s.pauseDue)
+	p.timer = time.AfterFunc(time.Until(p.until), s.expirePause)
 	s.paused.Store(uint32(p.mode))
 }
 
@@ -54,10 +54,10 @@ func (s *Server) Unpause() {
 	p.end(s)
 }
 
-// Paused is what is held back now. It is cheap: the handler asks before every command.
+// Paused returns the current pause mode. It is cheap enough to call before every command.
 func (s *Server) Paused() PauseMode { return PauseMode(s.paused.Load()) }
 
-// PauseEnded returns a channel that is closed when the present pause is over, nil when there is none.
+// PauseEnded returns a channel that is closed when the current pause ends, or nil if there is no pause.
 func (s *Server) PauseEnded() <-chan struct{} {
 	p := &s.pause
 	p.mu.Lock()
@@ -68,8 +68,8 @@ func (s *Server) PauseEnded() <-chan struct{} {
 	return p.ended
 }
 
-// pauseDue ends a pause whose time has passed, unless it was prolonged since the timer was set.
-func (s *Server) pauseDue() {
+// expirePause ends the pause, unless it was extended after the timer was set.
+func (s *Server) expirePause() {
 	p := &s.pause
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -5,50 +5,54 @@ import (
 	"sync/atomic"
 )
 
-// pushes are messages for a client that answer none of its commands, in order. They wait while a batch of the client runs, for
-// replies to it may be half made, and go out behind them. A batch that waits for other clients does not hold them up.
-type pushes struct {
-	some atomic.Bool // there are some
+// pushQueue holds a client's out-of-band messages (Pub/Sub, invalidations, MONITOR) in order. While a batch runs its
+// replies may be incomplete, so messages wait and are sent after them. A batch that is blocked on other clients does
+// not delay them.
+type pushQueue struct {
+	pending atomic.Bool // the queue is not empty
 
-	mu      sync.Mutex // guards what follows
-	first   []byte     // most often it is the only one
-	more    *parcel    // nil when it is
+	mu      sync.Mutex   // guards the fields below
+	first   []byte       // the first message, usually the only one
+	more    *messageList // further messages, or nil
 	bytes   int64
-	charged int64 // what Server.memory holds for them
-	closed  bool  // the connection is gone
+	charged int64 // bytes charged to Server.memory
+	closed  bool  // the connection is closed
 }
 
-// parcel is messages for one client. It is used again: while many publish, each of thousands of clients has some for a moment.
-type parcel struct{ messages [][]byte }
+// messageList holds messages for one client. Lists are pooled, because under heavy publishing thousands of clients each
+// need one briefly.
+type messageList struct{ messages [][]byte }
 
-var parcels = sync.Pool{New: func() any { return &parcel{make([][]byte, 0, 16)} }}
+var messageLists = sync.Pool{New: func() any { return &messageList{make([][]byte, 0, 16)} }}
 
-// keptParcel is the largest that is used again, in messages.
-const keptParcel = 1 << 10
+// maxPooledMessages is the capacity of the largest messageList that is reused.
+const maxPooledMessages = 1 << 10
 
-func (p *parcel) all() [][]byte {
+func (p *messageList) all() [][]byte {
 	if p == nil {
 		return nil
 	}
 	return p.messages
 }
 
-func (p *parcel) free() {
-	if p != nil && cap(p.messages) <= keptParcel {
+func (p *messageList) free() {
+	if p != nil && cap(p.messages) <= maxPooledMessages {
 		clear(p.messages)
 		p.messages = p.messages[:0]
-		parcels.Put(p)
+		messageLists.Put(p)
 	}
 }
 
-// chargePushes is from how many bytes on messages that wait are charged to the server's account: most wait for no time.
-const chargePushes = 64 << 10
+// pushChargeUnit is how many uncharged bytes may be queued before they are charged to Server.memory. Most messages are
+// sent at once and never charged.
+const pushChargeUnit = 64 << 10
 
-// Push sends the client a message that answers none of its commands: one whole value, encoded. It may be called from any goroutine and does not
-// wait. Messages arrive in the order of the calls. Many clients may share the bytes, which nobody may change.
+// Push sends the client an out-of-band message, which must be one complete encoded value. Any goroutine may call it,
+// and it does not block. Messages arrive in the order of the calls. The bytes may be shared between clients and must
+// not be modified.
 //
-// What makes a client's connection end calls Handler.Closed, perhaps on this goroutine. A caller that holds a lock which Closed takes calls
-// Push between Server.BeginPushes and EndPushes, and the latter without the lock.
+// Push may close the connection and call Handler.Closed on the calling goroutine. A caller that holds a lock needed by
+// Closed must call Push between Server.BeginPushes and EndPushes, and release the lock before EndPushes.
 func (s *Session) Push(message []byte) {
 	c := s.conn
 	if c == nil {
@@ -61,25 +65,25 @@ func (s *Session) Push(message []byte) {
 		p.mu.Unlock()
 		return
 	}
-	alone := p.first == nil
-	if alone {
+	wasEmpty := p.first == nil
+	if wasEmpty {
 		p.first = message
-		p.some.Store(true)
+		p.pending.Store(true)
 	} else {
 		if p.more == nil {
-			p.more = parcels.Get().(*parcel)
+			p.more = messageLists.Get().(*messageList)
 		}
 		p.more.messages = append(p.more.messages, message)
 	}
 	p.bytes += int64(len(message))
 	waiting, owed := p.bytes, int64(0)
-	if p.bytes-p.charged >= chargePushes {
+	if p.bytes-p.charged >= pushChargeUnit {
 		owed = p.bytes - p.charged
 		p.charged = p.bytes
 	}
 	p.mu.Unlock()
-	if alone {
-		c.link.tell()
+	if wasEmpty {
+		c.driver.notifyPush()
 		return
 	}
 	l := c.server.limits.Load()
@@ -95,7 +99,7 @@ func (s *Session) Push(message []byte) {
 	}
 }
 
-// TakePushes puts the messages that were pushed so far into Out, ahead of the reply that comes next.
+// TakePushes moves the queued push messages into Out, ahead of the next reply.
 func (s *Session) TakePushes() {
 	if c := s.conn; c != nil {
 		first, more := c.takePushes(false)
@@ -107,22 +111,22 @@ func (s *Session) TakePushes() {
 	}
 }
 
-// takePushes takes what waits. more is to be freed. waits says that a batch runs which waits for other clients: it takes nothing when that is
-// over, for what is pushed then follows the replies to come.
-func (c *conn) takePushes(waits bool) (first []byte, more *parcel) {
+// takePushes empties the push queue; the caller must free more. ifBlocked is set while a batch is running. Then nothing
+// is taken unless the batch is still blocked, because later messages must follow its replies.
+func (c *conn) takePushes(ifBlocked bool) (first []byte, more *messageList) {
 	p := &c.pushes
-	if !p.some.Load() {
+	if !p.pending.Load() {
 		return nil, nil
 	}
 	p.mu.Lock()
-	if waits && !c.waiting.Load() {
+	if ifBlocked && !c.blocked.Load() {
 		p.mu.Unlock()
 		return nil, nil
 	}
 	first, more = p.first, p.more
 	charged := p.charged
 	p.first, p.more, p.bytes, p.charged = nil, nil, 0, 0
-	p.some.Store(false)
+	p.pending.Store(false)
 	p.mu.Unlock()
 	if charged > 0 {
 		c.holding.Add(-charged)
@@ -131,7 +135,7 @@ func (c *conn) takePushes(waits bool) (first []byte, more *parcel) {
 	return first, more
 }
 
-// dropPushes forgets what was pushed to a connection that is gone, and takes no more.
+// dropPushes discards the push messages of a closed connection and rejects further ones.
 func (c *conn) dropPushes() {
 	c.pushes.mu.Lock()
 	c.pushes.closed = true
@@ -140,12 +144,12 @@ func (c *conn) dropPushes() {
 	more.free()
 }
 
-// BeginPushes keeps what is pushed from now on from waking anybody until EndPushes. A goroutine that pushes to many clients, or several messages to one, has them
-// sent together. The time between must be short.
+// BeginPushes defers the delivery of pushes until EndPushes, so that messages to many clients, or several messages to
+// one, are sent together. The interval must be short.
 func (s *Server) BeginPushes() { s.pushing.Add(1) }
 
-// EndPushes follows every BeginPushes.
+// EndPushes delivers the deferred pushes. Call it once for each BeginPushes.
 func (s *Server) EndPushes() {
 	s.pushing.Add(-1)
-	s.attend()
+	s.runDeferredTasks()
 }

@@ -2,13 +2,14 @@ package frontend
 
 import "bytes"
 
-// manyTasks is from how many tasks on the loop is woken for them rather than helped: a helper has something else to do.
+// manyTasks is the number of tasks at which the loop is woken to run them. Fewer are run inline; more would keep the
+// caller from its own work.
 const manyTasks = 16
 
-// attend has tasks performed that were posted between BeginPushes and EndPushes. Their posters looked at Server.pushing with mu held, so
-// either it has helped itself or the task is found here.
-func (s *Server) attend() {
-	set := s.driven.Load()
+// runDeferredTasks runs the tasks posted between BeginPushes and EndPushes. post reads Server.pushing under loop.mu, so
+// either the poster ran its task or the task is found here.
+func (s *Server) runDeferredTasks() {
+	set := s.activeLoops.Load()
 	if set == nil {
 		return
 	}
@@ -19,7 +20,7 @@ func (s *Server) attend() {
 		if idle {
 			l.asleep = false
 			if many {
-				l.rouse()
+				l.wakeUp()
 			} else {
 				l.helped = true
 			}
@@ -31,52 +32,52 @@ func (s *Server) attend() {
 	}
 }
 
-// tell is link's.
-func (s *sock) tell() { s.loop.post(task{s, actPush}) }
+// notifyPush implements driver.
+func (s *loopConn) notifyPush() { s.loop.post(task{s, actPush}) }
 
-// push sends what was pushed, unless a batch runs that does not wait: then it follows that.
-func (l *loop) push(s *sock) {
+// push sends the queued push messages. If a batch is running and not blocked, they are sent after it instead.
+func (l *loop) push(s *loopConn) {
 	runs := s.suspended.Load()
-	if s.closed || s.closing || runs && !s.waiting.Load() {
+	if s.closed || s.closing || (runs && !s.blocked.Load()) {
 		return
 	}
-	s.sendEarly() // what stands before the command that waits
+	s.sendEarly() // replies to the commands before the blocked one
 	s.sendPushes(runs)
 	l.closeIfDone(s)
 }
 
-// sendPushes sends what was pushed, several messages by one write. See takePushes.
-func (s *sock) sendPushes(waits bool) {
-	first, more := s.takePushes(waits)
+// sendPushes sends the queued push messages, coalescing them into few writes. See takePushes for ifBlocked.
+func (s *loopConn) sendPushes(ifBlocked bool) {
+	first, more := s.takePushes(ifBlocked)
 	if more == nil {
 		s.sendShared(first)
 		return
 	}
 	defer more.free()
-	b := append(s.lendBuffer(), first...)
+	b := append(s.getBuffer(), first...)
 	for _, m := range more.all() {
-		if len(b)+len(m) > keptOut {
+		if len(b)+len(m) > maxPooledReply {
 			s.sendShared(b)
 			b = b[:0]
 		}
-		if len(m) > keptOut {
+		if len(m) > maxPooledReply {
 			s.sendShared(m)
 			continue
 		}
 		b = append(b, m...)
 	}
 	s.sendShared(b)
-	s.takeBuffer(b[:0])
+	s.putBuffer(b[:0])
 }
 
-// sendShared writes bytes that others have, too: what the socket does not take is copied.
-func (s *sock) sendShared(b []byte) {
-	if len(b) == 0 || s.closed || s.broken || s.doomed.Load() {
+// sendShared writes b without taking ownership: whatever the socket does not accept is copied.
+func (s *loopConn) sendShared(b []byte) {
+	if len(b) == 0 || s.closed || s.broken || s.killed.Load() {
 		return
 	}
 	if s.reply != nil {
-		if len(s.reply)+len(b) <= keptOut {
-			// One write for both: a client that has its OK finds what it is to forget behind it, and not a moment later.
+		if len(s.reply)+len(b) <= maxPooledReply {
+			// Use one write, so that a client that sees its OK also sees the invalidation that follows it.
 			s.reply = append(s.reply, b...)
 			return
 		}
@@ -84,6 +85,6 @@ func (s *sock) sendShared(b []byte) {
 	}
 	if sent := s.writeSome(b); sent < len(b) && !s.broken {
 		s.out.add(bytes.Clone(b[sent:]), 0)
-		s.wrote()
+		s.outputChanged()
 	}
 }

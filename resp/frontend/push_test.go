@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// session is that of a client of the test.
+// session returns the server-side session of a test client.
 func (h *tester) session(c *client) *Session {
 	c.t.Helper()
 	c.send("PING\r\n")
@@ -22,7 +22,7 @@ func (h *tester) session(c *client) *Session {
 	return found[0]
 }
 
-// A message comes at once to a client that says nothing, several in their order.
+// Push messages reach an idle client at once and in order.
 func TestPush(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -41,7 +41,7 @@ func TestPush(t *testing.T) {
 	})
 }
 
-// A message comes behind the replies to a batch that runs, and ahead of the reply to a command that waits for other clients.
+// A push message follows the replies of a running batch, but precedes the reply to a blocked command.
 func TestPushKeepsRepliesWhole(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -69,7 +69,7 @@ func TestPushKeepsRepliesWhole(t *testing.T) {
 	})
 }
 
-// What is pushed by many while the client sends commands comes whole, and each one's in order.
+// Messages pushed concurrently while the client sends commands arrive intact, and in order for each sender.
 func TestPushAmongReplies(t *testing.T) {
 	const pushers, each, commands = 4, 500, 500
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
@@ -87,7 +87,7 @@ func TestPushAmongReplies(t *testing.T) {
 		work.Go(func() {
 			for i := range commands {
 				name := []string{"ECHO", "LATER"}[i%2]
-				_, _ = fmt.Fprintf(c, "%s %04d\r\n", name, i) // the reader tells of a fault
+				_, _ = fmt.Fprintf(c, "%s %04d\r\n", name, i) // the reader reports any error
 			}
 		})
 		next, replied := [pushers]int{}, 0
@@ -110,7 +110,7 @@ func TestPushAmongReplies(t *testing.T) {
 	})
 }
 
-// A handler can answer behind what was pushed so far.
+// A handler can place its reply after the messages pushed so far.
 func TestTakePushes(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -119,14 +119,15 @@ func TestTakePushes(t *testing.T) {
 		await(t, h.held)
 		s.Push([]byte("+one\r\n"))
 		s.Push([]byte("+two\r\n"))
-		s.TakePushes() // the batch is the handler's, which is this test's
+		s.TakePushes() // the test acts as the handler and owns the batch
 		s.Push([]byte("+three\r\n"))
 		h.release <- struct{}{}
 		c.expect("+one\r\n+two\r\n$1\r\nb\r\n+three\r\n")
 	})
 }
 
-// A subscriber that does not read is cut at the limit for subscribers, and holds nobody up; a subscriber that only listens is not idle.
+// A subscriber that does not read is closed at the Pub/Sub output limit and blocks nobody. One that only listens does
+// not time out.
 func TestSlowSubscriber(t *testing.T) {
 	limit := func(l *Limits) { l.Subscribers.Hard, l.Timeout = 8<<20, time.Second }
 	eachDriver(t, limit, func(t *testing.T, h *tester, dial func() *client) {

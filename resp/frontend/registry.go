@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// admit makes a connection known. It reports false when there may be no more, and then no reply is owed either if the
-// server is closed.
+// admit registers a connection and assigns its id. ok is false if the server is full or closed; in the latter case
+// closed is true and the client gets no reply.
 func (s *Server) admit(c *conn) (ok, closed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,7 +33,7 @@ func (s *Server) admit(c *conn) (ok, closed bool) {
 func (s *Server) open(c *conn, p Persona, remote, local string) {
 	c.server = s
 	c.conn = c
-	c.room = make(chan struct{}, 1)
+	c.writable = make(chan struct{}, 1)
 	c.Persona, c.RemoteAddr, c.LocalAddr = p, remote, local
 	c.Created = time.Now()
 	c.User = "default"
@@ -43,8 +43,8 @@ func (s *Server) open(c *conn, p Persona, remote, local string) {
 	c.trusted.Store(c.Authenticated)
 }
 
-// forget follows the end of a connection. No batch of it is running.
-func (s *Server) forget(c *conn) {
+// unregister notifies the handler of a closed connection and releases its resources. No batch of c may be running.
+func (s *Server) unregister(c *conn) {
 	c.hangUp()
 	s.handler.Closed(&c.Session)
 	c.dropPushes()
@@ -69,7 +69,7 @@ func (s *Server) all() []*conn {
 	return conns
 }
 
-// Clients returns the connections that pass a filter, oldest first.
+// Clients returns the sessions that match f, oldest first.
 func (s *Server) Clients(f Filter) []*Session {
 	var found []*Session
 	for _, c := range s.all() {
@@ -80,7 +80,7 @@ func (s *Server) Clients(f Filter) []*Session {
 	return found
 }
 
-// Client is the connection with a number, nil when it is gone.
+// Client returns the session with the given id, or nil if there is none.
 func (s *Server) Client(id uint64) *Session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,8 +90,8 @@ func (s *Server) Client(id uint64) *Session {
 	return nil
 }
 
-// Kill closes the connections that pass a filter and returns their number. When self, the session of the caller, is
-// among them, it is closed after its reply.
+// Kill closes the connections that match f and returns their number. If self, the caller's session, is among them, it
+// is closed after its reply.
 func (s *Server) Kill(f Filter, self *Session) int {
 	n := 0
 	for _, c := range s.all() {
@@ -108,29 +108,30 @@ func (s *Server) Kill(f Filter, self *Session) int {
 	return n
 }
 
-// kill ends a connection now, once.
-func (c *conn) kill(why cause) {
-	if !c.doomed.CompareAndSwap(false, true) {
+// kill closes the connection at once. Only the first call has an effect.
+func (c *conn) kill(why killReason) {
+	if !c.killed.CompareAndSwap(false, true) {
 		return
 	}
 	s := c.server
 	switch why {
 	case byQuery:
-		s.queryCuts.Add(1)
+		s.queryLimitKills.Add(1)
 	case byOutput:
-		s.outputCuts.Add(1)
+		s.outputLimitKills.Add(1)
 	case byTimeout:
 		s.timedOut.Add(1)
 	case byMemory:
 		s.evicted.Add(1)
 	}
 	if why != byKill && why != byShutdown && why != byTimeout {
-		s.logger.Warn("closing client", "client", c.RemoteAddr, "id", c.ID, "cause", why.String(), "bytes", c.holding.Load())
+		s.logger.Warn("closing client", "client", c.RemoteAddr, "id", c.ID, "cause", why.String(),
+			"bytes", c.holding.Load())
 	}
-	c.link.end()
+	c.driver.abort()
 }
 
-// evict ends the connections that hold most until the rest is within Limits.MaxMemory.
+// evict kills the connections that hold the most memory until the remainder fits in Limits.MaxMemory.
 func (s *Server) evict() {
 	if !s.evicting.CompareAndSwap(false, true) {
 		return
@@ -144,6 +145,6 @@ func (s *Server) evict() {
 			return
 		}
 		over -= c.holding.Load()
-		c.kill(byMemory) // does nothing to a client that is on its way out, whose memory counts as free all the same
+		c.kill(byMemory) // a no-op if c is already killed, but its memory still counts as freed
 	}
 }

@@ -8,14 +8,14 @@ const (
 	ReplyOn ReplyMode = iota
 	// ReplyOff sends none.
 	ReplyOff
-	// ReplySkip leaves out the reply of the next command.
+	// ReplySkip omits the reply to the next command.
 	ReplySkip
 
-	replySkipping // the command whose reply is left out is running
+	replySkipping // the command whose reply is omitted is running
 )
 
-// SetReplies changes what replies are sent. It is called by the running command: after ReplyOff and ReplySkip it sends
-// nothing itself.
+// SetReplies sets the reply mode. The CLIENT REPLY command that calls it must itself send no reply after ReplyOff or
+// ReplySkip.
 func (s *Session) SetReplies(m ReplyMode) {
 	if m == ReplySkip && s.replies == ReplyOff {
 		return
@@ -23,7 +23,7 @@ func (s *Session) SetReplies(m ReplyMode) {
 	s.replies = m
 }
 
-// Replies is what the client asked for.
+// Replies returns the reply mode that the client requested.
 func (s *Session) Replies() ReplyMode {
 	if s.replies == replySkipping {
 		return ReplySkip

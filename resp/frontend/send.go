@@ -1,11 +1,12 @@
 package frontend
 
-// sendAhead is how much of a reply that is sent in pages may wait for the client.
+// sendAhead is how many bytes of a streamed reply may be queued before Send blocks.
 const sendAhead = 128 << 10
 
-// Send sends replies while a batch runs, behind those that were sent before and ahead of those in Out. It waits until the client
-// has taken nearly all that was sent, so that a reply of any length takes little memory however slowly it is read. It reports
-// false when the connection is gone. It takes b over: less than a megabyte may be used again for other replies.
+// Send streams replies while a batch is running: after those sent or queued earlier, and before those in Out. It blocks
+// until at most sendAhead bytes are queued, so a reply of any length needs little memory however slowly the client
+// reads. It returns false if the connection is closed. Send takes ownership of b, and may reuse a buffer smaller than a
+// megabyte for other replies.
 func (s *Session) Send(b []byte) bool {
 	c := s.conn
 	if c == nil {
@@ -13,23 +14,24 @@ func (s *Session) Send(b []byte) bool {
 		return true
 	}
 	select {
-	case <-c.room:
+	case <-c.writable:
 	default:
 	}
-	if len(b) == 0 && c.early.Load() == nil && c.queued.Load() <= sendAhead || c.lost.Load() {
+	if (len(b) == 0 && c.early.Load() == nil && c.queued.Load() <= sendAhead) || c.lost.Load() {
 		return !c.lost.Load()
 	}
 	c.sending.Store(true)
 	if len(b) > 0 {
-		c.hand(b)
+		c.queueEarly(b)
 	}
-	c.link.pass()
-	<-c.room
+	c.driver.flushEarly()
+	<-c.writable
 	c.sending.Store(false)
 	return !c.lost.Load()
 }
 
-// Queue puts b behind the replies in Out, for the end of the batch, and takes it over. Long replies are not copied that way.
+// Queue appends b to the replies in Out without copying it, and takes ownership of b. It is sent by the end of the
+// batch.
 func (s *Session) Queue(b []byte) {
 	c := s.conn
 	if c == nil {
@@ -37,24 +39,25 @@ func (s *Session) Queue(b []byte) {
 		return
 	}
 	if len(s.Out.Buf) > 0 {
-		c.hand(s.Out.Buf)
+		c.queueEarly(s.Out.Buf)
 		s.Out.Buf = nil
 	}
 	if len(b) > 0 {
-		c.hand(b)
+		c.queueEarly(b)
 	}
 }
 
-// Unread is about how many bytes of replies the client has yet to take. Send, with none more, waits until they are few.
+// Unread returns the approximate number of reply bytes that are not yet written to the socket. Send(nil) waits for the
+// queued part to drain.
 func (s *Session) Unread() int64 {
 	if s.conn == nil {
 		return 0
 	}
-	return s.made() + s.conn.queued.Load()
+	return s.buffered() + s.conn.queued.Load()
 }
 
-// made is how many bytes of replies the driver has yet to see.
-func (s *Session) made() int64 {
+// buffered returns the number of reply bytes that have not been passed to the driver yet.
+func (s *Session) buffered() int64 {
 	n := int64(len(s.Out.Buf))
 	if early := s.conn.early.Load(); early != nil {
 		for _, b := range *early {
@@ -64,8 +67,8 @@ func (s *Session) made() int64 {
 	return n
 }
 
-// hand gives the driver replies to send early. What was handed over before goes first.
-func (c *conn) hand(b []byte) {
+// queueEarly appends b to c.early.
+func (c *conn) queueEarly(b []byte) {
 	for {
 		before := c.early.Load()
 		all := [][]byte{b}
@@ -78,22 +81,22 @@ func (c *conn) hand(b []byte) {
 	}
 }
 
-// took tells Send that the client has taken something. The driver of the connection calls it, after every write.
-func (c *conn) took() {
+// signalProgress wakes Send if the output has drained enough. The driver calls it after every write.
+func (c *conn) signalProgress() {
 	if c.sending.Load() && c.out.unsent <= sendAhead && c.early.Load() == nil {
 		c.wakeSender()
 	}
 }
 
-// lose tells Send that nothing can be sent any more.
-func (c *conn) lose() {
+// markLost records that nothing more can be sent, and wakes Send.
+func (c *conn) markLost() {
 	c.lost.Store(true)
 	c.wakeSender()
 }
 
 func (c *conn) wakeSender() {
 	select {
-	case c.room <- struct{}{}:
+	case c.writable <- struct{}{}:
 	default:
 	}
 }

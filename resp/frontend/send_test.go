@@ -16,21 +16,21 @@ func (h *tester) sendPages(s *Session) {
 	s.Out.SimpleString("BEGIN")
 	before := s.Out.Buf
 	s.Out.Buf = nil
-	most, ok := int64(0), s.Send(before)
+	limit, ok := int64(0), s.Send(before)
 	for i := 0; i < testPages && ok; i++ {
 		ok = s.Send(bytes.Repeat([]byte{byte('a' + i%26)}, testPage))
-		most = max(most, s.conn.queued.Load())
+		limit = max(limit, s.conn.queued.Load())
 	}
 	if !ok {
 		s.Close = true
 		h.hungUp <- struct{}{}
 		return
 	}
-	h.queued <- most
+	h.queued <- limit
 	s.Out.SimpleString("END")
 }
 
-// Pages arrive whole and in order, before and behind other replies, and few of them wait for the client.
+// Pages arrive intact and in order between other replies, and few are queued at a time.
 func TestPagesWaitForTheClient(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -47,14 +47,14 @@ func TestPagesWaitForTheClient(t *testing.T) {
 				}
 			}
 			c.expect("+END\r\n")
-			if most := await(t, h.queued); most > sendAhead+testPage {
-				t.Errorf("%d bytes waited for the client", most)
+			if limit := await(t, h.queued); limit > sendAhead+testPage {
+				t.Errorf("%d bytes waited for the client", limit)
 			}
 		}
 	})
 }
 
-// A client that goes away ends the sending.
+// Sending stops when the client disconnects.
 func TestPagesEndWithTheClient(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -66,7 +66,7 @@ func TestPagesEndWithTheClient(t *testing.T) {
 	})
 }
 
-// A client may send a long pipeline behind a command with a long reply, and read only then.
+// A client may send a long pipeline after a command with a long reply, and only then start reading.
 func TestPagesWhileTheClientSends(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -88,13 +88,13 @@ func TestPagesWhileTheClientSends(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if most := await(t, h.queued); most > sendAhead+testPage {
-			t.Errorf("%d bytes waited for the client", most)
+		if limit := await(t, h.queued); limit > sendAhead+testPage {
+			t.Errorf("%d bytes waited for the client", limit)
 		}
 	})
 }
 
-// What a client sends while a long reply waits for it counts as its query.
+// Input that arrives while a long reply is queued counts against the query buffer limit.
 func TestPagesWhileTheClientSendsTooMuch(t *testing.T) {
 	eachDriver(t, func(l *Limits) { l.MaxQuery = 10 << 20 }, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()

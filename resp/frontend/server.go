@@ -15,25 +15,24 @@ import (
 // ErrServerClosed is returned by Serve after Shutdown has begun.
 var ErrServerClosed = errors.New("resp: server is closed")
 
-// Options are what a server is made of.
+// Options configures a Server.
 type Options struct {
 	Handler Handler
 	Limits  Limits
-	// Logger gets what operators should know; nil: nothing is logged.
+	// Logger receives messages for operators. If nil, nothing is logged.
 	Logger *slog.Logger
-	// Loops is the number of event loops for TCP connections; 0: one for every two processors. Negative, or where the
-	// system has none: every connection has a goroutine.
+	// Loops is the number of event loops; 0 means one for every two processors. If it is negative, or on systems other
+	// than Linux, every connection gets its own goroutine.
 	Loops int
-	// Hold and Release, when not nil, are called by an event loop around a round: the reading and serving of all
-	// connections that have something to read. What is held back in a round can be done together at its end.
+	// Hold and Release, if both are non-nil, bracket each round in which an event loop reads and serves its ready
+	// connections. Work deferred by Hold can be done as one batch in Release, as in a group commit.
 	Hold, Release func()
-	// NodeNumber tells this server from the others of its cluster, and is below NodeNumbers. It is part of client ids.
-	// nil: connections are numbered from 1.
+	// NodeNumber returns this server's number within its cluster, below NodeNumbers, for use in client ids. If nil,
+	// connections are numbered from 1.
 	NodeNumber func() int
 }
 
-// Server accepts connections and moves them through the steps that the package comment tells of. Create one by NewServer.
-// Its methods may be called from any goroutine.
+// Server accepts and serves client connections. Create one with NewServer. Its methods are safe for concurrent use.
 type Server struct {
 	handler Handler
 	logger  *slog.Logger
@@ -41,37 +40,38 @@ type Server struct {
 	paused  atomic.Uint32 // a PauseMode
 	pause   pause
 
-	received, rejected, queryCuts, outputCuts, evicted, timedOut, faults, suspended, blocked atomic.Int64
+	received, rejected, queryLimitKills, outputLimitKills, evicted atomic.Int64
+	timedOut, protocolErrors, suspended, blocked                   atomic.Int64
 
-	memory   atomic.Int64            // bytes held by all connections
-	evicting atomic.Bool             // one evict at a time
-	pushing  atomic.Int32            // BeginPushes without EndPushes
-	driven   atomic.Pointer[loopSet] // loops, for readers without mu
-	warned   atomic.Int64            // Unix seconds of the last warning of cross protocol scripting
-	counted  counters                // of connections with a goroutine
-	shaking  atomic.Int64            // clients in a TLS handshake
-	wanted   int                     // Options.Loops
-	hold     func()
-	release  func()
+	memory      atomic.Int64            // bytes held by all connections
+	evicting    atomic.Bool             // evict is running
+	pushing     atomic.Int32            // BeginPushes calls that have not ended yet
+	activeLoops atomic.Pointer[loopSet] // copy of loops that can be read without mu
+	warned      atomic.Int64            // time of the last cross-protocol warning, in Unix seconds
+	ioCounters  counters                // of the goroutine driver
+	handshakes  atomic.Int64            // clients in a TLS handshake
+	numLoops    int                     // Options.Loops
+	hold        func()
+	release     func()
 
 	nodeNumber func() int
 
 	work sync.WaitGroup // all goroutines of the server
 
-	mu        sync.Mutex // guards all below
+	mu        sync.Mutex // guards the fields below
 	conns     map[uint64]*conn
 	lastID    uint64
-	listeners map[io.Closer]struct{} // what accepting reads from
+	listeners map[io.Closer]struct{} // listeners and handshakes that Shutdown closes
 	loops     *loopSet
-	sweeping  chan struct{} // closed to stop the sweep; nil before the first connection
+	sweeping  chan struct{} // closed to stop the sweeper; nil before the first connection
 	closed    bool          // Shutdown has begun
 	idle      chan struct{} // closed when closed is set and conns is empty
 }
 
-// NewServer returns a server that has no listeners yet. Shutdown releases what it takes.
+// NewServer returns a server without listeners. Call Shutdown to release its resources.
 func NewServer(o Options) *Server {
 	s := &Server{
-		handler: o.Handler, logger: o.Logger, wanted: o.Loops, hold: o.Hold, release: o.Release,
+		handler: o.Handler, logger: o.Logger, numLoops: o.Loops, hold: o.Hold, release: o.Release,
 		nodeNumber: o.NodeNumber,
 		conns:      make(map[uint64]*conn), listeners: make(map[io.Closer]struct{}), idle: make(chan struct{}),
 	}
@@ -85,19 +85,19 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// Limits are those in force.
+// Limits returns the current limits.
 func (s *Server) Limits() Limits { return *s.limits.Load() }
 
-// SetLimits changes the limits, for connections that exist too.
+// SetLimits changes the limits for both new and existing connections.
 func (s *Server) SetLimits(l Limits) { s.limits.Store(&l) }
 
-// Shutdown stops accepting, lets the batches that are running finish, sends their replies and closes all connections.
-// When ctx ends first the rest is cut, and its error returned; batches that still run then are left to the handler.
+// Shutdown stops accepting, lets running batches finish, sends their replies and closes all connections. If ctx ends
+// first, Shutdown kills the remaining connections and returns ctx's error without waiting for their batches.
 func (s *Server) Shutdown(ctx context.Context) error {
 	for _, c := range s.close() {
-		c.link.drain()
-		if c.waiting.Load() {
-			c.hangUp() // BeginWait looks whether the connection stops
+		c.driver.drain()
+		if c.blocked.Load() {
+			c.hangUp() // otherwise BeginWait checks stopping
 		}
 	}
 	err := s.awaitIdle(ctx)
@@ -105,8 +105,6 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		for _, c := range s.all() {
 			c.kill(byShutdown)
 		}
-	}
-	if err != nil {
 		// The loops are needed until the last handler is done with its batch.
 		go func() {
 			<-s.idle
@@ -125,7 +123,7 @@ func (s *Server) stopLoops() {
 	s.loops.stop()
 }
 
-// close lets nothing new in and returns the connections there are.
+// close stops admitting connections and returns the existing ones.
 func (s *Server) close() []*conn {
 	s.mu.Lock()
 	if !s.closed {
@@ -154,17 +152,18 @@ func (s *Server) awaitIdle(ctx context.Context) error {
 	}
 }
 
-// noteFault counts and logs a connection that ends for what it sent.
-func (s *Server) noteFault(c *conn) {
-	s.faults.Add(1)
-	if c.fault != resp.ErrCrossProtocol {
-		s.logger.Debug("protocol error from client", "client", c.RemoteAddr, "error", string(c.fault))
+// noteProtocolError counts and logs the protocol error that ends a connection.
+func (s *Server) noteProtocolError(c *conn) {
+	s.protocolErrors.Add(1)
+	if c.protocolErr != resp.ErrCrossProtocol {
+		s.logger.Debug("protocol error from client", "client", c.RemoteAddr, "error", string(c.protocolErr))
 		return
 	}
 	now, last := time.Now().Unix(), s.warned.Load()
 	if now-last >= 60 && s.warned.CompareAndSwap(last, now) {
-		s.logger.Warn("Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands. This is likely "+
-			"due to an attacker attempting to use Cross Protocol Scripting to compromise this instance. Connection aborted.",
+		s.logger.Warn("Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands."+
+			" This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise this "+
+			"instance. Connection aborted.",
 			"client", c.RemoteAddr)
 	}
 }

@@ -86,7 +86,7 @@ func TestHugeArgument(t *testing.T) {
 	})
 }
 
-func TestFaults(t *testing.T) {
+func TestProtocolErrors(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		for in, want := range map[string]string{
 			"*1\r\n$9223372036854775807\r\n": "-ERR Protocol error: invalid bulk length\r\n",
@@ -177,12 +177,14 @@ func TestClients(t *testing.T) {
 				t.Errorf("%+v finds %d", f, len(got))
 			}
 		}
-		if got := h.server.Clients(Filter{IDs: []uint64{all[1].ID, 99}, Skip: all[0]}); len(got) != 1 || got[0] != all[1] {
+		if got := h.server.Clients(Filter{IDs: []uint64{all[1].ID, 99}, Skip: all[0]}); len(got) != 1 ||
+			got[0] != all[1] {
 			t.Errorf("by id: %v", got)
 		}
-		want := regexp.MustCompile(`^id=\d+ addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ fd=\d+ name=me age=\d idle=\d flags=N db=3 ` +
-			`sub=0 psub=0 ssub=0 multi=-1 watch=0 qbuf=\d+ qbuf-free=\d+ argv-mem=0 multi-mem=0 rbs=\d+ rbp=0 obl=0 oll=0 omem=0 tot-mem=\d+ ` +
-			`events=r cmd=ping user=bob redir=-1 resp=2 lib-name= lib-ver=$`)
+		want := regexp.MustCompile(
+			`^id=\d+ addr=127\.0\.0\.1:\d+ laddr=127\.0\.0\.1:\d+ fd=\d+ name=me age=\d idle=\d flags=N db=3 ` +
+				`sub=0 psub=0 ssub=0 multi=-1 watch=0 qbuf=\d+ qbuf-free=\d+ argv-mem=0 multi-mem=0 rbs=\d+ rbp=0 ` +
+				`obl=0 oll=0 omem=0 tot-mem=\d+ events=r cmd=ping user=bob redir=-1 resp=2 lib-name= lib-ver=$`)
 		if line := all[1].Info(); !want.MatchString(line) {
 			t.Errorf("line %q", line)
 		}
@@ -197,13 +199,14 @@ func TestMaxClients(t *testing.T) {
 			c.expect("+PONG\r\n")
 		}
 		dial().expectEnd("-ERR max number of clients reached\r\n")
-		if st := h.server.Stats(); st.ConnectionsReceived != 2 || st.ConnectionsRejected != 1 || st.ConnectedClients != 2 {
+		st := h.server.Stats()
+		if st.ConnectionsReceived != 2 || st.ConnectionsRejected != 1 || st.ConnectedClients != 2 {
 			t.Errorf("%+v", st)
 		}
 	})
 }
 
-func TestStrangers(t *testing.T) {
+func TestUnauthenticatedClients(t *testing.T) {
 	eachDriver(t, func(l *Limits) { l.NeedsAuth = true }, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
 		c.send("*11\r\n")
@@ -212,11 +215,12 @@ func TestStrangers(t *testing.T) {
 		c.send("*1\r\n$16385\r\n")
 		c.expectEnd("-ERR Protocol error: unauthenticated bulk length\r\n")
 		c = dial()
-		c.send("%s", "AUTH\r\n*11\r\n"+strings.Repeat("$4\r\nPING\r\n", 11)+"*2\r\n$4\r\nECHO\r\n$20000\r\n"+strings.Repeat("x", 20_000)+"\r\n")
+		c.send("%s", "AUTH\r\n*11\r\n"+strings.Repeat("$4\r\nPING\r\n", 11)+"*2\r\n$4\r\nECHO\r\n$20000\r\n"+
+			strings.Repeat("x", 20_000)+"\r\n")
 		c.expect("+OK\r\n+PONG\r\n$20000\r\n" + strings.Repeat("x", 20_000) + "\r\n")
 		c = dial()
 		c.send("BIG 30000000\r\n")
-		for await(t, h.closed).RemoteAddr != c.addr() { // the strangers may go later, for their replies are waited for
+		for await(t, h.closed).RemoteAddr != c.addr() { // unauthenticated clients may close later, after their replies
 			continue
 		}
 		if n := h.server.Stats().OutputLimitCuts; n != 1 {
@@ -262,7 +266,7 @@ func TestTotalMemory(t *testing.T) {
 		small.send("%s\r\n", strings.Repeat("x", 997))
 		small.expect("$1000\r\nxyz")
 		for h.server.Stats().ConnectedClients > 1 {
-			runtime.Gosched() // the server forgets a connection after it has told the handler
+			runtime.Gosched() // the server unregisters a connection after it notifies the handler
 		}
 		if st := h.server.Stats(); st.Evicted != 1 || st.MaxInput > 2000 {
 			t.Errorf("%+v", st)
@@ -372,7 +376,8 @@ func TestShutdownCutsWhatDoesNotEnd(t *testing.T) {
 	})
 }
 
-// TestDescriptorsAreNotMixedUp opens and closes many connections with work in flight, so that descriptors are used again.
+// TestDescriptorsAreNotMixedUp opens and closes many connections with work in flight, so that descriptors are used
+// again.
 func TestDescriptorsAreNotMixedUp(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		for i := range 300 {
@@ -427,7 +432,8 @@ func TestStats(t *testing.T) {
 			c.expect("+PONG\r\n")
 		}
 		st := h.server.Stats()
-		for deadline := time.Now().Add(patience); (st.Writes < 3 || st.NetOutput < 21) && time.Now().Before(deadline); st = h.server.Stats() {
+		for deadline := time.Now().Add(testTimeout); (st.Writes < 3 || st.NetOutput < 21) &&
+			time.Now().Before(deadline); st = h.server.Stats() {
 			time.Sleep(time.Millisecond) // a write is counted after the client may have read it
 		}
 		if st.NetInput != 18 || st.NetOutput != 21 || st.Reads != 3 || st.Writes != 3 || st.ConnectionsReceived != 1 {

@@ -11,26 +11,26 @@ import (
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
-// Persona is what the server presents itself as; the listener that took a connection decides.
+// Persona is the kind of server that a client sees. It depends on the listener that accepted the connection.
 type Persona uint8
 
 const (
-	// Single is one big Redis.
+	// Single presents the whole cluster as one standalone Redis.
 	Single Persona = iota
-	// Cluster is a node of a Redis Cluster.
+	// Cluster presents the server as a node of a Redis Cluster.
 	Cluster
 )
 
-// Session is the state of one connection. While a batch is running it belongs to the Handler, which changes the fields
-// on the connection's behalf. Those that CLIENT LIST of other connections shows are changed inside Update.
+// Session is the client-visible state of one connection. While a batch is running, the Handler owns it. Fields that
+// other connections can read, as through CLIENT LIST, must be changed inside Update.
 type Session struct {
-	// ID rises with every connection. It is unique in the cluster when the server has a node number: see id.go.
+	// ID increases with every connection. It is unique in the cluster if Options.NodeNumber is set; see id.go.
 	ID uint64
-	// Persona is that of the listener.
+	// Persona is inherited from the listener.
 	Persona Persona
 	// RemoteAddr and LocalAddr are as CLIENT LIST shows them: host:port, with brackets around an IPv6 host.
 	RemoteAddr, LocalAddr string
-	// TLS says that the connection is encrypted.
+	// TLS is true if the connection is encrypted.
 	TLS bool
 	// Created is when the connection was accepted.
 	Created time.Time
@@ -39,75 +39,79 @@ type Session struct {
 
 	// DB is the selected database.
 	DB uint8
-	// User is the name the client authenticated as, "default" at first. Account, which only the handler uses, is whose rules it obeys.
+	// User is the name the client authenticated as, initially "default". Account holds that user's ACL rules; only the
+	// handler uses it.
 	User    string
 	Account *acl.Account
-	// Name, LibName and LibVer are what the client says of itself.
+	// Name, LibName and LibVer are the values of CLIENT SETNAME and CLIENT SETINFO.
 	Name, LibName, LibVer string
 
-	// Authenticated says that the client may do more than authenticate. It starts true where no password is set.
+	// Authenticated is true if the client may run commands other than those that authenticate. It starts true if no
+	// password is required.
 	Authenticated bool
-	// Quorum is what the connection asks for; zero fields leave the node's configuration in force.
+	// Quorum overrides the node's quorum settings for this connection. Zero fields use the node's configuration.
 	Quorum quorum.Choice
-	// NoEvict and NoTouch are the client's wishes by CLIENT NO-EVICT and NO-TOUCH; written inside Update.
+	// NoEvict and NoTouch are set by CLIENT NO-EVICT and CLIENT NO-TOUCH; written inside Update.
 	NoEvict, NoTouch bool
-	// Replay says that the commands are those of a replicated stream, for which nothing has expired.
+	// Replay is true if the commands come from a replication stream, for which no key counts as expired.
 	Replay bool
 	// Capa has a letter for each capability that the client has declared by CLIENT CAPA; written inside Update.
 	Capa string
-	// Replica says that the client is a server that replicates this one; written inside Update.
+	// Replica is true if the client is a server that replicates this one; written inside Update.
 	Replica bool
 
-	// Channels, Patterns and Shards are how many of each the client is subscribed to; written by Subscribed.
+	// Channels, Patterns and Shards count the client's subscriptions; written by SetSubscriptions.
 	Channels, Patterns, Shards int
 
-	// Tracking is how the client is told of keys that change; written inside Update.
+	// Tracking is the state of CLIENT TRACKING; written inside Update.
 	Tracking Tracking
 
-	// Monitor says that the client is told which commands are run; written by Monitors.
+	// Monitor is true if the client runs MONITOR; written by SetMonitor.
 	Monitor bool
 
-	// Multi says that the client has sent MULTI, and neither EXEC nor DISCARD since; written inside Update.
+	// Multi is true between MULTI and EXEC or DISCARD; written inside Update.
 	Multi bool
-	// Transaction is what it has sent since; written inside Update, as is Watched, the keys that EXEC is to look at.
+	// Transaction holds the commands queued since MULTI, and Watched the keys that EXEC must validate; both are written
+	// inside Update.
 	Transaction Transaction
 	Watched     []Watched
 
-	// Out takes the replies, in order. Out.Proto is the protocol version of the connection, 2 at first; change it by
+	// Out receives the replies, in order. Out.Proto is the connection's protocol version, initially 2; change it with
 	// SetProto.
 	Out resp.Writer
 	// Close ends the connection once Out has been sent.
 	Close bool
-	// Stretch is the handler's, kept from batch to batch: how many commands it runs at once, by the size of the replies. 0 at first.
+	// SegmentSize is handler state kept between batches: how many pipelined commands to run at once, adapted to the
+	// size of their replies. It is initially 0.
 	Stretch int
-	// Subscriber and Tracker are the handler's, too: what it knows of the client's subscriptions, and of what the client is told of changes. nil at
-	// first.
+	// Subscriber and Tracker are the handler's state for Pub/Sub and client-side caching, initially nil.
 	Subscriber, Tracker any
-	// Debugger is the handler's session for SCRIPT DEBUG, nil without one.
+	// Debugger is the handler's state for SCRIPT DEBUG, or nil.
 	Debugger any
 
 	conn     *conn
 	replies  ReplyMode
 	proto    atomic.Uint32
-	lastUsed atomic.Int64           // Unix milliseconds of the last bytes read or written, or of the end of a batch
+	lastUsed atomic.Int64           // time of the last I/O or end of a batch, in Unix ms
 	command  atomic.Pointer[string] // last command
 
-	mu     sync.Mutex // guards what Update writes, against readers other than the handler; ctx and cancel
+	mu     sync.Mutex // guards ctx, cancel, gone and the fields written inside Update
 	ctx    context.Context
 	cancel context.CancelFunc
 	gone   bool // the connection is closed
 }
 
-// Tracking is how a client is told of keys that change, as CLIENT LIST shows it.
+// Tracking is the client-side caching state that CLIENT LIST shows.
 type Tracking struct {
 	On        bool
 	Broadcast bool
-	// Redirect is the client that is told in its place, 0 for none. Broken says that it is gone.
+	// Redirect is the id of the client that receives the invalidations, or 0. Broken is true if that client has
+	// disconnected.
 	Redirect uint64
 	Broken   bool
 }
 
-// Redirected is what CLIENT LIST shows of Redirect.
+// Redirected returns the redir field of CLIENT LIST.
 func (t Tracking) Redirected() int64 {
 	if !t.On {
 		return -1
@@ -115,14 +119,15 @@ func (t Tracking) Redirected() int64 {
 	return int64(t.Redirect)
 }
 
-// Update changes the fields that others may look at. The handler itself reads them freely.
+// Update runs change under the session's lock, for fields that other goroutines read. The handler may read those fields
+// without the lock.
 func (s *Session) Update(change func()) {
 	s.mu.Lock()
 	change()
 	s.mu.Unlock()
 }
 
-// Subscribed notes to how many channels, patterns and sharded channels the client is subscribed.
+// SetSubscriptions records the number of channels, patterns and shard channels that the client is subscribed to.
 func (s *Session) Subscribed(channels, patterns, shards int) {
 	s.Update(func() { s.Channels, s.Patterns, s.Shards = channels, patterns, shards })
 	if s.conn != nil {
@@ -130,36 +135,37 @@ func (s *Session) Subscribed(channels, patterns, shards int) {
 	}
 }
 
-// Monitors says whether the client is told which commands are run. Like a subscriber it may be silent, and has the bounds of one.
+// SetMonitor records whether the client runs MONITOR. Like a subscriber, such a client is exempt from the idle timeout
+// and has the Pub/Sub output limit.
 func (s *Session) Monitors(on bool) {
 	s.Update(func() { s.Monitor = on })
 	s.Subscribed(s.Channels, s.Patterns, s.Shards)
 }
 
-// Listens reports whether the client is subscribed to something. Any goroutine may ask.
+// IsSubscribed reports whether the client has any subscription. Any goroutine may call it.
 func (s *Session) Listens() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Subscriptions() > 0
 }
 
-// Subscriptions is to how many channels and patterns of all kinds the client is subscribed.
+// Subscriptions returns the total number of the client's subscriptions.
 func (s *Session) Subscriptions() int { return s.Channels + s.Patterns + s.Shards }
 
-// Version is the protocol version of the connection, 2 or 3, for other goroutines than the handler's.
+// Version returns the connection's protocol version, 2 or 3. Any goroutine may call it.
 func (s *Session) Version() uint8 { return uint8(s.proto.Load()) }
 
-// SetProto changes the protocol version of replies from the next one on, to 2 or 3.
+// SetProto sets the protocol version, 2 or 3, starting with the next reply.
 func (s *Session) SetProto(version uint8) {
 	s.Out.Proto = version
 	s.proto.Store(uint32(version))
 }
 
-// Ran notes the full name of the last command, for CLIENT LIST. The string must not change.
+// SetLastCommand records the full name of the last command for CLIENT LIST. *command must not change afterwards.
 func (s *Session) Ran(command *string) { s.command.Store(command) }
 
-// Context is done when the connection is closed or the client has hung up, and when the server stops without waiting
-// any longer. It is made when first asked for, so that quick commands do not pay for it.
+// Context returns a context that is done when the connection is closed, the client hangs up, or Shutdown stops waiting.
+// It is created on first use, so that fast commands do not pay for it.
 func (s *Session) Context() context.Context {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -172,7 +178,7 @@ func (s *Session) Context() context.Context {
 	return s.ctx
 }
 
-// QueryBytes is how many bytes had been received when the batch began: those of the batch, and perhaps of what comes behind.
+// QueryBytes returns the size of the input when the batch began: the batch itself and any bytes after it.
 func (s *Session) QueryBytes() int64 {
 	if s.conn == nil {
 		return 0
@@ -180,34 +186,35 @@ func (s *Session) QueryBytes() int64 {
 	return s.conn.query.Load()
 }
 
-// BeginWait says that the handler goes on with the batch when other clients have done something, perhaps never. It has copied
-// what it needs of the batch, so many bytes. The replies so far are sent, and Context ends as soon as the client hangs up or the server begins to stop.
+// BeginWait marks the batch as blocked on other clients, possibly forever, as in BLPOP. The handler must have copied
+// what it needs from the batch; copied is the size of that copy. The replies so far are sent, and Context is done as
+// soon as the client hangs up or Shutdown begins.
 func (s *Session) BeginWait(copied int) {
 	c := s.conn
 	if c == nil {
 		return
 	}
 	c.copied.Store(int64(copied))
-	s.Queue(nil) // what is pushed from here on comes behind it
-	c.waiting.Store(true)
+	s.Queue(nil) // later pushes must follow the replies so far
+	c.blocked.Store(true)
 	c.server.blocked.Add(1)
-	c.link.unload()
-	if c.hungUp.Load() != 0 || c.stopping.Load() || c.doomed.Load() {
+	c.driver.releaseInput()
+	if c.hungUp.Load() != 0 || c.stopping.Load() || c.killed.Load() {
 		c.hangUp()
 	}
 }
 
-// EndWait ends BeginWait.
+// EndWait ends the blocked state that BeginWait began.
 func (s *Session) EndWait() {
 	if c := s.conn; c != nil {
-		c.pushes.mu.Lock() // what is pushed from here on waits
-		c.waiting.Store(false)
+		c.pushes.mu.Lock() // later pushes wait for the end of the batch
+		c.blocked.Store(false)
 		c.pushes.mu.Unlock()
 		c.server.blocked.Add(-1)
 	}
 }
 
-// hangUp ends Context.
+// hangUp cancels Context.
 func (s *Session) hangUp() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

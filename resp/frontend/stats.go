@@ -2,33 +2,33 @@ package frontend
 
 import "sync/atomic"
 
-// Stats are a server's figures, most of them under the names that INFO has for them.
+// Stats holds a server's statistics, most of which appear in INFO.
 type Stats struct {
-	// ConnectedClients is the connections now; MaxClients how many there may be.
+	// ConnectedClients and MaxClients are the current and maximum number of connections.
 	ConnectedClients, MaxClients int64
-	// Subscribers is the clients that are subscribed to something, Watchers those that watch keys for EXEC, and WatchedKeys how many these are together.
+	// Subscribers counts clients with subscriptions, Watchers clients that WATCH keys, and WatchedKeys those keys.
 	Subscribers, Watchers, WatchedKeys int64
-	// ConnectionsReceived counts accepted connections, ConnectionsRejected those beyond MaxClients or refused by protected
-	// mode.
+	// ConnectionsReceived counts accepted connections, ConnectionsRejected those beyond MaxClients or refused by
+	// protected mode.
 	ConnectionsReceived, ConnectionsRejected int64
 	// NetInput and NetOutput are bytes; Reads and Writes the system calls that moved them.
 	NetInput, NetOutput, Reads, Writes int64
-	// QueryLimitCuts and OutputLimitCuts count connections cut for too long a command and for unread replies, Evicted those
-	// cut because all together held too much, TimedOut those closed for being idle.
+	// These count the connections closed by the query buffer limit, the output buffer limit, the total memory limit and
+	// the idle timeout.
 	QueryLimitCuts, OutputLimitCuts, Evicted, TimedOut int64
-	// ProtocolErrors counts connections closed for what they sent.
+	// ProtocolErrors counts connections closed for a protocol error.
 	ProtocolErrors int64
-	// Suspended is the connections whose batch is being finished by the handler now.
+	// Suspended is the number of connections whose batch is finishing asynchronously.
 	Suspended int64
-	// Blocked is those whose batch waits for other clients.
+	// Blocked is the number of connections whose batch is blocked on other clients.
 	Blocked int64
-	// Memory is the bytes held in input and replies now.
+	// Memory is the current size of all input and output buffers.
 	Memory int64
-	// MaxInput and MaxOutput are the most that one connection holds now, in commands and in unread replies.
+	// MaxInput and MaxOutput are the largest current input and unread output of any connection.
 	MaxInput, MaxOutput int64
 }
 
-// counters are what a driver counts. Each event loop has its own, so that loops do not contend for them.
+// counters holds a driver's I/O counts. Each event loop has its own, to avoid contention.
 type counters struct {
 	netInput, netOutput, reads, writes atomic.Int64
 	_                                  [64]byte
@@ -60,14 +60,15 @@ func (c *counters) reset() {
 	c.writes.Store(0)
 }
 
-// Stats returns the figures. MaxInput and MaxOutput cost a look at every connection.
+// Stats returns the current statistics. It visits every connection.
 func (s *Server) Stats() Stats {
 	conns := s.all()
 	st := Stats{
 		ConnectedClients: int64(len(conns)), MaxClients: int64(s.limits.Load().MaxClients),
 		ConnectionsReceived: s.received.Load(), ConnectionsRejected: s.rejected.Load(),
-		QueryLimitCuts: s.queryCuts.Load(), OutputLimitCuts: s.outputCuts.Load(), Evicted: s.evicted.Load(),
-		TimedOut: s.timedOut.Load(), ProtocolErrors: s.faults.Load(), Suspended: s.suspended.Load(), Blocked: s.blocked.Load(), Memory: s.memory.Load(),
+		QueryLimitCuts: s.queryLimitKills.Load(), OutputLimitCuts: s.outputLimitKills.Load(), Evicted: s.evicted.Load(),
+		TimedOut: s.timedOut.Load(), ProtocolErrors: s.protocolErrors.Load(), Suspended: s.suspended.Load(),
+		Blocked: s.blocked.Load(), Memory: s.memory.Load(),
 	}
 	for _, c := range s.counters() {
 		c.addTo(&st)
@@ -75,7 +76,7 @@ func (s *Server) Stats() Stats {
 	for _, c := range conns {
 		st.MaxInput = max(st.MaxInput, c.query.Load())
 		st.MaxOutput = max(st.MaxOutput, c.queued.Load())
-		subscribed, watched := c.follows()
+		subscribed, watched := c.subscribedAndWatched()
 		if subscribed {
 			st.Subscribers++
 		}
@@ -90,7 +91,7 @@ func (s *Server) Stats() Stats {
 // ResetStats sets the counts to 0, as CONFIG RESETSTAT does.
 func (s *Server) ResetStats() {
 	for _, n := range []*atomic.Int64{
-		&s.received, &s.rejected, &s.queryCuts, &s.outputCuts, &s.evicted, &s.timedOut, &s.faults,
+		&s.received, &s.rejected, &s.queryLimitKills, &s.outputLimitKills, &s.evicted, &s.timedOut, &s.protocolErrors,
 	} {
 		n.Store(0)
 	}
@@ -99,9 +100,9 @@ func (s *Server) ResetStats() {
 	}
 }
 
-// counters are those of all drivers.
+// counters returns the counters of all drivers.
 func (s *Server) counters() []*counters {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return append([]*counters{&s.counted}, s.loops.counters()...)
+	return append([]*counters{&s.ioCounters}, s.loops.counters()...)
 }

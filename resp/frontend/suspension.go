@@ -6,32 +6,32 @@ import (
 	"time"
 )
 
-// suspension says whether the handler goes on with a batch of a connection. It counts beginnings and ends, so an odd
-// number is a batch that runs, and another number another batch.
+// suspension records whether the handler is finishing a batch asynchronously. The counter is incremented at the start
+// and end of each such batch, so an odd value means one is running and also identifies it.
 type suspension struct{ n atomic.Uint32 }
 
 func (s *suspension) begin()     { s.n.Add(1) }
 func (s *suspension) end()       { s.n.Add(1) }
 func (s *suspension) Load() bool { return s.n.Load()%2 == 1 }
 
-// settleInterval is how often Settle looks.
-const settleInterval = 10 * time.Millisecond
+// awaitInterval is the polling interval of AwaitBatches.
+const awaitInterval = 10 * time.Millisecond
 
-// Settle returns when the batches that the handler is running now have ended, but for that of one session, or with the
-// error of ctx. The server goes on meanwhile, and batches that begin later are not waited for, nor those that wait for other
-// clients. Nor is any while the server is paused, for batches may be held back by that.
+// AwaitBatches waits until the currently suspended batches of all sessions other than except have finished, or ctx
+// ends. It does not wait for batches that start later or are blocked on other clients. It also returns if the server is
+// paused, since the pause may be holding the batches back.
 func (s *Server) Settle(ctx context.Context, except *Session) error {
 	waiting := map[*conn]uint32{}
 	for _, c := range s.all() {
-		if n := c.suspended.n.Load(); n%2 == 1 && &c.Session != except && !c.waiting.Load() {
+		if n := c.suspended.n.Load(); n%2 == 1 && &c.Session != except && !c.blocked.Load() {
 			waiting[c] = n
 		}
 	}
-	ticker := time.NewTicker(settleInterval)
+	ticker := time.NewTicker(awaitInterval)
 	defer ticker.Stop()
 	for {
 		for c, n := range waiting {
-			if c.suspended.n.Load() != n || c.waiting.Load() {
+			if c.suspended.n.Load() != n || c.blocked.Load() {
 				delete(waiting, c)
 			}
 		}

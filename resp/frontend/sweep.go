@@ -4,14 +4,13 @@ import "time"
 
 const (
 	sweepInterval = time.Second
-	// lingerTime is how long a connection that is ending may take to read its last replies, from the last byte it took.
-	lingerTime = 30 * time.Second
-	// hangUpGrace is how long a batch may go on for a client that has closed its side, perhaps only for sending.
+	// closeTimeout is how long a closing connection may go without reading any of its remaining replies.
+	closeTimeout = 30 * time.Second
+	// hangUpGrace is how long a batch's context stays alive after the client has closed, perhaps only its sending side.
 	hangUpGrace = time.Second
 )
 
-// sweep ends connections whose time is up. One goroutine looks at all once a second: a timer for each would cost more
-// than they do.
+// sweep enforces timeouts. One goroutine checks all connections once a second, which is cheaper than a timer for each.
 func (s *Server) sweep(stop chan struct{}) {
 	ticker := time.NewTicker(sweepInterval)
 	defer ticker.Stop()
@@ -22,14 +21,14 @@ func (s *Server) sweep(stop chan struct{}) {
 		case now := <-ticker.C:
 			l := s.limits.Load()
 			for _, c := range s.all() {
-				c.inspect(l, now)
+				c.checkTimeouts(l, now)
 			}
 		}
 	}
 }
 
-// inspect ends a connection whose time is up.
-func (c *conn) inspect(l *Limits, now time.Time) {
+// checkTimeouts kills the connection, or cancels its batch's context, if a timeout has expired.
+func (c *conn) checkTimeouts(l *Limits, now time.Time) {
 	if c.suspended.Load() {
 		if since := c.hungUp.Load(); since != 0 && now.Sub(time.UnixMilli(since)) > hangUpGrace {
 			c.hangUp()
@@ -44,9 +43,9 @@ func (c *conn) inspect(l *Limits, now time.Time) {
 	switch {
 	case soft != 0 && bound.SoftFor > 0 && now.Sub(time.UnixMilli(soft)) > bound.SoftFor:
 		c.kill(byOutput)
-	case c.leaving.Load() && idle > lingerTime:
+	case c.leaving.Load() && idle > closeTimeout:
 		c.kill(byTimeout)
-	case l.Timeout > 0 && idle > l.Timeout && !subscriber: // which waits for messages
+	case l.Timeout > 0 && idle > l.Timeout && !subscriber: // subscribers are expected to be idle
 		c.kill(byTimeout)
 	}
 }

@@ -29,7 +29,7 @@ func pipe(t *testing.T, h *tester, change func(*Limits)) *client {
 	return &client{Conn: near, t: t, r: bufio.NewReader(near)}
 }
 
-// patientConn ends reading again and again without waiting, which would keep the clock from going on.
+// patientConn fails a test's busy loop of reads that return at once, which would keep the fake clock from advancing.
 type patientConn struct {
 	net.Conn
 	t     *testing.T
@@ -41,7 +41,8 @@ func (c *patientConn) Read(b []byte) (int, error) {
 	if now := time.Now(); now != c.at {
 		c.at, c.reads = now, 0
 	}
-	if c.reads++; c.reads > 1000 {
+	c.reads++
+	if c.reads > 1000 {
 		c.t.Error("a thousand reads without a wait")
 		time.Sleep(time.Second)
 	}
@@ -92,7 +93,7 @@ func TestIdleTimeout(t *testing.T) {
 	})
 }
 
-// A client that waited for long is not idle when its batch has ended and the reply is not yet on its way.
+// A client that was blocked for long is not idle between the end of its batch and the sending of the reply.
 func TestLongBatchIsNotIdleAtItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTester()
@@ -129,7 +130,7 @@ func TestLastRepliesAreNotWaitedForEver(t *testing.T) {
 		began := time.Now()
 		c.send("BIG 5000\r\nQUIT\r\n")
 		<-h.closed
-		if after := time.Since(began); after < lingerTime || after > lingerTime+3*time.Second {
+		if after := time.Since(began); after < closeTimeout || after > closeTimeout+3*time.Second {
 			t.Errorf("closed after %v", after)
 		}
 	})

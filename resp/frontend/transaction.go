@@ -1,26 +1,26 @@
 package frontend
 
-// Transaction is what a client has sent since MULTI.
+// Transaction holds the commands queued since MULTI.
 type Transaction struct {
-	// Commands are in their order. The first Kept are copies, and the others share the memory of the batch that runs.
+	// Commands are in order. The first Kept are copies; the remainder point into the running batch.
 	Commands [][][]byte
 	Kept     int
-	// Bytes is what they take in memory.
+	// Bytes is the memory that Commands use.
 	Bytes int
-	// Faulty says that a command could not be queued: EXEC is to do nothing.
+	// Aborted is true if a command could not be queued, so that EXEC must fail.
 	Faulty bool
 }
 
-// follows reports whether the client is subscribed to something, and how many keys it watches.
-func (s *Session) follows() (subscribed bool, watched int) {
+// subscribedAndWatched reports whether the client has subscriptions, and how many keys it watches.
+func (s *Session) subscribedAndWatched() (subscribed bool, watched int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Subscriptions() > 0, len(s.Watched)
 }
 
-// Watched is a key that the client watches, as WATCH found it.
+// Watched is a watched key with its version at the time of WATCH.
 type Watched struct {
-	// DB is the number that the database's keys were stored under, Shown that by which the client knows it.
+	// DB is the number under which the database's keys were stored, and Shown the number that the client uses.
 	DB, Shown uint8
 	Name      string
 	Version   []byte

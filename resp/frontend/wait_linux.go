@@ -7,38 +7,41 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// waiter waits for the events of an epoll instance, in one of two ways.
+// waiter waits for the events of an epoll instance, either blocking in the kernel or parking in the Go runtime.
 //
-// Waiting in the kernel is the cheapest where the loop has the process to itself, as on a node alone. But a goroutine in a system call
-// keeps its processor until the runtime's monitor takes it away, after 20 µs at the earliest, and the monitor does not
-// rest as long as it has such work. Where other goroutines have a part in the commands of the connections, those that bring the
-// answers of other nodes, these wait for the processor: with three nodes on two processors that cost a GET at one command per round
-// trip a fifth of its processor time. There the loop parks as any goroutine does, with the instance itself registered with the runtime's
-// poller.
+// Blocking in epoll_wait is cheapest when the loop does all the work, as on a standalone node. But a goroutine in a
+// system call keeps its processor until the runtime's monitor (sysmon) retakes it, after 20 µs at the earliest, and the
+// monitor stays busy meanwhile. In a cluster, the goroutines that deliver responses from other nodes must wait for that
+// processor: with three nodes on two processors, this was a fifth of the CPU time of an unpipelined GET. There the
+// waiter registers the epoll instance with the runtime's poller and parks like any goroutine.
 //
-// That registration costs the runtime a wake-up for each event, so it takes frequent help to begin, and ends when help has become rare.
+// That registration costs the runtime a wake-up for each event. The waiter therefore parks only while other goroutines
+// often run the loop's tasks (see loop.help).
 type waiter struct {
 	epoll int
 
-	poller *os.File // a duplicate of epoll that the runtime polls; nil while the loop waits in the kernel
-	conn   syscall.RawConn
-	look   func(uintptr) bool // w.found, made once
-	help   int                // how much the loop was helped of late: each help adds helpWorth, and each round takes one off
+	poller   *os.File // duplicate of epoll for the runtime's poller; nil when blocking in the kernel
+	conn     syscall.RawConn
+	pollFunc func(uintptr) bool // w.found, allocated once
+	score    int                // each help adds helpWeight, and each round subtracts 1
 
-	events []unix.EpollEvent // in
-	n      int               // out
+	events []unix.EpollEvent // argument of found
+	n      int               // result of found
 }
 
 const (
-	helpWorth = 16
-	// muchHelp is from how much on the loop parks, and mostHelp after how many rounds without any it waits in the kernel again, at the latest.
-	muchHelp = 4 * helpWorth
-	mostHelp = 1024
+	helpWeight = 16
+	// The loop starts parking when its score reaches parkScore, and stops at 0: after at most maxScore rounds without
+	// help.
+	parkScore = 4 * helpWeight
+	maxScore  = 1024
 )
 
-// wait returns the number of events, 0 when interrupted. helped says that others have performed tasks of the loop since the last call.
+// wait returns the number of events, or 0 if interrupted. helped is true if other goroutines have run the loop's tasks
+// since the last call.
 func (w *waiter) wait(events []unix.EpollEvent, helped bool) int {
-	if w.choose(helped); w.poller == nil {
+	w.choose(helped)
+	if w.poller == nil {
 		n, err := unix.EpollWait(w.epoll, events, -1)
 		if err != nil {
 			return 0
@@ -46,8 +49,8 @@ func (w *waiter) wait(events []unix.EpollEvent, helped bool) int {
 		return n
 	}
 	w.events, w.n = events, 0
-	if w.conn.Read(w.look) != nil {
-		w.close() // the next call waits in the kernel
+	if w.conn.Read(w.pollFunc) != nil {
+		w.close() // the next call blocks in the kernel
 	}
 	return w.n
 }
@@ -61,25 +64,27 @@ func (w *waiter) choose(helped bool) {
 	if !helped {
 		return
 	}
-	if w.help = min(w.help+helpWorth, mostHelp); w.help >= muchHelp && w.poller == nil {
+	w.score = min(w.score+helpWeight, maxScore)
+	if w.score >= parkScore && w.poller == nil {
 		w.open()
 	}
 }
 
-// round counts a round of the loop, whether it waits or not: a busy loop seldom does.
+// round decays the score. It is called for every round, because a busy loop seldom waits.
 func (w *waiter) round() {
-	if w.help = max(0, w.help-1); w.help == 0 {
+	w.score = max(0, w.score-1)
+	if w.score == 0 {
 		w.close()
 	}
 }
 
-// open registers the instance with the runtime's poller. Where that fails the loop goes on waiting in the kernel.
+// open registers the epoll instance with the runtime's poller. On failure the loop keeps blocking in the kernel.
 func (w *waiter) open() {
 	fd, err := unix.FcntlInt(uintptr(w.epoll), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {
 		return
 	}
-	if err := unix.SetNonblock(fd, true); err != nil { // or NewFile takes it for a file that cannot be polled
+	if err := unix.SetNonblock(fd, true); err != nil { // otherwise os.NewFile does not use the poller
 		unix.Close(fd)
 		return
 	}
@@ -89,7 +94,7 @@ func (w *waiter) open() {
 		f.Close()
 		return
 	}
-	w.poller, w.conn, w.look = f, conn, w.found
+	w.poller, w.conn, w.pollFunc = f, conn, w.found
 }
 
 func (w *waiter) close() {

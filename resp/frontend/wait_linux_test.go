@@ -15,11 +15,12 @@ func TestALoopParksWhileItIsOftenHelped(t *testing.T) {
 	w := &waiter{epoll: epoll}
 	defer w.close()
 	for _, c := range []struct {
-		every int // so many rounds it is helped
+		every int // the loop is helped once in this many rounds
 		parks bool
 	}{{100, false}, {3, true}, {1000, false}} {
 		for round := 1; round <= 3000; round++ {
-			if w.round(); round%c.every == 0 {
+			w.round()
+			if round%c.every == 0 {
 				w.choose(true)
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// What stands before a command that waits is answered at once, and what stands behind it is run when it has ended, be it in the
-// same batch, cut in two, or sent meanwhile.
+// Commands before a blocked one are answered at once. Commands after it run when it ends, whether they arrived in the
+// same batch, in two pieces, or later.
 func TestWaitInPipeline(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()
@@ -24,7 +24,7 @@ func TestWaitInPipeline(t *testing.T) {
 	})
 }
 
-// Others use the memory again that was lent to a client which waits.
+// The memory lent to a blocked client is reused by other clients.
 func TestWaitGivesMemoryBack(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		var waiting []*client
@@ -47,7 +47,8 @@ func TestWaitGivesMemoryBack(t *testing.T) {
 			h.release <- struct{}{}
 		}
 		for _, c := range waiting {
-			c.expect("$1000\r\n" + strings.Repeat("w", 1000) + "\r\n$1000\r\n" + strings.Repeat("e", 1000) + "\r\n$4\r\nrest\r\n")
+			c.expect("$1000\r\n" + strings.Repeat("w", 1000) + "\r\n$1000\r\n" +
+				strings.Repeat("e", 1000) + "\r\n$4\r\nrest\r\n")
 		}
 		if s := h.server.Stats(); s.Blocked != 0 {
 			t.Errorf("%d wait", s.Blocked)
@@ -55,7 +56,7 @@ func TestWaitGivesMemoryBack(t *testing.T) {
 	})
 }
 
-// What the handler has copied counts among what connections hold, for as long as the batch runs.
+// The handler's copy of a batch is charged to the connection while the batch runs.
 func TestWaitIsCharged(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		const size = 100_000
@@ -88,7 +89,8 @@ func TestWaitEndsWithClient(t *testing.T) {
 		await(t, h.closed)
 		killed.send("WAIT x\r\n")
 		await(t, h.held)
-		if f := h.server.Clients(Filter{Addr: killed.addr()}); len(f) != 1 || !strings.Contains(f[0].Info(), " flags=b ") {
+		f := h.server.Clients(Filter{Addr: killed.addr()})
+		if len(f) != 1 || !strings.Contains(f[0].Info(), " flags=b ") {
 			t.Errorf("%v", f)
 		}
 		killer.send("KILL %s\r\n", killed.addr())
@@ -99,7 +101,7 @@ func TestWaitEndsWithClient(t *testing.T) {
 	})
 }
 
-// Neither SHUTDOWN nor the end of the server waits for clients that wait for others.
+// Neither SHUTDOWN nor Server.Shutdown waits for blocked clients.
 func TestShutdownWithWaitingClient(t *testing.T) {
 	eachDriver(t, nil, func(t *testing.T, h *tester, dial func() *client) {
 		c := dial()

@@ -1,7 +1,8 @@
-// Package tracking knows which clients keep which keys, to tell them when those change: Redis's client-side caching.
+// Package tracking implements the invalidation table for Redis's client-side caching: which clients must be notified
+// when a key changes. Start reading at [Table].
 //
-// A client is told in one of two ways. By default it is told once of each key that it has read. In broadcasting mode it is told of every
-// change of a key that begins with one of its prefixes.
+// In the default mode, a client gets one invalidation for each key that it has read. In broadcast mode, it gets one for
+// every change to a key that starts with one of its prefixes.
 //
-// The package holds no lock, does no I/O and knows no time.
+// The package does no locking or I/O and has no notion of time.
 package tracking

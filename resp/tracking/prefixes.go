@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// prefixes leads from keys to the clients with prefixes that they begin with.
+// prefixes indexes broadcast clients by their key prefixes.
 type prefixes struct {
-	clients map[string][]*Client // none is empty
-	lengths []length             // of the prefixes, shortest first
+	clients map[string][]*Client // no list is empty
+	lengths []length             // distinct prefix lengths, ascending
 }
 
 type length struct{ bytes, prefixes int }
@@ -18,7 +18,8 @@ func (p *prefixes) add(prefix string, c *Client) {
 	if p.clients == nil {
 		p.clients = map[string][]*Client{}
 	}
-	if p.clients[prefix] = append(p.clients[prefix], c); len(p.clients[prefix]) > 1 {
+	p.clients[prefix] = append(p.clients[prefix], c)
+	if len(p.clients[prefix]) > 1 {
 		return
 	}
 	i, found := p.length(prefix)
@@ -30,12 +31,14 @@ func (p *prefixes) add(prefix string, c *Client) {
 
 func (p *prefixes) remove(prefix string, c *Client) {
 	left := slices.DeleteFunc(p.clients[prefix], func(other *Client) bool { return other == c })
-	if p.clients[prefix] = left; len(left) > 0 {
+	p.clients[prefix] = left
+	if len(left) > 0 {
 		return
 	}
 	delete(p.clients, prefix)
 	i, _ := p.length(prefix)
-	if p.lengths[i].prefixes--; p.lengths[i].prefixes == 0 {
+	p.lengths[i].prefixes--
+	if p.lengths[i].prefixes == 0 {
 		p.lengths = slices.Delete(p.lengths, i, i+1)
 	}
 }
@@ -44,14 +47,14 @@ func (p *prefixes) length(prefix string) (at int, found bool) {
 	return slices.BinarySearchFunc(p.lengths, len(prefix), func(l length, bytes int) int { return l.bytes - bytes })
 }
 
-// Change is a key that has changed, and the client that has done it; 0 for none that matters.
+// Change is a modified key and the id of the client that modified it, or 0 if that does not matter.
 type Change struct {
 	Key    string
 	Author uint64
 }
 
-// Broadcast calls f with each prefix that some of the keys begin with, with those keys, in order, and each once; and the clients that have the prefix. The author
-// of a key is the last.
+// Broadcast calls f for each prefix that matches a changed key, with the matching changes and the prefix's clients. The
+// changes are sorted by key and deduplicated, keeping each key's last author.
 func (t *Table) Broadcast(changes []Change, f func(prefix string, changes []Change, to []*Client)) {
 	if len(t.prefixes.lengths) == 0 {
 		return
@@ -80,7 +83,8 @@ func (t *Table) Broadcast(changes []Change, f func(prefix string, changes []Chan
 	}
 }
 
-// Collision finds two prefixes of which one begins with the other: among some that a client asks for, or with a prefix that it has. A client would be told twice.
+// Collision finds two overlapping prefixes, which would cause duplicate invalidations: either both in more, or one in
+// more and one that the client already has (had).
 func (c *Client) Collision(more []string) (one, other string, had, found bool) {
 	overlaps := func(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 	for i, prefix := range more {

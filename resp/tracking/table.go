@@ -2,50 +2,50 @@ package tracking
 
 import "slices"
 
-// Mode is how a client is told of changes.
+// Mode holds the options of CLIENT TRACKING.
 type Mode struct {
-	// Broadcast tells it of all keys that begin with a prefix, in place of those that it has read.
+	// Broadcast tracks all keys with the client's prefixes, rather than the keys it has read.
 	Broadcast bool
-	// OptIn has only those reads count that it announces, OptOut all but those.
+	// OptIn tracks only the reads announced by CLIENT CACHING; OptOut tracks all others.
 	OptIn, OptOut bool
-	// NoLoop leaves out what it changes itself.
+	// NoLoop omits invalidations for the client's own writes.
 	NoLoop bool
-	// Redirect is the client that is told in its place; 0 for none.
+	// Redirect is the id of the client that receives the invalidations, or 0.
 	Redirect uint64
-	// RedirectNode is the node of that client; empty for this one.
+	// RedirectNode is the node of the Redirect client, or "" for this node.
 	RedirectNode string
 }
 
-// Client is a client that is told of changes. All but To belongs to the Table from Begin to End.
+// Client is a client with tracking enabled. Between Begin and End, the Table owns all fields except To.
 type Client struct {
 	ID uint64
-	// To is the owner's.
+	// To is opaque data of the caller.
 	To any
 	Mode
-	// Prefixes are those of a broadcasting client, in order.
+	// Prefixes holds a broadcast client's prefixes, sorted.
 	Prefixes []string
-	// Announced says that OptIn or OptOut speaks of the next read.
+	// Announced is true if CLIENT CACHING applies to the next command.
 	Announced bool
-	// Reads says that what the command under way reads counts.
+	// Reads is true if the running command's reads are tracked.
 	Reads bool
-	// Broken says that the client which it redirects to is gone.
+	// Broken is true if the Redirect client has disconnected.
 	Broken bool
 }
 
-// Counts reports whether a read of the client counts.
+// TracksReads reports whether the client's next reads must be recorded.
 func (c *Client) Counts() bool {
 	return !c.Broadcast && !(c.OptIn && !c.Announced) && !(c.OptOut && c.Announced)
 }
 
-// Table leads from keys to the clients that are told of their changes. The zero Table is empty.
+// Table maps keys to the clients that must be notified of their changes. The zero Table is empty.
 type Table struct {
 	clients  map[uint64]*Client
-	readers  map[string][]uint64 // of keys, by the clients' numbers, in order. Some may be of clients that have ended.
-	items    int                 // in readers
+	readers  map[string][]uint64 // sorted client ids by key; may include clients that have ended
+	items    int                 // total ids in readers
 	prefixes prefixes
 }
 
-// Begin has a client told from now on, or told in another mode and of more prefixes.
+// Begin enables tracking for a client, or changes its mode and adds prefixes.
 func (t *Table) Begin(c *Client, m Mode, more []string) {
 	if t.clients == nil {
 		t.clients = map[uint64]*Client{}
@@ -63,28 +63,29 @@ func (t *Table) Begin(c *Client, m Mode, more []string) {
 	}
 }
 
-// End has a client told no more. What it has read is forgotten when it changes, or with the last client.
+// End disables tracking for a client. Its keys are removed lazily: when they change, or when the last client ends.
 func (t *Table) End(c *Client) {
 	for _, prefix := range c.Prefixes {
 		t.prefixes.remove(prefix, c)
 	}
 	c.Mode, c.Prefixes, c.Announced, c.Broken = Mode{}, nil, false, false
-	if delete(t.clients, c.ID); len(t.clients) == 0 {
+	delete(t.clients, c.ID)
+	if len(t.clients) == 0 {
 		t.Forget()
 	}
 }
 
-// Has reports whether a client is told of changes.
+// Has reports whether tracking is enabled for a client.
 func (t *Table) Has(c *Client) bool { return t.clients[c.ID] == c }
 
-// Clients are how many clients are told of changes, Keys how many keys those that do not broadcast have read, Items how many each has, together, and
-// Prefixes how many prefixes the others have.
+// Clients, Keys, Items and Prefixes return the number of tracking clients, tracked keys, (key, client) pairs and
+// broadcast prefixes.
 func (t *Table) Clients() int  { return len(t.clients) }
 func (t *Table) Keys() int     { return len(t.readers) }
 func (t *Table) Items() int    { return t.items }
 func (t *Table) Prefixes() int { return len(t.prefixes.clients) }
 
-// Read notes that a client has read a key, or is about to.
+// Read records that a client has read a key, or is about to.
 func (t *Table) Read(c *Client, key []byte) {
 	readers := t.readers[string(key)]
 	at, found := slices.BinarySearch(readers, c.ID)
@@ -102,13 +103,14 @@ func (t *Table) Read(c *Client, key []byte) {
 	t.items++
 }
 
-// Keeps reports whether a client is told of the next change of a key because it has read it.
+// Tracks reports whether a client's read of key is recorded, so that it is notified of the next change.
 func (t *Table) Keeps(c *Client, key []byte) bool {
 	_, found := slices.BinarySearch(t.readers[string(key)], c.ID)
 	return found
 }
 
-// Changed takes the clients that have read a key which has changed. They are told once. Only author, if not 0, is not told, and is to hear of the next change.
+// Changed removes and returns the clients that have read key. If author is not 0, that client is not returned and stays
+// registered for the next change.
 func (t *Table) Changed(key string, author uint64) []*Client {
 	readers := t.readers[key]
 	if readers == nil {
@@ -135,9 +137,9 @@ func (t *Table) Changed(key string, author uint64) []*Client {
 	return clients
 }
 
-// Surplus is some key that was read, when there are more than so many.
-func (t *Table) Surplus(most int) (key string, ok bool) {
-	if len(t.readers) > most {
+// Surplus returns an arbitrary key to evict if more than limit keys are tracked.
+func (t *Table) Surplus(limit int) (key string, ok bool) {
+	if len(t.readers) > limit {
 		for key = range t.readers {
 			return key, true
 		}
@@ -145,17 +147,17 @@ func (t *Table) Surplus(most int) (key string, ok bool) {
 	return "", false
 }
 
-// Forget forgets what was read.
+// Forget removes all tracked keys.
 func (t *Table) Forget() { t.readers, t.items = nil, 0 }
 
-// All calls f with every client that is told of changes.
+// All calls f for every tracking client.
 func (t *Table) All(f func(*Client)) {
 	for _, c := range t.clients {
 		f(c)
 	}
 }
 
-// KnowsItself reports whether a client is told of changes, but not of its own.
+// HasNoLoop reports whether a client has tracking enabled with NOLOOP.
 func (t *Table) KnowsItself(id uint64) bool {
 	c := t.clients[id]
 	return c != nil && c.NoLoop

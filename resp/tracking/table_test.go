@@ -10,13 +10,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A table answers as lists of what each client has read, and of its prefixes, that are looked through.
+// A Table behaves like a model that scans each client's lists of reads and prefixes.
 func TestTableIsAListOfReads(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		key := rapid.StringOfN(rapid.SampledFrom([]rune("ab")), 0, 4, -1)
 		table := &Table{}
 		clients := make([]*Client, 6)
-		reads := map[uint64]map[string]bool{} // a client that has ended, and begins anew, is told of what it had read
+		// a client that ends and begins again is still notified of its earlier reads
+		reads := map[uint64]map[string]bool{}
 		on := map[uint64]bool{}
 		for i := range clients {
 			clients[i] = &Client{ID: uint64(i + 1)}
@@ -41,7 +42,8 @@ func TestTableIsAListOfReads(t *testing.T) {
 			"end": func(t *rapid.T) {
 				c := some(t)
 				table.End(c)
-				if delete(on, c.ID); len(on) == 0 {
+				delete(on, c.ID)
+				if len(on) == 0 {
 					clear(reads)
 				}
 				if len(c.Prefixes) > 0 || table.Has(c) {

@@ -17,22 +17,24 @@ import (
 func overTLS(t *testing.T, change func(*Limits), test func(t *testing.T, h *tester, dial func() *client)) {
 	for name, loops := range drivers {
 		t.Run(name+" with TLS", func(t *testing.T) {
-			how, trust := sealed(t, true)
-			h, addr := start(t, loops, how, change)
-			test(t, h, func() *client { return connectSealed(t, addr, trust) })
+			tlsListener, trust := tlsListener(t, true)
+			h, addr := start(t, loops, tlsListener, change)
+			test(t, h, func() *client { return connectTLS(t, addr, trust) })
 		})
 	}
 }
 
-// sealed is a listener with a certificate, and what clients trust it by.
-func sealed(t *testing.T, must bool) (*tlsstream.Listener, *tls.Config) {
+// tlsListener returns a listener with a certificate, and a client configuration that trusts it.
+func tlsListener(t *testing.T, must bool) (*tlsstream.Listener, *tls.Config) {
 	t.Helper()
 	cert, roots := testkit.Certificate(t, "127.0.0.1")
 	config := &tls.Config{Certificates: []tls.Certificate{cert}}
-	return &tlsstream.Listener{Config: func() *tls.Config { return config }, Must: must, Patience: patience}, &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"}
+	return &tlsstream.Listener{
+		Config: func() *tls.Config { return config }, Must: must, Patience: testTimeout,
+	}, &tls.Config{RootCAs: roots, ServerName: "127.0.0.1"}
 }
 
-func connectSealed(t testing.TB, addr string, trust *tls.Config) *client {
+func connectTLS(t testing.TB, addr string, trust *tls.Config) *client {
 	t.Helper()
 	c := connect(t, addr)
 	conn := tls.Client(c.Conn, trust)
@@ -47,7 +49,7 @@ func TestTLS(t *testing.T) {
 		for _, size := range []int{0, 1, 16 << 10, 100_000, 9 << 20} {
 			value := bytes.Repeat([]byte("0123456789"), size/10+1)[:size]
 			go c.send("PING\r\n*2\r\n$4\r\nECHO\r\n$%d\r\n%s\r\nLATER x\r\n", size, value)
-			time.Sleep(time.Millisecond) // for what is answered to wait now and then
+			time.Sleep(time.Millisecond) // let replies queue up occasionally
 			c.expect(fmt.Sprintf("+PONG\r\n$%d\r\n%s\r\n$1\r\nx\r\n", size, value))
 		}
 		c.send("QUIT\r\n")
@@ -80,9 +82,9 @@ func TestSlowReadersWithTLS(t *testing.T) {
 func TestEitherTLSOrNot(t *testing.T) {
 	for name, loops := range drivers {
 		t.Run(name, func(t *testing.T) {
-			how, trust := sealed(t, false)
-			h, addr := start(t, loops, how, nil)
-			clear, secret := connect(t, addr), connectSealed(t, addr, trust)
+			tlsListener, trust := tlsListener(t, false)
+			h, addr := start(t, loops, tlsListener, nil)
+			clear, secret := connect(t, addr), connectTLS(t, addr, trust)
 			for range 3 {
 				for _, c := range []*client{clear, secret} {
 					c.send("PING\r\nLATER x\r\n")
@@ -92,8 +94,9 @@ func TestEitherTLSOrNot(t *testing.T) {
 			broken := connect(t, addr)
 			broken.send("\x16\x03\x01 this is no handshake")
 			broken.Close()
-			stranger := tls.Client(connect(t, addr).Conn, &tls.Config{ServerName: "127.0.0.1"}) // it does not trust the certificate
-			if err := stranger.Handshake(); err == nil {
+			// it does not trust the certificate
+			untrusting := tls.Client(connect(t, addr).Conn, &tls.Config{ServerName: "127.0.0.1"})
+			if err := untrusting.Handshake(); err == nil {
 				t.Error("a certificate of nobody is trusted")
 			}
 			clear.Close()
@@ -104,7 +107,7 @@ func TestEitherTLSOrNot(t *testing.T) {
 	}
 }
 
-// TestMustBeTLS refuses clients in the clear, and a silent client holds nobody up.
+// TestMustBeTLS checks that plaintext clients are refused, and that a client that sends nothing blocks nobody.
 func TestMustBeTLS(t *testing.T) {
 	overTLS(t, nil, func(t *testing.T, _ *tester, dial func() *client) {
 		c := dial()
