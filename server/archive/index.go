@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// Hash names a file by what is in it.
+// Hash is the content address of a file.
 type Hash [sha256.Size]byte
 
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
@@ -20,11 +20,11 @@ func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 // HashOf is the hash of a file.
 func HashOf(data []byte) Hash { return sha256.Sum256(data) }
 
-// Index tells where the objects of a backup are.
+// Index maps the buckets of a backup to packs.
 type Index struct {
-	// Packs are the files that it names.
+	// Packs are the packs that the backup references.
 	Packs []Pack
-	// Buckets are those that had anything, in order.
+	// Buckets are the non-empty buckets, in order.
 	Buckets []Entry
 }
 
@@ -32,21 +32,21 @@ type Index struct {
 type Pack struct {
 	Hash Hash
 	Size uint32
-	// Buckets is how many it was written with. Those that have changed since are somewhere else as well.
+	// Buckets is the number of buckets that it was written with. Some may have been superseded since.
 	Buckets uint32
 }
 
-// Entry is where a bucket is.
+// Entry locates one bucket.
 type Entry struct {
 	Bucket backup.Bucket
-	// Stamp stands for what the bucket had: with the same one it has the same. 0 stands for nothing.
+	// Stamp is a hash of the bucket's contents, or 0 if unknown.
 	Stamp uint64
-	// Packs are those that have it, by their places in Index.Packs, in order. Most often it is one.
+	// Packs are the positions in Index.Packs of the packs that hold it, in order. Usually there is one.
 	Packs []uint32
 }
 
-// encode has the numbers of packs and buckets (4 bytes each), then of each pack the hash, size and buckets (4 each), and of each bucket its number (4), stamp (8), the number of
-// packs (4) and these (4 each). All of it is compressed.
+// encode serializes and compresses the index: the numbers of packs and buckets; each pack's hash, size and bucket
+// count; then each bucket's number, stamp, pack count and pack positions. Stamps take 8 bytes, other integers 4.
 func (x *Index) encode() []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(len(x.Packs)))
 	b = binary.BigEndian.AppendUint32(b, uint32(len(x.Buckets)))
@@ -112,7 +112,7 @@ var (
 	decoder, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(2), zstd.WithDecoderMaxMemory(1<<30))
 )
 
-// pack compresses what is to be a file.
+// pack compresses the contents of a file.
 func pack(b []byte) []byte { return encoder.EncodeAll(b, nil) }
 
 func unpack(data []byte) ([]byte, error) {

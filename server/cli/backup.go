@@ -21,16 +21,16 @@ import (
 type BackupCommand struct {
 	Server
 	To         string        `arg:"" name:"to" help:"A folder, or s3://BUCKET/PREFIX."`
-	Keep       int           `placeholder:"N" help:"Then remove all backups but the newest N."`
-	Pause      time.Duration `default:"2s" help:"How long clients may be paused for all nodes to come to one moment. It takes some milliseconds, and longer behind slow commands. With 0 they are not, and each key is of a moment of its own."`
-	Incomplete bool          `help:"Copy what there is, although so many nodes are away that writes may be missing."`
-	Adopt      bool          `help:"The backups there are of a cluster that this one replaces: treat them as its own."`
-	List       bool          `help:"Only show what backups there are."`
-	Verify     bool          `help:"Only read all that backups need, and compare it with its hashes. Exit code 2: something is damaged."`
+	Keep       int           `placeholder:"N" help:"Afterwards, remove all but the newest N backups."`
+	Pause      time.Duration `default:"2s" help:"Maximum client pause for a consistent snapshot. It takes some milliseconds, or longer after slow commands. 0: no pause, and no consistency across keys."`
+	Incomplete bool          `help:"Back up even if so many nodes are down that writes may be missing."`
+	Adopt      bool          `help:"Adopt the existing backups of a cluster that this one replaces."`
+	List       bool          `help:"Only list the backups."`
+	Verify     bool          `help:"Only verify the hashes of all files. Exit code 2: a file is damaged."`
 }
 
-// backupAnswer is its JSON.
-type backupAnswer struct {
+// backupResult is the JSON output of kindred backup.
+type backupResult struct {
 	Backup      string   `json:"backup"`
 	Time        int64    `json:"time"`
 	Nodes       int      `json:"nodes"`
@@ -45,12 +45,12 @@ type backupAnswer struct {
 	Freed       int64    `json:"bytes_freed"`
 }
 
-// interruptible is a context that ends when the user ends the program.
+// interruptible returns a context that SIGINT and SIGTERM cancel.
 func interruptible() (context.Context, func()) {
 	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }
 
-// Run writes one backup, or looks at those that there are.
+// Run writes a backup, or lists or verifies the existing ones.
 func (c *BackupCommand) Run(out io.Writer) error {
 	ctx, cancel := interruptible()
 	defer cancel()
@@ -71,22 +71,24 @@ func (c *BackupCommand) Run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	answer := backupAnswer{
-		Backup: m.Name, Time: m.Time.UnixMilli(), Nodes: len(m.Nodes), Away: m.Away, Incomplete: m.Incomplete, Paused: paused.Milliseconds(),
+	result := backupResult{
+		Backup: m.Name, Time: m.Time.UnixMilli(), Nodes: len(m.Nodes), Away: m.Away, Incomplete: m.Incomplete,
+		Paused:     paused.Milliseconds(),
 		KeysCopied: m.Keys, BytesCopied: m.Bytes, Bytes: m.TotalBytes, Logical: m.Logical,
 	}
 	if c.Keep > 0 {
 		pruned, err := to.Prune(ctx, m, c.Keep, time.Now())
 		if err != nil {
-			return fmt.Errorf("the backup %s is there, and older ones were not removed: %w", m.Name, err)
+			return fmt.Errorf("backup %s was written, but older ones were not removed: %w", m.Name, err)
 		}
-		answer.Removed, answer.Freed = pruned.Backups, pruned.Bytes
+		result.Removed, result.Freed = pruned.Backups, pruned.Bytes
 	}
-	return c.show(out, answer, answer.write)
+	return c.show(out, result, result.write)
 }
 
-func (a *backupAnswer) write(out io.Writer) error {
-	text := fmt.Sprintf("%s: copied %s, %s. With what earlier backups have it takes %s.\n", a.Backup, plural(int(a.KeysCopied), "key"), size(a.BytesCopied), size(a.Bytes))
+func (a *backupResult) write(out io.Writer) error {
+	text := fmt.Sprintf("%s: copied %s, %s. Including data from earlier backups it takes %s.\n",
+		a.Backup, plural(int(a.KeysCopied), "key"), size(a.BytesCopied), size(a.Bytes))
 	if a.Removed > 0 {
 		text += fmt.Sprintf("Removed %s, %s.\n", plural(a.Removed, "older backup"), size(a.Freed))
 	}
@@ -109,13 +111,15 @@ func (a *backupAnswer) write(out io.Writer) error {
 	return err
 }
 
-// write copies the cluster, and tells for how long clients were paused.
-func (c *BackupCommand) write(ctx context.Context, to archive.Archive) (m *archive.Manifest, paused time.Duration, err error) {
+// write backs up the cluster, and returns how long clients were paused.
+func (c *BackupCommand) write(
+	ctx context.Context, to archive.Archive,
+) (m *archive.Manifest, paused time.Duration, err error) {
 	before, err := to.Backups(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	node, members, err := c.meet()
+	node, members, err := c.discover()
 	if err != nil {
 		return nil, 0, err
 	}
@@ -132,9 +136,9 @@ func (c *BackupCommand) write(ctx context.Context, to archive.Archive) (m *archi
 	if err != nil {
 		return nil, 0, err
 	}
-	h, err := c.hold(holding(members), c.Pause)
+	h, err := c.hold(dataMembers(members), c.Pause)
 	if unknown(err) {
-		return m, 0, copyLogical(ctx, to, node, holding(members), m)
+		return m, 0, copyLogical(ctx, to, node, dataMembers(members), m)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -144,7 +148,7 @@ func (c *BackupCommand) write(ctx context.Context, to archive.Archive) (m *archi
 	defer close(stop)
 	go c.keepHeld(h, stop)
 	m.Time, m.Databases = h.time, databaseNames(h.databases)
-	for _, n := range h.away {
+	for _, n := range h.unreachable {
 		m.Away = append(m.Away, short(n.ID))
 	}
 	if err := c.copyAll(ctx, to, earlier, h, m, number(info, "write_quorum")); err != nil {
@@ -166,8 +170,8 @@ func baseIndex(ctx context.Context, to archive.Archive, last *archive.Manifest) 
 	return index, err
 }
 
-// holding are the members that may have something.
-func holding(members []member) (out []member) {
+// dataMembers returns the members that may hold data.
+func dataMembers(members []member) (out []member) {
 	for _, m := range members {
 		if m.State != "removed" && (m.Alive || m.Replicates > 0) {
 			out = append(out, m)
@@ -176,7 +180,7 @@ func holding(members []member) (out []member) {
 	return out
 }
 
-// databaseNames are what clients call databases, up to the last that is not stored under its own number.
+// databaseNames maps stored database numbers to the numbers that clients use, omitting the unchanged tail.
 func databaseNames(all []byte) []int {
 	end := len(all)
 	for end > 0 && int(all[end-1]) == end-1 {
@@ -189,14 +193,16 @@ func databaseNames(all []byte) []int {
 	return out
 }
 
-// roundBuckets is how many buckets are asked for at a time.
+// roundBuckets is the number of buckets requested at a time.
 const roundBuckets = 4096
 
-// copyAll copies what was held. A node that is lost meanwhile is done without, as long as others have all acknowledged writes.
-func (c *BackupCommand) copyAll(ctx context.Context, to archive.Archive, earlier *archive.Index, h *held, m *archive.Manifest, w int) error {
+// copyAll copies the snapshot. It tolerates losing nodes as long as the others have all acknowledged writes.
+func (c *BackupCommand) copyAll(
+	ctx context.Context, to archive.Archive, earlier *archive.Index, h *clusterSnapshot, m *archive.Manifest, w int,
+) error {
 	check := func() error {
 		m.Incomplete = len(m.Away) >= max(1, w)
-		if m.Incomplete && !c.Incomplete || len(m.Away) == len(h.holders)+len(h.away) {
+		if (m.Incomplete && !c.Incomplete) || len(m.Away) == len(h.holders)+len(h.unreachable) {
 			return tooFew(m.Away, w)
 		}
 		return nil
@@ -214,14 +220,14 @@ func (c *BackupCommand) copyAll(ctx context.Context, to archive.Archive, earlier
 	for _, e := range kept {
 		out.Keep(earlier, e)
 	}
-	from := &copier{Server: &c.Server, ctx: ctx, holders: h.holders, out: out, aside: map[*holder]*client{}}
+	from := &copier{Server: &c.Server, ctx: ctx, holders: h.holders, out: out, conns: map[*holder]*client{}}
 	defer from.close()
-	tell := newTeller()
+	reporter := newReporter()
 	for all := len(rest); len(rest) > 0; {
 		done, err := from.copy(rest[:min(len(rest), roundBuckets)])
 		rest = rest[done:]
 		keys, bytes := out.Written()
-		tell.say("%d%% copied: %d keys, %s", 100*(all-len(rest))/all, keys, size(bytes))
+		reporter.printf("%d%% copied: %d keys, %s", 100*(all-len(rest))/all, keys, size(bytes))
 		var lost lostNode
 		switch {
 		case errors.As(err, &lost) && ctx.Err() == nil:
@@ -241,7 +247,7 @@ func (c *BackupCommand) copyAll(ctx context.Context, to archive.Archive, earlier
 		}
 		m.Nodes, m.Version = append(m.Nodes, node.ID), node.Version
 		if m.Settings == nil {
-			settings, err := redis.ByteSlices(from.ask(node, "BACKUP", "SETTINGS"))
+			settings, err := redis.ByteSlices(from.call(node, "BACKUP", "SETTINGS"))
 			if err != nil {
 				return err
 			}
@@ -254,8 +260,8 @@ func (c *BackupCommand) copyAll(ctx context.Context, to archive.Archive, earlier
 	return out.Finish(m)
 }
 
-// backupsAnswer is the JSON of --list.
-type backupsAnswer struct {
+// backupsResult is the JSON output of --list.
+type backupsResult struct {
 	Backups []listedBackup `json:"backups"`
 }
 
@@ -272,24 +278,27 @@ func (c *BackupCommand) list(ctx context.Context, to archive.Archive, out io.Wri
 	if err != nil {
 		return err
 	}
-	answer := backupsAnswer{Backups: []listedBackup{}}
+	result := backupsResult{Backups: []listedBackup{}}
 	t := newTable("BACKUP", "AGE", "SIZE", "COPIED", "COMPLETE", "CLUSTER")
 	for _, m := range all {
-		answer.Backups = append(answer.Backups, listedBackup{m.Name, m.Time.UnixMilli(), m.TotalBytes, m.Bytes, m.Incomplete})
+		result.Backups = append(result.Backups,
+			listedBackup{m.Name, m.Time.UnixMilli(), m.TotalBytes, m.Bytes, m.Incomplete})
 		t.row(m.Name, ago(m.Time.UnixMilli(), time.Now()), size(m.TotalBytes), size(m.Bytes), yesNo(!m.Incomplete),
 			originText(m.Origin()))
 	}
-	return c.show(out, answer, t.write)
+	return c.show(out, result, t.write)
 }
 
 func (c *BackupCommand) verify(ctx context.Context, to archive.Archive, out io.Writer) error {
-	tell := newTeller()
-	checked, err := to.Verify(ctx, func(so archive.Checked) { tell.say("%d files read, %s", so.Files, size(so.Bytes)) })
+	reporter := newReporter()
+	checked, err := to.Verify(ctx,
+		func(so archive.Checked) { reporter.printf("%d files read, %s", so.Files, size(so.Bytes)) })
 	if err != nil {
 		return err
 	}
 	err = c.show(out, checked, func(out io.Writer) error {
-		_, err := fmt.Fprintf(out, "%s, %s read, %s: %d damaged\n", plural(checked.Backups, "backup"), plural(checked.Files, "file"), size(checked.Bytes), len(checked.Damaged))
+		_, err := fmt.Fprintf(out, "%s, %s read, %s: %d damaged\n",
+			plural(checked.Backups, "backup"), plural(checked.Files, "file"), size(checked.Bytes), len(checked.Damaged))
 		for _, d := range checked.Damaged {
 			if err == nil {
 				_, err = fmt.Fprintln(out, d)
@@ -303,16 +312,16 @@ func (c *BackupCommand) verify(ctx context.Context, to archive.Archive, out io.W
 	return err
 }
 
-// teller tells people from time to time how far something is, beside the answer.
-type teller struct{ next time.Time }
+// reporter prints rate-limited progress lines to standard error.
+type reporter struct{ next time.Time }
 
-const tellerPause = 5 * time.Second
+const reportInterval = 5 * time.Second
 
-func newTeller() *teller { return &teller{time.Now().Add(tellerPause)} }
+func newReporter() *reporter { return &reporter{time.Now().Add(reportInterval)} }
 
-func (p *teller) say(text string, args ...any) {
+func (p *reporter) printf(text string, args ...any) {
 	if now := time.Now(); now.After(p.next) {
-		p.next = now.Add(tellerPause)
+		p.next = now.Add(reportInterval)
 		fmt.Fprintf(os.Stderr, text+"\n", args...)
 	}
 }

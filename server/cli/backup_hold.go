@@ -12,54 +12,54 @@ import (
 	"github.com/kindredkv/kindred/cluster/backup"
 )
 
-// holder is a node that holds on to what it had at the moment of a backup.
+// holder is a node that holds a snapshot for a backup.
 type holder struct {
 	member
-	address string
-	moment  int64
-	held    []backup.Held
-	lost    bool
+	address  string
+	snapshot int64
+	held     []backup.Held
+	lost     bool
 }
 
-// holdReply is BACKUP HOLD's.
+// holdReply is the reply to BACKUP HOLD.
 type holdReply struct {
-	Moment    int64  `redis:"moment"`
+	Snapshot  int64  `redis:"moment"`
 	Quiet     bool   `redis:"quiet"`
 	Time      int64  `redis:"time"`
 	Databases []byte `redis:"databases"`
 }
 
-// held is the moment of a backup.
-type held struct {
-	holders   []*holder
-	away      []member
-	time      time.Time
-	paused    time.Duration
-	databases []byte // what clients call those that are stored under the numbers
+// clusterSnapshot is the set of node snapshots that make up one backup.
+type clusterSnapshot struct {
+	holders     []*holder
+	unreachable []member
+	time        time.Time
+	paused      time.Duration
+	databases   []byte // the client-visible number of each stored database
 }
 
 const (
-	// holdTries is how often nodes are paused, when writes do not come to rest.
+	// holdTries is the number of attempts to pause the nodes until writes drain.
 	holdTries = 3
-	// slowAnswer is how long a node may take to read much.
-	slowAnswer = time.Minute
+	// slowTimeout is the timeout for commands that read a lot of data.
+	slowTimeout = time.Minute
 )
 
-var errRestless = errors.New("writes did not come to rest while clients were paused: give them longer, by --pause")
+var errNotDrained = errors.New("writes did not drain while clients were paused: allow more time with --pause")
 
-// hold has all nodes hold on to what they have at one moment. Clients are paused for it: an answer that a client had before is of what is held, and nothing that a client sends
-// after that answer is.
-func (s *Server) hold(members []member, pause time.Duration) (*held, error) {
+// hold takes a consistent snapshot on all nodes while clients are paused. If the snapshot contains a write, it contains
+// every write that was acknowledged before that one was sent.
+func (s *Server) hold(members []member, pause time.Duration) (*clusterSnapshot, error) {
 	for try := 1; ; try++ {
 		h, err := s.holdOnce(members, pause)
-		if !errors.Is(err, errRestless) || try == holdTries {
+		if !errors.Is(err, errNotDrained) || try == holdTries {
 			return h, err
 		}
 	}
 }
 
-func (s *Server) holdOnce(members []member, pause time.Duration) (*held, error) {
-	out := &held{}
+func (s *Server) holdOnce(members []member, pause time.Duration) (*clusterSnapshot, error) {
+	out := &clusterSnapshot{}
 	conns := make([]*client, len(members))
 	defer func() {
 		for _, c := range conns {
@@ -72,7 +72,7 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*held, error) 
 		conns[i], err = s.connectTo(s.addressOf(&members[i]))
 		return err
 	})
-	// onEach does something at all nodes that have not failed. What they refuse ends the backup.
+	// onEach runs do on all nodes that have not failed. An error reply aborts the backup.
 	onEach := func(do func(i int) error) (refused error) {
 		for i, err := range s.eachMember(members, func(i int) error {
 			if errs[i] != nil {
@@ -97,28 +97,30 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*held, error) 
 		})
 	}
 	if err == nil {
-		err = onEach(func(i int) error { return conns[i].scan(&replies[i], "BACKUP", "HOLD", (pause / 2).Milliseconds()) })
+		err = onEach(func(i int) error {
+			return conns[i].scan(&replies[i], "BACKUP", "HOLD", (pause / 2).Milliseconds())
+		})
 	}
-	restless := pause > 0 && time.Since(begun) > pause
+	notDrained := pause > 0 && time.Since(begun) > pause
 	if pause > 0 {
 		err = errors.Join(err, onEach(func(i int) error {
-			_, err := conns[i].do("CLIENT", "UNPAUSE") // a node that does not hear it goes on by itself
+			_, err := conns[i].do("CLIENT", "UNPAUSE") // if this is lost, the pause expires
 			return err
 		}))
 		out.paused = time.Since(begun)
 	}
 	for i := range members {
 		if errs[i] == nil && pause > 0 && !replies[i].Quiet {
-			restless = true
+			notDrained = true
 		}
 	}
-	if restless && err == nil {
-		err = errRestless
+	if notDrained && err == nil {
+		err = errNotDrained
 	}
 	lists := make([][]backup.Held, len(members))
 	if err == nil {
 		err = onEach(func(i int) error {
-			text, err := redis.Bytes(conns[i].slowly("BACKUP", "HELD", replies[i].Moment))
+			text, err := redis.Bytes(conns[i].doSlow("BACKUP", "HELD", replies[i].Snapshot))
 			if err == nil {
 				lists[i], err = backup.DecodeHeld(text)
 			}
@@ -134,23 +136,23 @@ func (s *Server) holdOnce(members []member, pause time.Duration) (*held, error) 
 	return out, nil
 }
 
-// add notes what a node has answered, or that it has not.
-func (h *held) add(m member, address string, r *holdReply, list []backup.Held, err error) {
+// add records a node's snapshot, or that the node is unreachable.
+func (h *clusterSnapshot) add(m member, address string, r *holdReply, list []backup.Held, err error) {
 	if err != nil {
-		h.away = append(h.away, m)
+		h.unreachable = append(h.unreachable, m)
 		return
 	}
-	h.holders = append(h.holders, &holder{member: m, address: address, moment: r.Moment, held: list})
+	h.holders = append(h.holders, &holder{member: m, address: address, snapshot: r.Snapshot, held: list})
 	if at := time.UnixMilli(r.Time); at.After(h.time) {
 		h.time, h.databases = at, r.Databases
 	}
 }
 
-// dropAll gives up what nodes hold already.
+// dropAll releases the snapshots taken so far.
 func (s *Server) dropAll(conns []*client, replies []holdReply) (err error) {
 	for i := range replies {
-		if replies[i].Moment != 0 {
-			if _, e := conns[i].do("BACKUP", "DROP", replies[i].Moment); e != nil && !isNoConnection(e) {
+		if replies[i].Snapshot != 0 {
+			if _, e := conns[i].do("BACKUP", "DROP", replies[i].Snapshot); e != nil && !isNoConnection(e) {
 				err = errors.Join(err, e)
 			}
 		}
@@ -158,12 +160,12 @@ func (s *Server) dropAll(conns []*client, replies []holdReply) (err error) {
 	return err
 }
 
-// isNoConnection reports whether an error is of the way to a node, and not its answer.
+// isNoConnection reports whether err is a connection error rather than an error reply.
 func isNoConnection(err error) bool {
 	return !errors.As(err, new(redis.Error)) && !strings.Contains(err.Error(), "not understood")
 }
 
-// addressOf is where a member is reached: the node that was asked, where it was asked.
+// addressOf returns a member's address. For the contact node it is the address that the user gave.
 func (s *Server) addressOf(m *member) string {
 	if m.Self {
 		return s.Server
@@ -171,7 +173,7 @@ func (s *Server) addressOf(m *member) string {
 	return m.address()
 }
 
-// eachMember does something for all members side by side.
+// eachMember runs do for all members in parallel.
 func (s *Server) eachMember(members []member, do func(i int) error) []error {
 	errs := make([]error, len(members))
 	var all sync.WaitGroup
@@ -182,17 +184,17 @@ func (s *Server) eachMember(members []member, do func(i int) error) []error {
 	return errs
 }
 
-// slowly runs a command that may take longer than others.
-func (c *client) slowly(command string, args ...any) (any, error) {
-	reply, err := redis.DoWithTimeout(c.conn, slowAnswer, command, args...)
+// doSlow runs a command with slowTimeout.
+func (c *client) doSlow(command string, args ...any) (any, error) {
+	reply, err := redis.DoWithTimeout(c.conn, slowTimeout, command, args...)
 	if err != nil {
 		return nil, explain(c.address, err)
 	}
 	return reply, nil
 }
 
-// keepHeld has nodes hold on until stop is closed.
-func (s *Server) keepHeld(h *held, stop <-chan struct{}) {
+// keepHeld renews the snapshots' leases until stop is closed.
+func (s *Server) keepHeld(h *clusterSnapshot, stop <-chan struct{}) {
 	ticker := time.NewTicker(10 * time.Second)
 	defer ticker.Stop()
 	for {
@@ -203,25 +205,26 @@ func (s *Server) keepHeld(h *held, stop <-chan struct{}) {
 		}
 		for _, node := range h.holders {
 			if c, err := s.connectTo(node.address); err == nil { // a lost connection is noticed by its reader
-				_, _ = c.do("BACKUP", "KEEP", node.moment)
+				_, _ = c.do("BACKUP", "KEEP", node.snapshot)
 				c.close()
 			}
 		}
 	}
 }
 
-// release gives all up.
-func (s *Server) release(h *held) {
+// release releases all snapshots.
+func (s *Server) release(h *clusterSnapshot) {
 	for _, node := range h.holders {
-		if c, err := s.connectTo(node.address); err == nil { // a node gives it up by itself after a minute
-			_, _ = c.do("BACKUP", "DROP", node.moment)
+		if c, err := s.connectTo(node.address); err == nil { // otherwise the lease expires after a minute
+			_, _ = c.do("BACKUP", "DROP", node.snapshot)
 			c.close()
 		}
 	}
 }
 
-// tooFew says that a backup would miss acknowledged writes.
+// tooFew returns the error for a backup that would miss acknowledged writes.
 func tooFew(away []string, w int) error {
-	return fmt.Errorf("%s cannot be read (%s), and W is %d: writes that only they have would be missing. Start them, or remove them for good; --incomplete copies what there is",
+	return fmt.Errorf("%s cannot be read (%s), and W is %d: writes that only they have would be missing. Start them "+
+		"or remove them, or use --incomplete to back up anyway",
 		plural(len(away), "node"), strings.Join(away, ", "), w)
 }

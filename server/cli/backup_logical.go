@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/server/archive"
 )
 
-// dumpedAtOnce is the COUNT of a logical backup's SCAN, and so about the length of its pipelines.
-const dumpedAtOnce = 100
+// dumpBatch is the COUNT of a logical backup's SCAN, and so roughly its pipeline length.
+const dumpBatch = 100
 
 // copyLogical backs up a cluster whose nodes lack the BACKUP command, with SCAN and DUMP. These read by quorum, so each
 // key has all writes acknowledged before the backup began, but the keys are not one snapshot.
@@ -29,7 +29,7 @@ func copyLogical(ctx context.Context, to archive.Archive, node *client, members 
 	}
 	out := to.NewWriter(ctx)
 	defer out.Close()
-	tell := newTeller()
+	reporter := newReporter()
 	for db := range maxDatabases {
 		exists, err := node.selectDB(db)
 		if err != nil {
@@ -38,9 +38,9 @@ func copyLogical(ctx context.Context, to archive.Archive, node *client, members 
 		if !exists {
 			break
 		}
-		err = node.scanKeys(dumpedAtOnce, func(keys []string) error {
+		err = node.scanKeys(dumpBatch, func(keys []string) error {
 			copied, bytes := out.Written()
-			tell.say("copied: %d keys, %s", copied, size(bytes))
+			reporter.printf("copied: %d keys, %s", copied, size(bytes))
 			return errors.Join(ctx.Err(), dumpKeys(node, uint8(db), keys, out))
 		})
 		if err != nil {
@@ -94,7 +94,7 @@ func (w *dumpWriter) add(r backup.Record) error {
 		return err
 	}
 	db := int(d.Key.DB)
-	if !w.selects(db, d.Key.Name) || d.Deadline != 0 && d.Deadline <= time.Now().UnixMilli() {
+	if !w.selects(db, d.Key.Name) || (d.Deadline != 0 && d.Deadline <= time.Now().UnixMilli()) {
 		return nil
 	}
 	if db != w.db || w.pending == restoredInPipeline {

@@ -10,18 +10,18 @@ import (
 	"github.com/kindredkv/kindred/server/archive"
 )
 
-// wanted is a bucket that is to be read.
-type wanted struct {
+// bucketPlan says from which nodes to read a bucket.
+type bucketPlan struct {
 	bucket backup.Bucket
-	// stamp stands for what is in it, 0 where that is not known. A bucket with the same stamp has the same.
+	// stamp is a hash of the bucket's contents, or 0 if unknown.
 	stamp uint64
-	// equal says that one of nodes is enough. Else all are read, and hinted in any case for what they keep for others.
+	// equal means that reading one of nodes is enough; otherwise all are read. The hints of hinted are always read.
 	equal         bool
 	nodes, hinted []int
 }
 
-// survey puts together what nodes held, by their places: a bucket for each that any of them had something in.
-func survey(held [][]backup.Held) []wanted {
+// survey returns a plan for each bucket that has data on any node. Nodes are identified by their index in held.
+func survey(held [][]backup.Held) []bucketPlan {
 	type of struct {
 		node int
 		*backup.Held
@@ -33,10 +33,10 @@ func survey(held [][]backup.Held) []wanted {
 			slots[uint32(h.Slot)] = append(slots[uint32(h.Slot)], of{i, h})
 		}
 	}
-	var out []wanted
+	var out []bucketPlan
 	for slot, all := range slots {
 		for i := range backup.Buckets / backup.Slots {
-			w := wanted{bucket: backup.Bucket(slot*(backup.Buckets/backup.Slots) + uint32(i))}
+			w := bucketPlan{bucket: backup.Bucket(slot*(backup.Buckets/backup.Slots) + uint32(i))}
 			known := true
 			var trees, hints []uint64
 			for _, h := range all {
@@ -49,7 +49,8 @@ func survey(held [][]backup.Held) []wanted {
 				known = known && h.Known
 			}
 			trees, hints = distinct(trees), distinct(hints)
-			if w.equal = known && len(trees) <= 1; known {
+			w.equal = known && len(trees) <= 1
+			if known {
 				w.stamp = stampOf(trees, hints)
 			}
 			if len(w.nodes)+len(w.hinted) > 0 {
@@ -57,7 +58,7 @@ func survey(held [][]backup.Held) []wanted {
 			}
 		}
 	}
-	slices.SortFunc(out, func(a, b wanted) int { return int(a.bucket) - int(b.bucket) })
+	slices.SortFunc(out, func(a, b bucketPlan) int { return int(a.bucket) - int(b.bucket) })
 	return out
 }
 
@@ -66,7 +67,7 @@ func distinct(all []uint64) []uint64 {
 	return slices.Compact(all)
 }
 
-// stampOf is the one tree that there is, or else a hash of all.
+// stampOf returns the Merkle hash if all replicas agree and there are no hints, or else a hash of all the hashes.
 func stampOf(trees, hints []uint64) uint64 {
 	if len(trees) == 1 && len(hints) == 0 {
 		return trees[0]
@@ -78,8 +79,8 @@ func stampOf(trees, hints []uint64) uint64 {
 	return max(1, xxh3.Hash(b))
 }
 
-// sift parts buckets into those that an earlier backup has as they are, and those that are to be read.
-func sift(all []wanted, earlier *archive.Index) (kept []archive.Entry, rest []wanted) {
+// sift splits buckets into those that can be reused from an earlier backup and those that must be read.
+func sift(all []bucketPlan, earlier *archive.Index) (kept []archive.Entry, rest []bucketPlan) {
 	if earlier == nil {
 		return nil, all
 	}
@@ -88,10 +89,10 @@ func sift(all []wanted, earlier *archive.Index) (kept []archive.Entry, rest []wa
 		stamps[w.bucket] = w.stamp
 	}
 	same := func(e archive.Entry) bool { return e.Stamp != 0 && stamps[e.Bucket] == e.Stamp }
-	worn := earlier.Sparse(same)
+	sparse := earlier.Sparse(same)
 	stays := map[backup.Bucket]bool{}
 	for _, e := range earlier.Buckets {
-		if same(e) && !slices.ContainsFunc(e.Packs, func(p uint32) bool { return worn[p] }) {
+		if same(e) && !slices.ContainsFunc(e.Packs, func(p uint32) bool { return sparse[p] }) {
 			stays[e.Bucket] = true
 			kept = append(kept, e)
 		}

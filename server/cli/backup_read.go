@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/server/archive"
 )
 
-// lostNode is the error of a node that is lost while it is read.
+// lostNode is the error for a node that fails while it is being read.
 type lostNode struct {
 	node *holder
 	why  error
@@ -24,16 +24,16 @@ type lostNode struct {
 func (e lostNode) Error() string { return e.why.Error() }
 func (e lostNode) Unwrap() error { return e.why }
 
-// stream is what one node has of some buckets, or keeps for others, in the order of places.
+// stream iterates over one node's objects or hints in some buckets, in position order.
 type stream struct {
-	node    *holder
-	hints   bool
-	buckets []byte // as BACKUP PAGE takes them
-	pages   chan streamPage
-	rest    []byte // of the present page
-	head    backup.Record
-	place   backup.Place // of head
-	over    bool
+	node     *holder
+	hints    bool
+	buckets  []byte // encoded for BACKUP PAGE
+	pages    chan streamPage
+	rest     []byte // unread part of the current page
+	head     backup.Record
+	position backup.Place // of head
+	done     bool
 }
 
 type streamPage struct {
@@ -41,7 +41,7 @@ type streamPage struct {
 	err     error
 }
 
-// kind is the word for what the stream has.
+// kind returns the stream's argument for BACKUP PAGE.
 func (s *stream) kind() string {
 	if s.hints {
 		return "HINTS"
@@ -49,7 +49,7 @@ func (s *stream) kind() string {
 	return "OBJECTS"
 }
 
-// fetch reads all pages, one ahead of their reader.
+// fetch reads all pages, prefetching one.
 func (s *stream) fetch(ctx context.Context, from *Server) {
 	defer close(s.pages)
 	deliver := func(p streamPage) bool {
@@ -67,7 +67,7 @@ func (s *stream) fetch(ctx context.Context, from *Server) {
 	}
 	defer c.close()
 	for next := int64(0); ; {
-		reply, err := redis.Values(c.slowly("BACKUP", "PAGE", s.node.moment, next, s.kind(), s.buckets))
+		reply, err := redis.Values(c.doSlow("BACKUP", "PAGE", s.node.snapshot, next, s.kind(), s.buckets))
 		var records []byte
 		if err == nil {
 			_, err = redis.Scan(reply, &next, &records)
@@ -78,12 +78,12 @@ func (s *stream) fetch(ctx context.Context, from *Server) {
 	}
 }
 
-// step goes to the next record.
-func (s *stream) step() (err error) {
+// advance moves to the next record.
+func (s *stream) advance() (err error) {
 	for len(s.rest) == 0 {
 		page, ok := <-s.pages
 		if !ok {
-			s.over = true
+			s.done = true
 			return nil
 		}
 		if page.err != nil {
@@ -94,11 +94,11 @@ func (s *stream) step() (err error) {
 	if s.head, s.rest, err = backup.Next(s.rest); err != nil {
 		return err
 	}
-	s.place = backup.PlaceOf(s.head.Key)
+	s.position = backup.PlaceOf(s.head.Key)
 	return nil
 }
 
-// found is a record, and where it is from.
+// found is a record and the stream it came from.
 type found struct {
 	backup.Record
 	*stream
@@ -110,11 +110,12 @@ type copier struct {
 	ctx     context.Context
 	holders []*holder
 	out     *archive.Writer
-	aside   map[*holder]*client // for parts of large objects
+	conns   map[*holder]*client // separate connections, for parts of large objects
 }
 
-// open begins the streams that some buckets take. A bucket that is equal everywhere is read from one node, another time from another.
-func (c *copier) open(ctx context.Context, list []wanted) ([]*stream, error) {
+// open starts the streams for some buckets. A bucket whose replicas are equal is read from one node, chosen by slot to
+// spread the load.
+func (c *copier) open(ctx context.Context, list []bucketPlan) ([]*stream, error) {
 	all := map[*holder]*stream{}
 	hints := map[*holder]*stream{}
 	add := func(to map[*holder]*stream, node *holder, b backup.Bucket) {
@@ -151,7 +152,7 @@ func (c *copier) open(ctx context.Context, list []wanted) ([]*stream, error) {
 		go s.fetch(ctx, c.Server)
 	}
 	for _, s := range out {
-		if err := s.step(); err != nil {
+		if err := s.advance(); err != nil {
 			return nil, err
 		}
 	}
@@ -159,7 +160,7 @@ func (c *copier) open(ctx context.Context, list []wanted) ([]*stream, error) {
 }
 
 // copy copies buckets, which are in order, and returns how many are complete.
-func (c *copier) copy(list []wanted) (done int, err error) {
+func (c *copier) copy(list []bucketPlan) (done int, err error) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
 	streams, err := c.open(ctx, list)
@@ -188,21 +189,21 @@ func (c *copier) copy(list []wanted) (done int, err error) {
 	return done, c.ctx.Err()
 }
 
-// next takes the records of the next place in a bucket from all streams, none behind the last.
+// next takes the records at the next position in a bucket from all streams. It returns none at the bucket's end.
 func next(streams []*stream, bucket backup.Bucket) (out []found, err error) {
 	first, some := backup.Place(0), false
 	for _, s := range streams {
-		if !s.over && s.place.Bucket() == bucket && (!some || s.place < first) {
-			first, some = s.place, true
+		if !s.done && s.position.Bucket() == bucket && (!some || s.position < first) {
+			first, some = s.position, true
 		}
 	}
 	if !some {
 		return nil, nil
 	}
 	for _, s := range streams {
-		for !s.over && s.place == first {
+		for !s.done && s.position == first {
 			out = append(out, found{s.head, s})
-			if err := s.step(); err != nil {
+			if err := s.advance(); err != nil {
 				return nil, err
 			}
 		}
@@ -210,7 +211,7 @@ func next(streams []*stream, bucket backup.Bucket) (out []found, err error) {
 	return out, nil
 }
 
-// write writes the objects of one place. More than one key has it once in a long while.
+// write writes the objects at one position. Rarely, several keys share a position.
 func (c *copier) write(all []found) error {
 	slices.SortStableFunc(all, func(a, b found) int {
 		if n := int(a.Key.DB) - int(b.Key.DB); n != 0 {
@@ -231,7 +232,7 @@ func (c *copier) write(all []found) error {
 	return nil
 }
 
-// writeKey writes what stores have of one key, joined.
+// writeKey merges and writes the replicas of one key.
 func (c *copier) writeKey(all []found) error {
 	all, err := newest(all)
 	if err != nil {
@@ -263,7 +264,7 @@ func join(all []found) (joined *object.Object, err error) {
 	return joined, nil
 }
 
-// newest leaves out those whose writes another has seen as well.
+// newest drops the replicas whose context another replica covers.
 func newest(all []found) ([]found, error) {
 	if len(all) == 1 {
 		return all, nil
@@ -279,7 +280,8 @@ func newest(all []found) ([]found, error) {
 	for i := range all {
 		covered := false
 		for j := range all {
-			covered = covered || i != j && contexts[j].CoversAll(contexts[i]) && (j < i || !contexts[i].CoversAll(contexts[j]))
+			covered = covered ||
+				(i != j && contexts[j].CoversAll(contexts[i]) && (j < i || !contexts[i].CoversAll(contexts[j])))
 		}
 		if !covered {
 			out = append(out, all[i])
@@ -288,7 +290,7 @@ func newest(all []found) ([]found, error) {
 	return out, nil
 }
 
-// writeParts writes a large object a part at a time. Where several stores have writes that others have not, the parts are joined.
+// writeParts writes a large object in parts, merging them if the replicas have concurrent writes.
 func (c *copier) writeParts(all []found) error {
 	for from, more := "", true; more; {
 		size, next, piece, err := c.part(all[0], from, "")
@@ -315,21 +317,21 @@ func (c *copier) writeParts(all []found) error {
 	return nil
 }
 
-// formOf is that of a part that others come before or behind.
-func formOf(before, behind bool) backup.Form {
+// formOf returns the record form of a part, given whether other parts precede and follow it.
+func formOf(before, after bool) backup.Form {
 	switch {
-	case before && behind:
+	case before && after:
 		return backup.More
 	case before:
 		return backup.Last
-	case behind:
+	case after:
 		return backup.First
 	default:
 		return backup.Whole
 	}
 }
 
-// joinedPart joins the cells between two names that several stores have. The first has been asked already.
+// joinedPart merges the replicas' cells between two names. The first replica's part has already been requested.
 func (c *copier) joinedPart(all []found, from, end string, size int, piece []byte) ([]byte, error) {
 	parts := make([]found, len(all))
 	for i, f := range all {
@@ -340,7 +342,8 @@ func (c *copier) joinedPart(all []found, from, end string, size int, piece []byt
 			}
 		}
 		whole := slices.Clone(piece)
-		if err = c.pieces(f, len(whole), size, func(p []byte) error { whole = append(whole, p...); return nil }); err != nil {
+		err = c.pieces(f, len(whole), size, func(p []byte) error { whole = append(whole, p...); return nil })
+		if err != nil {
 			return nil, err
 		}
 		parts[i] = f
@@ -353,9 +356,10 @@ func (c *copier) joinedPart(all []found, from, end string, size int, piece []byt
 	return object.Append(nil, joined), nil
 }
 
-// part asks for a part of an object. An empty end leaves it to the node where the part ends.
+// part fetches a part of an object. If end is empty, the node chooses where the part ends.
 func (c *copier) part(f found, from, end string) (size int, next string, piece []byte, err error) {
-	reply, err := redis.Values(c.ask(f.node, "BACKUP", "PART", f.node.moment, int(f.Key.DB), f.Key.Name, f.kind(), from, end))
+	reply, err := redis.Values(c.call(f.node, "BACKUP", "PART", f.node.snapshot, int(f.Key.DB),
+		f.Key.Name, f.kind(), from, end))
 	if err == nil {
 		_, err = redis.Scan(reply, &size, &next, &piece)
 	}
@@ -365,10 +369,10 @@ func (c *copier) part(f found, from, end string) (size int, next string, piece [
 	return size, next, piece, nil
 }
 
-// pieces asks for the rest of a part that is longer than a reply.
+// pieces fetches the remainder of a part that exceeds one reply.
 func (c *copier) pieces(f found, offset, size int, take func([]byte) error) error {
 	for offset < size {
-		piece, err := redis.Bytes(c.ask(f.node, "BACKUP", "PIECE", f.node.moment, offset))
+		piece, err := redis.Bytes(c.call(f.node, "BACKUP", "PIECE", f.node.snapshot, offset))
 		if err != nil {
 			return lostNode{f.node, err}
 		}
@@ -380,21 +384,21 @@ func (c *copier) pieces(f found, offset, size int, take func([]byte) error) erro
 	return nil
 }
 
-// ask asks a node beside the streams.
-func (c *copier) ask(node *holder, command string, args ...any) (any, error) {
-	conn := c.aside[node]
+// call runs a command on a node, on a connection separate from the streams.
+func (c *copier) call(node *holder, command string, args ...any) (any, error) {
+	conn := c.conns[node]
 	if conn == nil {
 		var err error
 		if conn, err = c.connectTo(node.address); err != nil {
 			return nil, err
 		}
-		c.aside[node] = conn
+		c.conns[node] = conn
 	}
-	return conn.slowly(command, args...)
+	return conn.doSlow(command, args...)
 }
 
 func (c *copier) close() {
-	for _, conn := range c.aside {
+	for _, conn := range c.conns {
 		conn.close()
 	}
 }

@@ -21,8 +21,8 @@ func originOf(node *client, members []member) archive.Origin {
 	return o
 }
 
-// newManifest starts the manifest of a cluster's next backup, and returns the previous one, nil if there is none. It
-// refuses a place that holds only backups of other clusters.
+// newManifest starts the manifest of a cluster's next backup, and returns the previous one, if any. It rejects a
+// location that holds only backups of other clusters.
 func (c *BackupCommand) newManifest(all []*archive.Manifest, o archive.Origin) (m, last *archive.Manifest, err error) {
 	m = &archive.Manifest{Cluster: o.Cluster, Members: o.Members}
 	groups := archive.Group(all)

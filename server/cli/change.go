@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// changing is what all commands have that change the ring.
+// changing holds the flags of all commands that change the ring.
 type changing struct {
 	Server
 	Watch bool `short:"w" help:"Show the progress until the change is done."`
 }
 
-// begin asks the node for a change, and watches it when that is wanted.
+// begin starts a ring change, and watches it with --watch.
 func (c *changing) begin(out io.Writer, args ...any) error {
-	if err := c.tellRing(out, c.Watch, args...); err != nil || !c.Watch {
+	if err := c.sendRing(out, c.Watch, args...); err != nil || !c.Watch {
 		return err
 	}
 	return c.watchChange(out)
 }
 
-// ringDone is the JSON of commands that stage or begin changes.
+// ringDone is the JSON output of commands that stage or start changes.
 type ringDone struct {
 	Server string `json:"server"`
 	Done   bool   `json:"done"`
 }
 
-// tellRing gives the node a subcommand of RING that answers OK.
-func (s *Server) tellRing(out io.Writer, quiet bool, args ...any) error {
+// sendRing runs a RING subcommand that replies OK.
+func (s *Server) sendRing(out io.Writer, quiet bool, args ...any) error {
 	node, err := s.connect()
 	if err != nil {
 		return err
@@ -46,17 +46,17 @@ func (s *Server) tellRing(out io.Writer, quiet bool, args ...any) error {
 // LeaveCommand is kindred leave.
 type LeaveCommand struct {
 	changing
-	Node string `arg:"" help:"The node, by its id or the beginning of it."`
+	Node string `arg:"" help:"The node's id, or a prefix of it."`
 }
 
-// Run has the node leave.
+// Run makes the node leave.
 func (c *LeaveCommand) Run(out io.Writer) error { return c.begin(out, "LEAVE", c.Node) }
 
 // RemoveCommand is kindred remove.
 type RemoveCommand struct {
 	changing
-	Node  string `arg:"" help:"The node, by its id or the beginning of it."`
-	Force bool   `help:"Although it answers. What only it has is lost."`
+	Node  string `arg:"" help:"The node's id, or a prefix of it."`
+	Force bool   `help:"Even if it is reachable. Data that only it has is lost."`
 }
 
 // Run removes the node.
@@ -67,9 +67,9 @@ func (c *RemoveCommand) Run(out io.Writer) error {
 // ReplaceCommand is kindred replace.
 type ReplaceCommand struct {
 	changing
-	Old   string `arg:"" help:"The node that is gone for good."`
-	New   string `arg:"" help:"The node, started with standby yes, that takes its place."`
-	Force bool   `help:"Although the old node answers. What only it has is lost."`
+	Old   string `arg:"" help:"The node that is permanently lost."`
+	New   string `arg:"" help:"Its replacement, started with standby yes."`
+	Force bool   `help:"Even if the old node is reachable. Data that only it has is lost."`
 }
 
 // Run replaces the node.
@@ -88,7 +88,7 @@ func forced(force bool, args ...any) []any {
 type StageCommand struct {
 	Server
 	Change string   `arg:"" enum:"join,leave,remove,replace,weight,zone" help:"join, leave, remove, replace, weight or zone."`
-	Of     []string `arg:"" name:"arguments" help:"The node, and for replace the new one, for weight and zone the value; FORCE as of RING STAGE."`
+	Of     []string `arg:"" name:"arguments" help:"The node, then its replacement, weight or zone. FORCE is as in RING STAGE."`
 }
 
 // Run stages a change at the node.
@@ -97,33 +97,33 @@ func (c *StageCommand) Run(out io.Writer) error {
 	for _, word := range c.Of {
 		args = append(args, word)
 	}
-	return c.tellRing(out, false, args...)
+	return c.sendRing(out, false, args...)
 }
 
 // CommitCommand is kindred commit.
 type CommitCommand struct{ changing }
 
-// Run begins what is staged at the node.
+// Run commits the changes staged on the node.
 func (c *CommitCommand) Run(out io.Writer) error { return c.begin(out, "COMMIT") }
 
 // ClearCommand is kindred clear.
 type ClearCommand struct{ Server }
 
-// Run forgets what is staged at the node.
-func (c *ClearCommand) Run(out io.Writer) error { return c.tellRing(out, false, "CLEAR") }
+// Run discards the changes staged on the node.
+func (c *ClearCommand) Run(out io.Writer) error { return c.sendRing(out, false, "CLEAR") }
 
 // PlanCommand is kindred plan.
 type PlanCommand struct{ Server }
 
-// planAnswer is its JSON.
-type planAnswer struct {
+// planResult is the JSON output of kindred plan.
+type planResult struct {
 	Staged words         `redis:"staged" json:"staged"`
 	Moves  int64         `redis:"moves" json:"moves"`
 	Bytes  int64         `redis:"bytes" json:"bytes"`
 	Nodes  list[planned] `redis:"nodes" json:"nodes"`
 }
 
-// planned is what becomes of a node; slots are copies.
+// planned is a node's share before and after the changes, in slot replicas.
 type planned struct {
 	ID     string `redis:"id" json:"id"`
 	State  string `redis:"state" json:"state"`
@@ -134,27 +134,28 @@ type planned struct {
 	Gained int    `redis:"slots-gained" json:"slots_gained"`
 }
 
-// Run asks the node at which changes are staged.
+// Run shows the plan of the changes staged on the node.
 func (c *PlanCommand) Run(out io.Writer) error {
 	node, err := c.connect()
 	if err != nil {
 		return err
 	}
 	defer node.close()
-	var answer planAnswer
-	if err := node.scan(&answer, "RING", "PLAN"); err != nil {
+	var result planResult
+	if err := node.scan(&result, "RING", "PLAN"); err != nil {
 		return err
 	}
-	return c.show(out, answer, answer.write)
+	return c.show(out, result, result.write)
 }
 
-func (a *planAnswer) write(out io.Writer) error {
+func (a *planResult) write(out io.Writer) error {
 	for _, change := range a.Staged {
 		if _, err := fmt.Fprintln(out, "staged:", plain(change)); err != nil {
 			return err
 		}
 	}
-	if _, err := fmt.Fprintf(out, "%s of slots, about %s, would move.\n\n", copies(a.Moves), size(a.Bytes)); err != nil {
+	if _, err := fmt.Fprintf(out, "%s of slots, about %s, would move.\n\n",
+		copies(a.Moves), size(a.Bytes)); err != nil {
 		return err
 	}
 	t := newTable("NODE", "STATE", "ZONE", "WEIGHT", "SLOTS NOW", "THEN", "GAINED")
@@ -174,29 +175,29 @@ func copies(n int64) string {
 // ChangesCommand is kindred changes.
 type ChangesCommand struct{ changing }
 
-// Run shows the change under way, once or until it is done.
+// Run shows the ring change in progress, once or until it is done.
 func (c *ChangesCommand) Run(out io.Writer) error {
 	if c.Watch {
 		return c.watchChange(out)
 	}
-	answer, err := c.changes()
+	result, err := c.changes()
 	if err != nil {
 		return err
 	}
-	return c.show(out, answer, answer.write)
+	return c.show(out, result, result.write)
 }
 
-// watchPause is how often a change that is watched is looked at.
+// watchPause is the poll interval for a ring change.
 const watchPause = time.Second
 
-// watchChange shows the change under way until the ring is at rest.
+// watchChange shows the ring change until it is complete.
 func (s *Server) watchChange(out io.Writer) error {
 	for {
-		answer, err := s.changes()
+		result, err := s.changes()
 		if err != nil {
 			return err
 		}
-		if err := s.show(out, answer, answer.write); err != nil || answer.Phase == "rest" {
+		if err := s.show(out, result, result.write); err != nil || result.Phase == "rest" {
 			return err
 		}
 		time.Sleep(watchPause)

@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// changesAnswer is the JSON of kindred changes: the change of the ring under way, and how far each node is.
-type changesAnswer struct {
+// changesResult is the JSON output of kindred changes: the ring change in progress, and each node's progress.
+type changesResult struct {
 	Phase string         `json:"phase"`
 	Nodes []changingNode `json:"nodes"`
 	Waits []wait         `json:"waits_for"`
@@ -18,7 +18,7 @@ type wait struct {
 	Why  string `redis:"why" json:"why"`
 }
 
-// changingNode is a node's part in the change, as RING STATUS gives it, and what it is filled with. Error says why its transfers are not known.
+// changingNode is a node's entry in RING STATUS, with its incoming transfers. Error is why those are unknown.
 type changingNode struct {
 	ID     string `redis:"id" json:"id"`
 	State  string `redis:"state" json:"state"`
@@ -31,7 +31,7 @@ type changingNode struct {
 	Error     string         `redis:"-" json:"error"`
 }
 
-// transfer is how far a node is filled from another.
+// transfer is the progress of streaming from one node to another.
 type transfer struct {
 	From   string `redis:"from" json:"from"`
 	Slots  int    `redis:"slots" json:"slots"`
@@ -42,7 +42,7 @@ type transfer struct {
 	Remain int64  `redis:"seconds-left" json:"seconds_left"`
 }
 
-// left is for how long the transfer goes on yet, empty when that is not known: until a slot is done, and of slots that are done together.
+// left formats the remaining time. It is empty without an estimate, as before the first slot is done.
 func (t *transfer) left() string {
 	if t.Remain == 0 && t.Done < t.Slots {
 		return ""
@@ -50,8 +50,8 @@ func (t *transfer) left() string {
 	return span(t.Remain)
 }
 
-// changes asks one node how the ring changes, and those that gain slots how far they are.
-func (s *Server) changes() (*changesAnswer, error) {
+// changes gets the ring's status from one node, and the transfers from all.
+func (s *Server) changes() (*changesResult, error) {
 	first, err := s.connect()
 	if err != nil {
 		return nil, err
@@ -70,11 +70,11 @@ func (s *Server) changes() (*changesAnswer, error) {
 		return nil, err
 	}
 	transfers := make([]list[transfer], len(members))
-	errs := s.askEach(members, func(i int, c *client) (err error) {
+	errs := s.queryEach(members, func(i int, c *client) (err error) {
 		transfers[i], err = maps[transfer](c, "RING", "TRANSFERS")
 		return err
 	})
-	answer := &changesAnswer{Phase: status.Phase, Nodes: []changingNode{}, Waits: append([]wait{}, status.Waits...)}
+	result := &changesResult{Phase: status.Phase, Nodes: []changingNode{}, Waits: append([]wait{}, status.Waits...)}
 	for _, n := range status.Nodes {
 		n.Transfers = list[transfer]{}
 		for i := range members {
@@ -83,12 +83,12 @@ func (s *Server) changes() (*changesAnswer, error) {
 				n.Transfers = append(n.Transfers, transfers[i]...)
 			}
 		}
-		answer.Nodes = append(answer.Nodes, n)
+		result.Nodes = append(result.Nodes, n)
 	}
-	return answer, nil
+	return result, nil
 }
 
-func (a *changesAnswer) write(out io.Writer) error {
+func (a *changesResult) write(out io.Writer) error {
 	if a.Phase == "rest" {
 		_, err := fmt.Fprintln(out, "The ring is at rest.")
 		return err
@@ -108,7 +108,8 @@ func (a *changesAnswer) write(out io.Writer) error {
 			t.row(append(own, n.Error, "", "", "", "", "")...)
 		}
 		for _, f := range n.Transfers {
-			t.row(append(own, short(f.From), fmt.Sprintf("%d/%d", f.Done, f.Slots), f.Keys, size(f.Bytes), size(f.Rate)+"/s", f.left())...)
+			t.row(append(own, short(f.From), fmt.Sprintf("%d/%d", f.Done, f.Slots), f.Keys, size(f.Bytes),
+				size(f.Rate)+"/s", f.left())...)
 			own = []any{"", "", "", "", ""}
 		}
 	}

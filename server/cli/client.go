@@ -10,16 +10,16 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// client is a connection to a node. It is for one goroutine.
+// client is a connection to a node. It is not safe for concurrent use.
 type client struct {
 	conn    redis.Conn
-	raw     net.Conn // what conn speaks over
+	raw     net.Conn // the connection underlying conn
 	address string
 }
 
-func (c *client) close() { _ = c.conn.Close() } // nothing is under way
+func (c *client) close() { _ = c.conn.Close() } // no command is in flight
 
-// do runs a command. An error says which node it is of.
+// do runs a command. Errors name the node.
 func (c *client) do(command string, args ...any) (any, error) {
 	reply, err := c.conn.Do(command, args...)
 	if err != nil {
@@ -28,7 +28,7 @@ func (c *client) do(command string, args ...any) (any, error) {
 	return reply, nil
 }
 
-// scan runs a command that answers with a map, into a struct.
+// scan runs a command and scans its map reply into a struct.
 func (c *client) scan(into any, command string, args ...any) error {
 	reply, err := redis.Values(c.do(command, args...))
 	if err == nil {
@@ -40,7 +40,7 @@ func (c *client) scan(into any, command string, args ...any) error {
 	return err
 }
 
-// info is what INFO says, by field.
+// info returns the fields of INFO.
 func (c *client) info(sections ...any) (map[string]string, error) {
 	text, err := redis.String(c.do("INFO", sections...))
 	if err != nil {
@@ -64,7 +64,7 @@ type nodeError struct {
 func (e nodeError) Error() string { return e.address + ": " + e.cause.Error() }
 func (e nodeError) Unwrap() error { return e.cause }
 
-// explain adds to an error of a node what to do about it.
+// explain wraps an error with the node's address, and rewords common ones as advice.
 func explain(address string, err error) error {
 	if errors.As(err, new(nodeError)) {
 		return err
@@ -74,14 +74,16 @@ func explain(address string, err error) error {
 	switch text := err.Error(); {
 	case strings.HasPrefix(text, "NOAUTH"):
 		err = errors.New("the node asks for a password: set KINDRED_AUTH, or use -a")
-	case strings.HasPrefix(text, "ERR AUTH <password> called without any password"), strings.HasPrefix(text, "ERR Client sent AUTH"):
+	case strings.HasPrefix(text, "ERR AUTH <password> called without any password"),
+		strings.HasPrefix(text, "ERR Client sent AUTH"):
 		err = errors.New("the node has no password, and one was given")
 	case strings.HasPrefix(text, "WRONGPASS"):
 		err = errors.New("the user or the password is wrong")
-	case strings.HasPrefix(text, "redigo: ") && strings.Contains(text, "possible server error"): // its errors of the protocol have no type
-		err = errors.New("what answers there does not speak RESP: is this the client port?")
+	case strings.HasPrefix(text, "redigo: ") && strings.Contains(text, "possible server error"):
+		// redigo's protocol errors have no type
+		err = errors.New("the server does not speak RESP: is this the client port?")
 	case errors.Is(err, io.EOF):
-		err = errors.New("the node has hung up: if its port speaks TLS, use --tls")
+		err = errors.New("the node closed the connection: if its port uses TLS, use --tls")
 	case errors.As(err, &timeout) && timeout.Timeout():
 		err = errors.New("no answer in time, see -t")
 	case errors.As(err, &op):
@@ -90,7 +92,7 @@ func explain(address string, err error) error {
 	return nodeError{address, err}
 }
 
-// unknown reports whether a node does not know the command.
+// unknown reports whether err is an "unknown command" reply.
 func unknown(err error) bool {
 	var e redis.Error
 	return errors.As(err, &e) && strings.HasPrefix(string(e), "ERR unknown command")

@@ -2,8 +2,8 @@ package cli
 
 import "golang.org/x/sys/unix"
 
-// clockIsRight asks the kernel whether something keeps its clock; nil where it does not say.
-func clockIsRight() *bool {
+// clockSynchronized reports whether the kernel considers its clock synchronized; nil if unknown.
+func clockSynchronized() *bool {
 	state, err := unix.Adjtimex(&unix.Timex{})
 	if err != nil {
 		return nil

@@ -2,5 +2,5 @@
 
 package cli
 
-// clockIsRight is not known here.
-func clockIsRight() *bool { return nil }
+// clockSynchronized returns nil: it is unknown on this platform.
+func clockSynchronized() *bool { return nil }

@@ -15,12 +15,12 @@ type CompareCommand struct {
 	Server
 	RedisSource
 	Settle       time.Duration `default:"3s" help:"How long a difference must last to be reported."`
-	TTLTolerance time.Duration `name:"ttl-tolerance" default:"1s" help:"How far deadlines may be apart."`
+	TTLTolerance time.Duration `name:"ttl-tolerance" default:"1s" help:"Allowed difference between expiry times."`
 	Limit        int           `default:"1000" placeholder:"N" help:"Stop after N differences (${default}); 0: never."`
 }
 
-// compareAnswer is its JSON.
-type compareAnswer struct {
+// compareResult is the JSON output of kindred compare.
+type compareResult struct {
 	// Keys and Libraries count those of the Redis that were compared.
 	Keys      int64 `json:"keys"`
 	Libraries int   `json:"libraries"`
@@ -60,15 +60,15 @@ func (c *CompareCommand) Run(out io.Writer) error {
 	if err != nil && !errors.Is(err, errLimit) {
 		return err
 	}
-	answer := &run.answer
-	answer.Complete = err == nil
-	if err := c.show(out, answer, answer.write); err != nil || len(answer.Differences) == 0 {
+	result := &run.result
+	result.Complete = err == nil
+	if err := c.show(out, result, result.write); err != nil || len(result.Differences) == 0 {
 		return err
 	}
 	return no("the cluster differs from the Redis")
 }
 
-func (a *compareAnswer) write(out io.Writer) error {
+func (a *compareResult) write(out io.Writer) error {
 	t := newTable("DB", "KEY", "WHAT", "REDIS", "KINDRED")
 	for _, d := range a.Differences {
 		t.row(d.DB, d.Key, d.What, d.Redis, d.Kindred)

@@ -15,20 +15,20 @@ type subject struct {
 	master  *client
 }
 
-// probe compares one subject. Its methods read as sequential code that asks and gets replies, but each probe is a
-// coroutine: inspect gathers the next command of all probes into one pipeline for each server. A probe gets its replies
-// as soon as they are read and keeps little of them, so a batch does not hold the replies of all its probes.
+// probe compares one subject. Its methods read as sequential request-reply code, but each probe is a coroutine: inspect
+// gathers the next command of all probes into one pipeline per server. A probe gets its replies as soon as they are
+// read and keeps little of them, so a batch does not hold the replies of all its probes.
 type probe struct {
 	subject
 	features  features
 	tolerance time.Duration
 
-	yield   func(struct{}) bool
-	resume  func() (struct{}, bool)
-	asked   [sides][]any // the command for each side, nil for none
-	replies [sides]any
-	retries int       // of the present commands
-	found   *mismatch // the result, nil if the sides are equal
+	yield    func(struct{}) bool
+	resume   func() (struct{}, bool)
+	requests [sides][]any // the command for each side, nil for none
+	replies  [sides]any
+	retries  int       // of the current commands
+	found    *mismatch // the result, nil if the sides are equal
 }
 
 // The sides of a comparison.
@@ -41,10 +41,10 @@ const (
 // features are commands that older Redis servers lack.
 type features struct{ expireTime, fieldDeadlines, functions bool }
 
-// ask sends a command to each side and returns the replies. A reply is nil where the key has changed its type or is
-// gone, and after the comparison was abandoned: callers take that for an empty page.
-func (p *probe) ask(toRedis, toKindred []any) (ofRedis, ofKindred any) {
-	p.asked = [sides][]any{toRedis, toKindred}
+// call sends a command to each side and returns the replies. A reply is nil if the key has changed its type or is gone,
+// or the comparison was abandoned; callers treat that as an empty page.
+func (p *probe) call(toRedis, toKindred []any) (ofRedis, ofKindred any) {
+	p.requests = [sides][]any{toRedis, toKindred}
 	p.yield(struct{}{})
 	replies := p.replies
 	p.replies = [sides]any{}
@@ -52,7 +52,7 @@ func (p *probe) ask(toRedis, toKindred []any) (ofRedis, ofKindred any) {
 }
 
 // both sends the same command to both sides.
-func (p *probe) both(command ...any) (ofRedis, ofKindred any) { return p.ask(command, command) }
+func (p *probe) both(command ...any) (ofRedis, ofKindred any) { return p.call(command, command) }
 
 // inspect compares subjects, and returns for each the first mismatch, nil if there is none.
 func (c *comparison) inspect(subjects []subject) ([]*mismatch, error) {
@@ -87,7 +87,7 @@ func (c *comparison) inspect(subjects []subject) ([]*mismatch, error) {
 func (c *comparison) exchange(probes []*probe) (waiting []*probe, err error) {
 	for _, p := range probes {
 		for side, conn := range [sides]*client{p.master, c.node} {
-			if command := p.asked[side]; command != nil {
+			if command := p.requests[side]; command != nil {
 				conn.queue(command[0].(string), command[1:]...)
 			}
 		}
@@ -115,7 +115,7 @@ func (c *comparison) exchange(probes []*probe) (waiting []*probe, err error) {
 // receive reads the replies to the probe's commands.
 func (p *probe) receive(node *client) (failed error) {
 	for side, conn := range [sides]*client{p.master, node} {
-		if p.asked[side] == nil {
+		if p.requests[side] == nil {
 			continue
 		}
 		var err error

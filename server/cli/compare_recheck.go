@@ -28,14 +28,14 @@ func (s *suspect) busy() bool {
 }
 
 const (
-	// probedAtOnce is how many subjects share a pipeline.
-	probedAtOnce = 256
-	// mostSuspects is how many suspects are gathered before they are read again.
-	mostSuspects = 2000
+	// probeBatch is the number of subjects that share a pipeline.
+	probeBatch = 256
+	// maxSuspects is the number of suspects collected before they are rechecked.
+	maxSuspects = 2000
 	// rechecks is how often a suspect is read again. The pauses double, and add up to --settle.
 	rechecks = 6
-	// longestLag is how long the last reading waits for a cluster that follows the Redis.
-	longestLag = 20 * time.Second
+	// maxLag is how long the last recheck waits for a cluster that follows the Redis.
+	maxLag = 20 * time.Second
 )
 
 // errLimit ends a comparison that has found --limit differences.
@@ -52,7 +52,7 @@ func (c *comparison) check(subjects []subject) error {
 		return err
 	}
 	c.suspects = append(c.suspects, left...)
-	if len(c.suspects) >= mostSuspects {
+	if len(c.suspects) >= maxSuspects {
 		return c.settle()
 	}
 	return nil
@@ -60,7 +60,7 @@ func (c *comparison) check(subjects []subject) error {
 
 // stillDiffering reads suspects once more, and drops those that are equal.
 func (c *comparison) stillDiffering(suspects []*suspect) (left []*suspect, err error) {
-	for batch := range slices.Chunk(suspects, probedAtOnce) {
+	for batch := range slices.Chunk(suspects, probeBatch) {
 		subjects := make([]subject, len(batch))
 		for i, s := range batch {
 			subjects[i] = s.subject
@@ -104,7 +104,7 @@ func (c *comparison) settle() (err error) {
 // difference. A cluster that fails to do so once is not waited for again.
 func (c *comparison) awaitFollow() {
 	if !c.stalled {
-		caughtUp, _ := redis.Bool(c.node.slowly("FOLLOW", "WAIT", longestLag.Milliseconds())) // it may follow nothing
+		caughtUp, _ := redis.Bool(c.node.doSlow("FOLLOW", "WAIT", maxLag.Milliseconds())) // it may follow nothing
 		c.stalled = !caughtUp
 	}
 }
@@ -115,11 +115,11 @@ func (c *comparison) report(key string, m mismatch, busy bool) error {
 	switch {
 	case c.reported[key]:
 	case busy:
-		c.answer.Busy = append(c.answer.Busy, d)
-	case c.Limit > 0 && len(c.answer.Differences) == c.Limit:
+		c.result.Busy = append(c.result.Busy, d)
+	case c.Limit > 0 && len(c.result.Differences) == c.Limit:
 		return errLimit
 	default:
-		c.answer.Differences = append(c.answer.Differences, d)
+		c.result.Differences = append(c.result.Differences, d)
 	}
 	c.reported[key] = true
 	return nil

@@ -19,20 +19,20 @@ type comparison struct {
 	source   *masters
 	node     *client
 	features features
-	tell     *teller
+	reporter *reporter
 	total    int64 // about how many keys the Redis has
 	stalled  bool  // the cluster follows no Redis, or did not catch up in time
 
 	db       int             // selected on all connections
 	suspects []*suspect      // of db
 	reported map[string]bool // keys of db that are in the answer: SCAN may return one twice
-	answer   compareAnswer
+	result   compareResult
 }
 
 func newComparison(c *CompareCommand, source *masters, node *client) *comparison {
 	return &comparison{
-		CompareCommand: c, source: source, node: node, tell: newTeller(), reported: map[string]bool{},
-		answer: compareAnswer{Differences: []difference{}, Busy: []difference{}},
+		CompareCommand: c, source: source, node: node, reporter: newReporter(), reported: map[string]bool{},
+		result: compareResult{Differences: []difference{}, Busy: []difference{}},
 	}
 }
 
@@ -52,7 +52,7 @@ func (c *comparison) all() error {
 		clear(c.reported)
 		inRedis, inKindred, err := c.selectEverywhere()
 		switch {
-		case err != nil || !inRedis && !inKindred:
+		case err != nil || (!inRedis && !inKindred):
 			return err
 		case !inRedis:
 			err = c.onlyIn([]*client{c.node}, kindredSide)
@@ -108,7 +108,7 @@ func (c *comparison) libraries() error {
 			return err
 		}
 	}
-	c.answer.Libraries = len(subjects)
+	c.result.Libraries = len(subjects)
 	if err := add(c.node, c.source.conns[0]); err != nil {
 		return err
 	}
@@ -170,10 +170,10 @@ func (c *comparison) onlyIn(conns []*client, side int) error {
 // database compares the selected database in both directions.
 func (c *comparison) database() error {
 	for _, master := range c.source.conns {
-		err := master.scanKeys(probedAtOnce, func(keys []string) error {
-			c.answer.Keys += int64(len(keys))
-			c.tell.say("%d of about %d keys compared, %s", c.answer.Keys, c.total,
-				plural(len(c.answer.Differences), "difference"))
+		err := master.scanKeys(probeBatch, func(keys []string) error {
+			c.result.Keys += int64(len(keys))
+			c.reporter.printf("%d of about %d keys compared, %s", c.result.Keys, c.total,
+				plural(len(c.result.Differences), "difference"))
 			return c.check(c.subjects(keys))
 		})
 		if err != nil {
@@ -181,9 +181,9 @@ func (c *comparison) database() error {
 		}
 	}
 	scanned := 0
-	err := c.node.scanKeys(4*probedAtOnce, func(keys []string) error {
+	err := c.node.scanKeys(4*probeBatch, func(keys []string) error {
 		scanned += len(keys)
-		c.tell.say("database %d: %d keys of the cluster looked up in the Redis", c.db, scanned)
+		c.reporter.printf("database %d: %d keys of the cluster looked up in the Redis", c.db, scanned)
 		extra, err := c.notInRedis(keys)
 		if err != nil {
 			return err

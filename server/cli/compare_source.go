@@ -18,8 +18,8 @@ import (
 type RedisSource struct {
 	URL          string `arg:"" name:"url" help:"redis://[USER[:PASSWORD]@]HOST[:PORT], or rediss:// for TLS."`
 	PasswordFile string `placeholder:"FILE" help:"A file with that Redis's password; else KINDRED_FOLLOW_AUTH."`
-	RedisCACert  string `name:"redis-cacert" placeholder:"FILE" help:"CA certificates that the Redis is trusted by."`
-	RedisCert    string `placeholder:"FILE" help:"Certificate to show to the Redis."`
+	RedisCACert  string `name:"redis-cacert" placeholder:"FILE" help:"CA certificates for verifying the Redis."`
+	RedisCert    string `placeholder:"FILE" help:"Client certificate for the Redis."`
 	RedisKey     string `placeholder:"FILE" help:"Its key."`
 	RedisTrust   bool   `name:"redis-insecure" help:"Trust any certificate of the Redis."`
 }
@@ -41,7 +41,7 @@ func (m *masters) close() {
 func (m *masters) owner(key string) *client { return m.conns[m.owners[object.SlotOf(key)]] }
 
 // login returns the address of the Redis, and how to connect to it.
-func (s *RedisSource) login(timeout time.Duration) (address string, how *Asking, err error) {
+func (s *RedisSource) login(timeout time.Duration) (address string, how *ClientFlags, err error) {
 	at, err := parseRedisURL(s.URL, s.PasswordFile)
 	switch {
 	case errors.Is(err, errURLSyntax), errors.Is(err, errURLForm):
@@ -52,14 +52,14 @@ func (s *RedisSource) login(timeout time.Duration) (address string, how *Asking,
 	case at.user != "" && at.password == "":
 		return "", nil, errNoPassword
 	}
-	return net.JoinHostPort(at.host, at.port), &Asking{
+	return net.JoinHostPort(at.host, at.port), &ClientFlags{
 		User: at.user, Password: at.password, Timeout: timeout,
 		TLS: at.tls, CACert: s.RedisCACert, Cert: s.RedisCert, Key: s.RedisKey, Insecure: s.RedisTrust,
 	}, nil
 }
 
 // dialRedis connects to a Redis. It never sends the password that the environment has for Kindred.
-func dialRedis(how *Asking, address string) (*client, error) {
+func dialRedis(how *ClientFlags, address string) (*client, error) {
 	open, err := how.dialer()
 	if err != nil {
 		return nil, err

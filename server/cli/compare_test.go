@@ -34,7 +34,7 @@ func TestBusyOrDifferent(t *testing.T) {
 }
 
 func TestPagesAdaptToTheirElements(t *testing.T) {
-	for size, want := range map[int]int{1: longestPage, 8 << 10: 15, 1 << 20: 1} {
+	for size, want := range map[int]int{1: maxPage, 8 << 10: 15, 1 << 20: 1} {
 		count := firstPage
 		for range 5 {
 			page := make([]any, count)

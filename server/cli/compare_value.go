@@ -114,7 +114,7 @@ func (p *probe) compareLibrary() *mismatch {
 		}
 		return nil
 	}
-	a, b := p.ask(toRedis, command)
+	a, b := p.call(toRedis, command)
 	return differ("function library", code(a), code(b))
 }
 
@@ -138,7 +138,7 @@ func (p *probe) compareDeadline() *mismatch {
 func (p *probe) deadlinesDiffer(what string, ofRedis, ofKindred any) *mismatch {
 	a, _ := ofRedis.(int64)
 	b, _ := ofKindred.(int64)
-	if a <= 0 && b <= 0 || a > 0 && b > 0 && max(a-b, b-a) <= p.tolerance.Milliseconds() {
+	if (a <= 0 && b <= 0) || (a > 0 && b > 0 && max(a-b, b-a) <= p.tolerance.Milliseconds()) {
 		return nil
 	}
 	text := func(deadline int64) string {
@@ -152,14 +152,14 @@ func (p *probe) deadlinesDiffer(what string, ofRedis, ofKindred any) *mismatch {
 
 // Pages start small, and then adapt to the size of the elements.
 const (
-	pageBytes   = 128 << 10
-	firstPage   = 16
-	longestPage = 1024
+	pageBytes = 128 << 10
+	firstPage = 16
+	maxPage   = 1024
 )
 
 // nextPage is how many elements to ask for, after count were asked for and page came.
 func nextPage(count int, page any) int {
-	return max(1, min(4*count, longestPage, count*pageBytes/replyBytes(page)))
+	return max(1, min(4*count, maxPage, count*pageBytes/replyBytes(page)))
 }
 
 func (p *probe) compareString() *mismatch {
@@ -216,7 +216,7 @@ type lookup struct {
 
 func (p *probe) compareElements(how lookup) *mismatch {
 	for cursor, count := "", firstPage; cursor != "0"; {
-		reply, _ := p.ask([]any{how.scan, p.name, cmp.Or(cursor, "0"), "COUNT", count}, nil)
+		reply, _ := p.call([]any{how.scan, p.name, cmp.Or(cursor, "0"), "COUNT", count}, nil)
 		page := array(at(reply, 1))
 		cursor, count = cmp.Or(raw(at(reply, 0)), "0"), nextPage(count, page)
 		var names []any
@@ -227,7 +227,7 @@ func (p *probe) compareElements(how lookup) *mismatch {
 		if len(names) == 0 {
 			continue
 		}
-		_, found := p.ask(nil, append([]any{how.get, p.name}, names...))
+		_, found := p.call(nil, append([]any{how.get, p.name}, names...))
 		for i, name := range names {
 			if value := how.value(at(found, i)); value != values[i] {
 				return &mismatch{how.noun + " " + summary(name), values[i], value}
@@ -244,7 +244,7 @@ func (p *probe) compareElements(how lookup) *mismatch {
 
 func (p *probe) compareSet() *mismatch {
 	presence := func(reply any) string {
-		if n, isInteger := reply.(int64); reply == nil || isInteger && n == 0 {
+		if n, isInteger := reply.(int64); reply == nil || (isInteger && n == 0) {
 			return missing
 		}
 		return "present"
@@ -278,7 +278,7 @@ func (p *probe) compareFieldDeadlines(fields []any) *mismatch {
 	if !p.features.fieldDeadlines {
 		toRedis = nil
 	}
-	a, b := p.ask(toRedis, command)
+	a, b := p.call(toRedis, command)
 	for i, name := range fields {
 		if m := p.deadlinesDiffer("deadline of field ", at(a, i), at(b, i)); m != nil {
 			m.what += summary(name)

@@ -1,20 +1,20 @@
-// Package cli is the subcommands of kindred that look after a running cluster: what they ask a node over RESP, and how they
-// show it, as a table for people or as JSON for machines.
+// Package cli implements the kindred subcommands that administer a running cluster. They query nodes over RESP and
+// print a table or JSON.
 //
-// A subcommand is a struct in a file of its own. Its exported fields are flags and arguments, as kong reads them, and its Run
-// asks and prints. It embeds Server, which is the node to ask and how to show the answer, and Commands has a field of its
-// type. What a node answers is scanned by name into structs with redis tags, so that a newer node may say more; what is
-// printed as JSON has json tags, whose names are those of docs/operating.md and stay.
+// Each subcommand is a struct listed in Commands. Its exported fields are its flags and arguments, parsed by kong, and
+// its Run method does the work. It embeds Server, which holds the connection and output flags. Replies are scanned by
+// name into structs with redis tags, so newer nodes may add fields. The names in json tags are documented in
+// docs/operating.md and must not change.
 //
-// Exit codes are 0 when all was asked and is well, ExitFailed, ExitNo, and 80 for flags and arguments that kong does not take.
+// The exit code is 0 on success, ExitFailed, ExitNo, or 80 for a usage error.
 package cli
 
-// The exit codes beside 0.
+// The nonzero exit codes.
 const (
-	// ExitFailed is that of a command that could not be carried out: a node cannot be reached, or refused.
+	// ExitFailed means that the command could not be carried out: a node is unreachable or returned an error.
 	ExitFailed = 1
-	// ExitNo is that of a question whose answer is no: health without a quorum, where with replicas that differ, a run of repair
-	// that failed.
+	// ExitNo means that a check came out negative: health without a quorum, where with divergent replicas, or a failed
+	// repair run.
 	ExitNo = 2
 )
 
@@ -22,33 +22,33 @@ const (
 type Commands struct {
 	Status  StatusCommand  `cmd:"" help:"Show every node: state, share of the data, load, hints, zone, version."`
 	Ring    RingCommand    `cmd:"" help:"Show how slots and tokens are shared among the nodes."`
-	Where   WhereCommand   `cmd:"" help:"Ask every replica of a key what it holds. Exit code 2: they differ, or one does not answer."`
-	Doctor  DoctorCommand  `cmd:"" help:"Look for what hurts or will, at all nodes and this machine, and say what to do. Exit code 2: there is something."`
-	Top     TopCommand     `cmd:"" help:"Show what nodes and commands do, live on a terminal and else once."`
-	Latency LatencyCommand `cmd:"" help:"Measure how long answers take through each node, and what part of that is the network's."`
-	Hints   HintsCommand   `cmd:"" help:"Show what nodes keep for others that were away."`
-	Hotkeys HotkeysCommand `cmd:"" help:"Show the keys that clients use most, of all nodes."`
-	Repair  RepairCommand  `cmd:"" help:"Watch, start, pause and resume the repair of replicas."`
-	Plan    PlanCommand    `cmd:"" help:"Show what the changes staged at a node would come to: shares before and after, bytes to move."`
-	Stage   StageCommand   `cmd:"" help:"Stage a change of the ring at a node, to be begun by commit with others."`
-	Commit  CommitCommand  `cmd:"" help:"Begin the changes staged at a node."`
-	Clear   ClearCommand   `cmd:"" help:"Forget the changes staged at a node."`
-	Leave   LeaveCommand   `cmd:"" help:"Have a node hand over what it holds and drop out of the cluster."`
-	Remove  RemoveCommand  `cmd:"" help:"Have others take over from a node that is gone for good."`
-	Replace ReplaceCommand `cmd:"" help:"Have a node that waits to join take the place of a node that is gone for good."`
-	Changes ChangesCommand `cmd:"" help:"Show how far the change of the ring under way is."`
-	Follow  FollowCommand  `cmd:"" help:"Have the cluster become a copy of a running Redis and take every change, show how far it is, and end it."`
+	Where   WhereCommand   `cmd:"" help:"Show a key on each of its replicas. Exit code 2: they differ, or one is down."`
+	Doctor  DoctorCommand  `cmd:"" help:"Check all nodes and this machine, and suggest fixes. Exit code 2: problems found."`
+	Top     TopCommand     `cmd:"" help:"Show node and command activity, live on a terminal or else once."`
+	Latency LatencyCommand `cmd:"" help:"Measure the latency through each node, and the network's part of it."`
+	Hints   HintsCommand   `cmd:"" help:"Show the hints that nodes keep for others that were down."`
+	Hotkeys HotkeysCommand `cmd:"" help:"Show the most used keys across all nodes."`
+	Repair  RepairCommand  `cmd:"" help:"Watch, start, pause and resume anti-entropy repair."`
+	Plan    PlanCommand    `cmd:"" help:"Preview the staged changes: shares before and after, and bytes to move."`
+	Stage   StageCommand   `cmd:"" help:"Stage a ring change on a node, for a later commit."`
+	Commit  CommitCommand  `cmd:"" help:"Start the ring changes staged on a node."`
+	Clear   ClearCommand   `cmd:"" help:"Discard the ring changes staged on a node."`
+	Leave   LeaveCommand   `cmd:"" help:"Make a node hand off its data and leave the cluster."`
+	Remove  RemoveCommand  `cmd:"" help:"Remove a permanently lost node; the others take over its slots."`
+	Replace ReplaceCommand `cmd:"" help:"Replace a permanently lost node with a standby node."`
+	Changes ChangesCommand `cmd:"" help:"Show the progress of the current ring change."`
+	Follow  FollowCommand  `cmd:"" help:"Replicate a running Redis into the cluster: start, show progress, or stop."`
 	Compare CompareCommand `cmd:"" help:"Compare the cluster with a running Redis. Exit code 2: they differ."`
-	Import  ImportCommand  `cmd:"" help:"Bring RDB and append-only files of a Redis into the cluster. Exit code 2: some of it was refused."`
-	Backup  BackupCommand  `cmd:"" help:"Write a consistent copy of the running cluster, of which only what has changed is copied."`
-	Restore RestoreCommand `cmd:"" help:"Bring a backup, or some keys of it, to a running cluster of any size."`
-	Health  HealthCommand  `cmd:"" help:"Ask a node whether it serves every key. Exit code 2: it does not."`
+	Import  ImportCommand  `cmd:"" help:"Import Redis RDB and AOF files. Exit code 2: some data was refused."`
+	Backup  BackupCommand  `cmd:"" help:"Write a consistent, incremental backup of the running cluster."`
+	Restore RestoreCommand `cmd:"" help:"Restore a backup, or some of its keys, to a running cluster of any size."`
+	Health  HealthCommand  `cmd:"" help:"Check whether a node serves every key. Exit code 2: it does not."`
 }
 
-// no is the answer to a question that has a yes and a no.
+// no is the error for a check that came out negative.
 type no string
 
 func (n no) Error() string { return string(n) }
 
-// ExitCode makes kong end the process with it.
+// ExitCode implements kong.ExitCoder.
 func (no) ExitCode() int { return ExitNo }

@@ -35,21 +35,25 @@ func shape(t reflect.Type) string {
 	}
 }
 
-// The page on operating has every name of every JSON that is printed: scripts depend on them.
+// The operating page documents every JSON name that is printed: scripts depend on them.
 func TestPageJSON(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| command | JSON |\n|---|---|\n")
 	for _, row := range []struct {
 		command string
-		answer  any
+		result  any
 	}{
-		{"status", statusAnswer{}}, {"ring", ringAnswer{}}, {"where", whereAnswer{}}, {"hints", hintsAnswer{}}, {"hotkeys", hotkeysAnswer{}},
-		{"repair status", repairAnswer{}}, {"repair start", toldAnswer{}}, {"plan", planAnswer{}}, {"leave", ringDone{}},
-		{"changes", changesAnswer{}}, {"follow", followAnswer{}}, {"import", importAnswer{}}, {"health", healthAnswer{}},
-		{"compare", compareAnswer{}},
-		{"top", topAnswer{}}, {"latency", latencyAnswer{}}, {"doctor", doctorAnswer{}}, {"backup", backupAnswer{}}, {"backup --list", backupsAnswer{}}, {"backup --verify", archive.Checked{}}, {"restore", restoreAnswer{}},
+		{"status", statusResult{}}, {"ring", ringResult{}}, {"where", whereResult{}}, {"hints", hintsResult{}},
+		{"hotkeys", hotkeysResult{}},
+		{"repair status", repairResult{}}, {"repair start", sentResult{}}, {"plan", planResult{}},
+		{"leave", ringDone{}},
+		{"changes", changesResult{}}, {"follow", followResult{}}, {"import", importResult{}},
+		{"health", healthResult{}},
+		{"compare", compareResult{}},
+		{"top", topResult{}}, {"latency", latencyResult{}}, {"doctor", doctorResult{}}, {"backup", backupResult{}},
+		{"backup --list", backupsResult{}}, {"backup --verify", archive.Checked{}}, {"restore", restoreResult{}},
 	} {
-		fmt.Fprintf(&table, "| `kindred %s` | `%s` |\n", row.command, shape(reflect.TypeOf(row.answer)))
+		fmt.Fprintf(&table, "| `kindred %s` | `%s` |\n", row.command, shape(reflect.TypeOf(row.result)))
 	}
 	testkit.PagePart(t, "docs/operating.md", "JSON", table.String())
 }

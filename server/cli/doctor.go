@@ -13,46 +13,46 @@ import (
 // DoctorCommand is kindred doctor.
 type DoctorCommand struct{ Server }
 
-// doctorAnswer is its JSON.
-type doctorAnswer struct {
+// doctorResult is the JSON output of kindred doctor.
+type doctorResult struct {
 	Server   string    `json:"server"`
 	Nodes    int       `json:"nodes"`
 	Checked  []string  `json:"checked"`
 	Findings []finding `json:"findings"`
 }
 
-// Run asks all nodes, looks at this machine, and fails with ExitNo when something hurts or will.
+// Run checks all nodes and this machine, and fails with ExitNo if it finds a problem.
 func (c *DoctorCommand) Run(out io.Writer) error {
-	first, members, err := c.meet()
+	first, members, err := c.discover()
 	if err != nil {
 		return err
 	}
 	defer first.close()
-	facts := checkup{nodes: make([]patient, len(members)), clock: clockIsRight()}
+	facts := checkup{nodes: make([]nodeFacts, len(members)), clock: clockSynchronized()}
 	root := os.DirFS("/")
 	facts.readHugePages(root)
-	errs := c.askEach(members, func(i int, node *client) error { return facts.nodes[i].ask(node, root) })
+	errs := c.queryEach(members, func(i int, node *client) error { return facts.nodes[i].query(node, root) })
 	for i := range members {
 		facts.nodes[i].member, facts.nodes[i].err = members[i], errs[i]
 	}
-	answer := doctorAnswer{Server: c.Server.Server, Nodes: len(members), Findings: examine(&facts)}
+	result := doctorResult{Server: c.Server.Server, Nodes: len(members), Findings: examine(&facts)}
 	for _, check := range checks {
-		answer.Checked = append(answer.Checked, check.name)
+		result.Checked = append(result.Checked, check.name)
 	}
-	if answer.Findings == nil {
-		answer.Findings = []finding{}
+	if result.Findings == nil {
+		result.Findings = []finding{}
 	}
-	err = c.show(out, &answer, answer.write)
-	if err == nil && len(answer.Findings) > 0 {
-		err = no(plural(len(answer.Findings), "thing") + " to mend")
+	err = c.show(out, &result, result.write)
+	if err == nil && len(result.Findings) > 0 {
+		err = no(plural(len(result.Findings), "problem") + " found")
 	}
 	return err
 }
 
-func (a *doctorAnswer) write(out io.Writer) error {
-	text := fmt.Sprintf("Looked at %s, and this machine: %s.\n", plural(a.Nodes, "node"), strings.Join(a.Checked, ", "))
+func (a *doctorResult) write(out io.Writer) error {
+	text := fmt.Sprintf("Checked %s and this machine: %s.\n", plural(a.Nodes, "node"), strings.Join(a.Checked, ", "))
 	if len(a.Findings) == 0 {
-		text += "All is well.\n"
+		text += "No problems found.\n"
 	}
 	for _, f := range a.Findings {
 		text += "\n" + f.Check
@@ -65,8 +65,8 @@ func (a *doctorAnswer) write(out io.Writer) error {
 	return err
 }
 
-// ask has a node tell of itself. What runs on this machine is looked at from outside, too.
-func (p *patient) ask(node *client, root fs.FS) (err error) {
+// query collects a node's state. For a node on this machine it also inspects the process.
+func (p *nodeFacts) query(node *client, root fs.FS) (err error) {
 	begun := time.Now()
 	if p.info, err = node.info("server"); err != nil {
 		return err
@@ -89,8 +89,8 @@ func (p *patient) ask(node *client, root fs.FS) (err error) {
 	return nil
 }
 
-// readProcess looks at the node's process when it is one of this machine: then it has the program that the node says it is.
-func (p *patient) readProcess(root fs.FS) {
+// readProcess inspects the node's process if it is local, that is, if its pid here runs the executable that INFO names.
+func (p *nodeFacts) readProcess(root fs.FS) {
 	folder := "proc/" + p.info["process_id"]
 	program, err := fs.ReadLink(root, folder+"/exe")
 	if err != nil || program != p.info["executable"] {
@@ -98,7 +98,7 @@ func (p *patient) readProcess(root fs.FS) {
 	}
 	for line := range strings.Lines(readText(root, folder+"/limits")) {
 		if rest, ok := strings.CutPrefix(line, "Max open files"); ok {
-			p.files, _ = strconv.Atoi(firstWord(rest)) // "unlimited" is 0: not known to be few
+			p.files, _ = strconv.Atoi(firstWord(rest)) // "unlimited" gives 0, which passes the check
 		}
 	}
 	for line := range strings.Lines(readText(root, folder+"/status")) {

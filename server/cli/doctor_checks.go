@@ -7,54 +7,56 @@ import (
 	"time"
 )
 
-// checkup is all that the doctor knows. The checks look at nothing else.
+// checkup is the only input of the checks.
 type checkup struct {
-	nodes []patient
-	// clock says whether the kernel of this machine takes its clock for right; nil where that is not known.
+	nodes []nodeFacts
+	// clock is whether this machine's clock is synchronized; nil if unknown.
 	clock *bool
-	// hugePages, defrag and ptesNone are what the kernel does with huge pages: the chosen words, and a number. Empty and 0 where that is not known.
+	// hugePages, defrag and ptesNone are the kernel's transparent huge page settings; zero values if unknown.
 	hugePages, defrag string
 	ptesNone          int
 }
 
-// patient is one node.
-type patient struct {
+// nodeFacts is the collected state of one node.
+type nodeFacts struct {
 	member
 	info  map[string]string
 	hints []hint
 	err   error
-	// ahead is by how much the node's clock is ahead of this machine's.
+	// ahead is how far the node's clock is ahead of this machine's.
 	ahead time.Duration
-	// files is how many files the process may open, and swapped how many bytes of it are on disk; 0 for nodes on other machines.
+	// files is the process's open file limit, and swapped its bytes in swap; 0 for remote nodes.
 	files   int
 	swapped int64
 }
 
-func (p *patient) number(name string) int64 { return int64(number(p.info, name)) }
+func (p *nodeFacts) number(name string) int64 { return int64(number(p.info, name)) }
 
-// finding is something that hurts, or will.
+// finding is a current or imminent problem.
 type finding struct {
 	Check string `json:"check"`
-	// Node is the id of the node that it is about, empty for all.
+	// Node is the id of the affected node; empty for the whole cluster.
 	Node string `json:"node"`
 	What string `json:"what"`
 	Do   string `json:"do"`
 }
 
-// checks are what the doctor looks at, in the order in which it tells of them.
+// checks lists the doctor's checks in output order.
 var checks = []struct {
 	name string
-	look func(*checkup) []finding
+	run  func(*checkup) []finding
 }{
-	{"quorum", checkQuorum}, {"nodes", checkNodes}, {"copies", checkCopies}, {"versions", checkVersions}, {"zones", checkZones},
-	{"clocks", checkClocks}, {"disk", checkDisk}, {"memory", checkMemory}, {"huge pages", checkHugePages}, {"clients", checkClients},
+	{"quorum", checkQuorum}, {"nodes", checkNodes}, {"copies", checkCopies}, {"versions", checkVersions},
+	{"zones", checkZones},
+	{"clocks", checkClocks}, {"disk", checkDisk}, {"memory", checkMemory}, {"huge pages", checkHugePages},
+	{"clients", checkClients},
 	{"descriptors", checkDescriptors}, {"hints", checkHints}, {"tombstones", checkTombstones}, {"repair", checkRepair},
 }
 
-// examine makes all checks.
+// examine runs all checks.
 func examine(c *checkup) (out []finding) {
 	for _, check := range checks {
-		for _, f := range check.look(c) {
+		for _, f := range check.run(c) {
 			f.Check = check.name
 			out = append(out, f)
 		}
@@ -62,14 +64,14 @@ func examine(c *checkup) (out []finding) {
 	return out
 }
 
-// each looks at every node that has answered.
-func (c *checkup) each(look func(*patient) (what, do string)) (out []finding) {
+// each runs a check on every node that responded.
+func (c *checkup) each(run func(*nodeFacts) (what, do string)) (out []finding) {
 	for i := range c.nodes {
 		p := &c.nodes[i]
 		if p.err != nil {
 			continue
 		}
-		if what, do := look(p); what != "" {
+		if what, do := run(p); what != "" {
 			out = append(out, finding{Node: p.ID, What: what, Do: do})
 		}
 	}
@@ -77,25 +79,31 @@ func (c *checkup) each(look func(*patient) (what, do string)) (out []finding) {
 }
 
 func checkQuorum(c *checkup) []finding {
-	most := int64(0)
+	largest := int64(0)
 	for i := range c.nodes {
-		most = max(most, c.nodes[i].number("slots_without_quorum"))
+		largest = max(largest, c.nodes[i].number("slots_without_quorum"))
 	}
-	if most == 0 {
+	if largest == 0 {
 		return nil
 	}
-	what := plural(int(most), "slot") + " without a quorum of primaries: " +
+	what := plural(int(largest), "slot") + " without a quorum of primaries: " +
 		"their keys are served by fallbacks, which may miss writes, or not at all where too few nodes are left"
-	return []finding{{What: what, Do: "start the nodes that are away, see kindred status"}}
+	return []finding{{What: what, Do: "start the nodes that are down, see kindred status"}}
 }
 
 func checkNodes(c *checkup) (out []finding) {
 	for i := range c.nodes {
 		switch p := &c.nodes[i]; {
 		case !p.Alive:
-			out = append(out, finding{Node: p.ID, What: "it is away, so one more failure may cost a quorum", Do: "start it, or for good: kindred remove " + short(p.ID) + " -w"})
+			out = append(out, finding{
+				Node: p.ID, What: "it is down, so one more failure may cost a quorum",
+				Do: "start it, or remove it: kindred remove " + short(p.ID) + " -w",
+			})
 		case p.err != nil:
-			out = append(out, finding{Node: p.ID, What: "it does not answer this program: " + p.err.Error(), Do: "see that " + p.address() + " can be reached from here"})
+			out = append(out, finding{
+				Node: p.ID, What: "it does not respond to this program: " + p.err.Error(),
+				Do: "check that " + p.address() + " can be reached from here",
+			})
 		}
 	}
 	return out
@@ -110,9 +118,10 @@ func checkCopies(c *checkup) []finding {
 		replicas = max(replicas, c.nodes[i].number("replicas"))
 	}
 	if members >= replicas || members == 1 {
-		return nil // the operator of one node knows
+		return nil // a standalone node is intentional
 	}
-	return []finding{{What: fmt.Sprintf("there are %d nodes, and replicas is %d: each key has fewer copies than it is to have", members, replicas),
+	return []finding{{What: fmt.Sprintf(
+		"there are %d nodes, and replicas is %d: each key has fewer replicas than configured", members, replicas),
 		Do: "start more nodes with --join"}}
 }
 
@@ -127,10 +136,15 @@ func checkVersions(c *checkup) []finding {
 		return nil
 	}
 	slices.Sort(all)
-	return []finding{{What: "the nodes have different versions: " + strings.Join(all, ", "), Do: "finish the upgrade, one node at a time"}}
+	return []finding{
+		{
+			What: "the nodes have different versions: " + strings.Join(all, ", "),
+			Do:   "finish the upgrade, one node at a time",
+		},
+	}
 }
 
-// unevenZones is by how much the largest zone may be larger than the smallest.
+// unevenZones is the maximum ratio of the largest zone's weight to the smallest's.
 const unevenZones = 1.5
 
 func checkZones(c *checkup) []finding {
@@ -147,34 +161,43 @@ func checkZones(c *checkup) []finding {
 		return nil
 	}
 	if none > 0 {
-		return []finding{{What: plural(none, "node") + " of several have no zone, and count as one together", Do: "kindred stage zone NODE ZONE, then kindred commit"}}
+		return []finding{
+			{
+				What: plural(none, "node") + " without a zone: they count as one zone together",
+				Do:   "kindred stage zone NODE ZONE, then kindred commit",
+			},
+		}
 	}
 	if len(weights) < replicas {
-		return []finding{{What: fmt.Sprintf("%s for %d copies: a zone that fails takes several copies of a key along", plural(len(weights), "zone"), replicas),
-			Do: fmt.Sprintf("spread the nodes over %d zones: kindred stage zone NODE ZONE, then kindred commit", replicas)}}
+		return []finding{{What: fmt.Sprintf("%s for %d replicas: a zone failure takes out several replicas of a key",
+			plural(len(weights), "zone"), replicas),
+			Do: fmt.Sprintf("spread the nodes over %d zones: kindred stage zone NODE ZONE, then kindred commit",
+				replicas)}}
 	}
-	least, most := 0, 0
+	smallest, largest := 0, 0
 	for _, w := range weights {
-		if least == 0 || w < least {
-			least = w
+		if smallest == 0 || w < smallest {
+			smallest = w
 		}
-		most = max(most, w)
+		largest = max(largest, w)
 	}
-	if len(weights) == replicas && float64(most) > unevenZones*float64(least) {
-		return []finding{{What: fmt.Sprintf("the largest zone has weight %d, the smallest %d, and both hold a copy of every key: nodes of the smallest fill up first", most, least),
+	if len(weights) == replicas && float64(largest) > unevenZones*float64(smallest) {
+		return []finding{{What: fmt.Sprintf("the largest zone has weight %d, the smallest %d, and both hold a copy "+
+			"of every key: nodes of the smallest fill up first", largest, smallest),
 			Do: "add nodes to the smallest zone, or give its nodes more disk"}}
 	}
 	return nil
 }
 
-// clockApart is from where on clocks are told of. Writes of one key are ordered by them where nodes do not know of each other.
-const clockApart = 500 * time.Millisecond
+// maxClockSkew is the skew above which clocks are reported. Clocks order concurrent writes to a key.
+const maxClockSkew = 500 * time.Millisecond
 
 func checkClocks(c *checkup) []finding {
-	const mend = "have NTP keep the clocks of all machines: timedatectl set-ntp true"
+	const advice = "synchronize the clocks of all machines with NTP: timedatectl set-ntp true"
 	var out []finding
 	if c.clock != nil && !*c.clock {
-		out = append(out, finding{What: "the kernel of this machine says that its clock is not synchronized", Do: mend})
+		out = append(out,
+			finding{What: "the kernel of this machine says that its clock is not synchronized", Do: advice})
 	}
 	first, last := -1, -1
 	for i := range c.nodes {
@@ -188,40 +211,48 @@ func checkClocks(c *checkup) []finding {
 			last = i
 		}
 	}
-	if first >= 0 && c.nodes[last].ahead-c.nodes[first].ahead > clockApart {
-		out = append(out, finding{Node: c.nodes[last].ID, What: fmt.Sprintf("its clock is %s ahead of that of %s: beyond max-clock-drift it is refused",
-			(c.nodes[last].ahead - c.nodes[first].ahead).Round(time.Millisecond), short(c.nodes[first].ID)), Do: mend})
+	if first >= 0 && c.nodes[last].ahead-c.nodes[first].ahead > maxClockSkew {
+		out = append(out, finding{Node: c.nodes[last].ID,
+			What: fmt.Sprintf("its clock is %s ahead of that of %s: beyond max-clock-drift it is refused",
+				(c.nodes[last].ahead - c.nodes[first].ahead).Round(time.Millisecond), short(c.nodes[first].ID)),
+			Do: advice})
 	}
 	return out
 }
 
 func checkDisk(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
+	return c.each(func(p *nodeFacts) (string, string) {
 		used, free := p.number("disk_bytes"), p.number("disk_free_bytes")
 		switch {
 		case p.number("disk_nearly_full") == 1:
-			return "its disk is nearly full, so it refuses what adds data", "make room on the disk, or delete keys"
+			return "its disk is nearly full, so it rejects writes that add data", "free disk space, or delete keys"
 		case free > 0 && used > 1<<30 && free < used/2:
-			return fmt.Sprintf("its disk has %s free, and the store takes %s: merging its files may need as much again", size(free), size(used)), "give it a larger disk, or add nodes"
+			return fmt.Sprintf("its disk has %s free, and the store takes %s: compaction may need as much again",
+				size(free), size(used)), "give it a larger disk, or add nodes"
 		}
 		return "", ""
 	})
 }
 
 func checkMemory(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
-		used, system, most := p.number("used_memory"), p.number("total_system_memory"), p.number("maxmemory")
+	return c.each(func(p *nodeFacts) (string, string) {
+		used, system, limit := p.number("used_memory"), p.number("total_system_memory"), p.number("maxmemory")
 		switch {
 		case p.swapped > 64<<20:
-			return size(p.swapped) + " of it are swapped out: commands wait for the disk", "give the machine more memory, or lower maxmemory"
-		case system > 0 && most > system*9/10:
-			return fmt.Sprintf("maxmemory is %s of %s that it may have: the kernel will end it first", size(most), size(system)), fmt.Sprintf("CONFIG SET maxmemory %d", system*3/4)
+			return size(p.swapped) + " of it are swapped out: commands wait for the disk",
+				"give the machine more memory, or lower maxmemory"
+		case system > 0 && limit > system*9/10:
+			return fmt.Sprintf("maxmemory is %s of %s available: the kernel will end it first",
+				size(limit), size(system)), fmt.Sprintf("CONFIG SET maxmemory %d", system*3/4)
 		case system > 0 && used > system*85/100:
-			return fmt.Sprintf("it uses %s of %s that it may have", size(used), size(system)), "give it more memory, or set maxmemory"
-		case p.info["aof_enabled"] == "0" && most == 0:
-			return "it keeps all in memory, and nothing bounds that", "CONFIG SET maxmemory BYTES, and a maxmemory-policy"
-		case most > 0 && used > most*95/100 && p.info["maxmemory_policy"] == "noeviction" && p.info["aof_enabled"] == "0":
-			return fmt.Sprintf("it uses %s of maxmemory, %s, and evicts nothing: writes are about to be refused", size(used), size(most)), "raise maxmemory, or choose a maxmemory-policy"
+			return fmt.Sprintf("it uses %s of %s available",
+				size(used), size(system)), "give it more memory, or set maxmemory"
+		case p.info["aof_enabled"] == "0" && limit == 0:
+			return "it keeps all data in memory, without a limit", "CONFIG SET maxmemory BYTES, and a maxmemory-policy"
+		case limit > 0 && used > limit*95/100 && p.info["maxmemory_policy"] == "noeviction" &&
+			p.info["aof_enabled"] == "0":
+			return fmt.Sprintf("it uses %s of maxmemory, %s, and evicts nothing: writes are about to be refused",
+				size(used), size(limit)), "raise maxmemory, or choose a maxmemory-policy"
 		}
 		return "", ""
 	})
@@ -230,65 +261,76 @@ func checkMemory(c *checkup) []finding {
 func checkHugePages(c *checkup) (out []finding) {
 	const at = "/sys/kernel/mm/transparent_hugepage/"
 	if c.hugePages != "never" && c.defrag == "always" {
-		out = append(out, finding{What: "this machine stops programs to make huge pages: commands take long now and then", Do: "echo defer+madvise > " + at + "defrag"})
+		out = append(out, finding{
+			What: "this machine stalls programs to defragment huge pages, which causes latency spikes",
+			Do:   "echo defer+madvise > " + at + "defrag",
+		})
 	}
 	if c.hugePages == "always" && c.ptesNone > 0 {
-		out = append(out, finding{What: "this machine makes huge pages of memory that is hardly used: nodes take more than they need", Do: "echo 0 > " + at + "khugepaged/max_ptes_none"})
+		out = append(out, finding{
+			What: "this machine builds huge pages from barely used memory, which inflates the nodes' memory use",
+			Do:   "echo 0 > " + at + "khugepaged/max_ptes_none",
+		})
 	}
 	return out
 }
 
 func checkClients(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
-		if now, most := p.number("connected_clients"), p.number("maxclients"); most > 0 && now > most*8/10 {
-			return fmt.Sprintf("%d of %d connections are taken: further clients will be refused", now, most), fmt.Sprintf("close idle ones by CONFIG SET timeout 300, or CONFIG SET maxclients %d", 2*most)
+	return c.each(func(p *nodeFacts) (string, string) {
+		if now, limit := p.number("connected_clients"), p.number("maxclients"); limit > 0 && now > limit*8/10 {
+			return fmt.Sprintf("%d of %d connections are taken: further clients will be refused", now,
+				limit), fmt.Sprintf("close idle ones by CONFIG SET timeout 300, or CONFIG SET maxclients %d", 2*limit)
 		}
 		return "", ""
 	})
 }
 
-// fewFiles is how many files a node should be able to open.
-const fewFiles = 8192
+// minFiles is the recommended minimum open file limit.
+const minFiles = 8192
 
 func checkDescriptors(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
-		if p.files == 0 || p.files >= fewFiles {
+	return c.each(func(p *nodeFacts) (string, string) {
+		if p.files == 0 || p.files >= minFiles {
 			return "", ""
 		}
-		return fmt.Sprintf("it may open %d files, and clients and the store share them", p.files), fmt.Sprintf("LimitNOFILE=%d in its unit, or ulimit -n, and start it again", 8*fewFiles)
+		return fmt.Sprintf("it may open %d files, and clients and the store share them",
+			p.files), fmt.Sprintf("LimitNOFILE=%d in its unit, or ulimit -n, and start it again", 8*minFiles)
 	})
 }
 
-// oldHints is the age from which on hints are told of: a restart takes less.
+// oldHints is the age above which hints are reported; a restart takes less.
 const oldHints = 10 * time.Minute
 
 func checkHints(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
+	return c.each(func(p *nodeFacts) (string, string) {
 		for _, h := range p.hints {
 			if time.Duration(h.OldestSeconds)*time.Second > oldHints {
-				return fmt.Sprintf("it keeps %s (%s) for %s, the oldest since %s, and that grows", plural(int(h.Keys), "hint"), size(h.Bytes), short(h.Owner), span(h.OldestSeconds)),
-					"start " + short(h.Owner) + ", or for good: kindred remove " + short(h.Owner) + " -w"
+				return fmt.Sprintf("it keeps %s (%s) for %s, up to %s old, and they keep growing",
+						plural(int(h.Keys), "hint"), size(h.Bytes), short(h.Owner), span(h.OldestSeconds)),
+					"start " + short(h.Owner) + ", or remove it: kindred remove " + short(h.Owner) + " -w"
 			}
 		}
 		if n := p.number("hints_dropped"); n > 0 {
-			return plural(int(n), "hint") + " had no room or grew too old", "when all nodes are back: kindred repair start incremental --all -w"
+			return plural(int(n), "hint") + " dropped for lack of space or for age",
+				"when all nodes are back: kindred repair start incremental --all -w"
 		}
 		return "", ""
 	})
 }
 
-// heldTombstones is how many marks of removed keys may wait.
+// heldTombstones is the number of unreaped tombstones above which they are reported.
 const heldTombstones = 100_000
 
 func checkTombstones(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
+	return c.each(func(p *nodeFacts) (string, string) {
 		for _, reason := range []struct{ name, what, do string }{
-			{"away", "a node is away", "start that node, or for good: kindred remove NODE -w"},
-			{"hints", "hints of their slots are kept", "see kindred hints"},
+			{"away", "a node is down", "start that node, or remove it: kindred remove NODE -w"},
+			{"hints", "hints for their slots are pending", "see kindred hints"},
 			{"differs", "replicas differ", "kindred repair start full --all -w"},
 		} {
 			if n := p.number("repair_tombstones_held_" + reason.name); n > heldTombstones {
-				return fmt.Sprintf("%d marks of removed keys cannot go, since %s: they take disk, and scans read them", n, reason.what), reason.do
+				return fmt.Sprintf("%d tombstones cannot be reaped because %s: they take disk space and slow down "+
+					"scans", n, reason.what), reason.do
 			}
 		}
 		return "", ""
@@ -296,9 +338,9 @@ func checkTombstones(c *checkup) []finding {
 }
 
 func checkRepair(c *checkup) []finding {
-	return c.each(func(p *patient) (string, string) {
+	return c.each(func(p *nodeFacts) (string, string) {
 		if p.number("repair_paused") == 1 {
-			return "its repair is paused, so replicas that have come apart stay so", "kindred repair resume --all"
+			return "its repair is paused, so divergent replicas are not repaired", "kindred repair resume --all"
 		}
 		return "", ""
 	})

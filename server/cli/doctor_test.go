@@ -13,9 +13,13 @@ func healthy() *checkup {
 	right := true
 	c := &checkup{clock: &right, hugePages: "madvise", defrag: "madvise", ptesNone: 511}
 	for _, id := range []string{"aaaaaaaaaa", "bbbbbbbbbb", "cccccccccc"} {
-		c.nodes = append(c.nodes, patient{
-			member: member{ID: id, Alive: true, State: "member", Zone: "z" + id[:1], Weight: 1, Version: "1.0", Host: "10.0.0.1", Port: 6379}, files: 65536,
-			info: map[string]string{"replicas": "3", "maxclients": "10000", "connected_clients": "10", "used_memory": "1000000", "total_system_memory": "8000000000",
+		c.nodes = append(c.nodes, nodeFacts{
+			member: member{
+				ID: id, Alive: true, State: "member", Zone: "z" + id[:1], Weight: 1, Version: "1.0",
+				Host: "10.0.0.1", Port: 6379,
+			}, files: 65536,
+			info: map[string]string{"replicas": "3", "maxclients": "10000", "connected_clients": "10",
+				"used_memory": "1000000", "total_system_memory": "8000000000",
 				"aof_enabled": "1", "disk_bytes": "2000000000", "disk_free_bytes": "9000000000"},
 		})
 	}
@@ -38,54 +42,63 @@ func TestDoctor(t *testing.T) {
 		harm            func(*checkup)
 	}{
 		{"quorum", "5 slots", "kindred status", set("slots_without_quorum", "5")},
-		{"nodes", "is away", "kindred remove bbbbbbbb -w", func(c *checkup) { c.nodes[1].Alive, c.nodes[1].err = false, errNotAlive }},
+		{"nodes", "is down", "kindred remove bbbbbbbb -w",
+			func(c *checkup) { c.nodes[1].Alive, c.nodes[1].err = false, errNotAlive }},
 		{"nodes", "no route", "10.0.0.1:6379", func(c *checkup) { c.nodes[1].err = errors.New("no route") }},
-		{"copies", "2 nodes, and replicas is 3", "--join", func(c *checkup) { c.nodes = c.nodes[:2]; c.nodes[0].Zone, c.nodes[1].Zone = "", "" }},
+		{"copies", "2 nodes, and replicas is 3",
+			"--join", func(c *checkup) { c.nodes = c.nodes[:2]; c.nodes[0].Zone, c.nodes[1].Zone = "", "" }},
 		{"versions", "1.0, 1.1", "one node at a time", func(c *checkup) { c.nodes[2].Version = "1.1" }},
-		{"zones", "1 node of several have no zone", "stage zone", func(c *checkup) { c.nodes[1].Zone = "" }},
-		{"zones", "2 zones for 3 copies", "3 zones", func(c *checkup) { c.nodes[1].Zone = "za" }},
+		{"zones", "1 node without a zone", "stage zone", func(c *checkup) { c.nodes[1].Zone = "" }},
+		{"zones", "2 zones for 3 replicas", "3 zones", func(c *checkup) { c.nodes[1].Zone = "za" }},
 		{"zones", "weight 4, the smallest 1", "smallest zone", func(c *checkup) { c.nodes[1].Weight = 4 }},
 		{"clocks", "not synchronized", "set-ntp", func(c *checkup) { *c.clock = false }},
 		{"clocks", "3s ahead of that of aaaaaaaa", "set-ntp", func(c *checkup) { c.nodes[2].ahead = 3 * time.Second }},
-		{"disk", "refuses what adds data", "make room", set("disk_nearly_full", "1")},
-		{"disk", "merging its files", "larger disk", set("disk_free_bytes", "500000000")},
+		{"disk", "rejects writes that add data", "free disk space", set("disk_nearly_full", "1")},
+		{"disk", "compaction", "larger disk", set("disk_free_bytes", "500000000")},
 		{"memory", "swapped out", "more memory", func(c *checkup) { c.nodes[1].swapped = 1 << 30 }},
 		{"memory", "end it first", "CONFIG SET maxmemory 6000000000", set("maxmemory", "7900000000")},
-		{"memory", "of 7.5GB that it may have", "maxmemory", set("used_memory", "7900000000")},
-		{"memory", "nothing bounds that", "maxmemory-policy", set("aof_enabled", "0")},
-		{"memory", "about to be refused", "maxmemory-policy", set("aof_enabled", "0", "maxmemory", "1000000", "maxmemory_policy", "noeviction")},
-		{"huge pages", "stops programs", "defer+madvise", func(c *checkup) { c.defrag = "always" }},
-		{"huge pages", "hardly used", "max_ptes_none", func(c *checkup) { c.hugePages = "always" }},
+		{"memory", "of 7.5GB available", "maxmemory", set("used_memory", "7900000000")},
+		{"memory", "without a limit", "maxmemory-policy", set("aof_enabled", "0")},
+		{"memory", "about to be refused", "maxmemory-policy",
+			set("aof_enabled", "0", "maxmemory", "1000000", "maxmemory_policy", "noeviction")},
+		{"huge pages", "stalls programs", "defer+madvise", func(c *checkup) { c.defrag = "always" }},
+		{"huge pages", "barely used", "max_ptes_none", func(c *checkup) { c.hugePages = "always" }},
 		{"clients", "9000 of 10000", "maxclients 20000", set("connected_clients", "9000")},
 		{"descriptors", "1024 files", "LimitNOFILE=65536", func(c *checkup) { c.nodes[1].files = 1024 }},
-		{"hints", "the oldest since 1h0m0s", "start dddddddd", func(c *checkup) { c.nodes[1].hints = []hint{{Owner: "dddddddddd", Keys: 3, OldestSeconds: 3600}} }},
+		{"hints", "up to 1h0m0s old", "start dddddddd", func(c *checkup) {
+			c.nodes[1].hints = []hint{{Owner: "dddddddddd", Keys: 3, OldestSeconds: 3600}}
+		}},
 		{"hints", "7 hints", "incremental", set("hints_dropped", "7")},
-		{"tombstones", "a node is away", "kindred remove", set("repair_tombstones_held_away", "200000")},
+		{"tombstones", "a node is down", "kindred remove", set("repair_tombstones_held_away", "200000")},
 		{"repair", "paused", "resume", set("repair_paused", "1")},
 	} {
 		c := healthy()
 		test.harm(c)
 		found := examine(c)
-		if len(found) != 1 || found[0].Check != test.check || !strings.Contains(found[0].What, test.what) || !strings.Contains(found[0].Do, test.do) {
+		if len(found) != 1 || found[0].Check != test.check || !strings.Contains(found[0].What, test.what) ||
+			!strings.Contains(found[0].Do, test.do) {
 			t.Errorf("%s, %q: it says %+v", test.check, test.what, found)
 		}
 	}
 }
 
-// What a process may do is read only of the node's own.
+// Process limits are read only from the node's own process.
 func TestReadProcess(t *testing.T) {
 	root := fstest.MapFS{
-		"proc/7/exe":    {Data: []byte("/bin/kindred"), Mode: 0o777 | 1<<27},
-		"proc/7/limits": {Data: []byte("Limit  Soft Limit  Hard Limit  Units\nMax open files            1024                 4096                 files\n")},
+		"proc/7/exe": {Data: []byte("/bin/kindred"), Mode: 0o777 | 1<<27},
+		"proc/7/limits": {
+			Data: []byte("Limit  Soft Limit  Hard Limit  Units\nMax open files            1024                 4096  " +
+				"               files\n"),
+		},
 		"proc/7/status": {Data: []byte("Name:\tkindred\nVmSwap:\t     2048 kB\n")},
 		"sys/kernel/mm/transparent_hugepage/enabled":                  {Data: []byte("always [madvise] never\n")},
 		"sys/kernel/mm/transparent_hugepage/khugepaged/max_ptes_none": {Data: []byte("511\n")},
 	}
-	p := patient{info: map[string]string{"process_id": "7", "executable": "/bin/kindred"}}
+	p := nodeFacts{info: map[string]string{"process_id": "7", "executable": "/bin/kindred"}}
 	if p.readProcess(root); p.files != 1024 || p.swapped != 2<<20 {
 		t.Errorf("it may open %d files, and has %d bytes swapped", p.files, p.swapped)
 	}
-	other := patient{info: map[string]string{"process_id": "7", "executable": "/other/kindred"}}
+	other := nodeFacts{info: map[string]string{"process_id": "7", "executable": "/other/kindred"}}
 	if other.readProcess(root); other.files != 0 {
 		t.Error("a process of another program is taken for the node")
 	}

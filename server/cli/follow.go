@@ -13,26 +13,26 @@ import (
 type FollowCommand struct {
 	Server
 	URL          string `arg:"" optional:"" name:"url" help:"redis://[USER[:PASSWORD]@]HOST[:PORT] of a running Redis, rediss:// for TLS. Any node of a Redis Cluster will do. Without it the progress is shown."`
-	PasswordFile string `placeholder:"FILE" help:"A file with the password of that Redis. KINDRED_FOLLOW_AUTH may have it, too. In the URL others can see it."`
-	RedisCACert  string `name:"redis-cacert" placeholder:"FILE" help:"Certificates that the Redis' is trusted by, else those of the nodes' systems."`
-	RedisCert    string `placeholder:"FILE" help:"Certificate to show to the Redis."`
+	PasswordFile string `placeholder:"FILE" help:"A file with that Redis's password; else KINDRED_FOLLOW_AUTH. Other users can see one in the URL."`
+	RedisCACert  string `name:"redis-cacert" placeholder:"FILE" help:"CA certificates for verifying the Redis; default: the nodes' own."`
+	RedisCert    string `placeholder:"FILE" help:"Client certificate for the Redis."`
 	RedisKey     string `placeholder:"FILE" help:"Its key."`
 	RedisTrust   bool   `name:"redis-insecure" help:"Trust any certificate of the Redis."`
-	Replace      bool   `help:"The cluster may have keys. It loses those that the Redis does not have."`
+	Replace      bool   `help:"Allow a non-empty cluster. Keys that the Redis does not have are deleted."`
 	Wait         bool   `help:"Wait until the cluster has caught up. Exit code 2: it failed, or something was skipped."`
 	Watch        bool   `short:"w" help:"As --wait, and show the progress meanwhile."`
-	Stop         bool   `help:"End following, once all that has arrived is applied. Clients are to use Kindred alone by then."`
+	Stop         bool   `help:"Stop following once caught up. Move all clients to Kindred first."`
 	Now          bool   `help:"With --stop: do not wait for that."`
-	Force        bool   `help:"Begin although keys have unsupported types, or stop although something was skipped."`
+	Force        bool   `help:"Start despite unsupported types, or stop despite skipped data."`
 }
 
-// followAnswer is the JSON of kindred follow.
-type followAnswer struct {
+// followResult is the JSON output of kindred follow.
+type followResult struct {
 	Server  string          `json:"server"`
 	Masters []followedRedis `json:"masters"`
 }
 
-// followedRedis is how far the copy of a master is.
+// followedRedis is the replication state of one Redis master.
 type followedRedis struct {
 	Address  string `redis:"address" json:"address"`
 	Node     string `redis:"node" json:"node"`
@@ -49,7 +49,7 @@ type followedRedis struct {
 	Error    string `redis:"error" json:"error"`
 }
 
-// Run begins to follow, shows how far that is, or ends it.
+// Run starts or stops following, or shows the progress.
 func (c *FollowCommand) Run(out io.Writer) error {
 	node, err := c.connect()
 	if err != nil {
@@ -70,18 +70,18 @@ func (c *FollowCommand) Run(out io.Writer) error {
 			return err
 		}
 	}
-	answer, err := c.progress(node)
+	result, err := c.progress(node)
 	if err != nil {
 		return err
 	}
-	if err := c.show(out, answer, answer.write); err != nil {
+	if err := c.show(out, result, result.write); err != nil {
 		return err
 	}
-	return answer.failure()
+	return result.failure()
 }
 
 // progress returns the state, after waiting for what the flags ask for.
-func (c *FollowCommand) progress(node *client) (*followAnswer, error) {
+func (c *FollowCommand) progress(node *client) (*followResult, error) {
 	switch {
 	case c.Wait || c.Watch:
 		return c.wait(node)
@@ -92,7 +92,7 @@ func (c *FollowCommand) progress(node *client) (*followAnswer, error) {
 	}
 }
 
-// target are the arguments of FOLLOW START.
+// target returns the arguments of FOLLOW START.
 func (c *FollowCommand) target() (args []any, err error) {
 	at, err := parseRedisURL(c.URL, c.PasswordFile)
 	if err != nil {
@@ -120,7 +120,7 @@ func (c *FollowCommand) target() (args []any, err error) {
 	return c.certificates(args)
 }
 
-// certificates adds what TLS is spoken by.
+// certificates appends the TLS arguments.
 func (c *FollowCommand) certificates(args []any) ([]any, error) {
 	if c.RedisCACert != "" {
 		text, err := os.ReadFile(c.RedisCACert)
@@ -143,13 +143,13 @@ func (c *FollowCommand) certificates(args []any) ([]any, error) {
 	return args, nil
 }
 
-func (c *FollowCommand) state(node *client) (*followAnswer, error) {
+func (c *FollowCommand) state(node *client) (*followResult, error) {
 	masters, err := maps[followedRedis](node, "FOLLOW", "STATUS")
-	return &followAnswer{Server: c.Server.Server, Masters: masters}, err
+	return &followResult{Server: c.Server.Server, Masters: masters}, err
 }
 
-// line is the progress in a few words.
-func (a *followAnswer) line() string {
+// line formats the progress as one line.
+func (a *followResult) line() string {
 	var parts []string
 	for _, m := range a.Masters {
 		parts = append(parts, plain(m.Address+": "+m.text()))
@@ -163,7 +163,8 @@ func (m *followedRedis) text() string {
 	case m.Phase == "stream" && m.Error != "":
 		text = fmt.Sprintf("waiting, %d keys and changes applied", m.Applied)
 	case m.Phase == "snapshot" && m.Size > 0:
-		text = fmt.Sprintf("snapshot, %s of %s received, %d keys applied", size(min(m.Read, m.Size)), size(m.Size), m.Applied)
+		text = fmt.Sprintf("snapshot, %s of %s received, %d keys applied",
+			size(min(m.Read, m.Size)), size(m.Size), m.Applied)
 	case m.Phase == "snapshot":
 		text = fmt.Sprintf("snapshot, %s received, %d keys applied", size(m.Read), m.Applied)
 	case m.Phase == "stream" && m.Offset >= m.Received:
@@ -180,7 +181,7 @@ func (m *followedRedis) text() string {
 	return text
 }
 
-func (a *followAnswer) write(out io.Writer) error {
+func (a *followResult) write(out io.Writer) error {
 	if len(a.Masters) == 0 {
 		_, err := fmt.Fprintln(out, "the cluster follows no Redis")
 		return err

@@ -15,45 +15,45 @@ const (
 	followPause = 200 * time.Millisecond
 	// followLag is how far behind its masters a cluster may be that counts as caught up.
 	followLag = 2 * time.Second
-	// followErrorTimeout is how long --wait puts up with errors that may pass, as during a failover.
+	// followErrorTimeout is how long --wait tolerates transient errors, as during a failover.
 	followErrorTimeout = 20 * time.Second
 )
 
 const errNotFollowing = no("the cluster follows no Redis")
 
 // started waits until the keys of each master were checked, or there is an error.
-func (c *FollowCommand) started(node *client) (*followAnswer, error) {
+func (c *FollowCommand) started(node *client) (*followResult, error) {
 	starting := func(m followedRedis) bool {
 		return m.Error == "" && (m.Phase == "connecting" || m.Phase == "checking")
 	}
 	for {
-		answer, err := c.state(node)
-		if err != nil || !slices.ContainsFunc(answer.Masters, starting) {
-			return answer, err
+		result, err := c.state(node)
+		if err != nil || !slices.ContainsFunc(result.Masters, starting) {
+			return result, err
 		}
 		time.Sleep(followPause)
 	}
 }
 
 // wait waits until the cluster has caught up, or the copy has failed.
-func (c *FollowCommand) wait(node *client) (*followAnswer, error) {
+func (c *FollowCommand) wait(node *client) (*followResult, error) {
 	healthy, shown := time.Now(), time.Time{}
 	for {
-		answer, done, err := c.poll(node)
+		result, done, err := c.poll(node)
 		switch {
 		case err != nil:
 			return nil, err
-		case len(answer.Masters) == 0 && c.Wait:
+		case len(result.Masters) == 0 && c.Wait:
 			return nil, errNotFollowing
-		case done || len(answer.Masters) == 0 || answer.failed():
-			return answer, nil
-		case !slices.ContainsFunc(answer.Masters, func(m followedRedis) bool { return m.Error != "" }):
+		case done || len(result.Masters) == 0 || result.failed():
+			return result, nil
+		case !slices.ContainsFunc(result.Masters, func(m followedRedis) bool { return m.Error != "" }):
 			healthy = time.Now()
 		case time.Since(healthy) > max(followErrorTimeout, c.Timeout):
-			return nil, no(answer.line() + ". The cluster keeps trying")
+			return nil, no(result.line() + ". The cluster keeps trying")
 		}
 		if c.Watch && c.Output != "json" && time.Since(shown) >= time.Second {
-			fmt.Fprintln(os.Stderr, answer.line())
+			fmt.Fprintln(os.Stderr, result.line())
 			shown = time.Now()
 		}
 		time.Sleep(followPause)
@@ -61,62 +61,62 @@ func (c *FollowCommand) wait(node *client) (*followAnswer, error) {
 }
 
 // poll returns the state, and whether all that the masters had written at the time of the call is applied.
-func (c *FollowCommand) poll(node *client) (answer *followAnswer, done bool, err error) {
+func (c *FollowCommand) poll(node *client) (result *followResult, done bool, err error) {
 	done, err = redis.Bool(node.do("FOLLOW", "WAIT", min(followLag, c.Timeout/2).Milliseconds()))
 	older := err != nil && strings.Contains(err.Error(), "unknown subcommand")
 	if err != nil && !older {
 		return nil, false, err
 	}
-	if answer, err = c.state(node); err != nil {
+	if result, err = c.state(node); err != nil {
 		return nil, false, err
 	}
-	if older { // such a node knows only what has arrived
-		behind := func(m followedRedis) bool { return m.Phase != "stream" || m.Offset < m.Received }
-		done = !slices.ContainsFunc(answer.Masters, behind)
+	if older { // an older node knows only what it has received
+		after := func(m followedRedis) bool { return m.Phase != "stream" || m.Offset < m.Received }
+		done = !slices.ContainsFunc(result.Masters, after)
 	}
-	return answer, done, nil
+	return result, done, nil
 }
 
 // end waits until the cluster has caught up, and ends following.
 func (c *FollowCommand) end(out io.Writer, node *client) error {
-	answer, err := c.state(node)
+	result, err := c.state(node)
 	if err != nil {
 		return err
 	}
-	if len(answer.Masters) == 0 {
+	if len(result.Masters) == 0 {
 		return errNotFollowing
 	}
 	done := c.Now
-	for began := time.Now(); !done && !answer.failed() && time.Since(began) < c.Timeout; time.Sleep(followPause) {
-		if answer, done, err = c.poll(node); err != nil {
+	for began := time.Now(); !done && !result.failed() && time.Since(began) < c.Timeout; time.Sleep(followPause) {
+		if result, done, err = c.poll(node); err != nil {
 			return err
 		}
 	}
 	args := []any{"STOP"}
-	switch failure := answer.failure(); {
+	switch failure := result.failure(); {
 	case c.Force:
 		args = append(args, "FORCE")
 	case failure != nil:
-		return fmt.Errorf("%w. To end it all the same, use --force", failure)
+		return fmt.Errorf("%w. To stop anyway, use --force", failure)
 	case !done:
-		return fmt.Errorf("not caught up: %s. To end it all the same, use --now", answer.line())
+		return fmt.Errorf("not caught up: %s. To stop anyway, use --now", result.line())
 	}
 	if _, err := node.do("FOLLOW", args...); err != nil {
 		return err
 	}
-	return c.show(out, answer, func(out io.Writer) error {
-		_, err := fmt.Fprintln(out, "the cluster follows no more, and keeps what it has")
+	return c.show(out, result, func(out io.Writer) error {
+		_, err := fmt.Fprintln(out, "the cluster has stopped following, and keeps its data")
 		return err
 	})
 }
 
-// failed reports whether a master is given up.
-func (a *followAnswer) failed() bool {
+// failed reports whether replication from a master has failed permanently.
+func (a *followResult) failed() bool {
 	return slices.ContainsFunc(a.Masters, func(m followedRedis) bool { return m.Phase == "failed" })
 }
 
-// failure is an error when the cluster lacks something that waiting will not bring.
-func (a *followAnswer) failure() error {
+// failure returns an error if the copy is incomplete in a way that waiting will not fix.
+func (a *followResult) failure() error {
 	if a.failed() || slices.ContainsFunc(a.Masters, func(m followedRedis) bool { return m.Refused > 0 }) {
 		return no("the copy is incomplete: " + a.line())
 	}

@@ -47,7 +47,8 @@ func TestConfigurationFile(t *testing.T) {
 		{"k.conf", "valkey-server mine.conf", "mine.conf"},
 	} {
 		t.Setenv(configurationFile, tc.file)
-		if got := strings.Join(Arrange(append([]string{"serve"}, strings.Fields(tc.typed)...)), " "); strings.TrimPrefix(got, "serve ") != tc.want {
+		got := strings.Join(Arrange(append([]string{"serve"}, strings.Fields(tc.typed)...)), " ")
+		if strings.TrimPrefix(got, "serve ") != tc.want {
 			t.Errorf("with %q, serve %s is %q, want %q", tc.file, tc.typed, got, tc.want)
 		}
 	}

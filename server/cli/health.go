@@ -12,23 +12,24 @@ import (
 	"time"
 )
 
-// HealthCommand is kindred health. Without a server it asks the node that runs here, over HTTP, which needs no password: that is for containers.
+// HealthCommand is kindred health. By default it queries the local node over HTTP, which needs no password and so suits
+// container health checks.
 type HealthCommand struct {
-	URL    string `env:"KINDRED_HEALTH_URL" placeholder:"URL" help:"The node's /readyz or /healthz. Without it, that of the node which runs here."`
-	Server string `short:"s" placeholder:"HOST:PORT" help:"Ask this node over its client port instead, and say what is missing. KINDRED_SERVER names one where no URL is given."`
+	URL    string `env:"KINDRED_HEALTH_URL" placeholder:"URL" help:"The node's /readyz or /healthz. Default: the local node's."`
+	Server string `short:"s" placeholder:"HOST:PORT" help:"Check this node over its client port instead, with details. Without a URL, defaults to KINDRED_SERVER."`
 	Watch  bool   `short:"w" help:"Wait until it is healthy."`
 	All    bool   `help:"Healthy only when all members are up, so that any one may stop. Needs -p or -s."`
-	Asking
+	ClientFlags
 }
 
-// healthPause is how long a watched node is left alone between two questions.
+// healthPause is the poll interval of --watch.
 const healthPause = 100 * time.Millisecond
 
-// defaultHealthURL is asked where no node is found.
+// defaultHealthURL is used if no local node is found.
 const defaultHealthURL = "http://127.0.0.1:9379/readyz"
 
-// healthAnswer is its JSON. What only the client port tells is null when the HTTP port was asked.
-type healthAnswer struct {
+// healthResult is the JSON output of kindred health. Fields that need the client port are null over HTTP.
+type healthResult struct {
 	Server             string `json:"server"`
 	Healthy            bool   `json:"healthy"`
 	Reason             string `json:"reason"`
@@ -38,7 +39,7 @@ type healthAnswer struct {
 	SlotsWithoutQuorum *int   `json:"slots_without_quorum"`
 }
 
-// Run asks, and fails with ExitNo when the node does not serve every key.
+// Run checks the node, and fails with ExitNo if it does not serve every key.
 func (c *HealthCommand) Run(out io.Writer) error {
 	if c.URL == "" {
 		c.Server = cmp.Or(c.Server, os.Getenv("KINDRED_SERVER"))
@@ -47,35 +48,37 @@ func (c *HealthCommand) Run(out io.Writer) error {
 		c.Server = address(c.Server, c.Host, c.Port)
 	}
 	if c.All && c.Server == "" {
-		return errors.New("--all asks over the client port: name it with -p or -s")
+		return errors.New("--all needs the client port: name it with -p or -s")
 	}
-	answer, err := c.ask()
-	for c.Watch && mayHeal(answer, err) {
+	result, err := c.query()
+	for c.Watch && mayHeal(result, err) {
 		time.Sleep(healthPause)
-		answer, err = c.ask()
+		result, err = c.query()
 	}
 	if err != nil {
 		return err
 	}
-	if err := c.show(out, answer, answer.write); err != nil || answer.Healthy {
+	if err := c.show(out, result, result.write); err != nil || result.Healthy {
 		return err
 	}
-	return no("not healthy: " + plain(answer.Reason))
+	return no("not healthy: " + plain(result.Reason))
 }
 
-// mayHeal reports whether waiting may make an answer a good one. Of errors only a refused connection does, as of a node that starts.
-func mayHeal(answer *healthAnswer, err error) bool {
+// mayHeal reports whether retrying may succeed. The only retryable error is a refused connection, as from a starting
+// node.
+func mayHeal(result *healthResult, err error) bool {
 	if err != nil {
 		return errors.Is(err, syscall.ECONNREFUSED)
 	}
-	return !answer.Healthy
+	return !result.Healthy
 }
 
-// ask asks the node that the flags name, or else that which runs here. It is looked for each time, as it may have started since.
-func (c *HealthCommand) ask() (*healthAnswer, error) {
+// query checks the node named by the flags, or else the local one. It searches for that on every call, since it may
+// have started meanwhile.
+func (c *HealthCommand) query() (*healthResult, error) {
 	asked := *c
 	if asked.Server == "" && asked.URL == "" {
-		asked.askRunning(running())
+		asked.targetRunning(running())
 	}
 	if asked.Server != "" {
 		return asked.overRESP()
@@ -83,23 +86,25 @@ func (c *HealthCommand) ask() (*healthAnswer, error) {
 	return asked.overHTTP()
 }
 
-// overHTTP takes any answer but 200 for a no.
-func (c *HealthCommand) overHTTP() (*healthAnswer, error) {
+// overHTTP treats any status but 200 as unhealthy.
+func (c *HealthCommand) overHTTP() (*healthResult, error) {
 	client := http.Client{Timeout: c.Timeout}
-	answer, err := client.Get(c.URL)
+	result, err := client.Get(c.URL)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = answer.Body.Close() }() // only read
-	text, err := io.ReadAll(io.LimitReader(answer.Body, 1<<10))
+	defer func() { _ = result.Body.Close() }() // read-only
+	text, err := io.ReadAll(io.LimitReader(result.Body, 1<<10))
 	if err != nil {
 		return nil, err
 	}
-	return &healthAnswer{Server: c.URL, Healthy: answer.StatusCode == http.StatusOK, Reason: strings.TrimSpace(string(text))}, nil
+	return &healthResult{
+		Server: c.URL, Healthy: result.StatusCode == http.StatusOK, Reason: strings.TrimSpace(string(text)),
+	}, nil
 }
 
-// overRESP goes by what the node sees: its own state, and how many slots have too few primaries that it can reach.
-func (c *HealthCommand) overRESP() (*healthAnswer, error) {
+// overRESP uses the node's own view: its state, and the number of slots without a quorum of reachable primaries.
+func (c *HealthCommand) overRESP() (*healthResult, error) {
 	node, err := c.connectTo(c.Server)
 	if err != nil {
 		return nil, err
@@ -110,25 +115,28 @@ func (c *HealthCommand) overRESP() (*healthAnswer, error) {
 		return nil, err
 	}
 	if _, ok := info["slots_without_quorum"]; !ok {
-		return nil, explain(c.Server, fmt.Errorf("INFO does not tell of slots without a quorum: is this Kindred, and new enough?"))
+		return nil, explain(c.Server,
+			fmt.Errorf("INFO does not report slots without a quorum: is this Kindred, and new enough?"))
 	}
-	without, members, alive := number(info, "slots_without_quorum"), number(info, "members_known"), number(info, "members_alive")
-	answer := &healthAnswer{
+	without, members, alive := number(info, "slots_without_quorum"), number(info, "members_known"),
+		number(info, "members_alive")
+	result := &healthResult{
 		Server: c.Server, State: info["node_state"], Members: &members, Alive: &alive, SlotsWithoutQuorum: &without,
-		Reason: fmt.Sprintf("%d of %s reachable, %s without a quorum", alive, plural(members, "node"), plural(without, "slot")),
+		Reason: fmt.Sprintf("%d of %s reachable, %s without a quorum",
+			alive, plural(members, "node"), plural(without, "slot")),
 	}
 	switch {
-	case answer.State != "member":
-		answer.Reason = "the node is " + answer.State + ", " + answer.Reason
+	case result.State != "member":
+		result.Reason = "the node is " + result.State + ", " + result.Reason
 	case info["restart_settling"] == "1":
-		answer.Reason = "a node is taking its slots back after a restart, " + answer.Reason
+		result.Reason = "a node is taking its slots back after a restart, " + result.Reason
 	default:
-		answer.Healthy = without == 0 && (!c.All || alive == members)
+		result.Healthy = without == 0 && (!c.All || alive == members)
 	}
-	return answer, nil
+	return result, nil
 }
 
-func (a *healthAnswer) write(out io.Writer) error {
+func (a *healthResult) write(out io.Writer) error {
 	_, err := fmt.Fprintln(out, plain(a.Reason))
 	return err
 }

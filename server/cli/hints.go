@@ -9,12 +9,12 @@ import (
 // HintsCommand is kindred hints.
 type HintsCommand struct{ Server }
 
-// hintsAnswer is its JSON.
-type hintsAnswer struct {
+// hintsResult is the JSON output of kindred hints.
+type hintsResult struct {
 	Nodes []hintsNode `json:"nodes"`
 }
 
-// hintsNode is what one node keeps; error says why it is not known.
+// hintsNode is one node's hints, or the error in getting them.
 type hintsNode struct {
 	Node    string     `json:"node"`
 	Address string     `json:"address"`
@@ -22,7 +22,7 @@ type hintsNode struct {
 	Hints   list[hint] `json:"hints"`
 }
 
-// hint is what a node keeps for one owner that was away.
+// hint summarizes a node's hints for one primary.
 type hint struct {
 	Owner         string `redis:"owner" json:"owner"`
 	Keys          int64  `redis:"keys" json:"keys"`
@@ -32,31 +32,31 @@ type hint struct {
 	LastError     string `redis:"last-error" json:"last_error"`
 }
 
-// hints are what the node keeps.
+// hints returns the node's hints.
 func (c *client) hints() (list[hint], error) { return maps[hint](c, "HINTS") }
 
-// errNoHints is of a node of a version that knows no hints.
+// errNoHints is the error for a node whose version has no HINTS command.
 var errNoHints = errors.New("this version of the node does not know HINTS")
 
-// Run asks every node.
+// Run queries every node.
 func (c *HintsCommand) Run(out io.Writer) error {
-	first, members, err := c.meet()
+	first, members, err := c.discover()
 	if err != nil {
 		return err
 	}
 	defer first.close()
-	answer := hintsAnswer{Nodes: make([]hintsNode, len(members))}
-	errs := c.askEach(members, func(i int, node *client) error {
+	result := hintsResult{Nodes: make([]hintsNode, len(members))}
+	errs := c.queryEach(members, func(i int, node *client) error {
 		hints, err := node.hints()
 		if unknown(err) {
 			err = errNoHints
 		}
-		answer.Nodes[i].Hints = hints
+		result.Nodes[i].Hints = hints
 		return err
 	})
 	allUnknown := true
 	for i := range members {
-		n := &answer.Nodes[i]
+		n := &result.Nodes[i]
 		n.Node, n.Address, n.Error = members[i].ID, members[i].address(), errorText(errs[i])
 		if n.Hints == nil {
 			n.Hints = list[hint]{}
@@ -66,15 +66,16 @@ func (c *HintsCommand) Run(out io.Writer) error {
 	if allUnknown {
 		return errNoHints
 	}
-	return c.show(out, answer, answer.write)
+	return c.show(out, result, result.write)
 }
 
-func (a *hintsAnswer) write(out io.Writer) error {
+func (a *hintsResult) write(out io.Writer) error {
 	t := newTable("HOLDER", "ADDRESS", "OWNER", "KEYS", "BYTES", "OLDEST", "REPLAYING", "LAST ERROR")
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		for _, h := range n.Hints {
-			t.row(short(n.Node), n.Address, short(h.Owner), h.Keys, size(h.Bytes), span(h.OldestSeconds), yesNo(h.Replaying), h.LastError)
+			t.row(short(n.Node), n.Address, short(h.Owner), h.Keys, size(h.Bytes), span(h.OldestSeconds),
+				yesNo(h.Replaying), h.LastError)
 		}
 		if n.Error != "" {
 			t.row(short(n.Node), n.Address, n.Error)

@@ -21,11 +21,11 @@ import (
 type ImportCommand struct {
 	Server
 	Files []string `arg:"" name:"file" help:"RDB or append-only files (also .gz), manifests, or a Redis's dir."`
-	Keep  bool     `help:"Leave keys as they are that the cluster has. Without it a key of the file takes their place."`
+	Keep  bool     `help:"Keep existing keys. By default, keys in the file replace them."`
 }
 
-// importAnswer is its JSON.
-type importAnswer struct {
+// importResult is the JSON output of kindred import.
+type importResult struct {
 	File     string         `json:"file"`
 	Keys     int64          `json:"keys"`
 	Commands int64          `json:"commands"`
@@ -37,14 +37,14 @@ type importAnswer struct {
 	Seconds  float64        `json:"seconds"`
 }
 
-// importLanes is how many connections take a file, each the keys of some slots.
+// importLanes is the number of parallel connections, each for a subset of the slots.
 const importLanes = 8
 
 // Run verifies all files and replays those with commands, and then imports them in their order.
 func (c *ImportCommand) Run(out io.Writer, replayer Replayer) error {
 	var all []*importing
 	for _, name := range c.Files {
-		i := &importing{ImportCommand: c, replayer: replayer, answer: importAnswer{File: name, Reasons: []string{}}}
+		i := &importing{ImportCommand: c, replayer: replayer, result: importResult{File: name, Reasons: []string{}}}
 		defer i.close()
 		if err := i.prepare(); err != nil {
 			return fmt.Errorf("%w. Nothing was imported", err)
@@ -56,8 +56,8 @@ func (c *ImportCommand) Run(out io.Writer, replayer Replayer) error {
 		if err := i.write(); err != nil {
 			return err
 		}
-		missing = missing || i.answer.Refused > 0 || len(i.answer.Modules) > 0
-		if err := c.show(out, &i.answer, i.answer.write); err != nil {
+		missing = missing || i.result.Refused > 0 || len(i.result.Modules) > 0
+		if err := c.show(out, &i.result, i.result.write); err != nil {
 			return err
 		}
 	}
@@ -67,7 +67,7 @@ func (c *ImportCommand) Run(out io.Writer, replayer Replayer) error {
 	return nil
 }
 
-// importing is one set of files on its way.
+// importing is the import of one set of files.
 type importing struct {
 	*ImportCommand
 	replayer Replayer
@@ -77,18 +77,18 @@ type importing struct {
 	to     *replication.Applier
 
 	mu     sync.Mutex // guards answer and incomplete, which lanes write
-	answer importAnswer
+	result importResult
 	// incomplete are the DELs of large values of which a part other than the first was refused.
 	incomplete []*replication.Unit
 }
 
 func (i *importing) close() {
 	if i.reader != nil {
-		_ = i.reader.Close() // only read
+		_ = i.reader.Close() // read-only
 	}
 }
 
-// write brings the keys of a prepared set into the cluster.
+// write writes the keys of a prepared set to the cluster.
 func (i *importing) write() error {
 	options := replication.ApplierOptions{Table: redistable.Table(), Refused: i.refused, Waits: i.waits}
 	for range importLanes {
@@ -102,7 +102,7 @@ func (i *importing) write() error {
 	i.to = replication.NewApplier(options)
 	defer i.to.Close()
 	began := time.Now()
-	watched := watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)
+	watched := watchProgress(i.result.File, i.set.Bytes, i.reader, &i.result)
 	err := i.all(watched)
 	watched.end()
 	if err == nil {
@@ -114,11 +114,11 @@ func (i *importing) write() error {
 	if err != nil {
 		return fmt.Errorf("%w. What came before it is imported: the import may be repeated", err)
 	}
-	i.answer.Seconds += time.Since(began).Seconds()
+	i.result.Seconds += time.Since(began).Seconds()
 	return nil
 }
 
-// all hands on every unit of the files.
+// all passes every unit of the files to the applier.
 func (i *importing) all(p *progress) error {
 	for {
 		u, err := i.reader.Next()
@@ -129,7 +129,8 @@ func (i *importing) all(p *progress) error {
 			return err
 		}
 		if u.Sets {
-			if i.answer.Keys++; i.Keep {
+			i.result.Keys++
+			if i.Keep {
 				restore := u.Commands[0]
 				u.Commands[0] = append(restore[:4:4], restore[5:]...) // without REPLACE
 			}
@@ -137,7 +138,7 @@ func (i *importing) all(p *progress) error {
 		if err := i.to.Do(u); err != nil {
 			return err
 		}
-		p.look()
+		p.update()
 	}
 }
 
@@ -155,39 +156,39 @@ func (i *importing) removeIncomplete() error {
 }
 
 const (
-	mostReasons = 10
-	busyKey     = "BUSYKEY"
+	maxReasons = 10
+	busyKey    = "BUSYKEY"
 )
 
-func (i *importing) refused(u *replication.Unit, fault string) {
+func (i *importing) refused(u *replication.Unit, failure string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.Keep && strings.HasPrefix(fault, busyKey) {
-		i.answer.Kept++
+	if i.Keep && strings.HasPrefix(failure, busyKey) {
+		i.result.Kept++
 		return
 	}
 	if u.Part > 0 {
 		del := [][][]byte{{[]byte("DEL"), u.Commands[0][1]}}
 		i.incomplete = append(i.incomplete, &replication.Unit{Database: u.Database, Commands: del})
 	}
-	i.answer.refuse(u, fault)
+	i.result.refuse(u, failure)
 }
 
-func (a *importAnswer) refuse(u *replication.Unit, fault string) {
+func (a *importResult) refuse(u *replication.Unit, failure string) {
 	a.Refused++
-	reason := plain(replication.Reason(u, fault))
-	if len(a.Reasons) < mostReasons && !slices.Contains(a.Reasons, reason) {
+	reason := plain(replication.Reason(u, failure))
+	if len(a.Reasons) < maxReasons && !slices.Contains(a.Reasons, reason) {
 		a.Reasons = append(a.Reasons, reason)
 	}
 }
 
-func (i *importing) waits(fault string) {
+func (i *importing) waits(failure string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	fmt.Fprintln(os.Stderr, "waiting:", plain(fault))
+	fmt.Fprintln(os.Stderr, "waiting:", plain(failure))
 }
 
-func (a *importAnswer) write(out io.Writer) error {
+func (a *importResult) write(out io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %d keys", filepath.Base(a.File), a.Keys-a.Kept)
 	if a.Commands > 0 {
@@ -195,10 +196,10 @@ func (a *importAnswer) write(out io.Writer) error {
 	}
 	fmt.Fprintf(&b, " imported in %.1fs\n", a.Seconds)
 	if a.Kept > 0 {
-		fmt.Fprintf(&b, "%d keys were there and are as they were\n", a.Kept)
+		fmt.Fprintf(&b, "%d keys already existed and were kept\n", a.Kept)
 	}
 	if a.Cut > 0 {
-		fmt.Fprintf(&b, "%d bytes at the end are of a command that was not written to its end, and left out\n", a.Cut)
+		fmt.Fprintf(&b, "%d bytes of a truncated command at the end were left out\n", a.Cut)
 	}
 	for name, n := range a.Modules {
 		fmt.Fprintf(&b, "%d keys of type %s are left out: Kindred does not have that type\n", n, name)
@@ -213,14 +214,14 @@ func (a *importAnswer) write(out io.Writer) error {
 	return err
 }
 
-// lane is an apply.Conn to a node.
+// lane is a replication.Conn to a node.
 type lane struct {
 	*client
 	db int
 }
 
-// Run is apply.Conn's.
-func (l *lane) Run(commands []replication.Command) (faults []string, err error) {
+// Run implements replication.Conn.
+func (l *lane) Run(commands []replication.Command) (failures []string, err error) {
 	batch, selects := replication.Selecting(&l.db, commands)
 	for _, args := range batch {
 		rest := make([]any, len(args)-1)
@@ -236,17 +237,18 @@ func (l *lane) Run(commands []replication.Command) (faults []string, err error) 
 	}
 	for i := range batch {
 		_, err := l.conn.Receive()
-		fault := redis.Error("")
-		if err != nil && !errors.As(err, &fault) {
+		failure := redis.Error("")
+		if err != nil && !errors.As(err, &failure) {
 			return nil, explain(l.address, err)
 		}
 		if selects[i] {
-			if fault != "" {
-				return nil, fmt.Errorf("database %s: %s. The directive databases says how many there are", batch[i][1], fault)
+			if failure != "" {
+				return nil, fmt.Errorf("database %s: %s. The directive databases sets their number",
+					batch[i][1], failure)
 			}
 			continue
 		}
-		faults = append(faults, string(fault))
+		failures = append(failures, string(failure))
 	}
-	return faults, nil
+	return failures, nil
 }

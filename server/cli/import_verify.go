@@ -11,24 +11,27 @@ import (
 	"github.com/kindredkv/kindred/resp/replication"
 )
 
-// Replayer runs the files of a Redis in a store in an empty directory, and names an RDB file there with the result.
-type Replayer func(stop context.Context, from *replication.FileReader, dir string, events replication.Events) (string, error)
+// Replayer replays Redis files into a store in an empty directory, and returns the name of an RDB file there with the
+// result.
+type Replayer func(
+	stop context.Context, from *replication.FileReader, dir string, events replication.Events,
+) (string, error)
 
-// prepare finds what would stop the import of a set, before anything is written, and replays a set with commands. It
-// tells on standard error which files of a directory were chosen, and which keys will be left out.
+// prepare validates a set before anything is written, and replays a set that has commands. It reports on standard error
+// which files of a directory were chosen, and which keys will be skipped.
 func (i *importing) prepare() error {
 	node, err := i.connect() // a wrong address is reported before a large file is read
 	if err != nil {
 		return err
 	}
 	node.close()
-	summary, err := i.open(i.answer.File)
+	summary, err := i.open(i.result.File)
 	if err != nil {
 		return err
 	}
-	i.answer.Modules = summary.Skipped
+	i.result.Modules = summary.Skipped
 	for _, key := range summary.SkippedKeys {
-		fmt.Fprintf(os.Stderr, "%s: %v, and is left out\n", i.answer.File, key)
+		fmt.Fprintf(os.Stderr, "%s: %v, and is left out\n", i.result.File, key)
 	}
 	if summary.HasCommands {
 		if summary, err = i.replay(); err != nil {
@@ -38,41 +41,42 @@ func (i *importing) prepare() error {
 	return i.checkDatabase(summary.Database)
 }
 
-// replay runs the set's commands in a temporary store, and puts an RDB file of the result in the set's place. Run in
-// the cluster, they would see and change keys that the files do not have.
+// replay runs the set's commands in a temporary store, and replaces the set with an RDB file of the result. Run in the
+// cluster, they would see and change keys that the files do not have.
 func (i *importing) replay() (*replication.Summary, error) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // the directory is removed
+	// so that the directory is removed
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	dir, err := os.MkdirTemp("", "kindred-import-")
 	if err != nil {
 		return nil, fmt.Errorf("%w: TMPDIR names the directory in which commands are replayed", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // the reader keeps its file open
-	began, watched := time.Now(), watchProgress(i.answer.File, i.set.Bytes, i.reader, &i.answer)
+	began, watched := time.Now(), watchProgress(i.result.File, i.set.Bytes, i.reader, &i.result)
 	watched.name = "replaying " + watched.name
 	name, err := i.replayer(ctx, i.reader, dir, replication.Events{
 		Waits: i.waits,
-		Refused: func(u *replication.Unit, fault string) {
+		Refused: func(u *replication.Unit, failure string) {
 			i.mu.Lock()
 			defer i.mu.Unlock()
-			i.answer.refuse(u, fault)
+			i.result.refuse(u, failure)
 		},
 		Read: func(*replication.Unit) {
 			if i.reader.Commands() {
-				i.answer.Commands++
+				i.result.Commands++
 			}
-			watched.look()
+			watched.update()
 		},
 	})
 	watched.end()
 	if err != nil {
-		return nil, fmt.Errorf("replay %s in %s: %w", i.answer.File, dir, err)
+		return nil, fmt.Errorf("replay %s in %s: %w", i.result.File, dir, err)
 	}
-	i.answer.Cut, i.answer.Seconds = i.reader.Cut, time.Since(began).Seconds()
+	i.result.Cut, i.result.Seconds = i.reader.Cut, time.Since(began).Seconds()
 	return i.open(name)
 }
 
-// open makes the files that a name stands for the set to import, and verifies them.
+// open finds the files for a name, makes them the set to import, and verifies them.
 func (i *importing) open(name string) (*replication.Summary, error) {
 	set, err := replication.FindFiles(name)
 	if err != nil {
@@ -84,7 +88,7 @@ func (i *importing) open(name string) (*replication.Summary, error) {
 	i.close()
 	reader := set.Open()
 	i.set, i.reader = set, reader
-	var read importAnswer
+	var read importResult
 	watched := watchProgress(name, set.Bytes, reader, &read)
 	watched.name = "verifying " + watched.name
 	summary, err := reader.Verify(func() error {
@@ -93,7 +97,7 @@ func (i *importing) open(name string) (*replication.Summary, error) {
 		} else {
 			read.Keys++
 		}
-		watched.look()
+		watched.update()
 		return nil
 	})
 	watched.end()
@@ -107,7 +111,7 @@ func (c *ImportCommand) checkDatabase(db int) error {
 	}
 	defer node.close()
 	if _, err := node.do("SELECT", db); err != nil {
-		return fmt.Errorf("database %d: %w. The directive databases says how many there are", db, err)
+		return fmt.Errorf("database %d: %w. The directive databases sets their number", db, err)
 	}
 	return nil
 }

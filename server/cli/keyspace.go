@@ -25,7 +25,7 @@ func (c *client) receive() (any, error) {
 	if err := c.conn.Flush(); err != nil {
 		return nil, explain(c.address, err)
 	}
-	reply, err := redis.ReceiveWithTimeout(c.conn, slowAnswer)
+	reply, err := redis.ReceiveWithTimeout(c.conn, slowTimeout)
 	if err != nil {
 		return nil, explain(c.address, err)
 	}
@@ -38,7 +38,7 @@ func replyError(err error) string {
 	return string(reply)
 }
 
-// A read that lacks a quorum is repeated, so that a moment of overload does not end a long run.
+// A read without a quorum is retried, so that a brief overload does not end a long run.
 const (
 	quorumRetries = 5
 	quorumPause   = 500 * time.Millisecond
@@ -62,10 +62,10 @@ func (c *client) selectDB(db int) (exists bool, err error) {
 // scanKeys visits all keys of the selected database in pages. As with SCAN, a key may come more than once.
 func (c *client) scanKeys(count int, visit func(keys []string) error) error {
 	for cursor := "0"; ; {
-		next, keys, err := scanReply(c.slowly("SCAN", cursor, "COUNT", count))
+		next, keys, err := scanReply(c.doSlow("SCAN", cursor, "COUNT", count))
 		for retries := 0; lacksQuorum(err) && retries < quorumRetries; retries++ {
 			time.Sleep(quorumPause)
-			next, keys, err = scanReply(c.slowly("SCAN", cursor, "COUNT", count))
+			next, keys, err = scanReply(c.doSlow("SCAN", cursor, "COUNT", count))
 		}
 		if err != nil {
 			return err

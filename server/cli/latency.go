@@ -12,18 +12,18 @@ import (
 // LatencyCommand is kindred latency.
 type LatencyCommand struct {
 	Server
-	Duration time.Duration `short:"d" default:"5s" help:"For how long it measures (${default})."`
-	Watch    bool          `short:"w" help:"Go on, and print anew each time."`
+	Duration time.Duration `short:"d" default:"5s" help:"How long to measure (${default})."`
+	Watch    bool          `short:"w" help:"Repeat until interrupted."`
 }
 
-// latencyAnswer is its JSON.
-type latencyAnswer struct {
+// latencyResult is the JSON output of kindred latency.
+type latencyResult struct {
 	Server string        `json:"server"`
 	Nodes  []latencyNode `json:"nodes"`
 }
 
-// latencyNode is what answers through one node took, in microseconds. Network is what the way there and back takes, Ping what an answer of the node itself does, and Read that of a
-// key, for which the node asks as many others as R says.
+// latencyNode holds the latencies through one node, in microseconds. Network is the round-trip time, Ping the latency
+// of a local command, and Read that of a quorum read.
 type latencyNode struct {
 	Node    string  `json:"node"`
 	Address string  `json:"address"`
@@ -42,7 +42,7 @@ type latency struct {
 	Max int64 `json:"max_usec"`
 }
 
-// latencyOf sorts what was measured.
+// latencyOf sorts the samples and returns their percentiles.
 func latencyOf(all []time.Duration) (l latency) {
 	if len(all) == 0 {
 		return l
@@ -52,7 +52,7 @@ func latencyOf(all []time.Duration) (l latency) {
 	return latency{Min: at(0), P50: at(50), P99: at(99), Max: all[len(all)-1].Microseconds()}
 }
 
-// latencyPause is how long a node is left alone between two questions, as redis-cli --latency does.
+// latencyPause is the pause between samples, as in redis-cli --latency.
 const latencyPause = 10 * time.Millisecond
 
 // Run measures through every node.
@@ -72,27 +72,28 @@ func (c *LatencyCommand) Run(out io.Writer) error {
 		if err != nil {
 			return err
 		}
-		answer := latencyAnswer{Server: c.Server.Server, Nodes: make([]latencyNode, len(members))}
+		result := latencyResult{Server: c.Server.Server, Nodes: make([]latencyNode, len(members))}
 		end := time.Now().Add(c.Duration)
-		errs := c.askEach(members, func(i int, node *client) error {
-			return answer.Nodes[i].measure(node, func() bool { return ctx.Err() == nil && time.Now().Before(end) })
+		errs := c.queryEach(members, func(i int, node *client) error {
+			return result.Nodes[i].measure(node, func() bool { return ctx.Err() == nil && time.Now().Before(end) })
 		})
 		for i := range members {
-			n := &answer.Nodes[i]
+			n := &result.Nodes[i]
 			n.Node, n.Address, n.Error = members[i].ID, members[i].address(), errorText(errs[i])
 		}
-		if err := c.show(out, &answer, answer.write); err != nil || !c.Watch || ctx.Err() != nil {
+		if err := c.show(out, &result, result.write); err != nil || !c.Watch || ctx.Err() != nil {
 			return err
 		}
 	}
 }
 
-// measure asks a node until more says no, once at least.
+// measure samples a node at least once, until more returns false.
 func (n *latencyNode) measure(node *client, more func() bool) error {
 	var network, pings, reads []time.Duration
 	for again := true; again; again = more() {
 		begun := time.Now()
-		if conn, err := net.DialTimeout("tcp", node.address, slowAnswer); err == nil { // the kernels settle that among themselves
+		// the handshake involves only the kernels
+		if conn, err := net.DialTimeout("tcp", node.address, slowTimeout); err == nil {
 			network = append(network, time.Since(begun))
 			_ = conn.Close() // nothing was sent
 		}
@@ -112,7 +113,7 @@ func (n *latencyNode) measure(node *client, more func() bool) error {
 	return nil
 }
 
-func (a *latencyAnswer) write(out io.Writer) error {
+func (a *latencyResult) write(out io.Writer) error {
 	t := newTable("NODE", "ADDRESS", "SAMPLES", "NETWORK", "PING P50", "P99", "MAX", "READ P50", "P99", "MAX")
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
@@ -120,12 +121,15 @@ func (a *latencyAnswer) write(out io.Writer) error {
 			t.row(short(n.Node), n.Address, n.Error)
 			continue
 		}
-		t.row(short(n.Node), n.Address, n.Samples, micros(n.Network), micros(n.Ping.P50), micros(n.Ping.P99), micros(n.Ping.Max),
+		t.row(short(n.Node), n.Address, n.Samples, micros(n.Network), micros(n.Ping.P50),
+			micros(n.Ping.P99), micros(n.Ping.Max),
 			micros(n.Read.P50), micros(n.Read.P99), micros(n.Read.Max))
 	}
 	if err := t.write(out); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintln(out, "NETWORK is the way there and back. PING beyond that is the node's own time, READ beyond PING that of asking other replicas.")
+	_, err := fmt.Fprintln(out,
+		"NETWORK is the round-trip time. PING minus NETWORK is the node's own time, and READ minus PING the time for "+
+			"other replicas.")
 	return err
 }

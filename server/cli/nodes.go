@@ -25,10 +25,10 @@ type member struct {
 
 func (m *member) address() string { return net.JoinHostPort(m.Host, strconv.Itoa(m.Port)) }
 
-// members are the nodes that a node knows of.
+// members returns the nodes that this node knows.
 func (c *client) members() ([]member, error) { return maps[member](c, "RING", "NODES") }
 
-// shares are what part of all copies each node holds.
+// shares returns each node's fraction of all slot replicas.
 func shares(members []member) []float64 {
 	total := 0
 	for i := range members {
@@ -41,18 +41,18 @@ func shares(members []member) []float64 {
 	return out
 }
 
-// askedAtOnce bounds how many nodes are asked at the same time.
-const askedAtOnce = 16
+// maxConcurrentQueries limits how many nodes are queried at once.
+const maxConcurrentQueries = 16
 
-// errNotAlive is of a node that was not asked, for the node that named it cannot reach it.
+// errNotAlive is the error for a node that was skipped because the contact node cannot reach it.
 var errNotAlive = errors.New("not reachable")
 
-// askEach asks nodes side by side, each over a connection of its own, and returns the error of each. The node that named
-// the others is reached where it was reached before; a node that it cannot reach is not tried.
-func (s *Server) askEach(members []member, ask func(i int, c *client) error) []error {
+// queryEach queries nodes in parallel, each over its own connection, and returns their errors. The contact node is
+// reached at the address that the user gave. Nodes that it cannot reach are skipped.
+func (s *Server) queryEach(members []member, ask func(i int, c *client) error) []error {
 	errs := make([]error, len(members))
-	var asking sync.WaitGroup
-	room := make(chan struct{}, askedAtOnce)
+	var wg sync.WaitGroup
+	sem := make(chan struct{}, maxConcurrentQueries)
 	for i := range members {
 		m := &members[i]
 		if !m.Alive {
@@ -63,9 +63,9 @@ func (s *Server) askEach(members []member, ask func(i int, c *client) error) []e
 		if m.Self {
 			address = s.Server
 		}
-		room <- struct{}{}
-		asking.Go(func() {
-			defer func() { <-room }()
+		sem <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-sem }()
 			c, err := s.connectTo(address)
 			if err == nil {
 				defer c.close()
@@ -74,11 +74,11 @@ func (s *Server) askEach(members []member, ask func(i int, c *client) error) []e
 			errs[i] = err
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return errs
 }
 
-// errorText is what JSON and tables say of an error, empty for none.
+// errorText returns the text of err, or "" for nil.
 func errorText(err error) string {
 	if err == nil {
 		return ""

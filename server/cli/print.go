@@ -11,17 +11,17 @@ import (
 	"unicode/utf8"
 )
 
-// show prints an answer: as JSON, or as text writes it.
-func (a *Asking) show(out io.Writer, answer any, text func(io.Writer) error) error {
+// show prints a result as JSON, or by calling text.
+func (a *ClientFlags) show(out io.Writer, result any, text func(io.Writer) error) error {
 	if a.Output == "json" {
 		e := json.NewEncoder(out)
 		e.SetEscapeHTML(false)
-		return e.Encode(answer)
+		return e.Encode(result)
 	}
 	return text(out)
 }
 
-// table is rows of cells below a line of names.
+// table is a text table with a header row.
 type table struct {
 	names []string
 	rows  [][]string
@@ -40,7 +40,7 @@ func (t *table) row(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
-// write prints the table. The last cell of a row may be longer than its column, as the reason is why a node has no more to tell.
+// write prints the table. The last cell of a row may overflow its column, as a node's error message does.
 func (t *table) write(out io.Writer) error {
 	rows := append([][]string{t.names}, t.rows...)
 	widths := make([]int, len(t.names))
@@ -61,7 +61,7 @@ func (t *table) write(out io.Writer) error {
 	return err
 }
 
-// plain is text that a node sent, without what a terminal would act on.
+// plain replaces unprintable characters, so that text from a node cannot control the terminal.
 func plain(s string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
@@ -71,10 +71,10 @@ func plain(s string) string {
 	}, s)
 }
 
-// short is the beginning of a node's id, enough to tell nodes apart.
+// short abbreviates a node id.
 func short(id string) string { return id[:min(8, len(id))] }
 
-// size is a number of bytes as people read it.
+// size formats a number of bytes.
 func size(n int64) string {
 	const units = "KMGTP"
 	if n < 1024 {
@@ -87,7 +87,7 @@ func size(n int64) string {
 	return strconv.FormatFloat(value, 'f', 1, 64) + units[unit:unit+1] + "B"
 }
 
-// span is a number of seconds as people read it.
+// span formats a number of seconds.
 func span(seconds int64) string {
 	d := time.Duration(seconds) * time.Second
 	if days := d / (24 * time.Hour); days > 0 {
@@ -96,7 +96,7 @@ func span(seconds int64) string {
 	return d.String()
 }
 
-// ago is how long before now a Unix millisecond was; never for 0.
+// ago formats the age of a Unix time in milliseconds; 0 is "never".
 func ago(milliseconds int64, now time.Time) string {
 	if milliseconds == 0 {
 		return "never"

@@ -7,7 +7,9 @@ import (
 )
 
 func TestSize(t *testing.T) {
-	for n, want := range map[int64]string{0: "0B", 1023: "1023B", 1024: "1.0KB", 1 << 20: "1.0MB", 1<<20 + 1<<19: "1.5MB", 1 << 62: "4096.0PB"} {
+	for n, want := range map[int64]string{
+		0: "0B", 1023: "1023B", 1024: "1.0KB", 1 << 20: "1.0MB", 1<<20 + 1<<19: "1.5MB", 1 << 62: "4096.0PB",
+	} {
 		if got := size(n); got != want {
 			t.Errorf("%d is %s", n, got)
 		}
@@ -15,7 +17,9 @@ func TestSize(t *testing.T) {
 }
 
 func TestSpan(t *testing.T) {
-	for seconds, want := range map[int64]string{0: "0s", 61: "1m1s", 86399: "23h59m59s", 86400: "1d0h", 200000: "2d7h"} {
+	for seconds, want := range map[int64]string{
+		0: "0s", 61: "1m1s", 86399: "23h59m59s", 86400: "1d0h", 200000: "2d7h",
+	} {
 		if got := span(seconds); got != want {
 			t.Errorf("%d is %s", seconds, got)
 		}
@@ -78,8 +82,9 @@ func TestRepairRuns(t *testing.T) {
 	node := func(state string, run *repairRun) repairNode {
 		return repairNode{Repair: &repairState{State: state, Run: run}}
 	}
-	a := repairAnswer{Nodes: []repairNode{
-		node("active", nil), node("active", &repairRun{State: "running", PeersFailed: 3}), node("paused", &repairRun{State: "running"}),
+	a := repairResult{Nodes: []repairNode{
+		node("active", nil), node("active", &repairRun{State: "running", PeersFailed: 3}),
+		node("paused", &repairRun{State: "running"}),
 		node("paused", nil), node("paused", &repairRun{State: "finished", PeersFailed: 2}), {Error: "away"},
 	}}
 	if running, paused, failed := a.runs(); running != 1 || paused != 1 || failed != 3 {
@@ -88,7 +93,9 @@ func TestRepairRuns(t *testing.T) {
 }
 
 func TestTransferLeft(t *testing.T) {
-	for want, transfer := range map[string]transfer{"": {Slots: 2, Done: 1}, "0s": {Slots: 2, Done: 2}, "9s": {Slots: 2, Done: 1, Remain: 9}} {
+	for want, transfer := range map[string]transfer{
+		"": {Slots: 2, Done: 1}, "0s": {Slots: 2, Done: 2}, "9s": {Slots: 2, Done: 1, Remain: 9},
+	} {
 		if got := transfer.left(); got != want {
 			t.Errorf("%+v: %q", transfer, got)
 		}

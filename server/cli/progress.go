@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// progress shows how far an import is, on standard error: a line that is written over on a terminal, else one from time to time.
+// progress shows an import's progress on standard error: one updating line on a terminal, or else periodic lines.
 type progress struct {
 	out      io.Writer
 	terminal bool
 	name     string
 	bytes    int64
 	read     interface{ Offset() int64 }
-	answer   *importAnswer
+	result   *importResult
 	began    time.Time
 	next     time.Time
 	shown    bool
@@ -26,10 +26,11 @@ const (
 	logEvery      = 10 * time.Second
 )
 
-func watchProgress(name string, bytes int64, read interface{ Offset() int64 }, answer *importAnswer) *progress {
+func watchProgress(name string, bytes int64, read interface{ Offset() int64 }, result *importResult) *progress {
 	about, err := os.Stderr.Stat()
 	p := &progress{
-		out: os.Stderr, terminal: err == nil && about.Mode()&os.ModeCharDevice != 0, name: filepath.Base(name), bytes: bytes, read: read, answer: answer, began: time.Now(),
+		out: os.Stderr, terminal: err == nil && about.Mode()&os.ModeCharDevice != 0, name: filepath.Base(name),
+		bytes: bytes, read: read, result: result, began: time.Now(),
 	}
 	p.next = p.began.Add(p.every())
 	return p
@@ -42,9 +43,9 @@ func (p *progress) every() time.Duration {
 	return logEvery
 }
 
-// look shows it when it is time.
-func (p *progress) look() {
-	if n := p.answer.Keys + p.answer.Commands; n%256 != 0 {
+// update prints the progress if it is due.
+func (p *progress) update() {
+	if n := p.result.Keys + p.result.Commands; n%256 != 0 {
 		return
 	}
 	now := time.Now()
@@ -62,9 +63,10 @@ func (p *progress) look() {
 func (p *progress) line(now time.Time) string {
 	done, took := p.read.Offset(), now.Sub(p.began)
 	part := float64(done) / float64(max(1, p.bytes))
-	rate := float64(p.answer.Keys+p.answer.Commands) / took.Seconds()
+	rate := float64(p.result.Keys+p.result.Commands) / took.Seconds()
 	left := time.Duration(float64(took) * (1 - part) / max(part, 1e-9)).Round(time.Second)
-	return fmt.Sprintf("%s: %s of %s, %d keys and %d commands, %.0f a second, %s left", p.name, size(done), size(p.bytes), p.answer.Keys, p.answer.Commands, rate, left)
+	return fmt.Sprintf("%s: %s of %s, %d keys and %d commands, %.0f per second, %s left",
+		p.name, size(done), size(p.bytes), p.result.Keys, p.result.Commands, rate, left)
 }
 
 func (p *progress) end() {

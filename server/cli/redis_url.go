@@ -12,7 +12,7 @@ const passwordHint = "set KINDRED_FOLLOW_AUTH, or use --password-file"
 
 // None of these errors quotes the URL, which may hold a password.
 var (
-	errURLSyntax = errors.New("the URL is none: a / or @ in a password is written as %2F or %40, and " +
+	errURLSyntax = errors.New("invalid URL: a / or @ in a password is written as %2F or %40, and " +
 		"KINDRED_FOLLOW_AUTH takes it as it is")
 	errURLForm = errors.New("what to follow is given as redis://HOST:PORT, or rediss://HOST:PORT for TLS, " +
 		"without a database: all are taken")

@@ -8,12 +8,12 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// repairAnswer is the JSON of kindred repair status.
-type repairAnswer struct {
+// repairResult is the JSON output of kindred repair status.
+type repairResult struct {
 	Nodes []repairNode `json:"nodes"`
 }
 
-// repairNode is what a node's repair does; null with an error when it did not say.
+// repairNode is a node's repair state, or null and an error.
 type repairNode struct {
 	Node    string       `json:"node"`
 	Address string       `json:"address"`
@@ -21,7 +21,7 @@ type repairNode struct {
 	Repair  *repairState `json:"repair"`
 }
 
-// repairState is as REPAIR STATUS gives it. Times are Unix milliseconds, 0 for never.
+// repairState is the reply to REPAIR STATUS. Times are Unix milliseconds, 0 for never.
 type repairState struct {
 	State            string           `redis:"state" json:"state"`
 	Rate             int64            `redis:"rate" json:"rate"`
@@ -41,7 +41,7 @@ type repairState struct {
 	Peers            list[repairPeer] `redis:"peers" json:"peers"`
 }
 
-// repairRun is the run that was asked for last.
+// repairRun is the most recently requested run.
 type repairRun struct {
 	Mode          string `redis:"mode" json:"mode"`
 	State         string `redis:"state" json:"state"`
@@ -56,7 +56,7 @@ type repairRun struct {
 	SlotsVerified int    `redis:"slots-verified" json:"slots_verified"`
 }
 
-// RedisScan is as of list.
+// RedisScan implements redis.Scanner.
 func (r *repairRun) RedisScan(src any) error {
 	values, err := redis.Values(src, nil)
 	if err != nil {
@@ -65,7 +65,7 @@ func (r *repairRun) RedisScan(src any) error {
 	return redis.ScanStruct(values, r)
 }
 
-// repairPeer is when a node last compared with another.
+// repairPeer is the anti-entropy state with one peer.
 type repairPeer struct {
 	ID           string `redis:"id" json:"id"`
 	Up           bool   `redis:"up" json:"up"`
@@ -75,29 +75,30 @@ type repairPeer struct {
 	LastError    string `redis:"last-error" json:"last_error"`
 }
 
-// repairStatus asks for REPAIR STATUS.
-func (n *nodes) repairStatus() (*repairAnswer, error) {
-	answer := &repairAnswer{}
+// repairStatus runs REPAIR STATUS.
+func (n *nodes) repairStatus() (*repairResult, error) {
+	result := &repairResult{}
 	members, errs, err := n.each(func(i int, c *client) error {
 		state := &repairState{}
 		if err := c.scan(state, "REPAIR", "STATUS"); err != nil {
 			return err
 		}
-		answer.Nodes[i].Repair = state
+		result.Nodes[i].Repair = state
 		return nil
-	}, func(count int) { answer.Nodes = make([]repairNode, count) })
+	}, func(count int) { result.Nodes = make([]repairNode, count) })
 	if err != nil {
 		return nil, err
 	}
 	for i := range members {
-		n := &answer.Nodes[i]
+		n := &result.Nodes[i]
 		n.Node, n.Address, n.Error = members[i].ID, members[i].address(), errorText(errs[i])
 	}
-	return answer, nil
+	return result, nil
 }
 
-// runs counts the runs under way, apart from those that are paused, and the failures of those that have ended. A node that did not answer is one.
-func (a *repairAnswer) runs() (running, paused, failed int) {
+// runs counts the active runs, the paused runs, and the failures of finished runs. An unresponsive node counts as a
+// failure.
+func (a *repairResult) runs() (running, paused, failed int) {
 	for i := range a.Nodes {
 		switch n := &a.Nodes[i]; {
 		case n.Repair == nil:
@@ -114,9 +115,10 @@ func (a *repairAnswer) runs() (running, paused, failed int) {
 	return running, paused, failed
 }
 
-func (a *repairAnswer) write(out io.Writer) error {
+func (a *repairResult) write(out io.Writer) error {
 	now := time.Now()
-	nodes := newTable("NODE", "ADDRESS", "STATE", "RATE", "LAST RUN", "COMPARED", "PULLED", "PUSHED", "TREES MENDED", "TOMBSTONES", "REAPED")
+	nodes := newTable("NODE", "ADDRESS", "STATE", "RATE", "LAST RUN", "COMPARED", "PULLED", "PUSHED", "TREES MENDED",
+		"TOMBSTONES", "REAPED")
 	peers := newTable("NODE", "PEER", "UP", "LAST COMPARED", "TOUCHED SLOTS", "FAILURES", "LAST ERROR")
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
@@ -125,10 +127,12 @@ func (a *repairAnswer) write(out io.Writer) error {
 			nodes.row(short(n.Node), n.Address, n.Error)
 			continue
 		}
-		nodes.row(short(n.Node), n.Address, r.State, size(r.Rate)+"/s", r.Run.text(), r.KeysCompared, r.KeysPulled, r.KeysPushed,
+		nodes.row(short(n.Node), n.Address, r.State, size(r.Rate)+"/s", r.Run.text(), r.KeysCompared,
+			r.KeysPulled, r.KeysPushed,
 			r.TreesMended, r.Tombstones, r.TombstonesReaped)
 		for _, p := range r.Peers {
-			peers.row(short(n.Node), short(p.ID), yesNo(p.Up), ago(p.LastRound, now), p.TouchedSlots, p.Failures, p.LastError)
+			peers.row(short(n.Node), short(p.ID), yesNo(p.Up), ago(p.LastRound, now), p.TouchedSlots,
+				p.Failures, p.LastError)
 		}
 	}
 	tables := []*table{nodes}
@@ -138,8 +142,8 @@ func (a *repairAnswer) write(out io.Writer) error {
 	return writeTables(out, tables)
 }
 
-// writeProgress is a line for each node.
-func (a *repairAnswer) writeProgress(out io.Writer) error {
+// writeProgress prints one line per node.
+func (a *repairResult) writeProgress(out io.Writer) error {
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		line := n.Error
@@ -148,7 +152,8 @@ func (a *repairAnswer) writeProgress(out io.Writer) error {
 			if n.Repair.State == "paused" {
 				run += ", paused"
 			}
-			line = fmt.Sprintf("%s; since the node started: pulled %d, pushed %d, mended %d trees", run, n.Repair.KeysPulled, n.Repair.KeysPushed,
+			line = fmt.Sprintf("%s; since the node started: pulled %d, pushed %d, mended %d trees",
+				run, n.Repair.KeysPulled, n.Repair.KeysPushed,
 				n.Repair.TreesMended)
 		}
 		if _, err := fmt.Fprintf(out, "%s  %s  %s\n", short(n.Node), n.Address, plain(line)); err != nil {
@@ -166,6 +171,7 @@ func (r *repairRun) text() string {
 	if r.PeersFailed > 0 {
 		failed = fmt.Sprintf(" (%d failed)", r.PeersFailed)
 	}
-	return fmt.Sprintf("%s %s: %d of %s%s, %d of %s verified", r.Mode, r.State, r.PeersDone+r.PeersFailed, plural(r.Peers, "peer"), failed,
+	return fmt.Sprintf("%s %s: %d of %s%s, %d of %s verified",
+		r.Mode, r.State, r.PeersDone+r.PeersFailed, plural(r.Peers, "peer"), failed,
 		r.SlotsVerified, plural(r.Slots, "slot"))
 }

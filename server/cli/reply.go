@@ -32,10 +32,10 @@ func (l *list[T]) RedisScan(src any) error {
 // words is an array of strings. Without a reply it is empty.
 type words []string
 
-// MarshalJSON gives an array in any case.
+// MarshalJSON encodes nil as an empty array.
 func (w words) MarshalJSON() ([]byte, error) { return json.Marshal(append([]string{}, w...)) }
 
-// RedisScan is as of list.
+// RedisScan implements redis.Scanner.
 func (w *words) RedisScan(src any) error {
 	out, err := redis.Strings(src, nil)
 	*w = out
@@ -45,14 +45,14 @@ func (w *words) RedisScan(src any) error {
 // counts is a map of numbers.
 type counts map[string]int64
 
-// RedisScan is as of list.
+// RedisScan implements redis.Scanner.
 func (c *counts) RedisScan(src any) error {
 	out, err := redis.Int64Map(src, nil)
 	*c = out
 	return err
 }
 
-// maps runs a command that answers with an array of maps.
+// maps runs a command whose reply is an array of maps.
 func maps[T any](c *client, command string, args ...any) (list[T], error) {
 	reply, err := c.do(command, args...)
 	if err != nil {

@@ -22,16 +22,16 @@ import (
 type RestoreCommand struct {
 	Server
 	From     string   `arg:"" name:"from" help:"The folder or s3://BUCKET/PREFIX that kindred backup wrote to."`
-	At       string   `placeholder:"TIME" help:"Bring the newest backup that is no later, as 2026-03-01T18:00 in UTC, or one by the name that kindred backup --list shows."`
+	At       string   `placeholder:"TIME" help:"Restore the newest backup up to a UTC time such as 2026-03-01T18:00, or one named by kindred backup --list."`
 	Match    []string `placeholder:"PATTERN" help:"Only keys that match a pattern of KEYS; may be given several times."`
 	DB       []int    `short:"n" placeholder:"DB" help:"Only this database; may be given several times."`
 	Keep     bool     `help:"Keys that exist stay as they are."`
-	Replace  bool     `help:"Keys of the backup take the place of those that exist. Other keys stay."`
-	Settings bool     `help:"Bring users, functions, scripts and shared directives, too. That goes without saying when all is brought to an empty cluster."`
+	Replace  bool     `help:"Replace existing keys that are in the backup. Other keys stay."`
+	Settings bool     `help:"Also restore users, functions, scripts and shared directives. Implied by a full restore to an empty cluster."`
 }
 
-// restoreAnswer is its JSON.
-type restoreAnswer struct {
+// restoreResult is the JSON output of kindred restore.
+type restoreResult struct {
 	Backup   string `json:"backup"`
 	Time     int64  `json:"time"`
 	Resumed  bool   `json:"resumed"`
@@ -40,11 +40,11 @@ type restoreAnswer struct {
 	Settings int    `json:"settings"`
 }
 
-// restoreMark is what the cluster notes of a restore under way, so that it can be gone on with from anywhere.
-type restoreMark struct {
+// restoreCheckpoint is the progress of a restore. It is stored in the cluster, so that any machine can resume.
+type restoreCheckpoint struct {
 	// What names the backup and the options.
 	What string `json:"what"`
-	// Done is how many units are complete, from the first on.
+	// Done is the number of leading units that are complete.
 	Done int `json:"done"`
 }
 
@@ -67,7 +67,7 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	if len(all) == 0 {
 		return fmt.Errorf("%s has no backup", c.From)
 	}
-	node, members, err := c.meet()
+	node, members, err := c.discover()
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, members: members, tell: newTeller()}
+	r := &restorer{RestoreCommand: c, ctx: ctx, manifest: m, members: members, reporter: newReporter()}
 	if err := r.prepare(node); err != nil {
 		return err
 	}
@@ -85,20 +85,21 @@ func (c *RestoreCommand) Run(out io.Writer) error {
 	}
 	switch err := r.run(); {
 	case err != nil && r.resumable:
-		return fmt.Errorf("%w\nthe same command goes on from here", err)
+		return fmt.Errorf("%w\nrun the same command again to resume", err)
 	case err != nil:
 		return fmt.Errorf("%w\nrepeat the command with --keep or --replace", err)
 	}
-	r.answer.Backup, r.answer.Time = m.Name, m.Time.UnixMilli()
-	return c.show(out, &r.answer, r.answer.write)
+	r.result.Backup, r.result.Time = m.Name, m.Time.UnixMilli()
+	return c.show(out, &r.result, r.result.write)
 }
 
-func (a *restoreAnswer) write(out io.Writer) error {
-	_, err := fmt.Fprintf(out, "%s: %s written, %d kept as they were, %s brought\n", a.Backup, plural(int(a.Written), "key"), a.Kept, plural(a.Settings, "shared setting"))
+func (a *restoreResult) write(out io.Writer) error {
+	_, err := fmt.Fprintf(out, "%s: %s written, %d kept, %s restored\n",
+		a.Backup, plural(int(a.Written), "key"), a.Kept, plural(a.Settings, "shared setting"))
 	return err
 }
 
-// pick finds the backup that is meant: by its name, or the newest that is no later than a time.
+// pick selects a backup by name, or the newest one at or before a time.
 func pick(all []*archive.Manifest, at string, target archive.Origin, where string) (*archive.Manifest, error) {
 	for _, m := range all {
 		if m.Name == at {
@@ -113,42 +114,45 @@ func pick(all []*archive.Manifest, at string, target archive.Origin, where strin
 		return all[len(all)-1], nil
 	}
 	var limit time.Time
-	for _, form := range []string{time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02"} {
+	for _, form := range []string{
+		time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05",
+		"2006-01-02 15:04", "2006-01-02",
+	} {
 		if limit, err = time.Parse(form, at); err == nil {
 			break
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%q is neither the name of a backup nor a time as 2006-01-02T15:04", at)
+		return nil, fmt.Errorf("%q is neither the name of a backup nor a time like 2006-01-02T15:04", at)
 	}
 	for _, m := range slices.Backward(all) {
 		if !m.Time.After(limit) {
 			return m, nil
 		}
 	}
-	return nil, fmt.Errorf("the oldest backup is of %s", all[0].Time.UTC().Format(time.RFC3339))
+	return nil, fmt.Errorf("the oldest backup is from %s", all[0].Time.UTC().Format(time.RFC3339))
 }
 
 // restorer writes one backup.
 type restorer struct {
 	*RestoreCommand
-	ctx      context.Context
-	manifest *archive.Manifest
-	reader   *archive.Reader
-	members  []member
-	mark     restoreMark
-	settings bool
-	// resumable says that the cluster can record the progress: a release without the BACKUP command cannot.
+	ctx        context.Context
+	manifest   *archive.Manifest
+	reader     *archive.Reader
+	members    []member
+	checkpoint restoreCheckpoint
+	settings   bool
+	// resumable means that the cluster can record the progress: a release without the BACKUP command cannot.
 	resumable bool
 
 	mu       sync.Mutex // guards the rest
-	answer   restoreAnswer
-	complete map[int]bool // units behind mark.Done
-	noted    time.Time
-	tell     *teller
+	result   restoreResult
+	complete map[int]bool // completed units after checkpoint.Done
+	saved    time.Time
+	reporter *reporter
 }
 
-// prepare finds out whether the cluster may be written to, and whether this goes on with what was begun.
+// prepare checks that the cluster may be written to, and whether this run resumes an earlier one.
 func (r *restorer) prepare(node *client) (err error) {
 	what, err := json.Marshal([]any{r.manifest.Name, r.manifest.Index, r.Match, r.DB, r.Keep, r.Replace, r.Settings})
 	if err != nil {
@@ -163,12 +167,12 @@ func (r *restorer) prepare(node *client) (err error) {
 		return err
 	}
 	whole := len(r.Match)+len(r.DB) == 0
-	r.settings, r.complete = r.Settings || whole && !r.Keep && !r.Replace, map[int]bool{}
-	if len(text) > 0 && json.Unmarshal(text, &r.mark) == nil && r.mark.What == string(what) {
-		r.answer.Resumed = true
+	r.settings, r.complete = r.Settings || (whole && !r.Keep && !r.Replace), map[int]bool{}
+	if len(text) > 0 && json.Unmarshal(text, &r.checkpoint) == nil && r.checkpoint.What == string(what) {
+		r.result.Resumed = true
 		return nil
 	}
-	r.mark = restoreMark{What: string(what)}
+	r.checkpoint = restoreCheckpoint{What: string(what)}
 	if r.Keep || r.Replace {
 		return nil
 	}
@@ -178,25 +182,25 @@ func (r *restorer) prepare(node *client) (err error) {
 	}
 	for name := range info {
 		if strings.HasPrefix(name, "db") {
-			return errors.New("the cluster has keys: --keep leaves those that exist as they are, --replace puts the backup's in their place")
+			return errors.New("the cluster has keys: --keep keeps existing keys, --replace overwrites them")
 		}
 	}
 	return nil
 }
 
-// restoredAtOnce is how many units are written at a time.
-const restoredAtOnce = 4
+// restoreWorkers is the number of units written concurrently.
+const restoreWorkers = 4
 
 // run writes all units that are not done.
 func (r *restorer) run() error {
-	if err := r.note(true); err != nil {
+	if err := r.saveCheckpoint(true); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(r.ctx)
 	defer cancel(nil)
 	units := make(chan int)
 	var all sync.WaitGroup
-	for i := range restoredAtOnce {
+	for i := range restoreWorkers {
 		all.Go(func() {
 			w := &restoreWriter{restorer: r, ctx: ctx, next: i}
 			defer w.close()
@@ -212,7 +216,7 @@ func (r *restorer) run() error {
 			}
 		})
 	}
-	for unit := r.mark.Done; unit < r.reader.Units() && ctx.Err() == nil; unit++ {
+	for unit := r.checkpoint.Done; unit < r.reader.Units() && ctx.Err() == nil; unit++ {
 		select {
 		case units <- unit:
 		case <-ctx.Done():
@@ -221,40 +225,40 @@ func (r *restorer) run() error {
 	close(units)
 	all.Wait()
 	if err := context.Cause(ctx); err != nil {
-		return errors.Join(err, r.note(true))
+		return errors.Join(err, r.saveCheckpoint(true))
 	}
 	if !r.resumable {
 		return nil
 	}
 	if r.settings && len(r.manifest.Settings) > 0 {
-		return r.share()
+		return r.restoreSettings()
 	}
 	_, err := r.anyNode(0, func(c *client) (any, error) { return c.do("BACKUP", "PROGRESS", "") })
 	return err
 }
 
-// done notes that a unit is complete.
+// done records that a unit is complete.
 func (r *restorer) done(unit int) error {
 	r.mu.Lock()
 	r.complete[unit] = true
-	for r.complete[r.mark.Done] {
-		delete(r.complete, r.mark.Done)
-		r.mark.Done++
+	for r.complete[r.checkpoint.Done] {
+		delete(r.complete, r.checkpoint.Done)
+		r.checkpoint.Done++
 	}
-	r.tell.say("%d%% restored: %d keys", 100*r.mark.Done/r.reader.Units(), r.answer.Written)
+	r.reporter.printf("%d%% restored: %d keys", 100*r.checkpoint.Done/r.reader.Units(), r.result.Written)
 	r.mu.Unlock()
-	return r.note(false)
+	return r.saveCheckpoint(false)
 }
 
-// note has the cluster know how far this is, now or when it is time.
-func (r *restorer) note(now bool) error {
+// saveCheckpoint stores the progress in the cluster, immediately or if it is due.
+func (r *restorer) saveCheckpoint(now bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.resumable || !now && time.Since(r.noted) < tellerPause {
+	if !r.resumable || (!now && time.Since(r.saved) < reportInterval) {
 		return nil
 	}
-	r.noted = time.Now()
-	text, err := json.Marshal(r.mark)
+	r.saved = time.Now()
+	text, err := json.Marshal(r.checkpoint)
 	if err != nil {
 		return err
 	}
@@ -262,18 +266,19 @@ func (r *restorer) note(now bool) error {
 	return err
 }
 
-// share brings what is the cluster's and no key. It comes last, and ends the restore: it may change the password that this program came in with.
-func (r *restorer) share() error {
+// restoreSettings restores the cluster-wide settings and ends the restore. It comes last because it may change this
+// program's password.
+func (r *restorer) restoreSettings() error {
 	args := []any{"SETTINGS"}
 	for _, s := range r.manifest.Settings {
 		args = append(args, s.Name, s.Value)
 	}
-	r.answer.Settings = len(r.manifest.Settings)
-	_, err := r.anyNode(0, func(c *client) (any, error) { return c.slowly("BACKUP", args...) })
+	r.result.Settings = len(r.manifest.Settings)
+	_, err := r.anyNode(0, func(c *client) (any, error) { return c.doSlow("BACKUP", args...) })
 	return err
 }
 
-// anyNode asks the first node that can be reached, from one on.
+// anyNode runs a request on the first reachable node, starting at index first.
 func (r *restorer) anyNode(first int, ask func(*client) (any, error)) (reply any, err error) {
 	for i := range r.members {
 		m := &r.members[(first+i)%len(r.members)]
@@ -290,13 +295,13 @@ func (r *restorer) anyNode(first int, ask func(*client) (any, error)) (reply any
 	return nil, err
 }
 
-// shown is what clients call the database that a record is of.
-func (r *restorer) shown(record *backup.Record) int {
+// clientDB returns the client-visible number of a record's database.
+func (r *restorer) clientDB(record *backup.Record) int {
 	if db := int(record.Key.DB); db < len(r.manifest.Databases) {
 		return r.manifest.Databases[db]
 	}
 	return int(record.Key.DB)
 }
 
-// warn tells of a fault that is being got over.
-func warn(err error) { fmt.Fprintf(os.Stderr, "tried again: %v\n", err) }
+// warn reports an error that will be retried.
+func warn(err error) { fmt.Fprintf(os.Stderr, "retrying: %v\n", err) }

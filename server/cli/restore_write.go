@@ -17,25 +17,25 @@ import (
 )
 
 const (
-	// restoredBytes is how much is written with one command, but for larger objects.
+	// restoredBytes is the batch size of one command; larger objects exceed it.
 	restoredBytes = 512 << 10
-	// restorePatience is for how long a unit is tried again, while nodes are away.
-	restorePatience = 2 * time.Minute
-	// longestArgument is how much of a long object is in one argument: all of a string of 512 MB would be too long.
-	longestArgument = 128 << 20
+	// restoreTimeout is how long a unit is retried while nodes are down.
+	restoreTimeout = 2 * time.Minute
+	// maxArgument is the size of the arguments that a long object is split into: a 512 MB string would not fit in one.
+	maxArgument = 128 << 20
 )
 
-// restoreWriter writes units through one node, and through another when that is lost.
+// restoreWriter writes units through one node, and fails over to another.
 type restoreWriter struct {
 	*restorer
 	ctx   context.Context
 	next  int // the member to connect to
 	node  *client
 	batch []byte
-	// Of an object that comes in records of the form Rest: how much is to come, and how much of its argument.
+	// For an object that continues in Rest records: the bytes remaining in the object, and in the current argument.
 	left, argument int
-	passing        bool       // whether it is written
-	skipped        object.Key // of which no further parts are written
+	passing        bool       // whether that object is being restored
+	skipped        object.Key // the key whose remaining parts are skipped
 	written, kept  int64
 }
 
@@ -46,7 +46,7 @@ func (w *restoreWriter) close() {
 	}
 }
 
-// unit writes a unit. What fails is done again from its beginning, which does no harm.
+// unit writes a unit. Writes are idempotent, so a failed attempt is retried from the beginning.
 func (w *restoreWriter) unit(unit int) error {
 	for begun, try := time.Now(), 0; ; try++ {
 		w.batch, w.left, w.written, w.kept, w.skipped = w.batch[:0], 0, 0, 0, object.Key{}
@@ -58,14 +58,14 @@ func (w *restoreWriter) unit(unit int) error {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			if try > 0 {
-				w.written, w.kept = w.written+w.kept, 0 // they are those of the tries before
+				w.written, w.kept = w.written+w.kept, 0 // the kept keys come from earlier attempts
 			}
-			w.answer.Written += w.written
-			w.answer.Kept += w.kept
+			w.result.Written += w.written
+			w.result.Kept += w.kept
 			return nil
 		}
 		w.close()
-		if !passes(err) || time.Since(begun) > restorePatience || w.ctx.Err() != nil {
+		if !retryable(err) || time.Since(begun) > restoreTimeout || w.ctx.Err() != nil {
 			return err
 		}
 		warn(err)
@@ -90,13 +90,13 @@ func (w *restoreWriter) writeUnit(unit int) error {
 	return finish()
 }
 
-// refusal is why nodes did not take some keys. Another time they may.
+// refusal is a retryable error for keys that nodes rejected.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-// passes reports whether an error may be gone the next time: a node was lost, or there was no quorum.
-func passes(err error) bool {
+// retryable reports whether an error may be transient: a lost node or a missing quorum.
+func retryable(err error) bool {
 	if replyError(err) != "" {
 		return lacksQuorum(err)
 	}
@@ -118,13 +118,14 @@ func (w *restoreWriter) connectAny() (err error) {
 	return err
 }
 
-// record takes the next record of a unit.
+// record processes the next record of a unit.
 func (w *restoreWriter) record(r backup.Record) error {
 	if r.Form == backup.Rest {
 		return w.rest(r.Object)
 	}
-	db := w.shown(&r)
-	if w.passing = w.wants(db, &r); !w.passing {
+	db := w.clientDB(&r)
+	w.passing = w.wants(db, &r)
+	if !w.passing {
 		return nil
 	}
 	r.Key.DB = uint8(db)
@@ -141,13 +142,13 @@ func (w *restoreWriter) record(r backup.Record) error {
 	return nil
 }
 
-// selects reports whether the options ask for a key.
+// selects reports whether the options select a key.
 func (w *restoreWriter) selects(db int, name string) bool {
 	return !command.IsMark(db, name) && (len(w.DB) == 0 || slices.Contains(w.DB, db)) &&
 		(len(w.Match) == 0 || slices.ContainsFunc(w.Match, func(p string) bool { return glob.Match(p, name) }))
 }
 
-// wants reports whether a record is to be written: what was removed or has expired is not.
+// wants reports whether to write a record. Deleted and expired keys are skipped.
 func (w *restoreWriter) wants(db int, r *backup.Record) bool {
 	if !w.selects(db, r.Key.Name) {
 		return false
@@ -166,12 +167,12 @@ func (w *restoreWriter) wants(db int, r *backup.Record) bool {
 	return !gone
 }
 
-// flush writes what has been gathered.
+// flush writes the current batch.
 func (w *restoreWriter) flush() error {
 	if len(w.batch) == 0 {
 		return nil
 	}
-	reply, err := w.node.slowly("BACKUP", "WRITE", w.mode(), w.batch)
+	reply, err := w.node.doSlow("BACKUP", "WRITE", w.mode(), w.batch)
 	w.batch = w.batch[:0]
 	return w.take(reply, err)
 }
@@ -183,7 +184,7 @@ func (w *restoreWriter) mode() string {
 	return "KEEP"
 }
 
-// take reads the answer to BACKUP WRITE.
+// take parses the reply to BACKUP WRITE.
 func (w *restoreWriter) take(reply any, err error) error {
 	var written, kept, refused int64
 	var why string
@@ -202,11 +203,11 @@ func (w *restoreWriter) take(reply any, err error) error {
 	return nil
 }
 
-// begin sends the beginning of a command for an object that is longer than a record. It is never in memory as a whole here.
+// begin starts the command for an object that spans several records. The object is streamed, never buffered whole.
 func (w *restoreWriter) begin(r backup.Record) error {
 	head := r.AppendHead(nil)
 	total := len(head) + r.Size
-	arguments := (total + longestArgument - 1) / longestArgument
+	arguments := (total + maxArgument - 1) / maxArgument
 	text := fmt.Appendf(nil, "*%d\r\n$6\r\nBACKUP\r\n$5\r\nWRITE\r\n$%d\r\n%s", 3+arguments, len(w.mode()), w.mode())
 	w.argument, w.left = 0, total
 	if err := w.send(text); err != nil {
@@ -218,7 +219,7 @@ func (w *restoreWriter) begin(r backup.Record) error {
 	return w.pass(r.Object)
 }
 
-// rest goes on with the object whose record came before.
+// rest continues the object of the previous record.
 func (w *restoreWriter) rest(piece []byte) error {
 	if !w.passing {
 		return nil
@@ -232,14 +233,14 @@ func (w *restoreWriter) rest(piece []byte) error {
 	if err := w.send([]byte("\r\n")); err != nil {
 		return err
 	}
-	return w.take(redis.ReceiveWithTimeout(w.node.conn, restorePatience))
+	return w.take(redis.ReceiveWithTimeout(w.node.conn, restoreTimeout))
 }
 
 // pass sends bytes of the object, in as many arguments as it takes.
 func (w *restoreWriter) pass(b []byte) error {
 	for len(b) > 0 {
 		if w.argument == 0 {
-			w.argument = min(w.left, longestArgument)
+			w.argument = min(w.left, maxArgument)
 			if err := w.send([]byte("\r\n$" + strconv.Itoa(w.argument) + "\r\n")); err != nil {
 				return err
 			}
@@ -255,9 +256,9 @@ func (w *restoreWriter) pass(b []byte) error {
 	return nil
 }
 
-// send writes to the connection itself.
+// send writes directly to the connection.
 func (w *restoreWriter) send(b []byte) error {
-	if err := w.node.raw.SetWriteDeadline(time.Now().Add(slowAnswer)); err != nil {
+	if err := w.node.raw.SetWriteDeadline(time.Now().Add(slowTimeout)); err != nil {
 		return explain(w.node.address, err)
 	}
 	if _, err := w.node.raw.Write(b); err != nil {

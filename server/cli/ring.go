@@ -16,15 +16,15 @@ type RingCommand struct {
 	Tokens bool `help:"Show every token too, in the order of the ring."`
 }
 
-// ringAnswer is its JSON. Slots and tokens are there when they were asked for.
-type ringAnswer struct {
+// ringResult is the JSON output of kindred ring. Slots and tokens are included on request.
+type ringResult struct {
 	Server string      `json:"server"`
 	Nodes  []ringNode  `json:"nodes"`
 	Slots  []ringSlots `json:"slots,omitempty"`
 	Tokens []ringToken `json:"tokens,omitempty"`
 }
 
-// ringNode is how much of the ring is a node's: share is its part of all copies.
+// ringNode is a node's part of the ring; Share is its fraction of all slot replicas.
 type ringNode struct {
 	ID          string  `json:"id"`
 	Address     string  `json:"address"`
@@ -51,37 +51,38 @@ type ringToken struct {
 	Node  string `json:"node"`
 }
 
-// Run asks one node, for all compute the same ring.
+// Run queries one node, since all compute the same ring.
 func (c *RingCommand) Run(out io.Writer) error {
-	node, members, err := c.meet()
+	node, members, err := c.discover()
 	if err != nil {
 		return err
 	}
 	defer node.close()
-	answer := ringAnswer{Server: c.Server.Server}
+	result := ringResult{Server: c.Server.Server}
 	for i, share := range shares(members) {
 		m := &members[i]
 		tokens, err := redis.Strings(node.do("RING", "TOKENS", m.ID))
 		if err != nil {
 			return err
 		}
-		answer.Nodes = append(answer.Nodes, ringNode{
-			ID: m.ID, Address: m.address(), State: m.State, Alive: m.Alive, Zone: m.Zone, Weight: m.Weight, Tokens: len(tokens),
+		result.Nodes = append(result.Nodes, ringNode{
+			ID: m.ID, Address: m.address(), State: m.State, Alive: m.Alive, Zone: m.Zone,
+			Weight: m.Weight, Tokens: len(tokens),
 			Replicates: m.Replicates, Coordinates: m.Coordinates, Share: share,
 		})
 		for _, t := range tokens {
 			if c.Tokens {
-				answer.Tokens = append(answer.Tokens, ringToken{t, m.ID})
+				result.Tokens = append(result.Tokens, ringToken{t, m.ID})
 			}
 		}
 	}
-	slices.SortFunc(answer.Tokens, func(a, b ringToken) int { return cmp.Compare(a.Token, b.Token) })
+	slices.SortFunc(result.Tokens, func(a, b ringToken) int { return cmp.Compare(a.Token, b.Token) })
 	if c.Slots {
-		if answer.Slots, err = node.slots(); err != nil {
+		if result.Slots, err = node.slots(); err != nil {
 			return err
 		}
 	}
-	return c.show(out, answer, answer.write)
+	return c.show(out, result, result.write)
 }
 
 // slots are the ranges of slots and their coordinators.
@@ -103,10 +104,12 @@ func (c *client) slots() ([]ringSlots, error) {
 	return out, nil
 }
 
-func (a *ringAnswer) write(out io.Writer) error {
-	nodes := newTable("NODE", "ADDRESS", "STATE", "ALIVE", "ZONE", "WEIGHT", "TOKENS", "REPLICATES", "COORDINATES", "SHARE")
+func (a *ringResult) write(out io.Writer) error {
+	nodes := newTable("NODE", "ADDRESS", "STATE", "ALIVE", "ZONE", "WEIGHT", "TOKENS", "REPLICATES",
+		"COORDINATES", "SHARE")
 	for _, n := range a.Nodes {
-		nodes.row(short(n.ID), n.Address, n.State, yesNo(n.Alive), n.Zone, n.Weight, n.Tokens, n.Replicates, n.Coordinates, percent(n.Share))
+		nodes.row(short(n.ID), n.Address, n.State, yesNo(n.Alive), n.Zone, n.Weight, n.Tokens, n.Replicates,
+			n.Coordinates, percent(n.Share))
 	}
 	tables := []*table{nodes}
 	if len(a.Slots) > 0 {

@@ -11,14 +11,14 @@ import (
 	"github.com/kindredkv/kindred/server/config"
 )
 
-// running is the configuration of the node that runs on this machine, or in this container, with this program. It is nil when there is none,
-// when there are several, and when it cannot be read again.
+// running returns the configuration of the node that runs this executable on this machine or in this container. It
+// returns nil if there is none or several, or if the configuration cannot be reloaded.
 func running() *config.Config {
 	self, err := os.Readlink("/proc/self/exe")
 	if err != nil {
 		return nil
 	}
-	folders, _ := filepath.Glob("/proc/[0-9]*") // the pattern is right
+	folders, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 	var found []string
 	var args []string
 	for _, folder := range folders {
@@ -31,7 +31,7 @@ func running() *config.Config {
 			found, args = append(found, folder), serving
 		}
 	}
-	// Relative paths of its configuration begin where it runs. This process needs its own directory for nothing else.
+	// Relative paths in the configuration depend on the node's working directory. This process does not need its own.
 	if len(found) != 1 || os.Chdir(filepath.Join(found[0], "cwd")) != nil {
 		return nil
 	}
@@ -42,16 +42,17 @@ func running() *config.Config {
 	return &loaded.Config
 }
 
-// nodeArguments are those of serve in a command line as /proc has it; nil for other subcommands.
+// nodeArguments returns the arguments of serve from a /proc command line, or nil for other subcommands.
 func nodeArguments(line string) []string {
 	args := strings.Split(strings.TrimSuffix(line, "\x00"), "\x00")
-	if args = Arrange(args[1:]); len(args) == 0 || args[0] != "serve" {
+	args = Arrange(args[1:])
+	if len(args) == 0 || args[0] != "serve" {
 		return nil
 	}
 	return append([]string{}, args[1:]...)
 }
 
-// local is where a port of a node is reached from its own machine.
+// local returns the address of a node's port as seen from its own machine.
 func local(c *config.Config, port int) string {
 	host := c.Addresses()[0].Host
 	switch host {
@@ -63,8 +64,8 @@ func local(c *config.Config, port int) string {
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// askRunning has the command ask the node that runs here: its HTTP port, or where it has none its client port, with its password.
-func (c *HealthCommand) askRunning(node *config.Config) {
+// targetRunning points the command at the local node: at its HTTP port, or else at its client port with its password.
+func (c *HealthCommand) targetRunning(node *config.Config) {
 	switch {
 	case node == nil:
 		c.URL = defaultHealthURL
@@ -75,6 +76,6 @@ func (c *HealthCommand) askRunning(node *config.Config) {
 		c.URL = "http://" + local(node, node.HTTPPort()) + "/readyz"
 	}
 	if c.Watch && c.URL != "" {
-		c.URL += "?strict" // who waits is about to stop the next node
+		c.URL += "?strict" // a caller that waits is about to stop the next node
 	}
 }

@@ -40,13 +40,13 @@ func TestHealthOfRunningNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		var c HealthCommand
-		c.askRunning(&loaded.Config)
+		c.targetRunning(&loaded.Config)
 		if c.URL != tc.url || c.Server != tc.server || c.Password != tc.password {
 			t.Errorf("of a node with %q it asks %q, %q", tc.flags, c.URL, c.Server)
 		}
 	}
 	var c HealthCommand
-	if c.askRunning(nil); c.URL != defaultHealthURL {
+	if c.targetRunning(nil); c.URL != defaultHealthURL {
 		t.Errorf("without a node it asks %q", c.URL)
 	}
 }

@@ -13,20 +13,20 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// Server is the node that a command asks, and how.
+// Server holds the flags that select the contact node and how to connect to it.
 type Server struct {
-	Server string `short:"s" default:"127.0.0.1:6379" env:"KINDRED_SERVER" placeholder:"HOST:PORT" help:"The node to ask (${default}); one of both is enough."`
-	Asking
+	Server string `short:"s" default:"127.0.0.1:6379" env:"KINDRED_SERVER" placeholder:"HOST:PORT" help:"The node to contact (${default}); the host or the port alone is enough."`
+	ClientFlags
 }
 
-// connect connects to the node that the command asks, and completes its address.
+// connect completes the contact node's address and connects to it.
 func (s *Server) connect() (*client, error) {
 	s.Server = address(s.Server, s.Host, s.Port)
 	return s.connectTo(s.Server)
 }
 
-// meet connects to the node that the command asks, and has it name all nodes.
-func (s *Server) meet() (first *client, members []member, err error) {
+// discover connects to the contact node and lists the cluster's members.
+func (s *Server) discover() (first *client, members []member, err error) {
 	if first, err = s.connect(); err != nil {
 		return nil, nil, err
 	}
@@ -37,31 +37,31 @@ func (s *Server) meet() (first *client, members []member, err error) {
 	return first, members, nil
 }
 
-// Asking is how nodes are asked, and how the answer is shown.
-type Asking struct {
-	Host     string        `placeholder:"HOST" help:"The host of the node to ask; -h HOST is the same."`
+// ClientFlags are the connection and output flags.
+type ClientFlags struct {
+	Host     string        `placeholder:"HOST" help:"The node's host; -h HOST is the same."`
 	Port     int           `short:"p" placeholder:"PORT" help:"Its client port."`
-	Password string        `short:"a" placeholder:"PASSWORD" help:"Password of clients. Others can see it in the list of processes: better set KINDRED_AUTH or REDISCLI_AUTH."`
-	User     string        `env:"KINDRED_USER" placeholder:"USER" help:"User that the password is of, else the default one."`
-	TLS      bool          `name:"tls" env:"KINDRED_TLS" help:"Speak TLS, as at tls-port."`
-	CACert   string        `name:"cacert" env:"KINDRED_CACERT" placeholder:"FILE" help:"Certificates that the node's is trusted by, else those of the system."`
-	Cert     string        `env:"KINDRED_CERT" placeholder:"FILE" help:"Certificate to show to the node."`
+	Password string        `short:"a" placeholder:"PASSWORD" help:"Client password. It is visible in the process list: prefer KINDRED_AUTH or REDISCLI_AUTH."`
+	User     string        `env:"KINDRED_USER" placeholder:"USER" help:"ACL user; default: the default user."`
+	TLS      bool          `name:"tls" env:"KINDRED_TLS" help:"Connect with TLS."`
+	CACert   string        `name:"cacert" env:"KINDRED_CACERT" placeholder:"FILE" help:"CA certificates for verifying the node; default: the system's."`
+	Cert     string        `env:"KINDRED_CERT" placeholder:"FILE" help:"Client certificate for the node."`
 	Key      string        `env:"KINDRED_KEY" placeholder:"FILE" help:"Its key."`
 	Insecure bool          `help:"Trust any certificate of the node."`
 	Timeout  time.Duration `short:"t" default:"5s" help:"How long to wait for a node."`
 	Output   string        `short:"o" enum:"table,json" default:"table" help:"table for people, json for machines."`
 }
 
-// password is what the flag gives, or the first that the environment has.
-func (a *Asking) password() string {
+// password returns the password from the flag, or else from the environment.
+func (a *ClientFlags) password() string {
 	if a.Password != "" {
 		return a.Password
 	}
 	return cmp.Or(os.Getenv("KINDRED_AUTH"), os.Getenv("REDISCLI_AUTH"))
 }
 
-// trust is what TLS is spoken by.
-func (a *Asking) trust() (*tls.Config, error) {
+// tlsConfig builds the TLS configuration from the flags.
+func (a *ClientFlags) tlsConfig() (*tls.Config, error) {
 	out := &tls.Config{InsecureSkipVerify: a.Insecure}
 	if a.CACert != "" {
 		text, err := os.ReadFile(a.CACert)
@@ -83,12 +83,12 @@ func (a *Asking) trust() (*tls.Config, error) {
 	return out, nil
 }
 
-func (a *Asking) connectTo(address string) (*client, error) {
+func (a *ClientFlags) connectTo(address string) (*client, error) {
 	if a.Timeout <= 0 {
 		return nil, errors.New("the timeout must be positive")
 	}
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		return nil, fmt.Errorf("%s is no HOST:PORT", address)
+		return nil, fmt.Errorf("%s is not HOST:PORT", address)
 	}
 	open, err := a.dialer()
 	if err != nil {
@@ -104,12 +104,12 @@ func (a *Asking) connectTo(address string) (*client, error) {
 // dialFunc opens a connection, with or without TLS.
 type dialFunc func(network, address string) (net.Conn, error)
 
-func (a *Asking) dialer() (dialFunc, error) {
+func (a *ClientFlags) dialer() (dialFunc, error) {
 	dialer := &net.Dialer{Timeout: a.Timeout}
 	if !a.TLS {
 		return dialer.Dial, nil
 	}
-	trust, err := a.trust()
+	trust, err := a.tlsConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (a *Asking) dialer() (dialFunc, error) {
 }
 
 // dial connects to a server and logs in.
-func (a *Asking) dial(open dialFunc, address, password string) (*client, error) {
+func (a *ClientFlags) dial(open dialFunc, address, password string) (*client, error) {
 	options := []redis.DialOption{
 		redis.DialConnectTimeout(a.Timeout), redis.DialReadTimeout(a.Timeout), redis.DialWriteTimeout(a.Timeout),
 		redis.DialUsername(a.User), redis.DialPassword(password),

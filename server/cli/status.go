@@ -9,8 +9,8 @@ import (
 // StatusCommand is kindred status.
 type StatusCommand struct{ Server }
 
-// statusAnswer is its JSON: the cluster as the node that was asked sees it.
-type statusAnswer struct {
+// statusResult is the JSON output of kindred status: the cluster as the contact node sees it.
+type statusResult struct {
 	Server             string       `json:"server"`
 	Members            int          `json:"members"`
 	Alive              int          `json:"alive"`
@@ -22,7 +22,7 @@ type statusAnswer struct {
 	Nodes              []statusNode `json:"nodes"`
 }
 
-// statusNode is one node of it. What the node says itself is null when it was not reached, and error says why.
+// statusNode is one node. If it was not reached, Load and Hints are null and Error says why.
 type statusNode struct {
 	ID          string      `json:"id"`
 	Address     string      `json:"address"`
@@ -40,7 +40,7 @@ type statusNode struct {
 	Error       string      `json:"error"`
 }
 
-// statusLoad is what a node has to do.
+// statusLoad is a node's load and resource usage.
 type statusLoad struct {
 	OpsPerSecond  int64 `json:"ops_per_second"`
 	Clients       int64 `json:"clients"`
@@ -51,15 +51,15 @@ type statusLoad struct {
 	UptimeSeconds int64 `json:"uptime_seconds"`
 }
 
-// hintTotal is what a node keeps for others.
+// hintTotal is the total of a node's hints.
 type hintTotal struct {
 	Keys  int64 `json:"keys"`
 	Bytes int64 `json:"bytes"`
 }
 
-// Run asks the node for the others, and each for itself.
+// Run gets the members from the contact node, and then queries each.
 func (c *StatusCommand) Run(out io.Writer) error {
-	first, members, err := c.meet()
+	first, members, err := c.discover()
 	if err != nil {
 		return err
 	}
@@ -68,37 +68,40 @@ func (c *StatusCommand) Run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	answer := statusAnswer{
-		Server: c.Server.Server, Members: len(members), Replicas: number(info, "replicas"), ReadQuorum: number(info, "read_quorum"),
+	result := statusResult{
+		Server: c.Server.Server, Members: len(members), Replicas: number(info, "replicas"),
+		ReadQuorum:  number(info, "read_quorum"),
 		WriteQuorum: number(info, "write_quorum"), RingVersion: info["ring_version"],
 		SlotsWithoutQuorum: number(info, "slots_without_quorum"), Nodes: make([]statusNode, len(members)),
 	}
 	for i, share := range shares(members) {
 		m := &members[i]
 		if m.Alive {
-			answer.Alive++
+			result.Alive++
 		}
-		answer.Nodes[i] = statusNode{
-			ID: m.ID, Address: m.address(), Self: m.Self, State: m.State, Alive: m.Alive, Zone: m.Zone, Weight: m.Weight,
+		result.Nodes[i] = statusNode{
+			ID: m.ID, Address: m.address(), Self: m.Self, State: m.State, Alive: m.Alive,
+			Zone: m.Zone, Weight: m.Weight,
 			Share: share, Replicates: m.Replicates, Coordinates: m.Coordinates, Version: m.Version,
 		}
 	}
-	errs := c.askEach(members, func(i int, peer *client) error { return answer.Nodes[i].ask(peer) })
+	errs := c.queryEach(members, func(i int, peer *client) error { return result.Nodes[i].query(peer) })
 	for i, err := range errs {
-		answer.Nodes[i].Error = errorText(err)
+		result.Nodes[i].Error = errorText(err)
 	}
-	return c.show(out, answer, answer.write)
+	return c.show(out, result, result.write)
 }
 
-// ask lets the node speak for itself.
-func (n *statusNode) ask(c *client) error {
+// query gets the node's own statistics.
+func (n *statusNode) query(c *client) error {
 	info, err := c.info("server", "clients", "memory", "stats", "kindred")
 	if err != nil {
 		return err
 	}
 	n.Load = &statusLoad{
-		OpsPerSecond: int64(number(info, "instantaneous_ops_per_sec")), Clients: int64(number(info, "connected_clients")),
-		MemoryBytes: int64(number(info, "used_memory")), DiskBytes: int64(number(info, "disk_bytes")),
+		OpsPerSecond: int64(number(info, "instantaneous_ops_per_sec")),
+		Clients:      int64(number(info, "connected_clients")),
+		MemoryBytes:  int64(number(info, "used_memory")), DiskBytes: int64(number(info, "disk_bytes")),
 		DiskFreeBytes: int64(number(info, "disk_free_bytes")), DiskFull: number(info, "disk_nearly_full") == 1,
 		UptimeSeconds: int64(number(info, "uptime_in_seconds")),
 	}
@@ -117,30 +120,36 @@ func (n *statusNode) ask(c *client) error {
 	return nil
 }
 
-// number is a field of INFO as a number, 0 when it is none.
+// number returns a field of INFO as an integer, or 0.
 func number(info map[string]string, name string) int {
 	n, _ := strconv.Atoi(info[name])
 	return n
 }
 
-func (a *statusAnswer) write(out io.Writer) error {
-	_, err := fmt.Fprintf(out, "%s, %d reachable from %s. N=%d R=%d W=%d. %s without a quorum.\n\n", plural(a.Members, "node"), a.Alive,
+func (a *statusResult) write(out io.Writer) error {
+	_, err := fmt.Fprintf(out, "%s, %d reachable from %s. N=%d R=%d W=%d. %s without a quorum.\n\n",
+		plural(a.Members, "node"), a.Alive,
 		a.Server, a.Replicas, a.ReadQuorum, a.WriteQuorum, plural(a.SlotsWithoutQuorum, "slot"))
 	if err != nil {
 		return err
 	}
-	t := newTable("NODE", "ADDRESS", "STATE", "ALIVE", "ZONE", "WEIGHT", "SHARE", "OPS/S", "CLIENTS", "MEMORY", "DISK", "HINTS", "UPTIME", "VERSION")
+	t := newTable("NODE", "ADDRESS", "STATE", "ALIVE", "ZONE", "WEIGHT", "SHARE", "OPS/S", "CLIENTS", "MEMORY", "DISK",
+		"HINTS", "UPTIME", "VERSION")
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		load := [5]any{"", "", "", "", ""}
 		if n.Load != nil {
-			load = [5]any{n.Load.OpsPerSecond, n.Load.Clients, size(n.Load.MemoryBytes), size(n.Load.DiskBytes), span(n.Load.UptimeSeconds)}
+			load = [5]any{
+				n.Load.OpsPerSecond, n.Load.Clients, size(n.Load.MemoryBytes), size(n.Load.DiskBytes),
+				span(n.Load.UptimeSeconds),
+			}
 		}
 		hints := ""
 		if n.Hints != nil {
 			hints = fmt.Sprintf("%d (%s)", n.Hints.Keys, size(n.Hints.Bytes))
 		}
-		t.row(short(n.ID), n.Address, n.State, yesNo(n.Alive), n.Zone, n.Weight, percent(n.Share), load[0], load[1], load[2], load[3],
+		t.row(short(n.ID), n.Address, n.State, yesNo(n.Alive), n.Zone, n.Weight, percent(n.Share), load[0],
+			load[1], load[2], load[3],
 			hints, load[4], n.Version)
 	}
 	if err := t.write(out); err != nil {
@@ -149,11 +158,14 @@ func (a *statusAnswer) write(out io.Writer) error {
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		if n.Self && n.State == "removed" {
-			_, err = fmt.Fprintf(out, "%s, which was asked, is no member any more: it has left the cluster, or was removed from it.\n", short(n.ID))
+			_, err = fmt.Fprintf(out,
+				"%s, the contact node, is no longer a member: it has left the cluster, or was removed from it.\n",
+				short(n.ID))
 		} else if n.Error != "" && n.Alive {
-			_, err = fmt.Fprintf(out, "%s was not asked: %s\n", short(n.ID), plain(n.Error))
+			_, err = fmt.Fprintf(out, "%s could not be queried: %s\n", short(n.ID), plain(n.Error))
 		} else if n.Load != nil && n.Load.DiskFull {
-			_, err = fmt.Fprintf(out, "The disk of %s is nearly full, with %s left: it refuses what adds to it, and takes what removes.\n",
+			_, err = fmt.Fprintf(out,
+				"The disk of %s is nearly full, with %s left: it rejects writes that add data, but accepts deletes.\n",
 				short(n.ID), size(n.Load.DiskFreeBytes))
 		}
 		if err != nil {

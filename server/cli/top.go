@@ -13,18 +13,18 @@ import (
 // TopCommand is kindred top.
 type TopCommand struct {
 	Server
-	Interval time.Duration `short:"i" default:"2s" help:"How often it looks (${default})."`
+	Interval time.Duration `short:"i" default:"2s" help:"Refresh interval (${default})."`
 }
 
-// topAnswer is its JSON: what nodes and commands did between two looks.
-type topAnswer struct {
+// topResult is the JSON output of kindred top: the activity between two samples.
+type topResult struct {
 	Server   string       `json:"server"`
 	Seconds  float64      `json:"seconds"`
 	Nodes    []topNode    `json:"nodes"`
 	Commands []topCommand `json:"commands"`
 }
 
-// topNode is one node. Times are those that most commands did not exceed, in microseconds.
+// topNode is one node. Percentiles are in microseconds.
 type topNode struct {
 	Node    string  `json:"node"`
 	Address string  `json:"address"`
@@ -38,7 +38,7 @@ type topNode struct {
 	Error   string  `json:"error"`
 }
 
-// topCommand is a command at all nodes. Share is its part of the time that all commands took.
+// topCommand is one command across all nodes. Share is its fraction of the total command time.
 type topCommand struct {
 	Command string  `json:"command"`
 	Calls   float64 `json:"calls_per_second"`
@@ -47,20 +47,20 @@ type topCommand struct {
 	Share   float64 `json:"share"`
 }
 
-// Run shows the cluster until it is ended; where the output is no terminal, once.
+// Run shows the cluster until interrupted, or once if the output is not a terminal.
 func (c *TopCommand) Run(out io.Writer) error {
 	if c.Interval < 100*time.Millisecond {
 		return fmt.Errorf("an interval of %s is too short", c.Interval)
 	}
 	ctx, cancel := interruptible()
 	defer cancel()
-	before, err := c.look()
+	before, err := c.sample()
 	if err != nil {
 		return err
 	}
 	live := c.Output == "table" && isTerminal(os.Stdout)
 	if live {
-		const begin, end = "\x1b[?1049h\x1b[?25l", "\x1b[?25h\x1b[?1049l" // a screen of its own, without a cursor
+		const begin, end = "\x1b[?1049h\x1b[?25l", "\x1b[?25h\x1b[?1049l" // alternate screen, hidden cursor
 		if _, err := io.WriteString(out, begin); err != nil {
 			return err
 		}
@@ -72,26 +72,27 @@ func (c *TopCommand) Run(out io.Writer) error {
 		case <-ctx.Done():
 			return nil
 		}
-		after, err := c.look()
+		after, err := c.sample()
 		if err != nil {
 			return err
 		}
-		answer := compare(before, after)
-		answer.Server = c.Server.Server
+		result := compare(before, after)
+		result.Server = c.Server.Server
 		if !live {
-			return c.show(out, answer, func(out io.Writer) error {
-				_, err := io.WriteString(out, strings.Join(answer.lines(0, 0), "\n")+"\n")
+			return c.show(out, result, func(out io.Writer) error {
+				_, err := io.WriteString(out, strings.Join(result.lines(0, 0), "\n")+"\n")
 				return err
 			})
 		}
-		if _, err := io.WriteString(out, screen(answer.lines(windowSize(os.Stdout)), os.Getenv("NO_COLOR") == "")); err != nil {
+		if _, err := io.WriteString(out,
+			screen(result.lines(windowSize(os.Stdout)), os.Getenv("NO_COLOR") == "")); err != nil {
 			return err
 		}
 		before = after
 	}
 }
 
-// screen is what a terminal shows of lines, over what it has shown. Headings stand out.
+// screen returns the terminal output that redraws the lines, with highlighted headings.
 func screen(lines []string, color bool) string {
 	var b strings.Builder
 	b.WriteString("\x1b[H")
@@ -108,8 +109,8 @@ func screen(lines []string, color bool) string {
 	return b.String() + "\x1b[J"
 }
 
-// lines are what fits into a window: nodes first, then the commands that take the most time. 0 stands for no bound.
-func (a *topAnswer) lines(width, height int) []string {
+// lines returns the lines that fit in a window: the nodes, then the commands that take the most time. 0 means no limit.
+func (a *topResult) lines(width, height int) []string {
 	total, clients := 0.0, int64(0)
 	for i := range a.Nodes {
 		total += a.Nodes[i].Ops
@@ -122,15 +123,17 @@ func (a *topAnswer) lines(width, height int) []string {
 			nodes.row(short(n.Node), n.Address, n.Error)
 			continue
 		}
-		nodes.row(short(n.Node), n.Address, fmt.Sprintf("%.0f", n.Ops), n.Clients, micros(n.P50), micros(n.P99), size(n.Memory), size(n.Disk), size(n.Hints))
+		nodes.row(short(n.Node), n.Address, fmt.Sprintf("%.0f", n.Ops), n.Clients, micros(n.P50), micros(n.P99),
+			size(n.Memory), size(n.Disk), size(n.Hints))
 	}
 	commands := newTable("COMMAND", "CALLS/S", "TIME", "P99", "SHARE")
 	for _, c := range a.Commands {
 		commands.row(c.Command, fmt.Sprintf("%.1f", c.Calls), micros(int64(c.Micros)), micros(c.P99), percent(c.Share))
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, %.0f commands a second, %s\n\n", plural(len(a.Nodes), "node"), total, plural(int(clients), "client"))
-	_ = nodes.write(&b) // a builder takes all
+	fmt.Fprintf(&b, "%s, %.0f commands per second, %s\n\n",
+		plural(len(a.Nodes), "node"), total, plural(int(clients), "client"))
+	_ = nodes.write(&b) // a Builder never fails
 	b.WriteString("\n")
 	_ = commands.write(&b)
 	out := strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
@@ -145,7 +148,7 @@ func (a *topAnswer) lines(width, height int) []string {
 	return out
 }
 
-// micros is a number of microseconds as people read it.
+// micros formats a number of microseconds.
 func micros(n int64) string {
 	switch {
 	case n == 0:
@@ -157,9 +160,9 @@ func micros(n int64) string {
 	}
 }
 
-// compare tells what was done between two looks.
-func compare(before, after *glance) *topAnswer {
-	out := &topAnswer{Seconds: after.at.Sub(before.at).Seconds(), Nodes: []topNode{}, Commands: []topCommand{}}
+// compare computes the activity between two samples.
+func compare(before, after *sample) *topResult {
+	out := &topResult{Seconds: after.at.Sub(before.at).Seconds(), Nodes: []topNode{}, Commands: []topCommand{}}
 	commands := map[string]*usage{}
 	for i := range after.nodes {
 		now := &after.nodes[i]
@@ -177,7 +180,7 @@ func compare(before, after *glance) *topAnswer {
 				}
 				commands[name].add(d)
 			}
-			n.Ops, n.P50, n.P99 = float64(all.calls)/out.Seconds, all.within(50), all.within(99)
+			n.Ops, n.P50, n.P99 = float64(all.calls)/out.Seconds, all.percentile(50), all.percentile(99)
 		}
 		out.Nodes = append(out.Nodes, n)
 	}
@@ -188,13 +191,15 @@ func compare(before, after *glance) *topAnswer {
 	for name, u := range commands {
 		if u.calls > 0 {
 			out.Commands = append(out.Commands, topCommand{
-				Command: name, Calls: float64(u.calls) / out.Seconds, Micros: float64(u.micros) / float64(u.calls), P99: u.within(99),
+				Command: name, Calls: float64(u.calls) / out.Seconds, Micros: float64(u.micros) / float64(u.calls),
+				P99:   u.percentile(99),
 				Share: float64(u.micros) / float64(max(1, total)),
 			})
 		}
 	}
 	slices.SortFunc(out.Commands, func(a, b topCommand) int {
-		return cmp.Or(cmp.Compare(b.Share, a.Share), cmp.Compare(b.Calls, a.Calls), strings.Compare(a.Command, b.Command))
+		return cmp.Or(cmp.Compare(b.Share, a.Share), cmp.Compare(b.Calls, a.Calls),
+			strings.Compare(a.Command, b.Command))
 	})
 	return out
 }

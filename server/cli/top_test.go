@@ -8,20 +8,25 @@ import (
 	"unicode/utf8"
 )
 
-func glanceOf(seconds int, calls, micros int64, histogram map[int64]int64) *glance {
-	return &glance{at: time.Unix(int64(seconds), 0), nodes: []glanced{
+func glanceOf(seconds int, calls, micros int64, histogram map[int64]int64) *sample {
+	return &sample{at: time.Unix(int64(seconds), 0), nodes: []nodeSample{
 		{member: member{ID: "aaaaaaaaaa", Host: "h", Port: 1}, info: map[string]string{"connected_clients": "3"},
-			commands: map[string]*usage{"get": {calls: calls, micros: micros, histogram: histogram}, "idle": {calls: 5, micros: 5, histogram: map[int64]int64{1: 5}}}},
+			commands: map[string]*usage{
+				"get":  {calls: calls, micros: micros, histogram: histogram},
+				"idle": {calls: 5, micros: 5, histogram: map[int64]int64{1: 5}},
+			}},
 		{member: member{ID: "bbbbbbbbbb"}, err: errors.New("no answer")},
 	}}
 }
 
 func TestTopComparesTwoLooks(t *testing.T) {
-	a := compare(glanceOf(0, 100, 1000, map[int64]int64{1: 90, 8: 100}), glanceOf(2, 300, 9000, map[int64]int64{1: 100, 8: 295, 64: 300}))
+	a := compare(glanceOf(0, 100, 1000, map[int64]int64{1: 90, 8: 100}),
+		glanceOf(2, 300, 9000, map[int64]int64{1: 100, 8: 295, 64: 300}))
 	if n := a.Nodes[0]; n.Ops != 100 || n.Clients != 3 || n.P50 != 8 || n.P99 != 64 {
 		t.Errorf("the node: %+v", n)
 	}
-	if len(a.Commands) != 1 || a.Commands[0].Command != "get" || a.Commands[0].Calls != 100 || a.Commands[0].Micros != 40 || a.Commands[0].Share != 1 {
+	if len(a.Commands) != 1 || a.Commands[0].Command != "get" || a.Commands[0].Calls != 100 ||
+		a.Commands[0].Micros != 40 || a.Commands[0].Share != 1 {
 		t.Errorf("commands: %+v", a.Commands)
 	}
 	if a.Nodes[1].Error == "" {
@@ -48,7 +53,8 @@ func TestTopFitsItsWindow(t *testing.T) {
 			t.Errorf("%q is longer than the window", line)
 		}
 	}
-	if plain := screen(whole, false); strings.Contains(plain, "\x1b[7m") || !strings.Contains(screen(whole, true), "\x1b[7m") {
+	plain := screen(whole, false)
+	if strings.Contains(plain, "\x1b[7m") || !strings.Contains(screen(whole, true), "\x1b[7m") {
 		t.Error("headings do not follow NO_COLOR")
 	}
 }

@@ -15,16 +15,16 @@ type WhereCommand struct {
 	DB  int    `short:"n" default:"0" help:"Its database (${default})."`
 }
 
-// whereAnswer is its JSON.
-type whereAnswer struct {
+// whereResult is the JSON output of kindred where.
+type whereResult struct {
 	Key      string             `redis:"key" json:"key"`
 	Slot     int                `redis:"slot" json:"slot"`
 	Equal    bool               `redis:"equal" json:"equal"`
 	Replicas list[whereReplica] `redis:"replicas" json:"replicas"`
 }
 
-// whereReplica is what a node holds; empty when it did not answer, and error says why. Dots and contexts are in the form
-// store-birth-time, hexadecimal.
+// whereReplica is a node's copy of the key, or Error if the node did not respond. Dots and context entries have the
+// form store-epoch-time, in hexadecimal.
 type whereReplica struct {
 	Node     string `redis:"node" json:"node"`
 	Address  string `redis:"-" json:"address"`
@@ -40,7 +40,7 @@ type whereReplica struct {
 	Context  words  `redis:"context" json:"context"`
 }
 
-// Run asks one node, which asks all.
+// Run queries one node, which queries all replicas.
 func (c *WhereCommand) Run(out io.Writer) error {
 	node, err := c.connect()
 	if err != nil {
@@ -56,36 +56,38 @@ func (c *WhereCommand) Run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var answer whereAnswer
-	if err := node.scan(&answer, "RING", "WHERE", c.Key); err != nil {
+	var result whereResult
+	if err := node.scan(&result, "RING", "WHERE", c.Key); err != nil {
 		return err
 	}
 	stores := map[string]string{}
 	for i := range members {
 		stores[members[i].Store] = short(members[i].ID)
-		for j := range answer.Replicas {
-			if r := &answer.Replicas[j]; r.Node == members[i].ID {
+		for j := range result.Replicas {
+			if r := &result.Replicas[j]; r.Node == members[i].ID {
 				r.Address = members[i].address()
 			}
 		}
 	}
-	err = c.show(out, answer, func(out io.Writer) error { return answer.write(out, stores) })
-	if err == nil && !answer.Equal {
+	err = c.show(out, result, func(out io.Writer) error { return result.write(out, stores) })
+	if err == nil && !result.Equal {
 		err = no("the replicas differ, or one does not answer")
 	}
 	return err
 }
 
-// write shows what is held, by the short ids of the nodes that wrote it.
-func (a *whereAnswer) write(out io.Writer, stores map[string]string) error {
+// write prints the replicas, naming writers by their short node ids.
+func (a *whereResult) write(out io.Writer, stores map[string]string) error {
 	equal := "equal"
 	if !a.Equal {
 		equal = "not known to be equal"
 	}
-	if _, err := fmt.Fprintf(out, "%s is in slot %d. The primaries are %s.\n\n", plain(a.Key), a.Slot, equal); err != nil {
+	_, err := fmt.Fprintf(out, "%s is in slot %d. The primaries are %s.\n\n", plain(a.Key), a.Slot, equal)
+	if err != nil {
 		return err
 	}
-	t := newTable("NODE", "ADDRESS", "ROLE", "TYPE", "CELLS", "VERSIONS", "BYTES", "EXPIRES", "NEWEST", "DIGEST", "CONTEXT")
+	t := newTable("NODE", "ADDRESS", "ROLE", "TYPE", "CELLS", "VERSIONS", "BYTES", "EXPIRES",
+		"NEWEST", "DIGEST", "CONTEXT")
 	for i := range a.Replicas {
 		r := &a.Replicas[i]
 		if r.Error != "" {
@@ -103,13 +105,14 @@ func (a *whereAnswer) write(out io.Writer, stores map[string]string) error {
 		for j, entry := range r.Context {
 			context[j] = dotText(entry, stores)
 		}
-		t.row(short(r.Node), r.Address, r.Role, r.Kind, r.Cells, r.Versions, r.Bytes, expires, newest, r.Digest, strings.Join(context, " "))
+		t.row(short(r.Node), r.Address, r.Role, r.Kind, r.Cells, r.Versions, r.Bytes, expires, newest, r.Digest,
+			strings.Join(context, " "))
 	}
 	return t.write(out)
 }
 
-// dotText is a dot as people read it: the node that wrote, and when. A store that no node has now, since its disk was lost,
-// has the first digits of its own number.
+// dotText formats a dot as the writing node and the time. A store that no current node has, as after a disk loss, is
+// shown by its own id.
 func dotText(dot string, stores map[string]string) string {
 	parts := strings.Split(dot, "-")
 	if len(parts) != 3 {

@@ -10,17 +10,17 @@ import (
 	"github.com/kindredkv/kindred/internal/redisint"
 )
 
-// kind is how values of type T are written in a configuration. Errors are Redis's texts where Redis has one.
+// kind parses and formats values of type T. Errors use Redis's text where there is one.
 type kind[T any] struct {
 	syntax string
-	// multi says that the value has several words, which may also come as one with blanks between. Otherwise parse gets
+	// multi marks a value of several words, which may also come as one space-separated word. Otherwise parse gets
 	// exactly one word.
 	multi bool
 	// parse reads words into a value; old is the value so far, for directives that change a part of theirs.
 	parse func(words []string, old T) (T, error)
-	// format is the value as CONFIG GET answers it; parse reads it back.
+	// format formats the value for CONFIG GET; parse accepts the result.
 	format func(T) string
-	// short, if any, is the value as people write it, for files and documentation; parse reads it back.
+	// short, if set, formats the value for files and documentation; parse accepts the result.
 	short func(T) string
 }
 
@@ -33,7 +33,7 @@ func one[T any](syntax string, parse func(string) (T, error), format func(T) str
 	}
 }
 
-// asText makes a kind of another whose values are kept formatted, which is how inert directives are.
+// asText wraps a kind so that its values are stored formatted, as inert directives are.
 func asText[T any](k kind[T]) kind[string] {
 	text := kind[string]{syntax: k.syntax, multi: k.multi, format: func(s string) string { return s }}
 	text.parse = func(words []string, _ string) (string, error) {
@@ -60,7 +60,7 @@ func parseInt(s string) (int64, error) {
 	return n, nil
 }
 
-// integer is a decimal integer of low to high.
+// integer is a decimal integer in [low, high].
 func integer[T int | int64](low, high int64) kind[T] {
 	parse := func(s string) (T, error) {
 		n, err := parseInt(s)
@@ -72,7 +72,7 @@ func integer[T int | int64](low, high int64) kind[T] {
 	return one(fmt.Sprintf("%d…%d", low, high), parse, func(n T) string { return strconv.FormatInt(int64(n), 10) })
 }
 
-// units is a number of time units, of low to high. A negative number is a negative duration.
+// units is a number of time units in [low, high]. A negative number is a negative duration.
 func units(unit time.Duration, name string, low, high int64) kind[time.Duration] {
 	number := integer[int64](low, min(high, math.MaxInt64/int64(unit)))
 	parse := func(s string) (time.Duration, error) {
@@ -82,7 +82,7 @@ func units(unit time.Duration, name string, low, high int64) kind[time.Duration]
 	return one(name, parse, func(d time.Duration) string { return strconv.FormatInt(int64(d/unit), 10) })
 }
 
-// duration is a duration of low to high as Go writes it (20ms, 1.5s, 1m30s); a plain integer is milliseconds.
+// duration is a duration in [low, high] in Go syntax (20ms, 1.5s, 1m30s); a plain integer is milliseconds.
 func duration(low, high time.Duration) kind[time.Duration] {
 	parse := func(s string) (time.Duration, error) {
 		if n, err := parseInt(s); err == nil && n <= math.MaxInt64/int64(time.Millisecond) {
@@ -100,7 +100,7 @@ func duration(low, high time.Duration) kind[time.Duration] {
 	return one("duration", parse, formatDuration)
 }
 
-// formatDuration writes a duration as Go does, without the zeros behind whole minutes and hours.
+// formatDuration formats a duration as Go does, without trailing zero seconds and minutes.
 func formatDuration(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {
@@ -131,7 +131,7 @@ func yesNo() kind[bool] {
 	return one("yes|no", parse, format)
 }
 
-// enum is one of the given words, whatever their case.
+// enum is one of the given words, ignoring case.
 func enum[T ~string](values ...T) kind[T] {
 	words := make([]string, len(values))
 	for i, v := range values {

@@ -130,7 +130,7 @@ func TestBackupAndRestore(t *testing.T) {
 	chain.end()
 	after := chain.acknowledged.Load()
 	c.want("OK", "SET", "k0", "later")
-	wantText(t, kindred(t, "backup", dir, "-s", from[1].address(0)), "With what earlier backups have")
+	wantText(t, kindred(t, "backup", dir, "-s", from[1].address(0)), "Including data from earlier backups")
 	wantText(t, kindred(t, "backup", dir, "--verify"), "2 backups", "0 damaged")
 
 	to := threeZones(t)

@@ -269,7 +269,7 @@ func TestChangesByTools(t *testing.T) {
 	if got, my := left.id(), dial(t, left.address(clusterPort)).do("CLUSTER", "MYID"); got != id || my != id {
 		t.Errorf("the node that left, %s, calls itself %s and %s", id, got, my)
 	}
-	wantText(t, left.ask(0, "status").out, id[:8]+", which was asked, is no member any more")
+	wantText(t, left.ask(0, "status").out, id[:8]+", the contact node, is no longer a member")
 	wantText(t, left.ask(2, "health").err, "the node is removed")
 	for i := range 50 {
 		a.client().want("v", "GET", "k"+strconv.Itoa(i))
@@ -350,11 +350,11 @@ func TestToolsRefuse(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"status", "-s", "localhost:1:2"}, 1, "localhost:1:2 is no HOST:PORT"},
+		{[]string{"status", "-s", "localhost:1:2"}, 1, "localhost:1:2 is not HOST:PORT"},
 		{[]string{"status", "-s", n.address(0), "-t", "0s"}, 1, "the timeout must be positive"},
 		{[]string{"status", "-s", n.address(0), "-o", "xml"}, 80, "--output"},
 		{[]string{"repair", "start", "some", "-s", n.address(0)}, 80, "full"},
-		{[]string{"status", "-s", n.address(httpPort), "-t", "5s"}, 1, n.address(httpPort) + ": what answers there does not speak RESP"},
+		{[]string{"status", "-s", n.address(httpPort), "-t", "5s"}, 1, n.address(httpPort) + ": the server does not speak RESP"},
 	} {
 		if r := run(t, nil, c.args...); r.code != c.code || !strings.Contains(r.err, c.says) {
 			t.Errorf("%q: %d\n%s%s", c.args, r.code, r.out, r.err)

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// Arrange returns arguments as kong takes them, for those that people type by the habit of redis-server and redis-cli:
+// Arrange rewrites arguments in the style of redis-server and redis-cli to what kong expects:
 //
-//	kindred redis.conf --port 7000    kindred serve redis.conf --port 7000
-//	kindred -v, kindred --version     kindred version
-//	kindred status -h HOST -p 7000    kindred status --host HOST -p 7000
-//	kindred serve redis-server        kindred serve, as containers of Redis are told
+//	kindred redis.conf --port 7000  kindred serve redis.conf --port 7000
+//	kindred -v, kindred --version   kindred version
+//	kindred status -h HOST -p 7000  kindred status --host HOST -p 7000
+//	kindred serve redis-server      kindred serve, for commands written for Redis containers
 //
-// Where KINDRED_CONFIG names a file, serve has it before other directives.
+// If KINDRED_CONFIG names a file, it is the default configuration file of serve.
 func Arrange(args []string) []string {
 	if len(args) == 0 {
 		return args
@@ -40,22 +40,24 @@ func Arrange(args []string) []string {
 			break
 		}
 		if arg == "-h" && i+1 < len(out) && !strings.HasPrefix(out[i+1], "-") {
-			out[i] = "--host" // alone it asks for help
+			out[i] = "--host" // without a value, -h means help
 		}
 	}
 	return out
 }
 
-// configurationFile names the file that serve reads where it is given none. The container image sets it.
+// configurationFile is the environment variable for the default configuration file. The container image sets it.
 const configurationFile = "KINDRED_CONFIG"
 
-// serveArguments are the arguments of serve with the file that holds where none is named, and without the name of another server.
+// serveArguments drops a leading redis-server or valkey-server, and adds the default configuration file if none is
+// named.
 func serveArguments(args []string) []string {
 	if len(args) > 0 && (args[0] == "redis-server" || args[0] == "valkey-server") {
 		args = args[1:]
 	}
 	file := os.Getenv(configurationFile)
-	if file == "" || len(args) > 0 && (!strings.HasPrefix(args[0], "-") || slices.Contains([]string{"-", "-h", "--help"}, args[0])) {
+	if file == "" || (len(args) > 0 &&
+		(!strings.HasPrefix(args[0], "-") || slices.Contains([]string{"-", "-h", "--help"}, args[0]))) {
 		return args
 	}
 	return append([]string{file}, args...)
@@ -66,7 +68,7 @@ const (
 	defaultPort = "6379"
 )
 
-// address is where a node is asked: server, in which the host, the port or both may be missing, and what -h and -p give instead.
+// address completes server, which may lack the host, the port or both. host and port, from -h and -p, override it.
 func address(server, host string, port int) string {
 	given, number := server, defaultPort
 	if h, p, err := net.SplitHostPort(server); err == nil {

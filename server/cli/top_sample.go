@@ -9,37 +9,37 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// glance is what all nodes had counted at one time.
-type glance struct {
+// sample holds the counters of all nodes at one time.
+type sample struct {
 	at    time.Time
-	nodes []glanced
+	nodes []nodeSample
 }
 
-// glanced is one node of it.
-type glanced struct {
+// nodeSample is one node of a sample.
+type nodeSample struct {
 	member
 	info     map[string]string
 	commands map[string]*usage
 	err      error
 }
 
-// of finds a node; an empty one where there was none.
-func (g *glance) of(id string) *glanced {
+// of returns a node's sample, or an empty one.
+func (g *sample) of(id string) *nodeSample {
 	for i := range g.nodes {
 		if g.nodes[i].ID == id && g.nodes[i].err == nil {
 			return &g.nodes[i]
 		}
 	}
-	return &glanced{}
+	return &nodeSample{}
 }
 
-// usage is how often a command was called, the microseconds that took, and how many calls took no longer than so many.
+// usage is a command's call count, total time in microseconds, and cumulative latency histogram.
 type usage struct {
 	calls, micros int64
 	histogram     map[int64]int64
 }
 
-// since is what came after an earlier count. A node that was started again began at 0.
+// since returns the difference from an earlier count. A restarted node counts from 0.
 func (u *usage) since(then *usage) *usage {
 	if then == nil || then.calls > u.calls {
 		return u
@@ -51,7 +51,7 @@ func (u *usage) since(then *usage) *usage {
 	return out
 }
 
-// upTo is how many calls took no longer than so many microseconds.
+// upTo returns the number of calls that took at most bound microseconds.
 func (u *usage) upTo(bound int64) (n int64) {
 	for b, calls := range u.histogram {
 		if b <= bound {
@@ -71,8 +71,8 @@ func (u *usage) add(o *usage) {
 	u.calls, u.micros, u.histogram = u.calls+o.calls, u.micros+o.micros, sum
 }
 
-// within is how many microseconds so many percent of the calls did not exceed; 0 when there were none.
-func (u *usage) within(percent int64) int64 {
+// percentile returns a latency percentile in microseconds, or 0 without calls.
+func (u *usage) percentile(percent int64) int64 {
 	bounds := make([]int64, 0, len(u.histogram))
 	for bound := range u.histogram {
 		bounds = append(bounds, bound)
@@ -90,29 +90,31 @@ func (u *usage) within(percent int64) int64 {
 	return bounds[len(bounds)-1]
 }
 
-// look asks all nodes.
-func (c *TopCommand) look() (*glance, error) {
-	first, members, err := c.meet()
+// sample queries all nodes.
+func (c *TopCommand) sample() (*sample, error) {
+	first, members, err := c.discover()
 	if err != nil {
 		return nil, err
 	}
 	defer first.close()
-	out := &glance{at: time.Now(), nodes: make([]glanced, len(members))}
-	errs := c.askEach(members, func(i int, node *client) error { return out.nodes[i].ask(node) })
+	out := &sample{at: time.Now(), nodes: make([]nodeSample, len(members))}
+	errs := c.queryEach(members, func(i int, node *client) error { return out.nodes[i].query(node) })
 	for i := range members {
 		out.nodes[i].member, out.nodes[i].err = members[i], errs[i]
 	}
 	return out, nil
 }
 
-func (n *glanced) ask(c *client) (err error) {
+func (n *nodeSample) query(c *client) (err error) {
 	if n.info, err = c.info("clients", "memory", "kindred", "commandstats"); err != nil {
 		return err
 	}
 	n.commands = map[string]*usage{}
 	for field, value := range n.info {
 		if name, ok := strings.CutPrefix(field, "cmdstat_"); ok {
-			n.commands[name] = &usage{calls: part(value, "calls"), micros: part(value, "usec"), histogram: map[int64]int64{}}
+			n.commands[name] = &usage{
+				calls: part(value, "calls"), micros: part(value, "usec"), histogram: map[int64]int64{},
+			}
 		}
 	}
 	rows, err := redis.Values(c.do("LATENCY", "HISTOGRAM"))
@@ -123,7 +125,7 @@ func (n *glanced) ask(c *client) (err error) {
 		name, _ := redis.String(rows[i], nil)
 		fields, err := redis.Values(rows[i+1], nil)
 		if err != nil || len(fields) < 4 || n.commands[name] == nil {
-			continue // of a version that says it otherwise
+			continue // an unknown reply format
 		}
 		counts, err := redis.Int64s(fields[3], nil)
 		for j := 0; err == nil && j+1 < len(counts); j += 2 {
@@ -133,7 +135,7 @@ func (n *glanced) ask(c *client) (err error) {
 	return nil
 }
 
-// part is a number of a=1,b=2.
+// part returns a number from a list like "a=1,b=2".
 func part(text, name string) int64 {
 	for field := range strings.SplitSeq(text, ",") {
 		if value, ok := strings.CutPrefix(field, name+"="); ok {
