@@ -40,7 +40,9 @@ func TestParseBenchmark(t *testing.T) {
 	if got, err := parseBenchmark(first + sampleOutput); err != nil || got != want {
 		t.Fatalf("of two tests: %+v, %v; want %+v", got, err, want)
 	}
-	for _, bad := range []string{"", "Error from server: ERR x\n" + sampleOutput, "throughput summary: 1 requests per second"} {
+	for _, bad := range []string{
+		"", "Error from server: ERR x\n" + sampleOutput, "throughput summary: 1 requests per second",
+	} {
 		if _, err := parseBenchmark(bad); err == nil {
 			t.Errorf("%q was accepted", bad)
 		}
@@ -81,16 +83,17 @@ func TestQuantile(t *testing.T) {
 	}
 }
 
-// TestProbeInsists gives a probe a server that fails twice.
-func TestProbeInsists(t *testing.T) {
+// TestProbeRetries gives a probe a server that fails twice.
+func TestProbeRetries(t *testing.T) {
 	p, failed := &probe{failed: func() {}}, 0
-	took := p.insist(func(context.Context) error {
-		if failed++; failed <= 2 {
+	took := p.retry(func(context.Context) error {
+		failed++
+		if failed <= 2 {
 			return errors.New("down")
 		}
 		return nil
 	})
-	if s := p.seen(); failed != 3 || s.errors != 2 || took < 10*time.Millisecond {
+	if s := p.result(); failed != 3 || s.errors != 2 || took < 10*time.Millisecond {
 		t.Errorf("%d calls, %d errors, %s", failed, s.errors, took)
 	}
 }
@@ -106,19 +109,24 @@ func TestParsePeer(t *testing.T) {
 		"valkey=127.0.0.1:x":    {},
 	} {
 		got, err := parsePeer(text)
-		if want.name == "" && err == nil || want.name != "" && (err != nil || got.name != want.name || got.host != want.host || got.port != want.port) {
+		if want.name == "" && err == nil ||
+			want.name != "" && (err != nil || got.name != want.name || got.host != want.host || got.port != want.port) {
 			t.Errorf("%q: %+v, %v", text, got, err)
 		}
 	}
 }
 
-// An exchange reads all replies of a pipeline, and ends with an error of the server.
+// An exchange reads all replies of a pipeline, and fails on an error reply.
 func TestExchange(t *testing.T) {
 	x := &exchange{commands: []string{"MULTI", "INCR {__rand_int__}", "EXEC"}, lines: 4}
-	if got, want := string(x.appendTo(nil, 7)), "*1\r\n$5\r\nMULTI\r\n*2\r\n$4\r\nINCR\r\n$14\r\n{000000000007}\r\n*1\r\n$4\r\nEXEC\r\n"; got != want {
+	got, want := string(x.appendTo(nil, 7)),
+		"*1\r\n$5\r\nMULTI\r\n*2\r\n$4\r\nINCR\r\n$14\r\n{000000000007}\r\n*1\r\n$4\r\nEXEC\r\n"
+	if got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	for replies, ok := range map[string]bool{"+OK\r\n+QUEUED\r\n*1\r\n:1\r\n": true, "+OK\r\n-ERR no\r\n-EXECABORT\r\n\r\n": false} {
+	for replies, ok := range map[string]bool{
+		"+OK\r\n+QUEUED\r\n*1\r\n:1\r\n": true, "+OK\r\n-ERR no\r\n-EXECABORT\r\n\r\n": false,
+	} {
 		near, far := net.Pipe()
 		go func() {
 			sent := x.appendTo(nil, 1)
@@ -133,13 +141,13 @@ func TestExchange(t *testing.T) {
 	}
 }
 
-func TestTellsOfDirtyKeys(t *testing.T) {
+func TestHasDirtyKeys(t *testing.T) {
 	for info, want := range map[string]bool{
 		"": false,
 		"# Kindred\r\nstore_dirty_keys:0\r\nappendfsync:no\r\n":   false,
 		"# Kindred\r\nstore_dirty_keys:100\r\nappendfsync:no\r\n": true,
 	} {
-		if got := tellsOfDirtyKeys(info); got != want {
+		if got := hasDirtyKeys(info); got != want {
 			t.Errorf("%q: %v, want %v", info, got, want)
 		}
 	}

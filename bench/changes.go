@@ -9,31 +9,36 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// changeLimit is how long a change of the ring may take.
+// changeLimit is the timeout for a ring change.
 const changeLimit = 10 * time.Minute
 
-// handedOver are figures of changes of the ring, summed over nodes.
-type handedOver struct{ bytes, pageBytes, pageKeys int64 }
+// handoffStats holds the transfer counters of ring changes, summed over nodes.
+type handoffStats struct{ bytes, pageBytes, pageKeys int64 }
 
-func (w *ward) handedOver(nodes []int) (h handedOver, err error) {
+func (w *testCluster) handoffStats(nodes []int) (h handoffStats, err error) {
 	for field, to := range map[string]*int64{
 		"handoff_bytes": &h.bytes, "handoff_bytes_fetched": &h.pageBytes, "handoff_keys_fetched": &h.pageKeys,
 	} {
-		if *to, err = w.info(field, nodes...); err != nil {
+		*to, err = w.info(field, nodes...)
+		if err != nil {
 			return h, err
 		}
 	}
 	return h, nil
 }
 
-// change watches a change of the ring: from begin until done, and on until nobody holds a copy too many. The figures are those of the
-// nodes that stay, and of fresh ones, which run only once it has begun. slots tells afterwards of how many slots a copy had to be moved.
-func (w *ward) change(r *recovery, stay, fresh []int, slots func() (int64, error), begin func() error, done func() (bool, error)) error {
+// change measures a ring change from begin until done, then waits until all surplus replicas are dropped. It sums the
+// counters of the nodes in stay and in fresh; the latter start only with the change. Afterwards slots returns the
+// number of slot replicas that had to move.
+func (w *testCluster) change(
+	r *recovery, stay, fresh []int, slots func() (int64, error), begin func() error, done func() (bool, error),
+) error {
 	var err error
-	if r.healthy, err = w.healthy(); err != nil {
+	r.healthy, err = w.healthy()
+	if err != nil {
 		return err
 	}
-	before, err := w.handedOver(stay)
+	before, err := w.handoffStats(stay)
 	if err != nil {
 		return err
 	}
@@ -56,7 +61,7 @@ func (w *ward) change(r *recovery, stay, fresh []int, slots func() (int64, error
 	}); err != nil {
 		return err
 	}
-	after, err := w.handedOver(all)
+	after, err := w.handoffStats(all)
 	if err != nil {
 		return err
 	}
@@ -79,8 +84,8 @@ func (w *ward) change(r *recovery, stay, fresh []int, slots func() (int64, error
 	return nil
 }
 
-// start starts a node more, or again, on an empty disk.
-func (w *ward) start(node int, args ...string) error {
+// start starts a new node, or restarts one, with an empty directory.
+func (w *testCluster) start(node int, args ...string) error {
 	port := w.port(node)
 	dir := filepath.Join(w.dir, fmt.Sprintf("kindred-%d-%d", port, time.Now().UnixNano()))
 	args = append([]string{"--join", fmt.Sprint("127.0.0.1:", w.port(0))}, args...)
@@ -93,29 +98,30 @@ func (w *ward) start(node int, args ...string) error {
 	return err
 }
 
-// isMember reports whether a node calls itself a member.
-func (w *ward) isMember(node int) func() (bool, error) {
+// isMember returns a check of whether a node reports itself as a member.
+func (w *testCluster) isMember(node int) func() (bool, error) {
 	return func() (bool, error) {
 		state, err := w.text("node_state", node)
 		return state == "member", err
 	}
 }
 
-// replicated are the slots that a node is to hold a copy of.
-func (w *ward) replicated(node int) (int64, error) { return w.info("slots_replicated", node) }
+// replicated returns the number of slots that a node replicates.
+func (w *testCluster) replicated(node int) (int64, error) { return w.info("slots_replicated", node) }
 
 // join starts a fourth node, and waits until it is a member.
-func (w *ward) join() (r recovery, err error) {
+func (w *testCluster) join() (r recovery, err error) {
 	r.name = "a fourth node joins"
-	err = w.change(&r, []int{0, 1, 2}, []int{3}, func() (int64, error) { return w.replicated(3) }, func() error { return w.start(3) }, w.isMember(3))
+	err = w.change(&r, []int{0, 1, 2}, []int{3}, func() (int64, error) { return w.replicated(3) },
+		func() error { return w.start(3) }, w.isMember(3))
 	if err == nil {
 		r.lost, err = w.missing(3, "key:", w.keys)
 	}
 	return r, err
 }
 
-// leave has the fourth node leave, and stops it.
-func (w *ward) leave() (r recovery, err error) {
+// leave makes the fourth node leave, and stops it.
+func (w *testCluster) leave() (r recovery, err error) {
 	r.name = "one of four nodes leaves"
 	held, err := w.replicated(3)
 	if err != nil {
@@ -140,8 +146,8 @@ func (w *ward) leave() (r recovery, err error) {
 	return r, err
 }
 
-// replace kills the third node, and has a new one take its place.
-func (w *ward) replace() (r recovery, err error) {
+// replace kills the third node and replaces it with a new one.
+func (w *testCluster) replace() (r recovery, err error) {
 	r.name = "a new node replaces a dead one"
 	held, err := w.replicated(2)
 	if err != nil {
@@ -169,7 +175,7 @@ func (w *ward) replace() (r recovery, err error) {
 		if err != nil {
 			return err
 		}
-		_, err = await(time.Minute, func() (bool, error) { // a node that was just killed may seem to answer yet
+		_, err = await(time.Minute, func() (bool, error) { // a node that was just killed may still count as alive
 			return w.ring("REPLACE", old, id) == nil, nil
 		})
 		return err
@@ -181,8 +187,8 @@ func (w *ward) replace() (r recovery, err error) {
 	return r, err
 }
 
-// ring gives the first node a subcommand of RING.
-func (w *ward) ring(words ...any) error {
+// ring runs a RING subcommand on the first node.
+func (w *testCluster) ring(words ...any) error {
 	c := w.client(0)
 	defer c.Close()
 	return c.Do(context.Background(), append([]any{"RING"}, words...)...).Err()

@@ -23,14 +23,15 @@ func awaitPing(port int, limit time.Duration) error {
 	defer c.Close()
 	var err error
 	for start := time.Now(); time.Since(start) < limit; time.Sleep(10 * time.Millisecond) {
-		if err = c.Ping(context.Background()).Err(); err == nil {
+		err = c.Ping(context.Background()).Err()
+		if err == nil {
 			return nil
 		}
 	}
 	return fmt.Errorf("no answer in %s: %w", limit, err)
 }
 
-// awaitReady waits for a Kindred node to be a member with all quorums.
+// awaitReady waits until a Kindred node is a member and has all its quorums.
 func awaitReady(httpPort int, limit time.Duration) error {
 	for start := time.Now(); time.Since(start) < limit; time.Sleep(50 * time.Millisecond) {
 		if r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", httpPort)); err == nil {
@@ -45,14 +46,14 @@ func awaitReady(httpPort int, limit time.Duration) error {
 
 // load is one run of redis-benchmark.
 type load struct {
-	test     string    // one of redis-benchmark's own: set, get, ping_mbulk
-	command  []string  // or else a command
-	exchange *exchange // or else several
+	test     string    // a built-in test of redis-benchmark: set, get, ping_mbulk
+	command  []string  // or a single command
+	exchange *exchange // or a sequence of commands
 	pipeline int
 	requests int
 	clients  int
-	random   int      // bounds random numbers; 0: a million
-	options  []string // more of redis-benchmark's
+	random   int      // range of __rand_int__; 0 means a million
+	options  []string // extra arguments for redis-benchmark
 }
 
 func (l load) name() string {
@@ -67,7 +68,7 @@ func (l load) name() string {
 
 // outcome is what redis-benchmark measured.
 type outcome struct {
-	rate           float64 // requests a second
+	rate           float64 // requests per second
 	p50, p99, p999 float64 // milliseconds
 }
 
@@ -116,8 +117,8 @@ var (
 	percentile = regexp.MustCompile(`^([0-9.]+)% <= ([0-9.]+) milliseconds`)
 )
 
-// parseBenchmark reads the long output of redis-benchmark, whose distribution has the percentiles that its CSV lacks. Of several
-// tests it reads the last: those before fill what that reads.
+// parseBenchmark parses redis-benchmark's verbose output, which has percentiles that its CSV lacks. If there are
+// several tests it parses the last; the earlier ones only populate its data.
 func parseBenchmark(out string) (o outcome, err error) {
 	if strings.Contains(out, "Error from server") || strings.Contains(out, "-ERR") {
 		return o, errors.New("the server answered with errors")
@@ -127,7 +128,8 @@ func parseBenchmark(out string) (o outcome, err error) {
 	if m == nil {
 		return o, errors.New("no throughput in the output")
 	}
-	if o.rate, err = strconv.ParseFloat(m[1], 64); err != nil {
+	o.rate, err = strconv.ParseFloat(m[1], 64)
+	if err != nil {
 		return o, err
 	}
 	_, distribution, found := strings.Cut(out, "Latency by percentile distribution:")

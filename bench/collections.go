@@ -8,8 +8,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// fillCollections gives a server a hash, a set, a sorted set and a list of n elements, named as redis-benchmark names what is
-// random. Their keys begin with a prefix.
+// fillCollections creates a hash, a set, a sorted set and a list of n elements each, under keys with the given prefix.
+// Members are named like redis-benchmark's __rand_int__.
 func fillCollections(port int, prefix string, n int) error {
 	const atOnce = 1000
 	c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", port)})

@@ -13,16 +13,16 @@ import (
 const (
 	smallElements = 1_000
 	largeElements = 1_000_000
-	// smallCollections is how many small ones of a kind there are for commands that take elements away.
+	// smallCollections is the number of small collections of each type, for commands that remove elements.
 	smallCollections = 300
 )
 
-// costRow is a command whose processor time is measured on a collection of a thousand elements and on one of a million. __key__
-// stands for the collection, __first__, __middle__ and the like for what depends on its size.
+// costRow is a command whose CPU time is measured on collections of a thousand and a million elements. __key__ is
+// replaced by the collection's prefix, and __middle__ by half its size.
 type costRow struct {
 	command  string
-	takes    bool // elements go: the small collection is one of many
-	requests int  // at P16; a quarter of it at P1. 0: 100,000
+	removes  bool // it removes elements, so the small case uses many collections
+	requests int  // at P16, and a quarter of that at P1; 0 means 100,000
 }
 
 var costRows = []costRow{
@@ -44,15 +44,15 @@ var costRows = []costRow{
 	{command: "ZRANK __key__:zset __rand_int__"},
 	{command: "LPUSH __key__:list __data__"},
 	{command: "XADD __key__:stream * f __data__"},
-	{command: "SPOP __key__:set", takes: true, requests: 40_000},
-	{command: "RPOP __key__:list", takes: true, requests: 40_000},
-	{command: "ZPOPMIN __key__:zset", takes: true, requests: 40_000},
+	{command: "SPOP __key__:set", removes: true, requests: 40_000},
+	{command: "RPOP __key__:list", removes: true, requests: 40_000},
+	{command: "ZPOPMIN __key__:zset", removes: true, requests: 40_000},
 }
 
-// cost is what a command takes of the servers, in microseconds.
+// cost is the servers' CPU time per command, in microseconds.
 type cost struct{ small, large, peer float64 }
 
-// measureCosts prints what commands cost by the number of elements, beside redis-server.
+// measureCosts prints the CPU time of commands by collection size, for Kindred and redis-server.
 func (f *fleet) measureCosts() error {
 	for _, begin := range []func() error{f.startRedis, f.startKindred} {
 		if err := begin(); err != nil {
@@ -69,7 +69,8 @@ func (f *fleet) measureCosts() error {
 			return fmt.Errorf("fill %s: %w", s.name, err)
 		}
 	}
-	fmt.Printf("| command | P | %d elements, µs | %d elements, µs | ratio | redis-server, µs |\n|---|--:|--:|--:|--:|--:|\n", smallElements, large)
+	fmt.Printf("| command | P | %d elements, µs | %d elements, µs | ratio | redis-server, µs |\n"+
+		"|---|--:|--:|--:|--:|--:|\n", smallElements, large)
 	for _, r := range costRows {
 		if !strings.Contains(r.command, f.only) {
 			continue
@@ -79,7 +80,8 @@ func (f *fleet) measureCosts() error {
 			if err != nil {
 				return err
 			}
-			fmt.Printf("| %s | %d | %.1f | %.1f | %.2f | %.1f |\n", strings.ReplaceAll(r.command, "__key__:", ""), p, c.small, c.large, c.large/c.small, c.peer)
+			fmt.Printf("| %s | %d | %.1f | %.1f | %.2f | %.1f |\n",
+				strings.ReplaceAll(r.command, "__key__:", ""), p, c.small, c.large, c.large/c.small, c.peer)
 		}
 	}
 	return f.deletionCosts(large)
@@ -104,7 +106,7 @@ func (f *fleet) fillForCosts(s *system, large int) error {
 	return s.settle(15)
 }
 
-// costOf is the median of the repeats.
+// costOf returns the median cost over the repeats.
 func (f *fleet) costOf(r costRow, pipeline, large int) (cost, error) {
 	var small, big, peer []float64
 	for range f.repeats {
@@ -113,7 +115,10 @@ func (f *fleet) costOf(r costRow, pipeline, large int) (cost, error) {
 			key      string
 			elements int
 			out      *[]float64
-		}{{f.kindred, "small", smallElements, &small}, {f.kindred, "large", large, &big}, {f.redis, "large", large, &peer}} {
+		}{
+			{f.kindred, "small", smallElements, &small}, {f.kindred, "large", large, &big},
+			{f.redis, "large", large, &peer},
+		} {
 			l := r.load(one.key, one.elements)
 			l.pipeline, l.clients = pipeline, 50
 			if pipeline == 1 {
@@ -137,10 +142,11 @@ func (r costRow) load(key string, elements int) load {
 	if r.requests > 0 {
 		l.requests = r.requests
 	}
-	if key == "small" && r.takes {
+	if key == "small" && r.removes {
 		key, l.random = "many:__rand_int__", smallCollections
 	}
-	l.command = strings.Fields(strings.NewReplacer("__key__", key, "__middle__", fmt.Sprint(elements/2), "__data__", strings.Repeat("x", 100)).Replace(r.command))
+	l.command = strings.Fields(strings.NewReplacer("__key__", key, "__middle__", fmt.Sprint(elements/2),
+		"__data__", strings.Repeat("x", 100)).Replace(r.command))
 	return l
 }
 
@@ -158,7 +164,8 @@ func (f *fleet) deletionCosts(large int) error {
 			}
 			took[i] = time.Since(begin)
 		}
-		fmt.Fprintf(os.Stdout, "| %s | %s | %s |\n", kind, took[0].Round(10*time.Microsecond), took[1].Round(10*time.Microsecond))
+		fmt.Fprintf(os.Stdout, "| %s | %s | %s |\n", kind, took[0].Round(10*time.Microsecond),
+			took[1].Round(10*time.Microsecond))
 	}
 	return nil
 }

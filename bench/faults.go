@@ -11,26 +11,26 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// fault is what strikes one of three nodes while a probe runs against the others.
+// fault is a failure injected into one of three nodes while a probe runs against the others.
 type fault struct {
 	name   string
 	signal syscall.Signal
-	target time.Duration // the longest pause to reach
+	target time.Duration // for the longest pause
 }
 
-// faultResult is what clients of both systems noticed.
+// faultResult holds what the clients of both systems observed.
 type faultResult struct {
 	fault
-	healthy, kindred, peer seen
+	healthy, kindred, peer probeResult
 }
 
 type noLog struct{}
 
 func (noLog) Printf(context.Context, string, ...any) {}
 
-// measureFaults strikes nodes of clusters of their own.
+// measureFaults injects each fault into a fresh cluster.
 func (f *fleet) measureFaults() (results []faultResult, err error) {
-	redis.SetLogger(noLog{}) // whose lines about a node that is gone would be thousands
+	redis.SetLogger(noLog{}) // go-redis would log thousands of lines about the dead node
 	duration := 12 * time.Second
 	if f.short {
 		duration = 2 * time.Second
@@ -43,25 +43,28 @@ func (f *fleet) measureFaults() (results []faultResult, err error) {
 			continue
 		}
 		r := faultResult{fault: fault}
-		if r.healthy, r.kindred, err = f.strikeKindred(fault, f.base+300+20*i, duration); err != nil {
+		r.healthy, r.kindred, err = f.failKindred(fault, f.base+300+20*i, duration)
+		if err != nil {
 			return results, fmt.Errorf("%s: %w", fault.name, err)
 		}
-		if r.peer, err = f.strikeRedis(fault, f.base+400+20*i, duration); err != nil {
+		r.peer, err = f.failRedis(fault, f.base+400+20*i, duration)
+		if err != nil {
 			return results, fmt.Errorf("%s: %w", fault.name, err)
 		}
 		fmt.Printf("%-52s longest pause %s against %s, errors %d against %d\n", fault.name,
-			r.kindred.longest.Round(time.Millisecond), r.peer.longest.Round(time.Millisecond), r.kindred.errors, r.peer.errors)
+			r.kindred.longest.Round(time.Millisecond), r.peer.longest.Round(time.Millisecond),
+			r.kindred.errors, r.peer.errors)
 		results = append(results, r)
 	}
 	return results, nil
 }
 
-// strikeKindred strikes the third of three nodes, which clients do not speak to: half of them to each of the others.
-func (f *fleet) strikeKindred(fault fault, port int, duration time.Duration) (healthy, struck seen, err error) {
+// failKindred injects a fault into the third of three nodes. The clients are split between the other two.
+func (f *fleet) failKindred(fault fault, port int, duration time.Duration) (healthy, faulted probeResult, err error) {
 	s, err := f.startNodes(port, 3)
 	defer s.stop()
 	if err != nil {
-		return healthy, struck, err
+		return healthy, faulted, err
 	}
 	clients := make([]*redis.Client, 2)
 	for i := range clients {
@@ -73,29 +76,31 @@ func (f *fleet) strikeKindred(fault fault, port int, duration time.Duration) (he
 	probe := func() *probe {
 		return &probe{client: func(worker int) redis.Cmdable { return clients[worker%2] }, failed: func() {}}
 	}
-	return strike(probe, s.processes[2], fault, duration)
+	return injectFault(probe, s.processes[2], fault, duration)
 }
 
-// strikeRedis strikes a master of a Redis Cluster. Its client is what such a cluster needs: a client that follows the slots.
-func (f *fleet) strikeRedis(fault fault, port int, duration time.Duration) (seen, error) {
+// failRedis injects a fault into a master of a Redis Cluster, probed by a cluster-aware client.
+func (f *fleet) failRedis(fault fault, port int, duration time.Duration) (probeResult, error) {
 	s, err := f.startRedisNodes(port, "--cluster-node-timeout", "5000")
 	defer s.stop()
 	if err != nil {
-		return seen{}, err
+		return probeResult{}, err
 	}
 	if err := awaitReplicas(port); err != nil {
-		return seen{}, err
+		return probeResult{}, err
 	}
 	var seeds []string
 	for i := range 6 {
 		seeds = append(seeds, fmt.Sprint("127.0.0.1:", port+i))
 	}
-	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: seeds, PoolSize: probeWorkers, ContextTimeoutEnabled: true})
+	c := redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs: seeds, PoolSize: probeWorkers, ContextTimeoutEnabled: true,
+	})
 	defer c.Close()
 	if !f.short {
-		duration = max(duration, 25*time.Second) // it takes longer to come back
+		duration = max(duration, 25*time.Second) // failover takes longer
 	}
-	// By itself it looks at the slots again only now and then, which would be counted as the cluster's pause.
+	// The client reloads the slot map only occasionally by itself, and that delay would count as the cluster's pause.
 	var looked atomic.Int64
 	look := func() {
 		now, last := time.Now().UnixMilli(), looked.Load()
@@ -104,11 +109,11 @@ func (f *fleet) strikeRedis(fault fault, port int, duration time.Duration) (seen
 		}
 	}
 	probe := func() *probe { return &probe{client: func(int) redis.Cmdable { return c }, failed: look} }
-	_, struck, err := strike(probe, s.processes[0], fault, duration)
-	return struck, err
+	_, faulted, err := injectFault(probe, s.processes[0], fault, duration)
+	return faulted, err
 }
 
-// awaitReplicas waits until each of three masters has a replica that is up to date: before that none can take over.
+// awaitReplicas waits until each of the three masters has an online replica, which failover requires.
 func awaitReplicas(port int) error {
 	for i := range 3 {
 		c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", port+i)})
@@ -126,9 +131,11 @@ func awaitReplicas(port int) error {
 	return nil
 }
 
-// strike runs a probe, once against the healthy system, and once while the fault strikes p.
-func strike(probe func() *probe, p *process, fault fault, duration time.Duration) (healthy, struck seen, err error) {
-	run := func(during func() error) (seen, error) {
+// injectFault runs a probe twice: against the healthy system, and while the fault is injected into p.
+func injectFault(
+	probe func() *probe, p *process, fault fault, duration time.Duration,
+) (healthy, faulted probeResult, err error) {
+	run := func(during func() error) (probeResult, error) {
 		probe := probe()
 		ctx, cancel := context.WithTimeout(context.Background(), duration)
 		defer cancel()
@@ -138,12 +145,13 @@ func strike(probe func() *probe, p *process, fault fault, duration time.Duration
 			done <- during()
 		}()
 		probe.run(ctx)
-		return probe.seen(), <-done
+		return probe.result(), <-done
 	}
-	if healthy, err = run(func() error { return nil }); err != nil {
-		return healthy, struck, err
+	healthy, err = run(func() error { return nil })
+	if err != nil {
+		return healthy, faulted, err
 	}
-	struck, err = run(func() error { return p.cmd.Process.Signal(fault.signal) })
-	_ = p.cmd.Process.Signal(syscall.SIGCONT) // so that it can be stopped; a killed process does not mind
-	return healthy, struck, err
+	faulted, err = run(func() error { return p.cmd.Process.Signal(fault.signal) })
+	_ = p.cmd.Process.Signal(syscall.SIGCONT) // so that it can be stopped; harmless after SIGKILL
+	return healthy, faulted, err
 }

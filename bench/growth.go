@@ -11,21 +11,21 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// growthResult tells whether a command costs more where there is ten times as much.
+// growthResult shows how the cost of commands changes at ten times the scale.
 type growthResult struct {
-	rows     []result // the peer is a node with a tenth
+	rows     []result // the peer is a node at a tenth of the scale
 	keys     int
-	resident int64         // with the keys
-	start    time.Duration // after kill -9 amid writes, until a key is read
+	resident int64         // with all keys loaded
+	start    time.Duration // from restart to the first read, after kill -9 under load
 }
 
-// grown is a node, with what it has or is to get.
+// grown is a node and the scale at which it is measured.
 type grown struct {
 	*system
 	keys, members, clients int
 }
 
-// measureGrowth measures two nodes in turns, of which one has ten times the clients, members and keys of the other.
+// measureGrowth alternates between two nodes, one with ten times the clients, members and keys of the other.
 func (f *fleet) measureGrowth() (g growthResult, err error) {
 	var nodes [2]grown
 	for i, share := range []int{1, 10} {
@@ -42,12 +42,14 @@ func (f *fleet) measureGrowth() (g growthResult, err error) {
 			return g, err
 		}
 		results, err := f.measureRows(rows, nodes[0].system, nodes[1].system)
-		if g.rows = append(g.rows, results...); err != nil {
+		g.rows = append(g.rows, results...)
+		if err != nil {
 			return g, err
 		}
 	}
 	g.keys = nodes[0].keys
-	if g.resident, err = nodes[0].memory("VmRSS"); err == nil {
+	g.resident, err = nodes[0].memory("VmRSS")
+	if err == nil {
 		g.start, err = f.crashAndStart(nodes[0])
 	}
 	return g, err
@@ -55,24 +57,27 @@ func (f *fleet) measureGrowth() (g growthResult, err error) {
 
 func (f *fleet) startGrown(s *system) error {
 	dir := filepath.Join(f.dir, fmt.Sprint("kindred-", s.port))
-	p, err := f.launch(dir, s.port, f.settings.kindred, kindredArgs(s.port, filepath.Join(dir, "data"), "--maxclients", "11000")...)
+	p, err := f.launch(dir, s.port, f.settings.kindred,
+		kindredArgs(s.port, filepath.Join(dir, "data"), "--maxclients", "11000")...)
 	s.processes = []*process{p}
 	return err
 }
 
-// tenfold is the row of a load that depends on the node.
+// tenfold returns a row whose load depends on each node's scale.
 func tenfold(name string, nodes [2]grown, loadOf func(grown) load) row {
 	return row{
-		name: name, load: loadOf(nodes[0]), given: new(loadOf(nodes[1])),
-		kindred: side{system: nodes[0].system, port: nodes[0].port}, peer: side{system: nodes[1].system, port: nodes[1].port},
+		name: name, load: loadOf(nodes[0]), peerLoad: new(loadOf(nodes[1])),
+		kindred: side{system: nodes[0].system, port: nodes[0].port},
+		peer:    side{system: nodes[1].system, port: nodes[1].port},
 	}
 }
 
 func (f *fleet) clientRows(nodes [2]grown) (rows []row, _ error) {
 	for _, test := range []string{"set", "get"} {
-		rows = append(rows, tenfold(fmt.Sprintf("%s P1, %d clients", strings.ToUpper(test), nodes[0].clients), nodes, func(n grown) load {
-			return load{test: test, pipeline: 1, requests: f.scale(150_000), clients: n.clients, random: 10_000}
-		}))
+		rows = append(rows, tenfold(fmt.Sprintf("%s P1, %d clients", strings.ToUpper(test), nodes[0].clients),
+			nodes, func(n grown) load {
+				return load{test: test, pipeline: 1, requests: f.scale(150_000), clients: n.clients, random: 10_000}
+			}))
 	}
 	return rows, nil
 }
@@ -85,9 +90,10 @@ func (f *fleet) memberRows(nodes [2]grown) (rows []row, _ error) {
 	}
 	for _, c := range largeCollections {
 		command := strings.Fields(strings.ReplaceAll(c.command, "__data__", strings.Repeat("x", 100)))
-		rows = append(rows, tenfold(fmt.Sprintf("%s P16, %d elements", command[0], nodes[0].members), nodes, func(n grown) load {
-			return load{command: command, pipeline: 16, requests: f.scale(100_000), clients: 50, random: n.members}
-		}))
+		rows = append(rows,
+			tenfold(fmt.Sprintf("%s P16, %d elements", command[0], nodes[0].members), nodes, func(n grown) load {
+				return load{command: command, pipeline: 16, requests: f.scale(100_000), clients: 50, random: n.members}
+			}))
 	}
 	return rows, nil
 }
@@ -99,9 +105,10 @@ func (f *fleet) keyRows(nodes [2]grown) (rows []row, _ error) {
 		}
 	}
 	for _, test := range []string{"get", "set"} {
-		rows = append(rows, tenfold(fmt.Sprintf("%s P16, %d keys", strings.ToUpper(test), nodes[0].keys), nodes, func(n grown) load {
-			return load{test: test, pipeline: 16, requests: f.scale(600_000), clients: 50, random: n.keys}
-		}))
+		rows = append(rows,
+			tenfold(fmt.Sprintf("%s P16, %d keys", strings.ToUpper(test), nodes[0].keys), nodes, func(n grown) load {
+				return load{test: test, pipeline: 16, requests: f.scale(600_000), clients: 50, random: n.keys}
+			}))
 	}
 	return rows, nil
 }
@@ -110,10 +117,10 @@ func (n grown) client() *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", n.port), ReadTimeout: time.Minute})
 }
 
-// numbered is the name of a key as redis-benchmark draws it.
+// numbered returns a key name in redis-benchmark's format.
 func numbered(i int) string { return fmt.Sprintf("key:%012d", i) }
 
-// fillKeys gives the node all its keys, and nothing else.
+// fillKeys flushes the node and writes all its keys.
 func (n grown) fillKeys() error {
 	const atOnce = 1000
 	c, ctx, value := n.client(), context.Background(), strings.Repeat("x", 100)
@@ -130,7 +137,8 @@ func (n grown) fillKeys() error {
 	return err
 }
 
-// crashAndStart kills the node at the end of many writes. It returns how long the next start takes, up to a read. All keys must be there.
+// crashAndStart kills the node after a write load, and returns the time from restart to the first read. It fails if any
+// key is missing.
 func (f *fleet) crashAndStart(n grown) (time.Duration, error) {
 	writes := load{test: "set", pipeline: 16, requests: f.scale(1_000_000), clients: 50, random: n.keys}
 	if _, err := writes.run(n.system, n.port, false); err != nil {

@@ -9,22 +9,28 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// large has a client set and get a value of 100 MB again and again, and watches what the others notice.
-func (w *ward) large() (r recovery, err error) {
+// large repeatedly sets and gets a 100 MB value, and measures the effect on other clients.
+func (w *testCluster) large() (r recovery, err error) {
 	const times = 5
 	value := make([]byte, w.scale(100_000_000))
-	r.name, r.amount = "no recovery: a client sets and gets a large value", fmt.Sprintf("%d MB, %d times", len(value)/1e6, times)
-	if r.healthy, err = w.healthy(); err != nil {
+	r.name, r.amount = "no recovery: a client sets and gets a large value",
+		fmt.Sprintf("%d MB, %d times", len(value)/1e6, times)
+	r.healthy, err = w.healthy()
+	if err != nil {
 		return r, err
 	}
-	c, ctx := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", w.port(0)), MaxRetries: -1, ReadTimeout: time.Minute}), context.Background()
+	c := redis.NewClient(&redis.Options{
+		Addr: fmt.Sprint("127.0.0.1:", w.port(0)), MaxRetries: -1, ReadTimeout: time.Minute,
+	})
+	ctx := context.Background()
 	defer c.Close()
 	began := time.Now()
 	r.during, err = w.watch(func() error {
 		for range times {
 			set := c.Set(ctx, "large", value, 0).Err()
 			got, err := c.Get(ctx, "large").Result()
-			if err = errors.Join(set, err); err != nil {
+			err = errors.Join(set, err)
+			if err != nil {
 				return err
 			}
 			if len(got) != len(value) {

@@ -11,13 +11,13 @@ import (
 	"github.com/tidwall/redcon"
 )
 
-// limit is what a part of the system does alone: no node that is built on it can be faster.
+// limit is the throughput of one component in isolation, as a baseline for a node's.
 type limit struct {
 	name string
 	rate float64
 }
 
-// measureLimits measures the parts that bound the figures of one node.
+// measureLimits measures the component baselines.
 func (f *fleet) measureLimits() ([]limit, error) {
 	requests := 400_000
 	if f.short {
@@ -32,15 +32,17 @@ func (f *fleet) measureLimits() ([]limit, error) {
 		if err != nil {
 			return nil, err
 		}
-		limits = append(limits, limit{fmt.Sprintf("Pebble alone, batches of %d, in one goroutine without a network", batch), rate})
+		limits = append(limits,
+			limit{fmt.Sprintf("Pebble alone, batches of %d, in one goroutine without a network", batch), rate})
 	}
 	return limits, nil
 }
 
-// redconLimits is a server that answers PING and knows nothing else.
+// redconLimits measures a redcon server that only answers PING.
 func (f *fleet) redconLimits(requests int) (limits []limit, err error) {
 	port := f.base + 300
-	server := redcon.NewServer(fmt.Sprint("127.0.0.1:", port), func(c redcon.Conn, _ redcon.Command) { c.WriteString("PONG") },
+	server := redcon.NewServer(fmt.Sprint("127.0.0.1:", port),
+		func(c redcon.Conn, _ redcon.Command) { c.WriteString("PONG") },
 		func(redcon.Conn) bool { return true }, func(redcon.Conn, error) {})
 	ready := make(chan error, 1)
 	go func() { _ = server.ListenServeAndSignal(ready) }()
@@ -59,10 +61,11 @@ func (f *fleet) redconLimits(requests int) (limits []limit, err error) {
 	return limits, nil
 }
 
-// pebbleLimit writes rows of the size that a value of 100 bytes has to random ones of a million keys, as often as it can,
-// and syncs once a second. It returns the rows a second.
+// pebbleLimit returns how many rows per second Pebble writes when syncing once a second. The rows are the size of a
+// stored 100-byte value, at random keys out of a million.
 func pebbleLimit(dir string, batch, rows int) (float64, error) {
-	db, err := pebble.Open(dir, &pebble.Options{FormatMajorVersion: pebble.FormatNewest, MemTableSize: 16 << 20, Logger: silent{}})
+	db, err := pebble.Open(dir,
+		&pebble.Options{FormatMajorVersion: pebble.FormatNewest, MemTableSize: 16 << 20, Logger: quietLogger{}})
 	if err != nil {
 		return 0, err
 	}
@@ -76,7 +79,7 @@ func pebbleLimit(dir string, batch, rows int) (float64, error) {
 	for n := 0; n < rows; n += batch {
 		b := db.NewBatch()
 		for range batch {
-			// Scattered over the key space, as by a hash.
+			// Scatter the keys as a hash would.
 			h := uint64(rand.IntN(keys)) * 0x9e3779b97f4a7c15
 			for i := range 8 {
 				key[i] = byte(h >> (56 - 8*i))
@@ -96,8 +99,8 @@ func pebbleLimit(dir string, batch, rows int) (float64, error) {
 	return float64(rows) / time.Since(begin).Seconds(), nil
 }
 
-type silent struct{}
+type quietLogger struct{}
 
-func (silent) Infof(string, ...any)         {}
-func (silent) Errorf(string, ...any)        {}
-func (silent) Fatalf(f string, args ...any) { panic(fmt.Sprintf(f, args...)) }
+func (quietLogger) Infof(string, ...any)         {}
+func (quietLogger) Errorf(string, ...any)        {}
+func (quietLogger) Fatalf(f string, args ...any) { panic(fmt.Sprintf(f, args...)) }

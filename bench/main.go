@@ -1,8 +1,10 @@
-// Command bench measures Kindred against redis-server and a Redis Cluster on the same machine, in one run.
+// Command bench compares Kindred with redis-server and a Redis Cluster on the same machine.
 //
-// All systems run at the same time and are measured in turns, so that what else the machine does meets all of them. Every
-// figure is the median of the repeats. Results go to figures.md and figures.svg in the output directory; what bounds the
-// figures is told in NOTES.md, which is written by hand and becomes part of the results.
+// All systems run at the same time and are measured alternately, so that background noise affects them equally. Every
+// figure is the median of the repeats. The results go to figures.md and figures.svg in the output directory. NOTES.md,
+// which is not generated, explains the figures and is appended to figures.md.
+//
+// Start reading at rows.go for the workloads, measure.go for the method and report.go for the output.
 package main
 
 import (
@@ -24,41 +26,42 @@ type settings struct {
 	types   bool
 	strings bool
 	costs   bool
-	// messages is to print only these.
+	// messages selects only the Pub/Sub table.
 	messages bool
-	// tls is to print only what goes over TLS, and parts what changes parts of strings.
+	// tls and parts select only the TLS table and the table of partial string operations.
 	tls   bool
 	parts bool
-	// stalls is to print only how long commits take.
+	// stalls selects only the table of commit stalls.
 	stalls bool
-	// recoveries is to measure only these; part is by what the figures of their loads are divided.
+	// recoveries, faults and growth each select only that table. part divides the size of their loads.
 	recoveries bool
-	faults     bool // to measure only these
+	faults     bool
 	growth     bool
 	part       int
-	peers      []*system // that the user runs
+	peers      []*system // external servers, from -peer
 }
 
 func main() {
 	var s settings
 	flag.BoolVar(&s.short, "short", false, "a smoke run: few requests, one repeat, results to a temporary directory")
-	flag.IntVar(&s.repeats, "repeats", 3, "how often each row is measured")
-	flag.StringVar(&s.out, "out", "docs", "where the results go")
+	flag.IntVar(&s.repeats, "repeats", 3, "number of times each row is measured")
+	flag.StringVar(&s.out, "out", "docs", "output directory")
 	flag.StringVar(&s.kindred, "kindred", "bin/kindred", "the binary to measure")
 	flag.IntVar(&s.base, "port", 21000, "the first of the ports to use")
 	flag.StringVar(&s.only, "only", "", "measure only rows and faults whose name contains this")
 	flag.BoolVar(&s.types, "types", false, "measure only the table of data types")
 	flag.BoolVar(&s.strings, "strings", false, "measure only PING, SET and GET, and memory")
-	flag.BoolVar(&s.costs, "costs", false, "print what commands cost on collections of a thousand and of a million elements, and nothing else")
-	flag.BoolVar(&s.messages, "messages", false, "print how fast messages get to subscribers, and nothing else; -only chooses among the rows")
-	flag.BoolVar(&s.parts, "parts", false, "print what changes of parts of strings cost, short ones and long ones, and nothing else")
-	flag.BoolVar(&s.stalls, "stalls", false, "print how long commits take at full load, and nothing else")
-	flag.BoolVar(&s.tls, "tls", false, "print how fast SET and GET are over TLS, and nothing else")
-	flag.BoolVar(&s.recoveries, "recoveries", false, "measure only the recoveries; -only chooses among them")
-	flag.BoolVar(&s.faults, "faults", false, "measure only what clients notice of faults; -only chooses among them")
-	flag.BoolVar(&s.growth, "growth", false, "print what commands cost with ten times the clients, elements and keys, and nothing else")
-	flag.IntVar(&s.part, "part", 1, "measure growth and recoveries with this part of the keys and hints: 10 is a tenth")
-	flag.Func("peer", "compare one node, and three, with a further server, NAME=HOST:PORT, that keeps what it is given; again for more", func(text string) error {
+	flag.BoolVar(&s.costs, "costs", false, "print only the CPU time of commands on small and large collections")
+	flag.BoolVar(&s.messages, "messages", false, "print only Pub/Sub throughput; -only filters the rows")
+	flag.BoolVar(&s.parts, "parts", false, "print only the latency of partial string operations, by string length")
+	flag.BoolVar(&s.stalls, "stalls", false, "print only commit latency at full load")
+	flag.BoolVar(&s.tls, "tls", false, "print only SET and GET throughput over TLS")
+	flag.BoolVar(&s.recoveries, "recoveries", false, "measure only the recoveries; -only filters them")
+	flag.BoolVar(&s.faults, "faults", false, "measure only the effect of faults on clients; -only filters them")
+	flag.BoolVar(&s.growth, "growth", false, "print only the cost of ten times the clients, elements and keys")
+	flag.IntVar(&s.part, "part", 1, "divide the keys and hints for growth and recoveries by this number")
+	const peerUsage = "also compare with an external server, NAME=HOST:PORT, which keeps the written data; repeatable"
+	flag.Func("peer", peerUsage, func(text string) error {
 		peer, err := parsePeer(text)
 		s.peers = append(s.peers, peer)
 		return err
@@ -73,7 +76,8 @@ func main() {
 func run(s settings) (err error) {
 	if s.short {
 		s.repeats, s.part = 1, 50
-		if s.out, err = os.MkdirTemp("", "kindred-bench-results"); err != nil {
+		s.out, err = os.MkdirTemp("", "kindred-bench-results")
+		if err != nil {
 			return err
 		}
 	}
@@ -109,7 +113,7 @@ func run(s settings) (err error) {
 	return f.measurePage()
 }
 
-// page is all that figures.md has.
+// page holds the results that make up figures.md.
 type page struct {
 	results    []result
 	memory     memoryResult
@@ -120,7 +124,7 @@ type page struct {
 	sections   string
 }
 
-// measurePage measures those parts of the page that are asked for, and writes it.
+// measurePage measures the selected parts of the page and writes it.
 func (f *fleet) measurePage() (err error) {
 	var p page
 	switch {
@@ -134,15 +138,17 @@ func (f *fleet) measurePage() (err error) {
 	if err := f.start(); err != nil {
 		return err
 	}
-	if p.results, err = f.measure(); err != nil {
+	p.results, err = f.measure()
+	if err != nil {
 		return err
 	}
-	// What was measured is reported also when something behind it fails.
+	// Report the results so far even if a later measurement fails.
 	var failed [6]error
 	if !f.types {
 		p.memory, failed[0] = f.measureMemory()
 	}
-	if f.stop(); !f.types && !f.strings {
+	f.stop()
+	if !f.types && !f.strings {
 		p.faults, failed[1] = f.measureFaults()
 		p.recoveries, failed[2] = f.measureRecoveries()
 		p.limits, failed[3] = f.measureLimits()

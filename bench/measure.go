@@ -12,36 +12,36 @@ import (
 
 // row is one comparison: the same load on Kindred and on its peer.
 type row struct {
-	name    string
-	load    load
-	kindred side
-	peer    side
-	given   *load   // what the peer is given, where that is another load
-	target  float64 // the ratio to reach; 0: none is set
-	types   bool    // it belongs to the table of data types
+	name     string
+	load     load
+	kindred  side
+	peer     side
+	peerLoad *load   // the peer's load, if it differs
+	target   float64 // target ratio, or 0
+	types    bool    // it belongs to the table of data types
 }
 
-// side is where a load goes.
+// side is the destination of a load.
 type side struct {
 	system  *system
 	port    int
 	cluster bool
-	prepare func() error // before each run
+	prepare func() error // called before each run
 }
 
-// figures are the medians of one side.
+// figures holds the medians of one side.
 type figures struct {
 	rate, p50, p99, p999 float64
-	cpu                  float64 // microseconds of all server processes a command
+	cpu                  float64 // CPU microseconds per command, over all server processes
 }
 
 type result struct {
 	row
 	kindred, peer figures
-	ratio         float64 // the median of the ratios of each repeat
+	ratio         float64 // median of the per-repeat ratios
 }
 
-// readQuorum sets the default R of all three nodes.
+// readQuorum sets the default R on all three nodes.
 func (f *fleet) readQuorum(r int) error {
 	for i := range 3 {
 		c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", f.kindredThree.port-1000+i)})
@@ -54,8 +54,8 @@ func (f *fleet) readQuorum(r int) error {
 	return nil
 }
 
-// measure measures all rows. Those of strings come first: beside millions of elements that were just written they would share the
-// processors with compaction.
+// measure measures all rows. The string rows come first, so that they do not compete with the background work caused
+// by writing millions of collection elements.
 func (f *fleet) measure() ([]result, error) {
 	rows := f.rows()
 	if len(rows) == 0 {
@@ -79,21 +79,22 @@ func (f *fleet) measure() ([]result, error) {
 	return append(results, ofTypes...), err
 }
 
-// measureRows measures rows in turns, so that a machine that changes its speed does so for all of them. running are the systems that share it.
+// measureRows interleaves the repeats of all rows, so that changes in the machine's speed affect them equally. running
+// lists the systems that share the machine.
 func (f *fleet) measureRows(rows []row, running ...*system) ([]result, error) {
 	samples := make([]struct{ kindred, peer []figures }, len(rows))
 	for repeat := range f.repeats {
 		for i, r := range rows {
 			fmt.Printf("%d/%d %-45s", repeat+1, f.repeats, r.name)
-			// Which side goes first alternates, for a machine that slows down over the run.
+			// Alternate which side goes first, in case the machine slows down during the run.
 			order := []*side{&rows[i].kindred, &rows[i].peer}
 			if repeat%2 == 1 {
 				order[0], order[1] = order[1], order[0]
 			}
 			for _, s := range order {
 				l := r.load
-				if s == &rows[i].peer && r.given != nil {
-					l = *r.given
+				if s == &rows[i].peer && r.peerLoad != nil {
+					l = *r.peerLoad
 					l.clients = cmp.Or(l.clients, r.load.clients)
 				}
 				got, err := f.sample(l, s, running)
@@ -123,7 +124,7 @@ func (f *fleet) measureRows(rows []row, running ...*system) ([]result, error) {
 	return results, nil
 }
 
-// warmUp fills every system, so that reads find values and files have their size.
+// warmUp populates every system, so that reads find values and files have reached their size.
 func (f *fleet) warmUp() error {
 	l := load{test: "set", pipeline: 16, requests: 1_500_000, clients: 50}
 	if f.short {
@@ -144,7 +145,7 @@ func (f *fleet) sample(l load, s *side, running []*system) (figures, error) {
 		}
 		defer func() { _ = f.readQuorum(2) }()
 	}
-	if err := rest(running); err != nil {
+	if err := awaitIdle(running); err != nil {
 		return figures{}, err
 	}
 	before, err := s.system.cpu()
@@ -155,7 +156,7 @@ func (f *fleet) sample(l load, s *side, running []*system) (figures, error) {
 	if err != nil {
 		return figures{}, err
 	}
-	// What the commands leave to do is theirs.
+	// Charge deferred background work to the commands that caused it.
 	if err := s.system.settle(1); err != nil {
 		return figures{}, err
 	}

@@ -7,28 +7,30 @@ import (
 	"time"
 )
 
-// memoryResult are the figures of memory and start.
+// memoryResult holds the memory and startup figures.
 type memoryResult struct {
 	resident    int64 // with a million values and maxmemory 256mb, settled
 	peak        int64
-	idle        int64 // more, with the idle connections
+	idle        int64 // increase due to the idle connections
 	connections int
-	start       time.Duration // to the first answer, with a million keys
+	start       time.Duration // time to the first reply, with a million keys
 	values      int
 	peakKindred int64 // of the node that served the rows
 	peakRedis   int64
 }
 
-// measureMemory fills a node of its own and looks at what it takes.
+// measureMemory populates a fresh node and measures its memory.
 func (f *fleet) measureMemory() (m memoryResult, err error) {
 	m.values, m.connections = 1_000_000, 10_000
 	if f.short || f.only != "" {
 		m.values, m.connections = 20_000, 200
 	}
-	if m.peakKindred, err = f.kindred.memory("VmHWM"); err != nil {
+	m.peakKindred, err = f.kindred.memory("VmHWM")
+	if err != nil {
 		return m, err
 	}
-	if m.peakRedis, err = f.redis.memory("VmHWM"); err != nil {
+	m.peakRedis, err = f.redis.memory("VmHWM")
+	if err != nil {
 		return m, err
 	}
 	if err := f.measureIdle(&m); err != nil {
@@ -42,31 +44,35 @@ func (f *fleet) measureMemory() (m memoryResult, err error) {
 		return m, err
 	}
 	s := &system{name: "kindred with maxmemory", processes: []*process{p}, port: port}
-	// Random keys of a range of the same size leave about a third unwritten: three times as many writes leave 5 %.
+	// n random writes to n keys leave about a third of them unwritten; 3n writes leave 5%.
 	fill := load{test: "set", pipeline: 16, requests: 3 * m.values, clients: 50}
 	if _, err := fill.run(s, port, false); err != nil {
 		return m, err
 	}
 	time.Sleep(3 * time.Second)
-	if m.resident, err = p.memory("VmRSS"); err != nil {
+	m.resident, err = p.memory("VmRSS")
+	if err != nil {
 		return m, err
 	}
-	if m.peak, err = p.memory("VmHWM"); err != nil {
+	m.peak, err = p.memory("VmHWM")
+	if err != nil {
 		return m, err
 	}
 	p.stop()
 	begin := time.Now()
-	if p, err = f.launch(dir, port, f.settings.kindred, args...); err != nil {
+	p, err = f.launch(dir, port, f.settings.kindred, args...)
+	if err != nil {
 		return m, err
 	}
 	m.start = time.Since(begin)
 	return m, nil
 }
 
-// measureIdle looks at idle connections to a node that has done nothing else.
+// measureIdle measures the memory of idle connections on a fresh node.
 func (f *fleet) measureIdle(m *memoryResult) error {
 	port, dir := f.base+210, filepath.Join(f.dir, "idle")
-	p, err := f.launch(dir, port, f.settings.kindred, kindredArgs(port, filepath.Join(dir, "data"), "--maxclients", "20000")...)
+	p, err := f.launch(dir, port, f.settings.kindred,
+		kindredArgs(port, filepath.Join(dir, "data"), "--maxclients", "20000")...)
 	defer func() { p.stop() }()
 	if err != nil {
 		return err
@@ -75,7 +81,7 @@ func (f *fleet) measureIdle(m *memoryResult) error {
 	return err
 }
 
-// idleCost is how much more the process takes with connections that have said one word each.
+// idleCost returns the process's memory growth for connections that have sent one command each.
 func idleCost(p *process, connections int) (int64, error) {
 	before, err := p.memory("VmRSS")
 	if err != nil {

@@ -11,24 +11,25 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// messageRow is messages to some subscribers of one channel. redis-benchmark publishes.
+// messageRow is a Pub/Sub workload: redis-benchmark publishes to the subscribers of one channel.
 type messageRow struct {
 	subscribers, pipeline, requests int
 	three                           bool // the subscribers are spread over three nodes
 }
 
 var messageRows = []messageRow{
-	{1, 1, 200_000, false}, {1, 16, 1_000_000, false}, {100, 1, 20_000, false}, {100, 16, 40_000, false}, {10_000, 1, 200, false}, {10_000, 16, 100, false},
+	{1, 1, 200_000, false}, {1, 16, 1_000_000, false}, {100, 1, 20_000, false}, {100, 16, 40_000, false},
+	{10_000, 1, 200, false}, {10_000, 16, 100, false},
 	{3, 1, 50_000, true}, {3, 16, 200_000, true}, {99, 1, 10_000, true}, {99, 16, 20_000, true}, {9_999, 1, 100, true},
 }
 
 // publishers is the number of redis-benchmark's connections.
 const publishers = 50
 
-// messageResult is what one system did in one row.
-type messageResult struct{ rate, cpu float64 } // messages that arrived, a second; microseconds of the servers for each
+// messageResult is one system's result for a messageRow.
+type messageResult struct{ rate, cpu float64 } // deliveries per second; server CPU µs per delivery
 
-// measureMessages prints how fast messages get to subscribers, beside redis-server and a Redis Cluster.
+// measureMessages prints the Pub/Sub throughput of Kindred, redis-server and a Redis Cluster.
 func (f *fleet) measureMessages(w io.Writer) error {
 	one, err := f.messageSystems(false)
 	if err != nil {
@@ -38,7 +39,8 @@ func (f *fleet) measureMessages(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(w, "| PUBLISH | kindred, messages /s | Redis /s | ratio | CPU µs a message, kindred | Redis |\n|---|--:|--:|--:|--:|--:|")
+	fmt.Fprintln(w, "| PUBLISH | kindred, messages /s | Redis /s | ratio | CPU µs per message, kindred | Redis |\n"+
+		"|---|--:|--:|--:|--:|--:|")
 	for _, r := range messageRows {
 		systems, where := one, "one node"
 		if r.three {
@@ -53,7 +55,8 @@ func (f *fleet) measureMessages(w io.Writer) error {
 		for range f.repeats {
 			var got [2]messageResult
 			for i, s := range systems {
-				if got[i], err = f.messages(r, s); err != nil {
+				got[i], err = f.messages(r, s)
+				if err != nil {
 					return fmt.Errorf("%s, %s: %w", name, s.name, err)
 				}
 				rates[i], costs[i] = append(rates[i], got[i].rate), append(costs[i], got[i].cpu)
@@ -66,20 +69,22 @@ func (f *fleet) measureMessages(w io.Writer) error {
 	return nil
 }
 
-// messageSystems starts Kindred and Redis, with room for all subscribers.
+// messageSystems starts Kindred and Redis with a maxclients large enough for all subscribers.
 func (f *fleet) messageSystems(three bool) (both [2]*system, err error) {
-	const room = 12_000
+	const capacity = 12_000
 	if three {
-		if both[0], err = f.startNodes(f.base+20, 3); err != nil {
+		both[0], err = f.startNodes(f.base+20, 3)
+		if err != nil {
 			return both, err
 		}
 		both[1], err = f.startRedisNodes(f.base + 30)
 		return both, err
 	}
-	more := []string{"--maxclients", strconv.Itoa(room)}
+	more := []string{"--maxclients", strconv.Itoa(capacity)}
 	both = [2]*system{{name: "kindred", port: f.base + 10}, {name: "redis-server", port: f.base}}
 	kindredDir, redisDir := f.dir+"/kindred", f.dir+"/redis"
-	p, err := f.launch(kindredDir, both[0].port, f.settings.kindred, kindredArgs(both[0].port, kindredDir+"/data", more...)...)
+	p, err := f.launch(kindredDir, both[0].port, f.settings.kindred,
+		kindredArgs(both[0].port, kindredDir+"/data", more...)...)
 	both[0].processes = append(both[0].processes, p)
 	if err != nil {
 		return both, err
@@ -89,7 +94,7 @@ func (f *fleet) messageSystems(three bool) (both [2]*system, err error) {
 	return both, err
 }
 
-// messages publishes, and waits until all has arrived.
+// messages publishes the row's messages and waits until all are delivered.
 func (f *fleet) messages(r messageRow, s *system) (messageResult, error) {
 	requests := r.requests
 	if f.short {
@@ -99,14 +104,15 @@ func (f *fleet) messages(r messageRow, s *system) (messageResult, error) {
 	if r.three {
 		ports = []int{s.port, s.port + 1, s.port + 2}
 	}
-	a, err := newAudience(ports, r.subscribers)
+	a, err := newSubscriberPool(ports, r.subscribers)
 	if err != nil {
 		return messageResult{}, err
 	}
 	defer a.close()
 	publisher := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", s.port)})
 	defer publisher.Close()
-	if err := publisher.Publish(context.Background(), channelName, strings.Repeat("x", messageBytes)).Err(); err != nil {
+	if err := publisher.Publish(context.Background(), channelName,
+		strings.Repeat("x", messageBytes)).Err(); err != nil {
 		return messageResult{}, err
 	}
 	if err := a.await(1); err != nil {
@@ -117,7 +123,10 @@ func (f *fleet) messages(r messageRow, s *system) (messageResult, error) {
 		return messageResult{}, err
 	}
 	begun := time.Now()
-	l := load{command: []string{"PUBLISH", channelName, strings.Repeat("x", messageBytes)}, pipeline: r.pipeline, requests: requests, clients: publishers}
+	l := load{
+		command: []string{"PUBLISH", channelName, strings.Repeat("x", messageBytes)}, pipeline: r.pipeline,
+		requests: requests, clients: publishers,
+	}
 	done := make(chan error, 1)
 	go func() {
 		_, err := l.run(s, s.port, false)

@@ -10,31 +10,31 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// probe is a steady load that notices pauses: each worker writes and reads keys of its own in turn, at a rate far below what
-// the system can do, and tries a command that failed again until it succeeds.
+// probe is a light, steady load that detects pauses. Each worker alternately writes and reads its own keys, and retries
+// a failed command until it succeeds.
 type probe struct {
-	// client is what a worker sends its commands to.
+	// client returns the client that a worker uses.
 	client func(worker int) redis.Cmdable
 	// failed is called after each command that failed.
 	failed func()
 
-	mu      sync.Mutex // guards the rest
+	mu      sync.Mutex // guards the fields below
 	reads   []time.Duration
 	writes  []time.Duration
 	errors  int
 	example error
-	stale   int // reads that showed an older value than the last acknowledged
+	stale   int // reads that missed the last acknowledged write
 }
 
 const (
 	probeWorkers = 48
-	probeKeys    = 6 // of each worker
+	probeKeys    = 6 // per worker
 	probePause   = 20 * time.Millisecond
-	// probeGiveUp is how long a command is tried.
+	// probeGiveUp is how long a command is retried.
 	probeGiveUp = 40 * time.Second
 )
 
-// run runs the workers until ctx ends. What they were at by then is finished.
+// run runs the workers until ctx ends and their current commands have finished.
 func (p *probe) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	for w := range probeWorkers {
@@ -45,12 +45,12 @@ func (p *probe) run(ctx context.Context) {
 
 func (p *probe) work(ctx context.Context, worker int) {
 	c := p.client(worker)
-	time.Sleep(probePause * time.Duration(worker) / probeWorkers) // so that they do not go in step
+	time.Sleep(probePause * time.Duration(worker) / probeWorkers) // stagger the workers
 	for i := 0; ctx.Err() == nil; i++ {
 		key, value := fmt.Sprintf("probe:%d:%d", worker, i%probeKeys), fmt.Sprint(i)
-		wrote := p.insist(func(ctx context.Context) error { return c.Set(ctx, key, value, 0).Err() })
+		wrote := p.retry(func(ctx context.Context) error { return c.Set(ctx, key, value, 0).Err() })
 		var got string
-		read := p.insist(func(ctx context.Context) (err error) {
+		read := p.retry(func(ctx context.Context) (err error) {
 			got, err = c.Get(ctx, key).Result()
 			return err
 		})
@@ -67,11 +67,11 @@ func (p *probe) work(ctx context.Context, worker int) {
 	}
 }
 
-// insist repeats a command until it succeeds and returns how long that took.
-func (p *probe) insist(do func(context.Context) error) time.Duration {
+// retry repeats a command until it succeeds or probeGiveUp has passed, and returns the total time.
+func (p *probe) retry(do func(context.Context) error) time.Duration {
 	began := time.Now()
 	for {
-		// A server that is paused keeps a connection open for ever; a client that did not give up would measure nothing else.
+		// A stopped server keeps its connections open indefinitely, so each attempt needs a timeout.
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 		err := do(ctx)
 		cancel()
@@ -88,19 +88,19 @@ func (p *probe) insist(do func(context.Context) error) time.Duration {
 	}
 }
 
-// seen is what a probe noticed.
-type seen struct {
-	longest                 time.Duration // that any command took until it succeeded
+// probeResult holds what a probe observed.
+type probeResult struct {
+	longest                 time.Duration // longest time until a command succeeded
 	reads, writes           time.Duration // p99.9
 	reads99, writes99       time.Duration // p99
 	errors, stale, commands int
 	example                 error
 }
 
-func (p *probe) seen() seen {
+func (p *probe) result() probeResult {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := seen{errors: p.errors, stale: p.stale, example: p.example, commands: len(p.reads) + len(p.writes)}
+	s := probeResult{errors: p.errors, stale: p.stale, example: p.example, commands: len(p.reads) + len(p.writes)}
 	s.longest = max(slices.Max(append(p.reads, 0)), slices.Max(append(p.writes, 0)))
 	s.reads, s.writes = quantile(p.reads, 0.999), quantile(p.writes, 0.999)
 	s.reads99, s.writes99 = quantile(p.reads, 0.99), quantile(p.writes, 0.99)

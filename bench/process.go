@@ -33,7 +33,7 @@ func start(dir string, port int, name string, args ...string) (*process, error) 
 	defer out.Close()
 	p.cmd = exec.Command(name, args...)
 	p.cmd.Stdout, p.cmd.Stderr = out, out
-	// The servers are stopped by this program alone, not by an interrupt from the terminal.
+	// Use a separate process group, so that Ctrl-C reaches only this program, which stops the servers.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	return p, p.cmd.Start()
 }
@@ -65,16 +65,16 @@ func (p *process) stop() {
 	}
 }
 
-// kill ends the process at once.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill() error {
 	if err := p.cmd.Process.Kill(); err != nil {
 		return err
 	}
-	_ = p.cmd.Wait() // it tells of the signal
+	_ = p.cmd.Wait() // the error only reports the signal
 	return nil
 }
 
-// cpu is the processor time that the process has used, user and system, with that of its children: Redis rewrites its file in one.
+// cpu returns the user and system CPU time of the process and its children. Redis rewrites its AOF in a child.
 func (p *process) cpu() (time.Duration, error) {
 	pid := p.cmd.Process.Pid
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
@@ -84,7 +84,7 @@ func (p *process) cpu() (time.Duration, error) {
 	sum, err := parseStat(b)
 	children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid)) // not every kernel has it
 	for _, child := range strings.Fields(string(children)) {
-		if b, err := os.ReadFile("/proc/" + child + "/stat"); err == nil { // it may have ended
+		if b, err := os.ReadFile("/proc/" + child + "/stat"); err == nil { // it may have exited
 			took, _ := parseStat(b)
 			sum += took
 		}
@@ -92,10 +92,11 @@ func (p *process) cpu() (time.Duration, error) {
 	return sum, err
 }
 
-// ticks is the unit of /proc/PID/stat, which is 100 a second on every Linux this runs on.
+// ticks is the time unit of /proc/PID/stat.
 const ticks = 10 * time.Millisecond
 
-// parseStat reads utime and stime, the 14th and 15th field, and the two behind them, which are of children that have ended. The second is a name that may hold anything, in brackets.
+// parseStat sums utime, stime, cutime and cstime (fields 14 to 17). Field 2 is a parenthesized name that may contain
+// any character.
 func parseStat(b []byte) (time.Duration, error) {
 	end := bytes.LastIndexByte(b, ')')
 	if end < 0 {
@@ -116,7 +117,7 @@ func parseStat(b []byte) (time.Duration, error) {
 	return sum, nil
 }
 
-// memory is a line of /proc/PID/status in bytes: VmRSS now, VmHWM at the peak.
+// memory returns a field of /proc/PID/status in bytes, such as VmRSS (current) or VmHWM (peak).
 func (p *process) memory(line string) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	if err != nil {

@@ -12,30 +12,31 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// recovery is what one way back to health took.
+// recovery is the result of one recovery scenario.
 type recovery struct {
 	name   string
-	amount string        // what there was to do
-	took   time.Duration // to reach: target
+	amount string // amount of work
+	took   time.Duration
 	target time.Duration
-	moved  int64 // bytes of messages or data; 0 when not measured
-	ideal  int64 // bytes that have to be moved whatever the way; 0 when not known
-	// healthy and during are what clients of the other nodes noticed.
-	healthy, during seen
+	moved  int64 // bytes transferred, or 0 if not measured
+	ideal  int64 // minimum bytes that any method must transfer, or 0 if unknown
+	// healthy and during are what clients of the other nodes observed.
+	healthy, during probeResult
 	lost            int
 }
 
-// measureRecoveries measures what three nodes take to be whole again, and to become four.
+// measureRecoveries measures repair, hinted handoff and ring changes on clusters of three and four nodes.
 func (f *fleet) measureRecoveries() (results []recovery, err error) {
 	steps := []struct {
 		name  string
-		nodes int // there must be so many before it
-		run   func(*ward) (recovery, error)
+		nodes int // cluster size required beforehand
+		run   func(*testCluster) (recovery, error)
 	}{
-		{"anti-entropy", 3, (*ward).repair}, {"large values", 3, (*ward).large}, {"join", 3, (*ward).join}, {"hints", 4, (*ward).hints},
-		{"leave", 4, (*ward).leave}, {"replace", 3, (*ward).replace},
+		{"anti-entropy", 3, (*testCluster).repair}, {"large values", 3, (*testCluster).large},
+		{"join", 3, (*testCluster).join}, {"hints", 4, (*testCluster).hints},
+		{"leave", 4, (*testCluster).leave}, {"replace", 3, (*testCluster).replace},
 	}
-	var w *ward
+	var w *testCluster
 	defer func() { w.stop() }()
 	for _, step := range steps {
 		if f.only != "" && !strings.Contains("recovery "+step.name, f.only) {
@@ -43,7 +44,8 @@ func (f *fleet) measureRecoveries() (results []recovery, err error) {
 		}
 		if w == nil || len(w.system.processes) < step.nodes {
 			w.stop()
-			if w, err = f.startWard(step.nodes); err != nil {
+			w, err = f.startTestCluster(step.nodes)
+			if err != nil {
 				return results, err
 			}
 		}
@@ -51,50 +53,52 @@ func (f *fleet) measureRecoveries() (results []recovery, err error) {
 		if err != nil {
 			return results, fmt.Errorf("%s: %w", r.name, err)
 		}
-		fmt.Printf("%-52s %s in %s, %d bytes of %d, %d errors, %d lost; p99 %s before, %s during\n", r.name, r.amount, r.took.Round(time.Millisecond),
+		fmt.Printf("%-52s %s in %s, %d bytes of %d, %d errors, %d lost; p99 %s before, %s during\n",
+			r.name, r.amount, r.took.Round(time.Millisecond),
 			r.moved, r.ideal, r.during.errors, r.lost, p99s(r.healthy), p99s(r.during))
 		results = append(results, r)
 	}
 	return results, nil
 }
 
-// scale is n, or the part of it that is to be measured.
+// scale divides n by the -part flag.
 func (f *fleet) scale(n int) int { return n / f.part }
 
-// startWard starts a cluster with keys.
-func (f *fleet) startWard(nodes int) (*ward, error) {
-	f.wards++
-	s, err := f.startNodes(f.base+500+10*f.wards, nodes)
-	w := &ward{fleet: f, system: s, keys: f.scale(1_000_000)}
+// startTestCluster starts a cluster and populates it.
+func (f *fleet) startTestCluster(nodes int) (*testCluster, error) {
+	f.testClusters++
+	s, err := f.startNodes(f.base+500+10*f.testClusters, nodes)
+	w := &testCluster{fleet: f, system: s, keys: f.scale(1_000_000)}
 	if err != nil {
 		return w, err
 	}
 	return w, w.fill()
 }
 
-func (w *ward) stop() {
+func (w *testCluster) stop() {
 	if w != nil {
 		w.system.stop()
 	}
 }
 
-// ward is a cluster whose recovery is watched.
-type ward struct {
+// testCluster is a cluster whose recovery is measured.
+type testCluster struct {
 	*fleet
 	system *system
 	keys   int
 }
 
-func (w *ward) port(node int) int { return w.system.port + node }
+func (w *testCluster) port(node int) int { return w.system.port + node }
 
-func (w *ward) client(node int) *redis.Client {
+func (w *testCluster) client(node int) *redis.Client {
 	return redis.NewClient(&redis.Options{
-		Addr: fmt.Sprint("127.0.0.1:", w.port(node)), MaxRetries: -1, PoolSize: probeWorkers, ContextTimeoutEnabled: true,
+		Addr: fmt.Sprint("127.0.0.1:", w.port(node)), MaxRetries: -1, PoolSize: probeWorkers,
+		ContextTimeoutEnabled: true,
 	})
 }
 
-// set writes n keys with values of 100 bytes, named by a prefix and a number, through the first two nodes.
-func (w *ward) set(prefix string, n int) error {
+// set writes n numbered keys with 100-byte values through the first node.
+func (w *testCluster) set(prefix string, n int) error {
 	c := w.client(0)
 	defer c.Close()
 	value := strings.Repeat("x", 100)
@@ -112,10 +116,10 @@ func (w *ward) set(prefix string, n int) error {
 	return nil
 }
 
-func (w *ward) fill() error { return w.set("key:", w.keys) }
+func (w *testCluster) fill() error { return w.set("key:", w.keys) }
 
-// missing counts the keys of a prefix that a node does not answer.
-func (w *ward) missing(node int, prefix string, n int) (missing int, err error) {
+// missing counts the numbered keys that do not exist when read through a node.
+func (w *testCluster) missing(node int, prefix string, n int) (missing int, err error) {
 	c := w.client(node)
 	defer c.Close()
 	for from := 0; from < n; from += 500 {
@@ -135,10 +139,10 @@ func (w *ward) missing(node int, prefix string, n int) (missing int, err error) 
 	return missing, nil
 }
 
-// crash kills the third node; restart starts it again on its data, and returns when it answers.
-func (w *ward) crash() error { return w.system.processes[2].kill() }
+// crash kills the third node. restart starts it again on its data and waits until it responds.
+func (w *testCluster) crash() error { return w.system.processes[2].kill() }
 
-func (w *ward) restart() error {
+func (w *testCluster) restart() error {
 	dir := filepath.Join(w.dir, fmt.Sprint("kindred-", w.port(2)))
 	p, err := w.launch(dir, w.port(2), w.settings.kindred, kindredArgs(w.port(2), filepath.Join(dir, "data"))...)
 	w.system.processes[2] = p
@@ -146,7 +150,7 @@ func (w *ward) restart() error {
 }
 
 // watch probes the first two nodes while f runs.
-func (w *ward) watch(f func() error) (seen, error) {
+func (w *testCluster) watch(f func() error) (probeResult, error) {
 	clients := []*redis.Client{w.client(0), w.client(1)}
 	defer clients[0].Close()
 	defer clients[1].Close()
@@ -160,22 +164,22 @@ func (w *ward) watch(f func() error) (seen, error) {
 	err := f()
 	cancel()
 	<-done
-	return p.seen(), err
+	return p.result(), err
 }
 
-// healthy is what clients notice while nothing happens, for about as long as a recovery takes: garbage collections and compactions, which
-// come every ten seconds or so and make up the slowest hundredth, are to be in both.
-func (w *ward) healthy() (seen, error) {
+// healthy probes the undisturbed cluster for about as long as a recovery takes. Garbage collections and compactions
+// come every ten seconds or so and determine the p99, so both measurements must include them.
+func (w *testCluster) healthy() (probeResult, error) {
 	return w.watch(func() error {
 		time.Sleep(time.Duration(w.scale(20_000)) * time.Millisecond)
 		return nil
 	})
 }
 
-// settle is for how long compactions go on after many writes, about.
-func (w *ward) settle() time.Duration { return time.Duration(w.scale(5000)) * time.Millisecond }
+// settle returns roughly how long compactions continue after a write load.
+func (w *testCluster) settle() time.Duration { return time.Duration(w.scale(5000)) * time.Millisecond }
 
-// await waits until something holds, and returns how long that was.
+// await waits until a condition holds, and returns the time waited.
 func await(limit time.Duration, holds func() (bool, error)) (time.Duration, error) {
 	began := time.Now()
 	for {
@@ -184,14 +188,14 @@ func await(limit time.Duration, holds func() (bool, error)) (time.Duration, erro
 			return time.Since(began), err
 		}
 		if time.Since(began) > limit {
-			return limit, errors.New("it took too long")
+			return limit, errors.New("timed out")
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
-// text is a field of a node's INFO.
-func (w *ward) text(field string, node int) (string, error) {
+// text returns a field of a node's INFO.
+func (w *testCluster) text(field string, node int) (string, error) {
 	c := w.client(node)
 	defer c.Close()
 	text, err := c.Info(context.Background(), "kindred").Result()
@@ -206,8 +210,8 @@ func (w *ward) text(field string, node int) (string, error) {
 	return value, nil
 }
 
-// info is the sum of a figure of INFO over nodes.
-func (w *ward) info(field string, nodes ...int) (sum int64, err error) {
+// info sums a numeric INFO field over nodes.
+func (w *testCluster) info(field string, nodes ...int) (sum int64, err error) {
 	for _, node := range nodes {
 		value, err := w.text(field, node)
 		if err != nil {
@@ -222,12 +226,13 @@ func (w *ward) info(field string, nodes ...int) (sum int64, err error) {
 	return sum, nil
 }
 
-// hints writes while one node of four is away, and waits for its hints to be delivered. With three there is no fourth that
-// could keep any.
-func (w *ward) hints() (r recovery, err error) {
-	n := w.scale(140_000) // of four nodes, so three of four keys are the absent one's, too
-	r = recovery{name: "hints of a node that is back are delivered", target: 20 * time.Second}
-	if r.healthy, err = w.healthy(); err != nil {
+// hints writes while one of four nodes is down, then measures hinted handoff. With three nodes there would be no
+// fallback to keep hints.
+func (w *testCluster) hints() (r recovery, err error) {
+	n := w.scale(140_000) // with N=3 of four nodes, three quarters of the writes leave a hint
+	r = recovery{name: "hinted handoff to a restarted node", target: 20 * time.Second}
+	r.healthy, err = w.healthy()
+	if err != nil {
 		return r, err
 	}
 	if err := w.crash(); err != nil {
@@ -244,7 +249,7 @@ func (w *ward) hints() (r recovery, err error) {
 		return r, err
 	}
 	r.amount = fmt.Sprintf("%d hints", kept)
-	time.Sleep(w.settle()) // so that what compactions have to do after the writes is not taken for what hints cost
+	time.Sleep(w.settle()) // keep the compactions of these writes out of the measurement
 	if err := w.restart(); err != nil {
 		return r, err
 	}
@@ -261,11 +266,13 @@ func (w *ward) hints() (r recovery, err error) {
 	return r, err
 }
 
-// repair makes keys differ on one node of three, where nobody keeps hints, and waits until anti-entropy has made all equal.
-func (w *ward) repair() (r recovery, err error) {
+// repair makes keys diverge on one of three nodes, where no hints are kept, and waits until anti-entropy has repaired
+// them.
+func (w *testCluster) repair() (r recovery, err error) {
 	const differing = 100
 	r = recovery{
-		name: "anti-entropy finds what differs", amount: fmt.Sprintf("%d of %d keys", differing, w.keys), target: 10 * time.Second,
+		name: "anti-entropy repairs divergent keys", amount: fmt.Sprintf("%d of %d keys", differing, w.keys),
+		target: 10 * time.Second,
 	}
 	if err := w.crash(); err != nil {
 		return r, err
@@ -293,8 +300,8 @@ func (w *ward) repair() (r recovery, err error) {
 	return r, err
 }
 
-// equal reports whether all primaries of keys hold the same.
-func (w *ward) equal(prefix string, n int) (bool, error) {
+// equal reports whether all primaries agree on the numbered keys.
+func (w *testCluster) equal(prefix string, n int) (bool, error) {
 	c := w.client(0)
 	defer c.Close()
 	for i := range n {

@@ -11,36 +11,45 @@ import (
 	"time"
 )
 
+// methodText describes the method. Its argument is the number of repeats.
+const methodText = "Loads run `redis-benchmark -c 50 -d 100 -r 1000000`, with 100-byte values. Figures are medians\n" +
+	"of %d repeats that alternate with the peer, and the ratio is the median of the per-repeat\n" +
+	"ratios. Both sides log writes to disk and sync once a second (`appendonly yes`, `appendfsync\n" +
+	"everysec`). Each measurement starts when no server has background work left, and the background\n" +
+	"work that it causes counts towards its CPU time.\n\n"
+
 // report writes figures.md and figures.svg.
 func report(s settings, p page) error {
-	own, beside, types := tablesOf(p.results)
+	own, external, types := tablesOf(p.results)
 	m := p.memory
 	if err := os.MkdirAll(s.out, 0o755); err != nil {
 		return err
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Figures\nWritten by `make bench` on %s.\n\n", time.Now().UTC().Format("2006-01-02"))
-	fmt.Fprintf(&b, "%s. %d processors for servers and client together, %s, %s.\n", cpuModel(), runtime.NumCPU(), runtime.Version(), toolVersion("redis-server"))
-	fmt.Fprintf(&b, "redis-benchmark -c 50 -d 100 -r 1000000, values of 100 bytes; %d repeats in turns with the peer, medians. Both sides keep what\n", s.repeats)
-	b.WriteString("they acknowledge on disk and sync once a second (`appendonly yes`, `appendfsync everysec`). The ratio is the median of each repeat's own.\n")
-	b.WriteString("Each measurement begins when no server has anything left to do in the background; what it leaves to do counts as its processor time.\n\n")
+	fmt.Fprintf(&b, "%s. %d processors, shared by servers and client, %s, %s.\n",
+		cpuModel(), runtime.NumCPU(), runtime.Version(), toolVersion("redis-server"))
+	fmt.Fprintf(&b, methodText, s.repeats)
 	b.WriteString("![ratios](figures.svg)\n\n")
 	reportRows(&b, own)
-	if len(beside) > 0 {
-		b.WriteString("\nBeside further servers, by `-peer`. Their processor time is not known:\n\n")
-		reportRows(&b, beside)
+	if len(external) > 0 {
+		b.WriteString("\nCompared with external servers (`-peer`), whose CPU time is not measured:\n\n")
+		reportRows(&b, external)
 	}
-	b.WriteString("\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
+	b.WriteString(
+		"\nThe default list of redis-benchmark, collections of a million elements, transactions and scripts:\n\n")
 	reportRows(&b, types)
-	fmt.Fprintf(&b, "\n| memory and start | measured | aim |\n|---|--:|--:|\n")
-	fmt.Fprintf(&b, "| resident, %d values, maxmemory 256mb | %d MB (peak %d) | 600 MB |\n", m.values, m.resident>>20, m.peak>>20)
-	fmt.Fprintf(&b, "| %d idle connections more | %d MB | 250 MB |\n", m.connections, m.idle>>20)
-	fmt.Fprintf(&b, "| start to the first answer, same store | %.2f s | 2 s |\n", m.start.Seconds())
-	fmt.Fprintf(&b, "| peak of the node in the rows above, no maxmemory | %d MB (redis-server %d) | – |\n", m.peakKindred>>20, m.peakRedis>>20)
+	fmt.Fprintf(&b, "\n| memory and start | measured | target |\n|---|--:|--:|\n")
+	fmt.Fprintf(&b, "| resident, %d values, maxmemory 256mb | %d MB (peak %d) | 600 MB |\n",
+		m.values, m.resident>>20, m.peak>>20)
+	fmt.Fprintf(&b, "| %d idle connections, additional | %d MB | 250 MB |\n", m.connections, m.idle>>20)
+	fmt.Fprintf(&b, "| time from start to the first reply, same store | %.2f s | 2 s |\n", m.start.Seconds())
+	fmt.Fprintf(&b, "| peak of the node in the rows above, no maxmemory | %d MB (redis-server %d) | – |\n",
+		m.peakKindred>>20, m.peakRedis>>20)
 	reportGrowth(&b, p.growth)
 	reportFaults(&b, p.faults)
 	reportRecoveries(&b, p.recoveries)
-	b.WriteString("\n| limits of the parts | a second |\n|---|--:|\n")
+	b.WriteString("\n| component baseline | operations /s |\n|---|--:|\n")
 	for _, l := range p.limits {
 		fmt.Fprintf(&b, "| %s | %.0f |\n", l.name, l.rate)
 	}
@@ -59,33 +68,35 @@ func report(s settings, p page) error {
 	return nil
 }
 
-// tablesOf parts results into those of strings, those beside a server that the user runs, and those of data types.
-func tablesOf(results []result) (own, beside, types []result) {
+// tablesOf splits the results into three tables: strings, comparisons with external servers, and data types.
+func tablesOf(results []result) (own, external, types []result) {
 	for _, r := range results {
 		switch {
 		case r.types:
 			types = append(types, r)
-		case r.row.peer.system.foreign():
-			beside = append(beside, r)
+		case r.row.peer.system.external():
+			external = append(external, r)
 		default:
 			own = append(own, r)
 		}
 	}
-	return own, beside, types
+	return own, external, types
 }
 
 func reportRows(b *strings.Builder, results []result) {
-	b.WriteString("| row | kindred /s | peer | peer /s | ratio | aim | CPU µs, kindred | peer | p50 / p99 / p99.9 ms, kindred | peer |\n")
+	b.WriteString("| row | kindred /s | peer | peer /s | ratio | target | CPU µs, kindred | peer | " +
+		"p50 / p99 / p99.9 ms, kindred | peer |\n")
 	b.WriteString("|---|--:|---|--:|--:|--:|--:|--:|---|---|\n")
 	for _, r := range results {
 		target, cpu := "–", "–"
-		if !r.row.peer.system.foreign() {
+		if !r.row.peer.system.external() {
 			cpu = fmt.Sprintf("%.1f", r.peer.cpu)
 		}
 		if r.target > 0 {
 			target = fmt.Sprintf("%.2f", r.target)
 		}
-		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %s | %s | %s |\n", r.name, r.kindred.rate, r.row.peer.system.name,
+		fmt.Fprintf(b, "| %s | %.0f | %s | %.0f | **%.2f** | %s | %.1f | %s | %s | %s |\n",
+			r.name, r.kindred.rate, r.row.peer.system.name,
 			r.peer.rate, r.ratio, target, r.kindred.cpu, cpu, latencies(r.kindred), latencies(r.peer))
 	}
 }
@@ -94,30 +105,39 @@ func reportGrowth(w io.Writer, g growthResult) {
 	if len(g.rows) == 0 {
 		return
 	}
-	fmt.Fprint(w, "\nOne node beside another that has a tenth of the clients, elements or keys. A command is to take at most 1.5 times as long.\n\n")
-	fmt.Fprint(w, "| ten times as much | /s | with a tenth | times as long | CPU µs | with a tenth |\n|---|--:|--:|--:|--:|--:|\n")
+	fmt.Fprint(w, "\nOne node compared with another that has a tenth of the clients, elements or keys. The target "+
+		"slowdown is at most 1.5.\n\n")
+	fmt.Fprint(w, "| full scale | /s | at a tenth | slowdown | CPU µs | at a tenth |\n|---|--:|--:|--:|--:|--:|\n")
 	for _, r := range g.rows {
-		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.1f | %.1f |\n", r.name, r.kindred.rate, r.peer.rate, 1/r.ratio, r.kindred.cpu, r.peer.cpu)
+		fmt.Fprintf(w, "| %s | %.0f | %.0f | **%.2f** | %.1f | %.1f |\n",
+			r.name, r.kindred.rate, r.peer.rate, 1/r.ratio, r.kindred.cpu, r.peer.cpu)
 	}
 	if g.start > 0 {
-		fmt.Fprintf(w, "\nWith %d keys the node has %d MB resident. After `kill -9` at full load it answers a GET %.1f s after its start.\n", g.keys, g.resident>>20, g.start.Seconds())
+		fmt.Fprintf(w, "\nWith %d keys the node has %d MB resident. After `kill -9` at full load it serves a GET "+
+			"%.1f s after restart.\n", g.keys, g.resident>>20, g.start.Seconds())
 	}
 }
 
+const faultsText = "\n%d clients of the other nodes alternately write and read their own keys, with pauses of %s,\n" +
+	"and retry on errors. The p99.9 columns show reads / writes, with all nodes up and during the\n" +
+	"fault. The peer is a Redis Cluster of 3+3 with cluster-node-timeout 5000.\n\n"
+
 func reportFaults(b *strings.Builder, faults []faultResult) {
-	fmt.Fprintf(b, "\n%d clients of the other nodes write and read keys of their own, in turn with pauses of %s, and try what failed again. p99.9 are of\n", probeWorkers, probePause)
-	b.WriteString("reads / writes, with all nodes and during the fault. The peer is a Redis Cluster of 3+3 with cluster-node-timeout 5000.\n\n")
-	b.WriteString("| fault | longest pause | aim | errors | stale reads | p99.9 ms, healthy | during | peer: longest pause | errors |\n")
+	fmt.Fprintf(b, faultsText, probeWorkers, probePause)
+	b.WriteString("| fault | longest pause | target | errors | stale reads | p99.9 ms, healthy | during | " +
+		"peer: longest pause | errors |\n")
 	b.WriteString("|---|--:|--:|--:|--:|---|---|--:|--:|\n")
 	for _, f := range faults {
-		fmt.Fprintf(b, "| %s | %s | %s | %d | %d | %s | %s | %s | %d |\n", f.name, milliseconds(f.kindred.longest), milliseconds(f.target), f.kindred.errors,
+		fmt.Fprintf(b, "| %s | %s | %s | %d | %d | %s | %s | %s | %d |\n",
+			f.name, milliseconds(f.kindred.longest), milliseconds(f.target), f.kindred.errors,
 			f.kindred.stale, tails(f.healthy), tails(f.kindred), milliseconds(f.peer.longest), f.peer.errors)
 	}
 }
 
 func reportRecoveries(b *strings.Builder, recoveries []recovery) {
-	b.WriteString("\nThree nodes, then four, values of 100 bytes, and the same clients of two of them. Lost is what the recovered node does not answer.\n\n")
-	b.WriteString("| recovery | what there was to do | took | aim | moved | errors | lost | p99 ms, healthy | during |\n")
+	b.WriteString("\nRecovery on three nodes, then four, with 100-byte values and the same clients on two of the " +
+		"nodes.\nLost counts the keys that cannot be read through the recovered node.\n\n")
+	b.WriteString("| recovery | amount | duration | target | moved | errors | lost | p99 ms, healthy | during |\n")
 	b.WriteString("|---|---|--:|--:|--:|--:|--:|---|---|\n")
 	for _, r := range recoveries {
 		target, moved, healthy, during := "–", "–", "–", "–"
@@ -128,18 +148,20 @@ func reportRecoveries(b *strings.Builder, recoveries []recovery) {
 			moved = fmt.Sprintf("%d KB", r.moved>>10)
 		}
 		if r.ideal > 0 {
-			moved = fmt.Sprintf("%.0f MB, %.2f × ideal, %.1f MB/s", float64(r.moved)/1e6, float64(r.moved)/float64(r.ideal),
+			moved = fmt.Sprintf("%.0f MB, %.2f × ideal, %.1f MB/s",
+				float64(r.moved)/1e6, float64(r.moved)/float64(r.ideal),
 				float64(r.moved)/1e6/r.took.Seconds())
 		}
 		if r.during.commands > 0 {
 			healthy, during = p99s(r.healthy), p99s(r.during)
 		}
-		fmt.Fprintf(b, "| %s | %s | %.1f s | %s | %s | %d | %d | %s | %s |\n", r.name, r.amount, r.took.Seconds(), target, moved,
+		fmt.Fprintf(b, "| %s | %s | %.1f s | %s | %s | %d | %d | %s | %s |\n",
+			r.name, r.amount, r.took.Seconds(), target, moved,
 			r.during.errors, r.lost, healthy, during)
 	}
 }
 
-func p99s(s seen) string {
+func p99s(s probeResult) string {
 	return fmt.Sprintf("%.1f / %.1f", inMilliseconds(s.reads99), inMilliseconds(s.writes99))
 }
 
@@ -147,7 +169,7 @@ func inMilliseconds(d time.Duration) float64 { return float64(d.Microseconds()) 
 
 func milliseconds(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }
 
-func tails(s seen) string {
+func tails(s probeResult) string {
 	return fmt.Sprintf("%.1f / %.1f", inMilliseconds(s.reads), inMilliseconds(s.writes))
 }
 
@@ -177,7 +199,7 @@ func toolVersion(name string) string {
 	return name
 }
 
-// plot draws the ratios as bars, with a mark at the aim.
+// plot draws the ratios as bars, with a tick at each target.
 func plot(results []result) string {
 	const left, width, bar, gap, top = 330, 420, 18, 8, 46
 	scale := 1.2
@@ -187,10 +209,12 @@ func plot(results []result) string {
 	x := func(v float64) float64 { return left + width*v/scale }
 	height := top + len(results)*(bar+gap) + 30
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`, left+width+60, height)
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" `+
+		`font-size="12">`, left+width+60, height)
 	fmt.Fprintf(&b, `<rect width="100%%" height="100%%" fill="#ffffff"/>`)
-	fmt.Fprintf(&b, `<text x="10" y="20" font-size="14" font-weight="bold" fill="#222">Requests a second, Kindred to its peer</text>`)
-	fmt.Fprintf(&b, `<text x="10" y="36" fill="#555">1.0 = the peer; the mark is the aim</text>`)
+	fmt.Fprintf(&b, `<text x="10" y="20" font-size="14" font-weight="bold" fill="#222">Throughput of Kindred `+
+		`relative to its peer</text>`)
+	fmt.Fprintf(&b, `<text x="10" y="36" fill="#555">1.0 = the peer; the tick is the target</text>`)
 	for v := 0.0; v <= scale; v += 0.5 {
 		fmt.Fprintf(&b, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke="#ddd"/>`, x(v), top-4, x(v), height-22)
 		fmt.Fprintf(&b, `<text x="%.1f" y="%d" text-anchor="middle" fill="#555">%.1f</text>`, x(v), height-8, v)
@@ -202,10 +226,12 @@ func plot(results []result) string {
 			color = "#c66a1f"
 		}
 		fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end" fill="#222">%s</text>`, left-8, y+bar-5, r.name)
-		fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%.1f" height="%d" fill="%s"/>`, left, y, x(r.ratio)-left, bar, color)
+		fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%.1f" height="%d" fill="%s"/>`,
+			left, y, x(r.ratio)-left, bar, color)
 		fmt.Fprintf(&b, `<text x="%.1f" y="%d" fill="#222">%.2f</text>`, x(r.ratio)+4, y+bar-5, r.ratio)
 		if r.target > 0 {
-			fmt.Fprintf(&b, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke="#111" stroke-width="2"/>`, x(r.target), y-2, x(r.target), y+bar+2)
+			fmt.Fprintf(&b, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke="#111" stroke-width="2"/>`,
+				x(r.target), y-2, x(r.target), y+bar+2)
 		}
 	}
 	b.WriteString("</svg>\n")

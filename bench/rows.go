@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// rows are all comparisons, those that the command line has asked for.
+// rows returns the comparisons selected by the command line.
 func (f *fleet) rows() []row {
 	kept := []row{}
 	for _, r := range append(f.stringRows(), f.typeRows()...) {
@@ -29,19 +29,22 @@ func (f *fleet) sides() (one, redisOne, three, redisThree side) {
 	return one, redisOne, three, redisThree
 }
 
-// throughOne is the port of one of three nodes, which takes all keys.
+// throughOne is the plain port of one of three nodes, which accepts all keys.
 func (f *fleet) throughOne() side {
 	return side{system: f.kindredThree, port: f.kindredThree.port - 1000}
 }
 
-// stringRows are PING, SET and GET, alone and on three nodes.
+// stringRows are PING, SET and GET, on one node and on three.
 func (f *fleet) stringRows() (rows []row) {
 	one, redisOne, three, redisThree := f.sides()
 	through := f.throughOne()
 	readOne := three
 	readOne.prepare = func() error { return f.readQuorum(1) }
 	add := func(name, test string, pipeline, requests int, kindred, peer side, target float64) {
-		rows = append(rows, row{name: name, load: load{test: test, pipeline: pipeline, requests: requests}, kindred: kindred, peer: peer, target: target})
+		rows = append(rows, row{
+			name: name, load: load{test: test, pipeline: pipeline, requests: requests}, kindred: kindred,
+			peer: peer, target: target,
+		})
 	}
 	add("PING P1, one node", "ping_mbulk", 1, 200_000, one, redisOne, 0)
 	add("PING P16, one node", "ping_mbulk", 16, 1_500_000, one, redisOne, 0)
@@ -56,7 +59,8 @@ func (f *fleet) stringRows() (rows []row) {
 		add("SET P16, one node against "+p.name, "set", 16, 400_000, one, peer, 0)
 		add("GET P16, one node against "+p.name, "get", 16, 600_000, one, peer, 0)
 		for _, s := range []side{through, three} {
-			where := map[bool]string{false: "port", true: "cluster-port"}[s.cluster] + " of three nodes against " + p.name
+			where := map[bool]string{false: "port", true: "cluster-port"}[s.cluster] +
+				" of three nodes against " + p.name
 			add("SET P1, "+where, "set", 1, 60_000, s, peer, 0)
 			add("GET P1, "+where, "get", 1, 60_000, s, peer, 0)
 			add("SET P16, "+where, "set", 16, 150_000, s, peer, 0)
@@ -76,14 +80,15 @@ func (f *fleet) stringRows() (rows []row) {
 	return rows
 }
 
-// defaultList is what redis-benchmark measures when it is not told what, but for PING, SET and GET, in its order.
+// defaultList is redis-benchmark's default list of tests in its order, without PING, SET and GET.
 var defaultList = []string{
-	"incr", "lpush", "rpush", "lpop", "rpop", "sadd", "hset", "spop", "zadd", "zpopmin", "lrange_100", "lrange_300", "lrange_500",
+	"incr", "lpush", "rpush", "lpop", "rpop", "sadd", "hset", "spop", "zadd", "zpopmin", "lrange_100",
+	"lrange_300", "lrange_500",
 	"lrange_600", "mset",
 }
 
-// largeCollections are commands on collections of a million elements: redis-benchmark puts a random number of twelve digits
-// in place of __rand_int__. Each is what fills its collection, or is measured after it.
+// largeCollections are commands on collections of a million elements. redis-benchmark replaces __rand_int__ with a
+// random 12-digit number. Each read follows the write to its collection.
 var largeCollections = []struct {
 	name    string
 	command string
@@ -100,8 +105,8 @@ var largeCollections = []struct {
 	{"LINDEX 100 of 1M elements", "LINDEX large:list 100"},
 }
 
-// typeRequests is how often a command of the default list runs, singly and in pipelines: for a second or more, so that Kindred's share
-// of compactions is in the figure.
+// typeRequests returns the number of requests for a test at P1 and P16: enough for about a second or more, so that the
+// figure includes Kindred's compactions.
 func typeRequests(test string) (p1, p16 int) {
 	switch {
 	case strings.HasPrefix(test, "lrange"):
@@ -109,7 +114,7 @@ func typeRequests(test string) (p1, p16 int) {
 	case test == "mset":
 		return 40_000, 160_000
 	case test == "spop" || test == "zpopmin":
-		return 40_000, 200_000 // what SADD and ZADD have left is not used up
+		return 40_000, 200_000 // few enough not to exhaust what SADD and ZADD wrote
 	}
 	return 40_000, 600_000
 }
@@ -125,7 +130,7 @@ func (f *fleet) typeRows() (rows []row) {
 		many, more := typeRequests(test)
 		add(name+" P1, one node", load{test: test, pipeline: 1, requests: many}, one, redisOne, 0.9)
 		add(name+" P16, one node", load{test: test, pipeline: 16, requests: more}, one, redisOne, 0.7)
-		// With --cluster redis-benchmark ends on a tick of a quarter of a second, so that a short run would make both sides alike.
+		// With --cluster, redis-benchmark ends on a 250 ms tick, so a short run would make both sides look alike.
 		add(name+" P1, three nodes", load{test: test, pipeline: 1, requests: 100_000}, three, redisThree, 0.4)
 	}
 	for _, c := range largeCollections {
@@ -136,7 +141,7 @@ func (f *fleet) typeRows() (rows []row) {
 	return append(rows, f.scriptRows()...)
 }
 
-// prepareTypes loads the scripts, and makes the large collections on both single nodes if rows need them.
+// prepareTypes loads the scripts and, if any row needs them, creates the large collections on both single nodes.
 func (f *fleet) prepareTypes(rows []row) error {
 	if err := f.loadScripts(); err != nil {
 		return err

@@ -9,28 +9,34 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// swap is a script as clients have many: it gives a key another value if it has the expected one.
-const swap = "local v = redis.call('GET', KEYS[1]) if v and v ~= ARGV[1] then return 0 end redis.call('SET', KEYS[1], ARGV[1]) return redis.call('EXPIRE', KEYS[1], 1000)"
+// swap is a typical small script: a compare-and-set with an expiry.
+const swap = "local v = redis.call('GET', KEYS[1]) if v and v ~= ARGV[1] then return 0 end redis.call('SET', " +
+	"KEYS[1], ARGV[1]) return redis.call('EXPIRE', KEYS[1], 1000)"
 
-// enqueue is a script of a job queue, ten commands on six keys: it adds a job, takes the next, and notes that this is done.
+// enqueue is a job queue script of ten commands on six keys: it adds a job, takes the next and marks it done.
 const enqueue = `local id = redis.call('INCR', KEYS[1])
 redis.call('HSET', KEYS[2], id, ARGV[1]) redis.call('ZADD', KEYS[3], id, id) redis.call('LPUSH', KEYS[4], id)
 local job = redis.call('RPOP', KEYS[4])
-redis.call('SADD', KEYS[5], job) redis.call('HDEL', KEYS[2], job) redis.call('ZREM', KEYS[3], job) redis.call('SREM', KEYS[5], job)
+redis.call('SADD', KEYS[5], job) redis.call('HDEL', KEYS[2], job) redis.call('ZREM', KEYS[3], job)` +
+	` redis.call('SREM', KEYS[5], job)
 return redis.call('INCR', KEYS[6])`
 
 func evalSHA(script string, keys ...string) []string {
-	return append([]string{"EVALSHA", fmt.Sprintf("%x", sha1.Sum([]byte(script))), fmt.Sprint(len(keys))}, append(keys, "value")...)
+	return append([]string{"EVALSHA", fmt.Sprintf("%x", sha1.Sum([]byte(script))), fmt.Sprint(len(keys))},
+		append(keys, "value")...)
 }
 
-// queueing runs enqueue on the keys of one queue, whose names begin so.
+// queueing returns the command that runs enqueue on the queue with the given key prefix.
 func queueing(prefix string) []string {
-	return evalSHA(enqueue, strings.Fields(fmt.Sprintf("%[1]sid %[1]sjobs %[1]sorder %[1]swaiting %[1]sactive %[1]sdone", prefix))...)
+	return evalSHA(enqueue,
+		strings.Fields(fmt.Sprintf("%[1]sid %[1]sjobs %[1]sorder %[1]swaiting %[1]sactive %[1]sdone", prefix))...)
 }
 
-// loadScripts has all systems know the scripts.
+// loadScripts loads the scripts into the systems that run them.
 func (f *fleet) loadScripts() error {
-	for _, s := range []side{{system: f.redis, port: f.redis.port}, {system: f.kindred, port: f.kindred.port}, f.throughOne()} {
+	for _, s := range []side{
+		{system: f.redis, port: f.redis.port}, {system: f.kindred, port: f.kindred.port}, f.throughOne(),
+	} {
 		c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", s.port)})
 		for _, script := range []string{swap, enqueue} {
 			if err := c.ScriptLoad(context.Background(), script).Err(); err != nil {
@@ -44,7 +50,8 @@ func (f *fleet) loadScripts() error {
 	return nil
 }
 
-// scriptRows are transactions and scripts. On three nodes keys of several slots are compared with those of one slot: a Redis Cluster refuses them.
+// scriptRows are transactions and scripts. On three nodes, the cross-slot variant is compared with Kindred's own
+// single-slot variant, because Redis Cluster rejects it.
 func (f *fleet) scriptRows() (rows []row) {
 	one, redisOne, _, _ := f.sides()
 	three := f.throughOne()
@@ -53,7 +60,7 @@ func (f *fleet) scriptRows() (rows []row) {
 		load  load
 		other *load // on three nodes, with keys of several slots
 	}{
-		{"MULTI of five commands", load{exchange: transaction}, &load{exchange: apart}},
+		{"MULTI of five commands", load{exchange: transaction}, &load{exchange: crossSlotTransaction}},
 		{"EVALSHA of a small script", load{command: evalSHA(swap, "swap:__rand_int__")}, nil},
 		{"EVALSHA of a job queue's script", load{command: queueing("{queue}:")}, &load{command: queueing("queue:")}},
 	} {
@@ -64,11 +71,15 @@ func (f *fleet) scriptRows() (rows []row) {
 			}
 			name := fmt.Sprintf("%s P%d", r.name, pipeline)
 			target := map[int]float64{1: 0.8, 16: 0.5}[pipeline]
-			rows = append(rows, row{name: name, load: sized(r.load, 30_000+10_000*pipeline), kindred: one, peer: redisOne, target: target, types: true})
+			rows = append(rows, row{
+				name: name, load: sized(r.load, 30_000+10_000*pipeline), kindred: one, peer: redisOne,
+				target: target, types: true,
+			})
 			if r.other != nil {
 				given := sized(r.load, 20_000)
 				rows = append(rows, row{
-					name: name + ", three nodes, several slots against one", load: sized(*r.other, 20_000), kindred: three, peer: three, given: &given, target: 0.7, types: true,
+					name: name + ", three nodes, several slots against one", load: sized(*r.other, 20_000),
+					kindred: three, peer: three, peerLoad: &given, target: 0.7, types: true,
 				})
 			}
 		}

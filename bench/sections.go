@@ -6,18 +6,22 @@ import (
 	"strings"
 )
 
-// measureSections measures the tables that have servers of their own, and returns them as a part of the page.
+// measureSections measures the tables that start their own servers, and returns them as Markdown.
 func (f *fleet) measureSections() (string, error) {
 	var b strings.Builder
 	for _, s := range []struct {
 		title, method string
 		measure       func(io.Writer) error
 	}{
-		{"Stalls", "One new node under full load at P16, one load after the other. A stall is a commit of more than 20 ms, as `INFO` counts them.\n" +
-			"The longest is that since the start. The last column is of redis-benchmark, for the node and for redis-server:", f.measureStalls},
-		{"Parts of long strings", "One client, one command after the other, medians. One node, and redis-server:", f.measureParts},
-		{"Messages", "redis-benchmark publishes 100 bytes, -c 50, and a program counts what all subscribers of one channel have got.\n" +
-			"The peer of one node is redis-server, and of three nodes a Redis Cluster. Medians:", f.measureMessages},
+		{"Stalls", "The loads run one after another at P16 on one fresh node. A stall is a commit that takes more\n" +
+			"than 20 ms, as counted by `INFO`. The longest commit is the maximum since the node started.\n" +
+			"The last column is the latency that redis-benchmark measured:", f.measureStalls},
+		{"Parts of long strings", "Median latency for one sequential client, on one node and on redis-server:",
+			f.measureParts},
+		{"Messages",
+			"redis-benchmark publishes 100-byte messages on 50 connections, and the benchmark counts deliveries\n" +
+				"to all subscribers of one channel. The peer is redis-server for one node, and a Redis Cluster for\n" +
+				"three. Figures are medians:", f.measureMessages},
 		{"TLS", "One node and redis-server, both over TLS:", f.measureTLS},
 	} {
 		fmt.Println("measuring:", s.title)

@@ -7,16 +7,19 @@ import (
 	"strings"
 )
 
-// stallLoads write enough for several turns of writing behind, and for compactions.
-var stallLoads = []load{{test: "set", requests: 4_000_000}, {test: "mset", requests: 300_000}, {test: "hset", requests: 2_000_000}}
+// stallLoads write enough to cause several flush cycles of dirty rows, and compactions.
+var stallLoads = []load{
+	{test: "set", requests: 4_000_000}, {test: "mset", requests: 300_000}, {test: "hset", requests: 2_000_000},
+}
 
-// measureStalls prints how long the commits of a node take at full load.
+// measureStalls prints a node's commit latency at full load.
 func (f *fleet) measureStalls(w io.Writer) error {
 	if err := errors.Join(f.startRedis(), f.startKindred()); err != nil {
 		return err
 	}
-	node := &ward{fleet: f, system: f.kindred}
-	fmt.Fprintln(w, "| load | commits | stalls | longest commit | aim | p99.9 ms, kindred / redis-server |\n|---|--:|--:|--:|--:|--:|")
+	node := &testCluster{fleet: f, system: f.kindred}
+	fmt.Fprintln(w, "| load | commits | stalls | longest commit | target | p99.9 ms, kindred / redis-server |\n"+
+		"|---|--:|--:|--:|--:|--:|")
 	var commitsBefore, stallsBefore int64
 	for _, l := range stallLoads {
 		l.pipeline, l.clients, l.requests = 16, 50, f.scale(l.requests)
@@ -29,7 +32,8 @@ func (f *fleet) measureStalls(w io.Writer) error {
 		if err := errors.Join(failed, peerFailed, noCommits, noStalls, noLongest); err != nil {
 			return err
 		}
-		fmt.Fprintf(w, "| %s, %d times | %d | %d | %.1f ms | 20 ms | %.1f / %.1f |\n", strings.ToUpper(l.test), l.requests,
+		fmt.Fprintf(w, "| %s, %d times | %d | %d | %.1f ms | 20 ms | %.1f / %.1f |\n",
+			strings.ToUpper(l.test), l.requests,
 			commits-commitsBefore, stalls-stallsBefore, float64(longest)/1000, ours.p999, theirs.p999)
 		commitsBefore, stallsBefore = commits, stalls
 	}

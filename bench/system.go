@@ -16,17 +16,17 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// system is one thing to measure: some processes, and where clients connect.
+// system is a server or cluster under test: its processes and its client address.
 type system struct {
 	name      string
 	host      string // "" for this machine
 	processes []*process
 	port      int
-	cluster   bool // clients speak to it as a cluster
+	cluster   bool // clients use the cluster protocol
 }
 
-// foreign reports whether the user runs the system.
-func (s *system) foreign() bool { return len(s.processes) == 0 }
+// external reports whether the system is run by the user rather than by this program.
+func (s *system) external() bool { return len(s.processes) == 0 }
 
 func (s *system) cpu() (sum time.Duration, err error) {
 	for _, p := range s.processes {
@@ -50,7 +50,7 @@ func (s *system) memory(line string) (sum int64, err error) {
 	return sum, nil
 }
 
-// parsePeer reads NAME=HOST:PORT, of a server that this program neither starts nor stops. What it takes of the processor is not known.
+// parsePeer parses NAME=HOST:PORT, the address of an external server. Its CPU time cannot be measured.
 func parsePeer(text string) (*system, error) {
 	name, address, _ := strings.Cut(text, "=")
 	host, port, err := net.SplitHostPort(address)
@@ -61,15 +61,15 @@ func parsePeer(text string) (*system, error) {
 	return &system{name: name, host: host, port: int(number)}, nil
 }
 
-// fleet is all systems of a run.
+// fleet holds all systems of a run.
 type fleet struct {
 	settings
 	dir string
 
 	redis, redisCluster, kindred, kindredThree *system
-	wards                                      int // clusters that were watched while they recovered
+	testClusters                               int // number of testClusters started
 
-	mu      sync.Mutex // guards the two below
+	mu      sync.Mutex // guards the fields below
 	started []*process
 	closed  bool
 }
@@ -101,7 +101,7 @@ func (s *system) stop() {
 	}
 }
 
-// systems are all that start starts.
+// systems returns the systems that start starts, and the external peers.
 func (f *fleet) systems() []*system {
 	return append([]*system{f.redis, f.redisCluster, f.kindred, f.kindredThree}, f.peers...)
 }
@@ -113,8 +113,8 @@ func (f *fleet) stop() {
 	}
 }
 
-// close stops all that was launched. It may be called twice, for an interrupt and for the end that it leads to: both return
-// when all has stopped.
+// close stops every launched process. The interrupt handler and the normal exit may both call it; each call returns
+// once all have stopped.
 func (f *fleet) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -125,7 +125,7 @@ func (f *fleet) close() {
 	_ = os.RemoveAll(f.dir)
 }
 
-// clear stops all that was launched, and removes its files.
+// clear stops every launched process and removes its files.
 func (f *fleet) clear() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -148,7 +148,7 @@ func (f *fleet) start() error {
 	return nil
 }
 
-// redisArgs is a redis-server that keeps what it acknowledges, synced once a second, as Kindred does by default.
+// redisArgs configures redis-server with Kindred's default durability: an append-only file, synced once a second.
 func redisArgs(port int, dir string, more ...string) []string {
 	return append([]string{
 		"--port", strconv.Itoa(port), "--dir", dir, "--save", "", "--appendonly", "yes", "--appendfsync", "everysec",
@@ -175,7 +175,8 @@ func (f *fleet) startRedisNodes(first int, more ...string) (*system, error) {
 	for i := range 6 {
 		port := first + i
 		dir := filepath.Join(f.dir, fmt.Sprint("redis-", port))
-		p, err := f.launch(dir, port, "redis-server", redisArgs(port, dir, append(more, "--cluster-enabled", "yes")...)...)
+		p, err := f.launch(dir, port,
+			"redis-server", redisArgs(port, dir, append(more, "--cluster-enabled", "yes")...)...)
 		s.processes = append(s.processes, p)
 		if err != nil {
 			return s, err
@@ -189,20 +190,21 @@ func (f *fleet) startRedisNodes(first int, more ...string) (*system, error) {
 	return s, f.awaitCluster(first)
 }
 
-// awaitCluster waits until a cluster says that it is whole.
+// awaitCluster waits until a node reports cluster_state:ok.
 func (f *fleet) awaitCluster(port int) error {
 	c := redis.NewClient(&redis.Options{Addr: fmt.Sprint("127.0.0.1:", port)})
 	defer c.Close()
 	for start := time.Now(); time.Since(start) < 30*time.Second; time.Sleep(100 * time.Millisecond) {
-		if info, err := c.ClusterInfo(context.Background()).Result(); err == nil && len(info) > 16 && info[:16] == "cluster_state:ok" {
-			time.Sleep(time.Second) // the others follow
+		info, err := c.ClusterInfo(context.Background()).Result()
+		if err == nil && len(info) > 16 && info[:16] == "cluster_state:ok" {
+			time.Sleep(time.Second) // let the other nodes catch up
 			return nil
 		}
 	}
-	return fmt.Errorf("the cluster on port %d is not whole", port)
+	return fmt.Errorf("the cluster on port %d is not ready", port)
 }
 
-// kindredArgs leaves everything at its default, but for the ports and the directory.
+// kindredArgs sets only the port, the directory and the log level.
 func kindredArgs(port int, dir string, more ...string) []string {
 	return append([]string{"serve", "--port", strconv.Itoa(port), "--dir", dir, "--loglevel", "warning"}, more...)
 }
@@ -210,13 +212,15 @@ func kindredArgs(port int, dir string, more ...string) []string {
 func (f *fleet) startKindred() error {
 	port := f.base + 100
 	f.kindred = &system{name: "kindred", port: port}
-	p, err := f.launch(filepath.Join(f.dir, "kindred"), port, f.settings.kindred, kindredArgs(port, filepath.Join(f.dir, "kindred", "data"))...)
+	p, err := f.launch(filepath.Join(f.dir, "kindred"), port, f.settings.kindred,
+		kindredArgs(port, filepath.Join(f.dir, "kindred", "data"))...)
 	f.kindred.processes = append(f.kindred.processes, p)
 	return err
 }
 
 func (f *fleet) startKindredThree() (err error) {
-	if f.kindredThree, err = f.startNodes(f.base+110, 3); err != nil {
+	f.kindredThree, err = f.startNodes(f.base+110, 3)
+	if err != nil {
 		return err
 	}
 	f.kindredThree.port, f.kindredThree.cluster = f.kindredThree.port+1000, true

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// join starts one node more, and waits until it is a member. A node that left before comes back empty, under another id: it is
-// a new node to the others.
-func (w *world) join(f *fault) error {
+// join starts an additional node and waits until it is a member. A node that left earlier returns empty and with a new
+// id.
+func (w *harness) join(f *fault) error {
 	i := f.nodes[0]
 	if w.nodes[i] != nil {
-		return nil // it is there since a former round
+		return nil // it joined in an earlier round
 	}
 	var err error
 	if w.spare == nil {
@@ -32,8 +32,8 @@ func (w *world) join(f *fault) error {
 	return w.await("the new node is a member", w.spare.isMember)
 }
 
-// leave has the node that joined leave, and before that join, where it has yet to.
-func (w *world) leave(f *fault) error {
+// leave makes the additional node leave, joining it first if necessary.
+func (w *harness) leave(f *fault) error {
 	i := f.nodes[0]
 	if err := w.join(f); err != nil {
 		return err
@@ -42,7 +42,7 @@ func (w *world) leave(f *fault) error {
 	n.mayEnd()
 	known := true
 	err := w.await("the node is told to leave", func() error {
-		_, err := n.ask("RING", "LEAVE", n.id)
+		_, err := n.call("RING", "LEAVE", n.id)
 		if err != nil && strings.Contains(err.Error(), "unknown subcommand") {
 			known, err = false, nil
 		}
@@ -55,23 +55,23 @@ func (w *world) leave(f *fault) error {
 		w.logf("the nodes do not know RING LEAVE: nobody leaves")
 		return n.mayNotStop()
 	}
-	if err := w.await("the node has left", func() error { return w.nodes[0].knowsNoMore(n.id) }); err != nil {
+	if err := w.await("the node has left", func() error { return w.nodes[0].hasForgotten(n.id) }); err != nil {
 		return err
 	}
 	w.addNode(i, nil)
 	return n.end(syscall.SIGTERM, time.Minute)
 }
 
-// remove kills the node and has the others remove it.
+// remove kills the node and removes it from the ring.
 func (n *node) remove() error {
 	if err := n.kill(); err != nil {
 		return err
 	}
-	return n.tellOthers("it is removed", n.id, "REMOVE", n.id)
+	return n.changeRing("it is removed", n.id, "REMOVE", n.id)
 }
 
-// joinAnew has the machine of a node that was removed join, as a new node.
-func (n *node) joinAnew() error {
+// rejoin joins the machine of a removed node as a new node.
+func (n *node) rejoin() error {
 	if err := n.renew(); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (n *node) joinAnew() error {
 	return n.w.await(n.String()+" is a member", n.isMember)
 }
 
-// replace has the machine of a node that was killed take its place as a new one, with an empty disk.
+// replace replaces a killed node with a new one on the same machine, with an empty disk.
 func (n *node) replace() error {
 	old := n.id
 	if err := n.renew(); err != nil {
@@ -92,15 +92,14 @@ func (n *node) replace() error {
 	if err := n.start(); err != nil {
 		return err
 	}
-	if err := n.tellOthers("it is replaced", old, "REPLACE", old, n.id); err != nil {
+	if err := n.changeRing("it is replaced", old, "REPLACE", old, n.id); err != nil {
 		return err
 	}
 	return n.w.await(n.String()+" is a member", n.isMember)
 }
 
-// tellOthers gives another node a subcommand of RING until it has been carried out: until no other node counts the one with the id of
-// gone any more.
-func (n *node) tellOthers(what, gone string, words ...any) error {
+// changeRing sends a RING subcommand to another node, and waits until no other node lists the id gone.
+func (n *node) changeRing(what, gone string, words ...any) error {
 	begun := false
 	return n.w.await(fmt.Sprintf("%s: %s", n, what), func() error {
 		for _, other := range n.w.running() {
@@ -108,12 +107,12 @@ func (n *node) tellOthers(what, gone string, words ...any) error {
 				continue
 			}
 			if !begun {
-				if _, err := other.ask("RING", words...); err != nil {
+				if _, err := other.call("RING", words...); err != nil {
 					return fmt.Errorf("RING %v at %s: %w", words, other, err)
 				}
 				begun = true
 			}
-			if err := other.knowsNoMore(gone); err != nil {
+			if err := other.hasForgotten(gone); err != nil {
 				return err
 			}
 		}

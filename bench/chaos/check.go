@@ -6,29 +6,29 @@ import (
 	"time"
 )
 
-// late is how long after its acknowledgement a write may still be run a second time: a coordinator that was late, because it
-// was paused or cut off, may do so when it is back. No fault lasts longer.
-const late = 30 * time.Second
+// replayWindow is how long after its acknowledgement a write may be run again, by a coordinator that returns from a
+// pause or partition. No fault lasts longer.
+const replayWindow = 30 * time.Second
 
-// violation is a broken promise.
+// violation is a broken guarantee.
 type violation struct {
-	Key  string // empty when it is about no key
+	Key  string // empty if no key is involved
 	Rule string
 	Text string
-	// About is the operation that it is about, if any.
+	// About is the operation concerned, if any.
 	About *operation
 }
 
-// final is what a key is at the end: the values that SIBLINGS gives, the members of a set, or the sum of a counter.
+// final is a key's state at the end of the run: its siblings, its set members, or its counter value.
 type final struct {
 	values []string
 	sum    int64
 }
 
-// judge holds the history of one key against what is left of it.
-func judge(ops []*operation, f final) []violation {
+// verify checks the history of one key against its final state.
+func verify(ops []*operation, f final) []violation {
 	if ops[0].Action == increment {
-		return judgeCounter(ops, f.sum)
+		return verifyCounter(ops, f.sum)
 	}
 	var out []violation
 	report := func(rule string, o *operation, text string) {
@@ -60,9 +60,9 @@ func judge(ops []*operation, f final) []violation {
 	return out
 }
 
-// explained reports whether another write or removal, acknowledged or indeterminate, may have seen the write, and so have
-// superseded it. RESOLVE supersedes just what the client saw, and SREM its member; SADD supersedes nothing. SET and DEL supersede
-// what their coordinator held whenever they ran, and may have run again.
+// explained reports whether another acknowledged or indeterminate operation may have superseded the write o. RESOLVE
+// supersedes only the values its client saw, SREM only its member, and SADD nothing. SET and DEL supersede whatever
+// their coordinator held when they ran, and may have run twice.
 func explained(o *operation, ops []*operation) bool {
 	for _, other := range ops {
 		switch {
@@ -75,26 +75,26 @@ func explained(o *operation, ops []*operation) bool {
 			if other.Value == o.Value {
 				return true
 			}
-		case other.Outcome == indeterminate || other.End+late >= o.Start:
+		case other.Outcome == indeterminate || other.End+replayWindow >= o.Start:
 			return true
 		}
 	}
 	return false
 }
 
-// removedForGood reports whether a DEL that found the key, or a SREM that found the member, took the value away. The write must
-// be so old that it does not run again.
+// removedForGood reports whether a successful DEL or SREM definitely removed the value. The write must be older than
+// replayWindow, so that it cannot run again.
 func removedForGood(o *operation, ops []*operation) bool {
 	for _, other := range ops {
-		removes := other.Action == remove && writtenOnce(ops) || other.Action == drop && other.Value == o.Value
-		if removes && other.Removed && o.Outcome == acknowledged && o.End+late < other.Start {
+		removes := (other.Action == remove && writtenOnce(ops)) || (other.Action == drop && other.Value == o.Value)
+		if removes && other.Removed && o.Outcome == acknowledged && o.End+replayWindow < other.Start {
 			return true
 		}
 	}
 	return false
 }
 
-// writtenOnce reports whether there is but one write: then a DEL that found the key has seen it.
+// writtenOnce reports whether the key has exactly one write, which a DEL that found the key must then have seen.
 func writtenOnce(ops []*operation) bool {
 	writes := 0
 	for _, o := range ops {
@@ -105,8 +105,8 @@ func writtenOnce(ops []*operation) bool {
 	return writes == 1
 }
 
-// judgeCounter holds: the sum of what was acknowledged ≤ the counter ≤ that with what is indeterminate.
-func judgeCounter(ops []*operation, sum int64) []violation {
+// verifyCounter checks Σ acknowledged ≤ counter ≤ Σ acknowledged + Σ indeterminate.
+func verifyCounter(ops []*operation, sum int64) []violation {
 	var certain, possible int64
 	for _, o := range ops {
 		switch o.Outcome {

@@ -13,10 +13,10 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// The load: clients that are each at some node, and go to another when theirs does not answer.
+// The main workload. Each client uses one node, and moves to another if that does not respond.
 const (
 	clients       = 8
-	thinking      = 20 * time.Millisecond // at most, between two commands
+	thinkTime     = 20 * time.Millisecond // maximum delay between two commands
 	clientTimeout = 4 * time.Second
 	blindKeys     = 15
 	settledKeys   = 15
@@ -30,35 +30,35 @@ func dial(server string) (redis.Conn, error) {
 		redis.DialWriteTimeout(clientTimeout))
 }
 
-// client is one of them.
+// client is one client of the main workload.
 type client struct {
-	w     *world
+	w     *harness
 	index int
 	rng   *rand.Rand
-	conn  redis.Conn   // nil when it has none
-	at    int          // the node
-	wrote int          // its number of values
-	kept  []*operation // writes of keys of its own, to be removed later
-	// joined are members that it added, to be taken out later.
+	conn  redis.Conn   // nil if not connected
+	at    int          // index of the node
+	wrote int          // number of values generated
+	kept  []*operation // writes to its own keys, to be deleted later
+	// joined lists the set members that it added, to be removed later.
 	joined []*operation
 }
 
-func newClient(w *world, index int) *client {
+func newClient(w *harness, index int) *client {
 	return &client{w: w, index: index, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(index)+100))}
 }
 
-// run gives commands until ctx ends.
+// run sends commands until ctx ends.
 func (c *client) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if c.connect() {
 			c.step()
 		}
-		time.Sleep(time.Duration(c.rng.Int64N(int64(thinking))))
+		time.Sleep(time.Duration(c.rng.Int64N(int64(thinkTime))))
 	}
 	c.leave()
 }
 
-// connect makes sure of a connection. A node that is paused takes connections and does not answer.
+// connect ensures that the client has a connection. A paused node accepts connections but does not respond.
 func (c *client) connect() bool {
 	if c.conn != nil {
 		return true
@@ -83,8 +83,8 @@ func (c *client) leave() {
 	}
 }
 
-// step gives one command. Most write a key of its own, which shows every loss; others write keys that all write, in full
-// knowledge of what is there or in none.
+// step sends one command. Most write a unique key, which reveals any lost write. The others write shared keys, either
+// blindly or after reading their siblings.
 func (c *client) step() {
 	switch draw := c.rng.IntN(100); {
 	case draw < 40:
@@ -106,16 +106,17 @@ func (c *client) step() {
 		c.member(fmt.Sprint("set:", c.rng.IntN(sets)))
 	default:
 		amount := 1 + c.rng.Int64N(9)
-		c.do(&operation{Action: increment, Key: fmt.Sprint("counter:", c.rng.IntN(counters)), Amount: amount}, "INCRBY", amount)
+		c.do(&operation{Action: increment, Key: fmt.Sprint("counter:", c.rng.IntN(counters)), Amount: amount},
+			"INCRBY", amount)
 	}
 	if c.rng.IntN(100) == 0 {
-		c.leave() // now and then it goes elsewhere
+		c.leave() // switch nodes occasionally
 	}
 }
 
-// member adds a member to a set, or takes one out again that this client added long ago.
+// member adds a member to a set, or removes one that this client added long ago.
 func (c *client) member(key string) {
-	if len(c.joined) > 0 && c.rng.IntN(3) == 0 && c.joined[0].End+2*late < c.w.elapsed() {
+	if len(c.joined) > 0 && c.rng.IntN(3) == 0 && c.joined[0].End+2*replayWindow < c.w.elapsed() {
 		o := c.joined[0]
 		c.joined = c.joined[1:]
 		c.do(&operation{Action: drop, Key: o.Key, Value: o.Value}, "SREM", o.Value)
@@ -127,13 +128,13 @@ func (c *client) member(key string) {
 	}
 }
 
-// unique names a value, or a key.
+// unique returns a unique name for a value or key.
 func (c *client) unique() string {
 	c.wrote++
 	return fmt.Sprintf("%d.%d", c.index, c.wrote)
 }
 
-// value is a new one. While a disk is to be full values are so large that it soon is.
+// value returns a unique value. During a full-disk fault, values are large so that the disk fills quickly.
 func (c *client) value() string {
 	v := c.unique()
 	switch {
@@ -152,35 +153,36 @@ func (c *client) write(key string) *operation {
 
 func (c *client) writeBrief() {
 	v := c.value()
-	c.do(&operation{Action: set, Key: "brief:" + v[:min(len(v), 20)], Value: v, Brief: true}, "SET", v, "PX", briefLife.Milliseconds())
+	c.do(&operation{Action: set, Key: "brief:" + v[:min(len(v), 20)], Value: v, Brief: true}, "SET", v,
+		"PX", briefLife.Milliseconds())
 }
 
-// removeOld removes a key that was written so long ago that the write is over everywhere.
+// removeOld deletes a key whose write is too old to be run again.
 func (c *client) removeOld() {
-	if len(c.kept) == 0 || c.kept[0].End+2*late > c.w.elapsed() {
+	if len(c.kept) == 0 || c.kept[0].End+2*replayWindow > c.w.elapsed() {
 		return
 	}
 	c.do(&operation{Action: remove, Key: c.kept[0].Key}, "DEL")
 	c.kept = c.kept[1:]
 }
 
-// settle reads all values of a key and writes one over them.
+// settle reads all siblings of a key and resolves them with a new value.
 func (c *client) settle(key string) {
 	reply, err := redis.Values(c.conn.Do("SIBLINGS", key))
 	if err != nil {
-		c.judgeError("SIBLINGS", err)
+		c.classifyError("SIBLINGS", err)
 		return
 	}
 	token, values, err := siblings(reply)
 	if err != nil {
-		c.w.violate(violation{Key: key, Rule: "an answer that is none", Text: err.Error()})
+		c.w.violate(violation{Key: key, Rule: "a malformed reply", Text: err.Error()})
 		return
 	}
 	v := c.value()
 	c.do(&operation{Action: resolve, Key: key, Value: v, Saw: values}, "RESOLVE", token, v)
 }
 
-// siblings takes the reply of SIBLINGS apart.
+// siblings parses the reply of SIBLINGS.
 func siblings(reply []any) (token string, values []string, err error) {
 	if len(reply) == 0 {
 		return "", nil, errors.New("SIBLINGS answers with nothing")
@@ -200,13 +202,13 @@ func siblings(reply []any) (token string, values []string, err error) {
 	return token, values, err
 }
 
-// do gives a command with the operation's key behind its name, and notes what came of it.
+// do sends a command with the operation's key as its first argument, and records the outcome.
 func (c *client) do(o *operation, name string, rest ...any) *operation {
 	o.Client, o.Node, o.Start = c.index, c.at, c.w.elapsed()
 	reply, err := c.conn.Do(name, append([]any{o.Key}, rest...)...)
 	o.End = c.w.elapsed()
 	if err != nil {
-		o.Outcome, o.Reply = c.judgeError(name, err), err.Error()
+		o.Outcome, o.Reply = c.classifyError(name, err), err.Error()
 	} else {
 		o.Outcome, o.Reply = acknowledged, fmt.Sprint(reply)
 		o.Removed = (o.Action == remove || o.Action == drop) && reply == int64(1)
@@ -215,9 +217,9 @@ func (c *client) do(o *operation, name string, rest ...any) *operation {
 	return o
 }
 
-// judgeError tells what an error means for the command. An answer that clients are not told of in docs/guarantees.md is a violation; a
-// connection that breaks is none, and the client goes elsewhere.
-func (c *client) judgeError(command string, err error) outcome {
+// classifyError returns the outcome that an error implies. An error reply not listed in docs/guarantees.md is a
+// violation. A broken connection is not; the client moves to another node.
+func (c *client) classifyError(command string, err error) outcome {
 	var answer redis.Error
 	if !errors.As(err, &answer) {
 		c.leave()
@@ -229,7 +231,9 @@ func (c *client) judgeError(command string, err error) outcome {
 	case "NOQUORUM":
 		return indeterminate
 	default:
-		c.w.violate(violation{Rule: "an error that is not promised", Text: fmt.Sprintf("%s at node %d: %s", command, c.at, answer)})
+		c.w.violate(violation{
+			Rule: "an undocumented error", Text: fmt.Sprintf("%s at node %d: %s", command, c.at, answer),
+		})
 		return indeterminate
 	}
 }

@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// diskSize is the size of a node's file system: room for what the load writes, and little enough to be filled and copied
-// at once.
+// diskSize is the size of a node's file system: enough for the workload, and small enough to fill and copy quickly.
 const diskSize = 512 << 20
 
 // disk is a file system in an image, mounted where a node keeps its data.
@@ -22,7 +21,10 @@ type disk struct {
 }
 
 func newDisk(folder string, node int) (*disk, error) {
-	d := &disk{image: filepath.Join(folder, fmt.Sprintf("n%d.img", node)), mounted: filepath.Join(folder, fmt.Sprintf("n%d", node))}
+	d := &disk{
+		image:   filepath.Join(folder, fmt.Sprintf("n%d.img", node)),
+		mounted: filepath.Join(folder, fmt.Sprintf("n%d", node)),
+	}
 	d.balloon = filepath.Join(d.mounted, "balloon")
 	if err := os.MkdirAll(d.mounted, 0o755); err != nil {
 		return nil, err
@@ -33,12 +35,12 @@ func newDisk(folder string, node int) (*disk, error) {
 	return d, d.mount()
 }
 
-// data is the folder for the node.
+// data returns the node's data directory.
 func (d *disk) data() string { return filepath.Join(d.mounted, "data") }
 
-// make makes an empty file system.
+// make creates an empty file system.
 func (d *disk) make() error {
-	_ = os.Remove(d.image) // it need not be there
+	_ = os.Remove(d.image) // it may not exist
 	if err := os.WriteFile(d.image, nil, 0o600); err != nil {
 		return err
 	}
@@ -48,21 +50,21 @@ func (d *disk) make() error {
 	return command("mkfs.ext4", "-q", "-F", "-m", "0", d.image)
 }
 
-// mount mounts it. The kernel is to write back late, so that a copy misses what was not synced.
+// mount mounts the image with a long commit interval, so that a copy misses unsynced data.
 func (d *disk) mount() error { return command("mount", "-o", "loop,commit=300", d.image, d.mounted) }
 
 func (d *disk) unmount() error { return command("umount", d.mounted) }
 
-// copied is where copy puts a copy.
+// copied returns the path that copy writes to.
 func (d *disk) copied() string { return d.image + ".copy" }
 
-// copy copies the image, as a disk would be found after the loss of power: what nobody synced is in the kernel's memory
-// and not in it. Nobody may sync while it is copied, or parts of the copy would be younger than others.
+// copy captures the image as a power failure would leave it: unsynced data is still in the page cache and is not
+// copied. Nothing may sync during the copy, or it would be inconsistent.
 func (d *disk) copy() error {
 	return command("cp", "--sparse=always", "--reflink=auto", d.image, d.copied())
 }
 
-// replace puts another image in the place of this one. Nobody may be using it.
+// replace swaps in another image. The disk must not be in use.
 func (d *disk) replace(image string) error {
 	if err := d.unmount(); err != nil {
 		return err
@@ -84,17 +86,18 @@ func (d *disk) format() error {
 	return d.mount()
 }
 
-// fill takes all the space that is left.
+// fill allocates all remaining space.
 func (d *disk) fill() error {
 	f, err := os.Create(d.balloon)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // it holds nothing of worth
+	defer func() { _ = f.Close() }() // its contents do not matter
 	at := int64(0)
 	for _, step := range []int64{16 << 20, 1 << 20, 64 << 10, 4 << 10} {
 		for err = nil; err == nil; at += step {
-			if err = unix.Fallocate(int(f.Fd()), 0, at, step); err != nil {
+			err = unix.Fallocate(int(f.Fd()), 0, at, step)
+			if err != nil {
 				break
 			}
 		}
@@ -105,5 +108,5 @@ func (d *disk) fill() error {
 	return nil
 }
 
-// empty gives back what fill took.
+// empty frees the space that fill allocated.
 func (d *disk) empty() error { return os.Remove(d.balloon) }

@@ -9,42 +9,43 @@ import (
 	"time"
 )
 
-// actions are what begins and ends each kind of fault. An error is one of this program, not of Kindred.
-var actions = map[string]struct{ begin, end func(*world, *fault) error }{
+// actions holds the functions that begin and end each kind of fault. Their errors are failures of the harness, not of
+// Kindred.
+var actions = map[string]struct{ begin, end func(*harness, *fault) error }{
 	"kill": {
 		begin: each((*node).kill),
-		end:   (*world).startNodes,
+		end:   (*harness).startNodes,
 	},
 	"pause": {
 		begin: each(func(n *node) error { return n.signal(syscall.SIGSTOP) }),
 		end:   each(func(n *node) error { return n.signal(syscall.SIGCONT) }),
 	},
 	"short pauses": {
-		begin: (*world).stumble,
-		end: func(w *world, _ *fault) error {
-			w.stopStumbling()
+		begin: (*harness).startPauses,
+		end: func(w *harness, _ *fault) error {
+			w.stopPauses()
 			return nil
 		},
 	},
 	"power cut": {
-		begin: func(w *world, f *fault) error {
-			// All lose their power before any comes back.
+		begin: func(w *harness, f *fault) error {
+			// All nodes lose power before any comes back.
 			if err := each((*node).cutPower)(w, f); err != nil {
 				return err
 			}
 			return each(func(n *node) error { return n.disk.replace(n.disk.copied()) })(w, f)
 		},
-		end: (*world).startNodes,
+		end: (*harness).startNodes,
 	},
 	"full disk": {
-		begin: func(w *world, f *fault) error {
+		begin: func(w *harness, f *fault) error {
 			w.bulky.Store(true)
 			return each(func(n *node) error {
 				n.mayStop("no space left on device")
 				return n.disk.fill()
 			})(w, f)
 		},
-		end: func(w *world, f *fault) error {
+		end: func(w *harness, f *fault) error {
 			w.bulky.Store(false)
 			if err := each(func(n *node) error { return n.disk.empty() })(w, f); err != nil {
 				return err
@@ -55,18 +56,19 @@ var actions = map[string]struct{ begin, end func(*world, *fault) error }{
 			return each((*node).mayNotStop)(w, f)
 		},
 	},
-	"rolling restart": {begin: (*world).rollingRestart},
+	"rolling restart": {begin: (*harness).rollingRestart},
 	"wipe": {
-		// What the node sends is late, so that an acknowledgement that did not wait for others is one of this store alone.
-		begin: (*world).slow,
-		end: func(w *world, f *fault) error {
+		// Delay the node's packets, so that a write acknowledged too early exists only in this store.
+		begin: (*harness).slow,
+		end: func(w *harness, f *fault) error {
 			if err := each(func(n *node) error { return n.w.net.unplug(n.index) })(w, f); err != nil {
 				return err
 			}
 			if err := each((*node).kill)(w, f); err != nil {
 				return err
 			}
-			if err := each(func(n *node) error { return errors.Join(n.disk.format(), n.w.net.hurry(n.index)) })(w, f); err != nil {
+			wipe := func(n *node) error { return errors.Join(n.disk.format(), n.w.net.endSlow(n.index)) }
+			if err := each(wipe)(w, f); err != nil {
 				return err
 			}
 			return w.startNodes(f)
@@ -74,49 +76,49 @@ var actions = map[string]struct{ begin, end func(*world, *fault) error }{
 	},
 	"roll back": {
 		begin: each((*node).copyDisk),
-		end: func(w *world, f *fault) error {
+		end: func(w *harness, f *fault) error {
 			if err := each((*node).kill)(w, f); err != nil {
 				return err
 			}
 			if err := each(func(n *node) error { return n.disk.replace(n.disk.copied()) })(w, f); err != nil {
 				return err
 			}
-			return each((*node).startPutBack)(w, f)
+			return each((*node).startRolledBack)(w, f)
 		},
 	},
-	"join":  {begin: (*world).join},
-	"leave": {begin: (*world).leave},
+	"join":  {begin: (*harness).join},
+	"leave": {begin: (*harness).leave},
 	"remove": {
 		begin: each((*node).remove),
-		end:   each((*node).joinAnew),
+		end:   each((*node).rejoin),
 	},
 	"replace": {
 		begin: each((*node).kill),
 		end:   each((*node).replace),
 	},
 
-	"halves":  {begin: (*world).cutHalves, end: (*world).mend},
-	"bridge":  {begin: (*world).cutHalves, end: (*world).mend}, // the node of neither side reaches both
-	"one way": {begin: (*world).cutOneWay, end: (*world).mend},
+	"halves":  {begin: (*harness).cutHalves, end: (*harness).heal},
+	"bridge":  {begin: (*harness).cutHalves, end: (*harness).heal}, // the node on neither side reaches both
+	"one way": {begin: (*harness).cutOneWay, end: (*harness).heal},
 	"flapping": {
-		begin: func(w *world, f *fault) error {
+		begin: func(w *harness, f *fault) error {
 			w.flap(f)
 			return nil
 		},
-		end: func(w *world, f *fault) error {
+		end: func(w *harness, f *fault) error {
 			w.stopFlapping()
-			return w.mend(f)
+			return w.heal(f)
 		},
 	},
 	"slow": {
-		begin: (*world).slow,
-		end:   each(func(n *node) error { return n.w.net.hurry(n.index) }),
+		begin: (*harness).slow,
+		end:   each(func(n *node) error { return n.w.net.endSlow(n.index) }),
 	},
 }
 
-// each does something to every node that the fault is about.
-func each(do func(*node) error) func(*world, *fault) error {
-	return func(w *world, f *fault) error {
+// each returns an action that calls do for every node of the fault.
+func each(do func(*node) error) func(*harness, *fault) error {
+	return func(w *harness, f *fault) error {
 		for _, i := range f.nodes {
 			if n := w.nodes[i]; n != nil {
 				if err := do(n); err != nil {
@@ -128,15 +130,15 @@ func each(do func(*node) error) func(*world, *fault) error {
 	}
 }
 
-// startNodes starts the nodes of a fault, all at once, and waits for them.
-func (w *world) startNodes(f *fault) error {
+// startNodes starts all nodes of a fault, then waits until they are ready.
+func (w *harness) startNodes(f *fault) error {
 	if err := each((*node).start)(w, f); err != nil {
 		return err
 	}
 	return each((*node).awaitReady)(w, f)
 }
 
-func (w *world) rollingRestart(*fault) error {
+func (w *harness) rollingRestart(*fault) error {
 	for _, n := range w.nodes {
 		if n == nil {
 			continue
@@ -154,8 +156,8 @@ func (w *world) rollingRestart(*fault) error {
 	return nil
 }
 
-// cutHalves cuts the nodes before split off from those behind it.
-func (w *world) cutHalves(f *fault) error {
+// cutHalves partitions the nodes before f.split from those after it.
+func (w *harness) cutHalves(f *fault) error {
 	for _, i := range f.nodes[:f.split] {
 		for _, j := range f.nodes[f.split:] {
 			if err := errors.Join(w.net.cut(i, j), w.net.cut(j, i)); err != nil {
@@ -166,8 +168,8 @@ func (w *world) cutHalves(f *fault) error {
 	return nil
 }
 
-// cutOneWay lets nothing through from the nodes before split to those behind it.
-func (w *world) cutOneWay(f *fault) error {
+// cutOneWay drops all traffic from the nodes before f.split to those after it.
+func (w *harness) cutOneWay(f *fault) error {
 	for _, i := range f.nodes[:f.split] {
 		for _, j := range f.nodes[f.split:] {
 			if err := w.net.cut(i, j); err != nil {
@@ -178,18 +180,18 @@ func (w *world) cutOneWay(f *fault) error {
 	return nil
 }
 
-func (w *world) mend(*fault) error { return w.net.mend() }
+func (w *harness) heal(*fault) error { return w.net.heal() }
 
-// slow makes late, or loses, what the nodes send to others.
-func (w *world) slow(f *fault) error {
+// slow delays and drops the packets that the fault's nodes send to other nodes.
+func (w *harness) slow(f *fault) error {
 	return each(func(n *node) error { return n.w.net.slow(n.index, shape{f.delay, f.jitter, f.loss}) })(w, f)
 }
 
-// flapEvery is how long a flapping cut is there, and is not.
+// flapEvery is the length of each phase of a flapping partition.
 const flapEvery = 400 * time.Millisecond
 
-// flap cuts and mends until stopFlapping.
-func (w *world) flap(f *fault) {
+// flap alternately partitions and heals the network until stopFlapping is called.
+func (w *harness) flap(f *fault) {
 	stop, done := make(chan struct{}), make(chan struct{})
 	w.stopFlapping = func() {
 		close(stop)
@@ -198,7 +200,7 @@ func (w *world) flap(f *fault) {
 	go func() {
 		defer close(done)
 		for cut := true; ; cut = !cut {
-			err := w.net.mend()
+			err := w.net.heal()
 			if cut {
 				err = errors.Join(err, w.cutHalves(f))
 			}

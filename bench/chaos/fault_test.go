@@ -4,7 +4,7 @@ package main
 
 import "testing"
 
-// Every kind that a plan can have can be done.
+// Every kind of fault that a plan can contain is implemented.
 func TestEveryKindHasAnAction(t *testing.T) {
 	for name, k := range kinds {
 		a, ok := actions[name]

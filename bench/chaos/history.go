@@ -11,11 +11,11 @@ import (
 type outcome uint8
 
 const (
-	// acknowledged: it was answered.
+	// acknowledged: the command succeeded.
 	acknowledged outcome = iota
-	// indeterminate: it may have been done, may be done later, or never.
+	// indeterminate: it may have taken effect, may do so later, or never will.
 	indeterminate
-	// refused: it was not done and never will be.
+	// refused: it has not taken effect and never will.
 	refused
 )
 
@@ -25,12 +25,12 @@ func (o outcome) String() string { return [...]string{"acknowledged", "indetermi
 type action uint8
 
 const (
-	set     action = iota // over all that its coordinator holds
-	resolve               // over what the client has seen
+	set     action = iota // supersedes all that its coordinator holds
+	resolve               // supersedes what the client has seen
 	remove
 	increment
-	add  // a member of a set
-	drop // the same
+	add  // adds a set member
+	drop // removes a set member
 )
 
 func (a action) String() string {
@@ -44,22 +44,23 @@ type operation struct {
 	Action action
 	Key    string
 	Value  string
-	// Saw are the values that the client had seen: RESOLVE supersedes them.
+	// Saw lists the values that the client had read, which RESOLVE supersedes.
 	Saw []string
 	// Amount is what INCRBY adds.
 	Amount int64
-	// Brief says that the value was given a deadline, long before the end.
+	// Brief is true if the value expires before the final check.
 	Brief bool
-	// Removed says that DEL or SREM told that it removed something.
+	// Removed is true if DEL or SREM reported removing something.
 	Removed bool
-	// Start and End are from the beginning of the run. End means nothing unless it was acknowledged.
+	// Start and End are relative to the start of the run. End is meaningful only if the operation was acknowledged.
 	Start, End time.Duration
 	Outcome    outcome
-	Reply      string // what was answered, or the error
+	Reply      string // the reply or the error
 }
 
 func (o *operation) String() string {
-	text := fmt.Sprintf("%9.3fs–%.3fs client %d at node %d: %s %s", o.Start.Seconds(), o.End.Seconds(), o.Client, o.Node, o.Action, o.Key)
+	text := fmt.Sprintf("%9.3fs–%.3fs client %d at node %d: %s %s",
+		o.Start.Seconds(), o.End.Seconds(), o.Client, o.Node, o.Action, o.Key)
 	switch o.Action {
 	case set, add, drop:
 		text += " " + brief(o.Value)
@@ -71,9 +72,9 @@ func (o *operation) String() string {
 	return fmt.Sprintf("%s: %s, %s", text, o.Outcome, o.Reply)
 }
 
-// history is all that clients did, in the order in which it ended. It may be used by any goroutine.
+// history records all client operations in order of completion. It is safe for concurrent use.
 type history struct {
-	mu     sync.Mutex // guards all below
+	mu     sync.Mutex // guards the fields below
 	ops    []*operation
 	counts [3]int
 }
@@ -85,14 +86,14 @@ func (h *history) add(o *operation) {
 	h.counts[o.Outcome]++
 }
 
-// tally is how many operations had each outcome so far.
+// tally returns the number of operations so far, by outcome.
 func (h *history) tally() [3]int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.counts
 }
 
-// byKey groups the operations.
+// byKey groups the operations by key.
 func (h *history) byKey() map[string][]*operation {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,7 +104,7 @@ func (h *history) byKey() map[string][]*operation {
 	return out
 }
 
-// brief is values as a story shows them: the beginning of each.
+// brief abbreviates values for a report.
 func brief(values ...string) string {
 	var words []string
 	for _, v := range values {

@@ -19,13 +19,13 @@ import (
 
 // The exit codes.
 const (
-	exitFine      = 0
-	exitViolation = 1 // a promise was broken
-	exitTrouble   = 2 // the run could not be made, or not to its end
-	exitUnable    = 3 // of the inner process: this machine lacks something; it is told as exitTrouble, or skipped
+	exitOK        = 0
+	exitViolation = 1 // a guarantee was broken
+	exitError     = 2 // the run could not start or finish
+	exitUnable    = 3 // inner process only: unsupported machine; reported as exitError, or skipped
 )
 
-// errStuck says that the cluster did not get where it must; the violation has been told.
+// errStuck reports that the cluster did not recover in time. The violation is already recorded.
 var errStuck = errors.New("the cluster did not recover")
 
 type options struct {
@@ -40,19 +40,19 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.binary, "binary", "bin/kindred", "the program under test")
-	flag.StringVar(&o.dir, "dir", os.TempDir(), "where the folder of the run is made, which holds the nodes' disks")
-	flag.StringVar(&o.mutant, "mutant", "", "the rule that a binary built with the tag mutants is to break: the run must fail then")
-	flag.StringVar(&o.faults, "faults", "", "keep to these kinds of faults, separated by commas")
-	flag.DurationVar(&o.duration, "duration", 5*time.Minute, "how long there are faults; what comes after takes a minute more")
-	flag.Uint64Var(&o.seed, "seed", 0, "determines the plan; 0 draws one")
-	flag.BoolVar(&o.skip, "skip", false, "where this cannot run, say so and succeed")
-	flag.BoolVar(&o.once, "once", runsOnce, "ask that each command takes effect once, though nodes are silent in the middle of it")
-	flag.BoolVar(&o.planOnly, "plan", false, "print the plan, and do nothing")
+	flag.StringVar(&o.dir, "dir", os.TempDir(), "parent of the run's directory, which holds the nodes' disks")
+	flag.StringVar(&o.mutant, "mutant", "", "bug to enable in a binary built with -tags mutants; the run should fail")
+	flag.StringVar(&o.faults, "faults", "", "comma-separated kinds of fault to inject (default all)")
+	flag.DurationVar(&o.duration, "duration", 5*time.Minute, "how long to inject faults; checking takes a minute more")
+	flag.Uint64Var(&o.seed, "seed", 0, "seed of the plan; 0 picks a random one")
+	flag.BoolVar(&o.skip, "skip", false, "succeed with a notice if this machine cannot run the test")
+	flag.BoolVar(&o.once, "once", runsOnce, "check that each command takes effect exactly once despite faults")
+	flag.BoolVar(&o.planOnly, "plan", false, "print the plan and exit")
 	flag.Parse()
 	code, err := run(o)
 	if errors.Is(err, errSkipped) && o.skip {
 		fmt.Println("chaos skipped:", err)
-		os.Exit(exitFine)
+		os.Exit(exitOK)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "chaos:", err)
@@ -67,29 +67,30 @@ func run(o options) (int, error) {
 	if o.planOnly {
 		p, err := o.plan()
 		if err != nil {
-			return exitTrouble, err
+			return exitError, err
 		}
 		p.write(os.Stdout)
-		return exitFine, nil
+		return exitOK, nil
 	}
-	if err := able(); err != nil {
-		return exitTrouble, err
+	if err := checkSupported(); err != nil {
+		return exitError, err
 	}
 	if _, err := os.Stat(o.binary); err != nil {
-		return exitTrouble, err
+		return exitError, err
 	}
 	return outside(o.dir)
 }
 
-// plan draws the plan, and first a seed where none is given.
+// plan generates the plan, choosing a random seed if none is given.
 func (o *options) plan() (*plan, error) {
 	var only []string
 	for name := range strings.SplitSeq(o.faults, ",") {
-		if name = strings.TrimSpace(name); name == "" {
+		name = strings.TrimSpace(name)
+		if name == "" {
 			continue
 		}
 		if _, ok := kinds[name]; !ok {
-			return nil, fmt.Errorf("no kind of fault is called %q", name)
+			return nil, fmt.Errorf("unknown kind of fault %q", name)
 		}
 		only = append(only, name)
 	}
@@ -99,53 +100,54 @@ func (o *options) plan() (*plan, error) {
 	return newPlan(o.seed, o.duration, only), nil
 }
 
-// inside is the run itself.
+// inside performs the run, in the inner process.
 func inside(o options, folder string) (int, error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	p, err := o.plan()
 	if err != nil {
-		return exitTrouble, err
+		return exitError, err
 	}
 	p.write(os.Stdout)
 	binary, err := filepath.Abs(o.binary)
 	if err != nil {
-		return exitTrouble, err
+		return exitError, err
 	}
-	if err := furnish(); err != nil {
+	if err := setUpMounts(); err != nil {
 		return exitUnable, err
 	}
-	w, err := newWorld(ctx, p, folder, binary, o.mutant, os.Stdout)
+	w, err := newHarness(ctx, p, folder, binary, o.mutant, os.Stdout)
 	if err != nil {
 		return exitUnable, err
 	}
 	w.once = o.once
 	go func() {
-		if w.standsStill(os.Stderr) {
-			os.Exit(exitTrouble)
+		if w.watchdog(os.Stderr) {
+			os.Exit(exitError)
 		}
 	}()
 	err = w.play()
 	if ctx.Err() != nil {
-		return exitTrouble, errors.New("interrupted")
+		return exitError, errors.New("interrupted")
 	}
-	if w.trouble != nil {
-		err = w.trouble
+	if w.abortErr != nil {
+		err = w.abortErr
 	}
 	if len(w.violations) > 0 {
 		w.report(os.Stdout)
 		return exitViolation, nil
 	}
 	if err != nil {
-		return exitTrouble, err
+		return exitError, err
 	}
 	t := w.history.tally()
-	fmt.Printf("all promises held: %d writes acknowledged, %d indeterminate, %d refused; seed %d\n", t[acknowledged], t[indeterminate], t[refused], p.seed)
-	return exitFine, nil
+	fmt.Printf("all guarantees held: %d writes acknowledged, %d indeterminate, %d refused; seed %d\n",
+		t[acknowledged], t[indeterminate], t[refused], p.seed)
+	return exitOK, nil
 }
 
-// play starts the cluster, gives it load and faults, and judges what is left.
-func (w *world) play() error {
+// play starts the cluster, runs the workloads and faults, and verifies the final state.
+func (w *harness) play() error {
 	all := &fault{kind: "start", nodes: []int{0, 1, 2, 3, 4}}
 	if err := w.startNodes(all); err != nil {
 		return err
@@ -167,18 +169,18 @@ func (w *world) play() error {
 	}
 	over := make(chan struct{})
 	defer close(over)
-	var kept []*keeper
-	for i := range keepers {
-		kept = append(kept, &keeper{w: w})
+	var kept []*cachingClient
+	for i := range cachingClients {
+		kept = append(kept, &cachingClient{w: w})
 		load.Go(func() { kept[i].run(ctx, over, i) })
 	}
-	for i := range movers {
-		load.Go(func() { w.move(ctx, i) })
+	for i := range transferClients {
+		load.Go(func() { w.runTransfers(ctx, i) })
 	}
-	var own []*alone
-	for i := range aloneClients {
+	var own []*modelClient
+	for i := range modelClients {
 		if w.once {
-			own = append(own, newAlone(w, i))
+			own = append(own, newModelClient(w, i))
 			load.Go(func() { own[i].run(ctx, i) })
 		}
 	}
@@ -192,22 +194,22 @@ func (w *world) play() error {
 		return err
 	}
 	for _, c := range own {
-		c.judge()
+		c.verify()
 	}
-	if err := w.judgeKept(kept); err != nil {
+	if err := w.verifyCaches(kept); err != nil {
 		return err
 	}
-	if err := w.judgeSum(); err != nil {
+	if err := w.verifySum(); err != nil {
 		return err
 	}
-	return w.judge()
+	return w.verify()
 }
 
-func (w *world) playRounds() error {
+func (w *harness) playRounds() error {
 	end := w.elapsed() + w.plan.duration
 	for i, r := range w.plan.rounds {
 		if w.elapsed() >= end {
-			w.logf("the time is over: %d rounds are left out", len(w.plan.rounds)-i)
+			w.logf("out of time: skipping %d rounds", len(w.plan.rounds)-i)
 			return nil
 		}
 		before := w.history.tally()
@@ -215,12 +217,13 @@ func (w *world) playRounds() error {
 			return err
 		}
 		t := w.history.tally()
-		w.logf("round %d is over: %d writes acknowledged, %d indeterminate, %d refused", i+1, t[0]-before[0], t[1]-before[1], t[2]-before[2])
+		w.logf("round %d is over: %d writes acknowledged, %d indeterminate, %d refused",
+			i+1, t[0]-before[0], t[1]-before[1], t[2]-before[2])
 	}
 	return nil
 }
 
-func (w *world) playRound(i int, r *round) error {
+func (w *harness) playRound(i int, r *round) error {
 	w.steps.Add(1)
 	w.logf("round %d: %s", i+1, r)
 	for j := range r.faults {
@@ -247,8 +250,8 @@ func (w *world) playRound(i int, r *round) error {
 	return nil
 }
 
-// judge holds the history against what is left, when the deadlines of the last keys have passed.
-func (w *world) judge() error {
+// verify waits for the last short-lived keys to expire, then checks the history against the final state.
+func (w *harness) verify() error {
 	if err := w.sleep(briefLife); err != nil {
 		return err
 	}
@@ -262,10 +265,10 @@ func (w *world) judge() error {
 		return err
 	}
 	for key, ops := range keys {
-		for _, v := range judge(ops, left[key]) {
+		for _, v := range verify(ops, left[key]) {
 			w.violate(v)
 		}
 	}
-	w.logf("judged: %d keys", len(keys))
+	w.logf("verified: %d keys", len(keys))
 	return nil
 }

@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// network is the namespaces of the nodes, each on a wire of its own to the namespace of this program, which routes between
-// them and is where the clients are.
+// network connects each node's namespace by a veth pair to this program's namespace, which routes between them and
+// hosts the clients.
 type network struct{ relay *relay }
 
-// address is a node's.
+// address returns a node's IP address.
 func address(node int) string { return fmt.Sprintf("10.77.%d.2", node) }
 
 func netnsPath(node int) string { return fmt.Sprintf("/run/netns/n%d", node) }
 
-// rules drop what one address sends to another while the pair is in the set. Clients are never cut off.
+// rules drops packets whose (source, destination) pair is in the set cuts. Clients are never cut off.
 const rules = `table inet chaos {
 	set cuts { type ipv4_addr . ipv4_addr; }
 	chain forward {
@@ -31,7 +31,9 @@ const rules = `table inet chaos {
 const slowTable = "77"
 
 func newNetwork() (*network, error) {
-	for name, value := range map[string]string{"ip_forward": "1", "conf/all/rp_filter": "0", "conf/default/rp_filter": "0"} {
+	for name, value := range map[string]string{
+		"ip_forward": "1", "conf/all/rp_filter": "0", "conf/default/rp_filter": "0",
+	} {
 		if err := os.WriteFile("/proc/sys/net/ipv4/"+name, []byte(value), 0o644); err != nil {
 			return nil, err
 		}
@@ -44,15 +46,16 @@ func newNetwork() (*network, error) {
 		return nil, err
 	}
 	var err error
-	if n.relay, err = newRelay("relay"); err != nil {
+	n.relay, err = newRelay("relay")
+	if err != nil {
 		return nil, err
 	}
 	return n, ip("link set relay up", "route add default dev relay table "+slowTable,
-		// What comes out of the relay goes on to its node.
+		// Packets that leave the relay are routed normally.
 		"rule add pref 100 iif relay lookup main")
 }
 
-// ip runs lines of ip.
+// ip runs the ip tool once for each line.
 func ip(lines ...string) error {
 	for _, l := range lines {
 		if err := command("ip", strings.Fields(l)...); err != nil {
@@ -62,7 +65,7 @@ func ip(lines ...string) error {
 	return nil
 }
 
-// add makes the namespace of a node.
+// add creates a node's namespace.
 func (n *network) add(node int) error {
 	return ip(
 		fmt.Sprintf("netns add n%d", node),
@@ -76,27 +79,28 @@ func (n *network) add(node int) error {
 	)
 }
 
-// cut drops all that one node sends to another, silently.
+// cut silently drops all packets from one node to another.
 func (n *network) cut(from, to int) error {
-	return command("nft", "add", "element", "inet", "chaos", "cuts", fmt.Sprintf("{ %s . %s }", address(from), address(to)))
+	return command("nft", "add", "element", "inet", "chaos", "cuts",
+		fmt.Sprintf("{ %s . %s }", address(from), address(to)))
 }
 
-// mend ends all cuts.
-func (n *network) mend() error { return command("nft", "flush", "set", "inet", "chaos", "cuts") }
+// heal removes all cuts.
+func (n *network) heal() error { return command("nft", "flush", "set", "inet", "chaos", "cuts") }
 
-// slow leads what a node sends to others through the relay. What it sends to clients goes straight to them.
+// slow routes a node's packets to other nodes through the relay. Packets to clients are not affected.
 func (n *network) slow(node int, s shape) error {
 	n.relay.set(address(node), s)
 	return ip(fmt.Sprintf("rule add pref 200 from %s lookup %s", address(node), slowTable))
 }
 
-// unplug loses what a slow node has sent and nobody has got yet, and all that it sends until hurry.
+// unplug drops a slow node's packets in flight, and all further ones until endSlow.
 func (n *network) unplug(node int) error {
 	n.relay.set(address(node), unplugged)
 	return nil
 }
 
-// hurry ends slow.
-func (n *network) hurry(node int) error {
+// endSlow restores normal routing for a node.
+func (n *network) endSlow(node int) error {
 	return ip(fmt.Sprintf("rule del pref 200 from %s lookup %s", address(node), slowTable))
 }

@@ -19,26 +19,29 @@ import (
 
 // node is one kindred process, running or not, with its network and its disk.
 type node struct {
-	w       *world
+	w       *harness
 	index   int
 	id      string
-	ids     *rand.Rand // where its ids are drawn
+	ids     *rand.Rand // source of its node ids
 	address string
 	disk    *disk
 	logFile string
-	standby bool // at its next start it waits to be told to take part
+	standby bool // start with --standby yes next time
 
-	mu      sync.Mutex // guards the fields below; never held together with that of the world
-	cmd     *exec.Cmd  // nil when it does not run
+	mu      sync.Mutex // guards the fields below; never held together with harness.mu
+	cmd     *exec.Cmd  // nil if not running
 	done    chan struct{}
-	stopped string // when it may end by itself, what its log must say then
-	ending  bool   // this program is ending it
+	stopped string // if set, it may exit by itself with this text in its log
+	ending  bool   // its exit is expected
 }
 
 const clientPort = "6379"
 
-func newNode(w *world, index int) (*node, error) {
-	n := &node{w: w, index: index, address: address(index), logFile: filepath.Join(w.folder, logFolder, fmt.Sprintf("n%d.log", index))}
+func newNode(w *harness, index int) (*node, error) {
+	n := &node{
+		w: w, index: index, address: address(index),
+		logFile: filepath.Join(w.folder, logFolder, fmt.Sprintf("n%d.log", index)),
+	}
 	n.ids = rand.New(rand.NewPCG(w.plan.seed, uint64(index)+1))
 	n.drawID()
 	if err := w.net.add(index); err != nil {
@@ -53,7 +56,7 @@ func (n *node) drawID() {
 	n.id = fmt.Sprintf("%016x%016x%08x", n.ids.Uint64(), n.ids.Uint64(), n.ids.Uint32())
 }
 
-// renew makes a new node of a node that is none any more: an empty disk, another id.
+// renew turns a former member into a new node, with an empty disk and a new id.
 func (n *node) renew() error {
 	n.drawID()
 	return n.disk.format()
@@ -61,16 +64,20 @@ func (n *node) renew() error {
 
 func (n *node) String() string { return fmt.Sprintf("node %d", n.index) }
 
-// server is where clients reach it.
+// server returns the node's client address.
 func (n *node) server() string { return n.address + ":" + clientPort }
 
-// args are the node's directives. Writes are synced before they count, so a kill or a loss of power may lose none.
+// args returns the arguments of nsenter that run the node. Writes are synced before they are acknowledged, so a kill or
+// power failure may lose none.
 func (n *node) args() []string {
 	args := []string{
-		"--net=" + netnsPath(n.index), "--", n.w.binary, "serve", "--bind", n.address, "--port", clientPort, "--dir", n.disk.data(),
-		"--protected-mode", "no", "--secret", "chaos", "--node-id", n.id, "--appendfsync", "always", "--maxmemory", "32mb",
+		"--net=" + netnsPath(n.index), "--", n.w.binary, "serve", "--bind", n.address, "--port", clientPort,
+		"--dir", n.disk.data(),
+		"--protected-mode", "no", "--secret", "chaos", "--node-id", n.id,
+		"--appendfsync", "always", "--maxmemory", "32mb",
 		"--standby", map[bool]string{true: "yes", false: "no"}[n.standby],
-		"--replicas", fmt.Sprint(replicas), "--read-quorum", fmt.Sprint(quorum), "--write-quorum", fmt.Sprint(quorum), "--join",
+		"--replicas", fmt.Sprint(replicas), "--read-quorum", fmt.Sprint(quorum),
+		"--write-quorum", fmt.Sprint(quorum), "--join",
 	}
 	var seeds []string
 	for i := range startNodes {
@@ -82,13 +89,13 @@ func (n *node) args() []string {
 // start starts the process.
 func (n *node) start() error { return n.startToStop("") }
 
-// startToStop starts a process that may end by itself from its first moment, as by mayStop.
+// startToStop starts the process with mayStop(why) in effect from the beginning.
 func (n *node) startToStop(why string) error {
 	out, err := os.OpenFile(n.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = out.Close() }() // the process has it
+	defer func() { _ = out.Close() }() // the child has its own descriptor
 	cmd := exec.Command("nsenter", n.args()...)
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = n.w.environment()
@@ -107,10 +114,10 @@ func (n *node) startToStop(why string) error {
 	return nil
 }
 
-// ended judges the end of a process that nobody asked for.
+// ended records a violation if the process's exit was not expected.
 func (n *node) ended(cmd *exec.Cmd, err error) {
 	n.mu.Lock()
-	said := n.lastLines(20) // the next process may start, and write, as soon as cmd is nil
+	said := n.lastLines(20) // once cmd is nil, the next process may write to the log
 	if n.cmd == cmd {
 		n.cmd = nil
 	}
@@ -125,7 +132,7 @@ func (n *node) ended(cmd *exec.Cmd, err error) {
 	}
 }
 
-// lastLines is the end of its log, or what it says from its last panic on.
+// lastLines returns the end of the node's log, or the start of a recent panic.
 func (n *node) lastLines(count int) string {
 	text, err := os.ReadFile(n.logFile)
 	if err != nil {
@@ -142,21 +149,21 @@ func (n *node) lastLines(count int) string {
 	return strings.Join(lines[from:min(len(lines), from+count)], "\n")
 }
 
-// mayStop says that the process may end by itself, if its log then says why.
+// mayStop allows the process to exit by itself, provided that its log contains why.
 func (n *node) mayStop(why string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.stopped = why
 }
 
-// mayEnd says that the process may end by itself, as that of a node does that has left.
+// mayEnd allows the process to exit for any reason, as a node does after leaving.
 func (n *node) mayEnd() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.ending = true
 }
 
-// mayNotStop ends mayStop and mayEnd.
+// mayNotStop cancels mayStop and mayEnd.
 func (n *node) mayNotStop() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -183,8 +190,8 @@ func (n *node) signal(s syscall.Signal) error {
 	return nil
 }
 
-// end sends a signal that ends the process, and waits until it has ended.
-func (n *node) end(s syscall.Signal, patience time.Duration) error {
+// end sends a terminating signal and waits for the process to exit.
+func (n *node) end(s syscall.Signal, timeout time.Duration) error {
 	n.mu.Lock()
 	n.ending = true
 	done := n.done
@@ -195,23 +202,25 @@ func (n *node) end(s syscall.Signal, patience time.Duration) error {
 	select {
 	case <-done:
 		return nil
-	case <-time.After(patience):
-		return fmt.Errorf("%s does not end by %v within %s", n, s, patience)
+	case <-time.After(timeout):
+		return fmt.Errorf("%s does not end by %v within %s", n, s, timeout)
 	}
 }
 
 func (n *node) kill() error { return n.end(syscall.SIGKILL, time.Minute) }
 
-// stop stops it in good order.
+// stop shuts the node down gracefully.
 func (n *node) stop() error {
 	if err := n.end(syscall.SIGTERM, time.Minute); err != nil {
-		n.w.violate(violation{Rule: "a node does not stop when it is told to", Text: err.Error() + "\n" + n.lastLines(20)})
+		n.w.violate(violation{
+			Rule: "a node does not stop when it is told to", Text: err.Error() + "\n" + n.lastLines(20),
+		})
 		return n.kill()
 	}
 	return nil
 }
 
-// startUnlessRunning starts it again where it has stopped, and waits until it takes clients.
+// startUnlessRunning restarts the node if it has exited, and waits until it accepts clients.
 func (n *node) startUnlessRunning() error {
 	if !n.running() {
 		if err := n.start(); err != nil {
@@ -221,16 +230,16 @@ func (n *node) startUnlessRunning() error {
 	return n.awaitReady()
 }
 
-// putBackShows is how long the others take at most to tell a node that its disk is an old copy.
-const putBackShows = 5 * time.Second
+// rollbackDetection bounds how long peers take to tell a node that its disk is an old copy.
+const rollbackDetection = 5 * time.Second
 
-// startPutBack starts it on an old copy of its disk. It stops when the others tell it, unless the copy is hardly older, and
-// the next start sets the store aside and has it filled.
-func (n *node) startPutBack() error {
+// startRolledBack starts the node on an old copy of its disk. Unless the copy is nearly current, the node exits when
+// its peers detect that; the next start quarantines the store and bootstraps a new one.
+func (n *node) startRolledBack() error {
 	if err := n.startToStop("the store was put back to an old copy"); err != nil {
 		return err
 	}
-	for end := time.Now().Add(putBackShows); n.running() && time.Now().Before(end); {
+	for end := time.Now().Add(rollbackDetection); n.running() && time.Now().Before(end); {
 		time.Sleep(50 * time.Millisecond)
 	}
 	if err := n.startUnlessRunning(); err != nil {
@@ -239,8 +248,8 @@ func (n *node) startPutBack() error {
 	return n.mayNotStop()
 }
 
-// cutPower kills the node so that only what it had synced is left in the copy of its disk: it is stopped before the
-// copying, so that nothing is synced meanwhile and no acknowledgement leaves it after.
+// cutPower kills the node, leaving only synced data in the copy of its disk. The node is paused before the copy, so
+// that it neither syncs nor acknowledges anything afterwards.
 func (n *node) cutPower() error {
 	if err := n.signal(syscall.SIGSTOP); err != nil {
 		return err
@@ -251,7 +260,7 @@ func (n *node) cutPower() error {
 	return n.kill()
 }
 
-// copyDisk copies the disk of the running node, as a backup made at that moment.
+// copyDisk takes a backup of the running node's disk.
 func (n *node) copyDisk() error {
 	if err := n.signal(syscall.SIGSTOP); err != nil {
 		return err
@@ -259,47 +268,47 @@ func (n *node) copyDisk() error {
 	return errors.Join(n.disk.copy(), n.signal(syscall.SIGCONT))
 }
 
-// ask sends one command to the node.
-func (n *node) ask(command string, args ...any) (any, error) {
+// call sends one command to the node.
+func (n *node) call(command string, args ...any) (any, error) {
 	conn, err := dial(n.server())
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = conn.Close() }() // nothing is under way
+	defer func() { _ = conn.Close() }() // nothing is in flight
 	return conn.Do(command, args...)
 }
 
-// awaitReady waits until the node takes clients.
+// awaitReady waits until the node accepts clients.
 func (n *node) awaitReady() error {
-	return n.w.await(n.String()+" takes clients", func() error {
+	return n.w.await(n.String()+"  accepts clients", func() error {
 		if !n.running() {
 			return fmt.Errorf("it ended:\n%s", n.lastLines(20))
 		}
-		_, err := n.ask("PING")
+		_, err := n.call("PING")
 		return err
 	})
 }
 
-// seen is a node as another sees it.
-type seen struct {
+// memberView is one node's view of another.
+type memberView struct {
 	ID    string `redis:"id"`
 	State string `redis:"state"`
 	Alive bool   `redis:"alive"`
 }
 
-// sees is what the node knows of the cluster, by id.
-func (n *node) sees() (map[string]seen, error) {
-	reply, err := redis.Values(n.ask("RING", "NODES"))
+// members returns the node's view of the cluster, by node id.
+func (n *node) members() (map[string]memberView, error) {
+	reply, err := redis.Values(n.call("RING", "NODES"))
 	if err != nil {
 		return nil, err
 	}
-	out := map[string]seen{}
+	out := map[string]memberView{}
 	for _, r := range reply {
 		fields, err := redis.Values(r, nil)
 		if err != nil {
 			return nil, err
 		}
-		var s seen
+		var s memberView
 		if err := redis.ScanStruct(fields, &s); err != nil {
 			return nil, err
 		}
@@ -308,18 +317,18 @@ func (n *node) sees() (map[string]seen, error) {
 	return out, nil
 }
 
-// isMember is nil when the node calls itself a member.
+// isMember returns nil if the node reports itself as a member.
 func (n *node) isMember() error {
-	nodes, err := n.sees()
+	nodes, err := n.members()
 	if err == nil && nodes[n.id].State != "member" {
 		err = fmt.Errorf("%s is %s", n, nodes[n.id].State)
 	}
 	return err
 }
 
-// knowsNoMore is nil when the node does not count another among the nodes.
-func (n *node) knowsNoMore(id string) error {
-	nodes, err := n.sees()
+// hasForgotten returns nil if the node does not list id, or lists it as removed.
+func (n *node) hasForgotten(id string) error {
+	nodes, err := n.members()
 	if s, ok := nodes[id]; err == nil && ok && s.State != "removed" {
 		err = fmt.Errorf("%s is %s to %s", id, s.State, n)
 	}

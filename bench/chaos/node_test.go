@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Clients ask which nodes run at any moment, also while the end of one is judged.
+// Clients may list the running nodes at any time, including while a node's exit is being checked.
 func TestANodeEndsWhileClientsLookForOne(t *testing.T) {
 	for _, c := range []struct{ name, mayStop, want string }{
 		{"for a reason that it may have", "an old copy", "node 0 stopped, saying why: an old copy"},
@@ -20,7 +20,7 @@ func TestANodeEndsWhileClientsLookForOne(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out strings.Builder
-			w := &world{out: &out}
+			w := &harness{out: &out}
 			n := &node{w: w, logFile: filepath.Join(t.TempDir(), "log")}
 			w.nodes = []*node{n}
 			if err := os.WriteFile(n.logFile, []byte("the store was put back to an old copy\n"), 0o600); err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The shape of the cluster: nodes at the start, and N, R and W. One node more can join.
+// The cluster's initial and maximum size, its N, and its R and W.
 const (
 	startNodes = 5
 	maxNodes   = startNodes + 1
@@ -17,32 +17,33 @@ const (
 	quorum     = 2
 )
 
-// plan is what will happen, all of it drawn from the seed.
+// plan is the schedule of faults, determined entirely by the seed.
 type plan struct {
 	seed     uint64
 	duration time.Duration
 	rounds   []round
 }
 
-// round is some faults that begin together, last, and end; then the cluster has rest.
+// round is a set of faults that begin together and last for hold, followed by a fault-free period of rest.
 type round struct {
 	faults []fault
 	hold   time.Duration
 	rest   time.Duration
 }
 
-// fault is one thing done to some nodes. Nodes from split on are on the other side of a cut.
+// fault is one failure injected into some nodes. For a partition, nodes[split:] is the other side.
 type fault struct {
 	kind  string
 	nodes []int
 	split int
-	// delay, jitter and loss, of 1000 packets, are those of a slow network.
+	// delay, jitter and loss (per 1000 packets) describe a slow network.
 	delay, jitter time.Duration
 	loss          int
 }
 
-// newPlan deals the kinds of faults from a shuffled deck, so that none comes twice before each has come once, and at first one of each
-// target. Every third round that destroys nothing has a fault of the network with it. Only keeps it to some kinds; empty allows all.
+// newPlan deals faults from a shuffled deck, so that every kind occurs before the deck repeats, starting with one fault
+// per target. A third of the rounds that destroy no store get an additional network fault. If only is not empty, it
+// restricts the deck to those kinds.
 func newPlan(seed uint64, duration time.Duration, only []string) *plan {
 	p := &plan{seed: seed, duration: duration}
 	rng := rand.New(rand.NewPCG(seed, 0))
@@ -99,7 +100,7 @@ func between(rng *rand.Rand, from, to time.Duration) time.Duration {
 	return from + time.Duration(rng.Int64N(int64(to-from))).Round(10*time.Millisecond)
 }
 
-// write prints the plan, a round a line.
+// write prints the plan, one round per line.
 func (p *plan) write(out io.Writer) {
 	fmt.Fprintf(out, "plan of seed %d, %s: %d rounds\n", p.seed, p.duration, len(p.rounds))
 	for i, r := range p.rounds {
@@ -129,7 +130,8 @@ func (f fault) String() string {
 	return text
 }
 
-// destroys reports whether a store loses what it has acknowledged: then the cluster settles before the next round.
+// destroys reports whether a store loses acknowledged writes, in which case the cluster must converge before the next
+// round.
 func (r round) destroys() bool {
 	for _, f := range r.faults {
 		if kinds[f.kind].destroys {

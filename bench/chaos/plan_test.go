@@ -28,7 +28,8 @@ func TestPlan(t *testing.T) {
 			checkRound(t, &r)
 			met[r.faults[0].kind]++
 		}
-		if last := &p.rounds[len(p.rounds)-1]; sum < duration || sum-last.hold-last.rest-kinds[last.faults[0].kind].takes >= duration {
+		last := &p.rounds[len(p.rounds)-1]
+		if sum < duration || sum-last.hold-last.rest-kinds[last.faults[0].kind].takes >= duration {
 			t.Fatalf("%d rounds last %s, not %s", len(p.rounds), sum, duration)
 		}
 		if len(p.rounds) >= len(deckKinds) && len(met) != len(kinds) {
@@ -37,7 +38,7 @@ func TestPlan(t *testing.T) {
 	})
 }
 
-// checkRound holds a round to what the promise asks for: fewer than W stores lose what they have acknowledged.
+// checkRound checks the guarantee's precondition: fewer than W stores lose acknowledged writes.
 func checkRound(t *rapid.T, r *round) {
 	destroyed := 0
 	for _, f := range r.faults {
@@ -46,13 +47,14 @@ func checkRound(t *rapid.T, r *round) {
 		if len(slices.Compact(seen)) != len(f.nodes) {
 			t.Fatalf("%s strikes a node twice", f)
 		}
-		if len(f.nodes) > 0 && (slices.Min(f.nodes) < 0 || slices.Max(f.nodes) >= maxNodes) || f.split >= max(1, len(f.nodes)) {
+		if len(f.nodes) > 0 && (slices.Min(f.nodes) < 0 || slices.Max(f.nodes) >= maxNodes) ||
+			f.split >= max(1, len(f.nodes)) {
 			t.Fatalf("%s strikes nodes that are not there", f)
 		}
 		if kinds[f.kind].destroys {
 			destroyed += len(f.nodes)
 		}
-		if f.delay+f.jitter > late/10 {
+		if f.delay+f.jitter > replayWindow/10 {
 			t.Fatalf("%s is slower than the judgement allows", f)
 		}
 	}
@@ -62,12 +64,12 @@ func checkRound(t *rapid.T, r *round) {
 	if len(r.faults) > 1 && (kinds[r.faults[0].kind].target == links || kinds[r.faults[1].kind].target != links) {
 		t.Fatalf("%s has two faults of a target", r)
 	}
-	if r.hold > late/2 {
+	if r.hold > replayWindow/2 {
 		t.Fatalf("%s lasts longer than the judgement allows", r)
 	}
 }
 
-// A short run must not be one of deaths only.
+// A short run must cover more than process failures.
 func TestPlanBeginsWithOneOfEach(t *testing.T) {
 	for seed := range uint64(50) {
 		met := map[target]bool{}
@@ -89,13 +91,15 @@ func TestPlanOfSomeKinds(t *testing.T) {
 	}
 }
 
-// The plan tells its reader which nodes are struck.
+// The printed plan names the affected nodes.
 func TestFaultText(t *testing.T) {
 	for want, f := range map[string]fault{
-		"rolling restart":               {kind: "rolling restart"},
-		"kill [2 4]":                    {kind: "kill", nodes: []int{2, 4}},
-		"halves [0]|[1 2]":              {kind: "halves", nodes: []int{0, 1, 2}, split: 1},
-		"slow [3] by 20ms±5ms, 7‰ lost": {kind: "slow", nodes: []int{3}, delay: 20 * time.Millisecond, jitter: 5 * time.Millisecond, loss: 7},
+		"rolling restart":  {kind: "rolling restart"},
+		"kill [2 4]":       {kind: "kill", nodes: []int{2, 4}},
+		"halves [0]|[1 2]": {kind: "halves", nodes: []int{0, 1, 2}, split: 1},
+		"slow [3] by 20ms±5ms, 7‰ lost": {
+			kind: "slow", nodes: []int{3}, delay: 20 * time.Millisecond, jitter: 5 * time.Millisecond, loss: 7,
+		},
 	} {
 		if f.String() != want {
 			t.Errorf("%q, want %q", f, want)
@@ -103,17 +107,17 @@ func TestFaultText(t *testing.T) {
 	}
 }
 
-func TestStory(t *testing.T) {
+func TestExcerpt(t *testing.T) {
 	var ops []*operation
 	for i := range 100 {
 		ops = append(ops, &operation{Value: strings.Repeat("v", i)})
 	}
 	for at, want := range map[int]int{0: around + 1, 50: 2*around + 1, 99: around + 1} {
-		if got := story(ops, ops[at]); len(got) != want || !slices.Contains(got, ops[at]) {
+		if got := excerpt(ops, ops[at]); len(got) != want || !slices.Contains(got, ops[at]) {
 			t.Errorf("around %d: %d operations", at, len(got))
 		}
 	}
-	if got := story(ops, nil); got[len(got)-1] != ops[99] {
+	if got := excerpt(ops, nil); got[len(got)-1] != ops[99] {
 		t.Error("of no operation: not the last")
 	}
 }

@@ -13,24 +13,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// shape is how slow packets are: late by delay, more or less by up to jitter, and loss of 1000 do not arrive. Packets that
-// are late by different times overtake each other.
+// shape describes a slow link: packets are delayed by delay ± jitter, which reorders them, and loss out of 1000 are
+// dropped.
 type shape struct {
 	delay, jitter time.Duration
 	loss          int
 }
 
-// unplugged is the shape of a cable that was pulled out: what is on its way is lost too.
+// unplugged is the shape of a disconnected cable. Packets in flight are lost too.
 var unplugged = shape{loss: 1000}
 
-// relay is a TUN device: packets routed into it come out of it again, late, or not at all.
+// relay is a TUN device that re-emits the packets routed into it after a delay, or drops them.
 type relay struct {
 	device *os.File
 	mu     sync.Mutex // guards shapes
 	shapes map[string]shape
 }
 
-// newRelay makes the device and serves it until the program ends.
+// newRelay creates the device and serves it until the program exits.
 func newRelay(name string) (*relay, error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -52,7 +52,7 @@ func newRelay(name string) (*relay, error) {
 	return r, nil
 }
 
-// set says how slow the packets of a source are.
+// set sets the shape for packets from a source address.
 func (r *relay) set(source string, s shape) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,14 +79,14 @@ func (r *relay) serve() {
 		if rand.IntN(1000) < s.loss {
 			continue
 		}
-		late := s.delay
+		delay := s.delay
 		if s.jitter > 0 {
-			late += time.Duration(rand.Int64N(int64(2*s.jitter))) - s.jitter
+			delay += time.Duration(rand.Int64N(int64(2*s.jitter))) - s.jitter
 		}
 		packet := append([]byte(nil), buf[:n]...)
-		time.AfterFunc(late, func() {
+		time.AfterFunc(delay, func() {
 			if r.shapeOf(packet) != unplugged {
-				_, _ = r.device.Write(packet) // what is not taken is lost, as packets may be
+				_, _ = r.device.Write(packet) // a failed write is just another lost packet
 			}
 		})
 	}

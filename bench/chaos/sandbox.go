@@ -17,25 +17,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The program runs twice. The outer process makes the folder, starts the inner one in new namespaces, waits for it, and
-// removes the folder. The inner one is the first process of its namespace: when it ends, and it ends with the outer one, the
-// kernel kills all others in it, and with the last of them the networks, mounts and loop devices go.
+// The program runs as two processes. The outer one creates the run's directory, starts the inner one in new namespaces,
+// waits for it and removes the directory. The inner one is PID 1 of its namespace and dies with the outer one. When it
+// exits, the kernel kills all other processes in the namespace and releases the networks, mounts and loop devices.
 
 const (
 	folderPrefix = "kindred-chaos-"
 	insideEnv    = "KINDRED_CHAOS_FOLDER"
 )
 
-// errSkipped says that this machine cannot run it.
+// errSkipped reports that this machine cannot run the test.
 var errSkipped = errors.New("cannot run here")
 
-// tools are the programs that it needs, with the Debian packages they are in.
+// tools maps the required programs to their Debian packages.
 var tools = map[string]string{
-	"ip": "iproute2", "nft": "nftables", "mkfs.ext4": "e2fsprogs", "mount": "mount", "umount": "mount", "nsenter": "util-linux", "cp": "coreutils",
+	"ip": "iproute2", "nft": "nftables", "mkfs.ext4": "e2fsprogs", "mount": "mount", "umount": "mount",
+	"nsenter": "util-linux", "cp": "coreutils",
 }
 
-// able reports why this machine cannot run it.
-func able() error {
+// checkSupported returns an error if this machine cannot run the test.
+func checkSupported() error {
 	if os.Geteuid() != 0 {
 		return fmt.Errorf("%w: it makes namespaces, mounts and nftables rules, and so needs root", errSkipped)
 	}
@@ -59,22 +60,22 @@ func outside(parent string) (int, error) {
 	removeStale(parent)
 	folder, err := os.MkdirTemp(parent, folderPrefix)
 	if err != nil {
-		return exitTrouble, err
+		return exitError, err
 	}
 	if err := os.WriteFile(filepath.Join(folder, "pid"), []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
-		return exitTrouble, err
+		return exitError, err
 	}
-	// The inner process is killed when the thread that started it ends: that must not be before the program does.
+	// Pdeathsig fires when the starting thread exits, so keep this thread alive until the program ends.
 	runtime.LockOSThread()
 	inner := exec.Command("/proc/self/exe", os.Args[1:]...)
 	inner.Env = append(os.Environ(), insideEnv+"="+folder)
 	inner.Stdin, inner.Stdout, inner.Stderr = nil, os.Stdout, os.Stderr
-	// In a process group of its own it does not get the terminal's interrupt; it gets what is passed on.
+	// In its own process group, the inner process gets only the signals forwarded below, not the terminal's.
 	inner.SysProcAttr = &syscall.SysProcAttr{Cloneflags: namespaces, Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	if err := inner.Start(); err != nil {
-		return exitTrouble, errors.Join(err, os.RemoveAll(folder))
+		return exitError, errors.Join(err, os.RemoveAll(folder))
 	}
 	go func() {
 		for range signals {
@@ -83,20 +84,20 @@ func outside(parent string) (int, error) {
 	}()
 	err = inner.Wait()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
-		return exitTrouble, err
+		return exitError, err
 	}
 	code := inner.ProcessState.ExitCode()
 	err = clean(folder, code == exitViolation)
 	switch {
 	case code == exitUnable:
-		return exitTrouble, errors.Join(fmt.Errorf("%w: see above", errSkipped), err)
+		return exitError, errors.Join(fmt.Errorf("%w: see above", errSkipped), err)
 	case code < 0:
-		code = exitTrouble // it was killed
+		code = exitError // it was killed
 	}
 	return code, err
 }
 
-// clean removes the folder; the logs stay when they are wanted.
+// clean removes the run's directory, except for the logs if keepLogs is set.
 func clean(folder string, keepLogs bool) error {
 	if !keepLogs {
 		return os.RemoveAll(folder)
@@ -113,8 +114,8 @@ func clean(folder string, keepLogs bool) error {
 	return err
 }
 
-// removeStale removes the folders of runs that were killed. A folder without a process number is of a failed run, and what
-// is left in it are its logs, which the program has named.
+// removeStale removes the directories of killed runs. A directory without a pid file holds the logs of a failed run,
+// and is kept.
 func removeStale(parent string) {
 	folders, _ := filepath.Glob(filepath.Join(parent, folderPrefix+"*"))
 	for _, f := range folders {
@@ -132,9 +133,9 @@ func removeStale(parent string) {
 	}
 }
 
-// furnish makes the inner process's namespaces fit to be used: mounts that nobody outside sees, a /proc of its own processes,
-// and a /run for the names of networks.
-func furnish() error {
+// setUpMounts prepares the inner process's mount namespace: private mounts, its own /proc, and a /run for named network
+// namespaces.
+func setUpMounts() error {
 	for _, m := range []struct {
 		source, target, kind string
 		flags                uintptr
@@ -148,7 +149,7 @@ func furnish() error {
 	return os.MkdirAll("/run/netns", 0o755)
 }
 
-// command runs a tool to its end. Its error has what the tool said.
+// command runs a tool to completion. On failure, the error includes the tool's output.
 func command(name string, args ...string) error { return commandWith("", name, args...) }
 
 func commandWith(input, name string, args ...string) error {

@@ -11,18 +11,19 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// settle waits until the cluster has got over everything: all nodes members that see each other, no hints left, and all
-// primaries of every key equal.
-func (w *world) settle() error {
+// settle waits until the cluster has converged: all nodes are members and see each other, no hints are left, and the
+// primaries of every key agree.
+func (w *harness) settle() error {
 	w.logf("settling")
 	for _, n := range w.nodes {
 		if n == nil {
 			continue
 		}
-		if err := w.await("all nodes are members and see each other", func() error { return w.seesAll(n) }); err != nil {
+		seesAll := func() error { return w.seesAll(n) }
+		if err := w.await("all nodes are members and see each other", seesAll); err != nil {
 			return err
 		}
-		if err := w.await("no hints are left", n.owesNothing); err != nil {
+		if err := w.await("no hints are left", n.hasNoHints); err != nil {
 			return err
 		}
 	}
@@ -33,15 +34,18 @@ func (w *world) settle() error {
 	}
 	err := w.await("all replicas of all keys are equal", func() error {
 		var err error
-		if open, err = w.unequal(open); err == nil && len(open) > 0 {
+		open, err = w.unequal(open)
+		if err == nil && len(open) > 0 {
 			err = fmt.Errorf("%d keys are not, such as %s", len(open), open[0])
 		}
 		return err
 	})
 	if errors.Is(err, errStuck) {
 		for _, key := range open[:min(len(open), 5)] {
-			where, err := w.nodes[0].ask("RING", "WHERE", key)
-			w.violate(violation{Key: key, Rule: "replicas stay different", Text: fmt.Sprintf("%s %v", flat(where), err)})
+			where, err := w.nodes[0].call("RING", "WHERE", key)
+			w.violate(violation{
+				Key: key, Rule: "replicas stay different", Text: fmt.Sprintf("%s %v", flat(where), err),
+			})
 		}
 	}
 	if err == nil {
@@ -50,9 +54,9 @@ func (w *world) settle() error {
 	return err
 }
 
-// seesAll is nil when a node sees all others as members.
-func (w *world) seesAll(n *node) error {
-	nodes, err := n.sees()
+// seesAll returns nil if n sees all nodes as live members.
+func (w *harness) seesAll(n *node) error {
+	nodes, err := n.members()
 	if err != nil {
 		return err
 	}
@@ -67,9 +71,9 @@ func (w *world) seesAll(n *node) error {
 	return nil
 }
 
-// owesNothing is nil when the node keeps no hints, or knows of none.
-func (n *node) owesNothing() error {
-	reply, err := redis.Values(n.ask("HINTS"))
+// hasNoHints returns nil if the node has no hints or does not support HINTS.
+func (n *node) hasNoHints() error {
+	reply, err := redis.Values(n.call("HINTS"))
 	if err != nil && strings.Contains(err.Error(), "unknown command") {
 		return nil
 	}
@@ -79,27 +83,29 @@ func (n *node) owesNothing() error {
 	return err
 }
 
-// askers is how many connections ask about keys, side by side; asked how many keys each asks about at once.
+// Keys are queried over queryConns parallel connections, in pipelines of queryBatch keys.
 const (
-	askers = 5
-	asked  = 50
+	queryConns = 5
+	queryBatch = 50
 )
 
-// overKeys asks about keys at all nodes, and gives each reply to take, one at a time.
-func (w *world) overKeys(keys []string, question func(key string) []any, take func(key string, reply any) error) error {
+// overKeys sends one request per key, spread over the nodes, and calls take serially with each reply.
+func (w *harness) overKeys(
+	keys []string, request func(key string) []any, take func(key string, reply any) error,
+) error {
 	nodes := w.running()
 	if len(nodes) == 0 {
 		return errors.New("no node runs")
 	}
 	var mu sync.Mutex // held around take
 	parts := make(chan []string)
-	errs := make(chan error, askers)
-	for i := range askers {
+	errs := make(chan error, queryConns)
+	for i := range queryConns {
 		go func() {
 			var err error
 			for part := range parts {
 				if err == nil {
-					err = askPart(nodes[i%len(nodes)].server(), part, question, func(key string, reply any) error {
+					err = queryKeys(nodes[i%len(nodes)].server(), part, request, func(key string, reply any) error {
 						mu.Lock()
 						defer mu.Unlock()
 						return take(key, reply)
@@ -110,27 +116,29 @@ func (w *world) overKeys(keys []string, question func(key string) []any, take fu
 		}()
 	}
 	for len(keys) > 0 {
-		n := min(len(keys), asked)
+		n := min(len(keys), queryBatch)
 		parts <- keys[:n]
 		keys = keys[n:]
 	}
 	close(parts)
 	var err error
-	for range askers {
+	for range queryConns {
 		err = errors.Join(err, <-errs)
 	}
 	return err
 }
 
-// askPart asks about some keys in one pipeline.
-func askPart(server string, keys []string, question func(key string) []any, take func(key string, reply any) error) error {
+// queryKeys queries some keys in one pipeline.
+func queryKeys(
+	server string, keys []string, request func(key string) []any, take func(key string, reply any) error,
+) error {
 	conn, err := dial(server)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // nothing is under way
+	defer func() { _ = conn.Close() }() // nothing is in flight
 	for _, key := range keys {
-		words := question(key)
+		words := request(key)
 		if err := conn.Send(words[0].(string), words[1:]...); err != nil {
 			return err
 		}
@@ -150,47 +158,48 @@ func askPart(server string, keys []string, question func(key string) []any, take
 	return nil
 }
 
-// unequal are the keys of which the primaries do not hold the same, or do not all say what they hold.
-func (w *world) unequal(keys []string) (out []string, err error) {
-	err = w.overKeys(keys, func(key string) []any { return []any{"RING", "WHERE", key} }, func(key string, reply any) error {
-		fields, err := redis.Values(reply, nil)
-		if err != nil {
-			return err
-		}
-		for i := 0; i+1 < len(fields); i += 2 {
-			if name, _ := redis.String(fields[i], nil); name == "equal" {
-				if equal, _ := redis.Bool(fields[i+1], nil); !equal {
-					out = append(out, key)
-				}
-				return nil
+// unequal returns the keys whose primaries disagree or do not all respond.
+func (w *harness) unequal(keys []string) (out []string, err error) {
+	err = w.overKeys(keys, func(key string) []any { return []any{"RING", "WHERE", key} },
+		func(key string, reply any) error {
+			fields, err := redis.Values(reply, nil)
+			if err != nil {
+				return err
 			}
-		}
-		return errors.New("RING WHERE does not say whether replicas are equal")
-	})
+			for i := 0; i+1 < len(fields); i += 2 {
+				if name, _ := redis.String(fields[i], nil); name == "equal" {
+					if equal, _ := redis.Bool(fields[i+1], nil); !equal {
+						out = append(out, key)
+					}
+					return nil
+				}
+			}
+			return errors.New("RING WHERE does not say whether replicas are equal")
+		})
 	if err != nil {
 		return keys, err
 	}
 	return out, nil
 }
 
-// finals reads what is left of every key, from all replicas.
-func (w *world) finals(keys map[string][]*operation) (map[string]final, error) {
+// finals reads the final state of every key from all its replicas.
+func (w *harness) finals(keys map[string][]*operation) (map[string]final, error) {
 	names := make([]string, 0, len(keys))
 	for key := range keys {
 		names = append(names, key)
 	}
 	out := make(map[string]final, len(keys))
-	question := func(key string) []any {
+	request := func(key string) []any {
 		return []any{"QUORUM", "R", replicas, "--", reader(keys[key][0].Action), key}
 	}
-	err := w.overKeys(names, question, func(key string, reply any) (err error) {
-		out[key], err = takeFinal(keys[key][0].Action, reply)
+	err := w.overKeys(names, request, func(key string, reply any) (err error) {
+		out[key], err = parseFinal(keys[key][0].Action, reply)
 		return err
 	})
 	return out, err
 }
 
-// reader is the command that reads a key that such an action wrote.
+// reader returns the command that reads a key written by a.
 func reader(a action) string {
 	switch a {
 	case increment:
@@ -202,8 +211,8 @@ func reader(a action) string {
 	}
 }
 
-// takeFinal takes the reply of a reader.
-func takeFinal(a action, reply any) (f final, err error) {
+// parseFinal parses the reply to the reader command.
+func parseFinal(a action, reply any) (f final, err error) {
 	switch a {
 	case increment:
 		f.sum, err = redis.Int64(reply, nil)
@@ -214,7 +223,8 @@ func takeFinal(a action, reply any) (f final, err error) {
 		f.values, err = redis.Strings(reply, nil)
 	default:
 		var list []any
-		if list, err = redis.Values(reply, nil); err == nil {
+		list, err = redis.Values(reply, nil)
+		if err == nil {
 			_, f.values, err = siblings(list)
 		}
 	}

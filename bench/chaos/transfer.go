@@ -11,27 +11,27 @@ import (
 	"github.com/gomodule/redigo/redis"
 )
 
-// Clients that move amounts between accounts, each time in a transaction. Whatever they are told, and whichever node dies meanwhile, a transaction is there as a whole
-// or not at all: the sum stays nothing.
+// These clients transfer amounts between accounts in transactions. Transactions are atomic whatever the reply and
+// whichever node fails, so the accounts must always sum to zero.
 const (
-	movers   = 4
-	accounts = 40
+	transferClients = 4
+	accounts        = 40
 )
 
 func account(i int) string { return fmt.Sprint("account:", i) }
 
-// move moves amounts until ctx ends.
-func (w *world) move(ctx context.Context, index int) {
+// runTransfers makes transfers until ctx ends.
+func (w *harness) runTransfers(ctx context.Context, index int) {
 	rng := rand.New(rand.NewPCG(w.plan.seed, uint64(index)+5000))
 	for ctx.Err() == nil {
-		if conn := w.some(rng); conn != nil {
+		if conn := w.dialAny(rng); conn != nil {
 			for err := error(nil); err == nil && ctx.Err() == nil && rng.IntN(50) > 0; {
 				err = transfer(conn, account(rng.IntN(accounts)), account(rng.IntN(accounts)), 1+rng.IntN(9))
-				time.Sleep(time.Duration(rng.Int64N(int64(thinking))))
+				time.Sleep(time.Duration(rng.Int64N(int64(thinkTime))))
 			}
 			_ = conn.Close() // it may be broken
 		}
-		time.Sleep(thinking)
+		time.Sleep(thinkTime)
 	}
 }
 
@@ -45,15 +45,15 @@ func transfer(conn redis.Conn, from, to string, amount int) error {
 	return err
 }
 
-// judgeSum adds up all accounts, through each node.
-func (w *world) judgeSum() error {
+// verifySum checks through each node that the accounts sum to zero.
+func (w *harness) verifySum() error {
 	keys := make([]any, accounts)
 	for i := range keys {
 		keys[i] = account(i)
 	}
 	for _, n := range w.running() {
-		err := w.await("no transaction is there in part", func() error {
-			reply, err := n.ask("MGET", keys...)
+		err := w.await("no transaction is partially applied", func() error {
+			reply, err := n.call("MGET", keys...)
 			amounts, err := redis.Ints(reply, err)
 			sum := 0
 			for _, amount := range amounts {
@@ -68,6 +68,6 @@ func (w *world) judgeSum() error {
 			return err
 		}
 	}
-	w.logf("judged: %d accounts", accounts)
+	w.logf("verified: %d accounts", accounts)
 	return nil
 }

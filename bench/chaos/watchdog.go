@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// standstill is longer than any step of a run may take.
-const standstill = 2*patience + time.Minute
+// watchdogTimeout is longer than any phase of a run may take.
+const watchdogTimeout = 2*recoveryTimeout + time.Minute
 
-// standsStill returns true when the run has begun no step for too long, and tells where its goroutines are. It returns false when the
-// run is ended. It takes no lock, for a lock may be what the run waits for.
-func (w *world) standsStill(out io.Writer) bool {
+// watchdog prints all goroutines and returns true if the run makes no progress for watchdogTimeout. It returns false
+// when the run ends. It takes no lock, since the run may be stuck on one.
+func (w *harness) watchdog(out io.Writer) bool {
 	steps, since := w.steps.Load(), time.Now()
-	for time.Since(since) < standstill {
+	for time.Since(since) < watchdogTimeout {
 		if w.sleep(time.Second) != nil {
 			return false
 		}
@@ -24,7 +24,7 @@ func (w *world) standsStill(out io.Writer) bool {
 			steps, since = now, time.Now()
 		}
 	}
-	fmt.Fprintf(out, "chaos: the run has stood still for %s\n", standstill)
-	_ = pprof.Lookup("goroutine").WriteTo(out, 1) // there is no other place to tell of an error
+	fmt.Fprintf(out, "chaos: no progress for %s\n", watchdogTimeout)
+	_ = pprof.Lookup("goroutine").WriteTo(out, 1) // there is nowhere else to report an error
 	return true
 }

@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-func TestTheWatchdogTellsOfARunThatStandsStill(t *testing.T) {
+func TestWatchdogReportsStuckRun(t *testing.T) {
 	for name, c := range map[string]struct {
 		step time.Duration
 		want bool
 	}{
-		"steps that take all their time": {patience, false},
+		"steps that take all their time": {recoveryTimeout, false},
 		"a step without an end":          {time.Hour, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, stop := context.WithTimeout(t.Context(), time.Hour)
 				defer stop()
-				w := &world{ctx: ctx}
+				w := &harness{ctx: ctx}
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				go func() {
@@ -31,7 +31,8 @@ func TestTheWatchdogTellsOfARunThatStandsStill(t *testing.T) {
 					}
 				}()
 				var out strings.Builder
-				if got := w.standsStill(&out); got != c.want || strings.Contains(out.String(), "goroutine profile") != c.want {
+				got := w.watchdog(&out)
+				if got != c.want || strings.Contains(out.String(), "goroutine profile") != c.want {
 					t.Errorf("stands still: %v, want %v; it says %q", got, c.want, out.String())
 				}
 			})

@@ -292,7 +292,7 @@ func (s *Session) OutputExceeded() bool {
 	now := s.buffered()
 	waiting := now + c.queued.Load()
 	hard := l.output(c.subscriber.Load()).Hard
-	if hard > 0 && waiting > hard || now > maxPooledReply && c.server.memory.Load()+now > l.MaxMemory {
+	if (hard > 0 && waiting > hard) || (now > maxPooledReply && c.server.memory.Load()+now > l.MaxMemory) {
 		c.kill(byOutput)
 		return true
 	}

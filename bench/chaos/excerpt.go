@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// around is how many operations of a key are told around that which a violation is about.
+// around is how many operations are reported before and after the one that caused a violation.
 const around = 12
 
-// story is the operations around one, or the last.
-func story(ops []*operation, about *operation) []*operation {
+// excerpt returns the operations around about, or around the last one.
+func excerpt(ops []*operation, about *operation) []*operation {
 	i := slices.Index(ops, about)
 	if i < 0 {
 		i = len(ops) - 1
@@ -18,7 +18,7 @@ func story(ops []*operation, about *operation) []*operation {
 	return ops[max(0, i-around):min(len(ops), i+around+1)]
 }
 
-// flat is a reply on one line.
+// flat formats a reply on one line.
 func flat(reply any) string {
 	switch r := reply.(type) {
 	case []any:

@@ -15,23 +15,25 @@ const (
 	messageBytes = 100
 )
 
-// audience is subscribers that take as little of a processor as can be: one goroutine counts the bytes that come to all of them.
-type audience struct {
+// subscriberPool is a set of subscribers that use as little CPU as possible: one goroutine counts the bytes that all of
+// them receive.
+type subscriberPool struct {
 	epoll int
 	conns []int
-	room  []byte
-	bytes int // that have come
-	each  int // of one message
+	buf   []byte
+	bytes int // received so far
+	each  int // bytes per message
 }
 
-// newAudience subscribes connections at some ports in turn.
-func newAudience(ports []int, subscribers int) (*audience, error) {
+// newSubscriberPool opens subscribed connections, round-robin over ports.
+func newSubscriberPool(ports []int, subscribers int) (*subscriberPool, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, err
 	}
-	a := &audience{epoll: epoll, room: make([]byte, 1<<20)}
-	a.each = len(fmt.Sprintf("*3\r\n$7\r\nmessage\r\n$%d\r\n%s\r\n$%d\r\n\r\n", len(channelName), channelName, messageBytes)) + messageBytes
+	a := &subscriberPool{epoll: epoll, buf: make([]byte, 1<<20)}
+	a.each = len(fmt.Sprintf("*3\r\n$7\r\nmessage\r\n$%d\r\n%s\r\n$%d\r\n\r\n",
+		len(channelName), channelName, messageBytes)) + messageBytes
 	for i := range subscribers {
 		if err := a.subscribe(ports[i%len(ports)]); err != nil {
 			a.close()
@@ -41,7 +43,7 @@ func newAudience(ports []int, subscribers int) (*audience, error) {
 	return a, nil
 }
 
-func (a *audience) subscribe(port int) error {
+func (a *subscriberPool) subscribe(port int) error {
 	conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
 	if err != nil {
 		return err
@@ -51,10 +53,9 @@ func (a *audience) subscribe(port int) error {
 		return err
 	}
 	confirmed := fmt.Sprintf("*3\r\n$9\r\nsubscribe\r\n$%d\r\n%s\r\n:1\r\n", len(channelName), channelName)
-	if got := make([]byte, len(confirmed)); true {
-		if _, err := io.ReadFull(conn, got); err != nil || string(got) != confirmed {
-			return fmt.Errorf("SUBSCRIBE: %q %w", got, err)
-		}
+	got := make([]byte, len(confirmed))
+	if _, err := io.ReadFull(conn, got); err != nil || string(got) != confirmed {
+		return fmt.Errorf("SUBSCRIBE: %q %w", got, err)
 	}
 	raw, err := conn.(*net.TCPConn).SyscallConn()
 	if err != nil {
@@ -69,8 +70,8 @@ func (a *audience) subscribe(port int) error {
 	return unix.EpollCtl(a.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(fd)})
 }
 
-// await reads until every subscriber has got so many messages more.
-func (a *audience) await(messages int) error {
+// await reads until every subscriber has received the given number of further messages.
+func (a *subscriberPool) await(messages int) error {
 	want := a.bytes + messages*a.each*len(a.conns)
 	events := make([]unix.EpollEvent, 1024)
 	for last := time.Now(); a.bytes < want; {
@@ -79,7 +80,7 @@ func (a *audience) await(messages int) error {
 			return err
 		}
 		for _, e := range events[:max(n, 0)] {
-			got, err := unix.Read(int(e.Fd), a.room)
+			got, err := unix.Read(int(e.Fd), a.buf)
 			if err == unix.EINTR || err == unix.EAGAIN {
 				continue
 			}
@@ -96,7 +97,7 @@ func (a *audience) await(messages int) error {
 	return nil
 }
 
-func (a *audience) close() {
+func (a *subscriberPool) close() {
 	for _, fd := range a.conns {
 		_ = unix.Close(fd)
 	}

@@ -10,27 +10,33 @@ import (
 	"strings"
 )
 
-// tlsRows are SETs and GETs over TLS, one at a time and in pipelines.
+// tlsRows are SET and GET over TLS, with and without pipelining.
 var tlsRows = []load{
-	{test: "set", pipeline: 1, requests: 200_000, clients: 50}, {test: "get", pipeline: 1, requests: 200_000, clients: 50},
-	{test: "set", pipeline: 16, requests: 1_000_000, clients: 50}, {test: "get", pipeline: 16, requests: 1_000_000, clients: 50},
+	{test: "set", pipeline: 1, requests: 200_000, clients: 50},
+	{test: "get", pipeline: 1, requests: 200_000, clients: 50},
+	{test: "set", pipeline: 16, requests: 1_000_000, clients: 50},
+	{test: "get", pipeline: 16, requests: 1_000_000, clients: 50},
 }
 
-// measureTLS prints what one node does over TLS, beside redis-server.
+// measureTLS prints the TLS throughput of one node and of redis-server.
 func (f *fleet) measureTLS(w io.Writer) error {
 	certificate, key := filepath.Join(f.dir, "cert.pem"), filepath.Join(f.dir, "key.pem")
-	made, err := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
-		"-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate).CombinedOutput()
+	made, err := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
+		"-nodes", "-days", "2",
+		"-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1",
+		"-keyout", key, "-out", certificate).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("openssl: %w\n%s", err, made)
 	}
 	more := func(port int) []string {
 		return []string{
-			"--tls-port", strconv.Itoa(port + 1), "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-ca-cert-file", certificate, "--tls-auth-clients", "no",
+			"--tls-port", strconv.Itoa(port + 1), "--tls-cert-file", certificate, "--tls-key-file", key,
+			"--tls-ca-cert-file", certificate, "--tls-auth-clients", "no",
 		}
 	}
 	kindred, redis := &system{name: "kindred", port: f.base + 11}, &system{name: "redis-server", port: f.base + 1}
-	p, err := f.launch(f.dir+"/kindred", f.base+10, f.settings.kindred, kindredArgs(f.base+10, f.dir+"/kindred/data", more(f.base+10)...)...)
+	p, err := f.launch(f.dir+"/kindred", f.base+10, f.settings.kindred,
+		kindredArgs(f.base+10, f.dir+"/kindred/data", more(f.base+10)...)...)
 	kindred.processes = append(kindred.processes, p)
 	if err != nil {
 		return err
@@ -52,7 +58,7 @@ func (f *fleet) measureTLS(w io.Writer) error {
 			var got [2]outcome
 			var failed [2]error
 			for i, s := range []*system{kindred, redis} {
-				if err := rest([]*system{kindred, redis}); err != nil {
+				if err := awaitIdle([]*system{kindred, redis}); err != nil {
 					return err
 				}
 				got[i], failed[i] = l.run(s, s.port, false)
@@ -63,7 +69,8 @@ func (f *fleet) measureTLS(w io.Writer) error {
 			}
 			ratios = append(ratios, got[0].rate/got[1].rate)
 		}
-		fmt.Fprintf(w, "| %s P%d | %.0f | %.0f | **%.2f** |\n", strings.ToUpper(l.test), l.pipeline, median(rates[0]), median(rates[1]), median(ratios))
+		fmt.Fprintf(w, "| %s P%d | %.0f | %.0f | **%.2f** |\n",
+			strings.ToUpper(l.test), l.pipeline, median(rates[0]), median(rates[1]), median(ratios))
 	}
 	return nil
 }

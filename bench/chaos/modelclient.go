@@ -14,33 +14,35 @@ import (
 	"github.com/kindredkv/kindred/cluster/clustertest/model"
 )
 
-// runsOnce says whether runs ask that each command takes effect once, though nodes are silent in the middle of it.
+// runsOnce is the default of -once: check that each command takes effect exactly once, even if nodes become
+// unresponsive during it.
 const runsOnce = true
 
-// aloneClients have keys of their own, and go on at once with commands that depend on the last, through other nodes.
-const aloneClients = 8
+// modelClients is the number of modelClient instances.
+const modelClients = 8
 
-// alone is one of them. Its quorums are strict: what stand-ins answer may lack what the primaries have.
-type alone struct {
-	w       *world
+// modelClient runs dependent commands on its own keys, back to back through random nodes, and checks the replies
+// against a model of Redis. It uses strict quorums, because a fallback may miss writes that the primaries have.
+type modelClient struct {
+	w       *harness
 	rng     *rand.Rand
 	conns   [maxNodes]redis.Conn
 	scripts []*played
 }
 
-// played is a script with what came of it.
+// played is a script and its recorded results.
 type played struct {
 	*model.Script
 	name  string
 	steps []model.Step
 }
 
-func newAlone(w *world, index int) *alone {
-	return &alone{w: w, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(index)+1000))}
+func newModelClient(w *harness, index int) *modelClient {
+	return &modelClient{w: w, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(index)+1000))}
 }
 
 // run plays scripts until ctx ends.
-func (c *alone) run(ctx context.Context, index int) {
+func (c *modelClient) run(ctx context.Context, index int) {
 	for n := 0; ctx.Err() == nil; n++ {
 		name := fmt.Sprintf("alone:%d.%d", index, n)
 		a, b := name+"a", name+"b"
@@ -49,10 +51,10 @@ func (c *alone) run(ctx context.Context, index int) {
 		}
 		s := &played{Script: model.NewScript(c.rng, a, b), name: name}
 		c.scripts = append(c.scripts, s)
-		doubt := false
+		inDoubt := false
 		for range 3 + c.rng.IntN(10) {
 			next := s.Next()
-			if doubt {
+			if inDoubt {
 				next = s.Read()
 			}
 			step, ok := c.do(next)
@@ -60,14 +62,14 @@ func (c *alone) run(ctx context.Context, index int) {
 				break
 			}
 			s.steps = append(s.steps, step)
-			doubt = doubt || step.Outcome == model.Doubtful
+			inDoubt = inDoubt || step.Outcome == model.Doubtful
 		}
-		time.Sleep(time.Duration(c.rng.Int64N(int64(2 * thinking))))
+		time.Sleep(time.Duration(c.rng.Int64N(int64(2 * thinkTime))))
 	}
 }
 
-// do gives a command to some node that is not stopped. It reports false when none takes connections.
-func (c *alone) do(args []string) (model.Step, bool) {
+// do sends a command to a random node that is not paused. It returns false if no node accepts connections.
+func (c *modelClient) do(args []string) (model.Step, bool) {
 	n, conn := c.connect()
 	if conn == nil {
 		return model.Step{}, false
@@ -94,7 +96,7 @@ func (c *alone) do(args []string) (model.Step, bool) {
 	return step, true
 }
 
-func (c *alone) connect() (*node, redis.Conn) {
+func (c *modelClient) connect() (*node, redis.Conn) {
 	nodes := c.w.running()
 	c.rng.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	for _, n := range nodes {
@@ -118,8 +120,8 @@ func (c *alone) connect() (*node, redis.Conn) {
 	return nil, nil
 }
 
-// judge reads what is left of each script, and holds all its replies against a Redis's.
-func (c *alone) judge() {
+// verify reads each script's final state and checks all its replies against the model.
+func (c *modelClient) verify() {
 	for _, s := range c.scripts {
 		for _, last := range s.Last() {
 			if step, ok := c.do(last); ok {
@@ -127,12 +129,14 @@ func (c *alone) judge() {
 			}
 		}
 		if wrong := model.Check(s.steps); wrong != "" {
-			c.w.violate(violation{Rule: "a client that is alone is not told what Redis says", Text: s.name + ": " + wrong + "\n" + model.Story(s.steps)})
+			c.w.violate(violation{
+				Rule: "replies differ from the Redis model", Text: s.name + ": " + wrong + "\n" + model.Story(s.steps),
+			})
 		}
 	}
 	for _, conn := range c.conns {
 		if conn != nil {
-			_ = conn.Close() // all is said
+			_ = conn.Close() // nothing is in flight
 		}
 	}
 }

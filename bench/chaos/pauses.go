@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-// Short pauses are as long as a collector, a disk or a neighbour takes, and longer.
+// Short pauses model garbage collections, slow disks and noisy neighbors, and some longer stalls.
 const (
 	shortestPause = 20 * time.Millisecond
 	longestPause  = 20 * time.Second
 )
 
-// pauseLength draws one; short ones are likelier.
+// pauseLength returns a random pause length, biased towards short ones.
 func pauseLength(rng *rand.Rand) time.Duration {
 	ratio := float64(longestPause) / float64(shortestPause)
 	return time.Duration(float64(shortestPause) * math.Pow(ratio, rng.Float64()*rng.Float64()))
 }
 
-// stumble stops the fault's nodes for moments, one after the other, until stopStumbling.
-func (w *world) stumble(f *fault) error {
+// startPauses briefly pauses the fault's nodes, one at a time, until stopPauses is called.
+func (w *harness) startPauses(f *fault) error {
 	stop, done := make(chan struct{}), make(chan struct{})
-	w.stopStumbling = func() {
+	w.stopPauses = func() {
 		close(stop)
 		<-done
 	}
@@ -46,7 +46,7 @@ func (w *world) stumble(f *fault) error {
 	return nil
 }
 
-func (w *world) pauseBriefly(i int, length time.Duration) error {
+func (w *harness) pauseBriefly(i int, length time.Duration) error {
 	n := w.nodes[i]
 	if n == nil {
 		return nil
@@ -55,7 +55,8 @@ func (w *world) pauseBriefly(i int, length time.Duration) error {
 	defer w.paused.Store(0)
 	err := n.signal(syscall.SIGSTOP)
 	waited := w.sleep(length)
-	if err = errors.Join(err, n.signal(syscall.SIGCONT)); err == nil && w.ctx.Err() == nil {
+	err = errors.Join(err, n.signal(syscall.SIGCONT))
+	if err == nil && w.ctx.Err() == nil {
 		err = waited
 	}
 	return err
