@@ -11,6 +11,7 @@ func FuzzDecode(f *testing.F) {
 	r := Record{Kind: Write, Time: 7, Changes: []Change{
 		{Key: object.Key{DB: 3, Name: "k"}, Before: 1, After: Version{2, 7}, Effect: []byte("x"), Partial: true},
 		{Key: object.Key{Name: "l"}, Effect: []byte{}, Large: true},
+		{Effect: []byte{}, Source: &Source{Key: object.Key{DB: 5, Name: "from"}, Digest: 9}},
 	}}
 	if got, _, err := Decode(r.Encode()); err != nil || !reflect.DeepEqual(got, r) {
 		f.Fatalf("%+v became %+v, %v", r, got, err)

@@ -1,5 +1,5 @@
 // Package changelog keeps, in memory and while somebody reads it, what a store has committed. Redis replicas are fed
-// from the change logs of all nodes: see package resp/master.
+// from the change logs of all nodes: see package resp/replication.
 //
 // The store that runs a write logs its effect, once, with all keys of a transaction in one record. Every other store
 // that takes the write logs only the version that the key has afterwards.
@@ -63,6 +63,14 @@ type Change struct {
 	Partial bool
 	// Large says that the next change of the key may be Partial.
 	Large bool
+	// Source takes the place of Effect where the key has become a copy of a large value; else it is nil.
+	Source *Source
+}
+
+// Source is the version of a key that RENAME, MOVE or COPY has copied, with its deadline.
+type Source struct {
+	Key    object.Key
+	Digest causal.Digest
 }
 
 // IsLarge reports whether changes of an object, which may be nil, are worth describing in parts.
@@ -74,6 +82,7 @@ type Describer func(name string, before, after *object.Object, d *object.Delta) 
 const (
 	flagPartial = 1 << iota
 	flagLarge
+	flagSource
 )
 
 // changeHead is the size of a change's database, flags, two digests and time.
@@ -95,12 +104,19 @@ func (r *Record) Encode() []byte {
 		if c.Large {
 			flags |= flagLarge
 		}
+		if c.Source != nil {
+			flags |= flagSource
+		}
 		b = append(b, c.Key.DB, flags)
 		for _, n := range [...]uint64{uint64(c.Before), uint64(c.After.Digest), uint64(c.After.Time)} {
 			b = binary.LittleEndian.AppendUint64(b, n)
 		}
 		b = append(binary.AppendUvarint(b, uint64(len(c.Key.Name))), c.Key.Name...)
 		b = append(binary.AppendUvarint(b, uint64(len(c.Effect))), c.Effect...)
+		if s := c.Source; s != nil {
+			b = binary.LittleEndian.AppendUint64(append(b, s.Key.DB), uint64(s.Digest))
+			b = append(binary.AppendUvarint(b, uint64(len(s.Key.Name))), s.Key.Name...)
+		}
 	}
 	return b
 }
@@ -141,6 +157,19 @@ func (c *Change) decode(b []byte) (rest []byte, err error) {
 	}
 	c.Key.Name = string(name)
 	c.Effect, rest, err = cutBytes(rest)
+	if err != nil || b[1]&flagSource == 0 {
+		return rest, err
+	}
+	c.Source = &Source{}
+	return c.Source.decode(rest)
+}
+
+func (s *Source) decode(b []byte) (rest []byte, err error) {
+	if len(b) < 1+8 {
+		return nil, ErrMalformed
+	}
+	name, rest, err := cutBytes(b[1+8:])
+	s.Key, s.Digest = object.Key{DB: b[0], Name: string(name)}, causal.Digest(binary.LittleEndian.Uint64(b[1:]))
 	return rest, err
 }
 

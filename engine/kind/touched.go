@@ -1,7 +1,9 @@
 package kind
 
 import (
+	"cmp"
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/engine/object"
@@ -69,6 +71,8 @@ type TouchedStream struct {
 	Groups    [][]byte
 	Consumers []TouchedConsumer
 	Pending   []TouchedPending
+	// Messages are those of idempotent producers that the change has added, oldest first.
+	Messages []Message
 }
 
 // TouchedConsumer names a consumer of a group.
@@ -100,8 +104,12 @@ func TouchedOfStream(d *object.Delta) (t TouchedStream) {
 			t.Consumers = append(t.Consumers, TouchedConsumer{group, within})
 		case what == pendingCells && isID:
 			t.Pending = append(t.Pending, TouchedPending{group, id})
+		case what == messageCells && inGroup && len(c.Versions) > 0:
+			p := packed{rest: c.Newest().Payload}
+			t.Messages = append(t.Messages, Message{Producer: group, IID: within, ID: p.id(), sequence: p.number()})
 		}
 	}
+	slices.SortFunc(t.Messages, func(a, b Message) int { return cmp.Compare(a.sequence, b.sequence) })
 	return t
 }
 

@@ -32,6 +32,7 @@ type Access struct {
 	out     Outcome
 	many    map[object.Key]*object.Edit // the edits by their keys, where there are more than fewEdits; else nil
 	removed removals
+	copies  map[object.Key]copied // by their targets; nil in most bodies
 	meter   meter
 	spare   []*object.Edit // for reuse
 }
@@ -244,7 +245,7 @@ func (access *Access) reset(base *Base, source Source, t Terms) {
 		}
 	}
 	access.out.reset()
-	access.many = nil
+	access.many, access.copies = nil, nil
 	access.removed.reset()
 	access.meter.reset()
 	access.base, access.source, access.terms, access.failed, access.latest = base, source, t, nil, 0

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 )
 
@@ -33,7 +34,9 @@ func (r *recorder) Run(access *Access) {
 		e := &out.Edits[i]
 		before, after := e.Edit.Base(), e.Result(access.base, access.source.Batch(e.Key))
 		c := changelog.Change{Key: e.Key, After: changelog.VersionOf(after), Large: changelog.IsLarge(after)}
-		c.Effect, c.Partial = describe(e.Key.Name, before, after, e.Edit.Delta(after))
+		if c.Source = access.sourceOf(e.Key); c.Source == nil {
+			c.Effect, c.Partial = describe(e.Key.Name, before, after, e.Edit.Delta(after))
+		}
 		if access.isRemoved(e.Key) {
 			before = access.stored(e.Key)
 		}
@@ -72,12 +75,55 @@ func (access *Access) replacements(describe changelog.Describer) (changes []chan
 			}
 			c.After.Time = dot.Time
 		}
-		if m.Object.Outline == nil { // rows that come with an object cannot be read before the commit
+		c.Source = access.sourceOf(m.Key)
+		if c.Source == nil && m.Object.Outline == nil { // rows that come with an object cannot be read before the commit
 			c.Effect, _ = describe(m.Key.Name, nil, m.Object, nil)
 		}
 		changes = append(changes, c)
 	}
 	return changes
+}
+
+// copied says that a key is a copy of another, for as long as its edit has so many touches.
+type copied struct {
+	source  changelog.Source
+	touches int
+}
+
+// Copied notes for the change log that the body has just made a key a copy of o, which Object gave for another. The
+// note is left out unless o is a stored version: one that the body has not edited, and that hides no expired field.
+func (access *Access) Copied(from, to object.Key, o *object.Object) {
+	if !changelog.IsLarge(o) || access.Changed(from) {
+		return
+	}
+	if raw := access.Raw(from); raw != nil && kind.Shown(raw, access.ExpiryTime()) == raw {
+		access.noteCopy(from, to, o)
+	}
+}
+
+func (access *Access) noteCopy(from, to object.Key, o *object.Object) {
+	if !changelog.IsLarge(o) {
+		return
+	}
+	if access.copies == nil {
+		access.copies = map[object.Key]copied{}
+	}
+	access.copies[to] = copied{changelog.Source{Key: from, Digest: o.Context.Digest()}, access.touches(to)}
+}
+
+// sourceOf is nil unless the last change of a key was a copy that is noted.
+func (access *Access) sourceOf(key object.Key) *changelog.Source {
+	if c, ok := access.copies[key]; ok && c.touches == access.touches(key) {
+		return &c.source
+	}
+	return nil
+}
+
+func (access *Access) touches(key object.Key) int {
+	if e := access.find(key); e != nil {
+		return e.Touches()
+	}
+	return 0
 }
 
 // stored is a key as it was before the body.

@@ -30,6 +30,7 @@ func (access *Access) Rename(from, to object.Key) bool {
 	access.base.Keys.Rename()
 	if access.give(to, o, access.terms.In.Of(from).Rows) {
 		access.out.Merged = append(access.out.Merged, Merged{Key: from, Object: &object.Object{}, Left: true})
+		access.noteCopy(from, to, o)
 	}
 	return true
 }
@@ -86,6 +87,7 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 	kept := *o.Outline
 	kept.Generation = f.At
 	access.give(to, &object.Object{Context: o.Context, Cells: o.Cells, Outline: &kept}, in.RowsOf(f.Generation))
+	access.noteCopy(from, to, o)
 	return true
 }
 

@@ -24,7 +24,8 @@ const (
 	maxPartialEffect = 32 << 20
 )
 
-// Effect is a changelog.Describer. It uses the commands of Redis 7.0, and HPEXPIREAT and HPERSIST.
+// Effect is a changelog.Describer. It uses the commands of Redis 7.0, and HPEXPIREAT, HPERSIST, XCFGSET and
+// XIDMPRECORD.
 func Effect(name string, before, after *object.Object, d *object.Delta) (commands []byte, partial bool) {
 	e := &effect{key: []byte(name), before: before, after: after}
 	switch {
@@ -87,6 +88,8 @@ func (e *effect) parts(d *object.Delta) (ok bool) {
 	switch of := e.after.Kind(); {
 	case of == object.String:
 		ok = e.stringParts(d)
+	case d.Cleared && of == object.List:
+		ok = e.trimmedList(kind.TouchedItems(d))
 	case d.Cleared:
 	case of == object.List:
 		ok = e.listParts(kind.TouchedItems(d))
@@ -180,7 +183,10 @@ func (e *effect) fields(touched []kind.TouchedElement) {
 		e.command("HPEXPIREAT", append(head, expiring[at]...)...)
 	}
 	if len(persisted) > 0 {
-		e.command("HPERSIST", append([][]byte{[]byte("FIELDS"), digitsOf(len(persisted))}, persisted...)...)
+		// A Redis 8 replica ignores an HPERSIST that arrives after the field's deadline, but takes a new deadline.
+		fields := append([][]byte{[]byte("FIELDS"), digitsOf(len(persisted))}, persisted...)
+		e.command("HPEXPIREAT", append([][]byte{digitsOf(int64(rdb.MaxFieldDeadline))}, fields...)...)
+		e.command("HPERSIST", fields...)
 	}
 	e.variadic("HDEL", removed)
 }

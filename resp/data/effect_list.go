@@ -41,6 +41,33 @@ func (e *effect) listParts(touched []kind.TouchedItem) bool {
 	return true
 }
 
+// trimmedList writes the change of a list that was cleared and given these elements, as by an LTRIM that removes most
+// of it. It reports false unless they begin with a run of the elements before.
+func (e *effect) trimmedList(items []kind.TouchedItem) bool {
+	items = slices.DeleteFunc(items, func(item kind.TouchedItem) bool { return item.Removed })
+	if len(items) == 0 {
+		return false
+	}
+	kept := 0
+	for old := range kind.Items(e.before, kind.Left, items[0].Spot) {
+		if kept == len(items) || old.Spot != items[kept].Spot || !bytes.Equal(old.Value(), items[kept].Value) {
+			break
+		}
+		kept++
+	}
+	if kept == 0 {
+		return false
+	}
+	first := kind.RankOf(e.before, object.List, items[0].Spot)
+	e.command("LTRIM", digitsOf(first), digitsOf(first+int64(kept)-1))
+	var pushed [][]byte
+	for _, item := range items[kept:] {
+		pushed = append(pushed, item.Value)
+	}
+	e.variadic("RPUSH", pushed)
+	return true
+}
+
 // keptEnd finds the outermost element at one end of the list that the change has kept, and counts those beyond it.
 func (e *effect) keptEnd(side kind.Side, touched []kind.TouchedItem) (kept kind.Spot, removed int, ok bool) {
 	for item := range kind.Items(e.before, side, "") {

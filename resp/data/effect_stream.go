@@ -30,6 +30,9 @@ func (e *effect) streamParts(t kind.TouchedStream) bool {
 	if !e.counters(&replica) { // first, for Redis 8 limits the entries that a group has read to those added
 		return false
 	}
+	if !e.producers(t.Messages) {
+		return false
+	}
 	e.groups(t.Groups)
 	if !e.pending(t.Pending) {
 		return false
@@ -61,6 +64,25 @@ func (e *effect) counters(replica *streamCounters) bool {
 	e.command("XSETID", idText(want.last), []byte("ENTRIESADDED"), strconv.AppendUint(nil, want.added, 10),
 		[]byte("MAXDELETEDID"), idText(want.maxDeleted))
 	*replica = want
+	return true
+}
+
+// producers writes the limits and the new messages of idempotent producers. A replica evicts and expires messages by
+// itself. It reports false if XIDMPRECORD would refuse: the entry is gone, or the IID is that of another entry.
+func (e *effect) producers(added []kind.Message) bool {
+	before, _ := kind.IdempotenceOf(e.before)
+	after, _ := kind.IdempotenceOf(e.after)
+	if before.Duration != after.Duration || before.MaxSize != after.MaxSize {
+		e.command("XCFGSET", []byte("IDMP-DURATION"), digitsOf(int64(after.Duration)),
+			[]byte("IDMP-MAXSIZE"), digitsOf(int64(after.MaxSize)))
+	}
+	for _, m := range added {
+		old, known := before.Recall(e.before, m.Producer, m.IID, 0)
+		if known && old != m.ID || !kind.HasEntry(e.after, m.ID) {
+			return false
+		}
+		e.command("XIDMPRECORD", m.Producer, m.IID, idText(m.ID))
+	}
 	return true
 }
 

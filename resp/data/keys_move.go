@@ -287,6 +287,7 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 		return copied
 	}
 	kind.Copy(c.Access.Edit(to), o, func() { c.Access.Later(to) })
+	c.Access.Copied(from, to, o)
 	if moves {
 		kind.Clear(c.Access.Edit(from))
 	}

@@ -22,6 +22,9 @@ const (
 // HasFieldTTLs reports whether hash fields can expire in the dialect.
 func (d Dialect) HasFieldTTLs() bool { return d >= Redis74 }
 
+// HasProducers reports whether streams remember idempotent producers in the dialect.
+func (d Dialect) HasProducers() bool { return d == Redis86 || d == Redis88 }
+
 // streamForm is the newest stream encoding of the dialect, counted from 1.
 func (d Dialect) streamForm() int {
 	switch d {

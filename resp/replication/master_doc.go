@@ -1,7 +1,7 @@
 // Package replication lets a Redis or Valkey be a replica of the cluster, through any node.
 //
 // A replica gets a snapshot, and then a replication stream of its own in the dialect that it understands. The stream is
-// made from the change logs of all nodes (packages engine/changelog and cluster/tail).
+// made from the change logs of all nodes (packages engine/changelog and cluster/feed).
 //
 // # Why not forward commands
 //
@@ -10,9 +10,12 @@
 // costs the size of the value and tears transactions apart.
 //
 // So the node that runs a write logs its effect: commands that take the key from one version to the next. The mirror
-// (mirror.go) remembers which version of a key the replica holds, and forwards an effect that starts there. In a
+// (master_mirror.go) remembers which version of a key the replica holds, and forwards an effect that starts there. In a
 // healthy cluster the writes of a key form one chain, and all do. Where the chain breaks, or a store reports a version
 // that no effect has made, the key is stale: it is read with a quorum, and sent whole.
+//
+// RENAME, MOVE and COPY of a large value log the version that they have copied. The replica makes the copy itself if it
+// holds that version; otherwise the target is stale.
 //
 // # Order
 //
@@ -22,7 +25,7 @@
 //
 // # Goroutines
 //
-// Each stream has two (stream.go). One polls the logs, also while the snapshot is sent. The other advances the mirror,
+// Each stream has two (master_stream.go). One polls the logs, also while the snapshot is sent. The other advances the mirror,
 // reads stale keys and writes to the replica. If the replica is slow, the oldest records give way to marks of stale
 // keys, so memory grows with the keys that change and not with the writes.
 package replication

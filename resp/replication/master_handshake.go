@@ -19,7 +19,7 @@ type handshake struct {
 }
 
 // set takes one option. Only Valkey states its version. Redis 8 gives itself away by a capability; Redis 7.4 cannot be
-// told from 7.0, and so gets no field TTLs.
+// told from 7.0, and so gets no field TTLs. Redis 8.8 differs from 8.0 only under repl-diskless-load, by an option.
 func (h *handshake) set(option, value string) {
 	switch strings.ToLower(option) {
 	case "listening-port":
@@ -33,6 +33,8 @@ func (h *handshake) set(option, value string) {
 		if value == "rdb-channel-repl" {
 			h.dialect = max(h.dialect, rdb.Redis74)
 		}
+	case "rdb-no-checksum":
+		h.dialect = max(h.dialect, rdb.Redis88)
 	case "version":
 		major, _, _ := strings.Cut(value, ".")
 		if n, err := strconv.Atoi(major); err == nil && n >= 9 {

@@ -3,6 +3,7 @@ package replication
 import (
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/cluster/ring"
@@ -46,6 +47,8 @@ type sink interface {
 	// change takes the effect of a change of a key, and command what belongs to no database.
 	change(c *changelog.Change)
 	command(encoded []byte)
+	// copy makes a key what another is, which it may consume. It reports false if it cannot.
+	copy(from, to object.Key, consume bool) (ok bool)
 	full() bool
 }
 
@@ -134,8 +137,12 @@ func (m *mirror) advance(to sink) {
 			m.held = versions{}
 			to.command(flushAll)
 		}
-		for i := range r.Changes {
-			m.apply(r, &r.Changes[i], to)
+		for _, copies := range [...]bool{true, false} { // copies first: their sources are from before the record
+			for i := range r.Changes {
+				if c := &r.Changes[i]; (c.Source != nil) == copies {
+					m.apply(r, c, to)
+				}
+			}
 		}
 	}
 }
@@ -166,12 +173,44 @@ func (m *mirror) apply(r *queued, c *changelog.Change, to sink) {
 			m.invalidate(c.Key, c.After.Time)
 		}
 	case known && c.After.Time <= held.Time: // a read or the snapshot was ahead of the logs
-	case known && held.Digest != c.Before, !known && c.Partial, len(c.Effect) == 0 && !c.Partial:
+	case !m.follows(c):
 		m.invalidate(c.Key, c.After.Time)
+	case c.Source != nil:
+		m.copy(r, c, to)
 	default:
 		to.change(c)
 		m.held.set(c)
 	}
+}
+
+// follows reports whether a write can be forwarded: it is described, and starts at the replica's version of its key.
+func (m *mirror) follows(c *changelog.Change) bool {
+	held, known := m.held.get(c.Key)
+	switch {
+	case m.isStale(c.Key), known && (held.Digest != c.Before || c.After.Time <= held.Time):
+		return false
+	case c.Partial:
+		return known
+	default:
+		return len(c.Effect) > 0 || c.Source != nil
+	}
+}
+
+// copy has the replica copy a value, if it holds the version that was copied.
+func (m *mirror) copy(r *queued, c *changelog.Change, to sink) {
+	source, known := m.held.get(c.Source.Key)
+	if known && source.Digest == c.Source.Digest && to.copy(c.Source.Key, c.Key, m.consumes(r, c.Source.Key)) {
+		m.held.set(c)
+	} else {
+		m.invalidate(c.Key, c.After.Time)
+	}
+}
+
+// consumes reports whether all that a record does besides one copy is to replace its source, as RENAME and MOVE do.
+func (m *mirror) consumes(r *queued, source object.Key) bool {
+	return len(r.Changes) == 2 && slices.ContainsFunc(r.Changes, func(c changelog.Change) bool {
+		return c.Key == source && c.Source == nil && !c.Partial && m.follows(&c)
+	})
 }
 
 // toRead returns up to limit stale keys. Each must be given to gotRead or to failedRead.

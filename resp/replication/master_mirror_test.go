@@ -3,6 +3,8 @@ package replication
 import (
 	"math/bits"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kindredkv/kindred/cluster/feed"
@@ -58,6 +60,8 @@ func (m *model) change(c *changelog.Change) {
 	}
 	m.replica[c.Key.DB] = uint64(c.After.Digest)
 }
+
+func (m *model) copy(_, _ object.Key, _ bool) bool { return false }
 
 func (m *model) command([]byte) {}
 func (m *model) full() bool     { return false }
@@ -153,4 +157,48 @@ func TestMirrorRereadsAWriteThatWasRolledBack(t *testing.T) {
 	m.log(0, changelog.Revert, modelChange(1, m.stores[0][1]))
 	m.stores[0][1] = kept
 	m.finish(r)
+}
+
+// A replica copies a value only when it holds the version that was copied, and gives up the source only when the same
+// record replaces that.
+func TestMirrorForwardsCopies(t *testing.T) {
+	a, b := object.Key{Name: "a"}, object.Key{Name: "b"}
+	after := changelog.Version{Digest: 9, Time: 9}
+	copyOf := func(from, to object.Key, digest, before causal.Digest) changelog.Change {
+		source := &changelog.Source{Key: from, Digest: digest}
+		return changelog.Change{Key: to, Before: before, After: after, Source: source}
+	}
+	removal := func(before causal.Digest) changelog.Change {
+		return changelog.Change{Key: a, Before: before, After: after, Effect: encodeCommand([]byte("DEL"), []byte("a"))}
+	}
+	for name, c := range map[string]struct {
+		changes []changelog.Change
+		sent    string
+		stale   []object.Key
+	}{
+		"copy":           {[]changelog.Change{copyOf(a, b, 1, 2)}, "COPY", nil},
+		"rename":         {[]changelog.Change{removal(1), copyOf(a, b, 1, 2)}, "RENAME DEL", nil},
+		"other source":   {[]changelog.Change{removal(3), copyOf(a, b, 3, 2)}, "", []object.Key{a, b}},
+		"other target":   {[]changelog.Change{removal(1), copyOf(a, b, 1, 3)}, "DEL", []object.Key{b}},
+		"unsent removal": {[]changelog.Change{removal(3), copyOf(a, b, 1, 2)}, "COPY", []object.Key{a}},
+		"swap":           {[]changelog.Change{copyOf(a, b, 1, 2), copyOf(b, a, 2, 1)}, "COPY", []object.Key{a}},
+	} {
+		m, out := newMirror(), &output{databases: 1}
+		m.held.set(&changelog.Change{Key: a, After: changelog.Version{Digest: 1, Time: 1}})
+		m.held.set(&changelog.Change{Key: b, After: changelog.Version{Digest: 2, Time: 2}})
+		m.receive([]feed.News{{Records: []changelog.Record{{Time: after.Time, Changes: c.changes}}}}, true)
+		m.receive(nil, true)
+		m.advance(out)
+		var sent []string
+		for rest := out.w.Buf; len(rest) > 0; {
+			var args [][]byte
+			args, rest, _ = cutStrings(rest)
+			sent = append(sent, string(args[0]))
+		}
+		stale := m.toRead(readBatch)
+		slices.SortFunc(stale, func(a, b object.Key) int { return strings.Compare(a.Name, b.Name) })
+		if strings.Join(sent, " ") != c.sent || !slices.Equal(stale, c.stale) {
+			t.Errorf("%s: %q is sent and %v is stale, want %q and %v", name, sent, stale, c.sent, c.stale)
+		}
+	}
 }

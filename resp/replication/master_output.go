@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/rdb"
@@ -63,10 +64,7 @@ func (o *output) change(c *changelog.Change) {
 	if db >= o.databases || len(c.Effect) == 0 {
 		return
 	}
-	if db != o.selected {
-		writeCommand(&o.w, []byte("SELECT"), number(db))
-		o.selected = db
-	}
+	o.use(db)
 	for rest := c.Effect; len(rest) > 0 && o.err == nil; {
 		var args [][]byte
 		if args, rest, o.err = cutStrings(rest); o.err == nil {
@@ -75,12 +73,43 @@ func (o *output) change(c *changelog.Change) {
 	}
 }
 
+func (o *output) use(db int) {
+	if db != o.selected {
+		writeCommand(&o.w, []byte("SELECT"), number(db))
+		o.selected = db
+	}
+}
+
+func (o *output) copy(from, to object.Key, consume bool) (ok bool) {
+	fromDB, toDB := int(o.mapping.Shown(from.DB)), int(o.mapping.Shown(to.DB))
+	if max(fromDB, toDB) >= o.databases {
+		return false
+	}
+	source, target := []byte(from.Name), []byte(to.Name)
+	switch {
+	case consume && fromDB == toDB:
+		o.use(fromDB)
+		o.write([]byte("RENAME"), source, target)
+	case consume && from.Name == to.Name:
+		o.use(toDB)
+		o.write([]byte("DEL"), target) // it may have expired, which a replica does not see
+		o.use(fromDB)
+		o.write([]byte("MOVE"), source, number(toDB))
+	default:
+		o.use(fromDB)
+		o.write([]byte("COPY"), source, target, []byte("DB"), number(toDB), []byte("REPLACE"))
+	}
+	return true
+}
+
 // translate writes a command of an effect as the replica understands it. One without field TTLs gets the HDEL with
 // which the cluster removes an expired field.
 func (o *output) translate(args [][]byte) {
 	const payload = 3
 	switch name := string(args[0]); {
 	case (name == "HPEXPIREAT" || name == "HPERSIST") && !o.dialect.HasFieldTTLs():
+		return
+	case (name == "XCFGSET" || name == "XIDMPRECORD") && !o.dialect.HasProducers():
 		return
 	case name == "RESTORE" && len(args) > payload:
 		args[payload], o.err = o.dialect.Convert(args[payload])

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
@@ -141,6 +142,8 @@ XAUTOCLAIM stream@ g c~ 0 # COUNT ~|XCLAIM stream@ g c~ 0 #-1 FORCE|XGROUP CREAT
 XGROUP DESTROY stream@ g~|XGROUP DELCONSUMER stream@ g c~|XGROUP CREATECONSUMER stream@ g c~
 APPEND string@ a#|SETRANGE string@ ## r#|SETBIT string@ ## 1|BITFIELD string@ INCRBY u8 ## ~|PFADD sketch ## ## ##
 SET small~ # PXAT 99999999999999|INCR small~|DEL small~|RENAME small~ small~|MOVE small~ 3|COPY list@ copy REPLACE
+COPY hash@ hash@ REPLACE|COPY stream@ stream@ DB 3 REPLACE|COPY set@ spare|RENAME spare set@|MOVE spare 3
+COPY zset@ {zset1}spare REPLACE|RENAME {zset1}spare zset@|COPY string@ string@ REPLACE
 PEXPIREAT list@ 999999999999~|PERSIST list@|PEXPIREAT string@ 999999999999~|PERSIST string@
 MSET small~ # small~ #`, "\n")
 
@@ -240,6 +243,71 @@ func TestWayBackSendsChanges(t *testing.T) {
 	wantClean(t, replica)
 }
 
+// The replica renames, moves, copies and trims large values itself.
+func TestWayBackSendsCopies(t *testing.T) {
+	t.Parallel()
+	for i, server := range testkit.All {
+		t.Run(server.String(), func(t *testing.T) {
+			t.Parallel()
+			server.Path(t)
+			nodes := startNodes(t, []int{1, 3, 1}[i])
+			nodes[0].client().fillLarge("", 1000)
+			nodes[0].client().all("PEXPIREAT set 9999999999999\nXREADGROUP GROUP g c COUNT 2 STREAMS stream >")
+			nodes[0].client().replicated(len(nodes) - 1)
+			replica := startReplica(t, server, nodes[0])
+			var lines []string
+			for _, key := range []string{"list", "hash", "set", "zset", "stream", "string"} {
+				lines = append(lines, strings.Split(strings.ReplaceAll(
+					"COPY @ {@}near|RENAME {@}near @far|MOVE @far 3|COPY @ @far DB 3 REPLACE|RENAME @ {@}near|"+
+						"MULTI\nRENAME {@}near @\nINCR n\nEXEC", "@", key), "|")...)
+			}
+			at := replica.client()
+			for j, line := range append(lines, "LTRIM list 500 699", "LTRIM list 0 -2") {
+				c, before := nodes[j%len(nodes)].client(), at.infoNumber("slave_repl_offset")
+				c.all(line)
+				c.replicated(len(nodes))
+				if sent := at.infoNumber("slave_repl_offset") - before; sent > 1000 {
+					t.Errorf("%s: %d bytes", line, sent)
+				}
+			}
+			wantSameState(t, nodes[0], replica, false)
+			// Neither the source nor the target of these is a plain copy of a stored version.
+			c := nodes[0].client()
+			c.all("MULTI\nRPUSH list a\nRENAME list l\nCOPY set s\nSADD s a\nEXEC")
+			c.all("MULTI\nRENAME hash t\nRENAME zset hash\nRENAME t zset\nEXEC")
+			c.all("HPEXPIRE zset 1 FIELDS 1 e1")
+			await(t, "the field has expired", func() bool { return c.do("HEXISTS", "zset", "e1") == "0" })
+			c.all("COPY zset h")
+			c.replicated(len(nodes))
+			at.want("999", "HLEN", "h")
+			await(t, "the replica has lost the field", func() bool { return at.do("HLEN", "zset") == "999" })
+			wantSameState(t, nodes[0], replica, false)
+			wantClean(t, replica)
+		})
+	}
+}
+
+// A field whose TTL was removed in time stays, also when the replica learns of that after the deadline.
+func TestWayBackOfALateHPersist(t *testing.T) {
+	t.Parallel()
+	n := startNodes(t, 1)[0]
+	c := n.client()
+	c.fillLarge("", 200)
+	replica := startReplica(t, testkit.Redis8, n)
+	replica.signal(syscall.SIGSTOP)
+	ttl := int64(100)
+	for ; ; ttl *= 2 { // until HPERSIST is in time
+		c.all(fmt.Sprintf("HSET hash f v\nHPEXPIRE hash %d FIELDS 1 f", ttl))
+		if c.do("HPERSIST", "hash", "FIELDS", "1", "f") == "[1]" {
+			break
+		}
+	}
+	c.outlive(ttl)
+	replica.signal(syscall.SIGCONT)
+	c.replicated(1)
+	replica.client().want("[-1]", "HPTTL", "hash", "FIELDS", "1", "f")
+}
+
 // While transfers run through all nodes, the accounts at a replica always add up.
 func TestWayBackKeepsTransactionsWhole(t *testing.T) {
 	t.Parallel()
@@ -281,8 +349,12 @@ func TestWayBackBesidesKeys(t *testing.T) {
 		replica := startReplica(t, testkit.Redis7, nodes[0])
 		c, at, subscriber := nodes[size-1].client(), replica.client(), replica.client()
 		subscriber.do("SUBSCRIBE", "news")
-		c.all("PUBLISH news one\nMULTI\nSET k v\nPUBLISH news two\nEXEC")
-		for _, want := range []string{"[message news one]", "[message news two]"} {
+		subscriber.do("SSUBSCRIBE", "shard")
+		c.all("PUBLISH news one\nMULTI\nSET k v\nPUBLISH news two\nEXEC\nSPUBLISH shard three")
+		c.do("EVAL", "redis.call('PUBLISH', 'news', 'four')", "0")
+		for _, want := range []string{
+			"[message news one]", "[message news two]", "[smessage shard three]", "[message news four]",
+		} {
 			if got, err := subscriber.r.reply(); got != want {
 				t.Fatalf("%s, %v; want %s", got, err, want)
 			}
