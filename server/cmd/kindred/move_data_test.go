@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,6 +49,14 @@ func pipelined(t *testing.T, c redis.Conn, commands [][]string) []any {
 type heldValue struct {
 	text       string
 	key, field int64
+	distance   float64 // the score of a member that STOREDIST has written
+}
+
+// equal tolerates the rounding errors of a few trigonometric functions in distances.
+func (v heldValue) equal(w heldValue) bool {
+	near := math.Abs(v.distance-w.distance) <= 1e-14*w.distance
+	v.distance = w.distance
+	return near && v == w
 }
 
 // holdings are all that a server has, read by ordinary commands and not by Kindred's decoder of RDB files.
@@ -58,7 +67,8 @@ func holdingsOf(t *testing.T, c redis.Conn) holdings {
 	all := holdings{}
 	for _, library := range replyList(must(t, c, "FUNCTION", "LIST", "WITHCODE")) {
 		about := replyMap(library)
-		all["library "+replyText(about["library_name"])] = heldValue{replyText(about["library_code"]), -1, -1}
+		code := heldValue{text: replyText(about["library_code"]), key: -1, field: -1}
+		all["library "+replyText(about["library_name"])] = code
 	}
 	for _, db := range moveDatabases {
 		must(t, c, "SELECT", db)
@@ -74,10 +84,16 @@ func holdingsOf(t *testing.T, c redis.Conn) holdings {
 		replies := pipelined(t, c, reads)
 		for i, key := range keys {
 			name, deadline := fmt.Sprintf("%s %s %s", db, key, kinds[i]), replies[2*i+1].(int64)
-			if kinds[i] == "hash" {
+			switch {
+			case kinds[i] == "hash":
 				all.addFields(c, name, key, replyMap(replies[2*i]), deadline)
-			} else {
-				all[name] = heldValue{heldText(kinds[i], replies[2*i]), deadline, -1}
+			case strings.Contains(key, distancesKey):
+				for member, score := range replyMap(replies[2*i]) {
+					distance, _ := strconv.ParseFloat(replyText(score), 64)
+					all[name+" "+member] = heldValue{key: deadline, field: -1, distance: distance}
+				}
+			default:
+				all[name] = heldValue{text: heldText(kinds[i], replies[2*i]), key: deadline, field: -1}
 			}
 		}
 	}
@@ -99,7 +115,7 @@ func (h holdings) addFields(c redis.Conn, name, key string, fields map[string]an
 	names := slices.Sorted(maps.Keys(fields))
 	deadlines, _ := redis.Int64s(c.Do("HPEXPIRETIME", redis.Args{key, "FIELDS", len(names)}.AddFlat(names)...))
 	for i, field := range names {
-		v := heldValue{replyText(fields[field]), deadline, -1}
+		v := heldValue{text: replyText(fields[field]), key: deadline, field: -1}
 		if i < len(deadlines) { // Redis 7.0 has none
 			v.field = deadlines[i]
 		}
@@ -136,16 +152,23 @@ func streamText(stream map[string]any) string {
 			text += fmt.Sprint(replyTexts(p))
 		}
 		for _, consumer := range replyList(g["consumers"]) {
-			text += " consumer " + replyText(replyMap(consumer)["name"])
+			// On the way back, the entries that XNACK has released belong to a consumer without a name.
+			if name := replyText(replyMap(consumer)["name"]); name != "" {
+				text += " consumer " + name
+			}
 		}
 	}
 	return text
 }
 
 // differences compares two servers. What may have expired while they were read is left out.
-func differences(t *testing.T, got, want redis.Conn) (list []string) {
+func differences(t *testing.T, got, want redis.Conn) []string {
 	t.Helper()
-	have, should := holdingsOf(t, got), holdingsOf(t, want)
+	return holdingsOf(t, got).differences(holdingsOf(t, want))
+}
+
+func (h holdings) differences(want holdings) (list []string) {
+	have, should := maps.Clone(h), maps.Clone(want)
 	now := time.Now().UnixMilli()
 	expired := func(_ string, v heldValue) bool {
 		return v.key != -1 && v.key <= now || v.field != -1 && v.field <= now
@@ -155,7 +178,7 @@ func differences(t *testing.T, got, want redis.Conn) (list []string) {
 	both := maps.Clone(have)
 	maps.Copy(both, should)
 	for _, name := range slices.Sorted(maps.Keys(both)) {
-		if have[name] != should[name] {
+		if !have[name].equal(should[name]) {
 			list = append(list, fmt.Sprintf("%s:\n   got %+v\n  want %+v", name, have[name], should[name]))
 		}
 	}

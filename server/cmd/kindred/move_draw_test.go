@@ -107,8 +107,6 @@ type drawer struct {
 	*rand.Rand
 	commands []commandDoc
 	payloads []string // for RESTORE
-	// Redis 7.0 does not replicate a key that BITFIELD OVERFLOW FAIL creates, so its own replicas diverge.
-	redis7 bool
 	// Of the command being drawn: its row, and the count that an argument such as numkeys has announced.
 	doc       commandDoc
 	announced int
@@ -179,13 +177,37 @@ func (d *drawer) single() []string {
 		return []string{"XREADGROUP", "GROUP", d.pick("g0", "g1"), d.pick("c0", "c1"), "STREAMS", d.key(), ">"}
 	}
 	d.doc, d.announced = d.commands[d.IntN(len(d.commands))], 0
-	words := d.arguments(strings.Split(d.doc.name, "|"), d.doc.arguments)
-	// The last digit of a distance depends on the library of sines, and SORT gives equal texts in no defined order.
-	if slices.Contains(words, "STOREDIST") || slices.Contains(words, "BY") && slices.Contains(words, "ALPHA") {
-		return d.single()
-	}
-	if d.redis7 && slices.Contains(words, "FAIL") {
-		return d.single()
+	return d.reproducible(d.arguments(strings.Split(d.doc.name, "|"), d.doc.arguments))
+}
+
+// distancesKey is in the names of the keys that STOREDIST writes.
+const distancesKey = "distances"
+
+// reproducible adjusts the commands after which a real replica may differ from its own master.
+func (d *drawer) reproducible(words []string) []string {
+	by, storeDist := slices.Index(words, "BY"), slices.Index(words, "STOREDIST")
+	switch {
+	case slices.Contains(words, "FAIL"):
+		// No server replicates a BITFIELD whose writes all fail, though it has created or padded the key. This
+		// addition changes no bit, and has it replicated.
+		return append(words, "OVERFLOW", "WRAP", "INCRBY", "u4", "0", "0")
+	case by > 0 && strings.Contains(words[by+1], "*") && slices.Contains(words, "ALPHA"):
+		// Elements of equal weight stay in the order of a hash table, which each process seeds at random. So the
+		// result is the weights.
+		for i := range words {
+			if words[i] == "GET" {
+				words[i+1] = words[by+1]
+			}
+		}
+		return append(words, "GET", words[by+1])
+	case storeDist > 0:
+		// The last digits of a distance depend on the math library. They are compared with a tolerance, and no other
+		// command builds on them.
+		target := storeDist + 1
+		if d.doc.name == "geosearchstore" {
+			target = 1
+		}
+		words[target] = d.pick("", "{tag}") + distancesKey + d.number(0, 2)
 	}
 	return words
 }

@@ -30,8 +30,10 @@ func source(t *testing.T, kind testkit.Server, dir string, args ...string) *node
 func (n *node) url() string { return "redis://" + n.address(0) }
 
 // field is a field of INFO.
-func (c *client) field(name string) string {
-	_, rest, _ := strings.Cut(c.do("INFO"), "\n"+name+":")
+func (c *client) field(name string) string { return c.infoField("default", name) }
+
+func (c *client) infoField(section, name string) string {
+	_, rest, _ := strings.Cut(c.do("INFO", section), "\n"+name+":")
 	value, _, _ := strings.Cut(rest, "\r")
 	return value
 }
@@ -113,11 +115,11 @@ func (c *client) outlive(ms int64) {
 }
 
 // moveCluster starts a cluster of three nodes.
-func moveCluster(t *testing.T) []*node {
+func moveCluster(t *testing.T, args ...string) []*node {
 	t.Helper()
-	nodes := []*node{serve(t, t.TempDir())}
+	nodes := []*node{serve(t, t.TempDir(), args...)}
 	for range 2 {
-		nodes = append(nodes, serve(t, t.TempDir(), joining(nodes[0])...))
+		nodes = append(nodes, serve(t, t.TempDir(), append(joining(nodes[0]), args...)...))
 	}
 	awaitMembers(t, nodes...)
 	return nodes

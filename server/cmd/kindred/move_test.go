@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,12 +59,15 @@ func TestMove(t *testing.T) {
 func newMove(t *testing.T, kind testkit.Server, rng *rand.Rand) *move {
 	m := &move{t: t, kind: kind, oracleDir: t.TempDir()}
 	m.master, m.spare = source(t, kind, t.TempDir()), source(t, kind, t.TempDir())
-	m.oracle = source(t, kind, m.oracleDir, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
+	// With appendfsync everysec, a slow disk would delay the writes to the file.
+	m.oracle = source(t, kind, m.oracleDir,
+		"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
 	m.spare.replicate(m.master)
 	m.oracle.replicate(m.master)
-	m.relay, m.nodes, m.importer = relayTo(m.master), moveCluster(t), serve(t, t.TempDir())
+	patient := []string{"--request-timeout", "20s"} // for a busy machine
+	m.relay, m.nodes, m.importer = relayTo(m.master), moveCluster(t, patient...), serve(t, t.TempDir(), patient...)
 	m.writer, m.truth, m.cluster = m.master.conn(), m.oracle.conn(), m.nodes[1].conn()
-	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer), redis7: kind == testkit.Redis7}
+	m.draw = &drawer{Rand: rng, commands: writeCommands(t, m.writer)}
 	c := m.master.client()
 	c.all(everyType)
 	for _, key := range []string{"string", "list", "ints", "hash", "zset", "stream"} {
@@ -157,54 +159,91 @@ func (m *move) failover() {
 	c := m.master.client()
 	c.all("CLIENT PAUSE 600000 WRITE") // nothing expires either
 	awaitOffset(m.spare.client(), c)
+	awaitSurvey(c)
 	m.master.kill()
 	m.spare.client().all("REPLICAOF NO ONE")
 	m.oracle.replicate(m.spare)
 	m.master, m.writer = m.spare, m.spare.conn()
 }
 
+// awaitSurvey waits until the follower knows the replicas that a master has, which CLIENT KILL may have hidden from its
+// last INFO: it has asked once more, and has got the answer when it asks again.
+func awaitSurvey(master *client) {
+	own := 0
+	others := func() int {
+		var calls int
+		if _, err := fmt.Sscanf(master.infoField("commandstats", "cmdstat_info"), "calls=%d", &calls); err != nil {
+			master.t.Fatal(err)
+		}
+		own++
+		return calls - own
+	}
+	before := others()
+	await(master.t, "the follower has asked for the replicas", func() bool { return others() >= before+2 })
+}
+
 // imports imports a file of the oracle into an empty node, and compares.
 func (m *move) imports(name string) {
-	m.awaitOracle()
-	c := m.importer.conn()
+	c, master := m.importer.conn(), m.master.client()
+	defer master.Close()
 	pipelined(m.t, c, [][]string{{"FLUSHALL"}, {"FUNCTION", "FLUSH"}})
+	master.all("CLIENT PAUSE 600000 WRITE") // expiry would append to the file while it is read
+	m.awaitOracle()
 	m.importer.ask(0, "import", filepath.Join(m.oracleDir, name))
-	if name == "dump.rdb" {
-		wantSame(m.t, "after importing "+name, c, m.truth)
-		return
+	master.all("CLIENT UNPAUSE")
+	have := holdingsOf(m.t, c)
+	want := m.expected(have)
+	if name == "appendonlydir" && len(have.differences(want)) > 0 {
+		m.takeRewrittenStreams(want, have)
 	}
-	// A file that was rewritten as commands lacks the pending entries of deleted messages, for a real server too.
-	m.wantReplicaOr("after importing "+name, c, func() *node {
-		dir := m.t.TempDir()
-		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(m.oracleDir, name))); err != nil {
-			m.t.Fatal(err)
-		}
-		return source(m.t, m.kind, dir, "--appendonly", "yes")
-	})
+	m.wantEqual("after importing "+name, have, want)
 }
 
-// wantFollowed compares the cluster with the oracle. A key that the oracle itself has wrong must be as the master has
-// it: Redis 8.8 drops a field when it replays an HPERSIST after the field's deadline.
+// takeRewrittenStreams expects the streams that a real server loads from the oracle's append-only file, where Kindred
+// has the same. A file that was rewritten as commands lacks the pending entries of deleted messages.
+func (m *move) takeRewrittenStreams(want, have holdings) {
+	const files = "appendonlydir"
+	dir := m.t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, files), os.DirFS(filepath.Join(m.oracleDir, files))); err != nil {
+		m.t.Fatal(err)
+	}
+	loader := source(m.t, m.kind, dir, "--appendonly", "yes")
+	defer loader.kill()
+	for name, v := range holdingsOf(m.t, loader.conn()) {
+		if strings.HasSuffix(name, " stream") && v == have[name] {
+			want[name] = v
+		}
+	}
+}
+
 func (m *move) wantFollowed(when string) {
 	m.t.Helper()
-	m.wantReplicaOr(when, m.cluster, func() *node { return m.master })
+	have := holdingsOf(m.t, m.cluster)
+	m.wantEqual(when, have, m.expected(have))
 }
 
-// wantReplicaOr compares with the oracle. Where real servers differ among themselves, a key may be as a second one has
-// it. That server is asked only when there is a difference.
-func (m *move) wantReplicaOr(when string, got redis.Conn, second func() *node) {
-	m.t.Helper()
-	list := differences(m.t, got, m.truth)
-	if len(list) == 0 {
-		return
+// expected is what the oracle holds, with one exception. A Redis 8.8 replica ignores HPERSIST and HGETEX PERSIST when
+// they arrive after the field's deadline, and so hides a field that its master has. Kindred may have such a field, if
+// it is exactly the master's.
+func (m *move) expected(have holdings) holdings {
+	want := holdingsOf(m.t, m.truth)
+	if m.kind != testkit.Redis8 {
+		return want
 	}
-	others := differences(m.t, got, second().conn())
-	for _, difference := range list {
-		item, _, _ := strings.Cut(difference, "\n")
-		if slices.ContainsFunc(others, func(other string) bool { return strings.HasPrefix(other, item+"\n") }) {
-			m.t.Fatalf("%s, %d differences, among them:\n%s", when, len(list), difference)
+	c := m.master.conn()
+	defer func() { _ = c.Close() }()
+	for name, v := range holdingsOf(m.t, c) {
+		if _, ok := want[name]; !ok && strings.Contains(name, " hash ") && v == have[name] {
+			want[name] = v
 		}
-		m.t.Logf("%s, the real servers differ in %s", when, item)
+	}
+	return want
+}
+
+func (m *move) wantEqual(when string, have, want holdings) {
+	m.t.Helper()
+	if list := have.differences(want); len(list) > 0 {
+		m.t.Fatalf("%s, %d differences:\n%s", when, len(list), strings.Join(list[:min(len(list), 8)], "\n"))
 	}
 }
 
