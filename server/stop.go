@@ -13,10 +13,11 @@ import (
 
 // stopper implements SHUTDOWN, which has two phases:
 //
-//	draining  waits up to shutdown-timeout for the commands that were running. The node keeps serving, so that
-//	          SHUTDOWN ABORT can cancel. Then the WAL is synced; if that fails, the node stops only with FORCE.
+//	draining  waits up to shutdown-timeout for the commands that were running, and then for Redis replicas. The node
+//	          keeps serving, so that SHUTDOWN ABORT can cancel. Then the WAL is synced; if that fails, the node stops
+//	          only with FORCE.
 //	stopping  cannot be aborted: no new connections are accepted, and running commands finish. A signal
-//	          starts here.
+//	          starts here, after waiting for Redis replicas.
 //
 // SHUTDOWN NOW skips the wait and interrupts running commands.
 type stopper struct {
@@ -31,12 +32,13 @@ type stopper struct {
 // stopRequest holds the parameters of a shutdown.
 type stopRequest struct {
 	command.ShutdownMode
-	limit time.Time // when remaining clients are disconnected
+	limit  time.Time // when remaining clients are disconnected
+	waited bool      // the first phase has waited for Redis replicas
 }
 
 // stopRequest returns the request for a shutdown that begins now.
 func (n *Node) stopRequest(mode command.ShutdownMode) stopRequest {
-	o := stopRequest{mode, time.Now()}
+	o := stopRequest{ShutdownMode: mode, limit: time.Now()}
 	if !mode.Now {
 		o.limit = o.limit.Add(n.live.Config().ShutdownTimeout)
 	}
@@ -110,6 +112,8 @@ func (s *stopper) wait(w *draining, session *frontend.Session) {
 	limit, cancel := context.WithDeadline(w.ctx, o.limit)
 	_ = n.clients.Settle(limit, session) // the second phase interrupts slower commands
 	cancel()
+	resume := n.awaitReplicas(w.ctx, o.limit)
+	o.waited = true
 	var failed error
 	if !errors.Is(context.Cause(w.ctx), errAborted) {
 		failed = n.store.Sync()
@@ -135,7 +139,22 @@ func (s *stopper) wait(w *draining, session *frontend.Session) {
 		}
 		s.requests <- o
 	}
+	if !s.committed {
+		resume()
+	}
 	w.cancel(nil)
+}
+
+// awaitReplicas gives Redis replicas until a deadline to catch up. Writes stay paused until clients are cut off, or
+// until resume is called.
+func (n *Node) awaitReplicas(ctx context.Context, deadline time.Time) (resume func()) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	behind, resume := n.handler.AwaitReplicas(ctx, time.Until(deadline)+minGrace)
+	if behind > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		n.log.Warn("Redis replicas have not caught up within shutdown-timeout", "replicas", behind)
+	}
+	return resume
 }
 
 // minGrace is the minimum time that clients get for their last replies.
@@ -149,6 +168,9 @@ func (n *Node) stop(hurry context.Context, o stopRequest) error {
 		n.log.Info("received a second signal: stopping without waiting for clients")
 		time.AfterFunc(minGrace, cancel)
 	})()
+	if !o.Now && !o.waited {
+		n.awaitReplicas(hurry, o.limit.Add(-minGrace))
+	}
 	err := n.Stop(limit)
 	switch {
 	case err == nil:

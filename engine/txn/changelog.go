@@ -76,7 +76,8 @@ func (access *Access) replacements(describe changelog.Describer) (changes []chan
 			c.After.Time = dot.Time
 		}
 		c.Source = access.sourceOf(m.Key)
-		if c.Source == nil && m.Object.Outline == nil { // rows that come with an object cannot be read before the commit
+		// Rows that come with an object cannot be read before the commit.
+		if c.Source == nil && m.Object.Outline == nil {
 			c.Effect, _ = describe(m.Key.Name, nil, m.Object, nil)
 		}
 		changes = append(changes, c)

@@ -134,7 +134,7 @@ func infoServer(w *infoWriter) {
 func infoClients(w *infoWriter) {
 	s := w.h.Clients.Stats()
 	w.section("Clients")
-	w.field("connected_clients", s.ConnectedClients)
+	w.field("connected_clients", max(0, s.ConnectedClients-int64(replicasOf(w.h).Attached)))
 	w.field("cluster_connections", 0)
 	w.field("maxclients", w.h.Clients.Limits().MaxClients)
 	w.field("client_recent_max_input_buffer", s.MaxInput)
@@ -242,7 +242,10 @@ func infoStats(w *infoWriter) {
 	w.field("instantaneous_output_kbps", fmt.Sprintf("%.2f", rates.Output/1024))
 	w.zeros("instantaneous_input_repl_kbps", "instantaneous_output_repl_kbps")
 	w.field("rejected_connections", c.ConnectionsRejected)
-	w.zeros("sync_full", "sync_partial_ok", "sync_partial_err")
+	syncs := replicasOf(w.h).Syncs
+	w.field("sync_full", syncs.Full)
+	w.field("sync_partial_ok", syncs.PartialOK)
+	w.field("sync_partial_err", syncs.PartialErr)
 	w.field("expired_keys", keys.Expired)
 	w.field("expired_stale_perc", "0.00") // keys that have expired are found by their deadlines, not by samples
 	w.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
@@ -277,10 +280,7 @@ func infoStats(w *infoWriter) {
 func infoReplication(w *infoWriter) {
 	w.section("Replication")
 	writeMaster(w)
-	state := command.ReplicasState{ReplID: w.h.Process.RunID}
-	if w.h.Replicas != nil {
-		state = w.h.Replicas.State()
-	}
+	state := replicasOf(w.h)
 	w.field("connected_slaves", len(state.Replicas))
 	for i, s := range state.Replicas {
 		w.field(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", s.Host, s.Port, s.State, s.Offset, s.Lag))

@@ -73,9 +73,18 @@ func failover(r *command.Request) {
 		r.Fail("ERR FAILOVER not allowed in cluster mode.")
 	case len(r.Args) == 2 && r.Is(1, "abort"):
 		r.Fail("ERR No failover in progress.")
+	case len(replicasOf(r.Handler).Replicas) > 0:
+		r.Fail("ERR FAILOVER is not supported: stop the writers, WAIT for the replica, and give it REPLICAOF NO ONE.")
 	default:
 		r.Fail("ERR FAILOVER requires connected replicas.")
 	}
+}
+
+func replicasOf(h *command.Handler) command.ReplicasState {
+	if h.Replicas == nil {
+		return command.ReplicasState{ReplID: h.Process.RunID}
+	}
+	return h.Replicas.State()
 }
 
 // REPLCONF [option value ...]

@@ -32,6 +32,7 @@ type Master struct {
 	streams    map[string]*stream // by replication ID
 	idleID     string             // the replication ID while there is no replica
 	offset     int64              // the highest of all streams so far
+	syncs      command.Syncs
 }
 
 // NewMaster returns a Service without replicas.
@@ -81,6 +82,7 @@ func (s *Master) Sync(r *command.Request) {
 	if attached || len(r.Args) == 3 && s.resume(r, &h) {
 		return
 	}
+	s.countSnapshot(len(r.Args) == 3 && string(r.Args[1]) != "?")
 	snap := s.newSnapshot(&h)
 	id, offset := newID(), s.State().Offset
 	if !h.only {
@@ -104,6 +106,15 @@ func (s *Master) Sync(r *command.Request) {
 		st.linkMu.Lock()
 		st.link.online = true
 		st.linkMu.Unlock()
+	}
+}
+
+func (s *Master) countSnapshot(backlogWanted bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.syncs.Full++
+	if backlogWanted {
+		s.syncs.PartialErr++
 	}
 }
 
@@ -177,6 +188,7 @@ func (s *Master) resume(r *command.Request, h *handshake) bool {
 		s.running.Go(func() { s.h.Clients.Kill(frontend.Filter{IDs: []uint64{old.ID}}, nil) })
 	}
 	s.attached[r.Session] = st
+	s.syncs.PartialOK++
 	l.session, l.host, l.port, l.acked, l.lastHeard = r.Session, h.host, h.port, next-1, s.h.Now()
 	r.Reply.SimpleString("CONTINUE " + l.id)
 	r.Reply.Raw(missing)

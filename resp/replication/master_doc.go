@@ -25,7 +25,7 @@
 //
 // # Goroutines
 //
-// Each stream has two (master_stream.go). One polls the logs, also while the snapshot is sent. The other advances the mirror,
+// Each stream has two. One polls the logs, also while the snapshot is sent. The other advances the mirror,
 // reads stale keys and writes to the replica. If the replica is slow, the oldest records give way to marks of stale
 // keys, so memory grows with the keys that change and not with the writes.
 package replication

@@ -12,6 +12,7 @@ func (s *Master) State() command.ReplicasState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state := command.ReplicasState{ReplID: s.idleID, Offset: s.offset, First: s.offset + 1, BacklogOf: backlogBytes}
+	state.Attached, state.Syncs = len(s.attached), s.syncs
 	for i, r := range replicas {
 		if i == 0 || r.Offset > state.Offset {
 			state.ReplID, state.Offset, state.First = r.ReplID, r.Offset, r.First

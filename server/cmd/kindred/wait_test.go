@@ -27,13 +27,21 @@ func countedReplicas(t *testing.T, master *node) (transcript []string) {
 			}
 			transcript = append(transcript, line+": "+reply)
 		}
-		transcript = append(transcript, "connected: "+strconv.Itoa(c.infoNumber("connected_slaves")))
+		for _, field := range []string{"connected_slaves", "sync_full", "sync_partial_ok", "sync_partial_err"} {
+			transcript = append(transcript, field+": "+c.field(field))
+		}
 	}
 	const long = " 50000"
 	ask("SET k v", "WAIT 0 0", "WAIT 1 20", "WAITAOF 0 1 20", "ROLE", "CLIENT LIST TYPE replica")
 	plain := startReplica(t, testkit.Redis8, master)
 	ask("SET k v", "WAIT 1"+long, "WAIT 2 1000", "WAITAOF 0 1 20", "ROLE")
 	ask("MULTI", "WAIT 2 0", "DISCARD")
+	await(t, "the replica is not among the connected clients", func() bool {
+		return c.infoNumber("connected_clients") == strings.Count(c.do("CLIENT", "LIST", "TYPE", "normal"), "\n")
+	})
+	c.want("1", "CLIENT", "KILL", "TYPE", "replica")
+	await(t, "the replica is back", func() bool { return c.infoNumber("sync_partial_ok") == 1 })
+	ask("SET k v", "WAIT 1"+long)
 	logging := startReplica(t, testkit.Redis8, master, "--appendonly", "yes", "--appendfsync", "always")
 	ask("SET k v", "WAIT 2"+long, "WAIT 3 1000", "ROLE", "CLIENT LIST TYPE replica")
 	plain.signal(syscall.SIGSTOP)
@@ -74,4 +82,57 @@ func TestWaitCountsNodesAndReplicas(t *testing.T) {
 	c.replicated(3)
 	replica.client().want("new", "GET", "k")
 	wantText(t, c.do("ROLE"), "[127.0.0.1 "+strconv.Itoa(replica.port)+" ")
+}
+
+// A node that stops lets its replica catch up first, and takes no writes meanwhile.
+func TestStopWaitsForReplicas(t *testing.T) {
+	t.Parallel()
+	for name, stop := range map[string]func(*node){
+		"SHUTDOWN": func(n *node) { n.client().send(encode("SHUTDOWN")) },
+		"SIGTERM":  func(n *node) { n.signal(syscall.SIGTERM) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := serve(t, "", "--shutdown-timeout", "60")
+			replica, c, late := startReplica(t, testkit.Redis7, n), n.client(), n.client()
+			replica.signal(syscall.SIGSTOP)
+			c.all("SET k v")
+			stop(n)
+			await(t, "writes are paused", func() bool {
+				late.send(encode("INCR", "late"))
+				return c.infoNumber("blocked_clients") == 1
+			})
+			acknowledged := c.do("GET", "late")
+			replica.signal(syscall.SIGCONT)
+			if code := n.wait(); code != 0 || n.logged("have not caught up") {
+				t.Errorf("exit code %d", code)
+			}
+			replica.client().want("[v "+acknowledged+"]", "MGET", "k", "late")
+		})
+	}
+}
+
+// SHUTDOWN ABORT ends the wait for a replica and the pause of writes. A replica delays a stop only so long.
+func TestStopWithAStalledReplica(t *testing.T) {
+	t.Parallel()
+	n := serve(t, "", "--shutdown-timeout", "600")
+	replica, c, stopper := startReplica(t, testkit.Redis7, n), n.client(), n.client()
+	replica.signal(syscall.SIGSTOP)
+	c.all("SET k v")
+	stopper.send(encode("SHUTDOWN"))
+	await(t, "the stop is aborted", func() bool { return c.do("SHUTDOWN", "ABORT") == "OK" })
+	if reply, err := stopper.r.reply(); !strings.Contains(reply, "Errors trying to SHUTDOWN") {
+		t.Fatalf("SHUTDOWN answers %q, %v", reply, err)
+	}
+	c.all("SET k new\nCONFIG SET shutdown-timeout 1")
+	stopper.send(encode("SHUTDOWN"))
+	if code := n.wait(); code != 0 || !n.logged("have not caught up") {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+// A configuration that was written for a Redis with replicas does not stop the writes of a single node.
+func TestMinReplicasToWriteLeavesASingleNodeWritable(t *testing.T) {
+	t.Parallel()
+	serve(t, "", "--min-replicas-to-write", "1").client().want("OK", "SET", "k", "v")
 }
