@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// answer answers a question of a comparison. allowed says whether the asker may ask about a slot.
+// respond responds to a comparison request. allowed reports whether the peer may query a slot.
 func answer(view View, kind uint8, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
 	switch kind {
 	case kindGroups, kindRoots:
@@ -66,7 +66,7 @@ func answerBuckets(view View, question []byte, allowed func(object.Slot) bool) (
 	return out, nil
 }
 
-// answerLeaves answers with a page of leaves. Keys of one place are never parted.
+// respondLeaves responds with a page of leaves. Keys with the same position are never split across pages.
 func answerLeaves(view View, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
 	from, ranges, err := decodeLeavesRequest(question)
 	if err != nil {

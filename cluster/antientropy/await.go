@@ -8,10 +8,11 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// A node that was away gets its hints first. What they bring would be found to differ and sent twice, just when that node has most
-// to do. Neither side begins an exchange meanwhile: the node that has hints knows, and the other asks.
+// A node that was down receives its hints before it is repaired. Otherwise the hinted keys would be found to differ and
+// sent twice, just when that node is busiest. Neither side starts an exchange meanwhile: the hint holder checks its own
+// store, and the recovering node sends kindHints.
 
-// awaitsHints reports whether exchanges with a peer have yet to wait for the hints that this node has for it.
+// awaitsHints reports whether exchanges with a peer must still wait for the hints that this node holds for it.
 func (r *Repairer) awaitsHints(id ring.NodeID, p *peer, now time.Time) bool {
 	return !p.waiting.IsZero() && now.Sub(p.waiting) < hintPause && r.o.Store.HintsFor(engine.Owner(id)) > 0
 }
@@ -25,13 +26,13 @@ func (r *Repairer) serveHints(from ring.NodeID) []byte {
 	return []byte{0}
 }
 
-// hintsComing asks a peer whether it has hints for this node that are on their way. A peer that does not answer has none.
+// hintsPending asks a peer whether it is about to deliver hints to this node. A failed request counts as no.
 func (r *Repairer) hintsComing(ctx context.Context, peer ring.NodeID) bool {
 	answer, err := r.call(ctx, peer, kindHints, nil)
 	return err == nil && len(answer) == 1 && answer[0] == 1
 }
 
-// putOff leaves an exchange for later.
+// postpone reschedules an exchange.
 func (r *Repairer) putOff(j *job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

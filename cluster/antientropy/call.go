@@ -9,10 +9,10 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// errPeerGone says that a peer could not be asked.
+// errPeerGone means that a request to a peer failed.
 var errPeerGone = errors.New("the peer does not answer")
 
-// call asks a peer and waits for its answer. Bytes are counted and paid for.
+// call sends a request to a peer and waits for the response. The bytes of both are charged to the throttle.
 func (r *Repairer) call(ctx context.Context, to ring.NodeID, kind uint8, question []byte) ([]byte, error) {
 	timeout := r.o.Settings().Timeout
 	if kind < kindObjects {
@@ -39,7 +39,7 @@ func (r *Repairer) call(ctx context.Context, to ring.NodeID, kind uint8, questio
 	}
 }
 
-// frameOverhead is about what the frames of a question and its answer add.
+// frameOverhead approximates the framing bytes of a request and its response.
 const frameOverhead = 60
 
 func (r *Repairer) spend(n int) {

@@ -13,13 +13,13 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A store may drop its copy of a slot when other replicas cover every version in it: each key's context there covers the
-// one here. Trees tell that for nearly all keys at once, since equal contexts are equal objects. Where they differ, writes
-// that go past this store may be the reason, so nothing is fetched: what it has is sent, and the peer that has merged that
-// covers it. Contexts only grow from there.
+// A store may drop its copy of a slot once other replicas cover it, meaning that each key's context there covers the
+// context here. Merkle trees establish that for nearly all keys at once, because equal contexts imply equal objects. A
+// difference may be caused by newer writes that bypass this store, so nothing is fetched. The local object is sent
+// instead, and a peer that has merged it covers it from then on, because contexts only grow.
 
-// Cover has a peer cover all versions that this node holds of some slots when it is called. It returns without an error
-// when the peer does, has them on its disk, and says that it is a primary of the slots by the ring of that version.
+// Cover makes a peer cover all versions that this node currently holds of the slots. It succeeds once the peer has them
+// on disk and confirms that it is a primary of the slots in the given ring version.
 func (r *Repairer) Cover(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64) error {
 	before, err := r.hold(ctx, peer, slots, version)
 	if err != nil {
@@ -35,10 +35,10 @@ func (r *Repairer) Cover(ctx context.Context, peer ring.NodeID, slots *engine.Sl
 	return err
 }
 
-// errRestarted says that a peer's store was opened again: what it said before may be lost.
+// errRestarted means that a peer reopened its store, so what it acknowledged earlier may be lost.
 var errRestarted = fmt.Errorf("%w: it has restarted", errPeerGone)
 
-// send sends this node's objects of keys that the peer has otherwise, a page at a time.
+// send sends this node's objects of the differing keys to the peer, a page at a time.
 func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Difference) error {
 	for len(found) > 0 {
 		if err := r.pace.Wait(ctx); err != nil {
@@ -72,8 +72,8 @@ func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Differenc
 	return nil
 }
 
-// hold asks a peer to sync, and to say that it is a primary of slots by the ring of a version. The answer is the epoch of its
-// store.
+// hold makes a peer sync and confirm that it is a primary of the slots in the given ring version. It returns the epoch
+// of the peer's store.
 func (r *Repairer) hold(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64) (epoch uint64, err error) {
 	answer, err := r.call(ctx, peer, kindHold, appendSlots(binary.BigEndian.AppendUint64(nil, version), slots))
 	if err != nil {
@@ -84,7 +84,7 @@ func (r *Repairer) hold(ctx context.Context, peer ring.NodeID, slots *engine.Slo
 	return epoch, answered.Err(ErrMalformed)
 }
 
-// serveHold answers with the epoch of the store when all that was merged before is on disk.
+// serveHold responds with the store's epoch, once all earlier merges are on disk.
 func (r *Repairer) serveHold(payload []byte, set *engine.SlotSet) ([]byte, error) {
 	asked := wire.NewReader(payload)
 	version, slots := asked.Uint64(), readSlots(&asked)
@@ -100,7 +100,7 @@ func (r *Repairer) serveHold(payload []byte, set *engine.SlotSet) ([]byte, error
 	return binary.BigEndian.AppendUint64(nil, r.o.Store.Epoch()), nil
 }
 
-// serveCover merges all objects that a peer is about to drop, or says why not.
+// serveCover merges the objects that a peer is about to drop. It fails if any of them is refused.
 func (r *Repairer) serveCover(payload []byte, set *engine.SlotSet) error {
 	items, err := decodeMerge(payload, set)
 	if err != nil {
@@ -110,8 +110,8 @@ func (r *Repairer) serveCover(payload []byte, set *engine.SlotSet) error {
 	return transfer.Merge(r.o.Store, items)
 }
 
-// DropSlot forgets all that this store holds of a slot, if the slot has not changed since changed was its Store.Changed.
-// It returns how many keys it forgot; fewer than there were when the slot changed meanwhile.
+// DropSlot erases a slot from the store, provided that Store.Changed still equals changed. It returns the number of
+// erased keys. Keys that change during the drop are kept.
 func DropSlot(store *engine.Store, slot object.Slot, changed uint64) (dropped int, err error) {
 	set := &engine.SlotSet{}
 	set.Add(slot)
@@ -134,13 +134,13 @@ func DropSlot(store *engine.Store, slot object.Slot, changed uint64) (dropped in
 	return dropped, nil
 }
 
-// dropAtOnce is the number of keys that are forgotten in one batch.
+// dropAtOnce is the number of keys erased in one batch.
 const dropAtOnce = 512
 
-// dropping forgets a key, if the store still has what was seen.
+// dropTxn erases a key if its digest is unchanged.
 type dropping struct{ item }
 
-// Run forgets the key.
+// Run erases the key.
 func (d *dropping) Run(access *engine.Access) {
 	if digestOf(access.Raw(d.key)) == d.digest {
 		access.Forget(d.key)

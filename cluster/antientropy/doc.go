@@ -1,13 +1,13 @@
-// Package antientropy makes replicas equal that have come apart, without a client reading anything.
+// Package antientropy repairs diverged replicas in the background, without client reads.
 //
-// Two nodes compare the trees of the slots that both replicate: first a hash over each group of slots, then the roots of
-// the slots in groups that differ, then buckets, and then the leaves of the buckets that differ, which name the keys.
-// Keys that still differ a little later are joined, both ways. All of this runs at the one node that began the exchange;
-// the other answers questions and keeps nothing between them, so that any message may be lost.
+// Two nodes compare the Merkle trees of the slots that both replicate: first a hash per group of slots, then the roots
+// of the slots in differing groups, then buckets, and finally the leaves of differing buckets, which name the keys.
+// Keys that still differ shortly afterwards are merged in both directions. The initiator drives the exchange. The
+// responder is stateless, so any message may be lost.
 //
-// Exchange is the comparison as a state machine without I/O. Repairer is what runs it: a trickle of exchanges with every
-// peer in turn, at once for slots that a fault has touched, and at a rate. The package also verifies this node's trees
-// against its data, and reaps tombstones that nothing needs any more.
+// Start with Exchange, the comparison as a state machine without I/O. Repairer runs it under a rate limit: periodically
+// with each peer, and promptly for slots that a failure has touched. The package also verifies this node's trees
+// against its data, and reaps tombstones that are no longer needed.
 //
-// After DeCandia et al., Dynamo (2007), section 4.7. DESIGN.md tells the rest.
+// See DESIGN.md, and DeCandia et al., Dynamo (2007), section 4.7.
 package antientropy

@@ -3,11 +3,11 @@ package antientropy
 import "errors"
 
 var (
-	// ErrNotShared says that the two nodes do not both replicate a slot, as the node that was asked sees it: they know
-	// different rings for a moment.
+	// ErrNotShared means that the responder does not see a slot as replicated by both nodes, because their rings differ
+	// temporarily. Peers recognize it by its text.
 	ErrNotShared = errors.New("not a slot that both nodes replicate")
-	// ErrTooOld says that a message was under way for longer than messages may be.
+	// ErrTooOld means that a message was in flight for longer than the timeout.
 	ErrTooOld = errors.New("the message is too old")
-	// ErrRunning says that a run of repair is under way.
+	// ErrRunning means that a manual repair is already running.
 	ErrRunning = errors.New("a run of repair is under way")
 )

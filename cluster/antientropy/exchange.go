@@ -9,45 +9,46 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// Exchange is one comparison of this node's replica of some slots with a peer's. It does no I/O: Next gives the question
-// to send, Take takes the answer. A question whose answer was lost is simply sent again.
+// Exchange is one comparison of this node's replica of some slots with a peer's. It does no I/O: Next returns the
+// request to send, and Handle processes the response. If a response is lost, the request can be sent again.
 //
-//	groups   a hash for each of 64 groups of slots         2.5 KB, all that equal replicas cost
-//	roots    the roots of the slots in groups that differ  8 bytes a slot
-//	buckets  the trees of slots that differ                128 bytes a slot, some slots at a time
-//	again    the same, after a pause; only of a patient exchange
-//	leaves   the keys in buckets that differ               a page at a time
+//	groups   a hash for each of 64 groups of slots   2.5 KB, the whole cost for equal replicas
+//	roots    the slot roots in differing groups      8 bytes per slot
+//	buckets  the trees of differing slots            128 bytes per slot, in batches
+//	recheck  the same trees, after a pause           only if skipBusy is set
+//	leaves   the keys in differing buckets           a page at a time
 //
-// Buckets are compared leaf by leaf before the next slots are looked at, so that what an exchange holds is bounded
-// however much differs.
+// The buckets of one batch are compared leaf by leaf before the next batch starts, so memory is bounded however much
+// differs.
 //
-// Where writes arrive all the time two trees are hardly ever equal, and leaves cost what the bucket holds. So a patient
-// exchange looks at the trees twice and leaves alone those buckets whose difference has changed: what was on its way
-// has moved on. Whatever a fault has left stays the same.
+// Under continuous writes two trees are hardly ever equal, and listing leaves costs as much as the bucket is large.
+// With skipBusy the exchange therefore compares the trees twice and skips buckets whose difference has changed, which
+// indicates writes in flight. A difference left by a failure stays the same.
 type Exchange struct {
 	view    View
 	patient bool
 
-	grouped bool            // groups have yet to be asked for, of the slots in open
-	open    *engine.SlotSet // slots whose roots have yet to be asked for; nil when done
-	slots   []object.Slot   // slots that differ, and whose trees have yet to be asked for
-	asked   int             // the first of slots that are asked for
-	seen    []merkle.Tree   // of those, what the difference of the trees was at the first look; nil before
-	skipped engine.SlotSet  // slots with buckets that were left alone
-	ranges  []Range         // buckets that differ, and whose leaves have yet to be asked for
+	grouped bool            // the group hashes of open are still to be requested
+	open    *engine.SlotSet // slots whose roots are still to be requested; nil when done
+	slots   []object.Slot   // differing slots whose trees are still to be requested
+	asked   int             // length of the prefix of slots in the current request
+	seen    []merkle.Tree   // their tree differences at the first comparison; nil before it
+	skipped engine.SlotSet  // slots with skipped buckets
+	ranges  []Range         // differing buckets whose leaves are still to be requested
 	explain []bool          // for each range, whether a leaf was found to differ
-	cursor  Place           // where in ranges the comparison goes on
+	cursor  Place           // where the comparison of ranges continues
 
 	found []Difference
-	// unexplained are slots with buckets that differ and leaves that do not.
+	// unexplained lists the slots whose buckets differ although their leaves do not.
 	unexplained []object.Slot
 	compared    int
 }
 
 const (
-	// fewSlots is up to how many slots go without groups and roots: their trees are no larger.
+	// fewSlots is the number of slots up to which groups and roots are skipped, because sending the trees is no more
+	// expensive.
 	fewSlots = 16
-	// foundLimit is how many differences are gathered before somebody has to see to them.
+	// foundLimit is the number of differences after which the caller must drain them.
 	foundLimit = 4096
 )
 
@@ -66,7 +67,7 @@ func NewExchange(view View, slots *engine.SlotSet, patient bool) *Exchange {
 	return x
 }
 
-// Next is the question to ask next. more is false when all has been compared.
+// Next returns the next request. more is false when the comparison is finished.
 func (x *Exchange) Next() (kind uint8, question []byte, more bool) {
 	switch {
 	case len(x.ranges) > 0:
@@ -88,7 +89,7 @@ func (x *Exchange) Next() (kind uint8, question []byte, more bool) {
 	}
 }
 
-// Take takes the answer to the last question. After an error the exchange is over.
+// Handle processes the response to the last request. An error ends the exchange.
 func (x *Exchange) Take(answer []byte) error {
 	switch {
 	case len(x.ranges) > 0:
@@ -102,23 +103,23 @@ func (x *Exchange) Take(answer []byte) error {
 	}
 }
 
-// Early reports whether the next question should wait, so that what is on its way arrives.
+// NeedsDelay reports whether the next request should wait for writes in flight to arrive.
 func (x *Exchange) Early() bool { return x.seen != nil }
 
-// Skipped are the slots with buckets that a patient exchange left alone.
+// Skipped returns the slots with buckets that were skipped as busy.
 func (x *Exchange) Skipped() *engine.SlotSet { return &x.skipped }
 
-// Full reports whether so many differences were found that they should be seen to before the exchange goes on.
+// Full reports whether the caller should drain Found before it continues.
 func (x *Exchange) Full() bool { return len(x.found) >= foundLimit }
 
-// Found takes the differences found so far.
+// Found returns and clears the differences found so far.
 func (x *Exchange) Found() []Difference {
 	found := x.found
 	x.found = nil
 	return found
 }
 
-// Unexplained are the slots whose trees differ though their leaves do not: one of the trees may be wrong.
+// Unexplained returns the slots whose trees differ although their leaves do not. One of the trees may be wrong.
 func (x *Exchange) Unexplained() []object.Slot { return x.unexplained }
 
 // Compared is the number of keys compared so far.
@@ -190,7 +191,7 @@ func (x *Exchange) takeBuckets(answer []byte) error {
 	return nil
 }
 
-// compareTrees is what differs between the own and the peer's trees of the slots that were asked for, bucket by bucket.
+// compareTrees returns the XOR of the local and the peer's tree for each requested slot.
 func (x *Exchange) compareTrees(answer []byte) ([]merkle.Tree, error) {
 	r := wire.NewReader(answer)
 	differences := make([]merkle.Tree, x.asked)
@@ -203,7 +204,7 @@ func (x *Exchange) compareTrees(answer []byte) ([]merkle.Tree, error) {
 	return differences, r.Err(ErrMalformed)
 }
 
-// lookAgain keeps the slots that differ to be asked for once more. It reports whether there are any.
+// scheduleRecheck queues the differing slots for a second comparison, and reports whether there are any.
 func (x *Exchange) lookAgain(differences []merkle.Tree) bool {
 	var slots []object.Slot
 	for i, slot := range x.slots[:x.asked] {
@@ -219,7 +220,7 @@ func (x *Exchange) lookAgain(differences []merkle.Tree) bool {
 	return true
 }
 
-// takeLeaves merges a page of the peer's leaves with this node's own of the same places.
+// handleLeaves compares a page of the peer's leaves with the local leaves at the same positions.
 func (x *Exchange) takeLeaves(answer []byte) error {
 	next, theirs, err := decodeLeaves(answer)
 	if err != nil {
@@ -267,10 +268,10 @@ func (x *Exchange) takeLeaves(answer []byte) error {
 	return nil
 }
 
-// last is the place of the last difference.
+// last returns the position of the last difference.
 func (x *Exchange) last() Place { return placeOf(x.found[len(x.found)-1].Key) }
 
-// differ notes a key if its digests differ. It returns rest.
+// differ records a key if its digests differ. It returns remaining unchanged.
 func (x *Exchange) differ(key object.Key, d Difference, rest []Leaf) []Leaf {
 	if d.Own != d.Theirs {
 		d.Key = key
@@ -279,7 +280,7 @@ func (x *Exchange) differ(key object.Key, d Difference, rest []Leaf) []Leaf {
 	return rest
 }
 
-// check refuses a page that is not one of this question: leaves in order, each in one of the ranges and before next.
+// check verifies that a page matches the request: its leaves are in order, within the ranges and before next.
 func (x *Exchange) check(next Place, leaves []Leaf) error {
 	if next <= x.cursor || next > endPlace || next < endPlace && len(leaves) == 0 {
 		return ErrMalformed

@@ -7,13 +7,13 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Fetch has this node cover all versions that a peer held of some slots when it was called. Unlike an exchange it leaves
-// nothing out because it may be on its way, and gives nothing.
+// Fetch makes this node cover all versions that a peer currently holds of the slots. Unlike a repair exchange, it does
+// not skip writes that may be in flight, and sends no objects.
 func (r *Repairer) Fetch(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet) error {
 	return r.compare(ctx, peer, slots, r.take)
 }
 
-// compare compares slots with a peer and hands what differs on, some at a time.
+// compare compares slots with a peer and passes the differences to differ in batches.
 func (r *Repairer) compare(
 	ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, differ func(context.Context, ring.NodeID, []Difference) error,
 ) error {
@@ -39,7 +39,7 @@ func (r *Repairer) compare(
 	}
 }
 
-// take merges the peer's objects of keys that it has otherwise.
+// pull fetches and merges the peer's objects of the differing keys.
 func (r *Repairer) take(ctx context.Context, peer ring.NodeID, found []Difference) error {
 	for len(found) > 0 {
 		if err := r.pace.Wait(ctx); err != nil {
@@ -68,7 +68,7 @@ func (r *Repairer) take(ctx context.Context, peer ring.NodeID, found []Differenc
 	return nil
 }
 
-// Spend pays for bytes that were taken or given by other ways than this package's, and waits until they are paid for.
+// Spend charges n bytes of other traffic to the Repairer's throttle, and waits until the throttle admits them.
 func (r *Repairer) Spend(ctx context.Context, n int) error {
 	r.spend(n)
 	return r.pace.Wait(ctx)

@@ -9,14 +9,14 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Slots are compared in groups first: of equal replicas a hash for each group is all that travels.
+// Slots are compared in groups first, so that equal replicas exchange only one hash per group.
 const (
 	groups    = 64
 	groupSize = object.Slots / groups
 )
 
-// groupHashes hashes the roots of the set's slots, a hash for each group. A group without data has 0, whatever slots of it
-// are in the set.
+// groupHashes returns one hash per group over the roots of the set's slots. A group without data hashes to 0, whichever
+// of its slots are in the set.
 func groupHashes(view View, set *engine.SlotSet) (hashes [groups]uint64) {
 	var b [groupSize * 8]byte
 	for g := range hashes {
@@ -38,7 +38,7 @@ func groupHashes(view View, set *engine.SlotSet) (hashes [groups]uint64) {
 	return hashes
 }
 
-// within is the slots of the set that are in the groups.
+// within returns the slots of set that are in the groups of the bit set chosen.
 func within(set *engine.SlotSet, chosen uint64) *engine.SlotSet {
 	out := &engine.SlotSet{}
 	const words = len(engine.SlotSet{}) / groups

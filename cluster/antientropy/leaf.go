@@ -9,17 +9,17 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Place is where a key stands in the order of all keys: its slot above its position. Rows are in this order.
+// Position is a key's position in storage order: its slot in the high bits, and its merkle.Position in the low bits.
 type Place uint64
 
-// endPlace is past every key.
+// endPosition is past every key.
 const endPlace = Place(object.Slots) << merkle.PositionBits
 
 func placeOf(key object.Key) Place {
 	return startOf(key.Slot()) | Place(merkle.PositionOf(key))
 }
 
-// startOf is the first place of a slot.
+// startOf returns the first position of a slot.
 func startOf(slot object.Slot) Place { return Place(slot) << merkle.PositionBits }
 
 func (p Place) slot() object.Slot { return object.Slot(p >> merkle.PositionBits) }
@@ -28,19 +28,19 @@ func (p Place) position() merkle.Position {
 	return merkle.Position(p) & (1<<merkle.PositionBits - 1)
 }
 
-// Leaf is what a replica tells of a key: where it is, its name, and the digest of the context that the replica has of it.
+// Leaf is a replica's summary of a key: its position, its name and the digest of its context.
 type Leaf struct {
 	Place  Place
 	Key    object.Key
 	Digest causal.Digest
 }
 
-// compare is the order of rows.
+// compare orders leaves in storage order.
 func (l *Leaf) compare(o *Leaf) int {
 	return cmp.Or(cmp.Compare(l.Place, o.Place), cmp.Compare(l.Key.DB, o.Key.DB), cmp.Compare(l.Key.Name, o.Key.Name))
 }
 
-// Range is some buckets of one slot, as a bit set.
+// Range is a bit set of buckets of one slot.
 type Range struct {
 	Slot    object.Slot
 	Buckets uint16
@@ -53,7 +53,7 @@ func (r Range) has(p Place) bool {
 // bucketBits is how many bits of a position are below those that name its bucket.
 var bucketBits = merkle.PositionBits - bits.Len(merkle.Buckets-1)
 
-// each calls visit with the first place of every bucket of the range and the place behind the bucket.
+// each calls visit with the positions [start, end) of every bucket in the range.
 func (r Range) each(visit func(start, end Place) error) error {
 	for b := range merkle.Buckets {
 		if r.Buckets&(1<<b) == 0 {
@@ -67,7 +67,8 @@ func (r Range) each(visit func(start, end Place) error) error {
 	return nil
 }
 
-// Difference is a key of which two replicas have different contexts. A digest of 0 is a replica that knows nothing of it.
+// Difference is a key whose contexts differ between two replicas. A digest of 0 means that the replica does not have
+// the key.
 type Difference struct {
 	Key         object.Key
 	Own, Theirs causal.Digest
@@ -77,6 +78,6 @@ type Difference struct {
 type View interface {
 	// Tree is a copy of the slot's tree.
 	Tree(object.Slot) merkle.Tree
-	// Leaves visits the keys of a range from a place on, in order, until visit returns false.
+	// Leaves visits the keys of a range in order, starting at from, until visit returns false.
 	Leaves(r Range, from Place, visit func(Leaf) bool) error
 }

@@ -9,23 +9,22 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// job is one exchange to be made.
+// job is a scheduled exchange.
 type job struct {
 	peer  ring.NodeID
 	slots *engine.SlotSet
-	// whole says that slots are all that are shared with the peer.
+	// whole means that slots holds all slots shared with the peer.
 	whole bool
-	// thorough says to compare leaves also where writes are arriving.
+	// thorough disables the skipping of busy buckets.
 	thorough bool
 
-	// How it went:
-	busy     time.Duration   // what the peer and this node took for questions and answers
-	fruitful bool            // enough was joined for what was compared
-	skipped  *engine.SlotSet // slots with buckets that were left alone
+	// The outcome:
+	busy     time.Duration   // time spent on comparison requests, by both nodes
+	fruitful bool            // enough keys were repaired, relative to those compared
+	skipped  *engine.SlotSet // slots with skipped buckets
 }
 
-// exchangeLoop makes one exchange after the other: those of a run that was asked for, those of touched slots, and else
-// the trickle.
+// exchangeLoop runs one exchange at a time. Manual repairs come first, then touched slots, then periodic exchanges.
 func (r *Repairer) exchangeLoop(ctx context.Context) {
 	trickle := time.Now().Add(r.jittered(roundPause))
 	for {
@@ -56,11 +55,11 @@ func (r *Repairer) exchangeLoop(ctx context.Context) {
 			r.putOff(j)
 			continue
 		}
-		_ = r.do(ctx, j) // which has noted its failure
+		_ = r.do(ctx, j) // do has recorded any failure
 	}
 }
 
-// await waits for a while, or less when there may be something to do.
+// await sleeps for d, or until there may be work.
 func (r *Repairer) await(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -71,13 +70,13 @@ func (r *Repairer) await(ctx context.Context, d time.Duration) {
 	}
 }
 
-// jittered is between half of d and one and a half.
+// jittered returns a random duration between 0.5 and 1.5 times d.
 func (r *Repairer) jittered(d time.Duration) time.Duration {
 	return time.Duration((0.5 + r.o.Jitter()) * float64(d))
 }
 
-// nextTouched is the exchange of touched slots whose turn it is. When there is none, at is when there may be; zero for
-// never.
+// nextTouched returns an exchange of touched slots that is ready to run. If there is none, at is when one may be ready,
+// or zero for never.
 func (r *Repairer) nextTouched() (j *job, at time.Time) {
 	shared := r.shared.with(r.o.Ring())
 	r.mu.Lock()
@@ -86,7 +85,7 @@ func (r *Repairer) nextTouched() (j *job, at time.Time) {
 	for id, set := range shared {
 		p := r.peer(id)
 		if p.touchedAt.IsZero() || !r.o.Peers.Up(string(id)) {
-			continue // when it comes up, its slots are touched
+			continue // its slots are touched when it reconnects
 		}
 		due := p.touchedAt.Add(touchPause)
 		if due.Before(p.retryAt) {
@@ -102,7 +101,7 @@ func (r *Repairer) nextTouched() (j *job, at time.Time) {
 			continue
 		}
 		taken := p.take(set)
-		p.touched, p.touchedAt = engine.SlotSet{}, time.Time{} // the rest is not shared
+		p.touched, p.touchedAt = engine.SlotSet{}, time.Time{} // the remainder is not shared
 		if isEmpty(taken) {
 			continue
 		}
@@ -111,7 +110,7 @@ func (r *Repairer) nextTouched() (j *job, at time.Time) {
 	return nil, at
 }
 
-// nextInTurn is the exchange with the peer whose turn it is longest.
+// nextPeriodic returns an exchange with the eligible peer that has waited longest, or nil.
 func (r *Repairer) nextInTurn() *job {
 	shared := r.shared.with(r.o.Ring())
 	r.mu.Lock()
@@ -133,7 +132,7 @@ func (r *Repairer) nextInTurn() *job {
 	return &job{peer: next, slots: shared[next], whole: true, thorough: p.overdue()}
 }
 
-// do makes an exchange and notes how it ended.
+// do runs an exchange and records its outcome.
 func (r *Repairer) do(ctx context.Context, j *job) error {
 	err := r.exchange(ctx, j)
 	if ctx.Err() != nil {
@@ -148,7 +147,7 @@ func (r *Repairer) do(ctx context.Context, j *job) error {
 		r.stats.failed.Add(1)
 		level := r.o.Logger.Warn
 		if errors.Is(err, errPeerGone) || errors.Is(err, ErrNotShared) {
-			level = r.o.Logger.Debug // which others report, or which passes
+			level = r.o.Logger.Debug // transient, or logged elsewhere
 		}
 		level("an exchange failed, it is made again later", "peer", j.peer, "error", err)
 		return err

@@ -18,62 +18,63 @@ import (
 type Peers interface {
 	// Up reports whether there is a connection to the node.
 	Up(id string) bool
-	// Call sends a request and calls done once, from any goroutine, with the reply or why there is none.
+	// Call sends a request and calls done once, from any goroutine, with the reply or an error.
 	Call(id string, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 }
 
 // The status of a reply.
 const (
-	// StatusOK says that the payload is an answer.
+	// StatusOK means that the payload is the response.
 	StatusOK uint8 = iota
-	// StatusRefused says that the payload is why there is none.
+	// StatusRefused means that the payload is an error text.
 	StatusRefused
 )
 
-// Settings are what a node can change while it runs.
+// Settings can change while the node runs.
 type Settings struct {
-	// Rate is how many bytes a second this node spends on what it began: questions, answers, objects, and the rows it
-	// verifies. 0 pauses all of it. What peers began is answered at their rate.
+	// Rate limits the work that this node initiates, in bytes per second: requests, responses, objects and verified
+	// rows. 0 pauses all of it. Exchanges that peers initiate run at their rate.
 	Rate int64
-	// Timeout is how long a message with objects may be under way. Older ones are refused.
+	// Timeout is how long a message with objects may be in flight. Older ones are refused.
 	Timeout time.Duration
-	// Oldest is how old the objects in any message can be when they are merged: Timeout, and how long a command may hold
-	// an answer before it uses it.
+	// Oldest is the maximum age of a message's objects when they are merged: Timeout, plus the time that a command may
+	// hold a response before using it.
 	Oldest time.Duration
 }
 
-// Copies is the way of large objects from store to store.
+// Copies transfers large objects between stores.
 type Copies interface {
-	// Fetch has this store cover what a peer holds of a key. pay is told of bytes that came, and may wait.
+	// Fetch makes this store cover the peer's version of a key. charge is called with the bytes received, and may
+	// block.
 	Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error
-	// Push has a peer cover what this store holds of a key. sent is false when it did already.
+	// Push makes a peer cover this store's version of a key. sent is false if it already did.
 	Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent bool, err error)
 }
 
-// Options are the parts a Repairer works with.
+// Options are the dependencies of a Repairer.
 type Options struct {
 	Self     ring.NodeID
 	Store    *engine.Store
 	Peers    Peers
 	Ring     func() *ring.Table
 	Settings func() Settings
-	// CatchUp makes this node's and a peer's object of a key equal, where it is a large collection. done is called once, from any
-	// goroutine. nil: it is fetched and sent whole.
+	// CatchUp reconciles a large collection with a peer, and calls done once, from any goroutine. If it is nil, such
+	// objects are transferred whole.
 	CatchUp func(peer ring.NodeID, key object.Key, done func(error))
-	// Copies brings objects to and from peers that are too large for a message. nil: they stay as they are.
+	// Copies transfers objects that are too large for a message. If it is nil, they are not repaired.
 	Copies Copies
-	// Hints reports whether this node keeps hints for a slot, or any copy that it has yet to hand over. nil: it never does.
+	// Hints reports whether this node holds hints for a slot, or a copy that it has not handed off. It may be nil.
 	Hints func(object.Slot) bool
-	// Doubts reports whether what this node holds of a key is not to be given to others yet. nil: it never is.
+	// InDoubt reports whether this node's version of a key must not be sent to other nodes yet. It may be nil.
 	Doubts func(object.Key) bool
-	// ReapPause is the mean pause between two ways through the tombstones; 0: 5 s.
+	// ReapPause is the mean pause between two passes over the tombstones. 0 means 5 s.
 	ReapPause time.Duration
-	// Now is the wall clock: by it tombstones are young or old.
+	// Now is the wall clock that determines the age of tombstones.
 	Now func() time.Time
 	// Jitter returns a number in [0,1). nil: math/rand.
 	Jitter func() float64
 	Logger *slog.Logger
-	// Without leaves rules of reaping out. It is for tests that show what each is for.
+	// Without disables rules of reaping, for tests that show why each is needed.
 	Without Rule
 }
 
@@ -96,28 +97,29 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// Pauses.
+// Scheduling parameters.
 const (
-	// roundPause is the mean pause between two exchanges of the trickle. An exchange of equal replicas costs 3 KB and a
-	// hash of every slot's tree at both ends.
+	// roundPause is the mean pause between periodic exchanges. An exchange between equal replicas costs 3 KB, and a
+	// hash of every slot's tree on both nodes.
 	roundPause = 2 * time.Second
-	// touchPause is how long touched slots are left alone, so that what is on its way arrives and one exchange serves
-	// many faults.
+	// touchPause delays the exchange of touched slots, so that writes in flight arrive and one exchange covers many
+	// failures.
 	touchPause = 300 * time.Millisecond
-	// hintPause is for how long at most exchanges with a peer wait while this node has hints for it. They are looked at again each
-	// lookPause.
+	// maxHintWait is the longest that exchanges with a peer wait for this node's hints to reach it. The hints are
+	// checked every hintPollInterval.
 	hintPause, lookPause = 30 * time.Second, 500 * time.Millisecond
-	// recheckPause is how long a key that was found to differ is left alone before it is looked at again. Replication
-	// takes a few milliseconds; a write that takes longer is repaired needlessly, which does no harm.
+	// recheckPause is the delay before a differing key is checked again. Replication takes a few milliseconds. A write
+	// that takes longer is repaired needlessly, which is harmless.
 	recheckPause = 100 * time.Millisecond
-	// skipPause is how long buckets that were left alone stay so, at least; patience is for how long a peer's may be left
-	// alone by all exchanges.
+	// skipPause is the minimum delay before skipped buckets are compared again. After maxSkipTime they are compared
+	// even if they are busy.
 	skipPause, patience = time.Second, 30 * time.Second
-	// worthwhile is how many keys an exchange may have compared for each that it joined, and still count as fruitful. Under load some
-	// writes take longer than recheckPause; looking for more of them among very many keys costs more than the few are worth.
+	// maxComparedPerRepair is the number of compared keys per repaired key up to which an exchange counts as
+	// productive. Under load some writes take longer than recheckPause, and searching very many keys for those few is
+	// not worth the cost.
 	worthwhile = 1000
-	// retryMin and retryMax bound the pause after an exchange that failed; it doubles in between.
+	// retryMin and retryMax bound the exponential backoff after a failed exchange.
 	retryMin, retryMax = time.Second, time.Minute
-	// compareTimeout is how many times Timeout a peer may take to answer a question that carries no objects.
+	// compareTimeout multiplies Timeout for comparison requests, which carry no objects.
 	compareTimeout = 5
 )

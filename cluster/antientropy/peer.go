@@ -7,26 +7,26 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// peer is what a Repairer knows of another node. The Repairer's lock guards it.
+// peer is the repair state of another node, guarded by the Repairer's mutex.
 type peer struct {
 	touched   engine.SlotSet
 	touchedAt time.Time // when slots were first touched since the last exchange of them; zero when none are
 
-	// waiting is since when an exchange is due that may wait for hints; zero when none is.
+	// waiting is when an exchange that may wait for hints became pending, or zero.
 	waiting time.Time
 
-	// skippedAt is when slots were first left alone since the last thorough exchange; zero when none were.
+	// skippedAt is when buckets were first skipped since the last thorough exchange, or zero.
 	skippedAt time.Time
 
 	lastRound time.Time     // the end of the last exchange of all shared slots
-	tried     time.Time     // the start of the last of the trickle
-	retryAt   time.Time     // no exchange before
-	retry     time.Duration // the last pause after a failure; 0 after a success
+	tried     time.Time     // the start of the last periodic exchange
+	retryAt   time.Time     // no exchange starts earlier
+	retry     time.Duration // the current backoff; 0 after a success
 	failures  uint64
 	lastError string
 }
 
-// touch notes slots, nil for all.
+// touch marks slots for an exchange. nil means all slots.
 func (p *peer) touch(slots *engine.SlotSet) {
 	if slots == nil {
 		p.touched = *allSlots()
@@ -41,7 +41,7 @@ func (p *peer) touch(slots *engine.SlotSet) {
 	}
 }
 
-// take takes the touched slots that are in the set: what is touched from now on is touched again.
+// take returns and clears the touched slots in set. Slots touched later get another exchange.
 func (p *peer) take(set *engine.SlotSet) *engine.SlotSet {
 	taken, _ := intersect(&p.touched, set)
 	for i := range p.touched {
@@ -53,20 +53,20 @@ func (p *peer) take(set *engine.SlotSet) *engine.SlotSet {
 	return taken
 }
 
-// forgive lets the next exchange come at once.
+// resetBackoff allows the next exchange to start at once.
 func (p *peer) forgive() { p.retry, p.retryAt = 0, time.Time{} }
 
-// overdue reports whether slots were left alone for so long that the next exchange should be thorough.
+// overdue reports whether buckets have been skipped for so long that the next exchange must be thorough.
 func (p *peer) overdue() bool {
 	return !p.skippedAt.IsZero() && time.Since(p.skippedAt) >= patience
 }
 
-// fruitlessDutyCycle holds exchanges that find nothing to about a twentieth of a processor. Slots with very many keys
-// that are written all the time would cost much more.
+// unproductiveDutyCycle limits unproductive exchanges to about 5% of a CPU. Large slots under continuous writes would
+// otherwise cost much more.
 var fruitlessDutyCycle = throttle.DutyCycle{RestRatio: 20, MaxRest: retryMax}
 
-// succeed notes how an exchange went. What was left alone is looked at again soon. After an exchange that found nothing
-// the next one waits in proportion to what this one cost.
+// succeed records a finished exchange. Skipped slots are rescheduled, and an unproductive exchange delays the next one
+// in proportion to its cost.
 func (p *peer) succeed(j *job) {
 	p.forgive()
 	p.lastError, p.waiting = "", time.Time{}
@@ -85,7 +85,7 @@ func (p *peer) succeed(j *job) {
 	}
 }
 
-// fail puts the next exchange off.
+// fail records a failed exchange and backs off.
 func (p *peer) fail(err error) {
 	p.failures++
 	p.lastError = err.Error()

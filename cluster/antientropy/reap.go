@@ -14,30 +14,30 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// Tombstones are reaped by the first primary of their slot, for all nodes:
+// The first primary of a slot reaps its tombstones on behalf of all nodes, in four phases:
 //
-//  1. Every node of the cluster is asked. All primaries must hold the same tombstone and have it on disk; the others must
-//     hold it too, or nothing; none may have hints of the slot, or changes that another node has entrusted to it.
-//  2. It waits until no message from before can arrive any more. No node that answered makes older ones.
-//  3. It asks again, and nothing may have changed.
-//  4. Every node forgets it, if it is still the one; this node last, and only when all others have.
+//  1. Poll every node of the cluster. All primaries must have the same tombstone on disk, and other nodes must
+//     have it or nothing. No node may hold hints of the slot, or a batch log entry for it.
+//  2. Wait until no earlier message can still arrive. Nodes that have responded send no older data.
+//  3. Poll again. Nothing may have changed.
+//  4. Every node erases the tombstone if it is still the same. This node does so last, after all others.
 //
-// A node that cannot be reached in any step stops it. Where step 4 came only half way the tombstone returns from those
-// that still hold it, and is reaped later.
+// An unreachable node aborts any phase. If phase 4 is interrupted, anti-entropy restores the tombstone from the nodes
+// that still hold it, and it is reaped later.
 const (
-	// reapPause is the mean pause between two ways through the slots, if nothing else is said.
+	// reapPause is the default of Options.ReapPause.
 	reapPause = 5 * time.Second
-	// lateFactor is how many times as long as the oldest message step 2 waits: once for messages, once for what holds up
-	// the processes at either end.
+	// maxAgeFactor multiplies the maximum message age for the wait in phase 2: once for the message, and once for
+	// process pauses at either end.
 	lateFactor = 2
-	// forgetTries and forgetPause are how often, and after what pause, a node is told to forget.
+	// forgetTries is the number of attempts to send kindForget to a node, forgetPause apart.
 	forgetTries = 3
 	forgetPause = time.Second
-	// rowCost is about what looking at a row costs, in bytes of the rate.
+	// rowCost is the approximate cost of scanning a row, in bytes charged to the throttle.
 	rowCost = 64
 )
 
-// reapLoop reaps for ever.
+// reapLoop reaps tombstones until ctx ends.
 func (r *Repairer) reapLoop(ctx context.Context) {
 	for throttle.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.pace.Wait(ctx) == nil {
 		if err := r.reapAll(ctx); err != nil && ctx.Err() == nil {
@@ -46,16 +46,16 @@ func (r *Repairer) reapLoop(ctx context.Context) {
 	}
 }
 
-// reaping is one way through the tombstones of the slots that this node is the first primary of.
+// reapPass is one pass over the tombstones of the slots whose first primary is this node.
 type reaping struct {
 	r     *Repairer
 	table *ring.Table
-	nodes []ring.NodeID // all others
+	nodes []ring.NodeID // all other nodes
 	from  engine.Place
 	held  [reasons]int64
 }
 
-// reapAll goes through all tombstones once. What was held back is shown until the next time.
+// reapAll makes one pass over the tombstones. Stats reports those held back until the next pass.
 func (r *Repairer) reapAll(ctx context.Context) error {
 	w := &reaping{r: r, table: r.o.Ring()}
 	for _, n := range w.table.Nodes() {
@@ -71,7 +71,7 @@ func (r *Repairer) reapAll(ctx context.Context) error {
 	return err
 }
 
-// slots are those with tombstones that this node is the first primary of.
+// slots returns the slots with tombstones whose first primary is this node.
 func (w *reaping) slots() *engine.SlotSet {
 	set := &engine.SlotSet{}
 	for slot := range w.r.o.Store.Buried().All() {
@@ -103,7 +103,7 @@ func (w *reaping) through(ctx context.Context, slots *engine.SlotSet) error {
 	return nil
 }
 
-// hindered reports why nothing can be reaped at present.
+// blocked reports whether nothing can be reaped at present, and why.
 func (w *reaping) hindered() (Reason, bool) {
 	if w.table.Changing() || w.r.o.Ring() != w.table {
 		return HeldChanging, true
@@ -116,7 +116,7 @@ func (w *reaping) hindered() (Reason, bool) {
 	return 0, false
 }
 
-// gather takes the next tombstones that are not too young.
+// gather returns the next batch of tombstones that are old enough.
 func (w *reaping) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
 	young := w.r.o.Now().Add(-lateFactor * w.r.o.Settings().Oldest).UnixMilli()
 	rows, names := 0, 0
@@ -141,7 +141,7 @@ func (w *reaping) gather(slots *engine.SlotSet) (items []item, more bool, err er
 	return items, more, err
 }
 
-// reap takes some tombstones through the four steps.
+// reap takes a batch of tombstones through the four phases.
 func (w *reaping) reap(ctx context.Context, items []item) error {
 	returned := w.r.returned.Load()
 	before, err := w.ask(ctx, items)
@@ -175,13 +175,13 @@ func (w *reaping) reap(ctx context.Context, items []item) error {
 		agreed = last
 	}
 	if reason, ok := w.hindered(); ok || w.r.returned.Load() != returned {
-		w.held[reason] += int64(len(agreed)) // a node that came back was away
+		w.held[reason] += int64(len(agreed)) // a reconnect counts as HeldDown, the zero Reason
 		return nil
 	}
 	return w.forget(ctx, agreed)
 }
 
-// holdAll notes that a question about tombstones was not answered.
+// holdAll counts tombstones as held back by a failed request.
 func (w *reaping) holdAll(items []item, err error) error {
 	reason := HeldAway
 	if errors.Is(err, ErrNotShared) {
@@ -191,7 +191,7 @@ func (w *reaping) holdAll(items []item, err error) error {
 	return err
 }
 
-// agreed are the tombstones that all nodes agree about, with their indices.
+// agreed returns the tombstones on which all nodes agree, with their indices.
 func (w *reaping) agreed(items []item, opinions []*opinion) (out []item, indices []int) {
 	for i := range items {
 		held, ok := verdict(opinions, i, w.r.o.Without)
@@ -212,7 +212,7 @@ func oldestOf(opinions []*opinion) time.Duration {
 	return oldest
 }
 
-// ask asks every node, this one first.
+// poll collects the votes of all nodes, this one first.
 func (w *reaping) ask(ctx context.Context, items []item) ([]*opinion, error) {
 	question := appendAgreeRequest(w.table.Version(), items)
 	own, err := w.r.serveAgree(question)
@@ -234,7 +234,7 @@ func (w *reaping) ask(ctx context.Context, items []item) ([]*opinion, error) {
 	return opinions, nil
 }
 
-// all sends a message to all other nodes, one after the other.
+// callAll sends a request to all other nodes sequentially.
 func (w *reaping) all(ctx context.Context, kind uint8, message []byte) ([][]byte, error) {
 	var answers [][]byte
 	for _, id := range w.nodes {
@@ -247,7 +247,7 @@ func (w *reaping) all(ctx context.Context, kind uint8, message []byte) ([][]byte
 	return answers, nil
 }
 
-// forget has all nodes forget tombstones.
+// forget erases tombstones on all nodes.
 func (w *reaping) forget(ctx context.Context, items []item) error {
 	if len(items) == 0 {
 		return nil
@@ -275,7 +275,7 @@ func (w *reaping) forget(ctx context.Context, items []item) error {
 	return err
 }
 
-// serveAgree says what this node has of some tombstones. What it has is on disk when it answers.
+// serveAgree responds with this node's state of each tombstone, after syncing that state to disk.
 func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 	version, items, err := decodeAgreeRequest(payload)
 	if err != nil {
@@ -312,7 +312,7 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 	return o.append(nil), nil
 }
 
-// serveForget forgets tombstones that all nodes hold.
+// serveForget erases tombstones on which all nodes have agreed.
 func (r *Repairer) serveForget(payload []byte) ([]byte, error) {
 	items, err := decodeItems(payload, tombstonesAtOnce)
 	if err == nil {
@@ -321,19 +321,19 @@ func (r *Repairer) serveForget(payload []byte) ([]byte, error) {
 	return nil, err
 }
 
-// Run forgets the tombstone if it is still there, and the same.
+// Run erases the tombstone if it is unchanged.
 func (f *forgetting) Run(access *engine.Access) {
 	if f.isTombstone(access.Raw(f.key)) {
 		access.Forget(f.key)
 	}
 }
 
-// forget forgets those tombstones that this store still has, and returns how many.
+// forget erases the tombstones that this store still has, and returns their number.
 func (r *Repairer) forget(items []item) (forgot int, err error) {
 	return forgetAll(r.o.Store, items, func(i item) engine.Body { return &forgetting{i} })
 }
 
-// forgetAll runs a body for each item that may forget its key, and returns how many have.
+// forgetAll runs for each item a txn function that may erase its key, and returns the number of erased keys.
 func forgetAll(store *engine.Store, items []item, body func(item) engine.Body) (forgot int, err error) {
 	tasks := make([]*engine.Task, len(items))
 	for i := range items {

@@ -4,15 +4,15 @@ package antientropy
 type Reason uint8
 
 const (
-	// HeldAway: a node of the cluster does not answer. It may hold what the tombstone removed.
+	// HeldDown means that a node is unreachable. It may still hold the deleted data.
 	HeldAway Reason = iota
-	// HeldChanging: a node joins or leaves, or nodes know different rings.
+	// HeldChanging means that the ring is changing, or differs between nodes.
 	HeldChanging
-	// HeldYoung: messages from before the removal may still be under way.
+	// HeldYoung means that messages from before the deletion may still be in flight.
 	HeldYoung
-	// HeldDiffers: a replica holds something else, or nothing; anti-entropy has yet to make it equal.
+	// HeldDiffers means that a replica holds another version or nothing, and needs repair first.
 	HeldDiffers
-	// HeldHints: a node keeps hints of the slot, or a copy that it has yet to hand over.
+	// HeldHints means that a node holds hints of the slot, or a copy that it has not handed off.
 	HeldHints
 	reasons
 )
@@ -29,10 +29,10 @@ func Reasons() []Reason { return []Reason{HeldAway, HeldChanging, HeldYoung, Hel
 type Rule uint8
 
 const (
-	// RuleSame: all primaries hold the same tombstone.
+	// RuleSame requires that all primaries hold the same tombstone.
 	RuleSame Rule = 1 << iota
-	// RuleSynced: it is on the disk of each.
+	// RuleSynced requires that it is on disk on each of them.
 	RuleSynced
-	// RuleLate: no message from before can still arrive.
+	// RuleLate requires that no earlier message can still arrive.
 	RuleLate
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// exchange compares slots with a peer and joins what differs.
+// exchange compares slots with a peer and repairs the differences.
 func (r *Repairer) exchange(ctx context.Context, j *job) error {
 	x := NewExchange(r.view, j.slots, !j.thorough)
 	before := r.stats.joined()
@@ -47,8 +47,8 @@ func (r *Repairer) exchange(ctx context.Context, j *job) error {
 	r.stats.compared.Add(uint64(x.Compared()))
 	j.skipped = x.Skipped()
 	for _, slot := range x.Unexplained() {
-		// Most often a write was on its way. If not, one of the trees is wrong, and the peer finds out by its own exchange
-		// whether it is its own.
+		// Usually a write was in flight. Otherwise one of the trees is wrong. If it is the peer's, the peer's own
+		// exchange detects that.
 		if err == nil {
 			err = r.verify(ctx, slot)
 		}
@@ -56,7 +56,7 @@ func (r *Repairer) exchange(ctx context.Context, j *job) error {
 	return err
 }
 
-// ask asks a question of a comparison and takes the answer.
+// roundTrip sends a comparison request and handles its response.
 func (r *Repairer) ask(ctx context.Context, j *job, x *Exchange, kind uint8, question []byte) error {
 	began := time.Now()
 	defer func() { j.busy += time.Since(began) }()
@@ -67,13 +67,11 @@ func (r *Repairer) ask(ctx context.Context, j *job, x *Exchange, kind uint8, que
 	return x.Take(answer)
 }
 
-// settle joins keys that were found to differ, after a while: what was on its way has arrived by then, and is no
-// difference.
+// reconcile repairs differing keys, after a pause that lets writes in flight arrive:
 //
-//  1. Of the keys that this node still has as they were, the peer is asked for the objects, of those that it still has
-//     as they were, too.
-//  2. They are merged here.
-//  3. Where the peer lacks some of the result, the result is sent to it.
+//  1. The peer's objects are fetched for the keys that are unchanged on both nodes.
+//  2. They are merged locally.
+//  3. The result is sent to the peer if it is missing any of it.
 func (r *Repairer) settle(ctx context.Context, j *job, found []Difference) error {
 	if len(found) == 0 {
 		return nil
@@ -110,7 +108,7 @@ func (r *Repairer) settle(ctx context.Context, j *job, found []Difference) error
 	return nil
 }
 
-// unchanged are the keys of which this node still has what it had.
+// unchanged returns the keys whose local digest has not changed and that are not in doubt.
 func (r *Repairer) unchanged(found []Difference) ([]Difference, error) {
 	var still []Difference
 	for _, d := range found {
@@ -132,7 +130,7 @@ func digestOf(o *object.Object) causal.Digest {
 	return o.Context.Digest()
 }
 
-// catchUp makes large collections equal, and returns the rest of the keys.
+// catchUp reconciles large collections, and returns the remaining keys.
 func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Difference) (rest []Difference, err error) {
 	if r.o.CatchUp == nil {
 		return keys, nil
@@ -165,8 +163,8 @@ func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Differe
 	return rest, nil
 }
 
-// join fetches the peer's objects, merges them, and sends what the peer lacks. It returns for how many of the keys, from
-// the first on, that is done: at least one.
+// syncKeys fetches and merges the peer's objects, and sends what the peer is missing. It returns the number of leading
+// keys that it has processed, which is at least one.
 func (r *Repairer) join(ctx context.Context, peer ring.NodeID, keys []Difference) (done int, err error) {
 	var question []byte
 	for _, d := range keys {
@@ -192,7 +190,8 @@ func (r *Repairer) join(ctx context.Context, peer ring.NodeID, keys []Difference
 	return len(theirs), r.give(ctx, peer, keys[:len(theirs)], theirs)
 }
 
-// takeAll merges what a peer has answered about keys, and fetches what is too large for an answer. It returns the objects of the answer.
+// mergeResponse merges the objects in a peer's response, and fetches those that were too large for it. It returns the
+// objects of the response.
 func (r *Repairer) takeAll(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) ([]*transfer.Item, error) {
 	var items []*transfer.Item
 	for i, f := range theirs {
@@ -215,7 +214,7 @@ func (r *Repairer) takeAll(ctx context.Context, peer ring.NodeID, keys []Differe
 	return items, nil
 }
 
-// merge merges objects of a peer. Those that are refused for a time far ahead stay as they are, and stop nothing else.
+// merge merges a peer's objects. Those refused for clock drift are logged and skipped.
 func (r *Repairer) merge(peer ring.NodeID, items []*transfer.Item) error {
 	if err := transfer.Merge(r.o.Store, items); err == nil {
 		return nil
@@ -231,8 +230,8 @@ func (r *Repairer) merge(peer ring.NodeID, items []*transfer.Item) error {
 	return nil
 }
 
-// give sends the peer the objects of which it lacks some, a page at a time. Each page is paid for before it is made, so
-// that what is in it is as this store has it when it goes.
+// sendMissing sends the objects that the peer does not cover, a page at a time. It waits for the throttle before
+// building each page, so that the page is current when it is sent.
 func (r *Repairer) give(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) error {
 	for i := 0; i < len(theirs); {
 		if err := r.pace.Wait(ctx); err != nil {
@@ -270,7 +269,7 @@ func (r *Repairer) give(ctx context.Context, peer ring.NodeID, keys []Difference
 	return nil
 }
 
-// push has a peer fetch an object that is too large for a message, and pays for it.
+// push makes a peer fetch an object that is too large for a message, and charges it to the throttle.
 func (r *Repairer) push(ctx context.Context, peer ring.NodeID, key object.Key) error {
 	own, err := r.o.Store.Peek(key)
 	if err != nil || own == nil || r.o.Copies == nil {
@@ -283,7 +282,7 @@ func (r *Repairer) push(ctx context.Context, peer ring.NodeID, key object.Key) e
 	return r.Spend(ctx, own.Size())
 }
 
-// lacksNothing reports whether a replica with theirs has all that own has.
+// covers reports whether theirs includes all versions of own.
 func lacksNothing(theirs, own *object.Object) bool {
 	return own == nil || theirs != nil && theirs.Context.CoversAll(own.Context)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// Repairer keeps this node's replicas equal to those of its peers. Run works until its context ends; the other methods may
-// be called from any goroutine, before Run too.
+// Repairer keeps this node's replicas in sync with its peers'. Run works until its context ends. The other methods are
+// safe for concurrent use, also before Run.
 type Repairer struct {
 	o      Options
 	view   View
@@ -20,17 +20,17 @@ type Repairer struct {
 	shared sharedSlots
 	stats  counters
 	paused atomic.Bool
-	// returned counts the peers that came back: a node that has restarted may have lost what it said before.
+	// returned counts peer reconnects. A node that restarted may have lost state that it reported earlier.
 	returned atomic.Uint64
-	wake     chan struct{} // there may be something to do at once
+	wake     chan struct{} // signals that there may be work
 
-	mu    sync.Mutex // guards the three below
+	mu    sync.Mutex // guards the fields below
 	peers map[ring.NodeID]*peer
-	run   *run           // the last one asked for; nil before
-	held  [reasons]int64 // tombstones that the last way through them held back
+	run   *run           // the latest manual repair, or nil
+	held  [reasons]int64 // tombstones held back in the last reaping pass
 }
 
-// New returns a Repairer of its parts.
+// New returns a Repairer.
 func New(o Options) (*Repairer, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (r *Repairer) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// Pause stops what this node begins, as a Rate of 0 does, or lets it go on. It is not kept over a restart.
+// Pause suspends or resumes the work that this node initiates, like a Rate of 0. It does not persist across restarts.
 func (r *Repairer) Pause(paused bool) {
 	r.paused.Store(paused)
 	r.notify()
@@ -63,7 +63,7 @@ func (r *Repairer) rate() int64 {
 	return r.o.Settings().Rate
 }
 
-// Touch has slots compared with a peer soon: a fault may have made them differ.
+// Touch schedules a prompt exchange of slots with a peer, after a failure that may have made them diverge.
 func (r *Repairer) Touch(slots *engine.SlotSet, peer ring.NodeID) {
 	r.mu.Lock()
 	r.peer(peer).touch(slots)
@@ -71,7 +71,7 @@ func (r *Repairer) Touch(slots *engine.SlotSet, peer ring.NodeID) {
 	r.notify()
 }
 
-// Returned has all slots that are shared with a peer compared soon, for it was away, whatever has failed before.
+// Returned schedules a prompt exchange of all shared slots with a peer that has reconnected, and resets its backoff.
 func (r *Repairer) Returned(peer ring.NodeID) {
 	r.returned.Add(1)
 	r.mu.Lock()
@@ -90,7 +90,7 @@ func (r *Repairer) notify() {
 	}
 }
 
-// peer is the state of a peer. mu is held.
+// peer returns the state of a peer. r.mu must be held.
 func (r *Repairer) peer(id ring.NodeID) *peer {
 	p := r.peers[id]
 	if p == nil {

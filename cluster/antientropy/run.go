@@ -10,32 +10,31 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// run is a run of repair that somebody asked for. The Repairer's lock guards what changes.
+// run is a manual repair. The Repairer's mutex guards its mutable fields.
 type run struct {
 	full  bool
 	slots engine.SlotSet
 
 	state RunState
-	took  bool // the loop is at it
+	took  bool // exchangeLoop has picked it up
 }
 
-// RunState is how far a run of repair has come.
+// RunState is the progress of a manual repair.
 type RunState struct {
-	// Full says that all slots are compared and their trees verified, not only those that a fault has touched.
+	// Full means that all slots are compared and verified, not only the touched ones.
 	Full bool
 	// First and Last bound the slots.
 	First, Last object.Slot
-	// Started is when it was asked for, Finished when it ended; zero while it is under way.
+	// Started is when the repair was requested. Finished is zero while it runs.
 	Started, Finished time.Time
-	// Peers is the number of peers to compare with, PeersDone of how many that is done, PeersFailed of those with which it
-	// could not be.
+	// Peers is the number of peers to compare with. PeersDone and PeersFailed count the outcomes.
 	Peers, PeersDone, PeersFailed int
-	// Slots is the number of trees to verify, SlotsDone of how many that is done.
+	// Slots is the number of trees to verify, and SlotsDone the number verified.
 	Slots, SlotsDone int
 }
 
-// Start begins a run over some slots: full compares all of them with every peer and verifies their trees; otherwise only
-// those are compared that a fault has touched. It does not wait for the end. There is one run at a time.
+// Start begins a manual repair of a range of slots, without waiting for it. A full repair compares all of them with
+// every peer and verifies their trees; otherwise only touched slots are compared. Only one runs at a time.
 func (r *Repairer) Start(full bool, first, last object.Slot) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -51,7 +50,7 @@ func (r *Repairer) Start(full bool, first, last object.Slot) error {
 	return nil
 }
 
-// LastRun is the run asked for last, and false when none has been.
+// LastRun returns the state of the latest manual repair, or false if there was none.
 func (r *Repairer) LastRun() (RunState, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,7 +63,7 @@ func (r *Repairer) LastRun() (RunState, bool) {
 // Paused reports whether repair is paused, by command or by its rate.
 func (r *Repairer) Paused() bool { return r.rate() <= 0 }
 
-// startedRun is the run that waits to be worked on.
+// startedRun claims the pending manual repair, if there is one.
 func (r *Repairer) startedRun() *run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,7 +74,7 @@ func (r *Repairer) startedRun() *run {
 	return r.run
 }
 
-// work does a run.
+// work performs a manual repair.
 func (r *Repairer) work(ctx context.Context, w *run) {
 	jobs := r.jobsOf(w)
 	var own []object.Slot
@@ -98,7 +97,7 @@ func (r *Repairer) work(ctx context.Context, w *run) {
 	}
 	for _, slot := range own {
 		if r.verify(ctx, slot) != nil {
-			continue // the log has it
+			continue // not counted as done
 		}
 		r.progress(func() { w.state.SlotsDone++ })
 	}
@@ -111,7 +110,7 @@ func (r *Repairer) progress(change func()) {
 	change()
 }
 
-// jobsOf are the exchanges of a run, by peer.
+// jobsOf returns the exchanges of a manual repair, sorted by peer.
 func (r *Repairer) jobsOf(w *run) []*job {
 	shared := r.shared.with(r.o.Ring())
 	r.mu.Lock()
@@ -130,7 +129,7 @@ func (r *Repairer) jobsOf(w *run) []*job {
 	return jobs
 }
 
-// replicated are the slots of a set that this node is to hold.
+// replicated returns the slots of set of which this node is a primary.
 func (r *Repairer) replicated(set *engine.SlotSet) []object.Slot {
 	table := r.o.Ring()
 	var out []object.Slot

@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// Serve answers a request of a kind that this package handles, from a node of the ring. age is how long ago it was sent.
+// Serve handles a peer's request of a kind that Handles accepts. age is the time since it was sent.
 func (r *Repairer) Serve(from ring.NodeID, kind uint8, payload []byte, age time.Duration) ([]byte, error) {
 	table := r.o.Ring()
 	set := r.shared.own(table)
@@ -45,7 +45,7 @@ func (r *Repairer) Serve(from ring.NodeID, kind uint8, payload []byte, age time.
 	}
 }
 
-// serveObjects answers with the objects of keys that are as the peer saw them, or of all keys.
+// serveObjects responds with the objects of the keys whose digest is unchanged or, if all is set, of every key.
 func (r *Repairer) serveObjects(payload []byte, set *engine.SlotSet, all bool) ([]byte, error) {
 	items, err := decodeItems(payload, objectsAtOnce)
 	if err != nil {
@@ -78,7 +78,7 @@ func (r *Repairer) serveObjects(payload []byte, set *engine.SlotSet, all bool) (
 	return out, nil
 }
 
-// serveMerge merges the objects that a peer brings.
+// serveMerge merges the objects that a peer has sent.
 func (r *Repairer) serveMerge(from ring.NodeID, payload []byte, set *engine.SlotSet) error {
 	items, err := decodeMerge(payload, set)
 	if err != nil {
@@ -88,7 +88,7 @@ func (r *Repairer) serveMerge(from ring.NodeID, payload []byte, set *engine.Slot
 	return r.merge(from, items)
 }
 
-// decodeMerge reads a page of objects, all of slots of the set.
+// decodeMerge decodes a page of objects, which must all be in slots of set.
 func decodeMerge(payload []byte, set *engine.SlotSet) ([]*transfer.Item, error) {
 	_, items, err := transfer.DecodePage(payload)
 	if err != nil {

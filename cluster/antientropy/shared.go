@@ -9,19 +9,19 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// sharedSlots are the slots that this node and each other replicate, computed once for each ring. Slots that are yet to
-// come to a joining node are not among them: it is filled first.
+// sharedSlots caches, per ring, the slots that this node replicates together with each peer. A joining node's future
+// slots are excluded, because it bootstraps first.
 type sharedSlots struct {
 	self ring.NodeID
 
-	mu    sync.Mutex // guards the three below
+	mu    sync.Mutex // guards the fields below
 	table *ring.Table
 	sets  map[ring.NodeID]*engine.SlotSet
 	owned *engine.SlotSet
 }
 
-// own is the slots that this node is a primary of, or is about to be, also when others are removed that are gone for good. Others may ask
-// about them and bring objects: replicas, nodes that are filled from this one, and nodes that hand over what they no longer replicate.
+// own returns the slots of which this node is a current or future primary, including after deferred removals. Replicas,
+// bootstrapping nodes and nodes that hand off data may query these slots and send objects for them.
 func (s *sharedSlots) own(table *ring.Table) *engine.SlotSet {
 	s.with(table)
 	s.mu.Lock()
@@ -29,7 +29,7 @@ func (s *sharedSlots) own(table *ring.Table) *engine.SlotSet {
 	return s.owned
 }
 
-// with is the slots shared with each peer. The map and the sets must not be changed.
+// with returns the slots shared with each peer. The map and the sets must not be modified.
 func (s *sharedSlots) with(table *ring.Table) map[ring.NodeID]*engine.SlotSet {
 	s.mu.Lock()
 	defer s.mu.Unlock()

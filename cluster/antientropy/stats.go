@@ -14,29 +14,30 @@ type counters struct {
 	verified, mended, reaped                                     atomic.Uint64
 }
 
-// Stats are what repair has done since the node started.
+// Stats describes the repair work since the node started.
 type Stats struct {
-	// Exchanges counts those this node began and brought to an end, Failed those that broke off.
+	// Exchanges counts the completed exchanges that this node initiated, and Failed the aborted ones.
 	Exchanges, Failed uint64
 	// Compared counts keys that were compared leaf by leaf.
 	Compared uint64
-	// Pulled counts keys that this node got something of, Pushed those that it sent, Received those that peers sent.
+	// Pulled counts keys fetched from peers, Pushed those sent to peers, and Received those that peers pushed.
 	Pulled, Pushed, Received uint64
-	// Bytes is what the exchanges took on the wire, and verification read.
+	// Bytes is the network traffic of the exchanges.
 	Bytes uint64
-	// Verified counts slots whose tree was compared with the data, Mended the trees and counts that were wrong.
+	// Verified counts slots whose tree was checked against the data, and Corrected the buckets and counts that were
+	// wrong.
 	Verified, Mended uint64
-	// Peers are the nodes that this one shares slots with, by id.
+	// Peers are the nodes that share slots with this one, sorted by id.
 	Peers []PeerStats
-	// Tombstones is the number of tombstones in this store, Reaped how many this node has had all forget.
+	// Tombstones is the number of tombstones in this store, and Reaped the number that this node has reaped for the
+	// cluster.
 	Tombstones int64
 	Reaped     uint64
-	// Held is the number of tombstones that were held back when this node last looked at those of the slots it is the first
-	// primary of, by Reason.
+	// Held counts, by Reason, the tombstones held back in this node's last reaping pass.
 	Held [reasons]int64
 }
 
-// PeerStats is what is known of the exchanges with one peer.
+// PeerStats describes the exchanges with one peer.
 type PeerStats struct {
 	ID string
 	Up bool
@@ -44,12 +45,12 @@ type PeerStats struct {
 	LastRound time.Time
 	// Touched is the number of slots that wait for an exchange.
 	Touched int
-	// Failures counts exchanges that broke off, LastError is why the last one did; empty when the one after it did not.
+	// Failures counts failed exchanges. LastError is the latest error, cleared by a success.
 	Failures  uint64
 	LastError string
 }
 
-// Stats are the figures of now.
+// Stats returns the current statistics.
 func (r *Repairer) Stats() Stats {
 	c := &r.stats
 	s := Stats{
@@ -63,7 +64,7 @@ func (r *Repairer) Stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.Held = r.held
-	for _, n := range table.Nodes() { // which are by id
+	for _, n := range table.Nodes() { // sorted by id
 		if set := shared[n.ID]; set != nil {
 			s.Peers = append(s.Peers, r.peerStats(n.ID, set))
 		}
@@ -71,7 +72,7 @@ func (r *Repairer) Stats() Stats {
 	return s
 }
 
-// peerStats are the figures of one peer. mu is held.
+// peerStats returns the statistics of one peer. r.mu must be held.
 func (r *Repairer) peerStats(id ring.NodeID, shared *engine.SlotSet) PeerStats {
 	p := r.peer(id)
 	touched, _ := intersect(&p.touched, shared)
@@ -81,5 +82,5 @@ func (r *Repairer) peerStats(id ring.NodeID, shared *engine.SlotSet) PeerStats {
 	}
 }
 
-// joined is the number of objects that exchanges brought to either side.
+// repaired returns the number of objects that exchanges have transferred in either direction.
 func (c *counters) joined() uint64 { return c.pulled.Load() + c.pushed.Load() }

@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// storeView is a store as a View.
+// storeView adapts a store to View.
 type storeView struct{ *engine.Store }
 
 // Leaves visits the rows of each bucket of the range.

@@ -8,12 +8,12 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A question of kindAgree is the version of the ring and the tombstones, as items. An answer is how old messages can be at
-// the node that gives it, in milliseconds, and a state for each tombstone.
+// A kindAgree request is the ring version followed by the tombstones, as items. The response is the responder's maximum
+// message age in milliseconds, followed by one of these states per tombstone.
 const (
 	agreeHolds   = 0 // the node holds this tombstone
-	agreeNothing = 1 // the node is no primary and knows nothing of the key; the last change of the slot follows
-	agreeDiffers = 2 // the node holds something else, or nothing and should
+	agreeNothing = 1 // not a primary and without the key; followed by the slot's Store.Changed
+	agreeDiffers = 2 // the node holds another version, or is a primary without the key
 	agreeHints   = 3 // the node has hints of the slot
 )
 
@@ -35,7 +35,7 @@ func decodeAgreeRequest(b []byte) (ring uint64, items []item, err error) {
 	return ring, items, err
 }
 
-// opinion is what one node says about some tombstones.
+// vote is one node's response to kindAgree.
 type opinion struct {
 	oldest time.Duration
 	states []state
@@ -43,7 +43,7 @@ type opinion struct {
 
 type state struct {
 	state   byte
-	changed uint64 // of agreeNothing
+	changed uint64 // set for agreeNothing
 }
 
 func (o *opinion) append(b []byte) []byte {
@@ -57,7 +57,7 @@ func (o *opinion) append(b []byte) []byte {
 	return b
 }
 
-// maxOldest is the most that a node may claim: it bounds what one wrong answer holds up.
+// maxOldest caps the message age that a node may report, so that one bad response cannot stall reaping for long.
 const maxOldest = 2 * time.Hour
 
 func decodeOpinion(b []byte, asked int) (*opinion, error) {
@@ -80,7 +80,7 @@ func decodeOpinion(b []byte, asked int) (*opinion, error) {
 	return o, r.Err(ErrMalformed)
 }
 
-// verdict decides about each tombstone by what all nodes say: held is why it stays, and reap says that it need not.
+// verdict decides from all votes whether tombstone i may be reaped. If not, held is the reason.
 func verdict(opinions []*opinion, i int, without Rule) (held Reason, reap bool) {
 	for _, o := range opinions {
 		switch o.states[i].state {
@@ -95,8 +95,8 @@ func verdict(opinions []*opinion, i int, without Rule) (held Reason, reap bool) 
 	return 0, true
 }
 
-// steady reports whether all nodes say the same of a tombstone as before. A node that knew nothing has had no change of the
-// slot since: it might else have met an old object in between, and passed it on.
+// steady reports whether every node's state of a tombstone is the same in both polls. On a node without the key the
+// whole slot must be unchanged, because it might otherwise have received an old object in between and passed it on.
 func steady(before, after []*opinion, was, is int) bool {
 	for n := range after {
 		if before[n].states[was] != after[n].states[is] {
@@ -106,10 +106,10 @@ func steady(before, after []*opinion, was, is int) bool {
 	return true
 }
 
-// forgetting forgets a tombstone in the applier, if it is still the one.
+// forgetTxn erases a tombstone on its shard, if it is unchanged.
 type forgetting struct{ item }
 
-// isTombstone reports whether a store that holds o holds the tombstone.
+// isTombstone reports whether o is the item's tombstone.
 func (i *item) isTombstone(o *object.Object) bool {
 	return o != nil && o.Tombstone() && o.Context.Digest() == i.digest
 }

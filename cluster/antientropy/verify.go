@@ -8,10 +8,10 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// verifyPause is the mean pause between two slots of the verification that never ends: it comes around in an hour.
+// verifyPause is the mean pause between two slots of the continuous verification. A full cycle takes about an hour.
 const verifyPause = 200 * time.Millisecond
 
-// verifyLoop verifies the trees of all slots, over and over, from a random slot on.
+// verifyLoop verifies the trees of all slots cyclically, starting at a random slot.
 func (r *Repairer) verifyLoop(ctx context.Context) {
 	slot := object.Slot(r.o.Jitter() * object.Slots)
 	for throttle.Sleep(ctx, r.jittered(verifyPause)) == nil {
@@ -22,7 +22,7 @@ func (r *Repairer) verifyLoop(ctx context.Context) {
 	}
 }
 
-// verify compares a slot's tree with its data and mends it. What it reads is paid for like what is sent.
+// verify checks a slot's tree against its data and corrects it. The bytes read are charged to the throttle.
 func (r *Repairer) verify(ctx context.Context, slot object.Slot) error {
 	if err := r.pace.Wait(ctx); err != nil {
 		return err

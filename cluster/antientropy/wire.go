@@ -22,19 +22,19 @@ const (
 	kindLeaves
 	// kindObjects asks for the objects of keys whose digest is still as it was seen.
 	kindObjects
-	// kindMerge brings objects.
+	// kindMerge carries objects to merge.
 	kindMerge
 	// kindAgree asks whether tombstones may be reaped.
 	kindAgree
 	// kindForget reaps them.
 	kindForget
-	// kindCover brings objects that the sender is about to drop.
+	// kindCover carries objects that the sender is about to drop.
 	kindCover
-	// kindGive asks for the objects of keys, whatever has become of them.
+	// kindGive asks for the current objects of keys, regardless of their digests.
 	kindGive
-	// kindHold asks to sync, and whether the node is a primary of some slots.
+	// kindHold asks the peer to sync and to confirm that it is a primary of some slots.
 	kindHold
-	// kindHints asks whether hints for the asker are on their way.
+	// kindHints asks whether the peer is about to deliver hints to the sender.
 	kindHints
 	kindEnd
 )
@@ -48,17 +48,17 @@ const (
 	bucketsAtOnce = 256
 	// leavesBytes is the size at which a page of leaves is full.
 	leavesBytes = 64 << 10
-	// objectsAtOnce is the number of keys that are asked for together.
+	// objectsAtOnce is the number of keys per request for objects.
 	objectsAtOnce = 1024
-	// objectsBytes is the size at which an answer of objects is full.
+	// objectsBytes is the size at which a response of objects is full.
 	objectsBytes = 256 << 10
-	// tombstonesAtOnce is the number of tombstones that are asked about together.
+	// tombstonesAtOnce is the number of tombstones per request.
 	tombstonesAtOnce = 8192
-	// tombstonesBytes is the size of their names at which a question about tombstones is full.
+	// tombstonesBytes is the total size of key names at which a request about tombstones is full.
 	tombstonesBytes = 1 << 20
 )
 
-// ErrMalformed says that a peer's message cannot be decoded.
+// ErrMalformed is returned if a peer's message cannot be decoded.
 var ErrMalformed = errors.New("malformed message of an exchange")
 
 func readSlots(r *wire.Reader) *engine.SlotSet {
@@ -76,7 +76,7 @@ func appendSlots(b []byte, set *engine.SlotSet) []byte {
 	return b
 }
 
-// A request for leaves is the place to begin at and the ranges, in the order of their slots.
+// A request for leaves is the start position followed by the ranges, in slot order.
 func appendLeavesRequest(b []byte, from Place, ranges []Range) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(from))
 	for _, r := range ranges {
@@ -99,7 +99,8 @@ func decodeLeavesRequest(b []byte) (from Place, ranges []Range, err error) {
 	return from, ranges, r.Err(ErrMalformed)
 }
 
-// An answer of leaves is the place to go on at, and for each leaf its key and digest. The place follows from the key.
+// A response of leaves is the next position followed by each leaf's digest and key. A leaf's position is derived from
+// its key.
 func appendLeaf(b []byte, l *Leaf) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(l.Digest))
 	return wire.AppendKey(b, l.Key)
@@ -138,16 +139,16 @@ func decodeItems(b []byte, limit int) ([]item, error) {
 	return items, r.Err(ErrMalformed)
 }
 
-// An answer of objects has for each key in turn a state, and the object behind objectHere. It may end early: the rest is
-// to be asked for again.
+// A response of objects has one of these states per key, and objectHere is followed by the object. It may end early, in
+// which case the remaining keys must be requested again.
 const (
 	objectHere  = 0
-	objectNone  = 1 // the replica still knows nothing of the key
-	objectMoved = 2 // it has changed since: a write is on its way
+	objectNone  = 1 // the replica does not have the key
+	objectMoved = 2 // it has changed since, or is in doubt
 	objectLarge = 3 // it is too large for a message
 )
 
-// foundObject is what a replica answers about one key.
+// foundObject is a replica's response for one key.
 type foundObject struct {
 	state  byte
 	object *object.Object

@@ -19,8 +19,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// world is some stores, each with its Repairer, which call each other without a network. All replicate every slot. Every test
-// that lets time pass runs in a synctest bubble: what sleeps here sleeps on its fake clock.
+// world is some stores, each with its Repairer, which call each other without a network. All replicate every slot.
+// Every test that lets time pass runs in a synctest bubble: what sleeps here sleeps on its fake clock.
 type world struct {
 	t      testing.TB
 	table  *ring.Table
@@ -29,7 +29,7 @@ type world struct {
 	// without leaves rules of reaping out, from the next start of a node on.
 	without Rule
 
-	mu   sync.Mutex // guards the two below
+	mu   sync.Mutex // guards the fields below
 	down map[ring.NodeID]bool
 	// meet, when set, is called with every request before it is served; it may refuse it.
 	meet func(from, to ring.NodeID, kind uint8) error

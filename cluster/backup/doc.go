@@ -1,8 +1,9 @@
-// Package backup is what a node gives to a client that copies the cluster, and the form that objects have in a backup.
+// Package backup is the node's side of a cluster backup, and defines the format of objects in a backup.
 //
-// A backup is of one moment. Every node holds on to what its store has then (Moments), and is read from that, however long it takes. Objects are in
-// buckets, those of the Merkle trees: what has an equal tree at all nodes is read from one of them, and what an earlier backup has is not read. Where nodes differ all are
-// read, hints too, and the reader joins what they have.
+// A backup is a point-in-time copy. Every node takes a snapshot of its store (Snapshots) and serves it for as long as
+// the client needs. Objects are grouped by the buckets of the Merkle trees. A bucket that is equal on all nodes is read
+// from one of them, and one that an earlier backup contains is skipped. If the nodes differ, the client reads all of
+// them, including their hints, and merges the results.
 package backup
 
 import (
@@ -11,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Bucket is a bucket of a slot's tree: the slot, and 4 bits that say which.
+// Bucket identifies a bucket of a slot's tree: the slot, followed by a 4-bit index.
 type Bucket uint32
 
 // Slots is the number of slots.
@@ -20,23 +21,23 @@ const Slots = object.Slots
 // Buckets is the number of buckets.
 const Buckets = object.Slots * merkle.Buckets
 
-// Place is where a key stands among all: its slot, and its position.
+// Position is a key's position in storage order: its slot in the high bits, and its merkle.Position in the low bits.
 type Place uint64
 
-// PlaceOf is the place of a key, by the number that its database is stored under.
+// PositionOf returns the position of a key, whose DB must be the stored database number.
 func PlaceOf(key object.Key) Place { return placeAt(key.Slot(), merkle.PositionOf(key)) }
 
 func placeAt(slot object.Slot, at merkle.Position) Place {
 	return Place(slot)<<merkle.PositionBits | Place(at)
 }
 
-// Bucket is that of a place.
+// Bucket returns the bucket that contains p.
 func (p Place) Bucket() Bucket { return Bucket(p >> (merkle.PositionBits - 4)) }
 
-// First is the first place of a bucket.
+// First returns the first position in b.
 func (b Bucket) First() Place { return Place(b) << (merkle.PositionBits - 4) }
 
-// Slot is the bucket's.
+// Slot returns the slot of b.
 func (b Bucket) Slot() object.Slot { return object.Slot(b / merkle.Buckets) }
 
 func (p Place) inStore() engine.Place {

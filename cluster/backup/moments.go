@@ -19,20 +19,20 @@ import (
 const (
 	// PageBytes is the size at which a page is full.
 	PageBytes = 1 << 20
-	// kept is for how long a moment that nobody asks for stays.
+	// idleTimeout is how long an unused snapshot stays open.
 	kept = time.Minute
-	// mostKept bounds them: each keeps disk taken.
+	// maxSnapshots bounds the open snapshots, because each pins disk space.
 	mostKept = 4
 )
 
 var (
-	// ErrGone says that a moment is not held, or not any more.
+	// ErrGone is returned for an unknown or expired snapshot.
 	ErrGone = errors.New("the node does not hold this moment: it was restarted, or not asked for a minute")
-	// ErrBusy says that a node holds too many moments.
+	// ErrBusy is returned if too many snapshots are open.
 	ErrBusy = fmt.Errorf("the node holds %d moments for other backups already", mostKept)
 )
 
-// Moments are what a store held at the beginnings of backups. Its methods may be called from any goroutine.
+// Snapshots holds the snapshots of a store for running backups. It is safe for concurrent use.
 type Moments struct {
 	store *engine.Store
 
@@ -41,24 +41,25 @@ type Moments struct {
 	closed bool
 }
 
-// NewMoments returns those of a store. They must be closed before it is.
+// NewSnapshots returns a Snapshots, which must be closed before the store.
 func NewMoments(store *engine.Store) *Moments {
 	return &Moments{store: store, open: map[uint64]*Moment{}}
 }
 
-// Moment is one of them.
+// Snapshot is the state of a store at the start of a backup.
 type Moment struct {
 	*engine.Still
 	ID uint64
 
 	own   func() *object.SlotSet
 	timer *time.Timer
-	mu    sync.Mutex // held while a client reads; guards the rest
+	mu    sync.Mutex // held while a client reads; guards the fields below
 	over  bool
 	part  []byte // the encoding that is being fetched in pieces
 }
 
-// Hold holds on to what the store has now. own tells which slots are this node's; it is asked beside the caller, which has no time to lose.
+// Hold takes a snapshot of the store. own returns this node's slots. It runs in the background, because the caller is
+// latency-sensitive.
 func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,7 +80,7 @@ func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
 	return out, nil
 }
 
-// Get finds a moment, and has it stay.
+// Get returns a snapshot and resets its idle timeout.
 func (m *Moments) Get(id uint64) (*Moment, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -91,7 +92,7 @@ func (m *Moments) Get(id uint64) (*Moment, error) {
 	return found, nil
 }
 
-// Drop gives one up.
+// Drop closes a snapshot.
 func (m *Moments) Drop(id uint64) error {
 	m.mu.Lock()
 	found := m.open[id]
@@ -107,7 +108,7 @@ func (m *Moments) Drop(id uint64) error {
 	return found.Still.Close()
 }
 
-// Close gives all up.
+// Close closes all snapshots.
 func (m *Moments) Close() (err error) {
 	m.mu.Lock()
 	m.closed = true
@@ -122,8 +123,9 @@ func (m *Moments) Close() (err error) {
 	return err
 }
 
-// Held encodes what the store held: of each slot its number (2 bytes), 1 when the tree is known (1), the tree of the objects and that of the hints. Of slots
-// that are another's it has hints only: a copy that a node has yet to drop may have what was removed long ago.
+// Held encodes a summary of the snapshot. Each slot has its number (2 bytes), a flag that its tree is known (1 byte),
+// and the trees of its objects and its hints, interleaved by bucket. For slots that this node does not own only hints
+// count, because a copy that is waiting to be dropped may contain keys deleted long ago.
 func (m *Moment) Held() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -163,15 +165,15 @@ func flag(b bool) byte {
 	return 0
 }
 
-// Held is what a store held of a slot.
+// Held is a snapshot's summary of one slot.
 type Held struct {
 	Slot object.Slot
-	// Known says that Tree is right. Hints always is.
+	// Known means that Tree is valid. Hints always is.
 	Known       bool
 	Tree, Hints merkle.Tree
 }
 
-// DecodeHeld reads what Moment.Held has written.
+// DecodeHeld decodes the result of Snapshot.Held.
 func DecodeHeld(b []byte) (out []Held, err error) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		h := Held{Slot: object.Slot(r.Uint16()), Known: r.Byte() == 1}
@@ -186,8 +188,8 @@ func DecodeHeld(b []byte) (out []Held, err error) {
 	return out, nil
 }
 
-// Page returns records of the objects in some buckets, which are in order, from a place on, or of the hints there. The next page begins at next, unless that is
-// 0. An object that is too large for a page is there by its context.
+// Page returns records of the objects, or of the hints, in sorted buckets, starting at from. The next page starts at
+// next, which is 0 after the last page. An object that is too large for a page is represented by its context.
 func (m *Moment) Page(buckets []Bucket, from Place, hints bool) (page []byte, next Place, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -200,7 +202,7 @@ func (m *Moment) Page(buckets []Bucket, from Place, hints bool) (page []byte, ne
 	}
 	var last Place
 	for i := 0; i < len(buckets) && next == 0; {
-		end := i + 1 // behind the buckets that are side by side in the slot
+		end := i + 1 // end of the run of adjacent buckets in the slot
 		for end < len(buckets) && buckets[end] == buckets[end-1]+1 && buckets[end].Slot() == buckets[i].Slot() {
 			end++
 		}
@@ -241,7 +243,8 @@ func appendObject(page []byte, key object.Key, o *object.Object) []byte {
 	return r.Append(page)
 }
 
-// Part returns the beginning of the encoding of a part of an object, as kind.Part makes it, and how long all of it is. Piece has the rest of it.
+// Part encodes a part of an object, as made by kind.Part, and returns the first piece of the encoding and its total
+// size. Piece returns the remainder.
 func (m *Moment) Part(key object.Key, hint bool, from, end object.CellName) (piece []byte, size int, next object.CellName, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -269,7 +272,7 @@ func (m *Moment) Part(key object.Key, hint bool, from, end object.CellName) (pie
 
 var errNotHeld = errors.New("the node did not hold the key")
 
-// Piece is what the encoding that Part was last asked for has from an offset on.
+// Piece returns up to a page of the latest Part's encoding, starting at offset.
 func (m *Moment) Piece(offset int) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

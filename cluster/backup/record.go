@@ -8,23 +8,23 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// ErrMalformed says that bytes are not records.
+// ErrMalformed is returned for malformed records.
 var ErrMalformed = errors.New("malformed records of a backup")
 
-// Form says what a record has of an object.
+// Form is the portion of an object that a record contains.
 type Form byte
 
 // The forms. Their numbers are part of the format.
 const (
-	// Whole has all of it.
+	// Whole contains the entire object.
 	Whole Form = iota
-	// Large has its context alone: the object is to be asked for in parts.
+	// Large contains only the context. The object must be requested in parts.
 	Large
-	// First, More and Last have parts of a collection, as kind.Part makes them.
+	// First, More and Last contain parts of a collection, as made by kind.Part.
 	First
 	More
 	Last
-	// Rest goes on with the encoding of the record before, which is longer than its record.
+	// Rest continues an encoding that did not fit in the previous record.
 	Rest
 )
 
@@ -32,15 +32,15 @@ const (
 type Record struct {
 	Form Form
 	Key  object.Key
-	// Size is the length of the encoding. Object may have the beginning of it only, and records of the form Rest have the rest.
+	// Size is the length of the encoding. Object may hold only a prefix, which records of the form Rest continue.
 	Size   int
 	Object []byte
 }
 
-// Append appends a record: form, database, name and object with their lengths, and the size.
+// Append encodes a record: its form, database, length-prefixed name, Size and length-prefixed object.
 func (r *Record) Append(b []byte) []byte { return append(r.appendHead(b, len(r.Object)), r.Object...) }
 
-// AppendHead appends what is before the object in a record that has all of it.
+// AppendHead encodes the header of a record that contains the entire encoding.
 func (r *Record) AppendHead(b []byte) []byte { return r.appendHead(b, r.Size) }
 
 func (r *Record) appendHead(b []byte, here int) []byte {
@@ -49,7 +49,7 @@ func (r *Record) appendHead(b []byte, here int) []byte {
 	return binary.AppendUvarint(b, uint64(here))
 }
 
-// Next reads the record at the front of b, and returns what is behind it. The object shares memory with b.
+// Next decodes the first record of b and returns the remainder. The object shares memory with b.
 func Next(b []byte) (r Record, rest []byte, err error) {
 	in := wire.NewReader(b)
 	r = Record{Form: Form(in.Byte()), Key: in.Key(), Size: int(in.UvarintMax(1 << 40)), Object: in.Bytes()}

@@ -1,11 +1,12 @@
-// Package hints brings hints to those they are owed to.
+// Package hints implements hinted handoff (DeCandia et al., Dynamo, 2007, section 4.6). Start with Replayer.
 //
-// A hint is a copy of an object that a fallback took for a primary that was away or late (package engine keeps it, package
-// coordinator makes it). When the owner answers again its hints are sent to it as ordinary merges, some at a time, and each is
-// struck off when the owner has confirmed it and it is still as it was sent. So a message or a reply may be lost, and
-// either side may die in between: the hint is sent again, and merging it twice changes nothing.
+// A hint is a copy of an object that a fallback accepted for a primary that was down or slow. That primary is the
+// hint's owner. Package coordinator creates hints, and package engine stores them. When the owner is reachable again
+// its hints are sent in batches as ordinary merges. A hint is deleted once the owner has acknowledged it, unless it has
+// changed since it was sent. Messages may be lost and either side may crash: the hint is sent again, and merging is
+// idempotent.
 //
-// A hint whose owner is no primary of its slot is owed to the primaries instead. A hint that is older than
-// the bound on age is let go only when as many other primaries as a write needs have confirmed what it holds: from them the
-// owner gets it by anti-entropy. DeCandia et al., Dynamo (2007), section 4.6.
+// If the owner is not a primary of the hint's slot any more, the hint is reassigned to the primaries. A hint older than
+// the maximum age is dropped only after W other primaries have acknowledged its contents. The owner then receives it
+// from them by anti-entropy.
 package hints

@@ -6,19 +6,19 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// replayDutyCycle has a replay work for half of the time at most.
+// replayDutyCycle limits a replay to half of the time.
 var replayDutyCycle = throttle.DutyCycle{RestRatio: 1}
 
-// gait is how a replay goes, so that clients notice little of it: in letters as small as its rate allows, for what else the
-// owner is asked for waits behind a whole letter; and resting as long as each letter took, so that it never works for more
-// than half of the time. Letters take longer where clients keep the nodes busy, and so do the rests.
+// batchSizer throttles a replay so that clients barely notice it. Batches are as small as the rate allows, because
+// other requests to the owner queue behind a whole batch. After each batch the replay pauses for as long as the batch
+// took, so it slows down when clients keep the nodes busy.
 type gait struct{ size int }
 
-// letter is how many hints the next letter may hold.
+// limit returns the maximum number of hints in the next batch.
 func (g *gait) letter() int { return max(g.size, fewAtOnce) }
 
-// took notes how long the last letter took, up to when its hints were struck off, and returns how long to rest. rate is in
-// bytes a second. The next letter holds what the rate asks for while one is sent and rested from.
+// observe records how long the last batch took, including the deletion of its hints, and returns how long to pause. It
+// sizes the next batch to reach rate, in bytes per second, over one batch and its pause.
 func (g *gait) took(d time.Duration, rate int64) (rest time.Duration) {
 	rest = replayDutyCycle.RestAfter(d)
 	due := (d + rest).Seconds() * float64(rate) / leastCost

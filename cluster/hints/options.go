@@ -13,44 +13,44 @@ import (
 type Peers interface {
 	// Up reports whether there is a connection to the node.
 	Up(id string) bool
-	// CallBy sends a request that goes by the ring of a version, and calls done once, from any goroutine, with the reply or why there
-	// is none.
+	// CallBy sends a request that assumes a ring version, and calls done once, from any goroutine, with the reply or an
+	// error.
 	CallBy(id string, kind uint8, ring uint64, payload []byte, timeout time.Duration, done func(transport.Reply))
 }
 
-// Settings are what a node can change while it runs.
+// Settings can change while the node runs.
 type Settings struct {
-	// Rate is how many bytes of hints a second are sent, each hint counted as leastCost at least; 0 pauses it.
+	// Rate limits the replay in bytes per second, counting each hint as at least minCost. 0 pauses it.
 	Rate int64
-	// MaxAge is the age from which on a hint is let go when other primaries have what it holds.
+	// MaxAge is the age at which a hint is dropped, provided that other primaries have its contents.
 	MaxAge time.Duration
-	// Timeout is how long a message may be under way. Older ones are refused.
+	// Timeout is how long a message may be in flight. Older ones are refused.
 	Timeout time.Duration
 	// W is how many stores a write needs.
 	W int
 }
 
-// Options are the parts a Replayer works with.
+// Options are the dependencies of a Replayer.
 type Options struct {
 	Self     ring.NodeID
 	Store    *engine.Store
 	Peers    Peers
 	Ring     func() *ring.Table
 	Settings func() Settings
-	// Now is the wall clock, by which hints are old.
+	// Now is the wall clock that determines the age of hints.
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
 const (
-	// lookPause is how often it is looked which owners answer. An owner that comes back is looked at at once.
+	// pollInterval is how often the owners are checked. A reconnecting owner is checked at once.
 	lookPause = time.Second
-	// retryMin and retryMax bound the pause after a failure; it doubles in between.
+	// retryMin and retryMax bound the exponential backoff after a failure.
 	retryMin, retryMax = time.Second, time.Minute
-	// fewAtOnce and atOnce are the least and the greatest bound of the hints in one message; bytesAtOnce is that of its bytes,
-	// but for a single hint that is larger. One message is under way to each owner.
+	// The limit on hints per message varies between minBatch and maxBatch. A message is also full at maxBatchBytes,
+	// which its last hint may exceed. One message is in flight per owner.
 	fewAtOnce, atOnce, bytesAtOnce = 32, 128, 256 << 10
-	// leastCost is what a hint counts as against the rate, in bytes, if it is smaller: reading, merging and striking it off
-	// take as long as so many bytes of a large one.
+	// minCost is the minimum number of bytes that a hint is charged to the throttle. It accounts for the fixed cost of
+	// reading, merging and deleting it.
 	leastCost = 4 << 10
 )

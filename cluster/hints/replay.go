@@ -18,19 +18,19 @@ import (
 )
 
 var (
-	// errGone says that the owner was lost, or did not answer in time.
+	// errGone means that the owner disconnected or timed out.
 	errGone = errors.New("the owner does not answer")
-	// errRefused says that a node answered and did not take what it was sent.
+	// errRefused means that a node rejected what it was sent.
 	errRefused = errors.New("refused")
-	// errOtherRing says that a node answered by another ring than this node has.
+	// errOtherRing means that a node has a different ring version.
 	errOtherRing = errors.New("the owner has another ring")
-	// errTooFew says that an old hint must stay: too few other primaries have confirmed what it holds.
+	// errTooFew means that an expired hint must be kept, because too few other primaries have acknowledged it.
 	errTooFew = errors.New("too few other primaries can be reached to let old hints go")
 )
 
-// letter is some hints on their way to a node.
+// batch is the hints of one message.
 type letter struct {
-	ring    uint64 // the version by which the node is to have them
+	ring    uint64 // the ring version by which the recipient was chosen
 	items   []item
 	payload []byte
 }
@@ -39,7 +39,7 @@ type letter struct {
 type item struct {
 	key      object.Key
 	digest   causal.Digest
-	from, to int // where the letter has it
+	from, to int // its range in the batch's payload
 }
 
 func (l *letter) add(h *engine.HintRow) {
@@ -48,17 +48,17 @@ func (l *letter) add(h *engine.HintRow) {
 	l.items = append(l.items, item{h.Key, h.Digest, from, len(l.payload)})
 }
 
-// full reports whether a letter of so many hints takes no more.
+// full reports whether the batch has reached limit hints or maxBatchBytes.
 func (l *letter) full(most int) bool { return len(l.items) >= most || len(l.payload) >= bytesAtOnce }
 
-// share is what is to be done about the next hints of an owner.
+// triage sorts the next hints of an owner by what to do with them.
 type share struct {
-	present letter       // for the owner
-	moved   []object.Key // it is no primary of their slots any more, or it is this node itself
-	aged    letter       // it is away, and they are old
+	present letter       // to deliver: the owner is up
+	moved   []object.Key // to reassign: the owner is not a primary of their slots, or is this node
+	aged    letter       // to expire: the owner is down and they are old
 }
 
-// replay goes once through the hints of an owner. What fails is passed by, but for the loss of the owner.
+// replay makes one pass over the hints of an owner. It continues after failed batches, unless the owner is lost.
 func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 	var place engine.HintPlace
 	var g gait
@@ -93,7 +93,7 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 	return failed
 }
 
-// gather reads the next hints of an owner, most of them at most.
+// gather reads the next hints of an owner, up to limit per category.
 func (r *Replayer) gather(id engine.Owner, from engine.HintPlace, most int, s *share) (next engine.HintPlace, err error) {
 	table, up := r.o.Ring(), r.o.Peers.Up(string(id))
 	s.present.ring = table.Version()
@@ -121,9 +121,9 @@ func sinceOf(h *engine.HintRow, id engine.Owner) int64 {
 	return h.Debts[i].Since
 }
 
-// isPrimary reports whether the node holds the slot, or will. A node that is about to give it up, and has handed over what it held, is
-// none: what it got now would go with it. Nor is a node that is being removed: it never answers, and its removal may wait for a node
-// that leaves, and cannot before it has delivered its hints.
+// isPrimary reports whether the node is a current or future primary of the slot. A node that has handed off the slot is
+// not, because anything it received now would be lost with it. Nor is a node that is being removed: it never responds,
+// and its removal may be waiting for a leaving node, which in turn must first deliver its hints.
 func isPrimary(t *ring.Table, slot object.Slot, id ring.NodeID) bool {
 	if isGone(t, id) {
 		return false
@@ -131,13 +131,13 @@ func isPrimary(t *ring.Table, slot object.Slot, id ring.NodeID) bool {
 	return slices.Contains(t.Lasting(slot), id) || !t.Settling() && slices.Contains(t.Next(slot), id)
 }
 
-// isGone reports whether the ring lacks a node, or does not wait for it.
+// isGone reports whether a node is not in the ring, or is permanently lost.
 func isGone(t *ring.Table, id ring.NodeID) bool {
 	i, ok := t.Index(id)
 	return !ok || t.Nodes()[i].Gone()
 }
 
-// deliver sends hints to their owner, and strikes it off those that it confirms.
+// deliver sends hints to their owner, and releases those that it acknowledges.
 func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *letter) error {
 	if len(l.items) == 0 {
 		return nil
@@ -162,7 +162,7 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *letter) erro
 	return nil
 }
 
-// send sends objects to a node as merges, and returns which of them it has now.
+// send sends objects to a node as merges, and reports which of them it has acknowledged.
 func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *letter) (has []bool, err error) {
 	r.pace.Spend(max(len(l.payload), len(l.items)*leastCost))
 	replies := make(chan transport.Reply, 1)
@@ -189,8 +189,8 @@ func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *letter) (has []b
 	return has, nil
 }
 
-// letGo drops old hints of an owner that is away, of which as many other primaries as a write needs have confirmed what they
-// hold.
+// expire sends the old hints of an unreachable owner to the other primaries, and drops those that W of them
+// acknowledge.
 func (r *Replayer) letGo(ctx context.Context, id engine.Owner, l *letter) error {
 	if len(l.items) == 0 {
 		return nil
@@ -236,7 +236,7 @@ func (r *Replayer) letGo(ctx context.Context, id engine.Owner, l *letter) error 
 	return nil
 }
 
-// of is the part of a letter for the slots that a node is a primary of. It is only sent on, not divided again.
+// forPrimary returns the hints of the slots of which a node is a primary. The result can be sent, but not split again.
 func (l *letter) of(table *ring.Table, id ring.NodeID) *letter {
 	out := &letter{ring: table.Version()}
 	for _, i := range l.items {
@@ -248,7 +248,7 @@ func (l *letter) of(table *ring.Table, id ring.NodeID) *letter {
 	return out
 }
 
-// run runs bodies in the appliers of their keys' slots.
+// run runs n txn functions on the shards of their slots, and waits for them.
 func (r *Replayer) run(n int, body func(i int) (object.Slot, engine.Body)) []*engine.Task {
 	if n == 0 {
 		return nil
@@ -265,7 +265,7 @@ func (r *Replayer) run(n int, body func(i int) (object.Slot, engine.Body)) []*en
 	return tasks
 }
 
-// strike strikes an owner off hints that were confirmed, and returns off how many.
+// release removes an owner from acknowledged hints that are unchanged, and returns their number.
 func (r *Replayer) strike(id engine.Owner, items []item) (struck int) {
 	bodies := make([]striking, len(items))
 	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) {
@@ -288,7 +288,7 @@ type striking struct {
 
 func (s *striking) Run(access *engine.Access) { s.struck = access.StrikeHint(s.key, s.owner, s.digest) }
 
-// adopt merges hints into this store itself, which is a primary of their slots, and counts it as a holder.
+// adopt merges hints into this store, which is a primary of their slots, and counts it as a holder.
 func (r *Replayer) adopt(items []item, holders map[object.Key]int) {
 	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) { return items[i].key.Slot(), adopting{items[i].key} })
 	for i, t := range tasks {
@@ -306,8 +306,8 @@ func (a adopting) Run(access *engine.Access) {
 	}
 }
 
-// pass owes hints to the present and the coming primaries in place of an owner that is none of them. This node merges what is
-// owed to itself.
+// reassign transfers hints from an owner that is not a primary to the current and future primaries. If this node is one
+// of them, it merges the hints itself.
 func (r *Replayer) pass(id engine.Owner, keys []object.Key) error {
 	table := r.o.Ring()
 	tasks := r.run(len(keys), func(i int) (object.Slot, engine.Body) {
@@ -342,7 +342,7 @@ type passing struct {
 
 func (p *passing) Run(access *engine.Access) {
 	if len(p.to) == 0 && !p.adopt {
-		return // no node is left that could take it
+		return // no node is left to receive it
 	}
 	if p.adopt {
 		adopting{p.key}.Run(access)

@@ -12,14 +12,14 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// Replayer delivers the hints of one store. Run works until its context ends; the other methods may be called from any
-// goroutine, before Run too.
+// Replayer delivers the hints of one store. Run works until its context ends. The other methods are safe for concurrent
+// use, also before Run.
 type Replayer struct {
 	o     Options
 	pace  throttle.RateLimiter
 	stats counters
 	begun int64         // Unix milliseconds
-	wake  chan struct{} // an owner may have come back
+	wake  chan struct{} // signals that an owner may have reconnected
 
 	mu     sync.Mutex // guards owners
 	owners map[engine.Owner]*owner
@@ -28,28 +28,28 @@ type Replayer struct {
 // owner is the state of the replay to one node.
 type owner struct {
 	replaying bool
-	ring      uint64 // the version of the ring when its hints were last gone through; 0 after a failure
-	failures  int    // in a row
+	ring      uint64 // the ring version at the last pass; 0 after a failure
+	failures  int    // consecutive
 	retryAt   time.Time
-	lastError string // empty when the last way through them met none
+	lastError string // empty if the last pass succeeded
 }
 
 type counters struct{ replayed, aged atomic.Uint64 }
 
 // Stats count since the node started.
 type Stats struct {
-	// Replayed counts hints that an owner has confirmed, Aged those that were let go for their age.
+	// Replayed counts hints that an owner has acknowledged, and Aged those dropped for their age.
 	Replayed, Aged uint64
 }
 
-// New returns a Replayer of its parts.
+// New returns a Replayer.
 func New(o Options) *Replayer {
 	r := &Replayer{o: o, begun: o.Now().UnixMilli(), wake: make(chan struct{}, 1), owners: map[engine.Owner]*owner{}}
 	r.pace.Rate = func() int64 { return o.Settings().Rate }
 	return r
 }
 
-// Run replays until ctx ends. What other runs of the node have left is replayed like the rest.
+// Run replays hints, including those from before a restart, until ctx ends.
 func (r *Replayer) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -69,7 +69,7 @@ func (r *Replayer) Run(ctx context.Context) {
 	}
 }
 
-// Returned has the hints of a node replayed at once, for it was away, whatever has failed before.
+// Returned replays the hints of a reconnected node at once, and resets its backoff.
 func (r *Replayer) Returned(peer ring.NodeID) {
 	r.mu.Lock()
 	if o := r.owners[engine.Owner(peer)]; o != nil {
@@ -82,7 +82,7 @@ func (r *Replayer) Returned(peer ring.NodeID) {
 	}
 }
 
-// begin reports whether there is something to do about the hints of an owner, and notes that it is begun.
+// begin reports whether a pass over an owner's hints should start, and if so marks it as running.
 func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	table := r.o.Ring()
 	aged := r.o.Now().Sub(stats.Oldest) >= r.o.Settings().MaxAge
@@ -96,9 +96,9 @@ func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	if o.replaying || time.Now().Before(o.retryAt) {
 		return false
 	}
-	// A node that was a fallback owes to itself what it is to be a primary of: it is no peer, and always there.
+	// A fallback that becomes a primary can hold hints for itself. It is not a peer, and is always reachable.
 	itself := stats.Owner == engine.Owner(r.o.Self)
-	// Hints for a node that is gone may come at any time, from coordinators that go by an older ring.
+	// Hints for a removed node may arrive at any time, from coordinators with an older ring.
 	awaited := !itself && !isGone(table, ring.NodeID(stats.Owner)) && !r.o.Peers.Up(string(stats.Owner))
 	if awaited && !aged && o.ring == table.Version() {
 		return false
@@ -107,7 +107,7 @@ func (r *Replayer) begin(stats *engine.OwnerStats) bool {
 	return true
 }
 
-// end notes how a way through the hints of an owner ended.
+// end records the outcome of a pass over an owner's hints.
 func (r *Replayer) end(ctx context.Context, id engine.Owner, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,9 +120,9 @@ func (r *Replayer) end(ctx context.Context, id engine.Owner, err error) {
 		o.failures, o.lastError = 0, ""
 		return
 	}
-	o.ring = 0 // what is owed to others in its place may be left
+	o.ring = 0 // some hints may still need reassigning
 	pause := retryMin
-	if !errors.Is(err, errOtherRing) { // which gossip mends
+	if !errors.Is(err, errOtherRing) { // gossip resolves that, so it needs no backoff
 		pause = min(retryMin<<min(o.failures, 16), retryMax)
 		o.failures++
 	}
@@ -130,27 +130,27 @@ func (r *Replayer) end(ctx context.Context, id engine.Owner, err error) {
 	o.lastError = err.Error()
 	level := r.o.Logger.Warn
 	if errors.Is(err, errGone) || errors.Is(err, errOtherRing) {
-		level = r.o.Logger.Debug // which others report, or which passes
+		level = r.o.Logger.Debug // transient, or logged elsewhere
 	}
 	level("hints could not be delivered, they are sent again later", "owner", id, "after", pause, "error", err)
 }
 
-// Stats are the figures of now.
+// Stats returns the current statistics.
 func (r *Replayer) Stats() Stats {
 	return Stats{Replayed: r.stats.replayed.Load(), Aged: r.stats.aged.Load()}
 }
 
-// Status is how the replay to one owner does.
+// Status is the state of the replay to one owner.
 type Status struct {
-	// Replaying says that its hints are being sent.
+	// Replaying means that its hints are being sent.
 	Replaying bool
-	// Retry is how long it will be until that is tried again; 0 when nothing has failed.
+	// Retry is the time until the next attempt, or 0 if nothing has failed.
 	Retry time.Duration
-	// LastError is why the last way through its hints broke off; empty when it did not.
+	// LastError is the error of the last pass, or empty.
 	LastError string
 }
 
-// Status tells how the replay to an owner does.
+// Status returns the state of the replay to an owner.
 func (r *Replayer) Status(id engine.Owner) Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,7 +1,7 @@
 package membership
 
-// Announced are the addresses that clients are told for a node, where they differ from those that it listens on, as
-// behind NAT. Zero values stand for the node's own. Peers use none of them.
+// Announced holds the addresses that are reported to clients for a node, where they differ from its listening
+// addresses, as behind NAT. Zero values mean the node's own. Peers do not use them.
 type Announced struct {
 	// IP is for cluster clients. IPv4 and IPv6 take precedence for clients that are connected by that protocol.
 	IP       string `json:"ip,omitempty"`

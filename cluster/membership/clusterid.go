@@ -5,12 +5,13 @@ import (
 	"math/rand/v2"
 )
 
-// ClusterID tells clusters apart that have one name. It is drawn when a cluster begins, travels with all that nodes tell each other,
-// and is kept by every node that joins. 0 is that of a node that has none yet, since it joins, or since its records are of a version without
-// ids: such a node takes the first that it meets.
+// ClusterID distinguishes clusters that have the same name. It is generated when a cluster is founded, sent with all
+// gossip, and persisted by every node that joins. A node has id 0 while it is joining, or if its records come from a
+// version without ids; it adopts the first id that it sees.
 //
-// An odd one is of a cluster that was begun by a node which was told of no others. What that holds is nobody else's, so it is never merged
-// with another. Of nodes that were told of each other several may begin, in a race or a partition: those find together.
+// An odd id marks a cluster founded by a standalone node, one without seeds. Its data is independent, so it never
+// merges with another cluster. Nodes that have each other as seeds may found several clusters, in a race or a
+// partition; those have even ids and do merge.
 type ClusterID uint64
 
 func drawClusterID(alone bool) ClusterID {
@@ -23,8 +24,8 @@ func drawClusterID(alone bool) ClusterID {
 
 func (c ClusterID) begunAlone() bool { return c&1 != 0 }
 
-// meet is the id that two nodes with these have when they have met. ok is false when they are of clusters that do not merge. The order
-// in which nodes meet is of no account: the smallest is left.
+// merge returns the id that two nodes share after they have exchanged ids. ok is false if their clusters must not
+// merge. The smallest id wins, so the order of exchanges does not matter.
 func (c ClusterID) meet(o ClusterID) (both ClusterID, ok bool) {
 	switch {
 	case c == o, o == 0:
@@ -37,17 +38,17 @@ func (c ClusterID) meet(o ClusterID) (both ClusterID, ok bool) {
 	return min(c, o), true
 }
 
-// ErrOtherCluster says that a node is of another cluster, which does not merge with this node's.
+// ErrOtherCluster is returned for a node of another cluster that cannot merge with this one.
 var ErrOtherCluster = fmt.Errorf("%w: it is of another cluster", ErrIncompatible)
 
-// ClusterID is that of this node's cluster, as far as it knows.
+// ClusterID returns the id of this node's cluster, as currently known.
 func (m *Membership) ClusterID() ClusterID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known.cluster
 }
 
-// Fits reports whether a node with this id can be of this node's cluster.
+// IsCompatible reports whether a node with the given cluster id may belong to this node's cluster.
 func (m *Membership) Fits(id ClusterID) bool {
 	_, ok := m.ClusterID().meet(id)
 	return ok

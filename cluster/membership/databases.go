@@ -5,25 +5,26 @@ import (
 	"fmt"
 )
 
-// Databases tells under which numbers the keys of the databases are stored that clients exchange by SWAPDB. It is about the
-// cluster and not about a node, so it travels beside the records, with any of them: a node that learns of others learns of it at once,
-// and it stays when the node goes that changed it.
+// Databases maps the database numbers that clients see to those in storage, as permuted by SWAPDB. It is cluster-wide
+// state, so it accompanies every message of records: a node learns it together with the members, and it outlives the
+// node that changed it.
 type Databases struct {
-	// Version orders what there was: the greatest holds. 0: nothing was ever exchanged.
+	// Version orders the mappings; the greatest wins. 0 means that no databases were ever swapped.
 	Version uint64 `json:"version"`
-	// Stored has, for each database from 0 on, the number that its keys are stored under. Those behind its end have their own.
+	// Stored[i] is the number under which the keys of database i are stored. Databases past its end map to themselves.
 	Stored []byte `json:"stored,omitempty"`
 }
 
-// maxDatabases is how many databases there can be.
+// maxDatabases is the maximum number of databases.
 const maxDatabases = 256
 
-// newer reports whether d replaces o. No two of one version are made, but for a coincidence; then all nodes keep the same.
+// newer reports whether d replaces o. Equal versions occur only by coincidence, and are ordered by content so that all
+// nodes converge.
 func (d *Databases) newer(o *Databases) bool {
 	return d.Version > o.Version || d.Version == o.Version && bytes.Compare(d.Stored, o.Stored) > 0
 }
 
-// Validate reports what no node has made: each number must be there once.
+// Validate checks that Stored is a permutation.
 func (d *Databases) Validate() error {
 	if len(d.Stored) > maxDatabases || len(d.Stored) > 0 && d.Version == 0 {
 		return fmt.Errorf("%w: %d databases of version %d", ErrRecords, len(d.Stored), d.Version)
@@ -38,13 +39,13 @@ func (d *Databases) Validate() error {
 	return nil
 }
 
-// Databases is the newest that is known.
+// Databases returns the newest known mapping.
 func (m *Membership) Databases() Databases {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known.databases
 }
 
-// TakeDatabases takes what another node knows, or what this one has made, when it is newer. When it returns, that is kept and
-// Events.Databases has been told.
+// TakeDatabases adopts a local or remote mapping if it is newer. On return it has been saved and Events.Databases has
+// been called.
 func (m *Membership) TakeDatabases(d Databases) { _ = m.take(&encoded{Databases: &d}) }

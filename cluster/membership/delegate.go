@@ -11,22 +11,22 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// delegate is what memberlist calls.
+// delegate implements memberlist's callbacks.
 type delegate struct{ m *Membership }
 
-// hello is a node's metadata: what must agree before anything else is taken from it.
+// hello is a node's memberlist metadata: the settings that must match before anything else is accepted from it.
 type hello struct {
 	Protocol int    `json:"protocol"`
 	Replicas uint16 `json:"replicas"`
 	Vnodes   uint16 `json:"vnodes"`
-	// Cluster is that of the node. It may be older than what the node says of itself otherwise.
+	// Cluster is the node's cluster id. It may lag behind the id in the node's other messages.
 	Cluster ClusterID `json:"cluster,omitempty"`
 }
 
-// protocol is the version of what is gossiped.
+// protocol is the version of the gossip messages.
 const protocol = 1
 
-// ErrIncompatible says that a node cannot be a member of this cluster.
+// ErrIncompatible is returned for a node that cannot be a member of this cluster.
 var ErrIncompatible = errors.New("incompatible node")
 
 // NodeMeta is this node's hello.
@@ -45,7 +45,7 @@ func encodeHello(self *Record, cluster ClusterID) []byte {
 	return b
 }
 
-// NotifyMerge refuses a meeting with nodes that cannot be members here.
+// NotifyMerge refuses a join that involves incompatible nodes.
 func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	for _, n := range nodes {
 		if err := d.NotifyAlive(n); err != nil {
@@ -55,7 +55,7 @@ func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	return nil
 }
 
-// NotifyAlive refuses news of a node that cannot be a member here.
+// NotifyAlive refuses alive messages about an incompatible node.
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	if _, err := ring.ParseNodeID(n.Name); err != nil {
 		return d.refuse(n, err.Error())
@@ -63,7 +63,7 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	d.m.mu.Lock()
 	own, cluster := d.m.known.hello, d.m.known.cluster
 	d.m.mu.Unlock()
-	if bytes.Equal(n.Meta, own) { // nearly always, and a push/pull asks about every member
+	if bytes.Equal(n.Meta, own) { // fast path: a push/pull calls this for every member
 		return nil
 	}
 	var h hello
@@ -88,21 +88,21 @@ func (d *delegate) refuse(n *memberlist.Node, why string) error {
 	return err
 }
 
-// NotifyMsg takes a broadcast. The bytes are memberlist's again when it returns.
+// NotifyMsg queues a received broadcast. memberlist may reuse b afterwards.
 func (d *delegate) NotifyMsg(b []byte) { d.m.inbox.add(bytes.Clone(b)) }
 
-// GetBroadcasts is what to pass on.
+// GetBroadcasts returns the broadcasts to send.
 func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.m.queue.GetBroadcasts(overhead, limit)
 }
 
-// NotifyJoin notes that a node answers.
+// NotifyJoin marks a node as alive.
 func (d *delegate) NotifyJoin(n *memberlist.Node) { d.note(n, true) }
 
-// NotifyLeave notes that a node no longer answers.
+// NotifyLeave marks a node as down.
 func (d *delegate) NotifyLeave(n *memberlist.Node) { d.note(n, false) }
 
-// NotifyUpdate notes that a node has other metadata, which says nothing about whether it answers.
+// NotifyUpdate records a node's new metadata, which says nothing about its liveness.
 func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	m, id := d.m, ring.NodeID(n.Name)
 	m.mu.Lock()
@@ -112,7 +112,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 	}
 }
 
-// note is called with memberlist's lock held, so one call comes after the other.
+// setAlive is called with memberlist's lock held, so calls are serialized.
 func (d *delegate) note(n *memberlist.Node, alive bool) {
 	m, id := d.m, ring.NodeID(n.Name)
 	m.mu.Lock()
@@ -137,7 +137,8 @@ func (d *delegate) note(n *memberlist.Node, alive bool) {
 	}
 }
 
-// broadcast is a record on its way to all members. A newer one of the same node takes its place. Databases alone have no id.
+// broadcast is a record queued for all members. A newer record of the same node replaces it. A broadcast without a
+// record has no id.
 type broadcast struct {
 	id      ring.NodeID
 	message []byte

@@ -7,15 +7,15 @@ import (
 	"sync"
 )
 
-// maxWaiting is how many broadcasts wait to be taken. What is dropped beyond them comes again with a push/pull.
+// maxWaiting bounds the queue of received broadcasts. A later push/pull recovers those that are dropped.
 const maxWaiting = 4096
 
-// inbox has the broadcasts that have come and were not taken. What is taken is saved, and memberlist reads no other news as long as it is
-// in NotifyMsg: nodes that refute that they are dead would be taken for dead while a disk is slow.
+// inbox queues received broadcasts. Applying one writes to disk, and memberlist processes no other messages while it is
+// in NotifyMsg. Without the queue a slow disk would delay refutations, and live nodes would be declared dead.
 type inbox struct {
 	mu      sync.Mutex // guards waiting
 	waiting [][]byte
-	come    chan struct{} // holds one when there are some
+	come    chan struct{} // signals that waiting is not empty
 }
 
 func (i *inbox) add(b []byte) {
@@ -38,7 +38,7 @@ func (i *inbox) take() [][]byte {
 	return all
 }
 
-// takeBroadcasts takes broadcasts as they come. Those that have come while others were saved are saved together.
+// applyBroadcasts applies broadcasts as they arrive. Those that arrive during a save are saved together.
 func (m *Membership) takeBroadcasts(ctx context.Context) {
 	for {
 		select {
@@ -54,7 +54,7 @@ func (m *Membership) takeBroadcasts(ctx context.Context) {
 	}
 }
 
-// gather decodes broadcasts, and makes one of those that follow each other and are of one cluster.
+// coalesce decodes broadcasts and combines consecutive ones from the same cluster.
 func (m *Membership) gather(all [][]byte) (out []encoded) {
 	for _, b := range all {
 		e, err := decode(b)

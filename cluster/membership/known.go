@@ -10,19 +10,19 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// known is what a node knows of the cluster. It is replaced as a whole when it is on disk, so that nobody is told of what a crash takes back, and no
-// reader waits for the disk.
+// known is a node's view of the cluster. It is replaced as a whole after it has been saved, so that nothing is
+// published that a crash could undo, and readers never wait for the disk.
 type known struct {
 	cluster   ClusterID
 	hello     []byte  // this node's metadata, encoded
-	own       Record  // this node's record as the node itself has it
-	records   Records // never changed, only replaced
+	own       Record  // this node's own version of its record
+	records   Records // immutable
 	databases Databases
-	encoded   []byte // the records and databases, as they were saved last; never changed, only replaced
-	sum       uint64 // of encoded
+	encoded   []byte // the records and databases as last saved; immutable
+	sum       uint64 // hash of encoded
 }
 
-// load reads what an earlier run knew and puts this node's record above it.
+// load reads the saved state and adds a newer version of this node's record.
 func (m *Membership) load() error {
 	kept, err := m.options.Storage.Load()
 	if err != nil {
@@ -44,7 +44,7 @@ func (m *Membership) load() error {
 	if before, ok := k.records[self.ID]; ok {
 		configured := self
 		self.adopt(&before)
-		if before.State == ring.Joining && before.Replaces == "" { // others are changed by a change of the ring
+		if before.State == ring.Joining && before.Replaces == "" { // otherwise only a ring change alters these
 			self.Weight, self.Zone = configured.Weight, configured.Zone
 		}
 		if before.State == ring.Removed {
@@ -54,7 +54,7 @@ func (m *Membership) load() error {
 	self.Version++
 	k.own = self
 	k.records[self.ID] = self
-	// Members that were told of each other from the start have none until they meet.
+	// Initial members that have each other as seeds get no id until they connect.
 	if k.cluster == 0 && self.State == ring.Member && len(k.records) == 1 && (kept != nil || len(m.options.Join) == 0) {
 		k.cluster = drawClusterID(true)
 	}
@@ -62,7 +62,7 @@ func (m *Membership) load() error {
 	return m.keep(&k)
 }
 
-// keep saves what is to be known from now on, and then makes it so. Its callers hold changes, but for Start.
+// save persists k and then publishes it, even if persisting fails. Callers other than Start hold m.changes.
 func (m *Membership) keep(k *known) error {
 	k.encoded = encode(k.cluster, k.records.List(), k.databases)
 	k.sum = xxh3.Hash(k.encoded)
@@ -73,13 +73,13 @@ func (m *Membership) keep(k *known) error {
 	return err
 }
 
-// take takes what another node knows.
+// apply merges another node's state.
 func (m *Membership) take(e *encoded) error {
 	return m.update(e, func(*Record) ([]Record, error) { return e.Records, nil })
 }
 
-// update takes records, and what else came with them, keeps them, and passes on what was news. compose is called with changes held; it may
-// change this node's own record as the node itself has it.
+// update merges records and the state that came with them, saves the result, and publishes what changed. compose is
+// called with m.changes held and may modify this node's own record.
 func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, error)) error {
 	m.changes.Lock()
 	defer m.changes.Unlock()
@@ -104,7 +104,7 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 		next.records = maps.Clone(next.records)
 		next.records.Merge(news)
 	}
-	if next.cluster == 0 && next.own.State == ring.Member { // it has just begun the cluster, or was part of it before clusters had ids
+	if next.cluster == 0 && next.own.State == ring.Member { // it just founded the cluster, or predates cluster ids
 		next.cluster = drawClusterID(false)
 	}
 	renamed := next.cluster != m.known.cluster
@@ -124,7 +124,7 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 	return nil
 }
 
-// news are those of some records that are newer than what is known, the newest of each node.
+// newerRecords returns the acceptable records that are newer than the known ones, at most one per node.
 func (m *Membership) news(records []Record) []Record {
 	newest := Records{}
 	newest.Merge(slices.DeleteFunc(slices.Clone(records), func(r Record) bool {
@@ -134,7 +134,7 @@ func (m *Membership) news(records []Record) []Record {
 	return newest.List()
 }
 
-// pass tells of what is new, this node first.
+// publish gossips the changes and reports them to Events.
 func (m *Membership) pass(k *known, news []Record, exchanged, renamed bool) {
 	if renamed {
 		select {
@@ -149,7 +149,7 @@ func (m *Membership) pass(k *known, news []Record, exchanged, renamed bool) {
 		m.queue.QueueBroadcast(&broadcast{message: encode(k.cluster, nil, k.databases)})
 	}
 	if exchanged {
-		m.tellDatabases(k.databases) // first: a node that learns of a ring serves clients by it
+		m.tellDatabases(k.databases) // before Changed, after which the node may serve clients
 	}
 	if len(news) > 0 {
 		m.options.Events.Changed(k.records.List())
@@ -162,8 +162,8 @@ func (m *Membership) tellDatabases(d Databases) {
 	}
 }
 
-// refute answers news about this node that it did not write itself: a record that outlived the disk it came from, or
-// one of a version that an earlier run took.
+// refute handles a record of this node that it did not write in this run: one that outlived the node's disk, or whose
+// version an earlier run used. It returns the superseding record, if one is needed.
 func (k *known) refute(news []Record) *Record {
 	for _, r := range news {
 		if r.ID != k.own.ID || r.State == ring.Removed {

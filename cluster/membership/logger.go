@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// newLogger brings memberlist's log into slog. Its lines begin with their level in brackets.
+// newLogger adapts memberlist's log to slog. Its lines begin with their level in brackets.
 func newLogger(to *slog.Logger, s *strangers) *log.Logger {
 	return log.New(logWriter{to, s}, "", 0)
 }
@@ -22,15 +22,15 @@ var levels = []struct {
 	mark  string
 	level slog.Level
 }{
-	// Memberlist calls an error what is a member that does not answer, which is news but no fault of this node.
+	// memberlist logs an unresponsive member as an error, although this node is healthy.
 	{"[ERR] ", slog.LevelWarn},
 	{"[WARN] ", slog.LevelInfo},
 	{"[INFO] ", slog.LevelDebug},
 	{"[DEBUG] ", slog.LevelDebug - 4},
 }
 
-// signsOfLoss are lines about a node that does not answer, has moved, or has no address, many of each. The cluster tells once that it is lost, and
-// of two processes with one id; redial tells why it meets nobody.
+// noisyLines are repeated messages about a node that is down, has moved, or has no address. They are demoted because
+// the cluster logs a lost node or a duplicate id once, and redial logs why it reaches no node.
 var signsOfLoss = []string{"Failed fallback TCP ping", "Conflicting address for", "failed to resolve"}
 
 // Write logs one line.

@@ -14,41 +14,41 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// Membership is this node's part in the gossip.
+// Membership is this node's participant in the gossip protocol.
 type Membership struct {
 	options   Options
 	strangers *strangers
 	list      *memberlist.Memberlist
 	queue     memberlist.TransmitLimitedQueue
 
-	// changes is held while what is known changes, is saved, and is told of: one change after the other. Memberlist's calls never wait for it.
+	// changes serializes updating, saving and publishing known. Received broadcasts do not block on it (see inbox).
 	changes sync.Mutex
-	closed  bool // nothing is taken or saved any more: memberlist does not wait for the packets that it is at
+	closed  bool // rejects updates, because memberlist's shutdown does not wait for packets in progress
 
-	mu      sync.Mutex // guards the five below; known is replaced under changes alone, so that its holder may read it. Nobody holds mu over I/O
+	mu      sync.Mutex // guards the next five fields; never held during I/O. Holders of changes may also read known
 	known   known
-	alive   map[ring.NodeID]memberlist.Node // as they were when told of: memberlist changes its own at any time
+	alive   map[ring.NodeID]memberlist.Node // copies, because memberlist mutates its own
 	joined  bool
-	met     map[string]bool // seeds that have answered
-	settled bool            // nobody is missing: what that follows from has not changed since it was found
+	met     map[string]bool // addresses that have responded
+	settled bool            // cached result of missing: no node needs dialing
 
 	inbox   inbox
-	created chan struct{} // closed when list is there: memberlist calls the delegate before that
-	renamed chan struct{} // holds one when the metadata have changed since memberlist took them
-	contact chan struct{} // holds one when another node was met first, and redial has not looked since
+	created chan struct{} // closed once list is set; memberlist calls the delegate before that
+	renamed chan struct{} // signals that the metadata must be advertised again
+	contact chan struct{} // signals the first contact with another node to redial
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	asked atomic.Bool // every seed was called once
+	asked atomic.Bool // every seed has been dialed once
 
-	trouble atomic.Pointer[string] // why nobody has been met yet; nil when that is not known
+	trouble atomic.Pointer[string] // why no node has been reached yet; nil if unknown
 
-	complaint  string // the latest mismatch for which nobody answers, empty for other reasons; with the next it is redial's
+	complaint  string // the last logged mismatch, empty for other causes; this and the next belong to redial
 	complained time.Time
 }
 
-// Start loads the records, takes this node's own in, and begins to gossip. It does not wait for other members, nor for the address of a name that
-// this node is known by: until that has one, others are met by data connections alone.
+// Start loads the records, adds this node's own, and starts gossiping. It waits neither for other members nor for the
+// advertised name to resolve. Until it resolves, other nodes are reached only over data connections.
 func Start(o Options) (*Membership, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -76,7 +76,8 @@ func Start(o Options) (*Membership, error) {
 		cancel()
 		return nil, err
 	}
-	// What a node has that was alone is its own. Nobody is to be served from that before the seeds were called: they may be another cluster.
+	// A formerly standalone node has its own data. It must not serve clients before dialing the seeds, which may belong
+	// to another cluster.
 	if hasOwn {
 		if _, err := m.dial(ctx, seeds, nil); errors.Is(err, ErrOtherCluster) {
 			return nil, errors.Join(err, m.Close())
@@ -100,14 +101,14 @@ func (m *Membership) create() error {
 	return nil
 }
 
-// gossip does what takes a list, until ctx ends.
+// gossip starts the goroutines that need m.list. They run until ctx ends.
 func (m *Membership) gossip(ctx context.Context) {
 	m.running.Go(func() { m.redial(ctx) })
 	m.running.Go(func() { m.advertise(ctx) })
 	m.running.Go(func() { m.takeBroadcasts(ctx) })
 }
 
-// isCreated reports whether there is a list.
+// isCreated reports whether m.list is set.
 func (m *Membership) isCreated() bool {
 	select {
 	case <-m.created:
@@ -117,31 +118,31 @@ func (m *Membership) isCreated() bool {
 	}
 }
 
-// advertise has memberlist take this node's metadata anew whenever they have changed.
+// advertise makes memberlist reload this node's metadata whenever it changes.
 func (m *Membership) advertise(ctx context.Context) {
 	for {
 		select {
 		case <-m.renamed:
-			_ = m.list.UpdateNode(time.Millisecond) // its only error is that the news is still on its way
+			_ = m.list.UpdateNode(time.Millisecond) // fails only if the broadcast is still in progress
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// isAlone reports whether this node began a cluster alone and has never known another.
+// isStandalone reports whether this node founded a cluster without seeds and has never known another node.
 func (m *Membership) isAlone() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known.cluster.begunAlone() && len(m.known.records) == 1
 }
 
-// ErrRemoved says that this node has been removed from the cluster.
+// ErrRemoved is returned if this node has been removed from the cluster.
 var ErrRemoved = errors.New("this node was removed from the cluster")
 
-// config is memberlist's configuration for a local network, quicker at noticing a dead node: with a probe every
-// 500 ms and three suspicion intervals a crash is known in 2 to 3 seconds. Commands do not wait for that; they fail over
-// when the connection breaks or an answer is late.
+// config returns memberlist's LAN configuration with faster failure detection: with a probe every 500 ms and three
+// suspicion intervals, a crash is detected in 2 to 3 seconds. Commands do not wait for that; they fail over when the
+// connection breaks or a response is slow.
 func (m *Membership) config() (*memberlist.Config, error) {
 	o := &m.options
 	c := memberlist.DefaultLANConfig()
@@ -150,8 +151,8 @@ func (m *Membership) config() (*memberlist.Config, error) {
 	c.ProbeInterval, c.ProbeTimeout = 500*time.Millisecond, 250*time.Millisecond
 	c.SuspicionMult = 3
 	c.PushPullInterval = 10 * time.Second
-	c.GossipInterval = 50 * time.Millisecond // changes of the ring wait for it; without news nothing is sent
-	c.DeadNodeReclaimTime = time.Second      // a node that restarts at another address takes its name back
+	c.GossipInterval = 50 * time.Millisecond // ring changes wait for it; an idle cluster sends nothing
+	c.DeadNodeReclaimTime = time.Second      // lets a node restart at another address under its name
 	c.LogOutput, c.Logger = nil, newLogger(o.Logger, m.strangers)
 	c.Transport = o.Transport
 	c.BindAddr, c.BindPort = o.Bind, int(o.Self.GossipPort)
@@ -172,14 +173,14 @@ func (m *Membership) config() (*memberlist.Config, error) {
 	return c, nil
 }
 
-// Records are all that is known, removed nodes included, by id.
+// Records returns all known records, including those of removed nodes, sorted by id.
 func (m *Membership) Records() []Record {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known.records.List()
 }
 
-// Tell calls Events.Databases and Events.Changed with what is known now.
+// Notify calls Events.Databases and Events.Changed with the current state.
 func (m *Membership) Tell() {
 	m.changes.Lock()
 	defer m.changes.Unlock()
@@ -187,7 +188,7 @@ func (m *Membership) Tell() {
 	m.options.Events.Changed(m.Records())
 }
 
-// Alive reports whether gossip has the node among those that answer.
+// Alive reports whether gossip considers the node alive.
 func (m *Membership) Alive(id ring.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -195,23 +196,23 @@ func (m *Membership) Alive(id ring.NodeID) bool {
 	return ok
 }
 
-// Joined reports whether this node has met another, or had none to meet.
+// Joined reports whether this node has reached another, or has no seeds.
 func (m *Membership) Joined() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.joined || len(m.options.Join) == 0
 }
 
-// Met reports whether every seed has answered.
+// SeedsReached reports whether every seed has responded.
 func (m *Membership) Met() bool {
 	seeds, _ := m.missing()
 	return len(seeds) == 0
 }
 
-// Asked reports whether every seed has been called, so that a cluster that one of them is part of is known if it can be.
+// SeedsDialed reports whether every seed has been dialed, so that the cluster of any reachable seed is known.
 func (m *Membership) Asked() bool { return m.asked.Load() }
 
-// Set changes the record of a node and tells the others. change gets the newest record and returns what it is to be; it
+// Set updates the record of a node and gossips it. change receives the newest record and returns its replacement. It
 // must not call the Membership.
 func (m *Membership) Set(id ring.NodeID, change func(Record) Record) error {
 	return m.Change(func(records Records) ([]Record, error) {
@@ -223,8 +224,8 @@ func (m *Membership) Set(id ring.NodeID, change func(Record) Record) error {
 	})
 }
 
-// Change changes records of several nodes and tells the others. compose gets the newest records, which it must not change,
-// and returns those that are to be different; it must not call the Membership. With an error nothing is changed.
+// Change updates the records of several nodes and gossips them. compose receives the newest records, which it must not
+// modify, and returns the changed ones. It must not call the Membership. On error nothing is changed.
 func (m *Membership) Change(compose func(Records) ([]Record, error)) error {
 	return m.update(&encoded{}, func(own *Record) ([]Record, error) {
 		records := m.known.records
@@ -246,7 +247,7 @@ func (m *Membership) Change(compose func(Records) ([]Record, error)) error {
 	})
 }
 
-// Leave tells the others that this node goes, so that they need not find out.
+// Leave announces this node's shutdown, so that its peers need not detect it.
 func (m *Membership) Leave(timeout time.Duration) error {
 	if !m.isCreated() {
 		return nil
@@ -267,8 +268,8 @@ func (m *Membership) Close() error {
 	return m.list.Shutdown()
 }
 
-// Learn takes what another node knows, encoded, as gossip would have brought it. When it returns, Events.Changed has been told. Nothing
-// is taken from another cluster, and the error is ErrOtherCluster.
+// Learn merges another node's encoded state as if it had arrived by gossip. Events.Changed has been called when it
+// returns. State from another cluster is rejected with ErrOtherCluster.
 func (m *Membership) Learn(encoded []byte) error {
 	e, err := decode(encoded)
 	if err != nil {
@@ -277,7 +278,7 @@ func (m *Membership) Learn(encoded []byte) error {
 	return m.take(&e)
 }
 
-// Encoded is all that is known, for Learn at another node. It must not be changed.
+// Encoded returns this node's state, for Learn on another node. It must not be modified.
 func (m *Membership) Encoded() []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// Storage keeps the records over restarts.
+// Storage persists the records across restarts.
 type Storage interface {
 	// Load returns what was saved last, nil when nothing was.
 	Load() ([]byte, error)
@@ -22,15 +22,18 @@ type Storage interface {
 	Save([]byte) error
 }
 
-// Events are notices. They must not block, and must not call the Membership. Up and Down come one at a time, and so do the others.
+// Events are callbacks. They must not block or call the Membership. Calls of Up and Down are serialized, and so are
+// calls of the others.
 type Events struct {
 	// Changed is called with all records when any has changed.
 	Changed func([]Record)
-	// Databases is called with what holds when databases have been exchanged, before Changed with what came along. nil: nobody is told.
+	// Databases is called with the new mapping after a swap, before Changed is called for records of the same message.
+	// It may be nil.
 	Databases func(Databases)
-	// OtherCluster is called whenever Join turns out to name members of another cluster, while this node is one alone. nil: nobody is told.
+	// OtherCluster is called whenever this node is standalone and Join turns out to name members of another cluster. It
+	// may be nil.
 	OtherCluster func()
-	// Up and Down are called when gossip finds that a node answers, or no longer does.
+	// Up and Down are called when gossip finds that a node is alive or down.
 	Up, Down func(ring.NodeID)
 }
 
@@ -44,28 +47,29 @@ type Options struct {
 	Secret []byte
 	// Bind is the address to gossip at.
 	Bind string
-	// Join are the gossip addresses of some members. Empty: this node begins a cluster, or goes on with those it knows.
+	// Join lists the gossip addresses of the seeds. If it is empty, this node founds a cluster or rejoins the members
+	// it knows.
 	Join []string
-	// Written has, for addresses of Join, what the operator wrote. The others were written as they are.
+	// Written maps addresses in Join to the form in which the operator configured them, where that differs.
 	Written map[string]string
 	// Storage keeps the records.
 	Storage Storage
-	// Transport replaces UDP and TCP in tests, and Lookup the addresses of names. nil: the machine's.
+	// Transport replaces UDP and TCP in tests, and Lookup replaces name resolution. nil selects the system's.
 	Transport memberlist.Transport
 	Lookup    func(host string) ([]net.IP, error)
 	Events    Events
 	Logger    *slog.Logger
-	// Redial is the first pause between attempts to reach members that do not answer; it doubles up to MaxRedial.
+	// Redial is the initial backoff between attempts to reach members that are down. It doubles up to MaxRedial.
 	Redial, MaxRedial time.Duration
 }
 
-// Pauses between attempts to reach members that do not answer.
+// Default backoff between attempts to reach members that are down.
 const (
 	DefaultRedial    = 100 * time.Millisecond
 	DefaultMaxRedial = 5 * time.Second
 )
 
-// ErrNoSecret says that peers beyond loopback need a secret.
+// ErrNoSecret is returned if a peer is not on loopback and no secret is set.
 var ErrNoSecret = errors.New("a secret is needed for peers that are not on loopback")
 
 func (o *Options) validate() error {
@@ -87,7 +91,8 @@ func (o *Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// exposed reports whether a host is beyond loopback although there is no secret. A name that has no address leads nowhere yet.
+// exposed reports whether there is no secret and host resolves to a non-loopback address. A name that does not resolve
+// is not exposed yet.
 func (o *Options) exposed(host string) bool {
 	if len(o.Secret) > 0 || o.Transport != nil && o.Lookup == nil {
 		return false
@@ -106,10 +111,10 @@ func (o *Options) lookup(host string) ([]net.IP, error) {
 // written is an address of Join as the operator wrote it.
 func (o *Options) written(address string) string { return cmp.Or(o.Written[address], address) }
 
-// errNoAddress says that the name which this node is known by leads nowhere yet.
+// errNoAddress means that this node's advertised name does not resolve yet.
 var errNoAddress = errors.New("that name has no address yet")
 
-// ownAddress is where this node is known to gossip.
+// ownAddress resolves the address that this node advertises for gossip.
 func (o *Options) ownAddress() (net.IP, error) {
 	host := o.Self.Host
 	ips, err := o.lookup(host)
@@ -122,7 +127,8 @@ func (o *Options) ownAddress() (net.IP, error) {
 	return reachable(ips, net.ParseIP(o.Bind)), nil
 }
 
-// reachable is the address of a host that others reach the node at. Of several it is that which the node gossips at, or else one of its family.
+// reachable picks the address to advertise among those of a host: preferably the bound address, or else one of the same
+// family.
 func reachable(ips []net.IP, bound net.IP) net.IP {
 	if at := slices.IndexFunc(ips, bound.Equal); at >= 0 {
 		return ips[at]

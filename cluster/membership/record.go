@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// Record is what the cluster knows of a node. Records are all that travels: every node computes the ring from them.
+// Record is the gossiped description of a node. Every node computes the ring from the records.
 type Record struct {
 	ID ring.NodeID `json:"id"`
 	// Store is the number of the node's store, which its dots carry.
@@ -31,8 +31,8 @@ type Record struct {
 	Weight uint16     `json:"weight"`
 	Zone   string     `json:"zone,omitempty"`
 	State  ring.State `json:"state"`
-	// Change and what follows up to Follows tell what becomes of the node, as in ring.Node. Others than the node
-	// itself may write them, as they may Weight, Zone and State.
+	// The fields from Change to Follows describe the node's ring change, as in ring.Node. Other nodes may write them,
+	// as well as Weight, Zone and State.
 	Change     uint64      `json:"change,omitempty"`
 	Phase      ring.Phase  `json:"phase,omitempty"`
 	NextWeight uint16      `json:"nextWeight,omitempty"`
@@ -40,15 +40,16 @@ type Record struct {
 	Replaces   ring.NodeID `json:"replaces,omitempty"`
 	Removal    uint64      `json:"removal,omitempty"`
 	Follows    uint64      `json:"follows,omitempty"`
-	// Ready is the ring.Table.ChangeID of the change for which the node has done its part: it has been filled, or others
-	// cover what it gives away.
+	// Ready is the ring.Table.ChangeID of the change for which the node has done its part: it has bootstrapped, or the
+	// new owners cover the data that it hands off.
 	Ready uint64 `json:"ready,omitempty"`
-	// Lacks says that the node's store has yet to get what the node should hold: it is new, and the node need not be.
+	// Incomplete means that the node's store is new and has not been bootstrapped yet. The node itself may be an old
+	// member.
 	Lacks bool `json:"lacks,omitempty"`
 	// Replicas and Vnodes must be the same on all nodes of a cluster.
 	Replicas uint16 `json:"replicas"`
 	Vnodes   uint16 `json:"vnodes"`
-	// Databases is how many databases the node's clients can select; 0 when it does not say.
+	// Databases is the number of databases that the node's clients can select, or 0 if unknown.
 	Databases uint16 `json:"databases,omitempty"`
 	// Version orders the records of one node: the greater is the newer.
 	Version uint64 `json:"version"`
@@ -68,7 +69,7 @@ func (r *Record) GossipAddress() string {
 	return net.JoinHostPort(r.Host, strconv.Itoa(int(r.GossipPort)))
 }
 
-// Node is what of the record determines the placement.
+// Node returns the part of the record that determines the placement.
 func (r *Record) Node() ring.Node {
 	return ring.Node{
 		ID: r.ID, Weight: int(r.Weight), Zone: r.Zone, State: r.State, Change: r.Change, Phase: r.Phase,
@@ -76,13 +77,14 @@ func (r *Record) Node() ring.Node {
 	}
 }
 
-// Gone reports whether the node is gone for good, as in ring.Node.
+// Gone reports whether the node is permanently lost, as in ring.Node.
 func (r *Record) Gone() bool {
 	node := r.Node()
 	return node.Gone()
 }
 
-// Carry makes the record what its change is to make it, in a phase. When that is done and the node is gone for good its removal begins.
+// Advance moves the record's change to a phase. At ring.Done it applies the change and begins a deferred removal, if
+// there is one.
 func (r *Record) Carry(phase ring.Phase) {
 	r.Phase = phase
 	if phase != ring.Done {
@@ -104,23 +106,23 @@ func (r *Record) Carry(phase ring.Phase) {
 	r.Removal = 0
 }
 
-// Left reports whether the node has left in good order: others cover all that it held.
+// Left reports whether the node left gracefully, having handed off all its data.
 func (r *Record) Left() bool { return r.State == ring.Removed && r.Ready != 0 }
 
-// adopt takes over what others may write, from a newer record of the same node.
+// adopt copies the fields that other nodes may write from a newer record of the same node.
 func (r *Record) adopt(o *Record) {
 	r.Version, r.State, r.Weight, r.Zone = o.Version, o.State, o.Weight, o.Zone
 	r.Change, r.Phase, r.NextWeight, r.NextZone, r.Replaces = o.Change, o.Phase, o.NextWeight, o.NextZone, o.Replaces
 	r.Removal, r.Follows = o.Removal, o.Follows
-	if r.Store == o.Store && o.State == ring.Member { // it is a member with this store since the cluster began
+	if r.Store == o.Store && o.State == ring.Member { // a founding member that still has the same store
 		r.Lacks = r.Lacks && o.Lacks
 	}
 }
 
-// newer reports whether r replaces o. Removal is final: a node that was away when it was removed has made newer versions
-// of its record with every start since. A node that starts with a new store knows nothing of what it was, and takes itself
-// for a node that joins: what others know of it holds. Two records of one version, which only a fault can bring about, are ordered by
-// content, so that all nodes keep the same.
+// newer reports whether r replaces o. Two rules take precedence over versions. Removal is final, because a node that
+// was down when it was removed increments its version at every start. Joining loses to every other state, because a
+// member that restarts with an empty store believes that it is joining. Different records with the same version, which
+// arise only from faults, are ordered by content so that all nodes converge.
 func (r *Record) newer(o *Record) bool {
 	if removed := r.State == ring.Removed; removed != (o.State == ring.Removed) {
 		return removed
@@ -142,10 +144,10 @@ func (r *Record) newer(o *Record) bool {
 	return bytes.Compare(a, b) > 0
 }
 
-// Records is the newest record of each node. It merges newest-wins, so the order in which news arrives is of no account.
+// Records holds the newest record of each node. The newest wins a merge, so the order of updates does not matter.
 type Records map[ring.NodeID]Record
 
-// Merge takes the newer records and reports whether there were any.
+// Merge adopts the newer records and reports whether there were any.
 func (s Records) Merge(news []Record) (changed bool) {
 	for _, r := range news {
 		if have, ok := s[r.ID]; !ok || r.newer(&have) {
@@ -156,7 +158,7 @@ func (s Records) Merge(news []Record) (changed bool) {
 	return changed
 }
 
-// List is the records by id.
+// List returns the records sorted by id.
 func (s Records) List() []Record {
 	out := make([]Record, 0, len(s))
 	for _, id := range slices.Sorted(maps.Keys(s)) {
@@ -165,30 +167,30 @@ func (s Records) List() []Record {
 	return out
 }
 
-// Limits on what is taken from outside.
+// Limits on decoded input.
 const (
 	maxRecords = 10_000
 	maxEncoded = 16 << 20
 	maxText    = 255
 )
 
-// ErrRecords says that bytes are not records.
+// ErrRecords is returned for malformed records.
 var ErrRecords = errors.New("malformed member records")
 
-// encoded is the form in which records travel and are kept. Fields that a later version adds are ignored.
+// encoded is the wire and disk format of records. Fields added by later versions are ignored.
 type encoded struct {
 	Format  int     `json:"format"`
 	Records limited `json:"records"`
-	// Cluster is that of the node that sends or keeps this.
+	// Cluster is the cluster id of the node that encoded this.
 	Cluster ClusterID `json:"cluster,omitempty"`
-	// Databases come with the records once any have been exchanged.
+	// Databases is present once any databases have been swapped.
 	Databases *Databases `json:"databases,omitempty"`
 	// Summary may come instead of records, in a push/pull.
 	Summary *summary `json:"summary,omitempty"`
 }
 
-// limited is a list of at most maxRecords records. The JSON of an empty one takes a fiftieth of its memory, so what is too
-// long is not decoded first and counted then.
+// limited is a list of at most maxRecords records. A decoded empty record is about fifty times larger than its JSON, so
+// the limit is enforced during decoding.
 type limited []Record
 
 // UnmarshalJSON decodes a list up to its limit.

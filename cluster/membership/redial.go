@@ -12,8 +12,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// redial tries to reach each seed until it answers, and every known member that does not answer, for ever. That one seed has answered does
-// not do: in a partition those of each side may begin a cluster, and know of the other side by nothing but their seeds.
+// redial dials each seed until it responds, and every known member that is down, indefinitely. Reaching one seed is not
+// enough: in a partition each side may found a cluster, and know the other side only through its seeds.
 func (m *Membership) redial(ctx context.Context) {
 	pause := m.options.Redial
 	for {
@@ -41,7 +41,7 @@ func (m *Membership) redial(ctx context.Context) {
 	}
 }
 
-// redialNow ends the present pause of redial: where one node has just started others may have, too.
+// redialNow interrupts redial's backoff: if one node has just started, others may have too.
 func (m *Membership) redialNow() {
 	select {
 	case m.contact <- struct{}{}:
@@ -49,14 +49,14 @@ func (m *Membership) redialNow() {
 	}
 }
 
-// meetings is how many members a round of redial meets at most, of those that are missing. Each tells of all that it sees: at the
-// end of a partition of n nodes, or when n start at once, to meet every one would be n² meetings in which n records go both ways.
-// To meet few leaves the news to broadcasts, which carry sixty records a second from each node: with 4 meetings thirty nodes that
-// restart took 4 s to know it of each other, with all 50 ms.
+// maxJoinsPerRound limits how many missing members one round of redial connects to. Each join exchanges all records, so
+// after a partition or a full restart of n nodes, joining every member would take n² exchanges of n records. A low
+// limit would leave convergence to broadcasts, which carry only about sixty records per second and node.
 const meetings = 32
 
-// dial meets all seeds, for each may know members that no other does, or else some members. It reports whether anybody answered. The
-// error is ErrOtherCluster when this node has been alone so far and a seed is of another cluster.
+// dial joins all seeds, because each may know members that the others do not. If none responds, it joins some members.
+// It reports whether any node responded. The error is ErrOtherCluster if this node is standalone and a seed belongs to
+// another cluster.
 func (m *Membership) dial(ctx context.Context, seeds, members []string) (answered bool, err error) {
 	alone := m.isAlone()
 	for _, seed := range seeds {
@@ -92,8 +92,8 @@ func (m *Membership) dial(ctx context.Context, seeds, members []string) (answere
 	return met > 0, err
 }
 
-// unanswered logs that nobody answers, and why not. To a node that has met nobody yet it is the reason why it is not ready, worth
-// telling once in a while; of members that were lost the log has told already.
+// logUnreachable logs why no node responds. If this node has not joined yet, that explains why it is not ready, and is
+// repeated periodically as a warning. Lost members have been logged already.
 func (m *Membership) unanswered(err error) {
 	reason := strings.ReplaceAll(err.Error(), "\n", "; ")
 	m.setTrouble(reason)
@@ -124,7 +124,7 @@ func (m *Membership) setMet(seed string) {
 	m.met[seed] = true
 }
 
-// missing is the addresses to dial: seeds that have not answered, and members that are not seen.
+// missing returns the addresses to dial: seeds that have not responded, and members that are down.
 func (m *Membership) missing() (seeds, members []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -6,15 +6,15 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// summary stands for all records of a node in a push/pull between nodes that know each other. Of two that differ each sends the
-// other its records, so what the push/pulls of a cluster at rest carry does not grow with the records.
+// summary replaces the records in a periodic push/pull. Two nodes send each other their records only if their summaries
+// differ, so the size of this state does not grow with the number of records.
 type summary struct {
 	From ring.NodeID `json:"from"`
 	// Sum is a hash of the encoded records.
 	Sum uint64 `json:"sum"`
 }
 
-// LocalState is this node's part of a push/pull: all records when two nodes meet, else their summary.
+// LocalState returns this node's half of a push/pull: all records on a join, otherwise their summary.
 func (d *delegate) LocalState(join bool) []byte {
 	m := d.m
 	m.mu.Lock()
@@ -29,7 +29,7 @@ func (d *delegate) LocalState(join bool) []byte {
 	return b
 }
 
-// MergeRemoteState takes the other node's part of a push/pull.
+// MergeRemoteState applies the other node's half of a push/pull.
 func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 	e, err := decode(b)
 	if err != nil {
@@ -37,14 +37,14 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 		return
 	}
 	if err := d.m.take(&e); err != nil {
-		return // memberlist has refused the node, but for one whose metadata are older than that
+		return // another cluster: memberlist has refused the node, unless its metadata is stale
 	}
 	if e.Summary != nil {
 		d.m.compare(e.Summary)
 	}
 }
 
-// compare sends a node that knows other records than this one all of them. The other does the same.
+// compare sends all records to a node whose summary differs. The other node does the same.
 func (m *Membership) compare(s *summary) {
 	m.mu.Lock()
 	same, records := s.Sum == m.known.sum, m.known.encoded

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// mismatches are the reasons for which gossip refuses a node, by what memberlist says of it.
+// mismatches maps memberlist's messages to the reasons for which gossip refuses a node.
 var mismatches = []struct{ said, reason string }{
 	{"no installed keys could decrypt", "another secret"},
 	{"Decrypt packet failed", "another secret"},
@@ -19,11 +19,11 @@ var mismatches = []struct{ said, reason string }{
 	{ErrIncompatible.Error(), incompatible},
 }
 
-// incompatible is the reason in general; the delegate tells it in detail.
+// incompatible is the generic reason. The delegate logs the details.
 const incompatible = "other replicas or vnodes, or another version"
 
-// otherCluster is the reason for which the delegate refuses a node of another cluster. It says on both sides what to do, and leaves
-// it to the operator which of the two nodes is to move.
+// otherCluster is the reason for refusing a node of another cluster. Both sides log it, and the operator decides which
+// node moves.
 const otherCluster = "it is of another cluster, and clusters that were begun apart do not merge: " +
 	"start the node that is to move to the other's with join, on an empty directory"
 
@@ -45,19 +45,19 @@ func reasons() (all []string) {
 }
 
 const (
-	// strangerInterval is how often a stranger that keeps trying is told of.
+	// refusalLogInterval is how often a refused node that keeps trying is logged.
 	strangerInterval = time.Minute
-	// maxStrangers bounds the addresses that are told apart. Those beyond share a place.
+	// maxForeignNodes bounds the addresses that are tracked individually. Further ones share an entry.
 	maxStrangers = 64
 )
 
-// strangers logs the nodes that gossip refuses: each when it is met first, and then a count once in a while, for a node that
-// is refused tries again every few seconds.
+// refusalLog logs the nodes that gossip refuses. A refused node retries every few seconds, so it is logged on first
+// contact and then periodically, with a count.
 type strangers struct {
 	log *slog.Logger
 	now func() time.Time
 
-	mu  sync.Mutex // guards met
+	mu  sync.Mutex // guards seen
 	met map[stranger]*refusals
 }
 
@@ -65,19 +65,19 @@ func newStrangers(log *slog.Logger) *strangers {
 	return &strangers{log: log, now: time.Now, met: map[stranger]*refusals{}}
 }
 
-// stranger is a node as far as it is known: by its host, or by its gossip address.
+// foreignNode identifies a refused node by its host or gossip address, and the reason.
 type stranger struct{ host, reason string }
 
 type refusals struct {
 	count int       // since last
-	last  time.Time // when the stranger was logged
+	last  time.Time // when the node was last logged
 }
 
-// take logs a line of memberlist's, when it is of a refusal. It reports whether it was.
+// intercept reports whether a line of memberlist's log describes a refusal, and if so logs it as one.
 func (s *strangers) take(line string) bool {
 	key := stranger{sender(line), mismatch(line)}
 	if key.reason == otherCluster || key.reason == incompatible {
-		return true // the delegate has told of it
+		return true // already logged by the delegate
 	}
 	if key.host == "" || key.reason == "" {
 		return false
@@ -86,7 +86,7 @@ func (s *strangers) take(line string) bool {
 	return true
 }
 
-// refused logs that a stranger was refused, if it is time to.
+// refused logs a refusal, subject to the rate limit.
 func (s *strangers) refused(key stranger) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,8 +106,8 @@ func (s *strangers) refused(key stranger) {
 	}
 }
 
-// sender is the host that a line of memberlist's names as the sender of what it is about, empty for none. Of a stream the
-// port says nothing.
+// sender returns the sending host named in a line of memberlist's log, or "". The port is dropped, because that of a
+// stream is ephemeral.
 func sender(line string) string {
 	_, address, ok := strings.Cut(line, "from=")
 	host, _, err := net.SplitHostPort(strings.TrimSpace(address))

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Trouble is why this node has met no other yet, in words for operators. It is empty when it has, and when that is not known.
+// JoinFailure explains to operators why this node has not reached another yet. It is empty if it has, or if the cause
+// is unknown.
 func (m *Membership) Trouble() string {
 	if why := m.trouble.Load(); why != nil && !m.Joined() {
 		return *why
@@ -22,7 +23,7 @@ func (m *Membership) Trouble() string {
 
 func (m *Membership) setTrouble(why string) { m.trouble.Store(&why) }
 
-// createLater begins to gossip as soon as this node's own name has an address. why is what keeps it from that.
+// createLater starts gossiping as soon as the advertised name resolves. why is the error of the first attempt.
 func (m *Membership) createLater(ctx context.Context, why error) {
 	pause, told := m.options.Redial, time.Time{}
 	for ; why != nil; why = m.create() {
@@ -41,21 +42,22 @@ func (m *Membership) createLater(ctx context.Context, why error) {
 	m.gossip(ctx)
 }
 
-// unmet is why a node was not met.
+// joinError describes a failed attempt to join a node.
 type unmet struct {
 	who, reason string
-	other       bool // it is of another cluster
+	other       bool // the node belongs to another cluster
 }
 
 func (u *unmet) Error() string { return u.who + ": " + u.reason }
 
-// hangUps end the errors of a connection that the other end has closed.
+// hangUps are the suffixes of errors on a connection that the peer has closed.
 var hangUps = []string{"EOF", "connection reset by peer", "broken pipe", "closed pipe"}
 
-// hangsUp is what is known of a node that ends the connection without a word: memberlist does that where the names differ.
+// hangsUp is the reason given for a node that closes the connection without a response, as memberlist does when the
+// cluster names differ.
 const hangsUp = "it hangs up, as a node with another cluster-name does"
 
-// clientsOf is where clients reach the member that gossips at an address. Operators know it by that.
+// clientAddress returns the client address, by which operators know it, of the member with a gossip address.
 func (m *Membership) clientsOf(address string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -67,7 +69,7 @@ func (m *Membership) clientsOf(address string) string {
 	return address
 }
 
-// meet has this node and another, which the operator calls who, tell each other what they know. It returns nil when they have.
+// join exchanges state with the node at address, which errors refer to as who. It returns nil on success.
 func (m *Membership) meet(address, who string) *unmet {
 	host, port, _ := net.SplitHostPort(address)
 	if m.options.exposed(host) {
@@ -95,7 +97,7 @@ func (m *Membership) meet(address, who string) *unmet {
 	return u
 }
 
-// lastClause is the cause at the end of a network error: all before it are addresses.
+// lastClause returns the cause at the end of a network error, without the addresses that precede it.
 func lastClause(err error) string {
 	if err == nil {
 		return "no such host"

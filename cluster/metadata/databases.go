@@ -2,13 +2,13 @@ package metadata
 
 import "slices"
 
-// Databases leads from the numbers by which clients know databases to those that their keys are stored under, and back. SWAPDB
-// changes nothing but this, so it costs the same whatever the databases hold. nil: each has its own number.
+// Databases maps the database numbers that clients see to those in storage, and back. SWAPDB changes only this mapping,
+// so its cost does not depend on the data. nil is the identity mapping.
 //
-// The protocol layer translates, once for each command; all below it knows stored numbers only.
+// The protocol layer translates once per command, and all lower layers use stored numbers.
 type Databases struct{ stored, shown [256]uint8 }
 
-// mappingOf makes the mapping of membership.Databases.Stored.
+// mappingOf builds the mapping from membership.Databases.Stored.
 func mappingOf(stored []byte) *Databases {
 	if len(stored) == 0 {
 		return nil
@@ -44,10 +44,10 @@ func (d *Databases) same(other *Databases) bool {
 	return slices.Equal(d.exchanged(0, 0), other.exchanged(0, 0))
 }
 
-// Exchange is the mapping after two databases have been exchanged.
+// Swap returns the mapping with two databases swapped.
 func (d *Databases) Exchange(a, b uint8) *Databases { return mappingOf(d.exchanged(a, b)) }
 
-// exchanged is Exchange in the form of membership.Databases.Stored.
+// swapped is Swap in the format of membership.Databases.Stored.
 func (d *Databases) exchanged(a, b uint8) []byte {
 	stored := make([]byte, len(Databases{}.stored))
 	for i := range stored {

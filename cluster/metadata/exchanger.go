@@ -1,5 +1,3 @@
-// Package metadata has the databases of Redis: by which numbers clients know them, where their keys are stored, and SWAPDB, which
-// exchanges two at all nodes.
 package metadata
 
 import (
@@ -10,35 +8,35 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 )
 
-// Swapper is a node's part in exchanges of databases. Its methods may be called from any goroutine.
+// Swapper implements SWAPDB across the cluster. It is safe for concurrent use.
 type Swapper struct {
 	peers *peers.Peers
 	hooks SwapHooks
 
 	mapping atomic.Pointer[Databases]
-	turn    chan struct{} // holds one while this node makes an exchange
+	turn    chan struct{} // held while this node coordinates a swap
 
-	mu       sync.Mutex // guards promised, and orders what is promised and accepted
+	mu       sync.Mutex // guards promised, and serializes promise and accept
 	promised uint64
 }
 
-// SwapHooks are told when another mapping comes into force.
+// SwapHooks are called when a new mapping takes effect.
 type SwapHooks struct {
-	// Changed is told at once.
+	// Changed is called synchronously.
 	Changed func()
-	// Moved is told which databases, as clients know them, are stored elsewhere by it.
+	// Moved is called in the background, with a predicate for the client-visible databases that were remapped.
 	Moved func(func(db uint8) bool)
 }
 
-// NewSwapper returns an Exchanger.
+// NewSwapper returns a Swapper.
 func NewSwapper(p *peers.Peers, h SwapHooks) *Swapper {
 	return &Swapper{peers: p, hooks: h, turn: make(chan struct{}, 1)}
 }
 
-// Mapping is the one in force at this node.
+// Mapping returns this node's current mapping.
 func (e *Swapper) Mapping() *Databases { return e.mapping.Load() }
 
-// Take puts a mapping in force. A client that waits for a key of a database that is stored elsewhere by it looks there.
+// Install makes a mapping current. Clients blocked on a key of a remapped database check its new location.
 func (e *Swapper) Take(d membership.Databases) {
 	after := mappingOf(d.Stored)
 	before := e.mapping.Swap(after)

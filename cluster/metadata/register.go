@@ -10,39 +10,39 @@ import (
 	"sync/atomic"
 )
 
-// Bounds of a setting, in bytes.
+// Size limits of a setting, in bytes.
 const (
 	MaxName  = 4 << 10
 	MaxValue = 64 << 20
 )
 
 var (
-	// ErrTooLarge is returned for a name or a value beyond the bounds. Nothing was changed.
+	// ErrTooLarge is returned if a name or a value exceeds its limit. Nothing was changed.
 	ErrTooLarge = errors.New("the setting is too large")
-	// ErrNotKept is returned when the disk has refused a change. Nothing was changed.
+	// ErrNotKept is returned if a change could not be written to disk. Nothing was changed.
 	ErrNotKept = errors.New("the setting could not be kept")
 )
 
-// Storage keeps rows beside the data.
+// Storage persists the register's rows.
 type Storage interface {
 	// Load visits all rows, up to the first error of visit.
 	Load(visit func(key string, row []byte) error) error
-	// Save keeps some rows and removes others, all or none. They are on disk when it returns.
+	// Save atomically writes some rows and removes others. They are on disk when it returns.
 	Save(keep map[string][]byte, remove []string) error
 }
 
-// Options are what a Register needs.
+// Options are the dependencies of a Register.
 type Options struct {
 	Storage Storage
 	Peers   Peers
-	// Stamp is the time by this node's clock in milliseconds, shifted by 16 bits that are drawn.
+	// Stamp returns this node's time in milliseconds, followed by 16 random bits.
 	Stamp func() uint64
-	// Go runs something beside the caller, and is waited for when the node stops.
+	// Go starts a goroutine that the node waits for when it stops.
 	Go     func(func())
 	Logger *slog.Logger
 }
 
-// Setting is a name with its value, which must not be changed.
+// Setting is a name and its value, which must not be modified.
 type Setting struct {
 	Name  string
 	Value []byte
@@ -52,22 +52,22 @@ type Setting struct {
 type Change struct {
 	Name  string
 	Value []byte
-	// Deleted says that there is no such setting any more.
+	// Deleted means that the setting is removed.
 	Deleted bool
 }
 
-// Register has the settings that all nodes share. Its methods may be called by any goroutine.
+// Register holds the settings that all nodes share. It is safe for concurrent use.
 type Register struct {
 	options Options
 	known   atomic.Pointer[table]
 
-	// changes is held while the table is replaced: from what was to be changed until it is on disk and subscribers were told.
+	// changes serializes updates, from reading the table until the new one is saved and subscribers are notified.
 	changes     sync.Mutex
 	subscribers []subscriber
 
-	mu      sync.Mutex // guards the two below
+	mu      sync.Mutex // guards the fields below
 	pulling map[string]bool
-	told    chan struct{} // closed when another node has told all that it has
+	told    chan struct{} // closed after the first full sync with a peer
 }
 
 type subscriber struct {
@@ -75,7 +75,7 @@ type subscriber struct {
 	tell   func([]Change)
 }
 
-// Open reads what is on disk.
+// Open loads the register from storage.
 func Open(o Options) (*Register, error) {
 	r := &Register{options: o, pulling: map[string]bool{}, told: make(chan struct{})}
 	t := newTable()
@@ -93,13 +93,13 @@ func Open(o Options) (*Register, error) {
 	return r, nil
 }
 
-// Get is the value of a setting, which must not be changed.
+// Get returns the value of a setting, which must not be modified.
 func (r *Register) Get(name string) (value []byte, ok bool) {
 	i, ok := r.known.Load().items.Get(string(nameMark) + name)
 	return i.value, ok && i.set
 }
 
-// List has the settings whose names begin with a prefix, in the order of their names.
+// List returns the settings whose names have a prefix, sorted by name.
 func (r *Register) List(prefix string) (out []Setting) {
 	r.known.Load().ascend(string(nameMark)+prefix, func(k keyed) bool {
 		if k.set {
@@ -110,22 +110,23 @@ func (r *Register) List(prefix string) (out []Setting) {
 	return out
 }
 
-// Set changes a setting. Without an error it is on disk here, and at all nodes that are connected unless one of them is slow; the others
-// learn of it when they are connected. The value must not be changed afterwards.
+// Set changes a setting. On success it is on disk on this node and on all connected nodes that responded in time. The
+// others receive it by a later comparison. The value must not be modified afterwards.
 func (r *Register) Set(name string, value []byte) error {
 	return r.Apply(Change{Name: name, Value: value})
 }
 
-// Delete deletes a setting. Otherwise it is as Set.
+// Delete deletes a setting, with the guarantees of Set.
 func (r *Register) Delete(name string) error { return r.Apply(Change{Name: name, Deleted: true}) }
 
-// Apply makes several changes in one step, which all nodes take in one step, too. Otherwise it is as Set.
+// Apply makes several changes atomically, on this node and its peers, with the guarantees of Set.
 func (r *Register) Apply(changes ...Change) error { return r.apply(nil, changes) }
 
-// DeleteAll deletes all settings whose names begin with a prefix, those that only other nodes know of included. Otherwise it is as Set.
+// DeleteAll deletes all settings whose names have a prefix, including those that only other nodes know, with the
+// guarantees of Set.
 func (r *Register) DeleteAll(prefix string) error { return r.Replace(prefix) }
 
-// Replace deletes all settings whose names begin with a prefix and makes changes in the same step. Otherwise it is as Set.
+// Replace atomically deletes all settings whose names have a prefix and makes changes, with the guarantees of Set.
 func (r *Register) Replace(prefix string, changes ...Change) error { return r.apply(&prefix, changes) }
 
 func (r *Register) apply(clear *string, changes []Change) error {
@@ -167,7 +168,8 @@ func (r *Register) apply(clear *string, changes []Change) error {
 	return nil
 }
 
-// change takes items that compose makes of what is known, keeps them, and tells subscribers. taken is how many were news.
+// change merges the items that compose derives from the current table, saves them, and notifies subscribers. taken is
+// the number of items that were new.
 func (r *Register) change(compose func(*table) []keyed) (taken int, err error) {
 	r.changes.Lock()
 	defer r.changes.Unlock()
@@ -208,7 +210,7 @@ func (r *Register) save(keep map[string][]byte, gone map[string]bool) error {
 	return nil
 }
 
-// tell tells subscribers what has become of the names that were touched. changes is held.
+// publish notifies subscribers of the changed names. r.changes must be held.
 func (r *Register) tell(before, next *table, kept map[string][]byte, gone map[string]bool) {
 	if len(r.subscribers) == 0 {
 		return
@@ -248,8 +250,9 @@ func (s *subscriber) notify(changes []Change) {
 	}
 }
 
-// Subscribe has changes of names with a prefix told: first, before it returns, all settings that there are, if any, and then whatever any node changes.
-// Settings that were changed in one step are told together. tell is called by one goroutine at a time, and must neither wait for long nor change settings.
+// Subscribe registers a callback for the names with a prefix. Before Subscribe returns it is called with the existing
+// settings, if there are any, and afterwards with the changes made on any node. Atomic changes are delivered together.
+// Calls are serialized, and the callback must neither block for long nor change settings.
 func (r *Register) Subscribe(prefix string, tell func([]Change)) {
 	r.changes.Lock()
 	defer r.changes.Unlock()

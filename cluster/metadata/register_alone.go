@@ -5,13 +5,13 @@ import (
 	"log/slog"
 )
 
-// Alone is a register that nobody shares, kept in memory. It is for a node that has not met its cluster, and for tests.
+// Standalone returns an in-memory register without peers, for tests and for a node that has not joined its cluster yet.
 func Alone() *Register {
 	r, err := Open(Options{
 		Storage: nowhere{}, Peers: nobody{}, Stamp: func() uint64 { return 0 }, Go: func(f func()) { go f() }, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
-		panic("register: " + err.Error()) // there is nothing that could be read
+		panic("register: " + err.Error()) // unreachable: the storage is empty
 	}
 	return r
 }

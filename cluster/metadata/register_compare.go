@@ -1,12 +1,12 @@
 package metadata
 
-// A page has so many keys of the asker, and an answer ends when its items have so many bytes.
+// A pull request lists at most pageKeys keys, and a response ends once its items reach pageBytes.
 const (
 	pageKeys  = 4096
 	pageBytes = 1 << 20
 )
 
-// page describes what t has behind a key.
+// page summarizes the items of t that follow a key.
 func (t *table) page(after string) page {
 	p := page{after: after, have: map[string]seen{}}
 	last := ""
@@ -25,8 +25,8 @@ func (t *table) page(after string) page {
 	return p
 }
 
-// beyond is what t has, of the keys of a page, that the asker should be told. reached is the key up to which that is all; empty: there are
-// no more keys.
+// beyond returns the items in a page's key range that the requester is missing or may have an older version of. The
+// result is complete up to the key reached, which is empty at the end of the table.
 func (t *table) beyond(p page) (items []keyed, reached string) {
 	size := 0
 	reached = p.upTo

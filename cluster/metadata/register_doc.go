@@ -1,17 +1,20 @@
-// Package metadata keeps settings that all nodes of a cluster share: names such as "user/alice", with values of up to some megabytes.
+// Package metadata replicates cluster-wide state that is not user data. A Register (register.go) holds shared settings:
+// names such as "user/alice", with values of up to MaxValue bytes. A Swapper (swap.go) implements SWAPDB by agreeing on
+// the mapping of database numbers.
 //
-// # Rules
+// # Merging settings
 //
-// Every change has a version, a time by the clock of the node that makes it, and more than that of what it replaces. Of two changes of a name
-// the later wins, at all nodes. A name that is deleted leaves a mark with a version, and so does a prefix all of whose names are: a node that was
-// away cannot bring back what was deleted meanwhile, nor a name that the nodes which cleared the prefix had not heard of. The table is what
-// the changes make of each other, in whatever order they come (table.go).
+// Every change has a version: a timestamp from the clock of the node that makes it, and greater than the version that
+// it replaces. The last writer wins on all nodes. Deleting a name or a whole prefix leaves a versioned tombstone. A
+// node that was down therefore cannot resurrect a deleted name, even one that was unknown to the nodes that deleted its
+// prefix. The table does not depend on the order in which changes arrive (register_table.go).
 //
-// # Spreading
+// # Replicating settings
 //
-// A change is on disk at its node, and then sent to all nodes that are connected. Set returns when these have it on disk too, or after a while.
-// Two nodes that are connected anew compare what they have, and so does each node with another every few seconds (spread.go). A node that
-// lost its store, or joins, learns everything so. Any node takes changes, whichever others are there.
+// A change is written to the local disk and then sent to all connected nodes. Set returns when they have it on disk
+// too, or have timed out. Two nodes compare their tables when they connect, and each node compares with a random peer
+// every few seconds (register_spread.go). That is also how a new or emptied node receives the settings. Any node
+// accepts changes, whichever peers are reachable.
 //
-// Marks of what was deleted go when all nodes of the cluster are connected and have the same table (forget.go).
+// Tombstones are reaped when all nodes of the cluster are connected and have the same table (register_reap.go).
 package metadata

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// forgetAfter is the least age of a mark that is forgotten. No message is under way for so long.
+// reapAfter is the minimum age of a tombstone that is reaped. No message is in flight for that long.
 const forgetAfter = time.Hour
 
-// forget has all nodes forget what was deleted long ago, if all have the same table: then none can bring it back. ids are all others. A node that does
-// not get to it gives the marks back to the others, and all try again.
+// reap erases old tombstones on all nodes, provided that all have the same table, so that none can resurrect a deleted
+// name. ids are all other nodes. If a node misses the request, its tombstones spread back to the others and are reaped
+// later.
 func (r *Register) forget(ids []string) {
 	t, upTo := r.known.Load(), r.options.Stamp()-uint64(forgetAfter.Milliseconds())<<16
 	if t.marks == 0 || !t.hasMarks(upTo) {
@@ -32,7 +33,7 @@ func (r *Register) forget(ids []string) {
 	}
 }
 
-// hasMarks reports whether there are marks up to a version.
+// hasTombstones reports whether there are tombstones up to a version.
 func (t *table) hasMarks(upTo uint64) (found bool) {
 	t.items.Scan(func(_ string, i item) bool {
 		found = !i.set && i.version <= upTo
@@ -41,7 +42,7 @@ func (t *table) hasMarks(upTo uint64) (found bool) {
 	return found
 }
 
-// forgetUpTo drops the marks up to a version, if the table has still the sum.
+// reapUpTo drops the tombstones up to a version, if the table's checksum is still sum.
 func (r *Register) forgetUpTo(sum, version uint64) error {
 	r.changes.Lock()
 	defer r.changes.Unlock()

@@ -13,26 +13,27 @@ import (
 
 // Peers are the other nodes.
 type Peers interface {
-	// Connected are the nodes that can be asked, and understand it. all says that these are all nodes of the cluster.
+	// Connected returns the reachable nodes that support these messages. all reports whether they are all the other
+	// nodes of the cluster.
 	Connected() (ids []string, all bool)
-	// Ask sends a message to the Register of another node, and waits for what its Serve answers.
+	// Ask sends a message to the Register of another node, and waits for the result of its Serve.
 	Ask(id string, message []byte) ([]byte, error)
-	// Leads reports whether what one node does for all is up to this one.
+	// Leads reports whether this node is responsible for cluster-wide work, such as reaping.
 	Leads() bool
 }
 
 // The messages between registers.
 const (
-	stepTake    uint8 = iota // items, which the other takes
-	stepCompare              // the sum of the sender's table. The answer is the other's; if they differ each asks the other what it has
-	stepPull                 // a page. The answer is the key up to which it holds, and items
-	stepForget               // a sum and a version: the other forgets marks up to the version if its table has the sum
+	stepTake    uint8 = iota // items to merge
+	stepCompare              // the sender's checksum; the response is the peer's, and both pull if they differ
+	stepPull                 // a page; the response is the key up to which it is complete, and items
+	stepForget               // a checksum and a version, as for reapUpTo
 )
 
-// comparePause is the mean time between two comparisons of a node with another, each time one of them.
+// comparePause is the mean interval between comparisons with a random peer.
 const comparePause = 10 * time.Second
 
-// spread sends items to all nodes that are connected, and waits for them.
+// spread sends items to all connected nodes and waits for their responses.
 func (r *Register) spread(items []keyed) {
 	ids, _ := r.options.Peers.Connected()
 	if len(ids) == 0 {
@@ -50,10 +51,10 @@ func (r *Register) spread(items []keyed) {
 	all.Wait()
 }
 
-// Up compares with a node that was just connected. It does not wait.
+// Up starts a background comparison with a node that has just connected.
 func (r *Register) Up(id string) { r.options.Go(func() { r.compare(id) }) }
 
-// Run compares with others until the context ends.
+// Run compares with peers and reaps tombstones until the context ends.
 func (r *Register) Run(ctx context.Context) {
 	for {
 		select {
@@ -83,7 +84,7 @@ func (r *Register) compare(id string) {
 	}
 }
 
-// Told is closed when another node has told this one all that it has, once since the start.
+// Synced returns a channel that is closed after the first full sync with a peer.
 func (r *Register) Told() <-chan struct{} { return r.told }
 
 func (r *Register) learned() {
@@ -96,7 +97,7 @@ func (r *Register) learned() {
 	}
 }
 
-// pull learns what another node has that this one has not. One pull from a node is under way at a time.
+// pull fetches the items that a peer has and this node is missing. At most one pull per peer runs at a time.
 func (r *Register) pull(id string) {
 	r.mu.Lock()
 	busy := r.pulling[id]
@@ -124,7 +125,7 @@ func (r *Register) pull(id string) {
 	r.learned()
 }
 
-// learn takes the answer to a page, and returns up to which key it holds.
+// mergePage merges the response to a pull, and returns the key up to which it is complete.
 func (r *Register) learn(answer []byte) (reached string, err error) {
 	in := wire.NewReader(answer)
 	reached = in.Text()
@@ -143,7 +144,7 @@ func (r *Register) take(message []byte) error {
 	return err
 }
 
-// Serve answers a message of another node's Register. It may wait for the disk.
+// Serve handles a message from another node's Register. It may block on the disk.
 func (r *Register) Serve(from string, message []byte) ([]byte, error) {
 	if len(message) == 0 {
 		return nil, ErrMalformed
@@ -153,7 +154,7 @@ func (r *Register) Serve(from string, message []byte) ([]byte, error) {
 		return nil, r.take(rest)
 	case step == stepCompare && len(rest) == 8:
 		sum := r.known.Load().sum
-		// A peer that has dialed this node, and that this node has yet to reach, is compared with then.
+		// If this node has no connection to the peer yet, it compares once it has one.
 		if ids, _ := r.options.Peers.Connected(); sum != binary.BigEndian.Uint64(rest) && slices.Contains(ids, from) {
 			r.options.Go(func() { r.pull(from) })
 		}

@@ -8,17 +8,17 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Items are kept under a name or a prefix, each with a byte before it that tells which. Prefixes are in front.
+// An item's key is a tag byte followed by a name or a prefix. Prefixes sort first.
 const (
 	prefixMark = '*' // all names with the prefix are deleted, up to the version
 	nameMark   = '='
 )
 
-// item is the last that is known of a name or a prefix.
+// item is the latest known state of a name or a prefix.
 type item struct {
-	version uint64 // a time, as of cluster.Node.stamp
-	set     bool   // else the name or the prefix is deleted
-	value   []byte // never changed
+	version uint64 // a timestamp, as from Options.Stamp
+	set     bool   // false for a tombstone
+	value   []byte // immutable
 	hash    uint64 // of the key and all of the above
 }
 
@@ -30,7 +30,8 @@ func newItem(key string, version uint64, set bool, value []byte) item {
 	return item{version: version, set: set, value: value, hash: h}
 }
 
-// newer reports whether i replaces o, of the same key. Two of one version are a coincidence; all nodes keep the same of them.
+// newer reports whether i replaces o, which has the same key. Equal versions occur only by coincidence, and are ordered
+// by content so that all nodes converge.
 func (i *item) newer(o *item) bool {
 	switch {
 	case i.version != o.version:
@@ -47,16 +48,16 @@ type keyed struct {
 	item
 }
 
-// table is all that a node knows. It is changed by its maker alone, and by nobody once it is published.
+// table is a node's copy of the settings. It is immutable once published.
 type table struct {
 	items *btree.Map[string, item]
 	sum   uint64 // of the hashes of all items: equal tables have equal sums
-	marks int    // how many items are of something deleted
+	marks int    // number of items that are not set
 }
 
 func newTable() *table { return &table{items: btree.NewMap[string, item](0)} }
 
-// copy costs the same however much there is. t must not be changed, nor copied by another goroutine, meanwhile.
+// copy takes constant time. t must not be modified or copied concurrently.
 func (t *table) copy() *table { return &table{items: t.items.Copy(), sum: t.sum, marks: t.marks} }
 
 func (t *table) put(k keyed) {
@@ -77,7 +78,7 @@ func (t *table) drop(key string) {
 	}
 }
 
-// take takes an item, unless something newer is known. gone are the keys that it deletes besides its own.
+// merge adds an item unless something newer is known. gone are the other items that it deletes.
 func (t *table) take(k keyed) (taken bool, gone []keyed) {
 	if old, ok := t.items.Get(k.key); ok && !k.newer(&old) || t.cleared(k.key) >= k.version {
 		return false, nil
@@ -92,7 +93,7 @@ func (t *table) take(k keyed) (taken bool, gone []keyed) {
 	return true, gone
 }
 
-// cleared is the version up to which what is under a key was deleted by its prefix, other than by the key itself.
+// cleared returns the version of the newest prefix tombstone that covers key, other than key itself.
 func (t *table) cleared(key string) (version uint64) {
 	t.items.Scan(func(k string, i item) bool {
 		if k[0] != prefixMark {
@@ -106,7 +107,7 @@ func (t *table) cleared(key string) (version uint64) {
 	return version
 }
 
-// covered are the items that the deletion of a prefix makes superfluous.
+// covered returns the items that a prefix tombstone supersedes.
 func (t *table) covered(by keyed) (out []keyed) {
 	for _, mark := range []string{string(prefixMark), string(nameMark)} {
 		t.ascend(mark+by.key[1:], func(k keyed) bool {
@@ -126,7 +127,7 @@ func (t *table) ascend(prefix string, visit func(keyed) bool) {
 	})
 }
 
-// above is the greatest version that a change of a key has to exceed.
+// above returns the version that a change of key must exceed.
 func (t *table) above(key string) uint64 {
 	version := t.cleared(key)
 	if old, ok := t.items.Get(key); ok {
@@ -141,7 +142,7 @@ func (t *table) above(key string) uint64 {
 	return version
 }
 
-// forget drops the marks of what was deleted up to a version, and returns their keys.
+// reap drops the tombstones up to a version, and returns their keys.
 func (t *table) forget(version uint64) (keys []string) {
 	t.items.Scan(func(k string, i item) bool {
 		if !i.set && i.version <= version {

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// ErrMalformed says that a message or a row cannot be decoded.
+// ErrMalformed is returned if a message or a row cannot be decoded.
 var ErrMalformed = errors.New("malformed message about shared settings")
 
 // A row on disk, and what follows the key of an item on the wire, is: version:8 set:1 value.
@@ -23,7 +23,7 @@ func (i *item) appendRow(b []byte) []byte {
 	return append(b, 0)
 }
 
-// parseItem reads a row. The value is part of it.
+// parseItem decodes a row. The value shares memory with it.
 func parseItem(key string, row []byte) (k keyed, err error) {
 	if len(key) == 0 || len(key) > 1+MaxName || len(row) < rowHead || row[8] > 1 || key[0] != nameMark && key[0] != prefixMark {
 		return k, ErrMalformed
@@ -66,14 +66,14 @@ func parseItems(b []byte) (items []keyed, err error) {
 	return items, nil
 }
 
-// page is what a node has of the keys behind one and up to another, so that the node that it asks can tell what else there is.
+// page lists a node's items in the key range (after, upTo], so that a peer can find what it is missing.
 type page struct {
 	after string
-	upTo  string // the last; empty: there is no last
+	upTo  string // empty if the range is unbounded
 	have  map[string]seen
 }
 
-// seen tells an item from others of its key.
+// seen identifies one version of an item.
 type seen struct{ version, hash uint64 }
 
 func (p *page) encode(b []byte) []byte {

@@ -15,23 +15,25 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// An exchange of databases is a write of one small register that all nodes have: membership.Databases. The steward makes them, one
-// after the other. Nodes may disagree about which that is, so each takes two rounds, as in CASPaxos (Rystsov 2018):
+// A swap is a write to one small replicated register, membership.Databases. The claimant coordinates swaps one at a
+// time. Nodes may disagree on who the claimant is, so each swap takes two rounds, as in CASPaxos (Rystsov 2018):
 //
-//	promise  each node tells what it has, and promises to accept nothing of a smaller version than that of the exchange.
-//	accept   each node takes the new mapping, unless it has promised a greater version meanwhile.
+//	promise  Each node returns its mapping, and promises to accept no lower version than the swap's.
+//	accept   Each node adopts the new mapping, unless it has promised a higher version meanwhile.
 //
-// Both take most members, so the next exchange builds on every acknowledged one, whichever node makes it. Both also take all nodes that
-// are connected: when the client has its OK they show the same. What gossip brings is taken whatever was promised, but does not count
-// as accepted.
+// Both rounds need a majority of the members, so the next swap builds on every acknowledged one, whichever node
+// coordinates it. Both also need all connected nodes, so that these agree by the time the client gets its OK. A mapping
+// that arrives by gossip is adopted regardless of promises, but does not count as accepted.
 //
-// Promises are in memory. Versions are times, and a node promises none from before its start: it may have promised a greater one.
+// Promises are held in memory. Versions are timestamps, and a node promises none from before its start, because it may
+// have promised a higher one before the restart.
 
 const (
-	stepExchange uint8 = iota // two databases: asks the steward to exchange them. The reply is an outcome
-	stepPromise               // a version. The reply is yes or no, the greatest version that is promised or known, and the mapping
-	stepAccept                // a mapping. The reply is as that to stepPromise
-	stepLearn                 // a mapping, which a node that was away may lack
+	stepExchange uint8 = iota // two databases for the claimant to swap; the reply is an outcome
+	// a version; the reply is yes or no, the highest promised or known version, and the mapping
+	stepPromise
+	stepAccept // a mapping; the reply is as for msgPromise
+	stepLearn  // a mapping, for a node that may have missed it
 )
 
 const (
@@ -45,14 +47,14 @@ const (
 	yes uint8 = 1
 )
 
-// promiseTries is how often an exchange is begun before others are taken to be always faster.
+// promiseTries is the number of promise rounds before a contended swap gives up.
 const promiseTries = 3
 
-// errFewMembers says that databases were not exchanged.
+// errFewMembers means that the databases were not swapped.
 var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members, and all nodes that are connected", coordinator.ErrClusterDown)
 
-// Swap exchanges two databases, by the numbers that clients know. Without an error all nodes that can be reached show it.
-// ErrClusterDown says that nothing was done.
+// Swap swaps two databases, given by their client-visible numbers. On success all reachable nodes use the new mapping.
+// ErrClusterDown means that nothing was done.
 func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 	id := e.peers.Steward(e.peers.Ring())
 	if id == e.peers.Self {
@@ -78,7 +80,7 @@ func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 	}
 }
 
-// exchange makes an exchange, after those that this node is at.
+// coordinate runs a swap, after any that this node is already coordinating.
 func (e *Swapper) exchange(a, b uint8) error {
 	patience := time.NewTimer(e.peers.Settings().Timeout / 2)
 	defer patience.Stop()
@@ -113,15 +115,16 @@ func (e *Swapper) exchange(a, b uint8) error {
 	return errFewMembers
 }
 
-// polled is what the nodes answer to a step.
+// pollResult combines the responses to one round.
 type polled struct {
-	enough  bool // all that are connected have answered, most members among them
-	refused bool // by one at least
+	enough  bool // all connected nodes responded, including a majority of the members
+	refused bool // by at least one node
 	above   uint64
 	newest  membership.Databases
 }
 
-// poll takes a step at all nodes that can be reached. Members that lack data may have lost what they accepted, and do not count.
+// poll runs one round on all reachable nodes. Members with an incomplete store may have lost what they accepted, so
+// they do not count toward the majority.
 func (e *Swapper) poll(step []byte) (p polled) {
 	nodes := e.peers.Ring().Nodes()
 	answers := map[ring.NodeID]func() ([]byte, error){e.peers.Self: func() ([]byte, error) { return e.Serve(step) }}
@@ -152,7 +155,7 @@ func (e *Swapper) poll(step []byte) (p polled) {
 	return p
 }
 
-// take takes the answer of one node.
+// add adds the response of one node.
 func (p *polled) take(answer []byte, err error) error {
 	if err != nil {
 		return err
@@ -172,7 +175,7 @@ func (p *polled) take(answer []byte, err error) error {
 	return nil
 }
 
-// Serve answers kindDatabases.
+// Serve handles peers.KindDatabases.
 func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 	if !e.peers.Started() {
 		return nil, peers.ErrNotYet
@@ -207,7 +210,7 @@ func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 	return nil, coordinator.ErrMalformed
 }
 
-// promise answers stepPromise.
+// promise handles msgPromise.
 func (e *Swapper) promise(version uint64) []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -220,7 +223,7 @@ func (e *Swapper) promise(version uint64) []byte {
 	return appendDatabases(binary.BigEndian.AppendUint64([]byte{yes}, version), held)
 }
 
-// accept answers stepAccept. The mapping is kept, and in force, when it returns.
+// accept handles msgAccept. An accepted mapping is saved and in effect when it returns.
 func (e *Swapper) accept(d membership.Databases) []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -234,7 +237,7 @@ func (e *Swapper) accept(d membership.Databases) []byte {
 	return appendDatabases(binary.BigEndian.AppendUint64([]byte{answer}, e.promised), e.peers.Members.Databases())
 }
 
-// Tell tells a node that has just been connected of the mapping, unless there was never another.
+// Announce sends the mapping to a node that has just connected, unless no databases were ever swapped.
 func (e *Swapper) Tell(id ring.NodeID) {
 	if !e.peers.Started() {
 		return
@@ -244,7 +247,7 @@ func (e *Swapper) Tell(id ring.NodeID) {
 	}
 }
 
-// A mapping is its version and what is stored elsewhere, up to the end of the message.
+// A mapping is encoded as its version followed by Stored, up to the end of the message.
 func appendDatabases(b []byte, d membership.Databases) []byte {
 	return append(binary.BigEndian.AppendUint64(b, d.Version), d.Stored...)
 }

@@ -7,28 +7,28 @@ import (
 	"fmt"
 )
 
-// ErrImpossible says that a quorum asks for more replicas than a key has, or for none.
+// ErrImpossible is returned for a quorum that is larger than the number of replicas.
 var ErrImpossible = errors.New("impossible quorum")
 
-// Choice is what a connection or a command asks for. Zero values leave the node's configuration in force.
+// Choice is the quorum that a connection or a command requests. Zero values select the node's configuration.
 type Choice struct {
 	R, W   uint8
 	Strict Strictness
 }
 
-// Strictness says whether fallbacks may stand in for primaries.
+// Strictness determines whether fallbacks may replace primaries.
 type Strictness uint8
 
 const (
-	// Unset leaves the choice to the wider setting.
+	// Unset inherits the setting of the enclosing scope.
 	Unset Strictness = iota
-	// Sloppy lets fallbacks stand in for primaries that are down.
+	// Sloppy lets fallbacks replace primaries that are down.
 	Sloppy
 	// Strict counts primaries only.
 	Strict
 )
 
-// Or completes a choice with another, field by field.
+// Or returns c with its unset fields taken from fallback.
 func (c Choice) Or(fallback Choice) Choice {
 	if c.R == 0 {
 		c.R = fallback.R
@@ -42,7 +42,7 @@ func (c Choice) Or(fallback Choice) Choice {
 	return c
 }
 
-// Validate reports ErrImpossible when a set value is more than the n replicas that a key is to have.
+// Validate returns ErrImpossible if R or W exceeds the replication factor n.
 func (c Choice) Validate(n int) error {
 	if int(c.R) > n {
 		return fmt.Errorf("%w: R is %d of %d replicas", ErrImpossible, c.R, n)
@@ -53,8 +53,7 @@ func (c Choice) Validate(n int) error {
 	return nil
 }
 
-// Within is the choice as it applies to a key that has n replicas now: R and W at least one and never more than n, so
-// that a single node is a complete store.
+// Within clamps R and W to [1, n] for a key that currently has n replicas, so that a single node is a complete store.
 func (c Choice) Within(n int) Choice {
 	n = max(1, n)
 	c.R = uint8(min(max(1, int(c.R)), n))
@@ -62,9 +61,9 @@ func (c Choice) Within(n int) Choice {
 	return c
 }
 
-// Serves reports whether a node that reaches up of all nodes, itself included, should get clients. It should when
-// sloppy quorums allow both reads and writes. When they allow only one of the two, it should if it reaches a majority:
-// no other node can do better then.
+// Serves reports whether a node that reaches up of all nodes, itself included, should receive clients. It should if
+// sloppy quorums allow both reads and writes. If they allow only one of the two, it should if it reaches a majority,
+// because then no other node can do better.
 func (c Choice) Serves(up, all int) bool {
 	return up >= int(max(c.R, c.W)) || up >= int(min(c.R, c.W)) && 2*up > all
 }

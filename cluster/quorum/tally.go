@@ -1,43 +1,43 @@
 package quorum
 
-// State is how far a tally is.
+// State is the outcome of a tally so far.
 type State uint8
 
 const (
-	// Open: more answers are needed and may come.
+	// Open means that more responses are needed and may still arrive.
 	Open State = iota
-	// Met: enough have said yes.
+	// Met means that enough replicas have succeeded.
 	Met
-	// Missed: too many have said no.
+	// Missed means that too many replicas have failed.
 	Missed
 )
 
-// Tally counts the answers to one question put to several replicas.
+// Tally counts the responses to a request sent to several replicas.
 type Tally struct {
-	need    int // further yeses
-	waiting int // asked and not yet answered
+	need    int // successes still needed
+	waiting int // outstanding requests
 }
 
-// NewTally begins a tally that needs so many yeses of the replicas asked.
+// NewTally returns a tally that requires need successes out of sent requests.
 func NewTally(need, asked int) Tally { return Tally{need: need, waiting: asked} }
 
-// Asked counts one more replica that was asked.
+// Asked counts an additional request.
 func (t *Tally) Asked() { t.waiting++ }
 
-// Yes counts an answer in favor.
+// Yes counts a success.
 func (t *Tally) Yes() State {
 	t.need--
 	t.waiting--
 	return t.State()
 }
 
-// No counts an answer against, a failure, or a wait that was given up.
+// No counts a rejection, a failure or a timeout.
 func (t *Tally) No() State {
 	t.waiting--
 	return t.State()
 }
 
-// Count counts an answer either way.
+// Count calls Yes or No.
 func (t *Tally) Count(yes bool) State {
 	if yes {
 		return t.Yes()
@@ -45,7 +45,7 @@ func (t *Tally) Count(yes bool) State {
 	return t.No()
 }
 
-// State says whether the tally can be decided.
+// State returns the outcome so far.
 func (t *Tally) State() State {
 	switch {
 	case t.need <= 0:

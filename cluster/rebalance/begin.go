@@ -9,20 +9,22 @@ import (
 )
 
 const (
-	// beginPause is how long a node leaves it to each that precedes it by id to begin the cluster: several times as long as gossip takes.
+	// foundDelay is how long a node waits for each node with a lower id to found the cluster. It is several times the
+	// latency of gossip.
 	beginPause = time.Second
-	// gatherPause is how long a node that begins the cluster waits for those that it was told of, after the last that came.
+	// gatherDelay is how long the first founder waits for missing seeds after the latest one has appeared.
 	gatherPause = 500 * time.Millisecond
-	// mostTurns bounds the waiting where many precede.
+	// maxFoundRank bounds the delay of a node that has many lower ids before it.
 	mostTurns = 10
-	// beginPatience is how long nobody has begun when a node that may not says so.
+	// foundWarnAfter is how long a node that is not a founder waits before it warns that there is no cluster.
 	beginPatience = 10 * time.Second
 )
 
-// begin has this node begin the cluster when nobody is a member yet and it is its turn. A founder was told of itself as a seed. It has to have met
-// another node and called all seeds, for one of them may know of a member.
+// maybeFound founds the cluster if there is no member yet and this node's delay has passed. A founder is a node that
+// has itself as a seed. It must have reached another node and dialed all seeds, because one of them may know a member.
 //
-// The first by id begins, so that few do at once. But it may be no founder, or stand by, or be gone, and others cannot tell; so each has its turn.
+// The node with the lowest id goes first, so that concurrent founding is rare. But that node may be down, on standby or
+// not a founder, which the others cannot tell, so each follows after a delay that grows with its rank.
 func (b *Rebalancer) begin() {
 	table := b.peers.Ring()
 	turn := slices.IndexFunc(table.Nodes(), func(o ring.Node) bool { return o.ID == b.peers.Self })
@@ -42,13 +44,13 @@ func (b *Rebalancer) begin() {
 	}
 }
 
-// gathered reports whether all seeds have answered, and all nodes that are known can be reached.
+// gathered reports whether all seeds have responded and all known nodes are reachable.
 func (b *Rebalancer) gathered(table *ring.Table) bool {
 	return b.peers.Members.Met() && !slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.Reaches(o.ID) })
 }
 
-// beginWith begins the cluster with all nodes that can be reached and are to take part. Nobody has been a member, so there is nothing that any of
-// them would have to be filled with.
+// foundWith founds the cluster with all reachable nodes that want to join. There has been no member, so none of them
+// needs a bootstrap.
 func (b *Rebalancer) beginWith(table *ring.Table) {
 	with := map[ring.NodeID]bool{}
 	for _, o := range table.Nodes() {
@@ -57,7 +59,7 @@ func (b *Rebalancer) beginWith(table *ring.Table) {
 	begun := 0
 	err := b.peers.Members.Change(func(records membership.Records) (out []membership.Record, err error) {
 		if b.peers.Ring() != table {
-			return nil, nil // there is news
+			return nil, nil // the ring has changed
 		}
 		for _, r := range records.List() {
 			waits := r.State == ring.Joining && r.Change != 0 && r.Replaces == ""
@@ -78,7 +80,7 @@ func (b *Rebalancer) beginWith(table *ring.Table) {
 		b.logger.Info("no member was known, this node has begun the cluster", "nodes", begun)
 		for id, reached := range with {
 			if reached && id != b.peers.Self {
-				b.peers.Agree(id, func(bool) {}) // gossip may pass a node by for many seconds
+				b.peers.Agree(id, func(bool) {}) // gossip may miss a node for many seconds
 			}
 		}
 	}

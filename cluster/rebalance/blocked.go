@@ -9,14 +9,14 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Wait is a node that a change of the ring waits for.
+// Wait is a node that a ring change waits for.
 type Wait struct {
 	Node string
-	// Why is what it has yet to do.
+	// Why is the reason, for operators.
 	Why string
 }
 
-// waitingFor is what a table's change waits for.
+// waitingFor records the nodes that a table's change waits for.
 type waitingFor struct {
 	table *ring.Table
 	waits []Wait
@@ -30,8 +30,8 @@ const (
 	whyWriting = "writes that it began before the change have yet to end"
 )
 
-// unready are the nodes for which a change that is filling waits: they gain slots and are not filled, or leave and hold what others do not
-// cover, or cannot be reached and are needed for that.
+// unready returns the nodes that a filling change waits for: those that gain slots and have not bootstrapped, those
+// that leave and have not handed off their data, and unreachable nodes that either of these need.
 func (b *Rebalancer) unready(table *ring.Table, gains map[ring.NodeID]*engine.SlotSet) (waits []Wait) {
 	var away []ring.NodeID
 	leaving := false
@@ -60,8 +60,8 @@ func (b *Rebalancer) unready(table *ring.Table, gains map[ring.NodeID]*engine.Sl
 	return waits
 }
 
-// disagreeing are the nodes for which a change that is settling waits. All nodes are to have the same ring as this one, but for fewer than R
-// and W that cannot be reached; and others are to cover what those hold that leave, this node among them.
+// disagreeing returns the nodes that a settling change waits for. All nodes must have the same ring as this one, except
+// that fewer than min(R, W) may be unreachable. Leaving nodes, including this one, must have handed off their data.
 func (b *Rebalancer) disagreeing(table *ring.Table) (waits []Wait) {
 	var away []ring.NodeID
 	leaving := false
@@ -99,8 +99,8 @@ func waitsFor(away []ring.NodeID) (waits []Wait) {
 	return waits
 }
 
-// ringVersionOf asks a node for the version of its ring; 0 says that the node is about to leave and holds what others may not cover. A node with
-// another ring than this one's is told of the change, for gossip may take seconds to get to it.
+// ringVersionOf requests a node's ring version. 0 means that the node is not ready (see ServeRingVersion). If its ring
+// differs from this node's, the records are exchanged directly, because gossip may take seconds.
 func (b *Rebalancer) ringVersionOf(id ring.NodeID) (uint64, error) {
 	answer, err := b.ServeRingVersion(), error(nil)
 	if id != b.peers.Self {
@@ -121,7 +121,8 @@ func (b *Rebalancer) ringVersionOf(id ring.NodeID) (uint64, error) {
 	return version, nil
 }
 
-// waitsOf is what the change under way waits for, as this node sees it; of a change that is settling, as it was when the node last looked.
+// waitsOf returns the nodes that the current change waits for, as this node sees it. For a settling change it returns
+// the result of the last check.
 func (b *Rebalancer) waitsOf(table *ring.Table, gains map[ring.NodeID]*engine.SlotSet) []Wait {
 	if !table.Changing() {
 		return nil

@@ -8,60 +8,60 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// Kind is what is done to a node.
+// Kind is the type of a Change.
 type Kind uint8
 
-// What can be done to a node.
+// The kinds of change.
 const (
-	// Join has a node take part that waits for it.
+	// Join adds a standby node to the ring.
 	Join Kind = iota
-	// Leave has a node give its slots away and drop out.
+	// Leave makes a node hand off its slots and leave the cluster.
 	Leave
-	// Remove has others take over from a node that is gone for good.
+	// Remove reassigns the slots of a permanently lost node.
 	Remove
-	// Replace has a node that holds nothing yet take the place of a node that is gone for good.
+	// Replace gives the tokens of a permanently lost node to an empty node.
 	Replace
 	// Weight and Zone give a member another weight or zone.
 	Weight
 	Zone
 )
 
-// Change is a change that an operator asks for.
+// Change is a ring change that an operator requests.
 type Change struct {
 	Kind Kind
-	// Node is the id of the node, or the beginning of it, 4 digits at least, where that is unique.
+	// Node is the id of the node, or a unique prefix of at least 4 digits.
 	Node string
-	// By is the node that takes the place of Node.
+	// By is the node that replaces Node.
 	By     string
 	Weight int
 	Zone   string
-	// Force removes or replaces a node that answers.
+	// Force removes or replaces a node even if it is alive or most nodes are unreachable.
 	Force bool
 }
 
 // maxWeight is the greatest weight of a node.
 const maxWeight = 64
 
-// Why a change of the ring is refused. Nothing was changed then.
+// Errors with which a ring change is refused. Nothing has been changed in these cases.
 var (
-	// ErrUnknownNode says that no node, or more than one, has an id that begins so.
+	// ErrUnknownNode means that an id prefix matches no node, or more than one.
 	ErrUnknownNode = errors.New("no such node")
-	// ErrChange says that a change is not possible.
+	// ErrChange means that a change is not possible.
 	ErrChange = errors.New("the ring cannot be changed so")
-	// ErrStaged says that changes are staged, which are to be committed or cleared first.
+	// ErrStaged means that staged changes must be committed or cleared first.
 	ErrStaged = errors.New("changes are staged: RING COMMIT or RING CLEAR comes first")
-	// ErrNothingStaged says that there is nothing to commit.
+	// ErrNothingStaged means that there is nothing to commit.
 	ErrNothingStaged = errors.New("no changes are staged")
 )
 
-// errCutOff keeps a node that is cut off from removing all others.
+// errCutOff prevents a partitioned node from removing all others.
 var errCutOff = impossible("most nodes do not answer this one, which may itself be cut off: ask another; FORCE when they are gone")
 
 func impossible(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrChange, fmt.Sprintf(format, args...))
 }
 
-// composing is some changes on their way into records, under one number.
+// composer applies changes to member records under one change number.
 type composing struct {
 	records membership.Records // a copy
 	changed map[ring.NodeID]bool
@@ -69,8 +69,8 @@ type composing struct {
 	signs
 }
 
-// compose applies changes to records, all under one number, and returns the records that are different then. It fails, and
-// nothing is to be changed, when one of the changes is not possible or nobody would be left.
+// compose applies changes to records under one change number and returns the modified records. It fails as a whole if
+// one of the changes is not possible or no member would remain.
 func compose(records membership.Records, changes []Change, stamp uint64, signs signs) ([]membership.Record, error) {
 	c := composing{membership.Records{}, map[ring.NodeID]bool{}, stamp, signs}
 	for id, r := range records {
@@ -93,7 +93,7 @@ func compose(records membership.Records, changes []Change, stamp uint64, signs s
 	return out, nil
 }
 
-// anybodyLeft reports whether the ring has a member after all changes. A node that joins counts when it is read from.
+// anyMemberRemains reports whether the ring has a member after all changes. A joining node counts once it serves reads.
 func (c *composing) anybodyLeft() bool {
 	for _, r := range c.records {
 		if !r.Gone() && (r.State == ring.Member || r.State == ring.Joining && r.Phase == ring.Settling) {
@@ -103,15 +103,15 @@ func (c *composing) anybodyLeft() bool {
 	return false
 }
 
-// keep has nodes stay that were to leave by earlier changes, for nobody else is left, and they have the data. It reports whether there
-// are any.
+// cancelLeaves cancels the earlier leaves of live nodes, because no other member remains and they have the data. It
+// reports whether it canceled any.
 func (c *composing) keep() (kept bool) {
 	for _, r := range c.records.List() {
 		if r.State != ring.Leaving {
 			continue
 		}
 		if c.changed[r.ID] {
-			return false // that is asked for
+			return false // this leave is being requested
 		}
 		if c.answers(r.ID) {
 			c.begin(&r, ring.Member)
@@ -123,8 +123,8 @@ func (c *composing) keep() (kept bool) {
 	return kept
 }
 
-// mayBeCutOff reports whether so few nodes answer that the node that is asked may itself be what the others miss. Only answers to
-// questions of this moment count: a node that was there some seconds ago may be gone, and its peers may not know yet.
+// mayBeCutOff reports whether so few nodes respond that this node may itself be the partitioned one. Only responses to
+// the probe just sent count, because connections and gossip take seconds to notice a lost node.
 func (c *composing) mayBeCutOff() bool {
 	there, all := 0, 0
 	for id, r := range c.records {
@@ -167,7 +167,7 @@ func (c *composing) apply(change *Change) error {
 
 func (c *composing) find(prefix string) (membership.Record, error) { return named(c.records, prefix) }
 
-// named is the record of the node with this id, or whose id alone begins so.
+// findRecord returns the record of the node with the given id or unique id prefix.
 func named(records membership.Records, prefix string) (found membership.Record, err error) {
 	const least = 4
 	matches := 0
@@ -198,7 +198,7 @@ func (c *composing) begin(r *membership.Record, state ring.State) {
 	r.State, r.Change, r.Phase, r.NextWeight, r.NextZone, r.Removal = state, c.stamp, ring.Filling, 0, "", 0
 }
 
-// busy says that a node is part of a change that has not come about.
+// busy returns an error if a node is part of an unfinished change.
 func busy(r *membership.Record) error {
 	if r.Change != 0 && r.Phase != ring.Done && (r.State != ring.Member || r.NextWeight > 0) {
 		return impossible("node %.8s is part of a change that is under way", r.ID)
@@ -236,11 +236,11 @@ func (c *composing) remove(r *membership.Record, force bool) error {
 		return impossible("node %.8s is being removed", r.ID)
 	case !force && c.mayBeCutOff():
 		return errCutOff
-	case r.State == ring.Leaving && r.Phase == ring.Settling: // its part in the change stays as it is, but for that it is not waited for
+	case r.State == ring.Leaving && r.Phase == ring.Settling: // the change continues without waiting for it
 		r.State = ring.Removing
-	case r.Phase == ring.Settling: // it is read from as it will be after the change: that comes about first
+	case r.Phase == ring.Settling: // the new placement is in use, so that change completes first
 		r.Removal = c.stamp
-	case r.State == ring.Joining: // it holds nothing that anybody reads
+	case r.State == ring.Joining: // it serves no reads
 		r.State, r.Ready = ring.Removed, 0
 	default:
 		c.begin(r, ring.Removing)
@@ -262,7 +262,7 @@ func (c *composing) replace(old *membership.Record, change *Change) error {
 			"a node has to be started with --standby yes on an empty directory", by.ID, by.State, old.ID)
 	case old.State == ring.Joining && old.Change == 0, (old.State == ring.Leaving || old.State == ring.Removing) && old.Phase == ring.Settling:
 		return impossible("node %.8s has no place to be taken over: it is %s", old.ID, old.State)
-	case old.Gone() && by.Replaces == old.ID: // begun anew it would wait anew, and insisting would keep it from coming about
+	case old.Gone() && by.Replaces == old.ID: // a repeated request would restart the change and starve it
 		return impossible("node %.8s is taking the place of node %.8s", by.ID, old.ID)
 	case c.answers(old.ID) && !change.Force:
 		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE replaces it nevertheless", old.ID)
@@ -275,7 +275,7 @@ func (c *composing) replace(old *membership.Record, change *Change) error {
 	switch {
 	case old.Phase == ring.Settling:
 		old.Removal = c.stamp
-	case old.State == ring.Joining: // another does its part in the change
+	case old.State == ring.Joining: // the replacement takes over its part in the change
 		by.Change = old.Change
 		old.State, old.Ready = ring.Removed, 0
 	default:
@@ -285,11 +285,11 @@ func (c *composing) replace(old *membership.Record, change *Change) error {
 	return nil
 }
 
-// inherit gives a node that takes the place of another its weight and zone, for with others slots of all nodes would move. What the node was started
-// with counts where it is not the default.
+// inherit gives a replacement the weight and zone of the old node, because different values would move slots of all
+// nodes. The replacement keeps its own values where they are not the defaults.
 func inherit(by, old *membership.Record) {
 	weight, zone := old.Weight, old.Zone
-	if old.Phase == ring.Settling && old.NextWeight > 0 { // it is read from as it will be
+	if old.Phase == ring.Settling && old.NextWeight > 0 { // the new values are already in use
 		weight, zone = old.NextWeight, old.NextZone
 	}
 	if by.Weight == 1 {

@@ -5,7 +5,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/peers"
 )
 
-// depart ends this node's part in the cluster. What it held goes when others cover it; what they may lack is left alone.
+// depart runs when this node has been removed from the ring. Its data is dropped only after a graceful leave, because
+// otherwise the other nodes may be missing some of it.
 func (b *Rebalancer) depart(own membership.Record) {
 	if !own.Left() && b.removed != nil && peers.Stamped(own.Change).Before(b.peers.Begun) {
 		b.removed()

@@ -12,22 +12,23 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// A node that is a primary of a slot no longer keeps its copy until all primaries cover it:
+// A former primary of a slot keeps its copy until all current primaries cover it:
 //
-//  1. The ring has been at rest for longer than a command may take, so nobody writes to this copy any more.
-//  2. Every primary is compared with, merges what it lacks, syncs, and says that it is a primary by the same ring.
-//  3. The copy is dropped key by key, if the slot has not changed since before 2.
+//  1. The ring has been stable for longer than a command can take, so the copy receives no more writes.
+//  2. Each primary is compared with the copy, merges what it misses, syncs, and confirms that it is a
+//     primary in the same ring version.
+//  3. The copy is dropped key by key, provided that the slot has not changed since before phase 2.
 //
-// A primary that cannot be reached or restarts, another change of the ring, or a write that arrives late after all: the
-// slot is kept and tried again. Whatever fails in between leaves a copy too many, never one too few.
+// If a primary is unreachable or restarts, the ring changes again, or a delayed write arrives, the slot is kept and
+// retried. A failure at any point leaves an extra copy, never a missing one.
 const (
-	// dropPause is the pause between two looks for copies to drop.
+	// dropPause is the interval between checks for copies to drop.
 	dropPause = time.Second
 	// dropSlots is how many slots are compared together.
 	dropSlots = 256
 )
 
-// dropLoop drops copies that nobody reads any more, until the node stops.
+// dropLoop drops the copies of slots that this node does not own, until the node stops.
 func (b *Rebalancer) dropLoop() {
 	for b.peers.Sleep(dropPause) {
 		table := b.peers.Ring()
@@ -43,7 +44,8 @@ func (b *Rebalancer) dropLoop() {
 	}
 }
 
-// leftovers are the slots that the store holds something of and that this node has no part in.
+// unownedSlots returns the slots that have data in the store, but of which this node is not a primary in either
+// placement.
 func (b *Rebalancer) leftovers(table *ring.Table) []object.Slot {
 	var out []object.Slot
 	for slot := range b.store.Holding().All() {
@@ -55,8 +57,7 @@ func (b *Rebalancer) leftovers(table *ring.Table) []object.Slot {
 	return out
 }
 
-// handOver has the owners of slots cover this node's copies, and drops the copies of those slots that all of their owners
-// cover.
+// handOver makes the owners of slots cover this node's copies, and drops each copy that all its owners cover.
 func (b *Rebalancer) handOver(table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID) {
 	seen := make([]uint64, len(slots))
 	for i, slot := range slots {
@@ -82,7 +83,7 @@ func (b *Rebalancer) handOver(table *ring.Table, slots []object.Slot, owners fun
 	}
 }
 
-// cover has the owners of slots cover this node's copies. It returns the slots of which some owner does not.
+// cover makes the owners of slots cover this node's copies. It returns the slots for which some owner failed.
 func (b *Rebalancer) cover(table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID) *engine.SlotSet {
 	failed := &engine.SlotSet{}
 	if mutant.DropsUncovered {

@@ -8,19 +8,19 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// earlier are the slots that may have writes which this node began before the ring had its present placements.
+// earlierWrites tracks the slots that may have writes in flight which this node began before the current placements.
 //
-// A change of the ring goes on when such writes have ended. Those that W stores have confirmed would be safe at once, for each store
-// confirms by the ring that it has. But a replica that is late gets its copy while the write is under way, and is to have it when the
-// placement that is read changes.
+// A ring change advances only after those writes have ended. A write that W stores have acknowledged would be safe at
+// once, because each store acknowledges according to its own ring. But a slow replica receives its copy while the write
+// is in flight, and should have it by the time reads switch placements.
 type earlier struct {
-	mu    sync.Mutex // guards the two below
-	since time.Time  // when the placements came into force here
+	mu    sync.Mutex // guards the fields below
+	since time.Time  // when the placements took effect on this node
 	slots engine.SlotSet
 }
 
-// ended reports whether all writes have ended that this node began before it knew of the present placements. No write lasts for longer
-// than its timeout.
+// earlierWritesEnded reports whether all writes that this node began before the current placements have ended. No write
+// outlasts the request timeout.
 func (b *Rebalancer) ended() bool {
 	since := b.peers.ChangingSince()
 	if time.Since(since) >= b.peers.Settings().Timeout {

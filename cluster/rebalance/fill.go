@@ -12,28 +12,28 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A node that gains slots by a change of the ring is filled before it is read from. From the moment a coordinator knows of
-// the change, it gets every write of its future slots; what was written before, it fetches from the slots' present
-// primaries. Those answer only when they know of the change and the writes have ended that they began before, so no write falls
-// between the two.
+// A node that gains slots in a ring change is bootstrapped before it serves reads. Once a coordinator knows of the
+// change, it sends the node every write to its future slots. The node fetches older data from the slots' current
+// primaries. They respond only when they know of the change and their earlier writes have ended, so no write is missed
+// in between.
 //
-// The first primary of a slot is fetched from page by page. What the others have beyond that, trees tell; and so they do
-// after a restart, which thus goes on where it was.
+// A slot is streamed page by page from one primary. Merkle trees then find what the other primaries have in addition.
+// They are also used after a restart, so a bootstrap resumes where it stopped.
 
-// meetPause is how long a node that learns of a change, and perhaps of the others with it, has to connect with them. Then it does without
-// those that it does not reach.
+// connectGrace is how long a node has to connect to its sources after it learns of a change, and perhaps only then of
+// the other nodes. After that it may proceed without the unreachable ones.
 const meetPause = 500 * time.Millisecond
 
-// filling is a node's part in one change of the ring.
+// bootstrapState is a node's progress in one ring change.
 type filling struct {
 	id     uint64                          // of the change; 0 for a node that lost its store
-	gains  map[ring.NodeID]*engine.SlotSet // of each node by the change; nil before it was asked for
+	gains  map[ring.NodeID]*engine.SlotSet // the slots that each node gains; computed lazily
 	done   map[ring.NodeID]*engine.SlotSet
-	cursor map[ring.NodeID]uint64 // where the pages of a primary go on
-	// blank are the slots that this node held nothing of and that have not come page by page yet; nil before it looked.
+	cursor map[ring.NodeID]uint64 // the next page, by primary
+	// blank is the set of slots that were empty on this node and have not been streamed yet. It is computed lazily.
 	blank  *engine.SlotSet
 	filled bool
-	given  bool // others cover what this node gives away
+	given  bool // the new owners cover this node's data
 }
 
 func newFilling(id uint64) *filling {
@@ -48,7 +48,7 @@ func (f *filling) add(id ring.NodeID, set *engine.SlotSet) {
 	unite(f.done[id], set)
 }
 
-// fillLoop does this node's part in every change of the ring, until it stops.
+// changeLoop does this node's part in every ring change, until the node stops.
 func (b *Rebalancer) fillLoop() {
 	f := &filling{}
 	for b.peers.Context().Err() == nil {
@@ -80,7 +80,7 @@ func (b *Rebalancer) fillLoop() {
 	}
 }
 
-// doPart goes on with this node's part in a change. It reports whether there is nothing left to do.
+// doPart continues this node's part in a filling change, and reports whether it is finished.
 func (b *Rebalancer) doPart(f *filling, table *ring.Table) bool {
 	if f.gains == nil {
 		f.gains = gainsOf(table)
@@ -111,7 +111,7 @@ func (b *Rebalancer) doPart(f *filling, table *ring.Table) bool {
 	return b.sayReady(f.id) == nil
 }
 
-// ready reports whether all nodes that gain slots are filled.
+// ready reports whether all nodes that gain slots have bootstrapped.
 func (b *Rebalancer) ready(table *ring.Table, gains map[ring.NodeID]*engine.SlotSet) bool {
 	for id := range gains {
 		if r, ok := b.peers.Record(id); !ok || r.Ready != table.ChangeID() {
@@ -121,7 +121,7 @@ func (b *Rebalancer) ready(table *ring.Table, gains map[ring.NodeID]*engine.Slot
 	return true
 }
 
-// sayReady tells the others that this node has done its part in a change. A node that joins is whole by then.
+// announceReady gossips that this node has done its part in a change. The store of a joining node is then complete.
 func (b *Rebalancer) sayReady(change uint64) error {
 	return b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
 		r.Ready, r.Lacks = change, r.Lacks && r.State != ring.Joining
@@ -129,8 +129,8 @@ func (b *Rebalancer) sayReady(change uint64) error {
 	})
 }
 
-// pages are those of some slots that a primary is to be fetched from page by page: none that another has been. What is before its cursor
-// is compared, should it still be among the slots.
+// pages returns the slots of set to stream from a primary: blank ones that no other primary has streamed. Slots before
+// the primary's cursor are left to the tree comparison.
 func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet) *engine.SlotSet {
 	if f.blank == nil {
 		f.blank = store.Holding()
@@ -147,7 +147,7 @@ func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet
 	return out
 }
 
-// came notes which of the pages have come: those before the cursor of the primary.
+// markStreamed removes the slots before the primary's cursor from f.blank.
 func (f *filling) came(id ring.NodeID, pages *engine.SlotSet) {
 	for slot := range min(peers.PositionOf(f.cursor[id]).Slot, object.Slots) {
 		if pages.Has(slot) {
@@ -156,7 +156,7 @@ func (f *filling) came(id ring.NodeID, pages *engine.SlotSet) {
 	}
 }
 
-// gainsOf are the slots that each node gains by the change under way.
+// gainsOf returns the slots that each node gains in the current change.
 func gainsOf(table *ring.Table) map[ring.NodeID]*engine.SlotSet {
 	out := map[ring.NodeID]*engine.SlotSet{}
 	for slot := range object.Slot(object.Slots) {
@@ -170,13 +170,13 @@ func gainsOf(table *ring.Table) map[ring.NodeID]*engine.SlotSet {
 	return out
 }
 
-// takesPart reports whether this node is part of the change under way in a state.
+// takesPart reports whether this node is in the given state and part of the current change.
 func (b *Rebalancer) takesPart(table *ring.Table, state ring.State) bool {
 	i, ok := table.Index(b.peers.Self)
 	return ok && table.Nodes()[i].State == state && table.Takes(&table.Nodes()[i])
 }
 
-// give has the owners of slots cover all that this node holds.
+// handOffAll makes the owners cover all data on this node, and reports whether they do.
 func (b *Rebalancer) give(table *ring.Table, owners func(object.Slot) []ring.NodeID) bool {
 	held := slices.Collect(b.store.Holding().All())
 	for len(held) > 0 {
@@ -189,9 +189,9 @@ func (b *Rebalancer) give(table *ring.Table, owners func(object.Slot) []ring.Nod
 	return true
 }
 
-// yield has others cover what a leaving node holds once more, now that nobody takes what it confirms from here on for a copy that
-// stays: coordinators and holders of hints have the ring in which it is no primary, or are refused. It reports whether
-// there is nothing left to do.
+// finalHandoff hands off a leaving node's data once more while the change settles. From then on its acknowledgements do
+// not count as lasting copies: coordinators and hint holders either have the ring in which it is not a primary, or are
+// refused. It reports whether it is finished.
 func (b *Rebalancer) yield(table *ring.Table) bool {
 	if !b.takesPart(table, ring.Leaving) || b.yielded.Load() == table.Version() {
 		return true
@@ -199,14 +199,14 @@ func (b *Rebalancer) yield(table *ring.Table) bool {
 	if b.store.HintStats().Keys > 0 || !b.give(table, table.Lasting) {
 		return false
 	}
-	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() && b.sayReady(table.ChangeID()) != nil { // it has got a new store since
+	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() && b.sayReady(table.ChangeID()) != nil {
 		return false
 	}
 	b.yielded.Store(table.Version())
 	return true
 }
 
-// fill fetches what this node gains. It reports whether that is done.
+// bootstrap fetches the slots that this node gains, and reports whether it is finished.
 func (b *Rebalancer) fill(f *filling, table *ring.Table, mine *engine.SlotSet) bool {
 	sources := b.sources(f, table, mine)
 	down := 0
@@ -218,7 +218,7 @@ func (b *Rebalancer) fill(f *filling, table *ring.Table, mine *engine.SlotSet) b
 			delete(sources, id)
 		}
 	}
-	// What W stores acknowledged is on one of the others, as long as fewer than W are missing.
+	// While fewer than W sources are down, every acknowledged write is on one that was fetched from.
 	if len(sources) == down && down > 0 && time.Since(b.peers.ChangingSince()) >= meetPause && b.peers.HasOthers(table, down) {
 		b.logger.Warn("filled without all primaries", "unreachable", down)
 		return true
@@ -226,7 +226,7 @@ func (b *Rebalancer) fill(f *filling, table *ring.Table, mine *engine.SlotSet) b
 	return len(sources) == 0
 }
 
-// sources are the primaries that this node has yet to fetch from, with the slots. Nodes that are gone for good are none.
+// sources returns the slots still to be fetched, by primary. Permanently lost nodes are omitted.
 func (b *Rebalancer) sources(f *filling, table *ring.Table, mine *engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
 	out := map[ring.NodeID]*engine.SlotSet{}
 	gone := peers.GoneOf(table)
@@ -247,7 +247,7 @@ func (b *Rebalancer) sources(f *filling, table *ring.Table, mine *engine.SlotSet
 	return out
 }
 
-// fillFrom fetches all objects of the slots from a primary. It reports whether it got them all.
+// bootstrapFrom fetches all objects of the slots from a primary, and reports whether it succeeded.
 func (b *Rebalancer) fillFrom(f *filling, table *ring.Table, id ring.NodeID, set *engine.SlotSet) bool {
 	pages := f.pages(b.store, id, set)
 	b.transfers.begin(id, set, pages)
@@ -264,7 +264,7 @@ func (b *Rebalancer) fillFrom(f *filling, table *ring.Table, id ring.NodeID, set
 	case err == nil:
 		b.transfers.finish(id)
 	case errors.Is(err, peers.ErrNotYet):
-		_, _ = b.ringVersionOf(id) // it may have yet to hear of the change
+		_, _ = b.ringVersionOf(id) // it may not know of the change yet
 	default:
 		b.logger.Warn("filling from a primary failed, it is tried again", "peer", id, "error", err)
 	}

@@ -19,9 +19,9 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// fetchPages fetches the objects of slots that this node holds nothing of. While a page is merged the next is on its way. That is asked
-// for when the one before is paid for, and when what was too large for it is here, so that no page waits: what it holds could be reaped
-// everywhere meanwhile.
+// fetchPages streams slots that are empty on this node. The next page is in flight while one is merged. It is requested
+// only after the throttle has admitted the previous page and that page's large objects have arrived. A received page
+// must not wait, because its keys could be deleted and reaped everywhere meanwhile.
 func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet) error {
 	asked := b.askPage(f.id, id, set, f.cursor[id])
 	for {
@@ -56,7 +56,7 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 	}
 }
 
-// takePage merges a page, fetches what is too large for it, and notes where the next begins.
+// applyPage merges a page, fetches its large objects, and advances the cursor.
 func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int) error {
 	err := b.merge(items, b.pageWorker(f.id))
 	if err == nil {
@@ -71,11 +71,12 @@ func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*
 	return nil
 }
 
-// pageDutyCycle has the work on a page run half of the time. The cap is for work that has waited for the disk.
+// pageDutyCycle limits the work on a page to half of the time. MaxRest caps the pause after work that waited for the
+// disk.
 var pageDutyCycle = throttle.DutyCycle{RestRatio: 1, MaxRest: 20 * time.Millisecond}
 
-// pageWorker throttles a node's work on one page of a change. It is nil while copies of keys are missing: then speed
-// comes before the clients' latency.
+// pageWorker returns the throttle for the work on one page. It is nil while keys are under-replicated, when speed
+// matters more than client latency.
 func (b *Rebalancer) pageWorker(change uint64) *throttle.Worker {
 	if change == 0 || len(peers.GoneOf(b.peers.Ring())) > 0 {
 		return nil
@@ -83,7 +84,7 @@ func (b *Rebalancer) pageWorker(change uint64) *throttle.Worker {
 	return pageDutyCycle.Start()
 }
 
-// mergedAtOnce is how many objects of a page are merged between two looks at the clock.
+// mergeBatch is the number of objects merged between two checks of the throttle.
 const mergedAtOnce = 128
 
 // merge merges the objects of a page.
@@ -106,7 +107,7 @@ func (b *Rebalancer) askPage(change uint64, id ring.NodeID, set *engine.SlotSet,
 	return b.peers.Send(id, peers.KindFill, payload, 5*b.peers.Settings().Timeout)
 }
 
-// ServeFill answers with the objects of some slots from a cursor on, up to a page.
+// ServeFill responds with one page of the objects of the requested slots, starting at a cursor.
 func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 	set, rest, err := peers.TakeSlots(payload)
 	if err != nil || len(rest) != 16 {
@@ -126,10 +127,10 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 			o = transfer.TooLarge
 		case o.Cut > 0:
 			switch o, failed = b.store.Whole(key); {
-			case errors.Is(failed, engine.ErrTooLarge): // it is another by now
+			case errors.Is(failed, engine.ErrTooLarge): // replaced since the scan saw it
 				o, failed = transfer.TooLarge, nil
 			case failed != nil || o == nil:
-				return failed == nil // it has just been forgotten
+				return failed == nil // just reaped
 			}
 		}
 		return page.Add(peers.CursorAt(p), key, o)
@@ -140,8 +141,8 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 	return page.Bytes(), nil
 }
 
-// gives reports whether this node may give what a change moves: the change is under way here, and every write has ended that this node
-// began before it knew of that. A node that is filled again, for it lost its store, was a primary all along.
+// mayServe reports whether this node may serve a change's bootstrap: the change is filling here, and all writes that
+// this node began before it have ended. Change 0 is a member rebuilding a lost store, which was a primary all along.
 func (b *Rebalancer) gives(change uint64) bool {
 	if change == 0 {
 		return true
@@ -150,7 +151,7 @@ func (b *Rebalancer) gives(change uint64) bool {
 	return table.Changing() && !table.Settling() && table.ChangeID() == change && b.ended() && b.peers.Ring().ChangeID() == change
 }
 
-// fetchLarge fetches objects that are too large for the pages of a primary, at the rate of these.
+// fetchLarge fetches objects that are too large for a page, under the same throttle as pages.
 func (b *Rebalancer) fetchLarge(from ring.NodeID, keys []object.Key) error {
 	for _, key := range keys {
 		err := b.copies.Fetch(b.peers.Context(), from, key, func(ctx context.Context, size int) error {

@@ -8,29 +8,29 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Plan is what changes of the ring would come to, together with those under way.
+// Plan is the predicted outcome of the staged changes together with those in progress.
 type Plan struct {
 	// Staged are the changes that Commit would begin.
 	Staged []Change
 	Nodes  []Share
-	// Moves is how many copies of slots have to be made, Bytes about how much data that is.
+	// Moves is the number of slot copies to make, and Bytes their estimated size.
 	Moves int
 	Bytes int64
 }
 
-// Share is a node's share before and after.
+// Share is a node's share of the ring before and after a plan.
 type Share struct {
 	ID string
-	// Before and After are how many slots the node is a primary of, and Gains how many it would have to be filled with.
+	// Before and After count the slots of which the node is a primary, and Gains those that it must fetch.
 	Before, After, Gains int
-	// Weight and Zone are as they would be.
+	// Weight and Zone are the resulting values.
 	Weight int
 	Zone   string
-	// State is as it would be.
+	// State is the resulting state.
 	State string
 }
 
-// planOf compares the present placement with that to which all changes that the records tell of lead to.
+// planOf compares the current placement with the one that results from all changes in the records.
 func planOf(now *ring.Table, records membership.Records, vnodes, replicas int) Plan {
 	var plan Plan
 	var nodes []ring.Node
@@ -43,7 +43,7 @@ func planOf(now *ring.Table, records membership.Records, vnodes, replicas int) P
 		if r.State != ring.Joining || r.Change != 0 {
 			r.Carry(ring.Done)
 		}
-		if r.State == ring.Removing { // what it was part of came first
+		if r.State == ring.Removing { // a deferred removal follows its earlier change
 			r.Carry(ring.Done)
 		}
 		if i, ok := at[r.ID]; ok {

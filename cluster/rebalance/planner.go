@@ -1,5 +1,3 @@
-// Package rebalance is what operators do to the ring: they stage changes, see what these would come to, and begin them. Package rebalance carries
-// them out.
 package rebalance
 
 import (
@@ -12,12 +10,13 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Planner has the changes that are staged at this node, and begins them. Its methods may be called from any goroutine.
+// Planner holds the changes staged on this node and commits them. It is safe for concurrent use.
 type Planner struct {
 	peers  *peers.Peers
 	store  *engine.Store
 	logger *slog.Logger
-	// staged holds the changes that Commit is to begin, but while a caller has taken them: other nodes may be asked meanwhile.
+	// staged holds the changes for Commit. A caller locks them by receiving, and may probe other nodes before it sends
+	// them back.
 	staged chan []Change
 }
 
@@ -28,7 +27,7 @@ func NewPlanner(p *peers.Peers, store *engine.Store, logger *slog.Logger) *Plann
 	return planner
 }
 
-// Stage adds a change to those that Commit begins together. They are kept by this node alone, until it stops.
+// Stage adds a change to those that Commit begins together. Staged changes are held only in this node's memory.
 func (p *Planner) Stage(change Change) error {
 	staged := <-p.staged
 	defer func() { p.staged <- staged }()
@@ -46,7 +45,7 @@ func (p *Planner) Clear() {
 	p.staged <- nil
 }
 
-// Plan tells what the staged changes would come to. It fails when they are not possible any more.
+// Plan predicts the outcome of the staged changes. It fails if they have become impossible.
 func (p *Planner) Plan() (Plan, error) {
 	staged := <-p.staged
 	p.staged <- staged
@@ -61,7 +60,7 @@ func (p *Planner) Plan() (Plan, error) {
 	return plan, nil
 }
 
-// records are those of all nodes, in a map of the caller's.
+// records returns a copy of all member records.
 func (p *Planner) records() membership.Records {
 	records := membership.Records{}
 	for _, r := range p.peers.Members.Records() {
@@ -70,7 +69,7 @@ func (p *Planner) records() membership.Records {
 	return records
 }
 
-// planned is the records as they would be when changes were begun.
+// planned returns the records as they would be after committing changes.
 func (p *Planner) planned(changes []Change) (membership.Records, error) {
 	records := p.records()
 	changed, err := compose(records, changes, p.peers.Stamp(), p.signsFor(changes))
@@ -80,7 +79,7 @@ func (p *Planner) planned(changes []Change) (membership.Records, error) {
 	return records, err
 }
 
-// Commit begins changes of the ring, all together. Without any it begins those that are staged.
+// Commit begins the given ring changes together. Without arguments it begins the staged ones.
 func (p *Planner) Commit(changes ...Change) error {
 	staged := <-p.staged
 	defer func() { p.staged <- staged }()
@@ -104,11 +103,11 @@ func (p *Planner) Commit(changes ...Change) error {
 }
 
 const (
-	// sampledPlaces and sampledRun are where, and how many keys each, a sample of the store is taken of.
+	// The store is sampled at samplePositions positions, with sampleRun keys at each.
 	sampledPlaces, sampledRun = 32, 8
 )
 
-// bytesPerSlot is about what a slot takes to be sent, by a sample of this node's store.
+// bytesPerSlot estimates the transfer size of a slot from a sample of this node's store.
 func (p *Planner) bytesPerSlot() float64 {
 	held := &engine.SlotSet{}
 	slots := 0

@@ -1,8 +1,9 @@
-// Package rebalance carries out changes of the ring: nodes that gain slots are filled, copies that nobody reads any more are handed over and
-// dropped, and a store that was lost is filled again.
+// Package rebalance plans and carries out ring changes. Nodes that gain slots are bootstrapped, copies on former
+// primaries are handed off and dropped, and a member that lost its store rebuilds it.
 //
-// Operators ask for changes by package reshape. From there on every node does its part as the records of all tell it, and the steward, one
-// of the nodes, takes the steps that concern all.
+// Operators stage, preview and commit changes through a Planner (planner.go). Each node's Rebalancer then does its part
+// according to the member records (bootstrap.go, drop.go), and one node, the claimant, advances the change from phase
+// to phase (claimant.go).
 package rebalance
 
 import (
@@ -16,23 +17,23 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Options are the parts of a Rebalancer.
+// Options are the dependencies of a Rebalancer.
 type Options struct {
 	Peers       *peers.Peers
 	Store       *engine.Store
 	Coordinator *coordinator.Coordinator
-	// Handoff compares with other nodes, at the rate that changes of the ring may take.
+	// Handoff compares slots with other nodes, throttled to the rate allowed for ring changes.
 	Handoff *antientropy.Repairer
 	// Copies fetches objects that are too large for a message.
 	Copies *transfer.Copies
-	// Founder lets this node begin the cluster.
+	// Founder allows this node to found the cluster.
 	Founder bool
-	// Removed is told that the cluster removed this node before it started; nil: nobody is.
+	// Removed is called if the cluster removed this node before it started. It may be nil.
 	Removed func()
 	Logger  *slog.Logger
 }
 
-// Rebalancer is a node's part in changes of the ring.
+// Rebalancer does a node's part in ring changes.
 type Rebalancer struct {
 	// Dropped counts keys that were handed over.
 	Dropped atomic.Uint64
@@ -48,10 +49,10 @@ type Rebalancer struct {
 
 	transfers transfers
 	earlier   earlier
-	complains bool // that nobody begins the cluster
-	// yielded is the version of the ring of a settling change in which this node leaves, once others cover all that it holds.
+	complains bool // that no node has founded the cluster
+	// handedOffAt is the ring version at which this leaving node completed finalHandoff.
 	yielded atomic.Uint64
-	// waits is what a change that is settling waited for when this node last looked.
+	// waits holds the nodes that a settling change waited for at the last check.
 	waits atomic.Pointer[waitingFor]
 }
 
@@ -63,7 +64,7 @@ func New(o Options) *Rebalancer {
 	}
 }
 
-// Run has the node do its part until it stops.
+// Run starts the background loops, which run until the node stops.
 func (b *Rebalancer) Run() {
 	b.peers.Go(b.dropLoop)
 	b.peers.Go(b.fillLoop)

@@ -12,24 +12,23 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A member can come back with a store that knows nothing of what it acknowledged: the old one was broken and set aside, or
-// its disk is gone. The others know it as a member, and what it does not find would count as an answer. So a store is taken
-// to be whole only when it says so: a fact beside the data that a node writes when it has become a member. Until then the
-// node lacks data:
+// A member can restart with an empty store, because the old one was quarantined or its disk was lost. Its peers still
+// treat it as a member, so its "not found" would count toward read quorums. A store is therefore considered complete
+// only if it has a marker, which the node writes on becoming a member. Without the marker the node:
 //
-//   - it takes writes as a replica, and they count;
-//   - it answers no digests and no scans, and coordinates nothing;
-//   - its record says so, and the others look for another coordinator at once;
-//   - it fetches all objects of its slots from their other primaries, and then is whole.
+//	- accepts writes as a replica, and they count toward W;
+//	- serves no digests or scans, and coordinates nothing;
+//	- sets Incomplete in its record, so that its peers choose another coordinator at once;
+//	- fetches its slots from their other primaries, and then writes the marker.
 //
-// A write that W stores acknowledged, one of them this node's old one, is on another of them: so a read of R others sees it
-// as before.
+// If W > 1, a write that the lost store acknowledged is also on another replica, so a read of R other replicas still
+// sees it.
 
-// metaWhole is the fact that a store has all that its node should hold.
+// metaComplete is the key of the marker that a store has all the data that its node should hold.
 const metaWhole = "whole"
 
-// FindLacking finds out whether the store of a node lacks data, and has its record say so. The store of a node that begins as a member, without others to
-// learn from, lacks none.
+// DetectIncomplete reports whether a node's store needs a bootstrap, and if so sets self.Incomplete. The store of a
+// node that starts as a member, with no peers to fetch from, is complete.
 func FindLacking(store *engine.Store, self *membership.Record) (bool, error) {
 	whole, err := store.LoadMeta(metaWhole)
 	if err != nil || whole != nil {
@@ -42,7 +41,7 @@ func FindLacking(store *engine.Store, self *membership.Record) (bool, error) {
 	return true, nil
 }
 
-// filled notes that the store is whole.
+// markComplete persists the marker that the store is complete.
 func (b *Rebalancer) filled() error {
 	if err := b.store.SaveMeta(metaWhole, []byte{1}); err != nil {
 		return fmt.Errorf("note that the store is whole: %w", err)
@@ -51,7 +50,8 @@ func (b *Rebalancer) filled() error {
 	return nil
 }
 
-// refill fills the store of a member that lost an earlier one. It ends when the store is whole or the node stops.
+// rebuild bootstraps the store of a member that lost its previous one. It returns when the store is complete or the
+// node stops.
 func (b *Rebalancer) refill() {
 	f := newFilling(0)
 	for told := false; b.peers.Lacks() && b.peers.Context().Err() == nil; {
@@ -78,16 +78,16 @@ func (b *Rebalancer) refill() {
 	}
 }
 
-// beganWithOthers reports whether the cluster began with this node, on this very store: its record says that it lacks nothing, and of a store that
-// was lost nobody says so.
+// isFoundingMember reports whether the cluster was founded with this node and its current store. Its record then shows
+// a complete member, which it never does after the loss of a store.
 func (b *Rebalancer) beganWithOthers() bool {
 	r, _ := b.peers.Record(b.peers.Self)
 	return r.State == ring.Member && !r.Lacks
 }
 
-// refillFrom fetches from the primaries that have not been fetched from. It reports whether all is here that can be had:
-// everything, or all that W stores acknowledged. A node that lacks data itself has nothing older to give; when only such are
-// left, nothing more can come.
+// rebuildFrom fetches from the remaining primaries. It reports whether the rebuild is finished: everything was fetched,
+// or at least every write that W stores acknowledged. Incomplete nodes have no older data, so the rebuild also ends
+// when only they remain.
 func (b *Rebalancer) refillFrom(f *filling) bool {
 	sources := b.others(f.done)
 	down, lacking := 0, 0
@@ -108,7 +108,7 @@ func (b *Rebalancer) refillFrom(f *filling) bool {
 	return down == 0 || b.peers.HasOthers(b.peers.Ring(), 1+down+lacking)
 }
 
-// others are the primaries of this node's slots that have yet to be fetched from, with the slots. From nodes that are gone for good nothing comes.
+// rebuildSources returns the slots of this node still to be fetched, by primary. Permanently lost nodes are omitted.
 func (b *Rebalancer) others(done map[ring.NodeID]*engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
 	t := b.peers.Ring()
 	gone := peers.GoneOf(t)
@@ -131,7 +131,7 @@ func (b *Rebalancer) others(done map[ring.NodeID]*engine.SlotSet) map[ring.NodeI
 	return out
 }
 
-// becomeWhole tells the others that this node can be read from.
+// announceComplete marks the store complete and gossips that this node serves reads.
 func (b *Rebalancer) becomeWhole() {
 	err := b.filled()
 	if err == nil {

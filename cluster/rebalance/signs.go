@@ -8,17 +8,17 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// signs tell which nodes can be reached.
+// liveness reports which nodes are reachable.
 type signs struct {
-	// answers reports whether anything speaks for a node: a connection, or gossip. Both go on for seconds after a node is lost. Nobody is
-	// taken to be gone for good before they have ended.
+	// alive reports whether a node has a connection or is alive in gossip. Both persist for seconds after a node is
+	// lost, and it is not treated as permanently lost before both have ended.
 	answers func(ring.NodeID) bool
-	// answered reports whether a node has replied to what it was just asked.
+	// responded reports whether a node responded to the probe just sent.
 	answered func(ring.NodeID) bool
 }
 
-// signsFor tells which nodes can be reached, for callers that may not ask the Membership. Where changes are only possible with most nodes it asks
-// all of them, which takes up to the timeout of a request.
+// livenessFor takes a snapshot of liveness, for callbacks that must not call the Membership. If the changes require a
+// majority it probes all nodes, which can take up to the request timeout.
 func (p *Planner) signsFor(changes []Change) signs {
 	records := p.peers.Members.Records()
 	answered := map[ring.NodeID]bool{p.peers.Self: true}

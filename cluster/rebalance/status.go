@@ -6,36 +6,36 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Status is how far the change of the ring under way has come.
+// Status is the progress of the current ring change.
 type Status struct {
 	Version uint64
-	// Phase is filling or settling; empty when nothing is under way.
+	// Phase is "filling" or "settling", or empty if there is no change.
 	Phase string
-	// Nodes are those that the change under way waits for, or has waited for, and those whose change has to wait for it.
+	// Nodes are the nodes involved in the current change or in a queued one.
 	Nodes []ChangingNode
-	// Waits are the nodes that the change waits for now, and why. Of a change that is settling a node learns that within some seconds.
+	// Waits lists the nodes that block the change, with reasons. For a settling change it may lag by a few seconds.
 	Waits []Wait
-	// Leftover is how many slots this node holds a copy of that it is to drop.
+	// Leftover is the number of slots of which this node holds a copy that it must drop.
 	Leftover int
-	// Dropped is how many keys of such copies it has dropped since it started.
+	// Dropped is the number of keys dropped from such copies since the node started.
 	Dropped uint64
-	// Bytes is what this node took on the wire for changes since it started: pages, comparisons and what they found, for slots that it
-	// gains and for copies that it gives away. Messages that a peer began count there.
+	// Bytes is the traffic of ring changes since the node started: pages, tree comparisons and repairs, for slots
+	// gained and handed off. An exchange is counted on the node that initiated it.
 	Bytes uint64
 }
 
-// ChangingNode is a node's part in changes.
+// ChangingNode describes a node that is involved in a ring change.
 type ChangingNode struct {
 	ID, State string
-	// Gains is how many slots it gains. Ready says that it has them, or that others cover what it gives away.
+	// Gains is the number of slots that it gains. Ready means that it has fetched them, or has handed off its data.
 	Gains int
 	Ready bool
-	// Waits says that its change has to wait for the one under way.
+	// Waits means that its change is queued behind the current one.
 	Waits bool
 	Alive bool
 }
 
-// Status tells how far the change of the ring under way has come.
+// Status returns the progress of the current ring change.
 func (b *Rebalancer) Status() Status {
 	table := b.peers.Ring()
 	s := Status{Version: table.Version(), Leftover: len(b.leftovers(table)), Dropped: b.Dropped.Load(), Bytes: b.handoff.Stats().Bytes}
@@ -69,7 +69,7 @@ func (b *Rebalancer) Status() Status {
 	return s
 }
 
-// partOf is what becomes of a node.
+// displayState returns a node's state for Status, where a deferred removal counts as removing.
 func partOf(node *ring.Node) string {
 	if node.Gone() {
 		return ring.Removing.String()

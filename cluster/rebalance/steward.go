@@ -9,27 +9,30 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// A change of the ring takes two steps, each a change of the records of the nodes that are part of it:
+// A ring change has two transitions. Each updates the records of the nodes that take part:
 //
-//	filling → settling  every node that gains slots is filled, and others cover what a leaving node holds. Each says so in its
-//	                    own record, so all see the same.
-//	settling → done     every node reads at the new placement, but for fewer than R and W that cannot be reached: too few to
-//	                    be a quorum of the old one. A node that leaves must answer: others cover what it has confirmed until then.
+//	filling → settling   Every node that gains slots has bootstrapped, and every leaving node has handed off
+//	                     its data. Each reports this in its own record, so all nodes see the same.
+//	settling → done      Every node reads from the new placement, except for fewer than min(R, W) unreachable
+//	                     ones, which cannot form a quorum of the old placement. A leaving node must respond,
+//	                     confirming that it has handed off all that it acknowledged until then.
 //
-// The steward takes these steps: the first node by id that is up, as each node sees it. Gossip may take seconds to tell it that a node is
-// filled, so a node that joins is a steward of its change too. Where nodes see different nodes each may wait for another, so all are stewards
-// of a change that has not moved for a while. That does no harm, for all take the same step.
+// The claimant makes these transitions. It is the live node with the lowest id, as each node sees it. Gossip may take
+// seconds to report a finished bootstrap, so a joining node is also a claimant of its own change. Nodes that disagree
+// on liveness could wait for each other, so all nodes act as claimants of a stalled change. That is safe, because all
+// make the same transition.
 
 const (
-	// swarmPause is how long the steward lets news gather, for they come in swarms.
+	// debounceDelay is how long the claimant lets updates accumulate, because they arrive in bursts.
 	swarmPause = 20 * time.Millisecond
-	// stewardPause is how often the steward looks when a change has not moved for as long; sooner until then.
+	// claimantInterval is the claimant's longest polling interval. It polls sooner just after a ring update.
 	stewardPause = 200 * time.Millisecond
-	// stewardPatience is after how long without a step others are stewards too, and how often they then look.
+	// claimantTimeout is how long a change may stall before the other nodes act as claimants, and their polling
+	// interval.
 	stewardPatience = 3 * time.Second
 )
 
-// stewardLoop takes the steps of changes, as long as this node is the steward, until it stops.
+// claimantLoop advances ring changes whenever this node is a claimant, until the node stops.
 func (b *Rebalancer) stewardLoop() {
 	for b.peers.Context().Err() == nil {
 		news, pause := b.peers.News(), time.Hour
@@ -53,7 +56,7 @@ func (b *Rebalancer) stewardLoop() {
 	}
 }
 
-// step takes the next step of the change under way, if nothing has to be waited for.
+// tryAdvance moves the current change to its next phase, unless it has to wait for a node.
 func (b *Rebalancer) step(table *ring.Table) {
 	if b.finish(table); !table.Changing() {
 		return
@@ -71,16 +74,16 @@ func (b *Rebalancer) step(table *ring.Table) {
 	}
 }
 
-// carry takes the change under way to a phase.
+// advance moves the current change to a phase.
 func (b *Rebalancer) carry(table *ring.Table, phase ring.Phase) {
 	err := b.peers.Members.Change(func(records membership.Records) (changed []membership.Record, err error) {
 		if b.peers.Ring() != table {
-			return nil, nil // there is news
+			return nil, nil // the ring has changed
 		}
 		for _, r := range records.List() {
 			if node := r.Node(); table.Takes(&node) {
 				if phase == ring.Done && r.State == ring.Leaving {
-					r.Ready = table.ChangeID() // so it has answered; its record may have yet to say so again, after a restart
+					r.Ready = table.ChangeID() // it has confirmed; a restart may have cleared Ready
 				}
 				r.Carry(phase)
 				changed = append(changed, r)
@@ -95,7 +98,7 @@ func (b *Rebalancer) carry(table *ring.Table, phase ring.Phase) {
 	b.logger.Info("a change of the ring goes on", "changes", slices.Clone(table.Active()), "to", phase)
 }
 
-// finish has the records of members whose part in a change is late say that it is done.
+// fixStaleRecords completes the change in member records that still show a finished change as open.
 func (b *Rebalancer) finish(table *ring.Table) {
 	if !slices.ContainsFunc(table.Nodes(), table.IsLate) {
 		return
@@ -114,8 +117,8 @@ func (b *Rebalancer) finish(table *ring.Table) {
 	}
 }
 
-// ServeRingVersion answers with the version of the ring, or with 0 while this node has yet to do its part in a change that settles: it is
-// about to leave and holds what others may not cover, or has writes under way from before it knew of that.
+// ServeRingVersion responds with the ring version, or with 0 if this node has not done its part in a change: it is
+// leaving and has not finished its handoff, or the change is settling and earlier writes are still in flight.
 func (b *Rebalancer) ServeRingVersion() []byte {
 	table := b.peers.Ring()
 	version := table.Version()

@@ -11,33 +11,33 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Transfer is the filling of this node from one of the primaries of slots that it gains.
+// Transfer is the progress of this node's bootstrap from one primary.
 type Transfer struct {
 	// From is the primary.
 	From string
-	// Slots is how many slots are fetched, Done how many of them it is done with. Those that are compared by trees are done together, at
-	// the end.
+	// Slots is the number of slots to fetch, and Done the number finished. Slots that are compared by Merkle trees all
+	// finish at the end.
 	Slots, Done int
-	// Keys and Bytes are what came page by page. What trees find on top is not among it.
+	// Keys and Bytes count what was streamed in pages, excluding what tree comparisons found.
 	Keys, Bytes int64
-	// Rate is in bytes a second, since the transfer began. Left is about how long it takes yet; 0 when that is not known.
+	// Rate is the average in bytes per second. Left is the estimated remaining time, or 0 if unknown.
 	Rate int64
 	Left time.Duration
 }
 
-// transfers keeps account of the filling of this node by the change under way.
+// transfers tracks this node's bootstrap in the current change.
 type transfers struct {
 	mu  sync.Mutex // guards all
 	all map[ring.NodeID]*slotTransfer
-	// keys and bytes are those of all changes since the node started.
+	// keys and bytes are totals over all changes since the node started.
 	keys, bytes int64
 }
 
 type slotTransfer struct {
 	set      engine.SlotSet
-	paged    engine.SlotSet // those that come page by page
+	paged    engine.SlotSet // the slots that are streamed in pages
 	begun    time.Time
-	next     object.Slot // pages have come of the slots below
+	next     object.Slot // the slots below have been streamed
 	finished bool
 	keys     int64
 	bytes    int64
@@ -50,19 +50,19 @@ func (t *transfers) reset() {
 	clear(t.all)
 }
 
-// begin notes a transfer of a set of slots, some of them page by page, unless it has begun.
+// begin registers the transfer of set, of which paged is streamed, unless that transfer has already received data.
 func (t *transfers) begin(from ring.NodeID, set, paged *engine.SlotSet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.all == nil {
 		t.all = map[ring.NodeID]*slotTransfer{}
 	}
-	if x := t.all[from]; x == nil || x.bytes == 0 { // the source may have had to know of the change for longer
+	if x := t.all[from]; x == nil || x.bytes == 0 { // restart the clock: the source may not have been ready
 		t.all[from] = &slotTransfer{set: *set, paged: *paged, begun: time.Now()}
 	}
 }
 
-// took notes a page.
+// addPage accounts for a received page.
 func (t *transfers) took(from ring.NodeID, next object.Slot, keys, bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -72,7 +72,7 @@ func (t *transfers) took(from ring.NodeID, next object.Slot, keys, bytes int) {
 	}
 }
 
-// flowed notes a part of an object that takes many pages.
+// addBytes accounts for a part of a large object.
 func (t *transfers) flowed(from ring.NodeID, bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -91,7 +91,7 @@ func (t *transfers) finish(from ring.NodeID) {
 	}
 }
 
-// list describes the transfers, by their sources' ids.
+// list returns the transfers, sorted by source id.
 func (t *transfers) list() []Transfer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,8 +122,8 @@ func (x *slotTransfer) describe(id ring.NodeID, took time.Duration) Transfer {
 	return out
 }
 
-// Transfers describes how far this node is filled by the change of the ring under way, and tells how many keys and bytes came
-// page by page since the node started.
+// Transfers returns the progress of this node's bootstrap in the current ring change, and the keys and bytes streamed
+// since the node started.
 func (b *Rebalancer) Transfers() (list []Transfer, keys, bytes int64) {
 	list = b.transfers.list()
 	b.transfers.mu.Lock()

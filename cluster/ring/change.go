@@ -8,20 +8,20 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// change is what the records say about the placement: what it is before and after the change under way.
+// change is the ring change in progress, derived from the member records: the placements before and after it.
 //
-// Changes take place one after the other, so that every placement in between has nodes that were filled for it: with
-// two at once, what comes about when one is done and the other not would be a placement that nobody wrote to. The first is
-// the one with the least number; a node that is gone for good takes no part in any further, so all removals are part of it. A
-// change that is settling comes first, for its placement is already in use.
+// Changes run one at a time, so that every intermediate placement has nodes that were bootstrapped for it. With two
+// concurrent changes, finishing only one would produce a placement that received no writes. The change with the lowest
+// number runs first. All removals are included in it, because a permanently lost node cannot take part in later
+// changes. A settling change takes precedence, because its placement is already in use.
 type change struct {
-	before, after []Node // those that hold data
+	before, after []Node // the nodes that hold data
 	active        []uint64
 	settling      bool
 	phases        map[uint64]Phase // of all changes
 }
 
-// resolve finds the change under way. The nodes are by id.
+// resolve finds the change in progress. nodes must be sorted by id.
 func resolve(nodes []Node) change {
 	nodes, phases := withPhases(nodes)
 	c := change{phases: phases, settling: slices.ContainsFunc(nodes, func(n Node) bool { return n.Open() && n.Phase == Settling })}
@@ -50,14 +50,14 @@ func resolve(nodes []Node) change {
 		}
 	}
 	if len(c.after) == 0 {
-		c.after, c.active, c.settling = c.before, nil, false // nobody would be left: it cannot take place
+		c.after, c.active, c.settling = c.before, nil, false // no node would remain, so the change cannot run
 	}
 	slices.Sort(c.active)
 	c.active = slices.Compact(c.active)
 	return c
 }
 
-// withPhases gives every node the phase of its change, and applies those that are done.
+// withPhases sets each node's phase to that of its change, and applies the changes that are done.
 func withPhases(nodes []Node) ([]Node, map[uint64]Phase) {
 	nodes = slices.Clone(nodes)
 	phases := map[uint64]Phase{}
@@ -69,7 +69,7 @@ func withPhases(nodes []Node) ([]Node, map[uint64]Phase) {
 	}
 	for i := range nodes {
 		n := &nodes[i]
-		for n.Open() { // the removal of a node may follow
+		for n.Open() { // a deferred removal may follow
 			if n.Phase = phases[n.Change]; n.Phase != Done {
 				break
 			}
@@ -79,16 +79,16 @@ func withPhases(nodes []Node) ([]Node, map[uint64]Phase) {
 	return nodes, phases
 }
 
-// removes reports whether a change removes a node that is gone: the node that replaces it is part of that.
+// removes reports whether a change removes a lost node. The node that replaces it belongs to the same change.
 func removes(nodes []Node, change uint64) bool {
 	return slices.ContainsFunc(nodes, func(n Node) bool { return n.Change == change && n.Open() && n.State == Removing })
 }
 
-// tokensOf is the node whose tokens another has taken over, at the end of a row of replacements; empty for a node that has its
-// own.
+// tokensOf returns the original owner of the tokens that n took over, following the chain of replacements. It is empty
+// if n has its own tokens.
 func tokensOf(nodes []Node, n *Node) NodeID {
 	id := n.Replaces
-	for range nodes { // whatever the records say, it ends
+	for range nodes { // bounded, in case the records form a cycle
 		i, ok := slices.BinarySearchFunc(nodes, id, func(n Node, id NodeID) int { return strings.Compare(string(n.ID), string(id)) })
 		if id == "" || !ok || nodes[i].Replaces == "" {
 			break
@@ -98,13 +98,13 @@ func tokensOf(nodes []Node, n *Node) NodeID {
 	return id
 }
 
-// id is a hash of the two placements. It stays the same while changes are added that have to wait.
+// id hashes the two placements. Queuing further changes does not alter it.
 func (c *change) id(vnodes, replicas int) uint64 {
 	before, after := versionOf(placed(c.before), vnodes, replicas), versionOf(placed(c.after), vnodes, replicas)
 	return max(1, xxh3.Hash(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, before), after)))
 }
 
-// placed is what of the nodes determines where they stand.
+// placed reduces the nodes to the fields that determine their position on the ring.
 func placed(nodes []Node) []Node {
 	out := make([]Node, len(nodes))
 	for i, n := range nodes {

@@ -1,13 +1,13 @@
-// Package ring places slots on nodes by consistent hashing with virtual nodes (DeCandia et al., Dynamo, 2007, sections
-// 4.2 and 6.2).
+// Package ring assigns slots to nodes by consistent hashing with virtual nodes (DeCandia et al., Dynamo, 2007, sections
+// 4.2 and 6.2). Start with Build and Table in table.go.
 //
-// The placement is a pure function of the member records: every node that knows the same records computes the same
-// Table, and nothing but records has to travel. Each node owns vnodes × weight tokens, 64-bit positions on a circle that
-// are hashes of its id. A slot has a position too; its preference list is the nodes met walking clockwise from there,
-// distinct nodes only, and nodes of zones not yet met before others.
+// The placement is a pure function of the member records: nodes with the same records compute the same Table, so only
+// records are exchanged. Each node owns vnodes × weight tokens, 64-bit positions on a circle that are hashes of its id.
+// A slot also has a position. Its preference list is the distinct nodes found clockwise from there, preferring nodes in
+// zones that are not in the list yet.
 //
-// A table holds two placements while the ring changes: that at which data is read, and another that writes must reach
-// too. First that is where data is going: the coming primaries get every write at once. When all nodes that gain slots are
-// filled the two change places, and former primaries get writes until all nodes know. change.go says which
-// changes make up the two.
+// During a ring change a table holds two placements: one that serves reads, and one that must also receive writes. At
+// first the second is the target placement, so future primaries receive every write. Once all nodes that gain slots are
+// bootstrapped the two are swapped, and former primaries receive writes until all nodes know of the swap. change.go
+// selects the changes that make up the two placements.
 package ring

@@ -7,13 +7,13 @@ import (
 	"regexp"
 )
 
-// NodeID names a node for its life: 40 lower-case hexadecimal digits, like the node ids of Redis Cluster.
+// NodeID identifies a node for its lifetime: 40 lower-case hexadecimal digits, as in Redis Cluster.
 type NodeID string
 
 // idLength is the number of digits of a NodeID.
 const idLength = 40
 
-// ErrNodeID says that a text is no node id.
+// ErrNodeID is returned for an invalid node id.
 var ErrNodeID = errors.New("a node id is 40 lower-case hexadecimal digits")
 
 // ParseNodeID checks a node id.
@@ -24,12 +24,12 @@ func ParseNodeID(s string) (NodeID, error) {
 	return NodeID(s), nil
 }
 
-// ErrZone says that a text is no zone.
+// ErrZone is returned for an invalid zone name.
 var ErrZone = errors.New("a zone is up to 64 letters, digits, dots, hyphens and underscores, a hyphen not first")
 
 var zones = regexp.MustCompile(`^([A-Za-z0-9._][A-Za-z0-9._-]{0,63})?$`)
 
-// CheckZone returns ErrZone for a text that is no zone. It may be empty.
+// CheckZone returns ErrZone if s is not a valid zone name. The empty name is valid.
 func CheckZone(s string) error {
 	if !zones.MatchString(s) {
 		return ErrZone
@@ -37,19 +37,19 @@ func CheckZone(s string) error {
 	return nil
 }
 
-// State is a node's part in the ring.
+// State is a node's membership state.
 type State uint8
 
 const (
-	// Joining nodes get the writes of their future slots and are not read from.
+	// Joining nodes receive the writes of their future slots and serve no reads.
 	Joining State = iota
 	// Member nodes hold the data of their slots.
 	Member
-	// Leaving nodes still hold data and give it away.
+	// Leaving nodes still hold data and are handing it off.
 	Leaving
-	// Removed nodes are no longer part of the cluster. Their records stay so that old news cannot bring them back.
+	// Removed nodes are not part of the cluster. Their records are kept so that stale gossip cannot resurrect them.
 	Removed
-	// Removing nodes are gone for good. Others take their slots over, from the replicas that are left.
+	// Removing nodes are permanently lost. Other nodes take over their slots from the surviving replicas.
 	Removing
 )
 
@@ -71,16 +71,15 @@ func (s State) String() string {
 	}
 }
 
-// Phase is how far a change of the ring has come.
+// Phase is the progress of a ring change.
 type Phase uint8
 
 const (
-	// Filling: data is read at the placement before the change, and written to that before and that after it, while those
-	// that gain slots are filled.
+	// Filling means that reads use the old placement and writes go to both, while the nodes that gain slots bootstrap.
 	Filling Phase = iota
-	// Settling: data is read at the placement after the change, and still written to both, until all nodes know.
+	// Settling means that reads use the new placement and writes still go to both, until all nodes know of it.
 	Settling
-	// Done: the placement before is forgotten.
+	// Done means that only the new placement is in use.
 	Done
 )
 
@@ -98,40 +97,41 @@ func (p Phase) String() string {
 	}
 }
 
-// Node is what of a member record determines the placement.
+// Node is the part of a member record that determines the placement.
 type Node struct {
 	ID NodeID
 	// Weight multiplies the number of tokens; values below 1 count as 1.
 	Weight int
-	// Zone is where the node stands. Replicas land in distinct zones while there are enough.
+	// Zone is the node's failure domain. Replicas are placed in distinct zones if there are enough.
 	Zone  string
 	State State
-	// Change names the change of the ring that the node is part of, or was last; 0 for none. Changes take place in the order
-	// of their numbers, and nodes with the same take part in one. A joining node without one takes no part yet.
+	// Change is the number of the node's current or latest ring change, or 0. Changes run in the order of their
+	// numbers, and nodes with the same number belong to one change. A joining node without a number is on standby.
 	Change uint64
-	// Phase is how far the change has come: that of any of its nodes counts for all.
+	// Phase is the progress of the change. The most advanced phase among its nodes applies to all of them.
 	Phase Phase
-	// NextWeight and NextZone are what a member is to have after the change; a weight of 0 says that nothing changes.
+	// NextWeight and NextZone are a member's values after the change. A NextWeight of 0 means that neither changes.
 	NextWeight int
 	NextZone   string
 	// Replaces is the node whose tokens this one takes over; empty for none.
 	Replaces NodeID
-	// Removal says that the node is gone for good, and its change has to come about first, for its new placement is in use: it is the
-	// number of the change that removes the node then. Else 0.
+	// Removal is the number of a deferred removal, or 0. The node is permanently lost, but its current change must
+	// complete first, because that change's placement is already in use.
 	Removal uint64
-	// Follows is the change that had to come about first, once the removal has begun. It is done, and this may be the only record that says so.
+	// Follows is the change that a deferred removal waited for, set when the removal begins. That change is done, and
+	// this may be the only record that shows it.
 	Follows uint64
 }
 
-// Gone reports whether the node is gone for good: nobody waits for it.
+// Gone reports whether the node is permanently lost, so that nothing waits for it.
 func (n *Node) Gone() bool { return n.State == Removing || n.Removal != 0 }
 
-// Open reports whether the node is part of a change that has yet to come about.
+// Open reports whether the node is part of an unfinished change.
 func (n *Node) Open() bool {
 	return n.Change != 0 && n.Phase != Done && (n.State != Member && n.State != Removed || n.State == Member && n.NextWeight > 0)
 }
 
-// apply makes the node what its change is to make it. When the node is gone for good its removal begins.
+// apply completes the node's change, and begins its deferred removal if it has one.
 func (n *Node) apply() {
 	switch {
 	case n.State == Joining:

@@ -18,21 +18,21 @@ type Token uint64
 
 // Table is the placement of every slot. It is immutable.
 type Table struct {
-	nodes   []Node // without removed ones, by id
+	nodes   []Node // sorted by id, without removed nodes
 	index   map[NodeID]int
 	current placement
-	next    placement  // like current when there is no change
-	heirs   *placement // current without those that are gone for good, while a change settles that their removal waits for; else nil
-	pending [][]NodeID // by slot: those of next that are not of current; nil when there is no change
+	next    placement  // equal to current when there is no change
+	heirs   *placement // current without lost nodes, while their removal waits for a settling change
+	pending [][]NodeID // by slot: primaries in next but not in current; nil when there is no change
 	change  change
 	version uint64
 	id      uint64 // of the change
-	// fallbacks are kept by slot when they are first asked for; nil when all nodes are primaries of everything.
+	// fallbacks caches Fallbacks by slot. It is nil when every node is a primary of every slot.
 	fallbacks []atomic.Pointer[[]NodeID]
 }
 
-// Build places the slots on the nodes, whatever their order. Every slot gets replicas primaries, or as many as there are
-// nodes. Removed nodes are needed too: they tell whose tokens another took over, and which changes are done.
+// Build assigns the slots to the nodes, which may be in any order. Every slot gets replicas primaries, or all nodes if
+// there are fewer. Removed nodes must be included: they show whose tokens were taken over and which changes are done.
 func Build(nodes []Node, vnodes, replicas int) *Table {
 	t := &Table{index: map[NodeID]int{}}
 	all := slices.Clone(nodes)
@@ -76,7 +76,7 @@ func Build(nodes []Node, vnodes, replicas int) *Table {
 	return t
 }
 
-// versionOf hashes what the placement is a function of.
+// versionOf hashes the inputs of the placement.
 func versionOf(nodes []Node, vnodes, replicas int) uint64 {
 	var b []byte
 	b = binary.AppendUvarint(b, uint64(vnodes))
@@ -100,7 +100,7 @@ func versionOf(nodes []Node, vnodes, replicas int) uint64 {
 // Version is equal on all nodes that know the same records.
 func (t *Table) Version() uint64 { return t.version }
 
-// Nodes are all nodes that are not removed, by id. The slice must not be changed.
+// Nodes returns all nodes that are not removed, sorted by id. The slice must not be modified.
 func (t *Table) Nodes() []Node { return t.nodes }
 
 // Index is the position of a node in Nodes.
@@ -109,12 +109,12 @@ func (t *Table) Index(id NodeID) (int, bool) {
 	return i, ok
 }
 
-// Primaries are the replicas that a slot is read from, the coordinator of a healthy cluster first. The slice must not
-// be changed.
+// Primaries returns the replicas that serve a slot's reads. In a healthy cluster the first is the coordinator. The
+// slice must not be modified.
 func (t *Table) Primaries(slot object.Slot) []NodeID { return t.current.primaries(slot) }
 
-// Runs are the runs of slots that have the same primaries, each by its first slot and the one after its last. In a small cluster
-// they are far fewer than the slots.
+// Runs yields the ranges [first, end) of consecutive slots with the same primaries. In a small cluster there are far
+// fewer ranges than slots.
 func (t *Table) Runs() iter.Seq2[object.Slot, object.Slot] {
 	return func(yield func(first, end object.Slot) bool) {
 		for first, end := object.Slot(0), object.Slot(1); first < object.Slots; first, end = end, end+1 {
@@ -128,7 +128,7 @@ func (t *Table) Runs() iter.Seq2[object.Slot, object.Slot] {
 	}
 }
 
-// Pending are the nodes of Next that are not primaries now. The slice must not be changed.
+// Pending returns the nodes of Next that are not current primaries. The slice must not be modified.
 func (t *Table) Pending(slot object.Slot) []NodeID {
 	if t.pending == nil {
 		return nil
@@ -136,12 +136,13 @@ func (t *Table) Pending(slot object.Slot) []NodeID {
 	return t.pending[slot]
 }
 
-// Next are those that a write must reach too while the ring changes: the primaries that the slot will have, or, while the
-// change settles, those that it had. At rest they are the primaries. The slice must not be changed.
+// Next returns the nodes that a write must also reach during a ring change: the slot's future primaries or, while the
+// change settles, its former ones. Without a change it equals Primaries. The slice must not be modified.
 func (t *Table) Next(slot object.Slot) []NodeID { return t.next.primaries(slot) }
 
-// Lasting are the primaries of a slot that are not gone for good. When all are, while a change settles that their removal waits for, they are
-// those that the slot will have after it: what others hold goes to these. The slice must not be changed.
+// Surviving returns the nodes to which a slot's data is handed off. These are its primaries, except for lost nodes
+// whose removal waits for the settling change. If that leaves none, it returns the primaries that the slot will have
+// after the removal. The slice must not be modified.
 func (t *Table) Lasting(slot object.Slot) []NodeID {
 	primaries := t.Primaries(slot)
 	if t.heirs == nil {
@@ -156,23 +157,24 @@ func (t *Table) Lasting(slot object.Slot) []NodeID {
 	return left
 }
 
-// Changing reports whether a change of the placement is under way.
+// Changing reports whether a ring change is in progress.
 func (t *Table) Changing() bool { return t.pending != nil }
 
-// Settling reports whether the change under way is settling: all nodes that gain slots are filled and read from.
+// Settling reports whether the current change is settling: all nodes that gain slots are bootstrapped and serve reads.
 func (t *Table) Settling() bool { return t.change.settling }
 
-// ChangeID names the two placements of the change under way: equal on all nodes that see the same, whatever else waits.
+// ChangeID identifies the two placements of the current change. It is equal on all nodes that see the same placements,
+// regardless of queued changes.
 func (t *Table) ChangeID() uint64 { return t.id }
 
-// Active are the numbers of the changes under way. The slice must not be changed.
+// Active returns the numbers of the changes in progress. The slice must not be modified.
 func (t *Table) Active() []uint64 { return t.change.active }
 
-// Takes reports whether a node is part of the change under way.
+// Participates reports whether a node is part of the change in progress.
 func (t *Table) Takes(n *Node) bool { return slices.Contains(t.change.active, n.Change) && n.Open() }
 
-// IsLate reports whether a member's part in a change is open by its record, though the change is done: two nodes may write the record at
-// once, and the older news win.
+// IsStale reports whether a member's record shows an open change that is in fact done. This happens when two nodes
+// write the record concurrently and the outdated content wins.
 func (t *Table) IsLate(n Node) bool {
 	return n.State == Member && n.Open() && t.change.phases[n.Change] == Done
 }
@@ -182,8 +184,9 @@ func (t *Table) Preference(slot object.Slot) []NodeID {
 	return t.current.walk(slot, len(t.nodes))
 }
 
-// Fallbacks are the nodes that stand in for primaries of the slot, in order: the rest of its preference list, without those that
-// the change under way takes out of the cluster, for what they keep would go with them. The slice must not be changed.
+// Fallbacks returns the nodes that replace unavailable primaries of the slot, in order: the remainder of its preference
+// list. Nodes that the current change takes out of the cluster are omitted, because their hints would be lost with
+// them. The slice must not be modified.
 func (t *Table) Fallbacks(slot object.Slot) []NodeID {
 	if t.fallbacks == nil {
 		return nil
@@ -196,7 +199,7 @@ func (t *Table) Fallbacks(slot object.Slot) []NodeID {
 	return list
 }
 
-// goes reports whether a node is part of the cluster before the change under way and not after it.
+// departs reports whether a node is outside the placement that the current change leads to.
 func (t *Table) goes(id NodeID) bool {
 	after := t.next.nodes
 	if t.Settling() {
@@ -216,13 +219,14 @@ func (t *Table) Tokens(id NodeID) []Token {
 	return out
 }
 
-// placement is a ring of some of the nodes.
+// placement is a ring over a subset of the nodes.
 type placement struct {
 	nodes []Node
-	ring  []vnode // by token
-	zones int     // how many distinct ones there are
-	n     int     // primaries of each slot
-	// lists are the distinct lists of primaries, one after the other, and listOf tells that of each slot. So what every command reads fits into the processor's cache.
+	ring  []vnode // sorted by token
+	zones int     // number of distinct zones
+	n     int     // primaries per slot
+	// lists concatenates the distinct lists of primaries, and listOf maps each slot to its list. Every command reads
+	// these, and the deduplication keeps them small enough for the CPU cache.
 	lists  []NodeID
 	listOf []uint16
 }
@@ -306,7 +310,7 @@ func (p *placement) primaries(slot object.Slot) []NodeID {
 	return p.lists[from : from+p.n : from+p.n]
 }
 
-// walk is the first count nodes of the slot's preference list.
+// walk returns the first count nodes of the slot's preference list.
 func (p *placement) walk(slot object.Slot, count int) []NodeID {
 	start, _ := slices.BinarySearchFunc(p.ring, positionOf(slot), func(v vnode, at Token) int { return cmp.Compare(v.token, at) })
 	w := newWalker(p)

@@ -1,13 +1,14 @@
 package ring
 
-// walker finds preference lists, one after the other. It keeps what it needs for one, for there is one to be found for each slot.
+// walker computes preference lists by walking the ring clockwise. It reuses its buffers, because building a table takes
+// many walks.
 type walker struct {
 	ring   []vnode
-	zone   []int32 // by node: numbers of zones
+	zone   []int32 // zone number, by node
 	zones  int
 	chosen []int32
-	passed []int32 // nodes of zones that were already met
-	// Walk number round has met the nodes and the zones that have this number here.
+	passed []int32 // nodes skipped because their zone was already chosen
+	// round numbers the walks. A node or zone has been seen in the current walk if its entry equals round.
 	round        int
 	nodeMet, met []int
 }
@@ -26,7 +27,8 @@ func newWalker(p *placement) *walker {
 	return w
 }
 
-// walk is the first count nodes clockwise from a position in the ring, zones not yet met before others. It is valid until the next.
+// walk returns the first count nodes clockwise from a position in the ring, preferring zones not seen yet. The result
+// is valid until the next call.
 func (w *walker) walk(start, count int) []int32 {
 	w.round++
 	w.chosen, w.passed = w.chosen[:0], w.passed[:0]
@@ -50,7 +52,7 @@ func (w *walker) walk(start, count int) []int32 {
 		}
 		w.chosen = append(w.chosen, node)
 		if zones == w.zones && len(w.passed) > 0 {
-			// Every zone has a replica now: the rest follows in the order of the circle.
+			// Every zone has a replica, so the skipped nodes follow in ring order.
 			room := min(count-len(w.chosen), len(w.passed))
 			w.chosen = append(w.chosen, w.passed[:room]...)
 			w.passed = w.passed[:0]

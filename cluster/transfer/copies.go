@@ -17,55 +17,55 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Objects that are too large for a message go from store to store in pages of cells. The store that is to have one fetches it: it asks for a page
-// when it has room for it, and neither end has more of it in memory. The other keeps a snapshot open meanwhile (served.go), so all
-// pages are of one moment. A store that wants to give one away asks the other to fetch it.
+// Objects that are too large for one message are transferred in pages of cells. The receiver pulls each page when it is
+// ready for it, so neither side holds the whole object in memory. The sender keeps a snapshot open (served.go), so the
+// pages are consistent. To push an object, a node asks the peer to fetch it.
 const (
-	// fetchedAtOnce is how many are fetched at a time. Others wait.
+	// maxConcurrentFetches limits concurrent fetches. Further ones wait.
 	fetchedAtOnce = 2
-	// pageTries is how often a page is asked for, with pagePause in between: a connection that was lost is soon there again.
+	// pageTries is the number of attempts per request, pagePause apart. A lost connection is usually restored quickly.
 	pageTries = 5
 	pagePause = time.Second
 	// pageTimeout is how long a page may take.
 	pageTimeout = 30 * time.Second
-	// takeWait is how long a request to fetch something waits for the end of that. Then it is sent again.
+	// takeWait is how long a copyTake request waits for the fetch to finish. The peer then repeats the request.
 	takeWait = time.Second
 )
 
-// errRefused says that a peer does not give what it was asked for: it was restarted, or has given this node up.
+// errRefused means that the peer rejected a request, for example because it restarted or its snapshot expired.
 var errRefused = errors.New("the peer refuses")
 
 // Peers carries requests to other nodes.
 type Peers interface {
-	// Call sends a request and calls done once, from any goroutine, with the reply or why there is none.
+	// Call sends a request and calls done once, from any goroutine, with the reply or an error.
 	Call(id string, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 }
 
-// Options are what Copies work with.
+// Options are the dependencies of Copies.
 type Options struct {
 	Store *engine.Store
 	Peers Peers
-	// Kind is that of the requests.
+	// Kind is the message kind of the requests.
 	Kind uint8
-	// Takes reports whether this node is to hold a slot.
+	// Owns reports whether this node should hold a slot.
 	Takes func(object.Slot) bool
-	// Go runs what goes on in the background.
+	// Go starts a background goroutine.
 	Go     func(func())
 	Logger *slog.Logger
 }
 
-// Copies fetches objects from other nodes, and serves them to others. Its methods may be called from any goroutine.
+// Copies fetches large objects from peers and serves them to peers. It is safe for concurrent use.
 type Copies struct {
 	Options
-	// Fetched counts the objects that have been.
+	// Fetched counts the fetched objects.
 	Fetched atomic.Uint64
 
 	ctx  context.Context
-	room chan struct{} // has room for those that are fetched at once
+	room chan struct{} // semaphore for concurrent fetches
 
-	mu       sync.Mutex               // guards the rest
-	fetching map[object.Key]*fetch    // one a key
-	asked    map[object.Key]*fetch    // those that others have asked for
+	mu       sync.Mutex               // guards the fields below
+	fetching map[object.Key]*fetch    // at most one per key
+	asked    map[object.Key]*fetch    // fetches requested by peers
 	served   map[uint64]*servedObject // by id
 }
 
@@ -75,7 +75,7 @@ type fetch struct {
 	err  error         // why it failed, before done is closed
 }
 
-// NewCopies returns Copies that end with ctx.
+// NewCopies returns a Copies whose background work stops when ctx ends.
 func NewCopies(ctx context.Context, o Options) *Copies {
 	return &Copies{
 		Options: o, ctx: ctx, room: make(chan struct{}, fetchedAtOnce),
@@ -83,8 +83,8 @@ func NewCopies(ctx context.Context, o Options) *Copies {
 	}
 }
 
-// Fetching reports whether an object of a slot is being fetched. What it will bring is as old as the beginning of that, so nothing of
-// the slot may be forgotten.
+// Fetching reports whether an object of a slot is being fetched. The object is as old as the start of the fetch, so the
+// slot's tombstones must not be reaped meanwhile.
 func (c *Copies) Fetching(slot object.Slot) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,8 +96,8 @@ func (c *Copies) Fetching(slot object.Slot) bool {
 	return false
 }
 
-// Fetch has this store cover what a peer holds of a key when it is called. pay is told of the bytes of each page, and may wait; nil: they
-// are for free.
+// Fetch makes this store cover the peer's current version of a key. throttle, if not nil, is called with the size of
+// each page and may block.
 func (c *Copies) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error {
 	f, err := c.begin(ctx, key)
 	if err != nil {
@@ -118,7 +118,7 @@ func (c *Copies) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pa
 	return c.fetch(ctx, peer, key, pay)
 }
 
-// begin waits until nobody fetches the key, and enters that somebody does.
+// begin waits until no other fetch of the key is running, and registers a new one.
 func (c *Copies) begin(ctx context.Context, key object.Key) (*fetch, error) {
 	for {
 		c.mu.Lock()
@@ -187,7 +187,7 @@ func (c *Copies) covers(key object.Key, context causal.Context) (bool, error) {
 	return own != nil && own.Context.CoversAll(context), err
 }
 
-// Push has a peer cover what this store holds of a key when it is called. sent is false when it did already.
+// Push makes a peer cover this store's current version of a key. sent is false if it already did.
 func (c *Copies) Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent bool, err error) {
 	own, err := c.Store.Get(key)
 	if err != nil || own == nil {
@@ -201,7 +201,7 @@ func (c *Copies) Push(ctx context.Context, peer ring.NodeID, key object.Key) (se
 	}
 }
 
-// serveTake fetches a key from the peer that asks for it, and says whether that is done.
+// serveTake fetches a key from the requesting peer, and responds whether the store covers it yet.
 func (c *Copies) serveTake(from ring.NodeID, key object.Key, context causal.Context) ([]byte, error) {
 	if !c.Takes(key.Slot()) {
 		return nil, fmt.Errorf("slot %d: %w", key.Slot(), errNotHeld)
@@ -214,7 +214,7 @@ func (c *Copies) serveTake(from ring.NodeID, key object.Key, context causal.Cont
 	defer timer.Stop()
 	select {
 	case <-f.done:
-		return []byte{underWay}, f.err // it is asked again, and then looked
+		return []byte{underWay}, f.err // the peer's next request checks the result
 	case <-timer.C:
 		return []byte{underWay}, nil
 	case <-c.ctx.Done():
@@ -222,10 +222,10 @@ func (c *Copies) serveTake(from ring.NodeID, key object.Key, context causal.Cont
 	}
 }
 
-// errNotHeld says that this node is not to hold a slot.
+// errNotHeld means that this node does not own the slot.
 var errNotHeld = errors.New("not a slot of this node")
 
-// take fetches a key in the background, unless that was asked for before.
+// startFetch fetches a key in the background, unless a requested fetch of it is already running.
 func (c *Copies) take(from ring.NodeID, key object.Key) *fetch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -245,7 +245,7 @@ func (c *Copies) take(from ring.NodeID, key object.Key) *fetch {
 	return f
 }
 
-// call asks a peer, again when the connection was lost.
+// call sends a request to a peer, retrying on transport errors.
 func (c *Copies) call(ctx context.Context, peer ring.NodeID, payload []byte) ([]byte, error) {
 	for try := 1; ; try++ {
 		replies := make(chan transport.Reply, 1)
@@ -271,7 +271,7 @@ func (c *Copies) call(ctx context.Context, peer ring.NodeID, payload []byte) ([]
 	}
 }
 
-// open has a peer open a snapshot of a key, and returns the context; an empty one when it knows nothing.
+// open makes a peer open a snapshot of a key. The returned context is empty if the peer does not have the key.
 func (c *Copies) open(ctx context.Context, peer ring.NodeID, key object.Key) (id uint64, theirs causal.Context, err error) {
 	reply, err := c.call(ctx, peer, openRequest(key))
 	if err != nil || len(reply) == 0 {
@@ -280,7 +280,7 @@ func (c *Copies) open(ctx context.Context, peer ring.NodeID, key object.Key) (id
 	return decodeOpened(reply)
 }
 
-// page is an answer to a request for one.
+// page is the response to a copyPage request.
 type page struct {
 	cells []byte
 	next  object.CellName // where the next begins
@@ -288,7 +288,7 @@ type page struct {
 	err   error
 }
 
-// askPage asks for the page that begins with a name.
+// requestPage requests the page that starts at a cell name.
 func (c *Copies) askPage(ctx context.Context, peer ring.NodeID, id uint64, from object.CellName) <-chan page {
 	answer := make(chan page, 1)
 	c.Go(func() {

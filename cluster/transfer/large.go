@@ -7,12 +7,12 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// FetchBeside has this store cover what a peer holds of a key. It does not wait.
+// FetchBeside runs Fetch in the background.
 func (c *Copies) FetchBeside(peer ring.NodeID, key object.Key, done func(error)) {
 	c.Go(func() { done(c.Fetch(c.ctx, peer, key, nil)) })
 }
 
-// PushBeside has a peer cover what this store holds of a key. It does not wait.
+// PushBeside runs Push in the background.
 func (c *Copies) PushBeside(peer ring.NodeID, key object.Key, done func(error)) {
 	c.Go(func() {
 		_, err := c.Push(c.ctx, peer, key)
@@ -20,15 +20,16 @@ func (c *Copies) PushBeside(peer ring.NodeID, key object.Key, done func(error)) 
 	})
 }
 
-// Large is how repair and handoff move what is too large for their messages. Most often the other store has an older copy, and
-// the latest changes are all that it lacks.
+// Large transfers objects that are too large for the messages of repair and handoff. It tries the latest changes first,
+// because the other store usually has an older copy and misses only those.
 type Large struct {
 	Copies *Copies
-	// PullChanges and PushChanges move the latest changes alone, and fail where that is not enough. They do not wait.
+	// PullChanges and PushChanges transfer only the latest changes, and fail if those are not enough. They do not
+	// block.
 	PullChanges, PushChanges func(peer ring.NodeID, key object.Key, done func(error))
 }
 
-// Fetch has this store cover what a peer holds of a key.
+// Fetch makes this store cover the peer's version of a key.
 func (l Large) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error {
 	if await(ctx, l.PullChanges, peer, key) == nil {
 		return nil
@@ -36,7 +37,7 @@ func (l Large) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay 
 	return l.Copies.Fetch(ctx, peer, key, pay)
 }
 
-// Push has a peer cover what this store holds of a key.
+// Push makes a peer cover this store's version of a key.
 func (l Large) Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent bool, err error) {
 	if await(ctx, l.PushChanges, peer, key) == nil {
 		return false, nil

@@ -1,5 +1,6 @@
-// Package transfer moves whole objects from one store to another, a page at a time. Merging is idempotent, so a transfer
-// that broke off is simply done again from the last page.
+// Package transfer moves whole objects between stores, a page at a time. Merging is idempotent, so an interrupted
+// transfer can repeat its last page. page.go encodes pages of small objects, and copies.go transfers large objects in
+// pages of cells.
 package transfer
 
 import (
@@ -15,20 +16,20 @@ import (
 // PageBytes is the size at which a page is full.
 const PageBytes = 256 << 10
 
-// ErrMalformed says that bytes are not a page.
+// ErrMalformed is returned for a malformed page or request.
 var ErrMalformed = errors.New("malformed page")
 
-// Page collects objects: the cursor to go on with, then for each its database, name and encoding.
+// Page encodes a batch of objects: the next cursor, followed by the database, name and encoding of each object.
 type Page struct {
 	b    []byte
 	last uint64
 }
 
-// NewPage begins a page; end is the cursor that it leads to unless it fills up before.
+// NewPage returns an empty page. end is its next cursor, unless the page fills up first.
 func NewPage(end uint64) *Page { return &Page{b: binary.BigEndian.AppendUint64(nil, end)} }
 
-// Add adds an object that stands at a cursor. It returns false, and leaves the object to the next page, when the page is
-// full; objects at one cursor are never parted.
+// Add appends the object at a cursor. If the page is full it returns false, leaving the object for the next page.
+// Objects with the same cursor are never split across pages.
 func (p *Page) Add(cursor uint64, key object.Key, o *object.Object) bool {
 	if len(p.b) >= PageBytes && cursor != p.last {
 		binary.BigEndian.PutUint64(p.b, cursor)
@@ -42,10 +43,10 @@ func (p *Page) Add(cursor uint64, key object.Key, o *object.Object) bool {
 // Bytes is the encoded page.
 func (p *Page) Bytes() []byte { return p.b }
 
-// TooLarge stands in a page for an object that is to be fetched by itself.
+// TooLarge is the placeholder in a page for an object that must be fetched separately.
 var TooLarge = &object.Object{}
 
-// Part takes out of the items of a page the keys of objects that are too large for one.
+// SplitLarge separates the items of a page from the keys of its TooLarge placeholders.
 func Part(items []*Item) (small []*Item, large []object.Key) {
 	for _, item := range items {
 		if len(item.Object.Context) == 0 {
@@ -70,7 +71,7 @@ func (i *Item) Keys(yield func(object.Key) bool) { yield(i.Key) }
 // Run merges the object.
 func (i *Item) Run(access *engine.Access) { access.Merge(i.Key, i.Object) }
 
-// DecodePage reads a page: the cursor to go on with, and the objects.
+// DecodePage returns the next cursor and the objects of a page.
 func DecodePage(b []byte) (next uint64, items []*Item, err error) {
 	r := wire.NewReader(b)
 	next = r.Uint64()
@@ -91,7 +92,7 @@ func DecodePage(b []byte) (next uint64, items []*Item, err error) {
 	return next, items, nil
 }
 
-// Merge merges the objects into the store and waits until they are there.
+// Merge merges the objects into the store and waits for the commit.
 func Merge(store *engine.Store, items []*Item) error {
 	tasks := make([]*engine.Task, len(items))
 	for i, item := range items {

@@ -13,13 +13,13 @@ import (
 )
 
 const (
-	// servedKept is for how long a snapshot is kept that nobody asks a page of. What it costs is files that would have gone.
+	// snapshotIdleTimeout is how long an unused snapshot stays open. An open snapshot pins obsolete files.
 	servedKept = 10 * time.Minute
-	// mostServed bounds the snapshots that are open.
+	// maxServed bounds the open snapshots.
 	mostServed = 64
 )
 
-// errBusy says that too many objects are being served.
+// errBusy means that too many objects are being served.
 var errBusy = errors.New("too many large objects are being fetched from here")
 
 // servedObject is an object that another node fetches.
@@ -30,7 +30,7 @@ type servedObject struct {
 	snapshot *engine.Snapshot // nil when it was closed
 }
 
-// Serve answers a request of Kind from another node.
+// Serve handles a request of Kind from another node.
 func (c *Copies) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	r, err := decodeRequest(payload)
 	if err != nil {
@@ -68,7 +68,7 @@ func (c *Copies) serveOpen(key object.Key) ([]byte, error) {
 	if len(c.served) >= mostServed || c.ctx.Err() != nil {
 		return nil, errors.Join(errBusy, snapshot.Close())
 	}
-	id := rand.Uint64() // one of an earlier run is not found
+	id := rand.Uint64() // random, so that ids from before a restart do not match
 	c.served[id] = &servedObject{snapshot: snapshot, timer: time.AfterFunc(servedKept, func() {
 		if err := c.drop(id); err != nil {
 			c.Logger.Warn("a snapshot could not be closed", "error", err)
@@ -106,7 +106,7 @@ func (c *Copies) drop(id uint64) error {
 	return err
 }
 
-// Close gives up what is served. The context has ended, and so has whatever Go has run.
+// Close closes all served snapshots. The context must have ended, and all goroutines started by Go must have returned.
 func (c *Copies) Close() (err error) {
 	c.mu.Lock()
 	var ids []uint64

@@ -8,12 +8,14 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A request of Copies begins with what it wants:
+// The first byte of a request is its operation:
 //
-//	copyOpen   database, name                                       the answer is id and context; nothing when nothing is known
-//	copyPage   id, the name of the first cell                       cells, the name to go on from, its length (4), whether there is more (1)
-//	copyDrop   id                                                   nothing
-//	copyTake   database, name with its length, context              taken or underWay
+//	operation  arguments                     response
+//	copyOpen   database, name                id, context; empty if the key is unknown
+//	copyPage   id, name of the first cell    cells, next name, its length (4), more flag (1)
+//	copyDrop   id                            empty
+//	copyTake   database, name with length,   taken or inProgress
+//	           context
 const (
 	copyOpen = iota
 	copyPage
@@ -21,13 +23,13 @@ const (
 	copyTake
 )
 
-// The answers to copyTake.
+// The responses to copyTake.
 const (
-	underWay = 0 // ask again
+	underWay = 0 // repeat the request
 	taken    = 1 // the store covers the context
 )
 
-// copyRequest is a request, taken apart.
+// copyRequest is a decoded request.
 type copyRequest struct {
 	what    byte
 	key     object.Key
@@ -88,7 +90,7 @@ func decodeOpened(b []byte) (id uint64, context causal.Context, err error) {
 	return id, context, nil
 }
 
-// encodePage puts what is known of a page behind its cells: there they need not be copied.
+// encodePage appends the page's metadata after its cells, which avoids copying them.
 func encodePage(cells []byte, next object.CellName, more bool) []byte {
 	b := append(cells, next...)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(next)))
@@ -107,7 +109,7 @@ func decodePage(b []byte) (p page) {
 	}
 	at := len(b) - int(length)
 	if more == 1 && at == 0 {
-		return page{err: ErrMalformed} // else pages that bring nothing could go on for ever
+		return page{err: ErrMalformed} // empty pages could otherwise continue forever
 	}
 	return page{cells: b[:at:at], next: object.CellName(b[at:]), more: more == 1}
 }
