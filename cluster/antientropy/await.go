@@ -14,7 +14,7 @@ import (
 
 // awaitsHints reports whether exchanges with a peer must still wait for the hints that this node holds for it.
 func (r *Repairer) awaitsHints(id ring.NodeID, p *peer, now time.Time) bool {
-	return !p.waiting.IsZero() && now.Sub(p.waiting) < hintPause && r.o.Store.HintsFor(engine.Owner(id)) > 0
+	return !p.waiting.IsZero() && now.Sub(p.waiting) < maxHintWait && r.o.Store.HintsFor(engine.Owner(id)) > 0
 }
 
 func (r *Repairer) serveHints(from ring.NodeID) []byte {
@@ -27,16 +27,16 @@ func (r *Repairer) serveHints(from ring.NodeID) []byte {
 }
 
 // hintsPending asks a peer whether it is about to deliver hints to this node. A failed request counts as no.
-func (r *Repairer) hintsComing(ctx context.Context, peer ring.NodeID) bool {
-	answer, err := r.call(ctx, peer, kindHints, nil)
-	return err == nil && len(answer) == 1 && answer[0] == 1
+func (r *Repairer) hintsPending(ctx context.Context, peer ring.NodeID) bool {
+	response, err := r.call(ctx, peer, kindHints, nil)
+	return err == nil && len(response) == 1 && response[0] == 1
 }
 
 // postpone reschedules an exchange.
-func (r *Repairer) putOff(j *job) {
+func (r *Repairer) postpone(j *job) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.peer(j.peer)
 	p.touch(j.slots)
-	p.retryAt = time.Now().Add(lookPause)
+	p.retryAt = time.Now().Add(hintPollInterval)
 }

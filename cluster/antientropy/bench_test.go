@@ -12,7 +12,7 @@ import (
 // a sixteenth of its slots. It reports the bytes on the wire of one exchange.
 func BenchmarkExchange(b *testing.B) {
 	const n = 1_000_000
-	w := newWorld(b, 2, false)
+	w := newHarness(b, 2, false)
 	w.config.Rate = 1 << 40
 	one, other := w.nodes[0], w.nodes[1]
 	for _, node := range w.nodes {
@@ -61,7 +61,7 @@ func BenchmarkExchange(b *testing.B) {
 }
 
 // load merges n keys with values of 100 bytes.
-func (n *worldNode) load(count int) {
+func (n *harnessNode) load(count int) {
 	value := string(make([]byte, 100))
 	for i := 0; i < count; {
 		var tasks []*engine.Task
@@ -79,7 +79,7 @@ func (n *worldNode) load(count int) {
 
 // BenchmarkGroupHashes hashes the trees of all slots, which each exchange does at both ends.
 func BenchmarkGroupHashes(b *testing.B) {
-	w := newWorld(b, 1, false)
+	w := newHarness(b, 1, false)
 	w.nodes[0].load(50_000)
 	set := everySlot()
 	b.ResetTimer()

@@ -13,17 +13,17 @@ import (
 var errPeerGone = errors.New("the peer does not answer")
 
 // call sends a request to a peer and waits for the response. The bytes of both are charged to the throttle.
-func (r *Repairer) call(ctx context.Context, to ring.NodeID, kind uint8, question []byte) ([]byte, error) {
+func (r *Repairer) call(ctx context.Context, to ring.NodeID, kind uint8, request []byte) ([]byte, error) {
 	timeout := r.o.Settings().Timeout
 	if kind < kindObjects {
 		timeout *= compareTimeout
 	}
-	timeout += transport.Arrival(len(question))
+	timeout += transport.Arrival(len(request))
 	replies := make(chan transport.Reply, 1)
-	r.o.Peers.Call(string(to), kind, question, timeout, func(reply transport.Reply) { replies <- reply })
+	r.o.Peers.Call(string(to), kind, request, timeout, func(reply transport.Reply) { replies <- reply })
 	select {
 	case reply := <-replies:
-		r.spend(len(question) + len(reply.Payload) + frameOverhead)
+		r.spend(len(request) + len(reply.Payload) + frameOverhead)
 		switch {
 		case reply.Err != nil:
 			return nil, fmt.Errorf("%w: %w", errPeerGone, reply.Err)
@@ -44,5 +44,5 @@ const frameOverhead = 60
 
 func (r *Repairer) spend(n int) {
 	r.stats.bytes.Add(uint64(n))
-	r.pace.Spend(n)
+	r.limiter.Spend(n)
 }

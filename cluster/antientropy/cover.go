@@ -41,7 +41,7 @@ var errRestarted = fmt.Errorf("%w: it has restarted", errPeerGone)
 // send sends this node's objects of the differing keys to the peer, a page at a time.
 func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Difference) error {
 	for len(found) > 0 {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		page, added := transfer.NewPage(0), uint64(0)
@@ -75,13 +75,13 @@ func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Differenc
 // hold makes a peer sync and confirm that it is a primary of the slots in the given ring version. It returns the epoch
 // of the peer's store.
 func (r *Repairer) hold(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64) (epoch uint64, err error) {
-	answer, err := r.call(ctx, peer, kindHold, appendSlots(binary.BigEndian.AppendUint64(nil, version), slots))
+	response, err := r.call(ctx, peer, kindHold, appendSlots(binary.BigEndian.AppendUint64(nil, version), slots))
 	if err != nil {
 		return 0, err
 	}
-	answered := wire.NewReader(answer)
-	epoch = answered.Uint64()
-	return epoch, answered.Err(ErrMalformed)
+	reader := wire.NewReader(response)
+	epoch = reader.Uint64()
+	return epoch, reader.Err(ErrMalformed)
 }
 
 // serveHold responds with the store's epoch, once all earlier merges are on disk.
@@ -125,7 +125,7 @@ func DropSlot(store *engine.Store, slot object.Slot, changed uint64) (dropped in
 	}
 	for len(items) > 0 {
 		n := min(len(items), dropAtOnce)
-		forgot, err := forgetAll(store, items[:n], func(i item) engine.Body { return &dropping{i} })
+		forgot, err := forgetAll(store, items[:n], func(i item) engine.Body { return &dropTxn{i} })
 		if err != nil {
 			return dropped, err
 		}
@@ -138,10 +138,10 @@ func DropSlot(store *engine.Store, slot object.Slot, changed uint64) (dropped in
 const dropAtOnce = 512
 
 // dropTxn erases a key if its digest is unchanged.
-type dropping struct{ item }
+type dropTxn struct{ item }
 
 // Run erases the key.
-func (d *dropping) Run(access *engine.Access) {
+func (d *dropTxn) Run(access *engine.Access) {
 	if digestOf(access.Raw(d.key)) == d.digest {
 		access.Forget(d.key)
 	}

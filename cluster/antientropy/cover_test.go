@@ -12,15 +12,15 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// cover has b cover what a holds of all slots.
-func (n *worldNode) cover(b *worldNode) error {
+// cover makes b cover all slots of a.
+func (n *harnessNode) cover(b *harnessNode) error {
 	return n.Cover(n.w.t.Context(), b.id, allSlots(), n.w.table.Version())
 }
 
 // TestCoverGivesAndDoesNotFetch makes two stores differ in every way, and has one cover the other.
 func TestCoverGivesAndDoesNotFetch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		for i := range 200 {
 			w.everywhere(fmt.Sprint("same-", i), versionOf(9, uint64(i+1), "v"))
@@ -52,18 +52,18 @@ func TestCoverGivesAndDoesNotFetch(t *testing.T) {
 	})
 }
 
-// TestCoverIsRefused covers nothing where the peer is not asked as a primary by the same ring, refuses an object, or restarts
-// in between.
+// TestCoverIsRefused checks that Cover fails if the peer is not a primary in the same ring, refuses an object, or
+// restarts.
 func TestCoverIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, true)
+		w := newHarness(t, 2, true)
 		a, b := w.nodes[0], w.nodes[1]
 		a.set("k", "v")
 		if err := a.Cover(t.Context(), b.id, allSlots(), w.table.Version()+1); !errors.Is(err, ErrNotShared) {
 			t.Errorf("by another ring: %v", err)
 		}
 		holds := 0
-		w.meet = func(_, _ ring.NodeID, kind uint8) error {
+		w.intercept = func(_, _ ring.NodeID, kind uint8) error {
 			if kind == kindHold {
 				if holds++; holds == 2 {
 					b.crash()
@@ -74,17 +74,17 @@ func TestCoverIsRefused(t *testing.T) {
 		if err := a.cover(b); !errors.Is(err, errRestarted) {
 			t.Errorf("a peer that restarted: %v", err)
 		}
-		w.meet = nil
+		w.intercept = nil
 		if err := a.cover(b); err != nil || b.value("k") != "v" {
 			t.Errorf("%v, the peer has %q", err, b.value("k"))
 		}
 	})
 }
 
-// TestDropSlot drops what is as it was seen, and nothing when the slot has changed.
+// TestDropSlot checks that a slot is dropped only if it is unchanged.
 func TestDropSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a := w.nodes[0]
 		a.set("{k}1", "v")
 		seen := a.store.Changed(object.SlotOf("{k}"))
@@ -105,16 +105,16 @@ func TestDropSlot(t *testing.T) {
 	})
 }
 
-// TestFetchTakesWhateverThereIs fetches keys that change between the comparison and the question for them.
+// TestFetchTakesWhateverThereIs fetches keys that change between the comparison and the request for them.
 func TestFetchTakesWhateverThereIs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		b.set("k", "1")
 		a.set("mine", "1")
 		a.set("both", "a")
 		b.set("both", "b")
-		w.meet = func(_, _ ring.NodeID, kind uint8) error {
+		w.intercept = func(_, _ ring.NodeID, kind uint8) error {
 			if kind == kindGive {
 				b.set("k", "2")
 				a.set("both", "a2")

@@ -25,18 +25,18 @@ import (
 // With skipBusy the exchange therefore compares the trees twice and skips buckets whose difference has changed, which
 // indicates writes in flight. A difference left by a failure stays the same.
 type Exchange struct {
-	view    View
-	patient bool
+	view     View
+	skipBusy bool
 
-	grouped bool            // the group hashes of open are still to be requested
-	open    *engine.SlotSet // slots whose roots are still to be requested; nil when done
-	slots   []object.Slot   // differing slots whose trees are still to be requested
-	asked   int             // length of the prefix of slots in the current request
-	seen    []merkle.Tree   // their tree differences at the first comparison; nil before it
-	skipped engine.SlotSet  // slots with skipped buckets
-	ranges  []Range         // differing buckets whose leaves are still to be requested
-	explain []bool          // for each range, whether a leaf was found to differ
-	cursor  Place           // where the comparison of ranges continues
+	grouped   bool            // the group hashes of open are still to be requested
+	open      *engine.SlotSet // slots whose roots are still to be requested; nil when done
+	slots     []object.Slot   // differing slots whose trees are still to be requested
+	requested int             // length of the prefix of slots in the current request
+	seen      []merkle.Tree   // their tree differences at the first comparison; nil before it
+	skipped   engine.SlotSet  // slots with skipped buckets
+	ranges    []Range         // differing buckets whose leaves are still to be requested
+	explain   []bool          // for each range, whether a leaf was found to differ
+	cursor    Position        // where the comparison of ranges continues
 
 	found []Difference
 	// unexplained lists the slots whose buckets differ although their leaves do not.
@@ -53,8 +53,8 @@ const (
 )
 
 // NewExchange begins a comparison.
-func NewExchange(view View, slots *engine.SlotSet, patient bool) *Exchange {
-	x := &Exchange{view: view, patient: patient}
+func NewExchange(view View, slots *engine.SlotSet, skipBusy bool) *Exchange {
+	x := &Exchange{view: view, skipBusy: skipBusy}
 	for slot := range object.Slot(object.Slots) {
 		if slots.Has(slot) {
 			if x.slots = append(x.slots, slot); len(x.slots) > fewSlots {
@@ -68,18 +68,18 @@ func NewExchange(view View, slots *engine.SlotSet, patient bool) *Exchange {
 }
 
 // Next returns the next request. more is false when the comparison is finished.
-func (x *Exchange) Next() (kind uint8, question []byte, more bool) {
+func (x *Exchange) Next() (kind uint8, request []byte, more bool) {
 	switch {
 	case len(x.ranges) > 0:
 		return kindLeaves, appendLeavesRequest(nil, x.cursor, x.ranges), true
 	case len(x.slots) > 0:
-		if x.asked = min(len(x.slots), bucketsAtOnce); x.seen != nil {
-			x.asked = len(x.seen)
+		if x.requested = min(len(x.slots), bucketsAtOnce); x.seen != nil {
+			x.requested = len(x.seen)
 		}
-		for _, slot := range x.slots[:x.asked] {
-			question = binary.BigEndian.AppendUint16(question, uint16(slot))
+		for _, slot := range x.slots[:x.requested] {
+			request = binary.BigEndian.AppendUint16(request, uint16(slot))
 		}
-		return kindBuckets, question, true
+		return kindBuckets, request, true
 	case x.grouped:
 		return kindGroups, appendSlots(nil, x.open), true
 	case x.open != nil:
@@ -90,21 +90,21 @@ func (x *Exchange) Next() (kind uint8, question []byte, more bool) {
 }
 
 // Handle processes the response to the last request. An error ends the exchange.
-func (x *Exchange) Take(answer []byte) error {
+func (x *Exchange) Handle(response []byte) error {
 	switch {
 	case len(x.ranges) > 0:
-		return x.takeLeaves(answer)
+		return x.handleLeaves(response)
 	case len(x.slots) > 0:
-		return x.takeBuckets(answer)
+		return x.handleBuckets(response)
 	case x.grouped:
-		return x.takeGroups(answer)
+		return x.handleGroups(response)
 	default:
-		return x.takeRoots(answer)
+		return x.handleRoots(response)
 	}
 }
 
 // NeedsDelay reports whether the next request should wait for writes in flight to arrive.
-func (x *Exchange) Early() bool { return x.seen != nil }
+func (x *Exchange) NeedsDelay() bool { return x.seen != nil }
 
 // Skipped returns the slots with buckets that were skipped as busy.
 func (x *Exchange) Skipped() *engine.SlotSet { return &x.skipped }
@@ -125,8 +125,8 @@ func (x *Exchange) Unexplained() []object.Slot { return x.unexplained }
 // Compared is the number of keys compared so far.
 func (x *Exchange) Compared() int { return x.compared }
 
-func (x *Exchange) takeGroups(answer []byte) error {
-	r := wire.NewReader(answer)
+func (x *Exchange) handleGroups(response []byte) error {
+	r := wire.NewReader(response)
 	own := groupHashes(x.view, x.open)
 	var differing uint64
 	for g := range own {
@@ -146,8 +146,8 @@ func (x *Exchange) takeGroups(answer []byte) error {
 	return nil
 }
 
-func (x *Exchange) takeRoots(answer []byte) error {
-	r := wire.NewReader(answer)
+func (x *Exchange) handleRoots(response []byte) error {
+	r := wire.NewReader(response)
 	var differing []object.Slot
 	for slot := range object.Slot(object.Slots) {
 		if !x.open.Has(slot) {
@@ -165,16 +165,16 @@ func (x *Exchange) takeRoots(answer []byte) error {
 	return nil
 }
 
-func (x *Exchange) takeBuckets(answer []byte) error {
-	differences, err := x.compareTrees(answer)
+func (x *Exchange) handleBuckets(response []byte) error {
+	differences, err := x.compareTrees(response)
 	if err != nil {
 		return err
 	}
-	if x.patient && x.seen == nil && x.lookAgain(differences) {
+	if x.skipBusy && x.seen == nil && x.scheduleRecheck(differences) {
 		return nil
 	}
 	var ranges []Range
-	for i, slot := range x.slots[:x.asked] {
+	for i, slot := range x.slots[:x.requested] {
 		set := differences[i].Differing(&merkle.Tree{})
 		if x.seen != nil {
 			moved := set & differences[i].Differing(&x.seen[i])
@@ -186,16 +186,16 @@ func (x *Exchange) takeBuckets(answer []byte) error {
 			ranges = append(ranges, Range{slot, set})
 		}
 	}
-	x.slots, x.seen = x.slots[x.asked:], nil
+	x.slots, x.seen = x.slots[x.requested:], nil
 	x.ranges, x.explain, x.cursor = ranges, make([]bool, len(ranges)), 0
 	return nil
 }
 
 // compareTrees returns the XOR of the local and the peer's tree for each requested slot.
-func (x *Exchange) compareTrees(answer []byte) ([]merkle.Tree, error) {
-	r := wire.NewReader(answer)
-	differences := make([]merkle.Tree, x.asked)
-	for i, slot := range x.slots[:x.asked] {
+func (x *Exchange) compareTrees(response []byte) ([]merkle.Tree, error) {
+	r := wire.NewReader(response)
+	differences := make([]merkle.Tree, x.requested)
+	for i, slot := range x.slots[:x.requested] {
 		own := x.view.Tree(slot)
 		for bucket := range own {
 			differences[i][bucket] = own[bucket] ^ r.Uint64()
@@ -205,9 +205,9 @@ func (x *Exchange) compareTrees(answer []byte) ([]merkle.Tree, error) {
 }
 
 // scheduleRecheck queues the differing slots for a second comparison, and reports whether there are any.
-func (x *Exchange) lookAgain(differences []merkle.Tree) bool {
+func (x *Exchange) scheduleRecheck(differences []merkle.Tree) bool {
 	var slots []object.Slot
-	for i, slot := range x.slots[:x.asked] {
+	for i, slot := range x.slots[:x.requested] {
 		if differences[i] != (merkle.Tree{}) {
 			slots = append(slots, slot)
 			x.seen = append(x.seen, differences[i])
@@ -216,13 +216,13 @@ func (x *Exchange) lookAgain(differences []merkle.Tree) bool {
 	if len(slots) == 0 {
 		return false
 	}
-	x.slots = append(slots, x.slots[x.asked:]...)
+	x.slots = append(slots, x.slots[x.requested:]...)
 	return true
 }
 
 // handleLeaves compares a page of the peer's leaves with the local leaves at the same positions.
-func (x *Exchange) takeLeaves(answer []byte) error {
-	next, theirs, err := decodeLeaves(answer)
+func (x *Exchange) handleLeaves(response []byte) error {
+	next, theirs, err := decodeLeaves(response)
 	if err != nil {
 		return err
 	}
@@ -234,14 +234,14 @@ func (x *Exchange) takeLeaves(answer []byte) error {
 	for i, r := range x.ranges {
 		before := len(x.found)
 		err := x.view.Leaves(r, x.cursor, func(own Leaf) bool {
-			if own.Place >= next {
+			if own.Position >= next {
 				return false
 			}
 			for len(theirs) > 0 && theirs[0].compare(&own) < 0 {
 				theirs = x.differ(theirs[0].Key, Difference{Theirs: theirs[0].Digest}, theirs[1:])
 			}
-			if x.Full() && own.Place > x.cursor && own.Place != x.last() {
-				next, full = own.Place, true
+			if x.Full() && own.Position > x.cursor && own.Position != x.last() {
+				next, full = own.Position, true
 				return false
 			}
 			d := Difference{Own: own.Digest}
@@ -254,7 +254,7 @@ func (x *Exchange) takeLeaves(answer []byte) error {
 		if err != nil {
 			return err
 		}
-		for !full && len(theirs) > 0 && r.has(theirs[0].Place) {
+		for !full && len(theirs) > 0 && r.has(theirs[0].Position) {
 			theirs = x.differ(theirs[0].Key, Difference{Theirs: theirs[0].Digest}, theirs[1:])
 		}
 		x.explain[i] = x.explain[i] || len(x.found) > before
@@ -262,14 +262,14 @@ func (x *Exchange) takeLeaves(answer []byte) error {
 			break
 		}
 	}
-	if x.cursor = next; next == endPlace {
+	if x.cursor = next; next == endPosition {
 		x.finishRanges()
 	}
 	return nil
 }
 
 // last returns the position of the last difference.
-func (x *Exchange) last() Place { return placeOf(x.found[len(x.found)-1].Key) }
+func (x *Exchange) last() Position { return positionOf(x.found[len(x.found)-1].Key) }
 
 // differ records a key if its digests differ. It returns remaining unchanged.
 func (x *Exchange) differ(key object.Key, d Difference, rest []Leaf) []Leaf {
@@ -281,17 +281,17 @@ func (x *Exchange) differ(key object.Key, d Difference, rest []Leaf) []Leaf {
 }
 
 // check verifies that a page matches the request: its leaves are in order, within the ranges and before next.
-func (x *Exchange) check(next Place, leaves []Leaf) error {
-	if next <= x.cursor || next > endPlace || next < endPlace && len(leaves) == 0 {
+func (x *Exchange) check(next Position, leaves []Leaf) error {
+	if next <= x.cursor || next > endPosition || next < endPosition && len(leaves) == 0 {
 		return ErrMalformed
 	}
 	ranges := x.ranges
 	for i := range leaves {
 		l := &leaves[i]
-		for len(ranges) > 0 && ranges[0].Slot < l.Place.slot() {
+		for len(ranges) > 0 && ranges[0].Slot < l.Position.slot() {
 			ranges = ranges[1:]
 		}
-		if len(ranges) == 0 || !ranges[0].has(l.Place) || l.Place < x.cursor || l.Place >= next || l.Digest == 0 {
+		if len(ranges) == 0 || !ranges[0].has(l.Position) || l.Position < x.cursor || l.Position >= next || l.Digest == 0 {
 			return ErrMalformed
 		}
 		if i > 0 && leaves[i-1].compare(l) >= 0 {

@@ -24,9 +24,9 @@ type replica struct {
 func newReplica(keys map[object.Key]causal.Digest) *replica {
 	r := &replica{keys: keys, trees: map[object.Slot]*merkle.Tree{}}
 	for key, digest := range keys {
-		l := Leaf{Place: placeOf(key), Key: key, Digest: digest}
+		l := Leaf{Position: positionOf(key), Key: key, Digest: digest}
 		r.rows = append(r.rows, l)
-		r.tree(key.Slot()).Replace(l.Place.position().Bucket(), 0, merkle.Leaf(key, digest))
+		r.tree(key.Slot()).Replace(l.Position.position().Bucket(), 0, merkle.Leaf(key, digest))
 	}
 	slices.SortFunc(r.rows, func(a, b Leaf) int { return a.compare(&b) })
 	return r
@@ -46,12 +46,12 @@ func (r *replica) Tree(slot object.Slot) merkle.Tree {
 	return merkle.Tree{}
 }
 
-func (r *replica) Leaves(of Range, from Place, visit func(Leaf) bool) error {
-	start, _ := slices.BinarySearchFunc(r.rows, max(from, startOf(of.Slot)), func(l Leaf, p Place) int {
-		return int(int64(l.Place) - int64(p))
+func (r *replica) Leaves(of Range, from Position, visit func(Leaf) bool) error {
+	start, _ := slices.BinarySearchFunc(r.rows, max(from, startOf(of.Slot)), func(l Leaf, p Position) int {
+		return int(int64(l.Position) - int64(p))
 	})
 	for _, l := range r.rows[start:] {
-		if l.Place >= startOf(of.Slot+1) || of.has(l.Place) && !visit(l) {
+		if l.Position >= startOf(of.Slot+1) || of.has(l.Position) && !visit(l) {
 			break
 		}
 	}
@@ -68,18 +68,18 @@ func everySlot() *engine.SlotSet {
 
 func anySlot(object.Slot) bool { return true }
 
-// talk runs a whole exchange. lost says whether to lose a question or its answer.
+// talk runs a whole exchange. lost decides whether to drop a request or its response.
 func talk(t interface{ Fatal(...any) }, x *Exchange, peer View, lost func() bool) (found []Difference, bytes int) {
 	for {
-		kind, question, more := x.Next()
+		kind, request, more := x.Next()
 		if !more {
 			return append(found, x.Found()...), bytes
 		}
-		bytes += len(question)
+		bytes += len(request)
 		if lost() {
 			continue
 		}
-		out, err := answer(peer, kind, question, anySlot)
+		out, err := respond(peer, kind, request, anySlot)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func talk(t interface{ Fatal(...any) }, x *Exchange, peer View, lost func() bool
 		if lost() {
 			continue
 		}
-		if err := x.Take(out); err != nil {
+		if err := x.Handle(out); err != nil {
 			t.Fatal(err)
 		}
 		if x.Full() {
@@ -124,8 +124,8 @@ func drawKeys(t *rapid.T) []object.Key {
 	return keys
 }
 
-// TestExchangeFindsExactlyWhatDiffers compares random replicas over a network that loses messages, and joins what it
-// finds: then their trees are equal.
+// TestExchangeFindsExactlyWhatDiffers compares random replicas over a lossy network and merges the differences. The
+// trees must then be equal.
 func TestExchangeFindsExactlyWhatDiffers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		own, theirs := map[object.Key]causal.Digest{}, map[object.Key]causal.Digest{}
@@ -153,8 +153,8 @@ func TestExchangeFindsExactlyWhatDiffers(t *testing.T) {
 				t.Fatalf("%v was found twice", d.Key)
 			}
 			got[d.Key] = d
-			joined := max(d.Own, d.Theirs)
-			own[d.Key], theirs[d.Key] = joined, joined
+			repaired := max(d.Own, d.Theirs)
+			own[d.Key], theirs[d.Key] = repaired, repaired
 		}
 		if !maps.Equal(got, want) {
 			t.Fatalf("found %v, want %v", got, want)
@@ -170,34 +170,34 @@ func TestExchangeFindsExactlyWhatDiffers(t *testing.T) {
 	})
 }
 
-// TestPatientExchangeLeavesMovingBucketsAlone changes one of two buckets that differ between the two looks at the trees.
-func TestPatientExchangeLeavesMovingBucketsAlone(t *testing.T) {
+// TestExchangeSkipsBusyBuckets changes one of two differing buckets between the two comparisons of the trees.
+func TestExchangeSkipsBusyBuckets(t *testing.T) {
 	standing, moving := object.Key{Name: "{t}0"}, object.Key{Name: "{t}1"}
-	for i := 2; placeOf(standing).position().Bucket() == placeOf(moving).position().Bucket(); i++ {
+	for i := 2; positionOf(standing).position().Bucket() == positionOf(moving).position().Bucket(); i++ {
 		moving.Name = fmt.Sprintf("{t}%d", i)
 	}
-	for _, patient := range []bool{true, false} {
+	for _, skipBusy := range []bool{true, false} {
 		own := newReplica(map[object.Key]causal.Digest{standing: 1, moving: 1})
 		peers := []*replica{
 			newReplica(map[object.Key]causal.Digest{standing: 2, moving: 2}), newReplica(map[object.Key]causal.Digest{standing: 2, moving: 3}),
 		}
-		x, looks := NewExchange(own, everySlot(), patient), 0
+		x, looks := NewExchange(own, everySlot(), skipBusy), 0
 		for {
-			kind, question, more := x.Next()
+			kind, request, more := x.Next()
 			if !more {
 				break
 			}
 			if kind == kindBuckets {
-				if x.Early() != (looks == 1) {
-					t.Errorf("before look %d at the trees, early is %v", looks+1, x.Early())
+				if x.NeedsDelay() != (looks == 1) {
+					t.Errorf("before look %d at the trees, early is %v", looks+1, x.NeedsDelay())
 				}
 				looks++
 			}
-			out, err := answer(peers[min(1, max(0, looks-1))], kind, question, anySlot)
+			out, err := respond(peers[min(1, max(0, looks-1))], kind, request, anySlot)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := x.Take(out); err != nil {
+			if err := x.Handle(out); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -205,10 +205,10 @@ func TestPatientExchangeLeavesMovingBucketsAlone(t *testing.T) {
 		for _, d := range x.Found() {
 			found = append(found, d.Key)
 		}
-		if patient && (looks != 2 || !slices.Equal(found, []object.Key{standing}) || !x.Skipped().Has(standing.Slot())) {
+		if skipBusy && (looks != 2 || !slices.Equal(found, []object.Key{standing}) || !x.Skipped().Has(standing.Slot())) {
 			t.Errorf("patient: %d looks, found %v, skipped %v", looks, found, x.Skipped().Has(standing.Slot()))
 		}
-		if !patient && (looks != 1 || len(found) != 2 || !isEmpty(x.Skipped())) {
+		if !skipBusy && (looks != 1 || len(found) != 2 || !isEmpty(x.Skipped())) {
 			t.Errorf("thorough: %d looks, found %v", looks, found)
 		}
 	}
@@ -261,15 +261,15 @@ func TestExchangeOfOneCrowdedSlot(t *testing.T) {
 			most := 0
 			peer := newReplica(theirs)
 			for {
-				kind, question, more := x.Next()
+				kind, request, more := x.Next()
 				if !more {
 					break
 				}
-				out, err := answer(peer, kind, question, anySlot)
+				out, err := respond(peer, kind, request, anySlot)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := x.Take(out); err != nil {
+				if err := x.Handle(out); err != nil {
 					t.Fatal(err)
 				}
 				most = max(most, len(x.found))
@@ -310,13 +310,13 @@ func TestWrongTreeIsUnexplained(t *testing.T) {
 	}
 }
 
-func TestQuestionsAboutOtherSlotsAreRefused(t *testing.T) {
+func TestRequestsForOtherSlotsAreRefused(t *testing.T) {
 	own := newReplica(map[object.Key]causal.Digest{{Name: "a"}: 1})
 	x := NewExchange(own, everySlot(), false)
 	x.ranges, x.explain = []Range{{3, 1}}, make([]bool, 1)
 	for {
-		kind, question, more := x.Next()
-		if _, err := answer(own, kind, question, func(slot object.Slot) bool { return slot != 3 }); err != ErrNotShared {
+		kind, request, more := x.Next()
+		if _, err := respond(own, kind, request, func(slot object.Slot) bool { return slot != 3 }); err != ErrNotShared {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 		if kind == kindRoots {

@@ -10,7 +10,7 @@ import (
 // Fetch makes this node cover all versions that a peer currently holds of the slots. Unlike a repair exchange, it does
 // not skip writes that may be in flight, and sends no objects.
 func (r *Repairer) Fetch(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet) error {
-	return r.compare(ctx, peer, slots, r.take)
+	return r.compare(ctx, peer, slots, r.pull)
 }
 
 // compare compares slots with a peer and passes the differences to differ in batches.
@@ -19,16 +19,16 @@ func (r *Repairer) compare(
 ) error {
 	x := NewExchange(r.view, slots, false)
 	for {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
-		kind, question, more := x.Next()
+		kind, request, more := x.Next()
 		if !more {
 			return differ(ctx, peer, x.Found())
 		}
-		answer, err := r.call(ctx, peer, kind, question)
+		response, err := r.call(ctx, peer, kind, request)
 		if err == nil {
-			err = x.Take(answer)
+			err = x.Handle(response)
 		}
 		if err == nil && x.Full() {
 			err = differ(ctx, peer, x.Found())
@@ -40,25 +40,25 @@ func (r *Repairer) compare(
 }
 
 // pull fetches and merges the peer's objects of the differing keys.
-func (r *Repairer) take(ctx context.Context, peer ring.NodeID, found []Difference) error {
+func (r *Repairer) pull(ctx context.Context, peer ring.NodeID, found []Difference) error {
 	for len(found) > 0 {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		n := min(len(found), objectsAtOnce)
-		var question []byte
+		var request []byte
 		for _, d := range found[:n] {
-			question = appendItem(question, d.Key, d.Theirs)
+			request = appendItem(request, d.Key, d.Theirs)
 		}
-		answer, err := r.call(ctx, peer, kindGive, question)
+		response, err := r.call(ctx, peer, kindGive, request)
 		if err != nil {
 			return err
 		}
-		theirs, err := decodeObjects(answer, n)
+		theirs, err := decodeObjects(response, n)
 		if err != nil {
 			return err
 		}
-		items, err := r.takeAll(ctx, peer, found, theirs)
+		items, err := r.mergeResponse(ctx, peer, found, theirs)
 		if err != nil {
 			return err
 		}
@@ -71,5 +71,5 @@ func (r *Repairer) take(ctx context.Context, peer ring.NodeID, found []Differenc
 // Spend charges n bytes of other traffic to the Repairer's throttle, and waits until the throttle admits them.
 func (r *Repairer) Spend(ctx context.Context, n int) error {
 	r.spend(n)
-	return r.pace.Wait(ctx)
+	return r.limiter.Wait(ctx)
 }

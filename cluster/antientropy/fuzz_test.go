@@ -16,7 +16,7 @@ func FuzzServe(f *testing.F) {
 	for _, i := range keys {
 		items = appendItem(items, i.key, i.digest)
 	}
-	w := newWorld(f, 2, false)
+	w := newHarness(f, 2, false)
 	page := transfer.NewPage(0)
 	page.Add(1, object.Key{Name: "k"}, w.nodes[0].set("k", "v"))
 	f.Add(kindGroups, appendSlots(nil, everySlot()))
@@ -38,11 +38,11 @@ func FuzzServe(f *testing.F) {
 	})
 }
 
-// FuzzTake gives an exchange whatever a peer may answer, at each level.
+// FuzzTake gives an exchange arbitrary responses at each level.
 func FuzzTake(f *testing.F) {
 	own := newReplica(map[object.Key]causal.Digest{{Name: "k"}: 1, {Name: "{k}2"}: 2})
 	ranges := []Range{{object.SlotOf("k"), 0xffff}}
-	theirs, err := answer(own, kindLeaves, appendLeavesRequest(nil, 0, ranges), anySlot)
+	theirs, err := respond(own, kindLeaves, appendLeavesRequest(nil, 0, ranges), anySlot)
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -50,17 +50,17 @@ func FuzzTake(f *testing.F) {
 	f.Add(uint8(1), make([]byte, 8*object.Slots))
 	f.Add(uint8(2), make([]byte, 128))
 	f.Add(uint8(3), theirs)
-	f.Fuzz(func(t *testing.T, level uint8, answer []byte) {
+	f.Fuzz(func(t *testing.T, level uint8, response []byte) {
 		x := NewExchange(own, everySlot(), level >= 128)
 		switch level % 4 {
 		case 1:
 			x.grouped = false
 		case 2:
-			x.slots, x.asked = []object.Slot{ranges[0].Slot}, 1
+			x.slots, x.requested = []object.Slot{ranges[0].Slot}, 1
 		case 3:
 			x.ranges, x.explain = ranges, make([]bool, 1)
 		}
-		if x.Take(answer) == nil {
+		if x.Handle(response) == nil {
 			x.Next()
 		}
 		for _, d := range x.Found() {
@@ -71,18 +71,18 @@ func FuzzTake(f *testing.F) {
 	})
 }
 
-// FuzzAnswers decodes whatever a peer may answer about objects and tombstones.
+// FuzzAnswers decodes arbitrary responses about objects and tombstones.
 func FuzzAnswers(f *testing.F) {
-	o := &opinion{oldest: testOldest, states: []state{{state: agreeHolds}, {agreeNothing, 77}}}
+	o := &vote{oldest: testOldest, states: []state{{state: agreeHolds}, {agreeNothing, 77}}}
 	f.Add(o.append(nil), 2)
 	f.Add([]byte{objectNone, objectMoved}, 2)
-	f.Fuzz(func(t *testing.T, answer []byte, asked int) {
+	f.Fuzz(func(t *testing.T, response []byte, asked int) {
 		asked = max(0, min(asked, tombstonesAtOnce))
-		if found, err := decodeObjects(answer, asked); err == nil && (len(found) == 0 || len(found) > asked) {
+		if found, err := decodeObjects(response, asked); err == nil && (len(found) == 0 || len(found) > asked) {
 			t.Errorf("%d objects for %d keys", len(found), asked)
 		}
-		if o, err := decodeOpinion(answer, asked); err == nil && string(o.append(nil)) != string(answer) {
-			t.Errorf("%x is read as %+v", answer, o)
+		if o, err := decodeVote(response, asked); err == nil && string(o.append(nil)) != string(response) {
+			t.Errorf("%x is read as %+v", response, o)
 		}
 	})
 }

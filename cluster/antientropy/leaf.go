@@ -10,34 +10,34 @@ import (
 )
 
 // Position is a key's position in storage order: its slot in the high bits, and its merkle.Position in the low bits.
-type Place uint64
+type Position uint64
 
 // endPosition is past every key.
-const endPlace = Place(object.Slots) << merkle.PositionBits
+const endPosition = Position(object.Slots) << merkle.PositionBits
 
-func placeOf(key object.Key) Place {
-	return startOf(key.Slot()) | Place(merkle.PositionOf(key))
+func positionOf(key object.Key) Position {
+	return startOf(key.Slot()) | Position(merkle.PositionOf(key))
 }
 
 // startOf returns the first position of a slot.
-func startOf(slot object.Slot) Place { return Place(slot) << merkle.PositionBits }
+func startOf(slot object.Slot) Position { return Position(slot) << merkle.PositionBits }
 
-func (p Place) slot() object.Slot { return object.Slot(p >> merkle.PositionBits) }
+func (p Position) slot() object.Slot { return object.Slot(p >> merkle.PositionBits) }
 
-func (p Place) position() merkle.Position {
+func (p Position) position() merkle.Position {
 	return merkle.Position(p) & (1<<merkle.PositionBits - 1)
 }
 
 // Leaf is a replica's summary of a key: its position, its name and the digest of its context.
 type Leaf struct {
-	Place  Place
-	Key    object.Key
-	Digest causal.Digest
+	Position Position
+	Key      object.Key
+	Digest   causal.Digest
 }
 
 // compare orders leaves in storage order.
 func (l *Leaf) compare(o *Leaf) int {
-	return cmp.Or(cmp.Compare(l.Place, o.Place), cmp.Compare(l.Key.DB, o.Key.DB), cmp.Compare(l.Key.Name, o.Key.Name))
+	return cmp.Or(cmp.Compare(l.Position, o.Position), cmp.Compare(l.Key.DB, o.Key.DB), cmp.Compare(l.Key.Name, o.Key.Name))
 }
 
 // Range is a bit set of buckets of one slot.
@@ -46,7 +46,7 @@ type Range struct {
 	Buckets uint16
 }
 
-func (r Range) has(p Place) bool {
+func (r Range) has(p Position) bool {
 	return p.slot() == r.Slot && r.Buckets&(1<<p.position().Bucket()) != 0
 }
 
@@ -54,12 +54,12 @@ func (r Range) has(p Place) bool {
 var bucketBits = merkle.PositionBits - bits.Len(merkle.Buckets-1)
 
 // each calls visit with the positions [start, end) of every bucket in the range.
-func (r Range) each(visit func(start, end Place) error) error {
+func (r Range) each(visit func(start, end Position) error) error {
 	for b := range merkle.Buckets {
 		if r.Buckets&(1<<b) == 0 {
 			continue
 		}
-		start := startOf(r.Slot) + Place(b)<<bucketBits
+		start := startOf(r.Slot) + Position(b)<<bucketBits
 		if err := visit(start, start+1<<bucketBits); err != nil {
 			return err
 		}
@@ -79,5 +79,5 @@ type View interface {
 	// Tree is a copy of the slot's tree.
 	Tree(object.Slot) merkle.Tree
 	// Leaves visits the keys of a range in order, starting at from, until visit returns false.
-	Leaves(r Range, from Place, visit func(Leaf) bool) error
+	Leaves(r Range, from Position, visit func(Leaf) bool) error
 }

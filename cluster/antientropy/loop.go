@@ -19,16 +19,16 @@ type job struct {
 	thorough bool
 
 	// The outcome:
-	busy     time.Duration   // time spent on comparison requests, by both nodes
-	fruitful bool            // enough keys were repaired, relative to those compared
-	skipped  *engine.SlotSet // slots with skipped buckets
+	busy       time.Duration   // time spent on comparison requests, by both nodes
+	productive bool            // enough keys were repaired, relative to those compared
+	skipped    *engine.SlotSet // slots with skipped buckets
 }
 
 // exchangeLoop runs one exchange at a time. Manual repairs come first, then touched slots, then periodic exchanges.
 func (r *Repairer) exchangeLoop(ctx context.Context) {
-	trickle := time.Now().Add(r.jittered(roundPause))
+	periodicAt := time.Now().Add(r.jittered(roundPause))
 	for {
-		if r.pace.Wait(ctx) != nil {
+		if r.limiter.Wait(ctx) != nil {
 			return
 		}
 		if run := r.startedRun(); run != nil {
@@ -36,23 +36,23 @@ func (r *Repairer) exchangeLoop(ctx context.Context) {
 			continue
 		}
 		j, at := r.nextTouched()
-		if j == nil && !time.Now().Before(trickle) {
-			trickle = time.Now().Add(r.jittered(roundPause))
-			j = r.nextInTurn()
+		if j == nil && !time.Now().Before(periodicAt) {
+			periodicAt = time.Now().Add(r.jittered(roundPause))
+			j = r.nextPeriodic()
 		}
 		if j == nil {
-			if !at.IsZero() && at.Before(trickle) {
+			if !at.IsZero() && at.Before(periodicAt) {
 				r.await(ctx, time.Until(at))
 			} else {
-				r.await(ctx, time.Until(trickle))
+				r.await(ctx, time.Until(periodicAt))
 			}
 			if ctx.Err() != nil {
 				return
 			}
 			continue
 		}
-		if r.hintsComing(ctx, j.peer) {
-			r.putOff(j)
+		if r.hintsPending(ctx, j.peer) {
+			r.postpone(j)
 			continue
 		}
 		_ = r.do(ctx, j) // do has recorded any failure
@@ -87,16 +87,16 @@ func (r *Repairer) nextTouched() (j *job, at time.Time) {
 		if p.touchedAt.IsZero() || !r.o.Peers.Up(string(id)) {
 			continue // its slots are touched when it reconnects
 		}
-		due := p.touchedAt.Add(touchPause)
-		if due.Before(p.retryAt) {
-			due = p.retryAt
+		deadline := p.touchedAt.Add(touchPause)
+		if deadline.Before(p.retryAt) {
+			deadline = p.retryAt
 		}
-		if !due.After(now) && r.awaitsHints(id, p, now) {
-			due = now.Add(lookPause)
+		if !deadline.After(now) && r.awaitsHints(id, p, now) {
+			deadline = now.Add(hintPollInterval)
 		}
-		if due.After(now) {
-			if at.IsZero() || due.Before(at) {
-				at = due
+		if deadline.After(now) {
+			if at.IsZero() || deadline.Before(at) {
+				at = deadline
 			}
 			continue
 		}
@@ -111,7 +111,7 @@ func (r *Repairer) nextTouched() (j *job, at time.Time) {
 }
 
 // nextPeriodic returns an exchange with the eligible peer that has waited longest, or nil.
-func (r *Repairer) nextInTurn() *job {
+func (r *Repairer) nextPeriodic() *job {
 	shared := r.shared.with(r.o.Ring())
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -46,7 +46,7 @@ type Settings struct {
 type Copies interface {
 	// Fetch makes this store cover the peer's version of a key. charge is called with the bytes received, and may
 	// block.
-	Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error
+	Fetch(ctx context.Context, peer ring.NodeID, key object.Key, charge func(context.Context, int) error) error
 	// Push makes a peer cover this store's version of a key. sent is false if it already did.
 	Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent bool, err error)
 }
@@ -107,17 +107,17 @@ const (
 	touchPause = 300 * time.Millisecond
 	// maxHintWait is the longest that exchanges with a peer wait for this node's hints to reach it. The hints are
 	// checked every hintPollInterval.
-	hintPause, lookPause = 30 * time.Second, 500 * time.Millisecond
+	maxHintWait, hintPollInterval = 30 * time.Second, 500 * time.Millisecond
 	// recheckPause is the delay before a differing key is checked again. Replication takes a few milliseconds. A write
 	// that takes longer is repaired needlessly, which is harmless.
 	recheckPause = 100 * time.Millisecond
 	// skipPause is the minimum delay before skipped buckets are compared again. After maxSkipTime they are compared
 	// even if they are busy.
-	skipPause, patience = time.Second, 30 * time.Second
+	skipPause, maxSkipTime = time.Second, 30 * time.Second
 	// maxComparedPerRepair is the number of compared keys per repaired key up to which an exchange counts as
 	// productive. Under load some writes take longer than recheckPause, and searching very many keys for those few is
 	// not worth the cost.
-	worthwhile = 1000
+	maxComparedPerRepair = 1000
 	// retryMin and retryMax bound the exponential backoff after a failed exchange.
 	retryMin, retryMax = time.Second, time.Minute
 	// compareTimeout multiplies Timeout for comparison requests, which carry no objects.

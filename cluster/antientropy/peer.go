@@ -54,21 +54,21 @@ func (p *peer) take(set *engine.SlotSet) *engine.SlotSet {
 }
 
 // resetBackoff allows the next exchange to start at once.
-func (p *peer) forgive() { p.retry, p.retryAt = 0, time.Time{} }
+func (p *peer) resetBackoff() { p.retry, p.retryAt = 0, time.Time{} }
 
 // overdue reports whether buckets have been skipped for so long that the next exchange must be thorough.
 func (p *peer) overdue() bool {
-	return !p.skippedAt.IsZero() && time.Since(p.skippedAt) >= patience
+	return !p.skippedAt.IsZero() && time.Since(p.skippedAt) >= maxSkipTime
 }
 
 // unproductiveDutyCycle limits unproductive exchanges to about 5% of a CPU. Large slots under continuous writes would
 // otherwise cost much more.
-var fruitlessDutyCycle = throttle.DutyCycle{RestRatio: 20, MaxRest: retryMax}
+var unproductiveDutyCycle = throttle.DutyCycle{RestRatio: 20, MaxRest: retryMax}
 
 // succeed records a finished exchange. Skipped slots are rescheduled, and an unproductive exchange delays the next one
 // in proportion to its cost.
 func (p *peer) succeed(j *job) {
-	p.forgive()
+	p.resetBackoff()
 	p.lastError, p.waiting = "", time.Time{}
 	if j.thorough {
 		p.skippedAt = time.Time{}
@@ -80,7 +80,7 @@ func (p *peer) succeed(j *job) {
 		}
 		p.retryAt = time.Now().Add(skipPause)
 	}
-	if rest := time.Now().Add(fruitlessDutyCycle.RestAfter(j.busy)); !j.fruitful && rest.After(p.retryAt) {
+	if rest := time.Now().Add(unproductiveDutyCycle.RestAfter(j.busy)); !j.productive && rest.After(p.retryAt) {
 		p.retryAt = rest
 	}
 }

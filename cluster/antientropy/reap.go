@@ -29,7 +29,7 @@ const (
 	reapPause = 5 * time.Second
 	// maxAgeFactor multiplies the maximum message age for the wait in phase 2: once for the message, and once for
 	// process pauses at either end.
-	lateFactor = 2
+	maxAgeFactor = 2
 	// forgetTries is the number of attempts to send kindForget to a node, forgetPause apart.
 	forgetTries = 3
 	forgetPause = time.Second
@@ -39,7 +39,7 @@ const (
 
 // reapLoop reaps tombstones until ctx ends.
 func (r *Repairer) reapLoop(ctx context.Context) {
-	for throttle.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.pace.Wait(ctx) == nil {
+	for throttle.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.limiter.Wait(ctx) == nil {
 		if err := r.reapAll(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Debug("reaping broke off", "error", err)
 		}
@@ -47,7 +47,7 @@ func (r *Repairer) reapLoop(ctx context.Context) {
 }
 
 // reapPass is one pass over the tombstones of the slots whose first primary is this node.
-type reaping struct {
+type reapPass struct {
 	r     *Repairer
 	table *ring.Table
 	nodes []ring.NodeID // all other nodes
@@ -57,14 +57,14 @@ type reaping struct {
 
 // reapAll makes one pass over the tombstones. Stats reports those held back until the next pass.
 func (r *Repairer) reapAll(ctx context.Context) error {
-	w := &reaping{r: r, table: r.o.Ring()}
+	w := &reapPass{r: r, table: r.o.Ring()}
 	for _, n := range w.table.Nodes() {
 		if n.ID != r.o.Self {
 			w.nodes = append(w.nodes, n.ID)
 		}
 	}
 	slots := w.slots()
-	err := w.through(ctx, slots)
+	err := w.reapSlots(ctx, slots)
 	r.mu.Lock()
 	r.held = w.held
 	r.mu.Unlock()
@@ -72,7 +72,7 @@ func (r *Repairer) reapAll(ctx context.Context) error {
 }
 
 // slots returns the slots with tombstones whose first primary is this node.
-func (w *reaping) slots() *engine.SlotSet {
+func (w *reapPass) slots() *engine.SlotSet {
 	set := &engine.SlotSet{}
 	for slot := range w.r.o.Store.Buried().All() {
 		if primaries := w.table.Primaries(slot); len(primaries) > 0 && primaries[0] == w.r.o.Self {
@@ -82,13 +82,13 @@ func (w *reaping) slots() *engine.SlotSet {
 	return set
 }
 
-func (w *reaping) through(ctx context.Context, slots *engine.SlotSet) error {
-	if reason, ok := w.hindered(); ok {
+func (w *reapPass) reapSlots(ctx context.Context, slots *engine.SlotSet) error {
+	if reason, ok := w.blocked(); ok {
 		w.held[reason] += w.r.o.Store.Tombstones(slots)
 		return nil
 	}
 	for more := true; more; {
-		if err := w.r.pace.Wait(ctx); err != nil {
+		if err := w.r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		var items []item
@@ -104,7 +104,7 @@ func (w *reaping) through(ctx context.Context, slots *engine.SlotSet) error {
 }
 
 // blocked reports whether nothing can be reaped at present, and why.
-func (w *reaping) hindered() (Reason, bool) {
+func (w *reapPass) blocked() (Reason, bool) {
 	if w.table.Changing() || w.r.o.Ring() != w.table {
 		return HeldChanging, true
 	}
@@ -117,8 +117,8 @@ func (w *reaping) hindered() (Reason, bool) {
 }
 
 // gather returns the next batch of tombstones that are old enough.
-func (w *reaping) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
-	young := w.r.o.Now().Add(-lateFactor * w.r.o.Settings().Oldest).UnixMilli()
+func (w *reapPass) gather(slots *engine.SlotSet) (items []item, more bool, err error) {
+	young := w.r.o.Now().Add(-maxAgeFactor * w.r.o.Settings().Oldest).UnixMilli()
 	rows, names := 0, 0
 	err = w.r.o.Store.Scan(slots, w.from, func(p engine.Place, key object.Key, o *object.Object) bool {
 		if (len(items) >= tombstonesAtOnce/2 || names >= tombstonesBytes) && p != w.from {
@@ -137,14 +137,14 @@ func (w *reaping) gather(slots *engine.SlotSet) (items []item, more bool, err er
 		}
 		return true
 	})
-	w.r.pace.Spend(rows * rowCost)
+	w.r.limiter.Spend(rows * rowCost)
 	return items, more, err
 }
 
 // reap takes a batch of tombstones through the four phases.
-func (w *reaping) reap(ctx context.Context, items []item) error {
+func (w *reapPass) reap(ctx context.Context, items []item) error {
 	returned := w.r.returned.Load()
-	before, err := w.ask(ctx, items)
+	before, err := w.poll(ctx, items)
 	if err != nil {
 		return w.holdAll(items, err)
 	}
@@ -153,10 +153,10 @@ func (w *reaping) reap(ctx context.Context, items []item) error {
 		return nil
 	}
 	if w.r.o.Without&RuleLate == 0 {
-		if err := throttle.Sleep(ctx, lateFactor*oldestOf(before)); err != nil {
+		if err := throttle.Sleep(ctx, maxAgeFactor*oldestOf(before)); err != nil {
 			return err
 		}
-		after, err := w.ask(ctx, agreed)
+		after, err := w.poll(ctx, agreed)
 		if err != nil {
 			return w.holdAll(agreed, err)
 		}
@@ -174,7 +174,7 @@ func (w *reaping) reap(ctx context.Context, items []item) error {
 		}
 		agreed = last
 	}
-	if reason, ok := w.hindered(); ok || w.r.returned.Load() != returned {
+	if reason, ok := w.blocked(); ok || w.r.returned.Load() != returned {
 		w.held[reason] += int64(len(agreed)) // a reconnect counts as HeldDown, the zero Reason
 		return nil
 	}
@@ -182,7 +182,7 @@ func (w *reaping) reap(ctx context.Context, items []item) error {
 }
 
 // holdAll counts tombstones as held back by a failed request.
-func (w *reaping) holdAll(items []item, err error) error {
+func (w *reapPass) holdAll(items []item, err error) error {
 	reason := HeldAway
 	if errors.Is(err, ErrNotShared) {
 		reason = HeldChanging
@@ -192,9 +192,9 @@ func (w *reaping) holdAll(items []item, err error) error {
 }
 
 // agreed returns the tombstones on which all nodes agree, with their indices.
-func (w *reaping) agreed(items []item, opinions []*opinion) (out []item, indices []int) {
+func (w *reapPass) agreed(items []item, votes []*vote) (out []item, indices []int) {
 	for i := range items {
-		held, ok := verdict(opinions, i, w.r.o.Without)
+		held, ok := verdict(votes, i, w.r.o.Without)
 		if !ok {
 			w.held[held]++
 			continue
@@ -204,51 +204,51 @@ func (w *reaping) agreed(items []item, opinions []*opinion) (out []item, indices
 	return out, indices
 }
 
-func oldestOf(opinions []*opinion) time.Duration {
+func oldestOf(votes []*vote) time.Duration {
 	var oldest time.Duration
-	for _, o := range opinions {
+	for _, o := range votes {
 		oldest = max(oldest, o.oldest)
 	}
 	return oldest
 }
 
 // poll collects the votes of all nodes, this one first.
-func (w *reaping) ask(ctx context.Context, items []item) ([]*opinion, error) {
-	question := appendAgreeRequest(w.table.Version(), items)
-	own, err := w.r.serveAgree(question)
+func (w *reapPass) poll(ctx context.Context, items []item) ([]*vote, error) {
+	request := appendAgreeRequest(w.table.Version(), items)
+	own, err := w.r.serveAgree(request)
 	if err != nil {
 		return nil, err
 	}
-	answers, err := w.all(ctx, kindAgree, question)
+	responses, err := w.callAll(ctx, kindAgree, request)
 	if err != nil {
 		return nil, err
 	}
-	var opinions []*opinion
-	for _, answer := range append([][]byte{own}, answers...) {
-		o, err := decodeOpinion(answer, len(items))
+	var votes []*vote
+	for _, response := range append([][]byte{own}, responses...) {
+		o, err := decodeVote(response, len(items))
 		if err != nil {
 			return nil, err
 		}
-		opinions = append(opinions, o)
+		votes = append(votes, o)
 	}
-	return opinions, nil
+	return votes, nil
 }
 
 // callAll sends a request to all other nodes sequentially.
-func (w *reaping) all(ctx context.Context, kind uint8, message []byte) ([][]byte, error) {
-	var answers [][]byte
+func (w *reapPass) callAll(ctx context.Context, kind uint8, message []byte) ([][]byte, error) {
+	var responses [][]byte
 	for _, id := range w.nodes {
-		answer, err := w.r.call(ctx, id, kind, message)
+		response, err := w.r.call(ctx, id, kind, message)
 		if err != nil {
 			return nil, fmt.Errorf("node %.8s: %w", id, err)
 		}
-		answers = append(answers, answer)
+		responses = append(responses, response)
 	}
-	return answers, nil
+	return responses, nil
 }
 
 // forget erases tombstones on all nodes.
-func (w *reaping) forget(ctx context.Context, items []item) error {
+func (w *reapPass) forget(ctx context.Context, items []item) error {
 	if len(items) == 0 {
 		return nil
 	}
@@ -285,7 +285,7 @@ func (r *Repairer) serveAgree(payload []byte) ([]byte, error) {
 	if table.Version() != version || table.Changing() {
 		return nil, ErrNotShared
 	}
-	o := &opinion{oldest: min(r.o.Settings().Oldest, maxOldest)}
+	o := &vote{oldest: min(r.o.Settings().Oldest, maxOldest)}
 	for _, i := range items {
 		slot := i.key.Slot()
 		changed := r.o.Store.Changed(slot)
@@ -322,7 +322,7 @@ func (r *Repairer) serveForget(payload []byte) ([]byte, error) {
 }
 
 // Run erases the tombstone if it is unchanged.
-func (f *forgetting) Run(access *engine.Access) {
+func (f *forgetTxn) Run(access *engine.Access) {
 	if f.isTombstone(access.Raw(f.key)) {
 		access.Forget(f.key)
 	}
@@ -330,7 +330,7 @@ func (f *forgetting) Run(access *engine.Access) {
 
 // forget erases the tombstones that this store still has, and returns their number.
 func (r *Repairer) forget(items []item) (forgot int, err error) {
-	return forgetAll(r.o.Store, items, func(i item) engine.Body { return &forgetting{i} })
+	return forgetAll(r.o.Store, items, func(i item) engine.Body { return &forgetTxn{i} })
 }
 
 // forgetAll runs for each item a txn function that may erase its key, and returns the number of erased keys.

@@ -14,27 +14,27 @@ import (
 )
 
 // coordinator is the first primary of a key, and the other two nodes.
-func (w *world) coordinator(key string) (first, second, third *worldNode) {
+func (w *harness) coordinator(key string) (first, second, third *harnessNode) {
 	primaries := w.table.Primaries(object.SlotOf(key))
-	node := func(id ring.NodeID) *worldNode {
-		return w.nodes[slices.IndexFunc(w.nodes, func(n *worldNode) bool { return n.id == id })]
+	node := func(id ring.NodeID) *harnessNode {
+		return w.nodes[slices.IndexFunc(w.nodes, func(n *harnessNode) bool { return n.id == id })]
 	}
 	return node(primaries[0]), node(primaries[1]), node(primaries[2])
 }
 
-// old lets tombstones become older than messages can be. Every test of this package that sleeps runs in a synctest bubble: its
-// clock is fake, and no sleep takes real time.
-func old() { time.Sleep(lateFactor*testOldest + time.Second) } // of the bubble's fake clock
+// old lets tombstones become older than messages can be. Every test of this package that sleeps runs in a synctest
+// bubble: its clock is fake, and no sleep takes real time.
+func old() { time.Sleep(maxAgeFactor*testOldest + time.Second) } // of the bubble's fake clock
 
 // reapOnce goes through a node's tombstones once.
-func (n *worldNode) reapOnce() {
+func (n *harnessNode) reapOnce() {
 	if err := n.reapAll(context.Background()); err != nil {
 		n.w.t.Log(err)
 	}
 }
 
 // anywhere are the values of a key that the stores show, after all have been made equal.
-func (w *world) anywhere(key string) (values []string) {
+func (w *harness) anywhere(key string) (values []string) {
 	for range 2 {
 		for _, a := range w.nodes {
 			for _, b := range w.nodes {
@@ -52,7 +52,7 @@ func (w *world) anywhere(key string) (values []string) {
 	return values
 }
 
-func (w *world) tombstones() (n int64) {
+func (w *harness) tombstones() (n int64) {
 	for _, node := range w.nodes {
 		n += node.Stats().Tombstones
 	}
@@ -61,7 +61,7 @@ func (w *world) tombstones() (n int64) {
 
 func TestReaping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 3, true)
+		w := newHarness(t, 3, true)
 		for i := range 200 {
 			key := fmt.Sprint("k", i)
 			w.everywhere(key, w.nodes[i%3].set(key, "v"))
@@ -87,16 +87,16 @@ func TestReaping(t *testing.T) {
 	})
 }
 
-// TestReapingRules makes up, for each rule, the case that it is for: a value was removed, and some place still has it. With
-// the rule it stays removed; without, it comes back.
+// TestReapingRules constructs, for each rule, a case in which a deleted value survives somewhere. With the rule it
+// stays deleted; without, it is resurrected.
 func TestReapingRules(t *testing.T) {
 	const key = "k"
 	cases := map[string]struct {
 		rule Rule
-		// play removes the value v, which all stores have, and reaps while some place still has it.
-		play func(w *world, v *object.Object)
+		// play deletes the value v, which all stores have, and reaps while a copy survives somewhere.
+		play func(w *harness, v *object.Object)
 	}{
-		"a primary missed the removal": {RuleSame, func(w *world, _ *object.Object) {
+		"a primary missed the removal": {RuleSame, func(w *harness, _ *object.Object) {
 			first, second, third := w.coordinator(key)
 			second.merge(key, first.del(key))
 			old()
@@ -105,14 +105,14 @@ func TestReapingRules(t *testing.T) {
 				w.t.Error("the third node has not kept what it had")
 			}
 		}},
-		"the removal is not on disk": {RuleSynced, func(w *world, _ *object.Object) {
+		"the removal is not on disk": {RuleSynced, func(w *harness, _ *object.Object) {
 			first, second, third := w.coordinator(key)
 			for _, n := range w.nodes {
 				if err := n.store.Sync(); err != nil {
 					w.t.Fatal(err)
 				}
 			}
-			// A store whose clock moves on makes its reserve of times durable, and with it all it has written before.
+			// A store whose clock advances syncs its timestamp reservation, and with it all earlier writes.
 			began := time.Now()
 			third.setClock(func() time.Time { return began })
 			tombstone := first.del(key)
@@ -123,7 +123,7 @@ func TestReapingRules(t *testing.T) {
 			third.setClock(time.Now)
 			third.crash()
 		}},
-		"an older message arrives": {RuleLate, func(w *world, v *object.Object) {
+		"an older message arrives": {RuleLate, func(w *harness, v *object.Object) {
 			first, _, third := w.coordinator(key)
 			w.everywhere(key, first.del(key))
 			go func() { // sent before the removal, it takes as long as it may
@@ -140,7 +140,7 @@ func TestReapingRules(t *testing.T) {
 		for _, without := range []Rule{0, c.rule} {
 			t.Run(fmt.Sprintf("%s/without=%d", name, without), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					w := newWorld(t, 3, true, without)
+					w := newHarness(t, 3, true, without)
 					first, _, _ := w.coordinator(key)
 					v := first.set(key, "v")
 					w.everywhere(key, v)
@@ -169,7 +169,7 @@ func TestReapingRules(t *testing.T) {
 // TestHeldBack lists why a tombstone stays, and that it goes when the reason does.
 func TestHeldBack(t *testing.T) {
 	const key = "k"
-	joining := func(w *world, state ring.State) {
+	joining := func(w *harness, state ring.State) {
 		var members []ring.Node
 		for _, n := range w.nodes {
 			members = append(members, ring.Node{ID: n.id, Weight: 1, State: ring.Member})
@@ -179,17 +179,17 @@ func TestHeldBack(t *testing.T) {
 		}
 		w.table = ring.Build(members, 16, 3)
 	}
-	for want, c := range map[Reason]struct{ begin, end func(w *world) }{
-		HeldAway:     {func(w *world) { w.setDown(2, true) }, func(w *world) { w.setDown(2, false) }},
-		HeldChanging: {func(w *world) { joining(w, ring.Joining) }, func(w *world) { joining(w, ring.Removed) }},
-		HeldHints: {func(w *world) { _, n, _ := w.coordinator(key); n.hints = true },
-			func(w *world) { _, n, _ := w.coordinator(key); n.hints = false }},
-		HeldDiffers: {func(w *world) { _, n, _ := w.coordinator(key); n.forget(key) },
-			func(w *world) { w.anywhere(key) }},
+	for want, c := range map[Reason]struct{ begin, end func(w *harness) }{
+		HeldAway:     {func(w *harness) { w.setDown(2, true) }, func(w *harness) { w.setDown(2, false) }},
+		HeldChanging: {func(w *harness) { joining(w, ring.Joining) }, func(w *harness) { joining(w, ring.Removed) }},
+		HeldHints: {func(w *harness) { _, n, _ := w.coordinator(key); n.hints = true },
+			func(w *harness) { _, n, _ := w.coordinator(key); n.hints = false }},
+		HeldDiffers: {func(w *harness) { _, n, _ := w.coordinator(key); n.forget(key) },
+			func(w *harness) { w.anywhere(key) }},
 	} {
 		t.Run(want.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, 3, false)
+				w := newHarness(t, 3, false)
 				first, _, _ := w.coordinator(key)
 				w.everywhere(key, first.set(key, "v"))
 				w.everywhere(key, first.del(key))
@@ -211,18 +211,18 @@ func TestHeldBack(t *testing.T) {
 	}
 }
 
-// TestReapingBrokenOffReturnsTombstonesOnly loses the last step on its way to one node: the tombstone may come back, the
-// value may not, and in the end both are gone.
+// TestReapingBrokenOffReturnsTombstonesOnly drops the last phase's request to one node. The tombstone may come back,
+// the value may not, and in the end both are gone.
 func TestReapingBrokenOffReturnsTombstonesOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 3, true)
+		w := newHarness(t, 3, true)
 		const key = "k"
 		first, second, third := w.coordinator(key)
 		w.everywhere(key, first.set(key, "v"))
 		w.everywhere(key, first.del(key))
 		old()
 		lose := true
-		w.meet = func(_, to ring.NodeID, kind uint8) error {
+		w.intercept = func(_, to ring.NodeID, kind uint8) error {
 			if lose && kind == kindForget && to == third.id {
 				return transport.ErrTimeout
 			}
@@ -243,10 +243,10 @@ func TestReapingBrokenOffReturnsTombstonesOnly(t *testing.T) {
 	})
 }
 
-// TestRestartStopsReaping has a node come back between the two questions: what it said before may be lost.
+// TestRestartStopsReaping reconnects a node between the two polls, so its first vote may be lost.
 func TestRestartStopsReaping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 3, false)
+		w := newHarness(t, 3, false)
 		const key = "k"
 		first, _, third := w.coordinator(key)
 		w.everywhere(key, first.set(key, "v"))
@@ -260,7 +260,7 @@ func TestRestartStopsReaping(t *testing.T) {
 	})
 }
 
-// TestWriteWhileReaping writes the key between the two questions, and between the second and the last step.
+// TestWriteWhileReaping writes the key between the two polls, and between the second poll and the last phase.
 func TestWriteWhileReaping(t *testing.T) {
 	for _, at := range []struct {
 		name string
@@ -268,14 +268,14 @@ func TestWriteWhileReaping(t *testing.T) {
 	}{{"between the questions", kindAgree}, {"before the last step", kindForget}} {
 		t.Run(at.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, 3, false)
+				w := newHarness(t, 3, false)
 				const key = "k"
 				first, second, third := w.coordinator(key)
 				w.everywhere(key, first.set(key, "v"))
 				w.everywhere(key, first.del(key))
 				old()
 				wrote := false
-				w.meet = func(_, _ ring.NodeID, kind uint8) error {
+				w.intercept = func(_, _ ring.NodeID, kind uint8) error {
 					if kind == at.kind && !wrote {
 						wrote = true
 						third.merge(key, second.set(key, "new"))
@@ -294,7 +294,7 @@ func TestWriteWhileReaping(t *testing.T) {
 // TestCopiesOfNodesThatAreNoPrimaries adds a node that held a key before and is no primary of it now.
 func TestCopiesOfNodesThatAreNoPrimaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 4, false)
+		w := newHarness(t, 4, false)
 		var members []ring.Node
 		for _, n := range w.nodes {
 			members = append(members, ring.Node{ID: n.id, Weight: 1, State: ring.Member})
@@ -302,11 +302,11 @@ func TestCopiesOfNodesThatAreNoPrimaries(t *testing.T) {
 		w.table = ring.Build(members, 16, 3)
 		const key = "k"
 		first, second, third := w.coordinator(key)
-		stray := w.nodes[slices.IndexFunc(w.nodes, func(n *worldNode) bool {
+		stray := w.nodes[slices.IndexFunc(w.nodes, func(n *harnessNode) bool {
 			return !slices.Contains(w.table.Primaries(object.SlotOf(key)), n.id)
 		})]
 		v := first.set(key, "v")
-		for _, n := range []*worldNode{second, third, stray} {
+		for _, n := range []*harnessNode{second, third, stray} {
 			n.merge(key, v)
 		}
 		tombstone := first.del(key)
@@ -318,8 +318,8 @@ func TestCopiesOfNodesThatAreNoPrimaries(t *testing.T) {
 			t.Fatalf("a node has the value yet: %+v", s)
 		}
 		stray.forget(key)
-		w.meet = func(_, to ring.NodeID, kind uint8) error {
-			if kind == kindAgree && to == stray.id { // it meets an old copy of another key of the slot meanwhile
+		w.intercept = func(_, to ring.NodeID, kind uint8) error {
+			if kind == kindAgree && to == stray.id { // it receives an old copy of another key of the slot meanwhile
 				go func() {
 					time.Sleep(testTimeout) // of the bubble's fake clock
 					stray.merge("{"+key+"}other", versionOf(9, 9, "old"))
@@ -331,7 +331,7 @@ func TestCopiesOfNodesThatAreNoPrimaries(t *testing.T) {
 		if s := first.Stats(); s.Reaped != 0 || s.Held[HeldDiffers] != 1 {
 			t.Fatalf("a node has had a change of the slot: %+v", s)
 		}
-		w.meet = nil
+		w.intercept = nil
 		first.reapOnce()
 		if s := first.Stats(); s.Reaped != 1 || s.Held != [reasons]int64{} {
 			t.Errorf("%+v", s)

@@ -17,33 +17,33 @@ import (
 // exchange compares slots with a peer and repairs the differences.
 func (r *Repairer) exchange(ctx context.Context, j *job) error {
 	x := NewExchange(r.view, j.slots, !j.thorough)
-	before := r.stats.joined()
+	before := r.stats.repaired()
 	defer func() {
-		joined := r.stats.joined() - before
-		j.fruitful = joined > 0 && joined*worthwhile >= uint64(x.Compared())
+		repaired := r.stats.repaired() - before
+		j.productive = repaired > 0 && repaired*maxComparedPerRepair >= uint64(x.Compared())
 	}()
 	for {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
-		if x.Early() {
+		if x.NeedsDelay() {
 			if err := throttle.Sleep(ctx, recheckPause); err != nil {
 				return err
 			}
 		}
-		kind, question, more := x.Next()
+		kind, request, more := x.Next()
 		if !more {
 			break
 		}
-		err := r.ask(ctx, j, x, kind, question)
+		err := r.roundTrip(ctx, j, x, kind, request)
 		if err == nil && x.Full() {
-			err = r.settle(ctx, j, x.Found())
+			err = r.reconcile(ctx, j, x.Found())
 		}
 		if err != nil {
 			return err
 		}
 	}
-	err := r.settle(ctx, j, x.Found())
+	err := r.reconcile(ctx, j, x.Found())
 	r.stats.compared.Add(uint64(x.Compared()))
 	j.skipped = x.Skipped()
 	for _, slot := range x.Unexplained() {
@@ -57,14 +57,14 @@ func (r *Repairer) exchange(ctx context.Context, j *job) error {
 }
 
 // roundTrip sends a comparison request and handles its response.
-func (r *Repairer) ask(ctx context.Context, j *job, x *Exchange, kind uint8, question []byte) error {
+func (r *Repairer) roundTrip(ctx context.Context, j *job, x *Exchange, kind uint8, request []byte) error {
 	began := time.Now()
 	defer func() { j.busy += time.Since(began) }()
-	answer, err := r.call(ctx, j.peer, kind, question)
+	response, err := r.call(ctx, j.peer, kind, request)
 	if err != nil {
 		return err
 	}
-	return x.Take(answer)
+	return x.Handle(response)
 }
 
 // reconcile repairs differing keys, after a pause that lets writes in flight arrive:
@@ -72,7 +72,7 @@ func (r *Repairer) ask(ctx context.Context, j *job, x *Exchange, kind uint8, que
 //  1. The peer's objects are fetched for the keys that are unchanged on both nodes.
 //  2. They are merged locally.
 //  3. The result is sent to the peer if it is missing any of it.
-func (r *Repairer) settle(ctx context.Context, j *job, found []Difference) error {
+func (r *Repairer) reconcile(ctx context.Context, j *job, found []Difference) error {
 	if len(found) == 0 {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (r *Repairer) settle(ctx context.Context, j *job, found []Difference) error
 		return err
 	}
 	for len(found) > 0 {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		n := min(len(found), objectsAtOnce)
@@ -99,7 +99,7 @@ func (r *Repairer) settle(ctx context.Context, j *job, found []Difference) error
 			found = found[n:]
 			continue
 		}
-		done, err := r.join(ctx, j.peer, still)
+		done, err := r.syncKeys(ctx, j.peer, still)
 		if err != nil {
 			return err
 		}
@@ -165,20 +165,20 @@ func (r *Repairer) catchUp(ctx context.Context, peer ring.NodeID, keys []Differe
 
 // syncKeys fetches and merges the peer's objects, and sends what the peer is missing. It returns the number of leading
 // keys that it has processed, which is at least one.
-func (r *Repairer) join(ctx context.Context, peer ring.NodeID, keys []Difference) (done int, err error) {
-	var question []byte
+func (r *Repairer) syncKeys(ctx context.Context, peer ring.NodeID, keys []Difference) (done int, err error) {
+	var request []byte
 	for _, d := range keys {
-		question = appendItem(question, d.Key, d.Theirs)
+		request = appendItem(request, d.Key, d.Theirs)
 	}
-	answer, err := r.call(ctx, peer, kindObjects, question)
+	response, err := r.call(ctx, peer, kindObjects, request)
 	if err != nil {
 		return 0, err
 	}
-	theirs, err := decodeObjects(answer, len(keys))
+	theirs, err := decodeObjects(response, len(keys))
 	if err != nil {
 		return 0, err
 	}
-	items, err := r.takeAll(ctx, peer, keys, theirs)
+	items, err := r.mergeResponse(ctx, peer, keys, theirs)
 	if err != nil {
 		return 0, err
 	}
@@ -187,12 +187,12 @@ func (r *Repairer) join(ctx context.Context, peer ring.NodeID, keys []Difference
 			r.stats.pulled.Add(1)
 		}
 	}
-	return len(theirs), r.give(ctx, peer, keys[:len(theirs)], theirs)
+	return len(theirs), r.sendMissing(ctx, peer, keys[:len(theirs)], theirs)
 }
 
 // mergeResponse merges the objects in a peer's response, and fetches those that were too large for it. It returns the
 // objects of the response.
-func (r *Repairer) takeAll(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) ([]*transfer.Item, error) {
+func (r *Repairer) mergeResponse(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) ([]*transfer.Item, error) {
 	var items []*transfer.Item
 	for i, f := range theirs {
 		if f.state == objectHere {
@@ -232,9 +232,9 @@ func (r *Repairer) merge(peer ring.NodeID, items []*transfer.Item) error {
 
 // sendMissing sends the objects that the peer does not cover, a page at a time. It waits for the throttle before
 // building each page, so that the page is current when it is sent.
-func (r *Repairer) give(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) error {
+func (r *Repairer) sendMissing(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) error {
 	for i := 0; i < len(theirs); {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		page, added := transfer.NewPage(0), uint64(0)
@@ -250,7 +250,7 @@ func (r *Repairer) give(ctx context.Context, peer ring.NodeID, keys []Difference
 			if err != nil {
 				return err
 			}
-			if lacksNothing(theirs[i].object, own) {
+			if covers(theirs[i].object, own) {
 				continue
 			}
 			if !page.Add(added+1, keys[i].Key, own) {
@@ -283,6 +283,6 @@ func (r *Repairer) push(ctx context.Context, peer ring.NodeID, key object.Key) e
 }
 
 // covers reports whether theirs includes all versions of own.
-func lacksNothing(theirs, own *object.Object) bool {
+func covers(theirs, own *object.Object) bool {
 	return own == nil || theirs != nil && theirs.Context.CoversAll(own.Context)
 }

@@ -20,7 +20,7 @@ import (
 // TestRepairBothWays makes two stores differ in every way there is, and exchanges once.
 func TestRepairBothWays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		for i := range 2000 {
 			w.everywhere(fmt.Sprint("same-", i), versionOf(9, uint64(i+1), "v"))
@@ -54,7 +54,7 @@ func TestRepairBothWays(t *testing.T) {
 			t.Errorf("%d of two concurrent values are left", n)
 		}
 		s := a.Stats()
-		// What only the other has, has newer, or has a sibling of comes; the opposite goes.
+		// Missing, newer and sibling versions are transferred in both directions.
 		if s.Pulled != 60+3 || s.Pushed != 60+3 || s.Exchanges != 1 || s.Mended != 0 {
 			t.Errorf("%+v", s)
 		}
@@ -68,15 +68,15 @@ func TestRepairBothWays(t *testing.T) {
 	})
 }
 
-// TestWritesOnTheirWayAreNoDifference lets the objects of an exchange be asked for only after what differed has arrived by
-// replication, or has changed again.
+// TestWritesOnTheirWayAreNoDifference delays the request for objects until the differing keys have been replicated or
+// have changed again.
 func TestWritesOnTheirWayAreNoDifference(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		arriving, moving, theirs := a.set("arriving", "1"), a.set("moving", "1"), b.set("theirs", "1")
 		asked := 0
-		w.meet = func(_, _ ring.NodeID, kind uint8) error {
+		w.intercept = func(_, _ ring.NodeID, kind uint8) error {
 			switch kind {
 			case kindLeaves:
 				go func() {
@@ -105,15 +105,15 @@ func TestWritesOnTheirWayAreNoDifference(t *testing.T) {
 	})
 }
 
-// TestBucketsThatAreWrittenAreLeftAlone has a key differ at every look, and another that stays as it is. The first costs no
-// comparison of leaves until it has been left alone for long; the second is repaired at once.
-func TestBucketsThatAreWrittenAreLeftAlone(t *testing.T) {
+// TestBusyBucketsAreSkipped has one key change at every comparison and another stay different. The first costs no
+// comparison of leaves until it has been skipped for long; the second is repaired at once.
+func TestBusyBucketsAreSkipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		began := time.Now()
 		var first, writes atomic.Int64 // first: when leaves were first asked for
-		w.meet = func(_, _ ring.NodeID, kind uint8) error {
+		w.intercept = func(_, _ ring.NodeID, kind uint8) error {
 			a.set("{t}busy", fmt.Sprint(writes.Add(1)))
 			if kind == kindLeaves {
 				first.CompareAndSwap(0, int64(time.Since(began)))
@@ -122,7 +122,7 @@ func TestBucketsThatAreWrittenAreLeftAlone(t *testing.T) {
 		}
 		w.run(t, func() {
 			w.await(t, func() bool { return first.Load() > 0 })
-			if after := time.Duration(first.Load()); after < patience || after > patience+5*time.Second {
+			if after := time.Duration(first.Load()); after < maxSkipTime || after > maxSkipTime+5*time.Second {
 				t.Errorf("leaves were compared after %v", after)
 			}
 			b.set("still", "v")
@@ -134,13 +134,13 @@ func TestBucketsThatAreWrittenAreLeftAlone(t *testing.T) {
 // TestBrokenExchangesAreMadeAgain loses messages of every kind: the loop goes on until all is equal.
 func TestBrokenExchangesAreMadeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 3, false)
+		w := newHarness(t, 3, false)
 		for i := range 300 {
 			w.nodes[i%3].set(fmt.Sprint("k", i), "v")
 		}
 		var mu sync.Mutex // guards lost and asked: every node asks
 		lost, asked := map[uint8]bool{}, 0
-		w.meet = func(_, _ ring.NodeID, kind uint8) error {
+		w.intercept = func(_, _ ring.NodeID, kind uint8) error {
 			mu.Lock()
 			defer mu.Unlock()
 			asked++
@@ -160,7 +160,7 @@ func TestBrokenExchangesAreMadeAgain(t *testing.T) {
 }
 
 // run runs the loops of all nodes while f runs.
-func (w *world) run(t *testing.T, f func()) {
+func (w *harness) run(t *testing.T, f func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	for _, n := range w.nodes {
@@ -171,7 +171,7 @@ func (w *world) run(t *testing.T, f func()) {
 	synctest.Wait()
 }
 
-func (w *world) await(t *testing.T, holds func() bool) {
+func (w *harness) await(t *testing.T, holds func() bool) {
 	t.Helper()
 	for start := time.Now(); !holds(); time.Sleep(100 * time.Millisecond) { // of the bubble's fake clock
 		if time.Since(start) > 5*time.Minute {
@@ -183,7 +183,7 @@ func (w *world) await(t *testing.T, holds func() bool) {
 // TestTouchedSlotsComeFirst compares two slots of many that differ, because a fault touched them.
 func TestTouchedSlotsComeFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		for i := range 100 {
 			a.set(fmt.Sprint("k", i), "v")
@@ -212,10 +212,10 @@ func TestTouchedSlotsComeFirst(t *testing.T) {
 	})
 }
 
-// TestRepairWaitsForHints has a peer return for which there are hints: what they bring is not looked for meanwhile, but not for ever.
+// TestRepairWaitsForHints reconnects a peer that has pending hints. Repair waits for them, but not forever.
 func TestRepairWaitsForHints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		o := a.set("k", "v")
 		owner := engine.Owner(b.id)
@@ -225,13 +225,13 @@ func TestRepairWaitsForHints(t *testing.T) {
 		hint()
 		a.Returned(b.id)
 		time.Sleep(touchPause) // of the bubble's fake clock
-		if j, at := a.nextTouched(); j != nil || time.Until(at) != lookPause {
+		if j, at := a.nextTouched(); j != nil || time.Until(at) != hintPollInterval {
 			t.Fatalf("compared before its hints are there: %+v, next at %v", j, at)
 		}
-		if j := a.nextInTurn(); j != nil {
+		if j := a.nextPeriodic(); j != nil {
 			t.Fatalf("its turn comes before its hints are there: %+v", j)
 		}
-		if !b.hintsComing(t.Context(), a.id) || a.hintsComing(t.Context(), b.id) {
+		if !b.hintsPending(t.Context(), a.id) || a.hintsPending(t.Context(), b.id) {
 			t.Fatal("just the node that was away is to wait for hints")
 		}
 		a.change("k", func(access *engine.Access, key object.Key) { access.StrikeHint(key, owner, o.Context.Digest()) })
@@ -240,21 +240,21 @@ func TestRepairWaitsForHints(t *testing.T) {
 		}
 		hint()
 		a.Returned(b.id)
-		time.Sleep(hintPause) // of the bubble's fake clock
+		time.Sleep(maxHintWait) // of the bubble's fake clock
 		if j, _ := a.nextTouched(); j == nil {
 			t.Fatal("not compared, for its hints never arrive")
 		}
-		if b.hintsComing(t.Context(), a.id) {
+		if b.hintsPending(t.Context(), a.id) {
 			t.Fatal("it waits for hints that never arrive")
 		}
 	})
 }
 
-// TestHintsThatNeverArrive has two nodes return to each other that both have hints which cannot be delivered. Neither waits for the
-// other for ever.
+// TestHintsThatNeverArrive has two nodes return to each other that both have hints which cannot be delivered. Neither
+// waits for the other for ever.
 func TestHintsThatNeverArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		for i, n := range w.nodes {
 			o, other := n.set(fmt.Sprint("k", i), "v"), w.nodes[1-i]
 			n.change(fmt.Sprint("k", i), func(access *engine.Access, key object.Key) {
@@ -264,11 +264,11 @@ func TestHintsThatNeverArrive(t *testing.T) {
 		began := time.Now()
 		w.run(t, func() {
 			w.nodes[0].Returned(w.nodes[1].id)
-			time.Sleep(hintPause / 2) // of the bubble's fake clock
+			time.Sleep(maxHintWait / 2) // of the bubble's fake clock
 			w.nodes[1].Returned(w.nodes[0].id)
 			w.await(t, w.alike)
 		})
-		if took := time.Since(began); took < hintPause || took > 2*hintPause {
+		if took := time.Since(began); took < maxHintWait || took > 2*maxHintWait {
 			t.Errorf("compared after %s", took)
 		}
 	})
@@ -276,19 +276,19 @@ func TestHintsThatNeverArrive(t *testing.T) {
 
 func TestFailuresBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
-		w.meet = func(_, _ ring.NodeID, _ uint8) error { return transport.ErrTimeout }
+		w.intercept = func(_, _ ring.NodeID, _ uint8) error { return transport.ErrTimeout }
 		for want := retryMin; want < 3*retryMax; want *= 2 {
 			if err := a.exchangeWith(b); !errors.Is(err, transport.ErrTimeout) {
 				t.Fatal(err)
 			}
 			time.Sleep(min(want, retryMax) - 1) // of the bubble's fake clock
-			if j := a.nextInTurn(); j != nil {
+			if j := a.nextPeriodic(); j != nil {
 				t.Fatalf("an exchange within %s of a failure", want)
 			}
 			time.Sleep(time.Nanosecond) // of the bubble's fake clock
-			if j := a.nextInTurn(); j == nil {
+			if j := a.nextPeriodic(); j == nil {
 				t.Fatalf("no exchange %s after a failure", want)
 			}
 		}
@@ -303,7 +303,7 @@ func TestFailuresBackOff(t *testing.T) {
 // TestRateAndPause repairs much at a low rate, and nothing while it is paused.
 func TestRateAndPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		for i := range 100 {
 			a.set(fmt.Sprint("k", i), strings.Repeat("v", 10_000))
@@ -326,10 +326,10 @@ func TestRateAndPause(t *testing.T) {
 	})
 }
 
-// TestRunOfRepair asks for a full run with one peer away, and for one of what was touched.
+// TestRunOfRepair requests a full repair with one peer down, and a repair of the touched slots.
 func TestRunOfRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 3, false)
+		w := newHarness(t, 3, false)
 		a, b := w.nodes[0], w.nodes[1]
 		slot := object.SlotOf("k")
 		a.set("k", "v")
@@ -374,9 +374,9 @@ func TestRunOfRepair(t *testing.T) {
 	})
 }
 
-// TestOldMessagesAreRefused brings an object that was under way for too long: it might bring back what was reaped.
+// TestOldMessagesAreRefused sends an object that was in flight for too long, and could resurrect a reaped key.
 func TestOldMessagesAreRefused(t *testing.T) {
-	w := newWorld(t, 2, false)
+	w := newHarness(t, 2, false)
 	if _, err := w.nodes[0].Serve(w.nodes[1].id, kindMerge, nil, testTimeout+1); !errors.Is(err, ErrTooOld) {
 		t.Error(err)
 	}
@@ -385,10 +385,10 @@ func TestOldMessagesAreRefused(t *testing.T) {
 	}
 }
 
-// TestOneRefusedObjectStopsNothing has a peer hold a key with a time that cannot have been yet, among others that differ.
+// TestOneRefusedObjectStopsNothing gives a peer one key with a future timestamp, among others that differ.
 func TestOneRefusedObjectStopsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2, false)
+		w := newHarness(t, 2, false)
 		a, b := w.nodes[0], w.nodes[1]
 		b.setClock(func() time.Time { return time.Now().Add(time.Hour) })
 		b.set("ahead", "v")

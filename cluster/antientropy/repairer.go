@@ -14,12 +14,12 @@ import (
 // Repairer keeps this node's replicas in sync with its peers'. Run works until its context ends. The other methods are
 // safe for concurrent use, also before Run.
 type Repairer struct {
-	o      Options
-	view   View
-	pace   throttle.RateLimiter
-	shared sharedSlots
-	stats  counters
-	paused atomic.Bool
+	o       Options
+	view    View
+	limiter throttle.RateLimiter
+	shared  sharedSlots
+	stats   counters
+	paused  atomic.Bool
 	// returned counts peer reconnects. A node that restarted may have lost state that it reported earlier.
 	returned atomic.Uint64
 	wake     chan struct{} // signals that there may be work
@@ -37,7 +37,7 @@ func New(o Options) (*Repairer, error) {
 	}
 	r := &Repairer{o: o, view: storeView{o.Store}, wake: make(chan struct{}, 1), peers: map[ring.NodeID]*peer{}}
 	r.shared.self = o.Self
-	r.pace.Rate = r.rate
+	r.limiter.Rate = r.rate
 	return r, nil
 }
 
@@ -77,7 +77,7 @@ func (r *Repairer) Returned(peer ring.NodeID) {
 	r.mu.Lock()
 	p := r.peer(peer)
 	p.touch(nil)
-	p.forgive()
+	p.resetBackoff()
 	p.waiting = time.Now()
 	r.mu.Unlock()
 	r.notify()

@@ -15,8 +15,8 @@ type run struct {
 	full  bool
 	slots engine.SlotSet
 
-	state RunState
-	took  bool // exchangeLoop has picked it up
+	state   RunState
+	claimed bool // exchangeLoop has picked it up
 }
 
 // RunState is the progress of a manual repair.
@@ -67,10 +67,10 @@ func (r *Repairer) Paused() bool { return r.rate() <= 0 }
 func (r *Repairer) startedRun() *run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.run == nil || r.run.took {
+	if r.run == nil || r.run.claimed {
 		return nil
 	}
-	r.run.took = true
+	r.run.claimed = true
 	return r.run
 }
 

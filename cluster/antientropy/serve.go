@@ -21,7 +21,7 @@ func (r *Repairer) Serve(from ring.NodeID, kind uint8, payload []byte, age time.
 	}
 	switch kind {
 	case kindGroups, kindRoots, kindBuckets, kindLeaves:
-		return answer(r.view, kind, payload, set.Has)
+		return respond(r.view, kind, payload, set.Has)
 	case kindObjects, kindGive:
 		return r.serveObjects(payload, set, kind == kindGive)
 	case kindMerge, kindCover:

@@ -11,7 +11,7 @@ import (
 // counters count since the node started.
 type counters struct {
 	exchanges, failed, compared, pulled, pushed, received, bytes atomic.Uint64
-	verified, mended, reaped                                     atomic.Uint64
+	verified, corrected, reaped                                  atomic.Uint64
 }
 
 // Stats describes the repair work since the node started.
@@ -56,7 +56,7 @@ func (r *Repairer) Stats() Stats {
 	s := Stats{
 		Exchanges: c.exchanges.Load(), Failed: c.failed.Load(), Compared: c.compared.Load(),
 		Pulled: c.pulled.Load(), Pushed: c.pushed.Load(), Received: c.received.Load(), Bytes: c.bytes.Load(),
-		Verified: c.verified.Load(), Mended: c.mended.Load(),
+		Verified: c.verified.Load(), Mended: c.corrected.Load(),
 		Reaped: c.reaped.Load(), Tombstones: r.o.Store.Tombstones(allSlots()),
 	}
 	table := r.o.Ring()
@@ -83,4 +83,4 @@ func (r *Repairer) peerStats(id ring.NodeID, shared *engine.SlotSet) PeerStats {
 }
 
 // repaired returns the number of objects that exchanges have transferred in either direction.
-func (c *counters) joined() uint64 { return c.pulled.Load() + c.pushed.Load() }
+func (c *counters) repaired() uint64 { return c.pulled.Load() + c.pushed.Load() }

@@ -9,21 +9,21 @@ import (
 type storeView struct{ *engine.Store }
 
 // Leaves visits the rows of each bucket of the range.
-func (v storeView) Leaves(r Range, from Place, visit func(Leaf) bool) error {
+func (v storeView) Leaves(r Range, from Position, visit func(Leaf) bool) error {
 	set := &engine.SlotSet{}
 	set.Add(r.Slot)
 	stopped := false
-	return r.each(func(start, end Place) error {
+	return r.each(func(start, end Position) error {
 		if stopped || end <= from {
 			return nil
 		}
 		begin := engine.Place{Slot: r.Slot, At: max(start, from).position()}
 		return v.Scan(set, begin, func(p engine.Place, key object.Key, o *object.Object) bool {
-			at := startOf(p.Slot) | Place(p.At)
+			at := startOf(p.Slot) | Position(p.At)
 			if at >= end {
 				return false
 			}
-			stopped = !visit(Leaf{Place: at, Key: key, Digest: o.Context.Digest()})
+			stopped = !visit(Leaf{Position: at, Key: key, Digest: o.Context.Digest()})
 			return !stopped
 		})
 	})

@@ -36,7 +36,7 @@ func decodeAgreeRequest(b []byte) (ring uint64, items []item, err error) {
 }
 
 // vote is one node's response to kindAgree.
-type opinion struct {
+type vote struct {
 	oldest time.Duration
 	states []state
 }
@@ -46,7 +46,7 @@ type state struct {
 	changed uint64 // set for agreeNothing
 }
 
-func (o *opinion) append(b []byte) []byte {
+func (o *vote) append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(o.oldest.Milliseconds()))
 	for _, s := range o.states {
 		b = append(b, s.state)
@@ -60,13 +60,13 @@ func (o *opinion) append(b []byte) []byte {
 // maxOldest caps the message age that a node may report, so that one bad response cannot stall reaping for long.
 const maxOldest = 2 * time.Hour
 
-func decodeOpinion(b []byte, asked int) (*opinion, error) {
+func decodeVote(b []byte, asked int) (*vote, error) {
 	r := wire.NewReader(b)
 	oldest := r.Uint64()
 	if oldest > uint64(maxOldest.Milliseconds()) {
 		return nil, ErrMalformed
 	}
-	o := &opinion{oldest: time.Duration(oldest) * time.Millisecond, states: make([]state, asked)}
+	o := &vote{oldest: time.Duration(oldest) * time.Millisecond, states: make([]state, asked)}
 	for i := range o.states {
 		s := &o.states[i]
 		switch s.state = r.Byte(); s.state {
@@ -81,8 +81,8 @@ func decodeOpinion(b []byte, asked int) (*opinion, error) {
 }
 
 // verdict decides from all votes whether tombstone i may be reaped. If not, held is the reason.
-func verdict(opinions []*opinion, i int, without Rule) (held Reason, reap bool) {
-	for _, o := range opinions {
+func verdict(votes []*vote, i int, without Rule) (held Reason, reap bool) {
+	for _, o := range votes {
 		switch o.states[i].state {
 		case agreeHints:
 			return HeldHints, false
@@ -97,7 +97,7 @@ func verdict(opinions []*opinion, i int, without Rule) (held Reason, reap bool) 
 
 // steady reports whether every node's state of a tombstone is the same in both polls. On a node without the key the
 // whole slot must be unchanged, because it might otherwise have received an old object in between and passed it on.
-func steady(before, after []*opinion, was, is int) bool {
+func steady(before, after []*vote, was, is int) bool {
 	for n := range after {
 		if before[n].states[was] != after[n].states[is] {
 			return false
@@ -107,7 +107,7 @@ func steady(before, after []*opinion, was, is int) bool {
 }
 
 // forgetTxn erases a tombstone on its shard, if it is unchanged.
-type forgetting struct{ item }
+type forgetTxn struct{ item }
 
 // isTombstone reports whether o is the item's tombstone.
 func (i *item) isTombstone(o *object.Object) bool {

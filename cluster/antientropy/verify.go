@@ -24,17 +24,17 @@ func (r *Repairer) verifyLoop(ctx context.Context) {
 
 // verify checks a slot's tree against its data and corrects it. The bytes read are charged to the throttle.
 func (r *Repairer) verify(ctx context.Context, slot object.Slot) error {
-	if err := r.pace.Wait(ctx); err != nil {
+	if err := r.limiter.Wait(ctx); err != nil {
 		return err
 	}
 	v, err := r.o.Store.Verify(slot)
-	r.pace.Spend(v.Bytes)
+	r.limiter.Spend(v.Bytes)
 	if err != nil {
 		return err
 	}
 	r.stats.verified.Add(1)
 	if wrong := v.Buckets + v.Counts; wrong > 0 {
-		r.stats.mended.Add(uint64(wrong))
+		r.stats.corrected.Add(uint64(wrong))
 		r.o.Logger.Warn("the tree of a slot was wrong and has been mended", "slot", slot, "buckets", v.Buckets, "counts", v.Counts)
 	}
 	return nil

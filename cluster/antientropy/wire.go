@@ -77,7 +77,7 @@ func appendSlots(b []byte, set *engine.SlotSet) []byte {
 }
 
 // A request for leaves is the start position followed by the ranges, in slot order.
-func appendLeavesRequest(b []byte, from Place, ranges []Range) []byte {
+func appendLeavesRequest(b []byte, from Position, ranges []Range) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(from))
 	for _, r := range ranges {
 		b = binary.BigEndian.AppendUint16(b, uint16(r.Slot))
@@ -86,9 +86,9 @@ func appendLeavesRequest(b []byte, from Place, ranges []Range) []byte {
 	return b
 }
 
-func decodeLeavesRequest(b []byte) (from Place, ranges []Range, err error) {
+func decodeLeavesRequest(b []byte) (from Position, ranges []Range, err error) {
 	r := wire.NewReader(b)
-	from = Place(r.Uint64())
+	from = Position(r.Uint64())
 	for r.Len() > 0 && len(ranges) < bucketsAtOnce {
 		next := Range{Slot: object.Slot(r.Uint16()), Buckets: r.Uint16()}
 		if next.Slot >= object.Slots || len(ranges) > 0 && next.Slot <= ranges[len(ranges)-1].Slot {
@@ -106,12 +106,12 @@ func appendLeaf(b []byte, l *Leaf) []byte {
 	return wire.AppendKey(b, l.Key)
 }
 
-func decodeLeaves(b []byte) (next Place, leaves []Leaf, err error) {
+func decodeLeaves(b []byte) (next Position, leaves []Leaf, err error) {
 	r := wire.NewReader(b)
-	next = Place(r.Uint64())
+	next = Position(r.Uint64())
 	for r.Len() > 0 {
 		l := Leaf{Digest: causal.Digest(r.Uint64()), Key: r.Key()}
-		l.Place = placeOf(l.Key)
+		l.Position = positionOf(l.Key)
 		leaves = append(leaves, l)
 	}
 	return next, leaves, r.Err(ErrMalformed)

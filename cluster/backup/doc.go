@@ -25,9 +25,9 @@ const Buckets = object.Slots * merkle.Buckets
 type Place uint64
 
 // PositionOf returns the position of a key, whose DB must be the stored database number.
-func PlaceOf(key object.Key) Place { return placeAt(key.Slot(), merkle.PositionOf(key)) }
+func PlaceOf(key object.Key) Place { return positionAt(key.Slot(), merkle.PositionOf(key)) }
 
-func placeAt(slot object.Slot, at merkle.Position) Place {
+func positionAt(slot object.Slot, at merkle.Position) Place {
 	return Place(slot)<<merkle.PositionBits | Place(at)
 }
 

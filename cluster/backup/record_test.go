@@ -23,8 +23,8 @@ func FuzzNext(f *testing.F) {
 	})
 }
 
-// A bucket has the places from its first to that of the next.
-func TestPlaces(t *testing.T) {
+// A bucket spans the positions from its first to the first of the next bucket.
+func TestPositions(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "{a}d"} {
 		key := object.Key{DB: 1, Name: name}
 		p := PlaceOf(key)

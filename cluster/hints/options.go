@@ -44,13 +44,13 @@ type Options struct {
 
 const (
 	// pollInterval is how often the owners are checked. A reconnecting owner is checked at once.
-	lookPause = time.Second
+	pollInterval = time.Second
 	// retryMin and retryMax bound the exponential backoff after a failure.
 	retryMin, retryMax = time.Second, time.Minute
 	// The limit on hints per message varies between minBatch and maxBatch. A message is also full at maxBatchBytes,
 	// which its last hint may exceed. One message is in flight per owner.
-	fewAtOnce, atOnce, bytesAtOnce = 32, 128, 256 << 10
+	minBatch, maxBatch, maxBatchBytes = 32, 128, 256 << 10
 	// minCost is the minimum number of bytes that a hint is charged to the throttle. It accounts for the fixed cost of
 	// reading, merging and deleting it.
-	leastCost = 4 << 10
+	minCost = 4 << 10
 )

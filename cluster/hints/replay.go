@@ -29,7 +29,7 @@ var (
 )
 
 // batch is the hints of one message.
-type letter struct {
+type batch struct {
 	ring    uint64 // the ring version by which the recipient was chosen
 	items   []item
 	payload []byte
@@ -42,38 +42,38 @@ type item struct {
 	from, to int // its range in the batch's payload
 }
 
-func (l *letter) add(h *engine.HintRow) {
+func (l *batch) add(h *engine.HintRow) {
 	from := len(l.payload)
 	l.payload = coordinator.AppendObject(l.payload, h.Key, h.Encoding)
 	l.items = append(l.items, item{h.Key, h.Digest, from, len(l.payload)})
 }
 
 // full reports whether the batch has reached limit hints or maxBatchBytes.
-func (l *letter) full(most int) bool { return len(l.items) >= most || len(l.payload) >= bytesAtOnce }
+func (l *batch) full(limit int) bool { return len(l.items) >= limit || len(l.payload) >= maxBatchBytes }
 
 // triage sorts the next hints of an owner by what to do with them.
-type share struct {
-	present letter       // to deliver: the owner is up
+type triage struct {
+	present batch        // to deliver: the owner is up
 	moved   []object.Key // to reassign: the owner is not a primary of their slots, or is this node
-	aged    letter       // to expire: the owner is down and they are old
+	aged    batch        // to expire: the owner is down and they are old
 }
 
 // replay makes one pass over the hints of an owner. It continues after failed batches, unless the owner is lost.
 func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
-	var place engine.HintPlace
-	var g gait
+	var position engine.HintPlace
+	var g batchSizer
 	for more := true; more; {
-		if err := r.pace.Wait(ctx); err != nil {
+		if err := r.limiter.Wait(ctx); err != nil {
 			return err
 		}
 		began := time.Now()
-		var s share
+		var s triage
 		var err error
-		if place, err = r.gather(id, place, g.letter(), &s); err != nil {
+		if position, err = r.gather(id, position, g.limit(), &s); err != nil {
 			return err
 		}
-		more = place != nil
-		if err := r.pass(id, s.moved); err != nil {
+		more = position != nil
+		if err := r.reassign(id, s.moved); err != nil {
 			failed = err
 		}
 		if err := r.deliver(ctx, id, &s.present); err != nil {
@@ -81,11 +81,11 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 				return err
 			}
 		}
-		if err := r.letGo(ctx, id, &s.aged); err != nil {
+		if err := r.expire(ctx, id, &s.aged); err != nil {
 			failed = err
 		}
-		if rest := g.took(time.Since(began), r.o.Settings().Rate); more {
-			if err := throttle.Sleep(ctx, rest); err != nil {
+		if pause := g.observe(time.Since(began), r.o.Settings().Rate); more {
+			if err := throttle.Sleep(ctx, pause); err != nil {
 				return err
 			}
 		}
@@ -94,7 +94,7 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 }
 
 // gather reads the next hints of an owner, up to limit per category.
-func (r *Replayer) gather(id engine.Owner, from engine.HintPlace, most int, s *share) (next engine.HintPlace, err error) {
+func (r *Replayer) gather(id engine.Owner, from engine.HintPlace, limit int, s *triage) (next engine.HintPlace, err error) {
 	table, up := r.o.Ring(), r.o.Peers.Up(string(id))
 	s.present.ring = table.Version()
 	old := r.o.Now().Add(-r.o.Settings().MaxAge).UnixMilli()
@@ -112,7 +112,7 @@ func (r *Replayer) gather(id engine.Owner, from engine.HintPlace, most int, s *s
 		case since <= old:
 			s.aged.add(h)
 		}
-		return !s.present.full(most) && !s.aged.full(most) && len(s.moved) < most && looked < 16*most
+		return !s.present.full(limit) && !s.aged.full(limit) && len(s.moved) < limit && looked < 16*limit
 	})
 }
 
@@ -138,12 +138,12 @@ func isGone(t *ring.Table, id ring.NodeID) bool {
 }
 
 // deliver sends hints to their owner, and releases those that it acknowledges.
-func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *letter) error {
+func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch) error {
 	if len(l.items) == 0 {
 		return nil
 	}
 	if mutant.DropsHintsUnconfirmed {
-		r.strike(id, l.items)
+		r.release(id, l.items)
 	}
 	has, err := r.send(ctx, ring.NodeID(id), l)
 	if err != nil {
@@ -155,7 +155,7 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *letter) erro
 			confirmed = append(confirmed, l.items[i])
 		}
 	}
-	r.stats.replayed.Add(uint64(r.strike(id, confirmed)))
+	r.stats.replayed.Add(uint64(r.release(id, confirmed)))
 	if refused := len(l.items) - len(confirmed); refused > 0 {
 		return fmt.Errorf("%w: %d hints", errRefused, refused)
 	}
@@ -163,8 +163,8 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *letter) erro
 }
 
 // send sends objects to a node as merges, and reports which of them it has acknowledged.
-func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *letter) (has []bool, err error) {
-	r.pace.Spend(max(len(l.payload), len(l.items)*leastCost))
+func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *batch) (has []bool, err error) {
+	r.limiter.Spend(max(len(l.payload), len(l.items)*minCost))
 	replies := make(chan transport.Reply, 1)
 	r.o.Peers.CallBy(string(id), coordinator.KindReplicate, l.ring, l.payload, r.o.Settings().Timeout+transport.Arrival(len(l.payload)),
 		func(reply transport.Reply) { replies <- reply })
@@ -191,7 +191,7 @@ func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *letter) (has []b
 
 // expire sends the old hints of an unreachable owner to the other primaries, and drops those that W of them
 // acknowledge.
-func (r *Replayer) letGo(ctx context.Context, id engine.Owner, l *letter) error {
+func (r *Replayer) expire(ctx context.Context, id engine.Owner, l *batch) error {
 	if len(l.items) == 0 {
 		return nil
 	}
@@ -201,7 +201,7 @@ func (r *Replayer) letGo(ctx context.Context, id engine.Owner, l *letter) error 
 		if n.ID == ring.NodeID(id) {
 			continue
 		}
-		mine := l.of(table, n.ID)
+		mine := l.forPrimary(table, n.ID)
 		if n.ID == r.o.Self {
 			r.adopt(mine.items, holders)
 			continue
@@ -225,7 +225,7 @@ func (r *Replayer) letGo(ctx context.Context, id engine.Owner, l *letter) error 
 			held = append(held, i)
 		}
 	}
-	dropped := r.strike(id, held)
+	dropped := r.release(id, held)
 	r.stats.aged.Add(uint64(dropped))
 	if dropped > 0 {
 		r.o.Logger.Warn("old hints were let go, anti-entropy brings what they held", "owner", id, "hints", dropped)
@@ -237,8 +237,8 @@ func (r *Replayer) letGo(ctx context.Context, id engine.Owner, l *letter) error 
 }
 
 // forPrimary returns the hints of the slots of which a node is a primary. The result can be sent, but not split again.
-func (l *letter) of(table *ring.Table, id ring.NodeID) *letter {
-	out := &letter{ring: table.Version()}
+func (l *batch) forPrimary(table *ring.Table, id ring.NodeID) *batch {
+	out := &batch{ring: table.Version()}
 	for _, i := range l.items {
 		if slices.Contains(table.Primaries(i.key.Slot()), id) {
 			out.items = append(out.items, i)
@@ -266,31 +266,33 @@ func (r *Replayer) run(n int, body func(i int) (object.Slot, engine.Body)) []*en
 }
 
 // release removes an owner from acknowledged hints that are unchanged, and returns their number.
-func (r *Replayer) strike(id engine.Owner, items []item) (struck int) {
-	bodies := make([]striking, len(items))
+func (r *Replayer) release(id engine.Owner, items []item) (released int) {
+	bodies := make([]releaseTxn, len(items))
 	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) {
-		bodies[i] = striking{item: items[i], owner: id}
+		bodies[i] = releaseTxn{item: items[i], owner: id}
 		return items[i].key.Slot(), &bodies[i]
 	})
 	for i, t := range tasks {
-		if t.Err == nil && bodies[i].struck {
-			struck++
+		if t.Err == nil && bodies[i].released {
+			released++
 		}
 	}
-	return struck
+	return released
 }
 
-type striking struct {
+type releaseTxn struct {
 	item
-	owner  engine.Owner
-	struck bool
+	owner    engine.Owner
+	released bool
 }
 
-func (s *striking) Run(access *engine.Access) { s.struck = access.StrikeHint(s.key, s.owner, s.digest) }
+func (s *releaseTxn) Run(access *engine.Access) {
+	s.released = access.StrikeHint(s.key, s.owner, s.digest)
+}
 
 // adopt merges hints into this store, which is a primary of their slots, and counts it as a holder.
 func (r *Replayer) adopt(items []item, holders map[object.Key]int) {
-	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) { return items[i].key.Slot(), adopting{items[i].key} })
+	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) { return items[i].key.Slot(), adoptTxn{items[i].key} })
 	for i, t := range tasks {
 		if t.Err == nil {
 			holders[items[i].key]++
@@ -298,9 +300,9 @@ func (r *Replayer) adopt(items []item, holders map[object.Key]int) {
 	}
 }
 
-type adopting struct{ key object.Key }
+type adoptTxn struct{ key object.Key }
 
-func (a adopting) Run(access *engine.Access) {
+func (a adoptTxn) Run(access *engine.Access) {
 	if h := access.Hint(a.key); h != nil {
 		access.Merge(a.key, h.Object)
 	}
@@ -308,10 +310,10 @@ func (a adopting) Run(access *engine.Access) {
 
 // reassign transfers hints from an owner that is not a primary to the current and future primaries. If this node is one
 // of them, it merges the hints itself.
-func (r *Replayer) pass(id engine.Owner, keys []object.Key) error {
+func (r *Replayer) reassign(id engine.Owner, keys []object.Key) error {
 	table := r.o.Ring()
 	tasks := r.run(len(keys), func(i int) (object.Slot, engine.Body) {
-		p := &passing{key: keys[i], from: id}
+		p := &reassignTxn{key: keys[i], from: id}
 		slot := p.key.Slot()
 		for _, to := range append(slices.Clone(table.Lasting(slot)), table.Next(slot)...) {
 			if !isPrimary(table, slot, to) {
@@ -333,19 +335,19 @@ func (r *Replayer) pass(id engine.Owner, keys []object.Key) error {
 	return nil
 }
 
-type passing struct {
+type reassignTxn struct {
 	key   object.Key
 	from  engine.Owner
 	to    []engine.Owner
 	adopt bool
 }
 
-func (p *passing) Run(access *engine.Access) {
+func (p *reassignTxn) Run(access *engine.Access) {
 	if len(p.to) == 0 && !p.adopt {
 		return // no node is left to receive it
 	}
 	if p.adopt {
-		adopting{p.key}.Run(access)
+		adoptTxn{p.key}.Run(access)
 	}
 	access.PassHint(p.key, p.from, p.to)
 }

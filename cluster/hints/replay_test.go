@@ -14,7 +14,7 @@ import (
 const soon = 3 * time.Second
 
 func TestHintsReachTheirOwnerWhenItIsBack(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		keys := w.keys(1000)
 		for i, key := range keys {
 			w.keep(key, fmt.Sprint(i), w.ids[0])
@@ -38,7 +38,7 @@ func TestHintsReachTheirOwnerWhenItIsBack(t *testing.T) {
 }
 
 func TestAHintStaysUntilEveryOwnerHasConfirmed(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0], w.ids[1])
 		w.arrive(w.ids[0])
@@ -56,7 +56,7 @@ func TestAHintStaysUntilEveryOwnerHasConfirmed(t *testing.T) {
 }
 
 func TestAHintWhoseConfirmationIsLostIsSentAgain(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0])
 		w.change(func() { w.lose = 4 })
@@ -78,7 +78,7 @@ func TestAHintWhoseConfirmationIsLostIsSentAgain(t *testing.T) {
 }
 
 func TestAWriteThatComesMeanwhileIsSentToo(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.keep(key, "old", w.ids[0])
 		w.change(func() { w.meanwhile = func() { w.keep(key, "new", w.ids[0]) } })
@@ -91,7 +91,7 @@ func TestAWriteThatComesMeanwhileIsSentToo(t *testing.T) {
 }
 
 func TestReplayGoesOnAfterARestartOfTheHolder(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		keys := w.keys(600)
 		for _, key := range keys {
 			w.keep(key, "v", w.ids[0])
@@ -114,14 +114,14 @@ func TestReplayGoesOnAfterARestartOfTheHolder(t *testing.T) {
 }
 
 func TestReplayKeepsToItsRate(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		for _, key := range w.keys(400) {
 			w.keep(key, strings.Repeat("v", 8000), w.ids[0])
 		}
 		w.setRate(100 << 10)
 		w.arrive(w.ids[0])
 		time.Sleep(10 * time.Second)
-		if get(w, &w.bytes) < 700<<10 || get(w, &w.bytes) > 1000<<10+2*bytesAtOnce {
+		if get(w, &w.bytes) < 700<<10 || get(w, &w.bytes) > 1000<<10+2*maxBatchBytes {
 			t.Fatalf("%d bytes in 10 s", get(w, &w.bytes))
 		}
 		w.setRate(0)
@@ -134,24 +134,24 @@ func TestReplayKeepsToItsRate(t *testing.T) {
 	})
 }
 
-// Small hints count as leastCost: a hundred bytes take as long to merge as some thousand.
+// Small hints count as minCost, because a hundred bytes take as long to merge as a few thousand.
 func TestSmallHintsKeepToTheRateToo(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		for _, key := range w.keys(2000) {
 			w.keep(key, "v", w.ids[0])
 		}
-		w.setRate(100 * leastCost)
+		w.setRate(100 * minCost)
 		w.arrive(w.ids[0])
 		time.Sleep(10 * time.Second)
-		if left := w.left(); left < 2000-1000-2*fewAtOnce || left > 2000-900 {
+		if left := w.left(); left < 2000-1000-2*minBatch || left > 2000-900 {
 			t.Fatalf("%d of 2000 are left after 10 s at 100 a second", left)
 		}
 	})
 }
 
-// An owner that takes long is let alone for as long, and given more at once, for that its rate asks.
+// A slow owner gets an equally long pause, and larger batches to reach the rate.
 func TestReplayRestsAsLongAsItWorks(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		for _, key := range w.keys(2000) {
 			w.keep(key, "v", w.ids[0])
 		}
@@ -164,14 +164,14 @@ func TestReplayRestsAsLongAsItWorks(t *testing.T) {
 		if n := w.messages(w.ids[0]); n != 5 {
 			t.Fatalf("%d messages in a second, each of which takes a tenth", n)
 		}
-		if left := w.left(); left != 2000-fewAtOnce-9*atOnce {
+		if left := w.left(); left != 2000-minBatch-9*maxBatch {
 			t.Fatalf("%d hints left", left)
 		}
 	})
 }
 
-func TestAnOwnerThatLeftTheRingIsStruckOff(t *testing.T) {
-	inWorld(t, func(w *world) {
+func TestAnOwnerThatLeftTheRingIsReleased(t *testing.T) {
+	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0])
 		w.arrive(w.ids[1:3]...)
@@ -190,10 +190,10 @@ func TestAnOwnerThatLeftTheRingIsStruckOff(t *testing.T) {
 	})
 }
 
-// A coordinator may go by an older ring, so its hint comes when the holder has gone through the others.
+// A coordinator with an older ring may create a hint after the holder has processed the others.
 func TestALateHintForAnOwnerThatIsGoneReachesThePrimaries(t *testing.T) {
 	for _, state := range []ring.State{ring.Removed, ring.Removing} {
-		inWorld(t, func(w *world) {
+		withHarness(t, func(w *harness) {
 			keys := w.keys(2)
 			w.arrive(w.ids[1:3]...)
 			w.ring(state, ring.Member, ring.Member, ring.Member)
@@ -208,9 +208,9 @@ func TestALateHintForAnOwnerThatIsGoneReachesThePrimaries(t *testing.T) {
 	}
 }
 
-// A node that is to become a primary stands in for those that are, and so for its future self.
+// A future primary acts as a fallback for the current ones, and so holds hints for itself.
 func TestWhatTheHolderOwesItselfIsItsOwn(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.ring(ring.Leaving, ring.Member, ring.Member, ring.Member)
 		time.Sleep(soon)
@@ -228,7 +228,7 @@ func TestWhatTheHolderOwesItselfIsItsOwn(t *testing.T) {
 }
 
 func TestAnOldHintGoesOnlyWhenOthersHaveIt(t *testing.T) {
-	inWorld(t, func(w *world) {
+	withHarness(t, func(w *harness) {
 		key := w.keys(1)[0]
 		w.keep(key, "v", w.ids[0])
 		w.arrive(w.ids[1])

@@ -15,11 +15,11 @@ import (
 // Replayer delivers the hints of one store. Run works until its context ends. The other methods are safe for concurrent
 // use, also before Run.
 type Replayer struct {
-	o     Options
-	pace  throttle.RateLimiter
-	stats counters
-	begun int64         // Unix milliseconds
-	wake  chan struct{} // signals that an owner may have reconnected
+	o       Options
+	limiter throttle.RateLimiter
+	stats   counters
+	begun   int64         // Unix milliseconds
+	wake    chan struct{} // signals that an owner may have reconnected
 
 	mu     sync.Mutex // guards owners
 	owners map[engine.Owner]*owner
@@ -45,7 +45,7 @@ type Stats struct {
 // New returns a Replayer.
 func New(o Options) *Replayer {
 	r := &Replayer{o: o, begun: o.Now().UnixMilli(), wake: make(chan struct{}, 1), owners: map[engine.Owner]*owner{}}
-	r.pace.Rate = func() int64 { return o.Settings().Rate }
+	r.limiter.Rate = func() int64 { return o.Settings().Rate }
 	return r
 }
 
@@ -59,7 +59,7 @@ func (r *Replayer) Run(ctx context.Context) {
 				running.Go(func() { r.end(ctx, o.Owner, r.replay(ctx, o.Owner)) })
 			}
 		}
-		timer := time.NewTimer(lookPause)
+		timer := time.NewTimer(pollInterval)
 		select {
 		case <-timer.C:
 		case <-r.wake:

@@ -14,25 +14,25 @@ import (
 // partition; those have even ids and do merge.
 type ClusterID uint64
 
-func drawClusterID(alone bool) ClusterID {
+func newClusterID(standalone bool) ClusterID {
 	id := ClusterID(rand.Uint64()) &^ 1
-	if alone {
+	if standalone {
 		return id | 1
 	}
 	return max(id, 2)
 }
 
-func (c ClusterID) begunAlone() bool { return c&1 != 0 }
+func (c ClusterID) foundedStandalone() bool { return c&1 != 0 }
 
 // merge returns the id that two nodes share after they have exchanged ids. ok is false if their clusters must not
 // merge. The smallest id wins, so the order of exchanges does not matter.
-func (c ClusterID) meet(o ClusterID) (both ClusterID, ok bool) {
+func (c ClusterID) merge(o ClusterID) (both ClusterID, ok bool) {
 	switch {
 	case c == o, o == 0:
 		return c, true
 	case c == 0:
 		return o, true
-	case c.begunAlone() || o.begunAlone():
+	case c.foundedStandalone() || o.foundedStandalone():
 		return c, false
 	}
 	return min(c, o), true
@@ -50,6 +50,6 @@ func (m *Membership) ClusterID() ClusterID {
 
 // IsCompatible reports whether a node with the given cluster id may belong to this node's cluster.
 func (m *Membership) Fits(id ClusterID) bool {
-	_, ok := m.ClusterID().meet(id)
+	_, ok := m.ClusterID().merge(id)
 	return ok
 }

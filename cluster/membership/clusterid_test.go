@@ -19,7 +19,7 @@ import (
 // clusterID is the id of a node's cluster as it is known and on disk, which must be the same.
 func (n *node) clusterID() ClusterID {
 	n.t.Helper()
-	n.Membership.changes.Lock() // what is saved is known a moment later
+	n.Membership.changes.Lock() // saved state is published slightly later
 	defer n.Membership.changes.Unlock()
 	n.Membership.mu.Lock()
 	defer n.Membership.mu.Unlock()
@@ -41,7 +41,7 @@ func awaitClusterID(t *testing.T, nodes []*node) (id ClusterID) {
 
 func gossipAt(i int) string { return net.JoinHostPort(host(i), fmt.Sprint(gossipPort)) }
 
-// joins has a node join others, as no member yet.
+// joins configures a node as joining through seeds.
 func joins(others ...int) func(*Options) {
 	return func(o *Options) {
 		o.Self.State, o.Join = ring.Joining, nil
@@ -51,14 +51,14 @@ func joins(others ...int) func(*Options) {
 	}
 }
 
-// begins has a node begin a cluster alone.
+// begins configures a node to found a standalone cluster.
 func begins(o *Options) { o.Join = nil }
 
 func TestClusterIDsMeet(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := ClusterID(rapid.Uint64Range(0, 6).Draw(t, "a")), ClusterID(rapid.Uint64Range(0, 6).Draw(t, "b"))
-		ab, ok := a.meet(b)
-		ba, same := b.meet(a)
+		ab, ok := a.merge(b)
+		ba, same := b.merge(a)
 		if want := a == b || a == 0 || b == 0 || a%2 == 0 && b%2 == 0; ok != want || same != want {
 			t.Fatalf("%v and %v merge: %v, the other way round %v", a, b, ok, same)
 		}
@@ -87,14 +87,14 @@ func (n *node) allHave(text string) bool {
 	return len(m.alive) > 0
 }
 
-// A joining node learns the id of the cluster from the first that it meets, and has it after a restart.
+// A joining node adopts the cluster id of the first node that it reaches, and keeps it across a restart.
 func TestJoinerTakesTheClusterID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
 		nodes := []*node{start(t, w, 1, nil), start(t, w, 2, joins(1)), start(t, w, 3, joins(2))}
 		awaitTogether(t, nodes)
 		begun := nodes[0].clusterID()
-		if !begun.begunAlone() {
+		if !begun.foundedStandalone() {
 			t.Errorf("a node without others to join began %v", begun)
 		}
 		await(t, "all tell the others of it", func() bool {
@@ -117,9 +117,9 @@ func TestJoinerTakesTheClusterID(t *testing.T) {
 	})
 }
 
-// A member that has lost its directory and is not told to join begins a cluster of its own. The others call it at its old address, and
-// neither side takes anything from the other, also where it has its old id.
-func TestClustersBegunApart(t *testing.T) {
+// A member that lost its directory and has no seeds founds its own cluster. The others dial its old address, and
+// neither side accepts the other's state, even if it has its old id.
+func TestClustersFoundedSeparately(t *testing.T) {
 	for _, named := range []int{3, 4} {
 		t.Run(fmt.Sprint("as node ", named), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -127,21 +127,21 @@ func TestClustersBegunApart(t *testing.T) {
 				members := startMany(t, w, 3)
 				stop(members[2])
 				before := members[0].record(3)
-				alone := start(t, w, named, func(o *Options) { o.Self.Host, o.Join = host(3), nil })
-				defer stop(append(members[:2], alone)...)
+				standalone := start(t, w, named, func(o *Options) { o.Self.Host, o.Join = host(3), nil })
+				defer stop(append(members[:2], standalone)...)
 				time.Sleep(10 * time.Minute)
-				if got := alone.Records(); len(got) != 1 || alone.sees(members[0]) {
+				if got := standalone.Records(); len(got) != 1 || standalone.sees(members[0]) {
 					t.Errorf("the node that began anew knows %v", got)
 				}
 				for _, n := range members[:2] {
-					if got := n.Records(); len(got) != 3 || got[2] != before || n.sees(alone) {
+					if got := n.Records(); len(got) != 3 || got[2] != before || n.sees(standalone) {
 						t.Errorf("a member knows %v", got)
 					}
-					if err := n.Learn(alone.Encoded()); !errors.Is(err, ErrOtherCluster) {
+					if err := n.Learn(standalone.Encoded()); !errors.Is(err, ErrOtherCluster) {
 						t.Errorf("learning from the other cluster ends with %v", err)
 					}
 				}
-				for n, other := range map[*node]int{members[0]: 3, members[1]: 3, alone: 1} {
+				for n, other := range map[*node]int{members[0]: 3, members[1]: 3, standalone: 1} {
 					if !n.logged("a node was refused", "with join, on an empty directory", gossipAt(other)) {
 						t.Errorf("the log does not tell of node %d:\n%s", other, &n.log)
 					}
@@ -154,7 +154,7 @@ func TestClustersBegunApart(t *testing.T) {
 	}
 }
 
-// Nodes that were told of each other may both begin the cluster, as in a partition. They find together.
+// Nodes with each other as seeds may both found the cluster, as in a partition. Their clusters merge.
 func TestClustersBegunTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
@@ -172,7 +172,7 @@ func TestClustersBegunTogether(t *testing.T) {
 			}
 		}
 		one, other := awaitClusterID(t, nodes[:2]), awaitClusterID(t, nodes[2:])
-		if one == other || one.begunAlone() || other.begunAlone() {
+		if one == other || one.foundedStandalone() || other.foundedStandalone() {
 			t.Errorf("the two sides began %v and %v", one, other)
 		}
 		w.heal()
@@ -183,7 +183,7 @@ func TestClustersBegunTogether(t *testing.T) {
 	})
 }
 
-// A node that has met others knows that there is no cluster only when it has called all its seeds.
+// A node can conclude that there is no cluster only after it has dialed all its seeds.
 func TestAllSeedsAreAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
@@ -191,14 +191,14 @@ func TestAllSeedsAreAsked(t *testing.T) {
 		nodes := []*node{start(t, w, 2, joins(3, 1)), start(t, w, 3, joins(2, 1))}
 		defer stop(nodes...)
 		awaitTogether(t, nodes)
-		if nodes[0].Asked() {
+		if nodes[0].SeedsDialed() {
 			t.Error("it takes all seeds for called while one may yet answer")
 		}
-		await(t, "all seeds were called", nodes[0].Asked)
+		await(t, "all seeds were called", nodes[0].SeedsDialed)
 	})
 }
 
-// A node whose seeds are of two clusters joins one of them, and brings neither news of the other.
+// A node whose seeds belong to two clusters joins one of them, and leaks no state between them.
 func TestSeedsOfTwoClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
@@ -220,7 +220,7 @@ func TestSeedsOfTwoClusters(t *testing.T) {
 	})
 }
 
-// Records that were kept before clusters had ids are taken as they are, and their nodes agree on one.
+// Records saved before clusters had ids are accepted, and their nodes agree on an id.
 func TestRecordsWithoutClusterID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
@@ -232,33 +232,33 @@ func TestRecordsWithoutClusterID(t *testing.T) {
 		}
 		defer stop(nodes...)
 		awaitTogether(t, nodes)
-		if got := awaitClusterID(t, nodes); got.begunAlone() {
+		if got := awaitClusterID(t, nodes); got.foundedStandalone() {
 			t.Errorf("the cluster is %v", got)
 		}
 	})
 }
 
-// A node that has been a cluster of its own is told when that which it is to join is another, whether that answers at once or later.
-func TestAloneMeetsAnotherCluster(t *testing.T) {
+// A formerly standalone node is notified if its seeds belong to another cluster, whether they respond at once or later.
+func TestStandaloneMeetsAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
-		alone := start(t, w, 2, begins)
-		stop(alone)
-		var told atomic.Int64
-		alone = start(t, w, 2, func(o *Options) {
-			o.Storage, o.Join, o.Events.OtherCluster = alone.disk, []string{gossipAt(1)}, func() { told.Add(1) }
+		standalone := start(t, w, 2, begins)
+		stop(standalone)
+		var loggedAt atomic.Int64
+		standalone = start(t, w, 2, func(o *Options) {
+			o.Storage, o.Join, o.Events.OtherCluster = standalone.disk, []string{gossipAt(1)}, func() { loggedAt.Add(1) }
 		})
 		time.Sleep(time.Minute)
-		if told.Load() != 0 {
+		if loggedAt.Load() != 0 {
 			t.Error("it was told of another cluster although nobody answers")
 		}
 		first := start(t, w, 1, begins)
 		defer stop(first)
-		await(t, "it is told", func() bool { return told.Load() > 0 })
-		stop(alone)
+		await(t, "it is told", func() bool { return loggedAt.Load() > 0 })
+		stop(standalone)
 		o := options(w, 2)
-		o.Storage, o.Transport = alone.disk, w.open(host(2), gossipPort)
-		o.Logger = alone.options.Logger
+		o.Storage, o.Transport = standalone.disk, w.open(host(2), gossipPort)
+		o.Logger = standalone.options.Logger
 		if _, err := Start(o); !errors.Is(err, ErrOtherCluster) || !strings.Contains(err.Error(), gossipAt(1)) {
 			t.Errorf("starting again ends with %v", err)
 		}
@@ -269,12 +269,12 @@ func TestAloneMeetsAnotherCluster(t *testing.T) {
 	})
 }
 
-// Members whose join names a node of another cluster, as a node that has lost its directory is, stay what they are.
+// Members stay in their cluster if a seed belongs to another one, as a node that lost its directory does.
 func TestMembersMeetAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
-		var told atomic.Int64
-		tells := func(o *Options) { o.Events.OtherCluster = func() { told.Add(1) } }
+		var loggedAt atomic.Int64
+		tells := func(o *Options) { o.Events.OtherCluster = func() { loggedAt.Add(1) } }
 		nodes := []*node{
 			start(t, w, 1, func(o *Options) { begins(o); tells(o) }),
 			start(t, w, 2, func(o *Options) { joins(1, 3)(o); tells(o) }),
@@ -284,22 +284,22 @@ func TestMembersMeetAnotherCluster(t *testing.T) {
 		defer stop(append(nodes, other)...)
 		await(t, "the other was called", func() bool { return nodes[1].logged("a node was refused", "it is of another cluster") })
 		time.Sleep(time.Minute) // of the bubble's fake clock
-		if told.Load() != 0 {
+		if loggedAt.Load() != 0 {
 			t.Error("a member takes its cluster for one that is to be given up")
 		}
 	})
 }
 
-// A node that has been alone and is told to join nodes that are yet to join a cluster has them join its own.
-func TestAloneMeetsJoiners(t *testing.T) {
+// A standalone node whose seeds have no cluster yet makes them join its own.
+func TestStandaloneMeetsJoiners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
-		alone := start(t, w, 1, begins)
-		begun := alone.clusterID()
-		stop(alone)
+		standalone := start(t, w, 1, begins)
+		begun := standalone.clusterID()
+		stop(standalone)
 		nodes := []*node{nil, start(t, w, 2, joins(1, 3)), start(t, w, 3, joins(1, 2))}
 		awaitTogether(t, nodes[1:])
-		nodes[0] = start(t, w, 1, func(o *Options) { o.Storage, o.Join = alone.disk, []string{gossipAt(2)} })
+		nodes[0] = start(t, w, 1, func(o *Options) { o.Storage, o.Join = standalone.disk, []string{gossipAt(2)} })
 		defer stop(nodes...)
 		awaitTogether(t, nodes)
 		if got := awaitClusterID(t, nodes); got != begun {

@@ -48,4 +48,4 @@ func (m *Membership) Databases() Databases {
 
 // TakeDatabases adopts a local or remote mapping if it is newer. On return it has been saved and Events.Databases has
 // been called.
-func (m *Membership) TakeDatabases(d Databases) { _ = m.take(&encoded{Databases: &d}) }
+func (m *Membership) TakeDatabases(d Databases) { _ = m.apply(&encoded{Databases: &d}) }

@@ -30,21 +30,21 @@ func TestDatabasesTravelWithRecords(t *testing.T) {
 			t.Errorf("it took %s", took)
 		}
 
-		// A node that joins later has them with the first record of another node, also when the node is gone that made them.
+		// A later joiner receives the mapping with its first record, even if the node that made it is gone.
 		stop(nodes[1])
-		told := false
+		loggedAt := false
 		late := start(t, w, 4, func(o *Options) { o.Self.Store = 4 })
 		await(t, "a record of another", func() bool {
-			if len(late.Records()) > 1 && !told {
-				told = true
+			if len(late.Records()) > 1 && !loggedAt {
+				loggedAt = true
 				if d := late.Databases(); d.Version != 5 || !bytes.Equal(d.Stored, []byte{1, 0}) {
 					t.Errorf("it knows others, and of databases %v", d)
 				}
 			}
-			return told
+			return loggedAt
 		})
 
-		// They are kept, and those that are back where they were are news, too.
+		// The mapping is persisted, and a swap back to the identity is an update too.
 		nodes[0].TakeDatabases(Databases{Version: 6})
 		await(t, "the newest at the last", holds([]*node{late}, 6))
 		stop(late)

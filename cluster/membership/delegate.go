@@ -75,8 +75,8 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 		return d.refuse(n, fmt.Sprintf("it has protocol %d, replicas %d, vnodes %d; here they are %d, %d, %d", h.Protocol, h.Replicas, h.Vnodes,
 			protocol, self.Replicas, self.Vnodes))
 	}
-	if _, ok := cluster.meet(h.Cluster); !ok {
-		d.m.strangers.refused(stranger{n.Address(), otherCluster})
+	if _, ok := cluster.merge(h.Cluster); !ok {
+		d.m.refusals.refused(foreignNode{n.Address(), otherCluster})
 		return ErrOtherCluster
 	}
 	return nil
@@ -84,7 +84,7 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 
 func (d *delegate) refuse(n *memberlist.Node, why string) error {
 	err := fmt.Errorf("%w: %s: %s", ErrIncompatible, n.Name, why)
-	d.m.strangers.refused(stranger{n.Address(), err.Error()})
+	d.m.refusals.refused(foreignNode{n.Address(), err.Error()})
 	return err
 }
 
@@ -97,10 +97,10 @@ func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
 }
 
 // NotifyJoin marks a node as alive.
-func (d *delegate) NotifyJoin(n *memberlist.Node) { d.note(n, true) }
+func (d *delegate) NotifyJoin(n *memberlist.Node) { d.setAlive(n, true) }
 
 // NotifyLeave marks a node as down.
-func (d *delegate) NotifyLeave(n *memberlist.Node) { d.note(n, false) }
+func (d *delegate) NotifyLeave(n *memberlist.Node) { d.setAlive(n, false) }
 
 // NotifyUpdate records a node's new metadata, which says nothing about its liveness.
 func (d *delegate) NotifyUpdate(n *memberlist.Node) {
@@ -113,13 +113,13 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) {
 }
 
 // setAlive is called with memberlist's lock held, so calls are serialized.
-func (d *delegate) note(n *memberlist.Node, alive bool) {
+func (d *delegate) setAlive(n *memberlist.Node, alive bool) {
 	m, id := d.m, ring.NodeID(n.Name)
 	m.mu.Lock()
 	m.settled = false
 	if alive {
 		m.alive[id] = *n
-		m.met[n.Address()] = true
+		m.reached[n.Address()] = true
 		if id != m.options.Self.ID && !m.joined {
 			m.joined = true
 			m.redialNow()

@@ -22,9 +22,9 @@ import (
 
 var grow = flag.String("grow", "", "measure gossip and the ring at these numbers of nodes, such as 3,10,100,500")
 
-// TestGrow measures what membership costs as the cluster grows, and prints a row of docs/figures.md for each size. All nodes are
-// in this process, on fake time and on wires that count bytes and delay nothing; processor time is that of the process, shared among
-// the nodes. Processor time of the kernel's network, and of storage, is no part of it.
+// TestGrow measures what membership costs as the cluster grows, and prints a row of docs/figures.md for each size. All
+// nodes are in this process, on fake time and on wires that count bytes and delay nothing; processor time is that of
+// the process, shared among the nodes. Processor time of the kernel's network, and of storage, is no part of it.
 func TestGrow(t *testing.T) {
 	if *grow == "" {
 		t.Skip("a measurement: run it with -grow 3,10,100,500")
@@ -50,7 +50,7 @@ func measureGrowth(t *testing.T, n int) {
 	var nodes []*grown
 	for i := range n {
 		nodes = append(nodes, startGrown(t, w, i+1, known))
-		time.Sleep(20 * time.Millisecond) // of the bubble's fake clock: the next may be told of this one
+		time.Sleep(20 * time.Millisecond) // of the bubble's fake clock: the next node may have this one as its seed
 	}
 	formed := time.Now()
 	await(t, "one cluster", func() bool { return agreed(nodes) })
@@ -85,7 +85,7 @@ func measureGrowth(t *testing.T, n int) {
 	time.Sleep(time.Minute) // of the bubble's fake clock; memberlist does not wait for its probes
 }
 
-// grown is a member that keeps what it was told last.
+// grown is a member that keeps the records last reported to it.
 type grown struct {
 	*Membership
 	mu      sync.Mutex // guards records
@@ -99,8 +99,8 @@ func grownRecord(i int) Record {
 	return r
 }
 
-// startGrown starts node i. It is a member that knows all records, so that only which nodes answer is news; or it joins, and knows
-// none.
+// startGrown starts node i, either as a member that knows all records and only has to learn liveness, or as a joining
+// node that knows none.
 func startGrown(t *testing.T, w *wires, i int, known []Record) *grown {
 	t.Helper()
 	g := &grown{}
@@ -128,8 +128,8 @@ func startGrown(t *testing.T, w *wires, i int, known []Record) *grown {
 	return g
 }
 
-// told is what the node has been told of the records.
-func (g *grown) told() []Record {
+// reported returns the records last reported to the node.
+func (g *grown) reported() []Record {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.records
@@ -138,19 +138,19 @@ func (g *grown) told() []Record {
 // agreed reports whether all know each other's records and have the same ring.
 func agreed(nodes []*grown) bool {
 	for _, g := range nodes {
-		if len(g.told()) != len(nodes) {
+		if len(g.reported()) != len(nodes) {
 			return false
 		}
 	}
 	first := ""
-	versions := map[string]uint64{} // rings of 500 nodes take a gigabyte, so nodes that were told the same share one
+	versions := map[string]uint64{} // rings of 500 nodes take a gigabyte, so nodes with equal records share one
 	for _, g := range nodes {
-		key := string(Encode(g.told()))
+		key := string(Encode(g.reported()))
 		if first == "" {
 			first = key
 		}
 		if _, ok := versions[key]; !ok {
-			versions[key] = ringOf(g.told()).Version()
+			versions[key] = ringOf(g.reported()).Version()
 		}
 		if versions[key] != versions[first] {
 			return false
@@ -159,7 +159,7 @@ func agreed(nodes []*grown) bool {
 	return true
 }
 
-// quiet waits until nobody has anything to pass on, and that for a while.
+// quiet waits until no node has had anything to broadcast for a while.
 func quiet(nodes []*grown) {
 	for last := time.Now(); time.Since(last) < time.Minute; time.Sleep(time.Second) { // of the bubble's fake clock
 		for _, g := range nodes {
@@ -170,7 +170,7 @@ func quiet(nodes []*grown) {
 	}
 }
 
-// buildTime is the processor time that one ring takes, of five the least.
+// buildTime returns the CPU time to build a ring, as the minimum of five runs.
 func buildTime(records []Record) time.Duration {
 	least := time.Duration(math.MaxInt64)
 	for range 5 {

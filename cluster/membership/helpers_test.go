@@ -189,7 +189,7 @@ func (o *output) String() string {
 	return o.b.String()
 }
 
-// node is a running Membership with its log and its notices.
+// node is a running Membership with its log and its events.
 type node struct {
 	*Membership
 	t    *testing.T
@@ -313,13 +313,13 @@ func awaitTogether(t *testing.T, nodes []*node) {
 	await(t, "nodes that know each other", func() bool { return together(nodes) })
 }
 
-// sees reports whether a node holds another to be alive, and was told so.
+// sees reports whether a node considers another alive, and has had the Up event.
 func (n *node) sees(other *node) bool {
 	id := other.options.Self.ID
 	n.mu.Lock()
-	told := n.up[id] || other == n
+	loggedAt := n.up[id] || other == n
 	n.mu.Unlock()
-	return told && n.Alive(id)
+	return loggedAt && n.Alive(id)
 }
 
 // record is what the node knows of node i.

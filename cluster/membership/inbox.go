@@ -15,7 +15,7 @@ const maxWaiting = 4096
 type inbox struct {
 	mu      sync.Mutex // guards waiting
 	waiting [][]byte
-	come    chan struct{} // signals that waiting is not empty
+	ready   chan struct{} // signals that waiting is not empty
 }
 
 func (i *inbox) add(b []byte) {
@@ -25,12 +25,12 @@ func (i *inbox) add(b []byte) {
 	}
 	i.mu.Unlock()
 	select {
-	case i.come <- struct{}{}:
+	case i.ready <- struct{}{}:
 	default:
 	}
 }
 
-func (i *inbox) take() [][]byte {
+func (i *inbox) drain() [][]byte {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	all := i.waiting
@@ -39,15 +39,15 @@ func (i *inbox) take() [][]byte {
 }
 
 // applyBroadcasts applies broadcasts as they arrive. Those that arrive during a save are saved together.
-func (m *Membership) takeBroadcasts(ctx context.Context) {
+func (m *Membership) applyBroadcasts(ctx context.Context) {
 	for {
 		select {
-		case <-m.inbox.come:
+		case <-m.inbox.ready:
 		case <-ctx.Done():
 			return
 		}
-		for _, e := range m.gather(m.inbox.take()) {
-			if err := m.take(&e); err != nil && !errors.Is(err, ErrOtherCluster) {
+		for _, e := range m.coalesce(m.inbox.drain()) {
+			if err := m.apply(&e); err != nil && !errors.Is(err, ErrOtherCluster) {
 				m.options.Logger.Warn("gossip was not understood", "error", err)
 			}
 		}
@@ -55,7 +55,7 @@ func (m *Membership) takeBroadcasts(ctx context.Context) {
 }
 
 // coalesce decodes broadcasts and combines consecutive ones from the same cluster.
-func (m *Membership) gather(all [][]byte) (out []encoded) {
+func (m *Membership) coalesce(all [][]byte) (out []encoded) {
 	for _, b := range all {
 		e, err := decode(b)
 		if err != nil {

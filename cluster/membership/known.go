@@ -56,14 +56,14 @@ func (m *Membership) load() error {
 	k.records[self.ID] = self
 	// Initial members that have each other as seeds get no id until they connect.
 	if k.cluster == 0 && self.State == ring.Member && len(k.records) == 1 && (kept != nil || len(m.options.Join) == 0) {
-		k.cluster = drawClusterID(true)
+		k.cluster = newClusterID(true)
 	}
 	k.hello = encodeHello(&k.own, k.cluster)
-	return m.keep(&k)
+	return m.save(&k)
 }
 
 // save persists k and then publishes it, even if persisting fails. Callers other than Start hold m.changes.
-func (m *Membership) keep(k *known) error {
+func (m *Membership) save(k *known) error {
 	k.encoded = encode(k.cluster, k.records.List(), k.databases)
 	k.sum = xxh3.Hash(k.encoded)
 	err := m.options.Storage.Save(k.encoded)
@@ -74,7 +74,7 @@ func (m *Membership) keep(k *known) error {
 }
 
 // apply merges another node's state.
-func (m *Membership) take(e *encoded) error {
+func (m *Membership) apply(e *encoded) error {
 	return m.update(e, func(*Record) ([]Record, error) { return e.Records, nil })
 }
 
@@ -88,44 +88,44 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 	}
 	next := m.known
 	var ok bool
-	if next.cluster, ok = next.cluster.meet(with.Cluster); !ok {
+	if next.cluster, ok = next.cluster.merge(with.Cluster); !ok {
 		return ErrOtherCluster
 	}
 	composed, err := compose(&next.own)
 	if err != nil {
 		return err
 	}
-	news := m.news(composed)
-	exchanged := with.Databases != nil && with.Databases.newer(&next.databases)
-	if exchanged {
+	updates := m.newerRecords(composed)
+	swapped := with.Databases != nil && with.Databases.newer(&next.databases)
+	if swapped {
 		next.databases = *with.Databases
 	}
-	if len(news) > 0 {
+	if len(updates) > 0 {
 		next.records = maps.Clone(next.records)
-		next.records.Merge(news)
+		next.records.Merge(updates)
 	}
 	if next.cluster == 0 && next.own.State == ring.Member { // it just founded the cluster, or predates cluster ids
-		next.cluster = drawClusterID(false)
+		next.cluster = newClusterID(false)
 	}
-	renamed := next.cluster != m.known.cluster
-	if len(news) == 0 && !exchanged && !renamed {
+	idChanged := next.cluster != m.known.cluster
+	if len(updates) == 0 && !swapped && !idChanged {
 		return nil
 	}
-	if own := next.refute(news); own != nil {
-		news = append(news, *own)
+	if own := next.refute(updates); own != nil {
+		updates = append(updates, *own)
 	}
-	if renamed {
+	if idChanged {
 		next.hello = encodeHello(&next.own, next.cluster)
 	}
-	if err := m.keep(&next); err != nil {
+	if err := m.save(&next); err != nil {
 		m.options.Logger.Error("the member records could not be saved", "error", err)
 	}
-	m.pass(&next, news, exchanged, renamed)
+	m.publish(&next, updates, swapped, idChanged)
 	return nil
 }
 
 // newerRecords returns the acceptable records that are newer than the known ones, at most one per node.
-func (m *Membership) news(records []Record) []Record {
+func (m *Membership) newerRecords(records []Record) []Record {
 	newest := Records{}
 	newest.Merge(slices.DeleteFunc(slices.Clone(records), func(r Record) bool {
 		have, ok := m.known.records[r.ID]
@@ -135,28 +135,28 @@ func (m *Membership) news(records []Record) []Record {
 }
 
 // publish gossips the changes and reports them to Events.
-func (m *Membership) pass(k *known, news []Record, exchanged, renamed bool) {
-	if renamed {
+func (m *Membership) publish(k *known, updates []Record, swapped, idChanged bool) {
+	if idChanged {
 		select {
-		case m.renamed <- struct{}{}:
+		case m.idChanged <- struct{}{}:
 		default:
 		}
 	}
-	for _, r := range news {
+	for _, r := range updates {
 		m.queue.QueueBroadcast(&broadcast{id: r.ID, message: encode(k.cluster, []Record{r}, k.databases)})
 	}
-	if exchanged || renamed {
+	if swapped || idChanged {
 		m.queue.QueueBroadcast(&broadcast{message: encode(k.cluster, nil, k.databases)})
 	}
-	if exchanged {
-		m.tellDatabases(k.databases) // before Changed, after which the node may serve clients
+	if swapped {
+		m.notifyDatabases(k.databases) // before Changed, after which the node may serve clients
 	}
-	if len(news) > 0 {
+	if len(updates) > 0 {
 		m.options.Events.Changed(k.records.List())
 	}
 }
 
-func (m *Membership) tellDatabases(d Databases) {
+func (m *Membership) notifyDatabases(d Databases) {
 	if m.options.Events.Databases != nil {
 		m.options.Events.Databases(d)
 	}
@@ -164,8 +164,8 @@ func (m *Membership) tellDatabases(d Databases) {
 
 // refute handles a record of this node that it did not write in this run: one that outlived the node's disk, or whose
 // version an earlier run used. It returns the superseding record, if one is needed.
-func (k *known) refute(news []Record) *Record {
-	for _, r := range news {
+func (k *known) refute(updates []Record) *Record {
+	for _, r := range updates {
 		if r.ID != k.own.ID || r.State == ring.Removed {
 			continue
 		}
@@ -186,13 +186,13 @@ func (k *known) refute(news []Record) *Record {
 func (m *Membership) refuses(r *Record) bool {
 	own := &m.known.own
 	if r.Replicas != own.Replicas || r.Vnodes != own.Vnodes {
-		m.strangers.refused(stranger{r.Host, fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d", r.ID, r.Replicas, r.Vnodes,
+		m.refusals.refused(foreignNode{r.Host, fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d", r.ID, r.Replicas, r.Vnodes,
 			own.Replicas, own.Vnodes)})
 		return true
 	}
 	for _, o := range m.known.records {
 		if o.ID != r.ID && o.Store == r.Store && o.State != ring.Removed && r.State != ring.Removed {
-			m.strangers.refused(stranger{r.Host, fmt.Sprintf("node %s has the number of the store of node %s: is its directory a copy?", r.ID, o.ID)})
+			m.refusals.refused(foreignNode{r.Host, fmt.Sprintf("node %s has the number of the store of node %s: is its directory a copy?", r.ID, o.ID)})
 			return true
 		}
 	}

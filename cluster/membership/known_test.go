@@ -11,7 +11,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// Gossip goes on while records are on their way to a slow disk: nothing that memberlist calls waits for them. If it did, this would never end.
+// Gossip continues while records are being saved to a slow disk. If a memberlist callback waited for the save, this
+// test would hang.
 func TestGossipDoesNotWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, newWires(), 1, nil)
@@ -19,7 +20,7 @@ func TestGossipDoesNotWaitForTheDisk(t *testing.T) {
 		d := n.disk
 		called := false
 		d.meanwhile = func() {
-			for tries := 0; !n.Membership.mu.TryLock(); tries++ { // others have it for a moment
+			for tries := 0; !n.Membership.mu.TryLock(); tries++ { // other goroutines hold it briefly
 				if tries == 1000 {
 					t.Fatal("what gossip needs is locked")
 				}

@@ -9,13 +9,13 @@ import (
 )
 
 // newLogger adapts memberlist's log to slog. Its lines begin with their level in brackets.
-func newLogger(to *slog.Logger, s *strangers) *log.Logger {
+func newLogger(to *slog.Logger, s *refusalLog) *log.Logger {
 	return log.New(logWriter{to, s}, "", 0)
 }
 
 type logWriter struct {
-	to        *slog.Logger
-	strangers *strangers
+	to       *slog.Logger
+	refusals *refusalLog
 }
 
 var levels = []struct {
@@ -31,7 +31,7 @@ var levels = []struct {
 
 // noisyLines are repeated messages about a node that is down, has moved, or has no address. They are demoted because
 // the cluster logs a lost node or a duplicate id once, and redial logs why it reaches no node.
-var signsOfLoss = []string{"Failed fallback TCP ping", "Conflicting address for", "failed to resolve"}
+var noisyLines = []string{"Failed fallback TCP ping", "Conflicting address for", "failed to resolve"}
 
 // Write logs one line.
 func (w logWriter) Write(line []byte) (int, error) {
@@ -42,10 +42,10 @@ func (w logWriter) Write(line []byte) (int, error) {
 			break
 		}
 	}
-	if slices.ContainsFunc(signsOfLoss, func(s string) bool { return bytes.Contains(text, []byte(s)) }) {
+	if slices.ContainsFunc(noisyLines, func(s string) bool { return bytes.Contains(text, []byte(s)) }) {
 		level = slog.LevelDebug
 	}
-	if w.strangers.take(string(text)) {
+	if w.refusals.intercept(string(text)) {
 		return len(line), nil
 	}
 	w.to.Log(context.Background(), level, "gossip", "detail", string(text))

@@ -16,10 +16,10 @@ import (
 
 // Membership is this node's participant in the gossip protocol.
 type Membership struct {
-	options   Options
-	strangers *strangers
-	list      *memberlist.Memberlist
-	queue     memberlist.TransmitLimitedQueue
+	options  Options
+	refusals *refusalLog
+	list     *memberlist.Memberlist
+	queue    memberlist.TransmitLimitedQueue
 
 	// changes serializes updating, saving and publishing known. Received broadcasts do not block on it (see inbox).
 	changes sync.Mutex
@@ -29,22 +29,22 @@ type Membership struct {
 	known   known
 	alive   map[ring.NodeID]memberlist.Node // copies, because memberlist mutates its own
 	joined  bool
-	met     map[string]bool // addresses that have responded
+	reached map[string]bool // addresses that have responded
 	settled bool            // cached result of missing: no node needs dialing
 
-	inbox   inbox
-	created chan struct{} // closed once list is set; memberlist calls the delegate before that
-	renamed chan struct{} // signals that the metadata must be advertised again
-	contact chan struct{} // signals the first contact with another node to redial
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	inbox     inbox
+	created   chan struct{} // closed once list is set; memberlist calls the delegate before that
+	idChanged chan struct{} // signals that the metadata must be advertised again
+	contact   chan struct{} // signals the first contact with another node to redial
+	stop      context.CancelFunc
+	running   sync.WaitGroup
 
-	asked atomic.Bool // every seed has been dialed once
+	seedsDialed atomic.Bool // every seed has been dialed once
 
-	trouble atomic.Pointer[string] // why no node has been reached yet; nil if unknown
+	joinFailure atomic.Pointer[string] // why no node has been reached yet; nil if unknown
 
-	complaint  string // the last logged mismatch, empty for other causes; this and the next belong to redial
-	complained time.Time
+	lastWarning  string // the last logged mismatch, empty for other causes; this and the next belong to redial
+	lastWarnedAt time.Time
 }
 
 // Start loads the records, adds this node's own, and starts gossiping. It waits neither for other members nor for the
@@ -57,8 +57,8 @@ func Start(o Options) (*Membership, error) {
 		o.Redial, o.MaxRedial = DefaultRedial, DefaultMaxRedial
 	}
 	m := &Membership{
-		options: o, strangers: newStrangers(o.Logger), alive: map[ring.NodeID]memberlist.Node{}, met: map[string]bool{},
-		inbox: inbox{come: make(chan struct{}, 1)}, created: make(chan struct{}), renamed: make(chan struct{}, 1), contact: make(chan struct{}, 1),
+		options: o, refusals: newRefusalLog(o.Logger), alive: map[ring.NodeID]memberlist.Node{}, reached: map[string]bool{},
+		inbox: inbox{ready: make(chan struct{}, 1)}, created: make(chan struct{}), idChanged: make(chan struct{}, 1), contact: make(chan struct{}, 1),
 	}
 	if err := m.load(); err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func Start(o Options) (*Membership, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stop = cancel
 	seeds, _ := m.missing()
-	hasOwn := len(seeds) > 0 && m.isAlone()
+	hasOwn := len(seeds) > 0 && m.isStandalone()
 	err := m.create()
 	if errors.Is(err, errNoAddress) && !hasOwn {
 		m.running.Go(func() { m.createLater(ctx, err) })
@@ -105,7 +105,7 @@ func (m *Membership) create() error {
 func (m *Membership) gossip(ctx context.Context) {
 	m.running.Go(func() { m.redial(ctx) })
 	m.running.Go(func() { m.advertise(ctx) })
-	m.running.Go(func() { m.takeBroadcasts(ctx) })
+	m.running.Go(func() { m.applyBroadcasts(ctx) })
 }
 
 // isCreated reports whether m.list is set.
@@ -122,7 +122,7 @@ func (m *Membership) isCreated() bool {
 func (m *Membership) advertise(ctx context.Context) {
 	for {
 		select {
-		case <-m.renamed:
+		case <-m.idChanged:
 			_ = m.list.UpdateNode(time.Millisecond) // fails only if the broadcast is still in progress
 		case <-ctx.Done():
 			return
@@ -131,10 +131,10 @@ func (m *Membership) advertise(ctx context.Context) {
 }
 
 // isStandalone reports whether this node founded a cluster without seeds and has never known another node.
-func (m *Membership) isAlone() bool {
+func (m *Membership) isStandalone() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.known.cluster.begunAlone() && len(m.known.records) == 1
+	return m.known.cluster.foundedStandalone() && len(m.known.records) == 1
 }
 
 // ErrRemoved is returned if this node has been removed from the cluster.
@@ -153,7 +153,7 @@ func (m *Membership) config() (*memberlist.Config, error) {
 	c.PushPullInterval = 10 * time.Second
 	c.GossipInterval = 50 * time.Millisecond // ring changes wait for it; an idle cluster sends nothing
 	c.DeadNodeReclaimTime = time.Second      // lets a node restart at another address under its name
-	c.LogOutput, c.Logger = nil, newLogger(o.Logger, m.strangers)
+	c.LogOutput, c.Logger = nil, newLogger(o.Logger, m.refusals)
 	c.Transport = o.Transport
 	c.BindAddr, c.BindPort = o.Bind, int(o.Self.GossipPort)
 	if o.Transport == nil || o.Lookup != nil {
@@ -184,7 +184,7 @@ func (m *Membership) Records() []Record {
 func (m *Membership) Tell() {
 	m.changes.Lock()
 	defer m.changes.Unlock()
-	m.tellDatabases(m.Databases())
+	m.notifyDatabases(m.Databases())
 	m.options.Events.Changed(m.Records())
 }
 
@@ -204,13 +204,13 @@ func (m *Membership) Joined() bool {
 }
 
 // SeedsReached reports whether every seed has responded.
-func (m *Membership) Met() bool {
+func (m *Membership) SeedsReached() bool {
 	seeds, _ := m.missing()
 	return len(seeds) == 0
 }
 
 // SeedsDialed reports whether every seed has been dialed, so that the cluster of any reachable seed is known.
-func (m *Membership) Asked() bool { return m.asked.Load() }
+func (m *Membership) SeedsDialed() bool { return m.seedsDialed.Load() }
 
 // Set updates the record of a node and gossips it. change receives the newest record and returns its replacement. It
 // must not call the Membership.
@@ -275,7 +275,7 @@ func (m *Membership) Learn(encoded []byte) error {
 	if err != nil {
 		return err
 	}
-	return m.take(&e)
+	return m.apply(&e)
 }
 
 // Encoded returns this node's state, for Learn on another node. It must not be modified.

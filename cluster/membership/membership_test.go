@@ -60,8 +60,8 @@ func TestSeedsMayComeLater(t *testing.T) {
 	})
 }
 
-// A partition that lasts until memberlist has forgotten the other side is healed from the records: they never go, and
-// what they name is redialed for ever. Both sides then have what either changed.
+// A partition that outlasts memberlist's memory of the other side heals, because the records persist and their nodes
+// are redialed indefinitely. Both sides then have each other's changes.
 func TestPartitionHeals(t *testing.T) {
 	for name, sides := range map[string][2][]int{"the seed among two": {{1, 2}, {3, 4, 5}}, "the seed alone": {{1}, {2, 3, 4, 5}}} {
 		t.Run(name, func(t *testing.T) {
@@ -108,7 +108,7 @@ func TestPartitionHeals(t *testing.T) {
 }
 
 // A node that cannot be a member is kept out by both sides, and both logs say why.
-func TestStrangers(t *testing.T) {
+func TestForeignNodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*Options)
 		member   []string // in a line of a member's log
@@ -159,8 +159,9 @@ func TestStrangers(t *testing.T) {
 				if !members[0].logged(c.member...) {
 					t.Errorf("the member's log lacks %q:\n%s", c.member, &members[0].log)
 				}
-				if told := strings.Count(members[0].log.String(), "refused"); told > 3 { // not each time that the stranger tries
-					t.Errorf("the member tells of it %d times in a minute", told)
+				// not on every attempt of the foreign node
+				if loggedAt := strings.Count(members[0].log.String(), "refused"); loggedAt > 3 {
+					t.Errorf("the member tells of it %d times in a minute", loggedAt)
 				}
 				if !stranger.logged(c.stranger...) {
 					t.Errorf("the stranger's log lacks %q:\n%s", c.stranger, &stranger.log)
@@ -206,7 +207,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// News that is late changes nothing, neither here nor on disk, and nobody is told of it.
+// A stale update changes nothing, in memory or on disk, and causes no event.
 func TestOlderRecordsAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := startMany(t, newWires(), 3)
@@ -240,7 +241,7 @@ func TestOlderRecordsAreDropped(t *testing.T) {
 }
 
 // What is not understood is logged and changes nothing.
-func TestMalformedNews(t *testing.T) {
+func TestMalformedUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, newWires(), 1, nil)
 		defer stop(n)
@@ -260,7 +261,7 @@ func TestMalformedNews(t *testing.T) {
 	})
 }
 
-// Changes of one record by many goroutines all come into force.
+// Concurrent changes of one record all take effect.
 func TestConcurrentChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, newWires(), 1, nil)
@@ -288,7 +289,7 @@ func TestConcurrentChanges(t *testing.T) {
 	})
 }
 
-// A node that was removed while it was away does not come back, however often it started meanwhile.
+// A node that was removed while it was down stays removed, however often it restarts.
 func TestRemovedNodeStaysRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
@@ -325,7 +326,7 @@ func TestRemovedNodeStaysRemoved(t *testing.T) {
 	})
 }
 
-// A node that joins has the weight and zone that it is started with, but where it takes the place of another: that would be another place then.
+// A joining node has its configured weight and zone, unless it replaces another node, whose placement it must keep.
 func TestARestartKeepsAReplacedPlace(t *testing.T) {
 	for replaces, want := range map[ring.NodeID]uint16{"": 1, id(9): 4} {
 		synctest.Test(t, func(t *testing.T) {

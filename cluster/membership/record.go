@@ -85,7 +85,7 @@ func (r *Record) Gone() bool {
 
 // Advance moves the record's change to a phase. At ring.Done it applies the change and begins a deferred removal, if
 // there is one.
-func (r *Record) Carry(phase ring.Phase) {
+func (r *Record) Advance(phase ring.Phase) {
 	r.Phase = phase
 	if phase != ring.Done {
 		return
@@ -148,8 +148,8 @@ func (r *Record) newer(o *Record) bool {
 type Records map[ring.NodeID]Record
 
 // Merge adopts the newer records and reports whether there were any.
-func (s Records) Merge(news []Record) (changed bool) {
-	for _, r := range news {
+func (s Records) Merge(updates []Record) (changed bool) {
+	for _, r := range updates {
 		if have, ok := s[r.ID]; !ok || r.newer(&have) {
 			s[r.ID] = r
 			changed = true

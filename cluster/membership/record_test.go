@@ -18,7 +18,7 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// someRecord draws a valid record of one of few nodes and versions, so that they meet.
+// someRecord draws a valid record from few nodes and versions, so that records collide.
 func someRecord(t *rapid.T) Record {
 	text := rapid.StringN(0, 60, maxText)
 	number := rapid.Uint16Min(1)
@@ -46,14 +46,14 @@ func TestCodecRoundTrip(t *testing.T) {
 	})
 }
 
-// Whatever the order and the portions in which records arrive, all nodes end with the same, of each node the newest.
+// Whatever the order and batching of records, all nodes converge on the newest record of each node.
 func TestMergeIsOrderless(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		news := rapid.SliceOfN(rapid.Custom(someRecord), 1, 12).Draw(t, "news")
+		updates := rapid.SliceOfN(rapid.Custom(someRecord), 1, 12).Draw(t, "news")
 		want := Records{}
-		want.Merge(news)
+		want.Merge(updates)
 		got := Records{}
-		for rest := rapid.Permutation(append(slices.Clone(news), news...)).Draw(t, "arrival"); len(rest) > 0; {
+		for rest := rapid.Permutation(append(slices.Clone(updates), updates...)).Draw(t, "arrival"); len(rest) > 0; {
 			n := rapid.IntRange(1, len(rest)).Draw(t, "portion")
 			got.Merge(rest[:n])
 			rest = rest[n:]
@@ -61,17 +61,17 @@ func TestMergeIsOrderless(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("%v in one order, %v in another", want, got)
 		}
-		if got.Merge(news) {
+		if got.Merge(updates) {
 			t.Fatal("old news is taken for a change")
 		}
 		removed := map[ring.NodeID]bool{}
-		for _, r := range news {
+		for _, r := range updates {
 			removed[r.ID] = removed[r.ID] || r.State == ring.Removed
 		}
-		for _, r := range news {
+		for _, r := range updates {
 			have := got[r.ID]
 			if removed[r.ID] != (have.State == ring.Removed) {
-				t.Fatalf("%v of %v: once removed, a node stays removed", have, news)
+				t.Fatalf("%v of %v: once removed, a node stays removed", have, updates)
 			}
 			if have.State == r.State && have.Version < r.Version {
 				t.Fatalf("%v has stayed, %v is newer", have, r)
@@ -120,7 +120,8 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-// The memory that a message takes is a small multiple of its size, also where it announces records that it does not bring.
+// The memory that a message takes is a small multiple of its size, also where it announces records that it does not
+// bring.
 func TestMemoryFollowsBytes(t *testing.T) {
 	for name, b := range map[string]string{
 		"too many":  `{"format":1,"records":[` + strings.Repeat("{},", 4<<20) + `{}]}`,
@@ -164,7 +165,7 @@ func FuzzDecode(f *testing.F) {
 // FuzzMeta gives a delegate the name and metadata of a peer: only what agrees with this node's own is let in.
 func FuzzMeta(f *testing.F) {
 	self, cluster, log := record(1), ClusterID(1), slog.New(slog.DiscardHandler)
-	m := &Membership{options: Options{Self: self, Logger: log}, known: known{cluster: cluster, own: self, hello: encodeHello(&self, cluster)}, strangers: newStrangers(log)}
+	m := &Membership{options: Options{Self: self, Logger: log}, known: known{cluster: cluster, own: self, hello: encodeHello(&self, cluster)}, refusals: newRefusalLog(log)}
 	d := &delegate{m}
 	f.Add(string(id(2)), d.NodeMeta(512))
 	f.Add("x", d.NodeMeta(512))

@@ -20,16 +20,16 @@ func (m *Membership) redial(ctx context.Context) {
 		seeds, members := m.missing()
 		if len(seeds)+len(members) == 0 {
 			pause = m.options.Redial
-		} else if answered, err := m.dial(ctx, seeds, members); answered {
+		} else if responded, err := m.dial(ctx, seeds, members); responded {
 			m.setJoined()
 			pause = m.options.Redial
 		} else if errors.Is(err, ErrOtherCluster) && m.options.Events.OtherCluster != nil {
 			m.options.Events.OtherCluster()
 		} else if err != nil {
-			m.unanswered(err)
+			m.logUnreachable(err)
 			pause = min(2*pause, m.options.MaxRedial)
 		}
-		m.asked.Store(true)
+		m.seedsDialed.Store(true)
 		timer := time.NewTimer(pause/2 + rand.N(pause))
 		select {
 		case <-timer.C:
@@ -52,38 +52,38 @@ func (m *Membership) redialNow() {
 // maxJoinsPerRound limits how many missing members one round of redial connects to. Each join exchanges all records, so
 // after a partition or a full restart of n nodes, joining every member would take n² exchanges of n records. A low
 // limit would leave convergence to broadcasts, which carry only about sixty records per second and node.
-const meetings = 32
+const maxJoinsPerRound = 32
 
 // dial joins all seeds, because each may know members that the others do not. If none responds, it joins some members.
 // It reports whether any node responded. The error is ErrOtherCluster if this node is standalone and a seed belongs to
 // another cluster.
-func (m *Membership) dial(ctx context.Context, seeds, members []string) (answered bool, err error) {
-	alone := m.isAlone()
+func (m *Membership) dial(ctx context.Context, seeds, members []string) (responded bool, err error) {
+	standalone := m.isStandalone()
 	for _, seed := range seeds {
 		if ctx.Err() != nil {
 			break
 		}
-		failed := m.meet(seed, "join names "+m.options.written(seed))
+		failed := m.join(seed, "join names "+m.options.written(seed))
 		switch {
 		case failed == nil:
-			m.setMet(seed)
-			answered = true
-		case alone && failed.other:
+			m.setReached(seed)
+			responded = true
+		case standalone && failed.other:
 			return false, fmt.Errorf("%s: %w", failed.who, ErrOtherCluster)
 		default:
 			err = errors.Join(err, failed)
 		}
 	}
-	if answered {
+	if responded {
 		return true, nil
 	}
 	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	met := 0
 	for _, member := range members {
-		if met == meetings || ctx.Err() != nil {
+		if met == maxJoinsPerRound || ctx.Err() != nil {
 			break
 		}
-		if failed := m.meet(member, "member "+m.clientsOf(member)); failed != nil {
+		if failed := m.join(member, "member "+m.clientAddress(member)); failed != nil {
 			err = errors.Join(err, failed)
 		} else {
 			met++
@@ -94,9 +94,9 @@ func (m *Membership) dial(ctx context.Context, seeds, members []string) (answere
 
 // logUnreachable logs why no node responds. If this node has not joined yet, that explains why it is not ready, and is
 // repeated periodically as a warning. Lost members have been logged already.
-func (m *Membership) unanswered(err error) {
+func (m *Membership) logUnreachable(err error) {
 	reason := strings.ReplaceAll(err.Error(), "\n", "; ")
-	m.setTrouble(reason)
+	m.setJoinFailure(reason)
 	known := ""
 	for _, r := range append([]string{hangsUp}, reasons()...) {
 		if strings.Contains(reason, r) {
@@ -104,11 +104,11 @@ func (m *Membership) unanswered(err error) {
 		}
 	}
 	now := time.Now()
-	if m.Joined() || known == m.complaint && now.Sub(m.complained) < strangerInterval {
+	if m.Joined() || known == m.lastWarning && now.Sub(m.lastWarnedAt) < refusalLogInterval {
 		m.options.Logger.Debug("members do not answer", "reason", reason)
 		return
 	}
-	m.complaint, m.complained = known, now
+	m.lastWarning, m.lastWarnedAt = known, now
 	m.options.Logger.Warn("no member answers: are join, cluster-name and secret right?", "reason", reason)
 }
 
@@ -118,10 +118,10 @@ func (m *Membership) setJoined() {
 	m.joined = true
 }
 
-func (m *Membership) setMet(seed string) {
+func (m *Membership) setReached(seed string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.met[seed] = true
+	m.reached[seed] = true
 }
 
 // missing returns the addresses to dial: seeds that have not responded, and members that are down.
@@ -137,7 +137,7 @@ func (m *Membership) missing() (seeds, members []string) {
 		}
 	}
 	for _, seed := range m.options.Join {
-		if seed != m.options.Self.GossipAddress() && !m.met[seed] {
+		if seed != m.options.Self.GossipAddress() && !m.reached[seed] {
 			seeds = append(seeds, seed)
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// A node that misses many members meets some of them, and knows all.
-func TestMeetingsAreBounded(t *testing.T) {
+// A node that misses many members joins only some of them, and learns of all.
+func TestJoinsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()
-		nodes := startMany(t, w, meetings+3)
+		nodes := startMany(t, w, maxJoinsPerRound+3)
 		var addresses []string
 		for _, n := range nodes {
 			addresses = append(addresses, n.options.Self.GossipAddress())
@@ -20,10 +20,10 @@ func TestMeetingsAreBounded(t *testing.T) {
 		nodes = append(nodes, last)
 		defer stop(nodes...)
 		before := w.dials.Load()
-		if answered, err := last.dial(t.Context(), nil, addresses); !answered {
+		if responded, err := last.dial(t.Context(), nil, addresses); !responded {
 			t.Fatal(err)
 		}
-		if dials := w.dials.Load() - before; dials > meetings {
+		if dials := w.dials.Load() - before; dials > maxJoinsPerRound {
 			t.Errorf("it met %d members", dials)
 		}
 		awaitTogether(t, nodes)

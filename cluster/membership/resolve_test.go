@@ -14,7 +14,7 @@ func TestReachableAddress(t *testing.T) {
 	}{
 		{all, "192.0.2.2", "192.0.2.2"},
 		{all, "0.0.0.0", "192.0.2.1"},
-		{all, "10.0.0.1", "192.0.2.1"}, // behind a translation of addresses
+		{all, "10.0.0.1", "192.0.2.1"}, // behind NAT
 		{all, "::", "2001:db8::1"},
 		{all, "2001:db8::2", "2001:db8::2"},
 		{all[:1], "0.0.0.0", "2001:db8::1"},

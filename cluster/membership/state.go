@@ -36,7 +36,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 		d.m.options.Logger.Warn("gossip was not understood", "error", err)
 		return
 	}
-	if err := d.m.take(&e); err != nil {
+	if err := d.m.apply(&e); err != nil {
 		return // another cluster: memberlist has refused the node, unless its metadata is stale
 	}
 	if e.Summary != nil {

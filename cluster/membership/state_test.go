@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// What no broadcast brings, a push/pull does: the summaries differ, and the nodes send each other their records.
+// A push/pull repairs missed broadcasts: the summaries differ, and the nodes send each other their records.
 func TestSummariesDiffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := startMany(t, newWires(), 5)
@@ -25,7 +25,7 @@ func TestSummariesDiffer(t *testing.T) {
 	})
 }
 
-// At rest the records do not travel, however many there are.
+// A stable cluster sends no records, however many there are.
 func TestRestCostsTheSame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWires()

@@ -41,14 +41,14 @@ func (d *Databases) Shown(stored uint8) uint8 {
 }
 
 func (d *Databases) same(other *Databases) bool {
-	return slices.Equal(d.exchanged(0, 0), other.exchanged(0, 0))
+	return slices.Equal(d.swapped(0, 0), other.swapped(0, 0))
 }
 
 // Swap returns the mapping with two databases swapped.
-func (d *Databases) Exchange(a, b uint8) *Databases { return mappingOf(d.exchanged(a, b)) }
+func (d *Databases) Exchange(a, b uint8) *Databases { return mappingOf(d.swapped(a, b)) }
 
 // swapped is Swap in the format of membership.Databases.Stored.
-func (d *Databases) exchanged(a, b uint8) []byte {
+func (d *Databases) swapped(a, b uint8) []byte {
 	stored := make([]byte, len(Databases{}.stored))
 	for i := range stored {
 		stored[i] = d.Stored(uint8(i))

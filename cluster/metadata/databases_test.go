@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/membership"
 )
 
-// Whatever is exchanged, each database is stored under a number of its own, and two exchanges of one pair are none.
+// After any swaps the mapping is a permutation, and swapping a pair twice changes nothing.
 func TestDatabases(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var d *Databases
@@ -18,7 +18,7 @@ func TestDatabases(t *testing.T) {
 		}
 		for range rapid.IntRange(0, 20).Draw(t, "exchanges") {
 			a, b := rapid.Uint8().Draw(t, "a"), rapid.Uint8().Draw(t, "b")
-			if err := (&membership.Databases{Version: 1, Stored: d.exchanged(a, b)}).Validate(); err != nil {
+			if err := (&membership.Databases{Version: 1, Stored: d.swapped(a, b)}).Validate(); err != nil {
 				t.Fatal(err)
 			}
 			if again := d.Exchange(a, b).Exchange(a, b); again == nil != (d == nil) || d != nil && *again != *d {

@@ -67,22 +67,22 @@ type Register struct {
 
 	mu      sync.Mutex // guards the fields below
 	pulling map[string]bool
-	told    chan struct{} // closed after the first full sync with a peer
+	synced  chan struct{} // closed after the first full sync with a peer
 }
 
 type subscriber struct {
-	prefix string
-	tell   func([]Change)
+	prefix   string
+	callback func([]Change)
 }
 
 // Open loads the register from storage.
 func Open(o Options) (*Register, error) {
-	r := &Register{options: o, pulling: map[string]bool{}, told: make(chan struct{})}
+	r := &Register{options: o, pulling: map[string]bool{}, synced: make(chan struct{})}
 	t := newTable()
 	err := o.Storage.Load(func(key string, row []byte) error {
 		k, err := parseItem(key, row)
 		if err == nil {
-			t.take(k)
+			t.merge(k)
 		}
 		return err
 	})
@@ -95,13 +95,13 @@ func Open(o Options) (*Register, error) {
 
 // Get returns the value of a setting, which must not be modified.
 func (r *Register) Get(name string) (value []byte, ok bool) {
-	i, ok := r.known.Load().items.Get(string(nameMark) + name)
+	i, ok := r.known.Load().items.Get(string(nameTag) + name)
 	return i.value, ok && i.set
 }
 
 // List returns the settings whose names have a prefix, sorted by name.
 func (r *Register) List(prefix string) (out []Setting) {
-	r.known.Load().ascend(string(nameMark)+prefix, func(k keyed) bool {
+	r.known.Load().ascend(string(nameTag)+prefix, func(k keyed) bool {
 		if k.set {
 			out = append(out, Setting{k.key[1:], k.value})
 		}
@@ -136,10 +136,10 @@ func (r *Register) apply(clear *string, changes []Change) error {
 	}
 	var all []wanted
 	if clear != nil {
-		all = append(all, wanted{string(prefixMark) + *clear, Change{Deleted: true}})
+		all = append(all, wanted{string(prefixTag) + *clear, Change{Deleted: true}})
 	}
 	for _, c := range changes {
-		all = append(all, wanted{string(nameMark) + c.Name, c})
+		all = append(all, wanted{string(nameTag) + c.Name, c})
 	}
 	for _, w := range all {
 		if len(w.key) > 1+MaxName || len(w.Value) > MaxValue {
@@ -155,7 +155,7 @@ func (r *Register) apply(clear *string, changes []Change) error {
 				value = nil
 			}
 			k := keyed{w.key, newItem(w.key, max(r.options.Stamp(), scratch.above(w.key)+1), !w.Deleted, value)}
-			scratch.take(k)
+			scratch.merge(k)
 			items = append(items, k)
 		}
 		made = items
@@ -176,7 +176,7 @@ func (r *Register) change(compose func(*table) []keyed) (taken int, err error) {
 	before := r.known.Load()
 	next, keep, gone := before.copy(), map[string][]byte{}, map[string]bool{}
 	for _, k := range compose(before) {
-		ok, covered := next.take(k)
+		ok, covered := next.merge(k)
 		if !ok {
 			continue
 		}
@@ -195,7 +195,7 @@ func (r *Register) change(compose func(*table) []keyed) (taken int, err error) {
 		return 0, err
 	}
 	r.known.Store(next)
-	r.tell(before, next, keep, gone)
+	r.publish(before, next, keep, gone)
 	return taken, nil
 }
 
@@ -211,13 +211,13 @@ func (r *Register) save(keep map[string][]byte, gone map[string]bool) error {
 }
 
 // publish notifies subscribers of the changed names. r.changes must be held.
-func (r *Register) tell(before, next *table, kept map[string][]byte, gone map[string]bool) {
+func (r *Register) publish(before, next *table, kept map[string][]byte, gone map[string]bool) {
 	if len(r.subscribers) == 0 {
 		return
 	}
 	var changes []Change
 	look := func(key string) {
-		if key[0] != nameMark {
+		if key[0] != nameTag {
 			return
 		}
 		was, _ := before.items.Get(key)
@@ -246,17 +246,17 @@ func (s *subscriber) notify(changes []Change) {
 		}
 	}
 	if len(mine) > 0 {
-		s.tell(mine)
+		s.callback(mine)
 	}
 }
 
 // Subscribe registers a callback for the names with a prefix. Before Subscribe returns it is called with the existing
 // settings, if there are any, and afterwards with the changes made on any node. Atomic changes are delivered together.
 // Calls are serialized, and the callback must neither block for long nor change settings.
-func (r *Register) Subscribe(prefix string, tell func([]Change)) {
+func (r *Register) Subscribe(prefix string, callback func([]Change)) {
 	r.changes.Lock()
 	defer r.changes.Unlock()
-	s := subscriber{prefix, tell}
+	s := subscriber{prefix, callback}
 	r.subscribers = append(r.subscribers, s)
 	var all []Change
 	for _, c := range r.List(prefix) {

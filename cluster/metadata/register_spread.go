@@ -24,10 +24,10 @@ type Peers interface {
 
 // The messages between registers.
 const (
-	stepTake    uint8 = iota // items to merge
-	stepCompare              // the sender's checksum; the response is the peer's, and both pull if they differ
-	stepPull                 // a page; the response is the key up to which it is complete, and items
-	stepForget               // a checksum and a version, as for reapUpTo
+	msgMerge   uint8 = iota // items to merge
+	msgCompare              // the sender's checksum; the response is the peer's, and both pull if they differ
+	msgPull                 // a page; the response is the key up to which it is complete, and items
+	msgReap                 // a checksum and a version, as for reapUpTo
 )
 
 // comparePause is the mean interval between comparisons with a random peer.
@@ -39,7 +39,7 @@ func (r *Register) spread(items []keyed) {
 	if len(ids) == 0 {
 		return
 	}
-	message := appendItems([]byte{stepTake}, items)
+	message := appendItems([]byte{msgMerge}, items)
 	var all sync.WaitGroup
 	for _, id := range ids {
 		all.Go(func() {
@@ -67,33 +67,33 @@ func (r *Register) Run(ctx context.Context) {
 			r.compare(ids[rand.IntN(len(ids))])
 		}
 		if all && r.options.Peers.Leads() {
-			r.forget(ids)
+			r.reap(ids)
 		}
 	}
 }
 
 func (r *Register) compare(id string) {
 	sum := r.known.Load().sum
-	answer, err := r.options.Peers.Ask(id, binary.BigEndian.AppendUint64([]byte{stepCompare}, sum))
+	response, err := r.options.Peers.Ask(id, binary.BigEndian.AppendUint64([]byte{msgCompare}, sum))
 	switch {
-	case err != nil || len(answer) != 8:
-	case binary.BigEndian.Uint64(answer) != sum:
+	case err != nil || len(response) != 8:
+	case binary.BigEndian.Uint64(response) != sum:
 		r.pull(id)
 	default:
-		r.learned()
+		r.markSynced()
 	}
 }
 
 // Synced returns a channel that is closed after the first full sync with a peer.
-func (r *Register) Told() <-chan struct{} { return r.told }
+func (r *Register) Told() <-chan struct{} { return r.synced }
 
-func (r *Register) learned() {
+func (r *Register) markSynced() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	select {
-	case <-r.told:
+	case <-r.synced:
 	default:
-		close(r.told)
+		close(r.synced)
 	}
 }
 
@@ -113,29 +113,29 @@ func (r *Register) pull(id string) {
 	}()
 	for after, more := "", true; more; more = after != "" {
 		page := r.known.Load().page(after)
-		answer, err := r.options.Peers.Ask(id, page.encode([]byte{stepPull}))
+		response, err := r.options.Peers.Ask(id, page.encode([]byte{msgPull}))
 		if err == nil {
-			after, err = r.learn(answer)
+			after, err = r.mergePage(response)
 		}
 		if err != nil {
 			r.options.Logger.Warn("shared settings could not be learned from a node", "peer", id, "error", err)
 			return
 		}
 	}
-	r.learned()
+	r.markSynced()
 }
 
 // mergePage merges the response to a pull, and returns the key up to which it is complete.
-func (r *Register) learn(answer []byte) (reached string, err error) {
-	in := wire.NewReader(answer)
+func (r *Register) mergePage(response []byte) (reached string, err error) {
+	in := wire.NewReader(response)
 	reached = in.Text()
 	if in.Failed() {
 		return "", ErrMalformed
 	}
-	return reached, r.take(in.Rest())
+	return reached, r.mergeItems(in.Rest())
 }
 
-func (r *Register) take(message []byte) error {
+func (r *Register) mergeItems(message []byte) error {
 	items, err := parseItems(message)
 	if err != nil {
 		return err
@@ -149,25 +149,25 @@ func (r *Register) Serve(from string, message []byte) ([]byte, error) {
 	if len(message) == 0 {
 		return nil, ErrMalformed
 	}
-	switch step, rest := message[0], message[1:]; {
-	case step == stepTake:
-		return nil, r.take(rest)
-	case step == stepCompare && len(rest) == 8:
+	switch msg, rest := message[0], message[1:]; {
+	case msg == msgMerge:
+		return nil, r.mergeItems(rest)
+	case msg == msgCompare && len(rest) == 8:
 		sum := r.known.Load().sum
 		// If this node has no connection to the peer yet, it compares once it has one.
 		if ids, _ := r.options.Peers.Connected(); sum != binary.BigEndian.Uint64(rest) && slices.Contains(ids, from) {
 			r.options.Go(func() { r.pull(from) })
 		}
 		return binary.BigEndian.AppendUint64(nil, sum), nil
-	case step == stepPull:
+	case msg == msgPull:
 		p, err := parsePage(rest)
 		if err != nil {
 			return nil, err
 		}
 		items, reached := r.known.Load().beyond(p)
 		return appendItems(wire.AppendBytes(nil, reached), items), nil
-	case step == stepForget && len(rest) == 16:
-		return nil, r.forgetUpTo(binary.BigEndian.Uint64(rest), binary.BigEndian.Uint64(rest[8:]))
+	case msg == msgReap && len(rest) == 16:
+		return nil, r.reapUpTo(binary.BigEndian.Uint64(rest), binary.BigEndian.Uint64(rest[8:]))
 	}
 	return nil, ErrMalformed
 }

@@ -10,8 +10,8 @@ import (
 
 // An item's key is a tag byte followed by a name or a prefix. Prefixes sort first.
 const (
-	prefixMark = '*' // all names with the prefix are deleted, up to the version
-	nameMark   = '='
+	prefixTag = '*' // all names with the prefix are deleted, up to the version
+	nameTag   = '='
 )
 
 // item is the latest known state of a name or a prefix.
@@ -50,22 +50,24 @@ type keyed struct {
 
 // table is a node's copy of the settings. It is immutable once published.
 type table struct {
-	items *btree.Map[string, item]
-	sum   uint64 // of the hashes of all items: equal tables have equal sums
-	marks int    // number of items that are not set
+	items      *btree.Map[string, item]
+	sum        uint64 // of the hashes of all items: equal tables have equal sums
+	tombstones int    // number of items that are not set
 }
 
 func newTable() *table { return &table{items: btree.NewMap[string, item](0)} }
 
 // copy takes constant time. t must not be modified or copied concurrently.
-func (t *table) copy() *table { return &table{items: t.items.Copy(), sum: t.sum, marks: t.marks} }
+func (t *table) copy() *table {
+	return &table{items: t.items.Copy(), sum: t.sum, tombstones: t.tombstones}
+}
 
 func (t *table) put(k keyed) {
 	t.drop(k.key)
 	t.items.Set(k.key, k.item)
 	t.sum += k.hash
 	if !k.set {
-		t.marks++
+		t.tombstones++
 	}
 }
 
@@ -73,17 +75,17 @@ func (t *table) drop(key string) {
 	if old, ok := t.items.Delete(key); ok {
 		t.sum -= old.hash
 		if !old.set {
-			t.marks--
+			t.tombstones--
 		}
 	}
 }
 
 // merge adds an item unless something newer is known. gone are the other items that it deletes.
-func (t *table) take(k keyed) (taken bool, gone []keyed) {
+func (t *table) merge(k keyed) (taken bool, gone []keyed) {
 	if old, ok := t.items.Get(k.key); ok && !k.newer(&old) || t.cleared(k.key) >= k.version {
 		return false, nil
 	}
-	if k.key[0] == prefixMark {
+	if k.key[0] == prefixTag {
 		gone = t.covered(k)
 		for _, g := range gone {
 			t.drop(g.key)
@@ -96,7 +98,7 @@ func (t *table) take(k keyed) (taken bool, gone []keyed) {
 // cleared returns the version of the newest prefix tombstone that covers key, other than key itself.
 func (t *table) cleared(key string) (version uint64) {
 	t.items.Scan(func(k string, i item) bool {
-		if k[0] != prefixMark {
+		if k[0] != prefixTag {
 			return false
 		}
 		if k != key && strings.HasPrefix(key[1:], k[1:]) {
@@ -109,8 +111,8 @@ func (t *table) cleared(key string) (version uint64) {
 
 // covered returns the items that a prefix tombstone supersedes.
 func (t *table) covered(by keyed) (out []keyed) {
-	for _, mark := range []string{string(prefixMark), string(nameMark)} {
-		t.ascend(mark+by.key[1:], func(k keyed) bool {
+	for _, tag := range []string{string(prefixTag), string(nameTag)} {
+		t.ascend(tag+by.key[1:], func(k keyed) bool {
 			if k.version <= by.version && k.key != by.key {
 				out = append(out, k)
 			}
@@ -133,8 +135,8 @@ func (t *table) above(key string) uint64 {
 	if old, ok := t.items.Get(key); ok {
 		version = max(version, old.version)
 	}
-	if key[0] == prefixMark {
-		t.ascend(string(nameMark)+key[1:], func(k keyed) bool {
+	if key[0] == prefixTag {
+		t.ascend(string(nameTag)+key[1:], func(k keyed) bool {
 			version = max(version, k.version)
 			return true
 		})
@@ -143,7 +145,7 @@ func (t *table) above(key string) uint64 {
 }
 
 // reap drops the tombstones up to a version, and returns their keys.
-func (t *table) forget(version uint64) (keys []string) {
+func (t *table) reap(version uint64) (keys []string) {
 	t.items.Scan(func(k string, i item) bool {
 		if !i.set && i.version <= version {
 			keys = append(keys, k)

@@ -7,19 +7,19 @@ import (
 	"testing"
 )
 
-// randomItem draws one of few keys, so that names, prefixes and versions often meet.
+// randomItem draws one of few keys, so that names, prefixes and versions often collide.
 func randomItem(rng *rand.Rand) keyed {
 	names := []string{"", "a", "a/", "a/x", "a/y", "a/x/1", "b/x", "c"}
 	key, version := names[rng.IntN(len(names))], 1+rng.Uint64N(12)
 	switch rng.IntN(4) {
 	case 0:
-		key = string(prefixMark) + key
+		key = string(prefixTag) + key
 		return keyed{key, newItem(key, version, false, nil)}
 	case 1:
-		key = string(nameMark) + key
+		key = string(nameTag) + key
 		return keyed{key, newItem(key, version, false, nil)}
 	}
-	key = string(nameMark) + key
+	key = string(nameTag) + key
 	return keyed{key, newItem(key, version, true, fmt.Append(nil, rng.IntN(3)))}
 }
 
@@ -31,7 +31,8 @@ func contents(t *table) (out []string) {
 	return out
 }
 
-// All nodes come to one table, in whatever order they learn of changes, how often, and if they are told what others made of them.
+// All nodes converge on one table, whatever the order and repetition of changes, and also if they receive merged
+// results.
 func TestOrderDoesNotMatter(t *testing.T) {
 	for seed := range uint64(3000) {
 		rng := rand.New(rand.NewPCG(seed, 0))
@@ -41,19 +42,19 @@ func TestOrderDoesNotMatter(t *testing.T) {
 		}
 		one, other := newTable(), newTable()
 		for _, k := range items {
-			one.take(k)
+			one.merge(k)
 		}
 		rng.Shuffle(len(items), func(i, j int) { items[i], items[j] = items[j], items[i] })
 		for _, k := range append(items, items[rng.IntN(len(items))]) {
-			other.take(k)
+			other.merge(k)
 		}
-		if !slices.Equal(contents(one), contents(other)) || one.sum != other.sum || one.marks != other.marks {
-			t.Fatalf("seed %d: %q (marks %d) and %q (marks %d)", seed, contents(one), one.marks, contents(other), other.marks)
+		if !slices.Equal(contents(one), contents(other)) || one.sum != other.sum || one.tombstones != other.tombstones {
+			t.Fatalf("seed %d: %q (marks %d) and %q (marks %d)", seed, contents(one), one.tombstones, contents(other), other.tombstones)
 		}
 	}
 }
 
-// Two tables are made equal by pages, and what was there at neither is there at neither.
+// Pulling pages makes two tables equal, and adds nothing that neither had.
 func TestPagesMakeEqual(t *testing.T) {
 	pull := func(to, from *table) (pages int) {
 		for after, more := "", true; more; more = after != "" {
@@ -67,7 +68,7 @@ func TestPagesMakeEqual(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, k := range items {
-				to.take(k)
+				to.merge(k)
 			}
 			after = reached
 			pages++
@@ -79,7 +80,7 @@ func TestPagesMakeEqual(t *testing.T) {
 		a, b := newTable(), newTable()
 		for _, side := range []*table{a, b} {
 			for range rng.IntN(12) {
-				side.take(randomItem(rng))
+				side.merge(randomItem(rng))
 			}
 		}
 		pull(a, b)
@@ -92,8 +93,8 @@ func TestPagesMakeEqual(t *testing.T) {
 	for i := range 3 * pageKeys {
 		key := fmt.Sprintf("=%06d", i)
 		k := keyed{key, newItem(key, 1, true, make([]byte, 600))}
-		if b.take(k); i%2 == 0 {
-			a.take(k)
+		if b.merge(k); i%2 == 0 {
+			a.merge(k)
 		}
 	}
 	if pages := pull(a, b); pages < 4 || a.sum != b.sum {
@@ -112,7 +113,7 @@ func FuzzParse(f *testing.F) {
 		}
 		table := newTable()
 		for _, k := range items {
-			table.take(k)
+			table.merge(k)
 		}
 		again, err := parseItems(appendItems(nil, items))
 		if err != nil || len(again) != len(items) {

@@ -39,7 +39,7 @@ func (r *rows) Save(keep map[string][]byte, remove []string) error {
 	return nil
 }
 
-// net is some nodes; those that are away are asked by nobody.
+// net is a set of nodes. Those that are down receive no requests.
 type net struct {
 	t     *testing.T
 	nodes map[string]*Register
@@ -90,7 +90,7 @@ func (n *net) open(id string) {
 	n.nodes[id] = r
 }
 
-// back connects a node that was away with all others.
+// back reconnects a node to all others.
 func (n *net) back(id string) {
 	delete(n.away, id)
 	ids, _ := peersOf{n, id}.Connected()
@@ -142,8 +142,8 @@ func TestChangesAreEverywhere(t *testing.T) {
 	n.check("user/bob=3 ")
 }
 
-// What was deleted while a node was away stays so, even what only that node had.
-func TestWhoWasAwayBringsNothingBack(t *testing.T) {
+// What was deleted while a node was down stays deleted, even if only that node had it.
+func TestRecoveredNodeResurrectsNothing(t *testing.T) {
 	n := newNet(t, "a", "b", "c")
 	must(t, n.nodes["a"].Set("user/alice", []byte("1")))
 	must(t, n.nodes["a"].Set("function/f", []byte("1")))
@@ -157,8 +157,8 @@ func TestWhoWasAwayBringsNothingBack(t *testing.T) {
 	n.check("config/x=1 ")
 }
 
-// Marks of what was deleted go when all nodes have them, and not before.
-func TestMarksAreForgotten(t *testing.T) {
+// Tombstones are reaped when all nodes have them, and not before.
+func TestTombstonesAreReaped(t *testing.T) {
 	n := newNet(t, "a", "b", "c")
 	must(t, n.nodes["a"].Set("user/alice", []byte("1")))
 	must(t, n.nodes["a"].Set("user/bob", []byte("1")))
@@ -166,10 +166,10 @@ func TestMarksAreForgotten(t *testing.T) {
 	must(t, n.nodes["a"].Delete("user/alice"))
 	forget := func() {
 		ids, _ := peersOf{n, "a"}.Connected()
-		n.nodes["a"].forget(ids)
+		n.nodes["a"].reap(ids)
 		n.work.Wait()
 	}
-	n.now += 2 * forgetAfter
+	n.now += 2 * reapAfter
 	n.away["c"] = false // it is connected, and has not yet learned
 	forget()
 	n.check("user/bob=1 ")

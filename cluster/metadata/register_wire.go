@@ -25,11 +25,11 @@ func (i *item) appendRow(b []byte) []byte {
 
 // parseItem decodes a row. The value shares memory with it.
 func parseItem(key string, row []byte) (k keyed, err error) {
-	if len(key) == 0 || len(key) > 1+MaxName || len(row) < rowHead || row[8] > 1 || key[0] != nameMark && key[0] != prefixMark {
+	if len(key) == 0 || len(key) > 1+MaxName || len(row) < rowHead || row[8] > 1 || key[0] != nameTag && key[0] != prefixTag {
 		return k, ErrMalformed
 	}
 	set := row[8] == 1
-	if (key[0] == prefixMark || !set) && (set || len(row) > rowHead) {
+	if (key[0] == prefixTag || !set) && (set || len(row) > rowHead) {
 		return k, ErrMalformed
 	}
 	return keyed{key, newItem(key, binary.BigEndian.Uint64(row), set, row[rowHead:len(row):len(row)])}, nil

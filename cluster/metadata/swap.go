@@ -29,11 +29,11 @@ import (
 // have promised a higher one before the restart.
 
 const (
-	stepExchange uint8 = iota // two databases for the claimant to swap; the reply is an outcome
+	msgSwap uint8 = iota // two databases for the claimant to swap; the reply is an outcome
 	// a version; the reply is yes or no, the highest promised or known version, and the mapping
-	stepPromise
-	stepAccept // a mapping; the reply is as for msgPromise
-	stepLearn  // a mapping, for a node that may have missed it
+	msgPromise
+	msgAccept // a mapping; the reply is as for msgPromise
+	msgLearn  // a mapping, for a node that may have missed it
 )
 
 const (
@@ -58,10 +58,10 @@ var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members,
 func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 	id := e.peers.Steward(e.peers.Ring())
 	if id == e.peers.Self {
-		return e.exchange(a, b)
+		return e.coordinate(a, b)
 	}
 	select {
-	case r := <-e.peers.Send(id, peers.KindDatabases, []byte{stepExchange, a, b}, 2*e.peers.Settings().Timeout):
+	case r := <-e.peers.Send(id, peers.KindDatabases, []byte{msgSwap, a, b}, 2*e.peers.Settings().Timeout):
 		switch {
 		case errors.Is(r.Err, transport.ErrNotSent):
 			return errFewMembers
@@ -81,13 +81,13 @@ func (e *Swapper) Swap(ctx context.Context, a, b uint8) error {
 }
 
 // coordinate runs a swap, after any that this node is already coordinating.
-func (e *Swapper) exchange(a, b uint8) error {
-	patience := time.NewTimer(e.peers.Settings().Timeout / 2)
-	defer patience.Stop()
+func (e *Swapper) coordinate(a, b uint8) error {
+	timeout := time.NewTimer(e.peers.Settings().Timeout / 2)
+	defer timeout.Stop()
 	select {
-	case e.turn <- struct{}{}:
-		defer func() { <-e.turn }()
-	case <-patience.C:
+	case e.lock <- struct{}{}:
+		defer func() { <-e.lock }()
+	case <-timeout.C:
 		return errFewMembers
 	case <-e.peers.Context().Done():
 		return coordinator.ErrClosed
@@ -98,7 +98,7 @@ func (e *Swapper) exchange(a, b uint8) error {
 		if version <= above {
 			version = (above>>16+1)<<16 | version&0xffff
 		}
-		p := e.poll(binary.BigEndian.AppendUint64([]byte{stepPromise}, version))
+		p := e.poll(binary.BigEndian.AppendUint64([]byte{msgPromise}, version))
 		if !p.enough {
 			return errFewMembers
 		}
@@ -106,8 +106,8 @@ func (e *Swapper) exchange(a, b uint8) error {
 			above = p.above
 			continue
 		}
-		next := membership.Databases{Version: version, Stored: mappingOf(p.newest.Stored).exchanged(a, b)}
-		if p = e.poll(appendDatabases([]byte{stepAccept}, next)); !p.enough || p.refused {
+		next := membership.Databases{Version: version, Stored: mappingOf(p.newest.Stored).swapped(a, b)}
+		if p = e.poll(appendDatabases([]byte{msgAccept}, next)); !p.enough || p.refused {
 			return coordinator.ErrNoQuorum
 		}
 		return nil
@@ -116,7 +116,7 @@ func (e *Swapper) exchange(a, b uint8) error {
 }
 
 // pollResult combines the responses to one round.
-type polled struct {
+type pollResult struct {
 	enough  bool // all connected nodes responded, including a majority of the members
 	refused bool // by at least one node
 	above   uint64
@@ -125,50 +125,50 @@ type polled struct {
 
 // poll runs one round on all reachable nodes. Members with an incomplete store may have lost what they accepted, so
 // they do not count toward the majority.
-func (e *Swapper) poll(step []byte) (p polled) {
+func (e *Swapper) poll(msg []byte) (p pollResult) {
 	nodes := e.peers.Ring().Nodes()
-	answers := map[ring.NodeID]func() ([]byte, error){e.peers.Self: func() ([]byte, error) { return e.Serve(step) }}
+	responses := map[ring.NodeID]func() ([]byte, error){e.peers.Self: func() ([]byte, error) { return e.Serve(msg) }}
 	for _, node := range nodes {
 		if node.ID != e.peers.Self && e.peers.Up(string(node.ID)) {
-			replies := e.peers.Send(node.ID, peers.KindDatabases, step, e.peers.Settings().Timeout/2)
-			answers[node.ID] = func() ([]byte, error) { return e.peers.Answer(replies) }
+			replies := e.peers.Send(node.ID, peers.KindDatabases, msg, e.peers.Settings().Timeout/2)
+			responses[node.ID] = func() ([]byte, error) { return e.peers.Answer(replies) }
 		}
 	}
-	members, votes, silent := 0, 0, false
+	members, votes, unresponsive := 0, 0, false
 	for _, node := range nodes {
 		isMember := node.State != ring.Joining && !node.Gone()
 		if isMember {
 			members++
 		}
-		answer := answers[node.ID]
-		if answer == nil {
+		response := responses[node.ID]
+		if response == nil {
 			continue
 		}
-		switch err := p.take(answer()); {
+		switch err := p.add(response()); {
 		case err != nil:
-			silent = silent || node.ID == e.peers.Self || e.peers.Up(string(node.ID))
+			unresponsive = unresponsive || node.ID == e.peers.Self || e.peers.Up(string(node.ID))
 		case isMember && !e.peers.IsLacking(node.ID):
 			votes++
 		}
 	}
-	p.enough = !silent && 2*votes > members
+	p.enough = !unresponsive && 2*votes > members
 	return p
 }
 
 // add adds the response of one node.
-func (p *polled) take(answer []byte, err error) error {
+func (p *pollResult) add(response []byte, err error) error {
 	if err != nil {
 		return err
 	}
-	if len(answer) < 9 {
+	if len(response) < 9 {
 		return coordinator.ErrMalformed
 	}
-	held, err := decodeDatabases(answer[9:])
+	held, err := decodeDatabases(response[9:])
 	if err != nil {
 		return err
 	}
-	p.refused = p.refused || answer[0] != yes
-	p.above = max(p.above, binary.BigEndian.Uint64(answer[1:]))
+	p.refused = p.refused || response[0] != yes
+	p.above = max(p.above, binary.BigEndian.Uint64(response[1:]))
 	if held.Version > p.newest.Version {
 		p.newest = held
 	}
@@ -183,10 +183,10 @@ func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 	if len(payload) == 0 {
 		return nil, coordinator.ErrMalformed
 	}
-	step, rest := payload[0], payload[1:]
+	msg, rest := payload[0], payload[1:]
 	switch {
-	case step == stepExchange && len(rest) == 2:
-		err := e.exchange(rest[0], rest[1])
+	case msg == msgSwap && len(rest) == 2:
+		err := e.coordinate(rest[0], rest[1])
 		switch {
 		case err == nil:
 			return []byte{outcomeDone}, nil
@@ -194,14 +194,14 @@ func (e *Swapper) Serve(payload []byte) ([]byte, error) {
 			return []byte{outcomeRefused}, nil
 		}
 		return []byte{outcomeUnknown}, nil
-	case step == stepPromise && len(rest) == 8:
+	case msg == msgPromise && len(rest) == 8:
 		return e.promise(binary.BigEndian.Uint64(rest)), nil
-	case step == stepAccept, step == stepLearn:
+	case msg == msgAccept, msg == msgLearn:
 		d, err := decodeDatabases(rest)
 		if err != nil {
 			return nil, err
 		}
-		if step == stepAccept {
+		if msg == msgAccept {
 			return e.accept(d), nil
 		}
 		e.peers.Members.TakeDatabases(d)
@@ -227,14 +227,14 @@ func (e *Swapper) promise(version uint64) []byte {
 func (e *Swapper) accept(d membership.Databases) []byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	answer := no
+	response := no
 	if e.promised == d.Version {
 		e.peers.Members.TakeDatabases(d)
 		if e.peers.Members.Databases().Version == d.Version {
-			answer = yes
+			response = yes
 		}
 	}
-	return appendDatabases(binary.BigEndian.AppendUint64([]byte{answer}, e.promised), e.peers.Members.Databases())
+	return appendDatabases(binary.BigEndian.AppendUint64([]byte{response}, e.promised), e.peers.Members.Databases())
 }
 
 // Announce sends the mapping to a node that has just connected, unless no databases were ever swapped.
@@ -243,7 +243,7 @@ func (e *Swapper) Tell(id ring.NodeID) {
 		return
 	}
 	if d := e.peers.Members.Databases(); d.Version > 0 {
-		e.peers.Call(string(id), peers.KindDatabases, appendDatabases([]byte{stepLearn}, d), 0, func(transport.Reply) {})
+		e.peers.Call(string(id), peers.KindDatabases, appendDatabases([]byte{msgLearn}, d), 0, func(transport.Reply) {})
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestEveryQuorumOfThree decides a write and a read for all R and W and every number of replicas that answer: met just
-// when enough do.
+// TestEveryQuorumOfThree checks, for all R and W and every number of responding replicas, that a quorum is met exactly
+// when enough respond.
 func TestEveryQuorumOfThree(t *testing.T) {
 	const n = 3
 	for need := 1; need <= n; need++ {

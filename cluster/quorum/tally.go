@@ -19,7 +19,7 @@ type Tally struct {
 }
 
 // NewTally returns a tally that requires need successes out of sent requests.
-func NewTally(need, asked int) Tally { return Tally{need: need, waiting: asked} }
+func NewTally(need, sent int) Tally { return Tally{need: need, waiting: sent} }
 
 // Asked counts an additional request.
 func (t *Tally) Asked() { t.waiting++ }

@@ -23,39 +23,39 @@ type waitingFor struct {
 }
 
 const (
-	whyAway    = "it cannot be reached; RING REMOVE if it is gone for good"
-	whyFilling = "it is being filled"
-	whyGiving  = "others have yet to cover what it holds"
-	whyBehind  = "it has yet to learn of the change"
-	whyWriting = "writes that it began before the change have yet to end"
+	whyDown          = "it cannot be reached; RING REMOVE if it is gone for good"
+	whyBootstrapping = "it is being filled"
+	whyHandingOff    = "others have yet to cover what it holds"
+	whyBehind        = "it has yet to learn of the change"
+	whyWriting       = "writes that it began before the change have yet to end"
 )
 
 // unready returns the nodes that a filling change waits for: those that gain slots and have not bootstrapped, those
 // that leave and have not handed off their data, and unreachable nodes that either of these need.
 func (b *Rebalancer) unready(table *ring.Table, gains map[ring.NodeID]*engine.SlotSet) (waits []Wait) {
-	var away []ring.NodeID
+	var down []ring.NodeID
 	leaving := false
 	for _, node := range table.Nodes() {
-		leaves := node.State == ring.Leaving && table.Takes(&node)
+		leaves := node.State == ring.Leaving && table.Participates(&node)
 		up := node.ID == b.peers.Self || b.peers.Up(string(node.ID))
 		r, _ := b.peers.Record(node.ID)
 		switch {
 		case r.Ready == table.ChangeID() || gains[node.ID] == nil && !leaves:
 			if !up && !node.Gone() && node.State != ring.Joining {
-				away = append(away, node.ID)
+				down = append(down, node.ID)
 			}
 			continue
 		case !up:
-			waits = append(waits, Wait{string(node.ID), whyAway})
+			waits = append(waits, Wait{string(node.ID), whyDown})
 		case leaves:
-			waits = append(waits, Wait{string(node.ID), whyGiving})
+			waits = append(waits, Wait{string(node.ID), whyHandingOff})
 		default:
-			waits = append(waits, Wait{string(node.ID), whyFilling})
+			waits = append(waits, Wait{string(node.ID), whyBootstrapping})
 		}
 		leaving = leaving || leaves
 	}
-	if len(waits) > 0 && (leaving || !b.peers.HasOthers(table, len(away))) {
-		waits = append(waits, waitsFor(away)...)
+	if len(waits) > 0 && (leaving || !b.peers.HasOthers(table, len(down))) {
+		waits = append(waits, waitsFor(down)...)
 	}
 	return waits
 }
@@ -63,21 +63,21 @@ func (b *Rebalancer) unready(table *ring.Table, gains map[ring.NodeID]*engine.Sl
 // disagreeing returns the nodes that a settling change waits for. All nodes must have the same ring as this one, except
 // that fewer than min(R, W) may be unreachable. Leaving nodes, including this one, must have handed off their data.
 func (b *Rebalancer) disagreeing(table *ring.Table) (waits []Wait) {
-	var away []ring.NodeID
+	var down []ring.NodeID
 	leaving := false
 	for _, node := range table.Nodes() {
 		if node.Gone() {
 			continue
 		}
-		leaves := node.State == ring.Leaving && table.Takes(&node)
+		leaves := node.State == ring.Leaving && table.Participates(&node)
 		version, err := b.ringVersionOf(node.ID)
 		switch {
 		case err != nil && !leaves:
-			away = append(away, node.ID)
+			down = append(down, node.ID)
 		case err != nil:
-			waits = append(waits, Wait{string(node.ID), whyAway})
+			waits = append(waits, Wait{string(node.ID), whyDown})
 		case version == 0 && leaves:
-			waits = append(waits, Wait{string(node.ID), whyGiving})
+			waits = append(waits, Wait{string(node.ID), whyHandingOff})
 			leaving = true
 		case version == 0:
 			waits = append(waits, Wait{string(node.ID), whyWriting})
@@ -86,15 +86,15 @@ func (b *Rebalancer) disagreeing(table *ring.Table) (waits []Wait) {
 		}
 	}
 	quorum := b.peers.Settings().Quorum.Within(len(table.Primaries(0)))
-	if leaving || len(away) >= int(min(quorum.R, quorum.W)) {
-		waits = append(waits, waitsFor(away)...)
+	if leaving || len(down) >= int(min(quorum.R, quorum.W)) {
+		waits = append(waits, waitsFor(down)...)
 	}
 	return waits
 }
 
-func waitsFor(away []ring.NodeID) (waits []Wait) {
-	for _, id := range away {
-		waits = append(waits, Wait{string(id), whyAway})
+func waitsFor(down []ring.NodeID) (waits []Wait) {
+	for _, id := range down {
+		waits = append(waits, Wait{string(id), whyDown})
 	}
 	return waits
 }
@@ -102,19 +102,19 @@ func waitsFor(away []ring.NodeID) (waits []Wait) {
 // ringVersionOf requests a node's ring version. 0 means that the node is not ready (see ServeRingVersion). If its ring
 // differs from this node's, the records are exchanged directly, because gossip may take seconds.
 func (b *Rebalancer) ringVersionOf(id ring.NodeID) (uint64, error) {
-	answer, err := b.ServeRingVersion(), error(nil)
+	response, err := b.ServeRingVersion(), error(nil)
 	if id != b.peers.Self {
 		if !b.peers.Up(string(id)) {
 			return 0, peers.ErrAway
 		}
-		if answer, err = b.peers.Ask(id, peers.KindRingVersion, nil, b.peers.Settings().Timeout); err != nil {
+		if response, err = b.peers.Ask(id, peers.KindRingVersion, nil, b.peers.Settings().Timeout); err != nil {
 			return 0, err
 		}
 	}
-	if len(answer) != 8 {
+	if len(response) != 8 {
 		return 0, nil
 	}
-	version := binary.BigEndian.Uint64(answer)
+	version := binary.BigEndian.Uint64(response)
 	if id != b.peers.Self && version != 0 && version != b.peers.Ring().Version() {
 		b.peers.Agree(id, func(bool) {})
 	}

@@ -62,17 +62,17 @@ func impossible(format string, args ...any) error {
 }
 
 // composer applies changes to member records under one change number.
-type composing struct {
+type composer struct {
 	records membership.Records // a copy
 	changed map[ring.NodeID]bool
 	stamp   uint64
-	signs
+	liveness
 }
 
 // compose applies changes to records under one change number and returns the modified records. It fails as a whole if
 // one of the changes is not possible or no member would remain.
-func compose(records membership.Records, changes []Change, stamp uint64, signs signs) ([]membership.Record, error) {
-	c := composing{membership.Records{}, map[ring.NodeID]bool{}, stamp, signs}
+func compose(records membership.Records, changes []Change, stamp uint64, live liveness) ([]membership.Record, error) {
+	c := composer{membership.Records{}, map[ring.NodeID]bool{}, stamp, live}
 	for id, r := range records {
 		c.records[id] = r
 	}
@@ -81,7 +81,7 @@ func compose(records membership.Records, changes []Change, stamp uint64, signs s
 			return nil, err
 		}
 	}
-	if !c.anybodyLeft() && !c.keep() {
+	if !c.anyMemberRemains() && !c.cancelLeaves() {
 		return nil, impossible("no member would be left")
 	}
 	var out []membership.Record
@@ -94,7 +94,7 @@ func compose(records membership.Records, changes []Change, stamp uint64, signs s
 }
 
 // anyMemberRemains reports whether the ring has a member after all changes. A joining node counts once it serves reads.
-func (c *composing) anybodyLeft() bool {
+func (c *composer) anyMemberRemains() bool {
 	for _, r := range c.records {
 		if !r.Gone() && (r.State == ring.Member || r.State == ring.Joining && r.Phase == ring.Settling) {
 			return true
@@ -105,7 +105,7 @@ func (c *composing) anybodyLeft() bool {
 
 // cancelLeaves cancels the earlier leaves of live nodes, because no other member remains and they have the data. It
 // reports whether it canceled any.
-func (c *composing) keep() (kept bool) {
+func (c *composer) cancelLeaves() (kept bool) {
 	for _, r := range c.records.List() {
 		if r.State != ring.Leaving {
 			continue
@@ -113,7 +113,7 @@ func (c *composing) keep() (kept bool) {
 		if c.changed[r.ID] {
 			return false // this leave is being requested
 		}
-		if c.answers(r.ID) {
+		if c.alive(r.ID) {
 			c.begin(&r, ring.Member)
 			r.Change = 0
 			c.put(r)
@@ -125,21 +125,21 @@ func (c *composing) keep() (kept bool) {
 
 // mayBeCutOff reports whether so few nodes respond that this node may itself be the partitioned one. Only responses to
 // the probe just sent count, because connections and gossip take seconds to notice a lost node.
-func (c *composing) mayBeCutOff() bool {
-	there, all := 0, 0
+func (c *composer) mayBeCutOff() bool {
+	responding, all := 0, 0
 	for id, r := range c.records {
 		if r.State == ring.Removed || r.Gone() || r.State == ring.Joining && r.Phase != ring.Settling {
 			continue
 		}
 		all++
-		if c.answered(id) {
-			there++
+		if c.responded(id) {
+			responding++
 		}
 	}
-	return 2*there < all
+	return 2*responding < all
 }
 
-func (c *composing) apply(change *Change) error {
+func (c *composer) apply(change *Change) error {
 	r, err := c.find(change.Node)
 	if err != nil {
 		return err
@@ -165,21 +165,23 @@ func (c *composing) apply(change *Change) error {
 	return err
 }
 
-func (c *composing) find(prefix string) (membership.Record, error) { return named(c.records, prefix) }
+func (c *composer) find(prefix string) (membership.Record, error) {
+	return findRecord(c.records, prefix)
+}
 
 // findRecord returns the record of the node with the given id or unique id prefix.
-func named(records membership.Records, prefix string) (found membership.Record, err error) {
-	const least = 4
+func findRecord(records membership.Records, prefix string) (found membership.Record, err error) {
+	const minPrefix = 4
 	matches := 0
 	for id, r := range records {
-		if r.State != ring.Removed && (string(id) == prefix || len(prefix) >= least && len(id) > len(prefix) && string(id[:len(prefix)]) == prefix) {
+		if r.State != ring.Removed && (string(id) == prefix || len(prefix) >= minPrefix && len(id) > len(prefix) && string(id[:len(prefix)]) == prefix) {
 			found = r
 			matches++
 		}
 	}
 	switch {
-	case matches == 0 && len(prefix) < least:
-		return found, fmt.Errorf("%w: %s: the beginning of an id takes %d digits at least", ErrUnknownNode, prefix, least)
+	case matches == 0 && len(prefix) < minPrefix:
+		return found, fmt.Errorf("%w: %s: the beginning of an id takes %d digits at least", ErrUnknownNode, prefix, minPrefix)
 	case matches == 0:
 		return found, fmt.Errorf("%w: %s", ErrUnknownNode, prefix)
 	case matches > 1:
@@ -188,13 +190,13 @@ func named(records membership.Records, prefix string) (found membership.Record, 
 	return found, nil
 }
 
-func (c *composing) put(r membership.Record) {
+func (c *composer) put(r membership.Record) {
 	c.records[r.ID] = r
 	c.changed[r.ID] = true
 }
 
 // begin makes a node part of this change.
-func (c *composing) begin(r *membership.Record, state ring.State) {
+func (c *composer) begin(r *membership.Record, state ring.State) {
 	r.State, r.Change, r.Phase, r.NextWeight, r.NextZone, r.Removal = state, c.stamp, ring.Filling, 0, "", 0
 }
 
@@ -206,7 +208,7 @@ func busy(r *membership.Record) error {
 	return nil
 }
 
-func (c *composing) join(r *membership.Record) error {
+func (c *composer) join(r *membership.Record) error {
 	if r.State != ring.Joining || r.Change != 0 {
 		return impossible("node %.8s does not wait to join: it is %s", r.ID, r.State)
 	}
@@ -214,11 +216,11 @@ func (c *composing) join(r *membership.Record) error {
 	return nil
 }
 
-func (c *composing) leave(r *membership.Record) error {
+func (c *composer) leave(r *membership.Record) error {
 	switch {
 	case r.State != ring.Member:
 		return impossible("node %.8s is no member: it is %s", r.ID, r.State)
-	case !c.answers(r.ID):
+	case !c.alive(r.ID):
 		return impossible("node %.8s does not answer: RING REMOVE is for nodes that are gone for good", r.ID)
 	}
 	if err := busy(r); err != nil {
@@ -228,9 +230,9 @@ func (c *composing) leave(r *membership.Record) error {
 	return nil
 }
 
-func (c *composing) remove(r *membership.Record, force bool) error {
+func (c *composer) remove(r *membership.Record, force bool) error {
 	switch {
-	case c.answers(r.ID) && !force:
+	case c.alive(r.ID) && !force:
 		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE removes it nevertheless", r.ID)
 	case r.Gone():
 		return impossible("node %.8s is being removed", r.ID)
@@ -248,7 +250,7 @@ func (c *composing) remove(r *membership.Record, force bool) error {
 	return nil
 }
 
-func (c *composing) replace(old *membership.Record, change *Change) error {
+func (c *composer) replace(old *membership.Record, change *Change) error {
 	by, err := c.find(change.By)
 	switch {
 	case err != nil:
@@ -264,7 +266,7 @@ func (c *composing) replace(old *membership.Record, change *Change) error {
 		return impossible("node %.8s has no place to be taken over: it is %s", old.ID, old.State)
 	case old.Gone() && by.Replaces == old.ID: // a repeated request would restart the change and starve it
 		return impossible("node %.8s is taking the place of node %.8s", by.ID, old.ID)
-	case c.answers(old.ID) && !change.Force:
+	case c.alive(old.ID) && !change.Force:
 		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE replaces it nevertheless", old.ID)
 	case !change.Force && c.mayBeCutOff():
 		return errCutOff
@@ -301,7 +303,7 @@ func inherit(by, old *membership.Record) {
 }
 
 // move gives a member another weight or zone.
-func (c *composing) move(r *membership.Record, change *Change) error {
+func (c *composer) move(r *membership.Record, change *Change) error {
 	if r.State != ring.Member {
 		return impossible("node %.8s is no member: it is %s", r.ID, r.State)
 	}

@@ -29,11 +29,11 @@ func recordsOf(states ...ring.State) membership.Records {
 	return out
 }
 
-func up(nodes ...int) signs {
-	there := func(id ring.NodeID) bool {
+func up(nodes ...int) liveness {
+	responding := func(id ring.NodeID) bool {
 		return slices.ContainsFunc(nodes, func(i int) bool { return idOf(i) == id })
 	}
-	return signs{answers: there, answered: there}
+	return liveness{alive: responding, responded: responding}
 }
 
 func TestImpossibleChanges(t *testing.T) {
@@ -94,7 +94,7 @@ func TestChangesOfOneCommitHaveOneNumber(t *testing.T) {
 	}
 }
 
-// A node that is gone for good while it leaves must not hold the change up, nor be part of another placement.
+// A node that is lost while leaving must neither block the change nor be part of another placement.
 func TestRemovalOfALeavingNodeKeepsItsChange(t *testing.T) {
 	records := recordsOf(ring.Member, ring.Member, ring.Leaving)
 	leaving := records[idOf(2)]
@@ -106,8 +106,8 @@ func TestRemovalOfALeavingNodeKeepsItsChange(t *testing.T) {
 	}
 }
 
-// A node that is read from at its new place and is gone for good keeps its part in the change, and is removed by the next; another may take
-// its place there.
+// A node that is lost while its change settles keeps its part in that change and is removed by the next, in which
+// another node may replace it.
 func TestRemovalWhileAChangeSettles(t *testing.T) {
 	records := recordsOf(ring.Member, ring.Joining, ring.Member, ring.Joining, ring.Member)
 	for _, i := range []int{1, 2} {
@@ -128,7 +128,7 @@ func TestRemovalWhileAChangeSettles(t *testing.T) {
 		if r.Removal != 10 || r.Change != 9 || r.Phase != ring.Settling {
 			t.Errorf("%+v", r)
 		}
-		if r.Carry(ring.Done); r.State != ring.Removing || r.Change != 10 || r.Phase != ring.Filling || r.Removal != 0 {
+		if r.Advance(ring.Done); r.State != ring.Removing || r.Change != 10 || r.Phase != ring.Filling || r.Removal != 0 {
 			t.Errorf("%+v", r)
 		}
 	}
@@ -138,14 +138,14 @@ func TestRemovalWhileAChangeSettles(t *testing.T) {
 	records.Merge(bump(changed))
 	for _, again := range []Change{
 		{Kind: Remove, Node: string(idOf(1))}, {Kind: Replace, Node: string(idOf(2)), By: string(idOf(3))},
-	} { // begun anew they would wait anew
+	} { // restarting them would restart their wait
 		if _, err := compose(records, []Change{again}, 11, up(0, 3, 4)); !errors.Is(err, ErrChange) {
 			t.Errorf("asked for twice: %+v: %v", again, err)
 		}
 	}
 }
 
-// The last member is gone for good while another leaves: that one stays, unless it is itself asked to go.
+// If the last member is lost while another leaves, the leave is canceled, unless it is part of the same request.
 func TestWhoLeavesStaysWhenNobodyElseIsLeft(t *testing.T) {
 	records := recordsOf(ring.Leaving, ring.Member, ring.Removed)
 	leaving := records[idOf(0)]
@@ -160,14 +160,15 @@ func TestWhoLeavesStaysWhenNobodyElseIsLeft(t *testing.T) {
 	}
 }
 
-// A node that is cut off must not remove those that it misses: the news would reach the others when it is back.
+// A partitioned node must not remove the nodes that it cannot reach, because the removal would spread when the
+// partition heals.
 func TestANodeThatMayBeCutOffRemovesNobody(t *testing.T) {
 	records := recordsOf(ring.Member, ring.Member, ring.Member, ring.Joining)
 	remove := []Change{{Kind: Remove, Node: string(idOf(1))}}
 	if _, err := compose(records, remove, 10, up(0, 3)); !errors.Is(err, errCutOff) {
 		t.Errorf("one of three: %v", err)
 	}
-	if _, err := compose(records, remove, 10, signs{answers: up(0, 2).answers, answered: up(0).answered}); !errors.Is(err, errCutOff) {
+	if _, err := compose(records, remove, 10, liveness{alive: up(0, 2).alive, responded: up(0).responded}); !errors.Is(err, errCutOff) {
 		t.Errorf("one of three, and one that is not known to be missed: %v", err)
 	}
 	if _, err := compose(records, remove, 10, up(0, 2)); err != nil {
@@ -187,7 +188,7 @@ func bump(records []membership.Record) []membership.Record {
 	return records
 }
 
-// A node that was to take a place and is gone for good while it is filled is replaced as part of the same change.
+// A replacement that is lost during its bootstrap is replaced within the same change.
 func TestReplacementOfAJoiningNode(t *testing.T) {
 	records := recordsOf(ring.Member, ring.Removing, ring.Joining, ring.Joining)
 	for _, i := range []int{1, 2} {
@@ -201,8 +202,8 @@ func TestReplacementOfAJoiningNode(t *testing.T) {
 	}
 }
 
-// TestPossibleChangesComeAbout commits whatever is possible and carries it out: a member is always left, records stay valid, and
-// every slot has its primaries.
+// TestPossibleChangesComeAbout commits whatever is possible and carries it out: a member is always left, records stay
+// valid, and every slot has its primaries.
 func TestPossibleChangesComeAbout(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		states := []ring.State{ring.Member}
@@ -233,7 +234,7 @@ func TestPossibleChangesComeAbout(t *testing.T) {
 		var nodes []ring.Node
 		for _, r := range records.List() {
 			if r.State != ring.Joining || r.Change != 0 {
-				r.Carry(ring.Done)
+				r.Advance(ring.Done)
 			}
 			if _, err := membership.Decode(membership.Encode([]membership.Record{r})); err != nil {
 				t.Fatal(err)
@@ -250,7 +251,8 @@ func TestPossibleChangesComeAbout(t *testing.T) {
 	})
 }
 
-// A node that takes the place of another has its weight and zone, so that slots move from the one to the other only. A node that names its own keeps that.
+// A replacement inherits weight and zone, so that slots move only between the two nodes. It keeps values that it sets
+// itself.
 func TestAReplacementTakesOverWeightAndZone(t *testing.T) {
 	records := recordsOf(ring.Member, ring.Member, ring.Member, ring.Member, ring.Joining)
 	for i := range 4 {

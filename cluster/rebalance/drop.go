@@ -35,7 +35,7 @@ func (b *Rebalancer) dropLoop() {
 		if table.Changing() || !b.peers.AtRest(table) {
 			continue
 		}
-		left := b.leftovers(table)
+		left := b.unownedSlots(table)
 		for len(left) > 0 && b.peers.Context().Err() == nil && b.peers.Ring() == table {
 			some := left[:min(len(left), dropSlots)]
 			b.handOver(table, some, table.Primaries)
@@ -46,7 +46,7 @@ func (b *Rebalancer) dropLoop() {
 
 // unownedSlots returns the slots that have data in the store, but of which this node is not a primary in either
 // placement.
-func (b *Rebalancer) leftovers(table *ring.Table) []object.Slot {
+func (b *Rebalancer) unownedSlots(table *ring.Table) []object.Slot {
 	var out []object.Slot
 	for slot := range b.store.Holding().All() {
 		if primaries := table.Primaries(slot); len(primaries) > 0 && !slices.Contains(primaries, b.peers.Self) &&

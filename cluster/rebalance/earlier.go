@@ -13,7 +13,7 @@ import (
 // A ring change advances only after those writes have ended. A write that W stores have acknowledged would be safe at
 // once, because each store acknowledges according to its own ring. But a slow replica receives its copy while the write
 // is in flight, and should have it by the time reads switch placements.
-type earlier struct {
+type earlierWrites struct {
 	mu    sync.Mutex // guards the fields below
 	since time.Time  // when the placements took effect on this node
 	slots engine.SlotSet
@@ -21,7 +21,7 @@ type earlier struct {
 
 // earlierWritesEnded reports whether all writes that this node began before the current placements have ended. No write
 // outlasts the request timeout.
-func (b *Rebalancer) ended() bool {
+func (b *Rebalancer) earlierWritesEnded() bool {
 	since := b.peers.ChangingSince()
 	if time.Since(since) >= b.peers.Settings().Timeout {
 		return true

@@ -22,10 +22,10 @@ import (
 // fetchPages streams slots that are empty on this node. The next page is in flight while one is merged. It is requested
 // only after the throttle has admitted the previous page and that page's large objects have arrived. A received page
 // must not wait, because its keys could be deleted and reaped everywhere meanwhile.
-func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet) error {
-	asked := b.askPage(f.id, id, set, f.cursor[id])
+func (b *Rebalancer) fetchPages(f *bootstrapState, id ring.NodeID, set *engine.SlotSet) error {
+	pending := b.requestPage(f.id, id, set, f.cursor[id])
 	for {
-		page, err := b.peers.Answer(asked)
+		page, err := b.peers.Answer(pending)
 		if err != nil {
 			return err
 		}
@@ -37,27 +37,27 @@ func (b *Rebalancer) fetchPages(f *filling, id ring.NodeID, set *engine.SlotSet)
 		if err != nil {
 			return err
 		}
-		items, large := transfer.Part(items)
+		items, large := transfer.SplitLarge(items)
 		merged := make(chan error, 1)
-		b.peers.Go(func() { merged <- b.takePage(f, id, max(next, cursor), items, large, len(page)) })
-		paid := b.handoff.Spend(b.peers.Context(), len(page))
-		if next < peers.EndOfKeys && paid == nil && len(large) == 0 {
-			asked = b.askPage(f.id, id, set, next)
+		b.peers.Go(func() { merged <- b.applyPage(f, id, max(next, cursor), items, large, len(page)) })
+		throttleErr := b.handoff.Spend(b.peers.Context(), len(page))
+		if next < peers.EndOfKeys && throttleErr == nil && len(large) == 0 {
+			pending = b.requestPage(f.id, id, set, next)
 		}
 		if err := <-merged; err != nil {
 			return err
 		}
-		if next < peers.EndOfKeys && paid == nil && len(large) > 0 {
-			asked = b.askPage(f.id, id, set, next)
+		if next < peers.EndOfKeys && throttleErr == nil && len(large) > 0 {
+			pending = b.requestPage(f.id, id, set, next)
 		}
-		if paid != nil || f.cursor[id] >= peers.EndOfKeys {
-			return paid
+		if throttleErr != nil || f.cursor[id] >= peers.EndOfKeys {
+			return throttleErr
 		}
 	}
 }
 
 // applyPage merges a page, fetches its large objects, and advances the cursor.
-func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int) error {
+func (b *Rebalancer) applyPage(f *bootstrapState, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int) error {
 	err := b.merge(items, b.pageWorker(f.id))
 	if err == nil {
 		err = b.fetchLarge(id, large)
@@ -66,7 +66,7 @@ func (b *Rebalancer) takePage(f *filling, id ring.NodeID, next uint64, items []*
 		return err
 	}
 	f.cursor[id] = next
-	b.transfers.took(id, peers.PositionOf(next).Slot, len(items)+len(large), size)
+	b.transfers.addPage(id, peers.PositionOf(next).Slot, len(items)+len(large), size)
 	mutant.Reach(mutant.AmidHandoff, uint64(b.store.Node()))
 	return nil
 }
@@ -85,14 +85,14 @@ func (b *Rebalancer) pageWorker(change uint64) *throttle.Worker {
 }
 
 // mergeBatch is the number of objects merged between two checks of the throttle.
-const mergedAtOnce = 128
+const mergeBatch = 128
 
 // merge merges the objects of a page.
 func (b *Rebalancer) merge(items []*transfer.Item, worker *throttle.Worker) error {
 	if worker == nil {
 		return transfer.Merge(b.store, items)
 	}
-	for some := range slices.Chunk(items, mergedAtOnce) {
+	for some := range slices.Chunk(items, mergeBatch) {
 		if err := transfer.Merge(b.store, some); err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (b *Rebalancer) merge(items []*transfer.Item, worker *throttle.Worker) erro
 	return nil
 }
 
-func (b *Rebalancer) askPage(change uint64, id ring.NodeID, set *engine.SlotSet, cursor uint64) <-chan transport.Reply {
+func (b *Rebalancer) requestPage(change uint64, id ring.NodeID, set *engine.SlotSet, cursor uint64) <-chan transport.Reply {
 	payload := binary.BigEndian.AppendUint64(peers.AppendSlots(nil, set), cursor)
 	payload = binary.BigEndian.AppendUint64(payload, change)
 	return b.peers.Send(id, peers.KindFill, payload, 5*b.peers.Settings().Timeout)
@@ -114,7 +114,7 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 		return nil, coordinator.ErrMalformed
 	}
 	change := binary.BigEndian.Uint64(rest[8:])
-	if b.peers.Lacks() || !b.gives(change) {
+	if b.peers.Lacks() || !b.mayServe(change) {
 		return nil, peers.ErrNotYet
 	}
 	cursor := binary.BigEndian.Uint64(rest)
@@ -143,19 +143,19 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 
 // mayServe reports whether this node may serve a change's bootstrap: the change is filling here, and all writes that
 // this node began before it have ended. Change 0 is a member rebuilding a lost store, which was a primary all along.
-func (b *Rebalancer) gives(change uint64) bool {
+func (b *Rebalancer) mayServe(change uint64) bool {
 	if change == 0 {
 		return true
 	}
 	table := b.peers.Ring()
-	return table.Changing() && !table.Settling() && table.ChangeID() == change && b.ended() && b.peers.Ring().ChangeID() == change
+	return table.Changing() && !table.Settling() && table.ChangeID() == change && b.earlierWritesEnded() && b.peers.Ring().ChangeID() == change
 }
 
 // fetchLarge fetches objects that are too large for a page, under the same throttle as pages.
 func (b *Rebalancer) fetchLarge(from ring.NodeID, keys []object.Key) error {
 	for _, key := range keys {
 		err := b.copies.Fetch(b.peers.Context(), from, key, func(ctx context.Context, size int) error {
-			b.transfers.flowed(from, size)
+			b.transfers.addBytes(from, size)
 			return b.handoff.Spend(ctx, size)
 		})
 		if err != nil {

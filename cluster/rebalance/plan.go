@@ -41,10 +41,10 @@ func planOf(now *ring.Table, records membership.Records, vnodes, replicas int) P
 			plan.Nodes = append(plan.Nodes, Share{ID: string(r.ID)})
 		}
 		if r.State != ring.Joining || r.Change != 0 {
-			r.Carry(ring.Done)
+			r.Advance(ring.Done)
 		}
 		if r.State == ring.Removing { // a deferred removal follows its earlier change
-			r.Carry(ring.Done)
+			r.Advance(ring.Done)
 		}
 		if i, ok := at[r.ID]; ok {
 			p := &plan.Nodes[i]

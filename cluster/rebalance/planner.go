@@ -72,7 +72,7 @@ func (p *Planner) records() membership.Records {
 // planned returns the records as they would be after committing changes.
 func (p *Planner) planned(changes []Change) (membership.Records, error) {
 	records := p.records()
-	changed, err := compose(records, changes, p.peers.Stamp(), p.signsFor(changes))
+	changed, err := compose(records, changes, p.peers.Stamp(), p.livenessFor(changes))
 	for _, r := range changed {
 		records[r.ID] = r
 	}
@@ -91,9 +91,9 @@ func (p *Planner) Commit(changes ...Change) error {
 	case len(changes) == 0:
 		changes = staged
 	}
-	signs, stamp := p.signsFor(changes), p.peers.Stamp()
+	live, stamp := p.livenessFor(changes), p.peers.Stamp()
 	err := p.peers.Members.Change(func(records membership.Records) ([]membership.Record, error) {
-		return compose(records, changes, stamp, signs)
+		return compose(records, changes, stamp, live)
 	})
 	if err == nil {
 		p.logger.Info("a change of the ring begins", "change", stamp, "nodes", len(changes))
@@ -104,7 +104,7 @@ func (p *Planner) Commit(changes ...Change) error {
 
 const (
 	// The store is sampled at samplePositions positions, with sampleRun keys at each.
-	sampledPlaces, sampledRun = 32, 8
+	samplePositions, sampleRun = 32, 8
 )
 
 // bytesPerSlot estimates the transfer size of a slot from a sample of this node's store.
@@ -121,12 +121,12 @@ func (p *Planner) bytesPerSlot() float64 {
 	if slots == 0 {
 		return 0
 	}
-	places := make([]engine.Place, sampledPlaces)
-	for i := range places {
-		places[i].Slot = object.Slot(i * object.Slots / sampledPlaces)
+	positions := make([]engine.Place, samplePositions)
+	for i := range positions {
+		positions[i].Slot = object.Slot(i * object.Slots / samplePositions)
 	}
 	keys, bytes := 0, 0
-	err := p.store.Sample(held, places, sampledRun, func(key object.Key, o *object.Object) {
+	err := p.store.Sample(held, positions, sampleRun, func(key object.Key, o *object.Object) {
 		keys++
 		bytes += len(key.Name) + len(object.Append(nil, o)) + o.Cut
 	})
@@ -138,7 +138,7 @@ func (p *Planner) bytesPerSlot() float64 {
 
 // Tokens are the positions of a node on the ring, in order. The node is named as in a Change.
 func (p *Planner) Tokens(node string) ([]uint64, error) {
-	r, err := named(p.records(), node)
+	r, err := findRecord(p.records(), node)
 	if err != nil {
 		return nil, err
 	}

@@ -48,10 +48,10 @@ type Rebalancer struct {
 	logger      *slog.Logger
 
 	transfers transfers
-	earlier   earlier
-	complains bool // that no node has founded the cluster
+	earlier   earlierWrites
+	warned    bool // that no node has founded the cluster
 	// handedOffAt is the ring version at which this leaving node completed finalHandoff.
-	yielded atomic.Uint64
+	handedOffAt atomic.Uint64
 	// waits holds the nodes that a settling change waited for at the last check.
 	waits atomic.Pointer[waitingFor]
 }
@@ -67,9 +67,9 @@ func New(o Options) *Rebalancer {
 // Run starts the background loops, which run until the node stops.
 func (b *Rebalancer) Run() {
 	b.peers.Go(b.dropLoop)
-	b.peers.Go(b.fillLoop)
-	b.peers.Go(b.stewardLoop)
+	b.peers.Go(b.changeLoop)
+	b.peers.Go(b.claimantLoop)
 	if b.peers.Lacks() {
-		b.peers.Go(b.refill)
+		b.peers.Go(b.rebuild)
 	}
 }

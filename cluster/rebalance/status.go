@@ -38,7 +38,7 @@ type ChangingNode struct {
 // Status returns the progress of the current ring change.
 func (b *Rebalancer) Status() Status {
 	table := b.peers.Ring()
-	s := Status{Version: table.Version(), Leftover: len(b.leftovers(table)), Dropped: b.Dropped.Load(), Bytes: b.handoff.Stats().Bytes}
+	s := Status{Version: table.Version(), Leftover: len(b.unownedSlots(table)), Dropped: b.Dropped.Load(), Bytes: b.handoff.Stats().Bytes}
 	gains := map[ring.NodeID]*engine.SlotSet{}
 	switch {
 	case table.Settling():
@@ -50,13 +50,13 @@ func (b *Rebalancer) Status() Status {
 	s.Waits = b.waitsOf(table, gains)
 	for i := range table.Nodes() {
 		node := &table.Nodes()[i]
-		takes := table.Takes(node)
+		takes := table.Participates(node)
 		if gains[node.ID] == nil && !takes && !node.Open() {
 			continue
 		}
 		r, _ := b.peers.Record(node.ID)
 		c := ChangingNode{
-			ID: string(node.ID), State: partOf(node), Alive: node.ID == b.peers.Self || b.peers.Up(string(node.ID)), Waits: !takes && node.Open(),
+			ID: string(node.ID), State: displayState(node), Alive: node.ID == b.peers.Self || b.peers.Up(string(node.ID)), Waits: !takes && node.Open(),
 			Ready: table.Settling() || node.Gone() || r.Ready == table.ChangeID(),
 		}
 		for slot := range object.Slot(object.Slots) {
@@ -70,7 +70,7 @@ func (b *Rebalancer) Status() Status {
 }
 
 // displayState returns a node's state for Status, where a deferred removal counts as removing.
-func partOf(node *ring.Node) string {
+func displayState(node *ring.Node) string {
 	if node.Gone() {
 		return ring.Removing.String()
 	}

@@ -63,7 +63,7 @@ func (t *transfers) begin(from ring.NodeID, set, paged *engine.SlotSet) {
 }
 
 // addPage accounts for a received page.
-func (t *transfers) took(from ring.NodeID, next object.Slot, keys, bytes int) {
+func (t *transfers) addPage(from ring.NodeID, next object.Slot, keys, bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.keys, t.bytes = t.keys+int64(keys), t.bytes+int64(bytes)
@@ -73,7 +73,7 @@ func (t *transfers) took(from ring.NodeID, next object.Slot, keys, bytes int) {
 }
 
 // addBytes accounts for a part of a large object.
-func (t *transfers) flowed(from ring.NodeID, bytes int) {
+func (t *transfers) addBytes(from ring.NodeID, bytes int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.bytes += int64(bytes)

@@ -19,7 +19,7 @@ func samePlacement(a, b func(object.Slot) []NodeID) bool {
 	return true
 }
 
-// drawNodes is some nodes with changes as operators and nodes may have made them.
+// drawNodes returns random nodes with plausible ring changes.
 func drawNodes(t *rapid.T) []Node {
 	nodes := members(rapid.IntRange(1, 5).Draw(t, "series"), rapid.IntRange(2, 5).Draw(t, "nodes"))
 	for i := range nodes {
@@ -42,9 +42,9 @@ func drawNodes(t *rapid.T) []Node {
 	return nodes
 }
 
-// TestChangesTakeTurns carries out whatever changes there are, as nodes do, one phase after the other. Every step is between
-// two placements that the nodes were filled for, and in the end nothing is left to do.
-func TestChangesTakeTurns(t *testing.T) {
+// TestChangesRunOneAtATime runs random changes phase by phase. Every transition must be between two placements that the
+// nodes were bootstrapped for, and all changes must finish.
+func TestChangesRunOneAtATime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := drawNodes(t)
 		table := Build(nodes, 8, replicas)
@@ -57,7 +57,7 @@ func TestChangesTakeTurns(t *testing.T) {
 			var mixed []Node
 			for i := range nodes {
 				n := &nodes[(marked+i)%len(nodes)]
-				if !table.Takes(n) {
+				if !table.Participates(n) {
 					continue
 				}
 				if !wasSettling {
@@ -66,7 +66,7 @@ func TestChangesTakeTurns(t *testing.T) {
 					n.apply()
 				}
 				if mixed == nil {
-					mixed = slices.Clone(nodes) // as a node sees it that has heard of one record only
+					mixed = slices.Clone(nodes) // as seen by a node that has received only one record
 				}
 			}
 			table = Build(nodes, 8, replicas)
@@ -90,8 +90,8 @@ func TestChangesTakeTurns(t *testing.T) {
 	})
 }
 
-// TestRemovalOfANodeThatIsReadFromFollowsItsChange: the placement that is in use stays until the change is done, and is then that before
-// the removal.
+// TestRemovalOfANodeThatIsReadFromFollowsItsChange checks that the placement in use stays until the change is done, and
+// is then the starting point of the removal.
 func TestRemovalOfANodeThatIsReadFromFollowsItsChange(t *testing.T) {
 	nodes := members(12, 5)
 	nodes[4].State, nodes[4].Change, nodes[4].Phase = Joining, 7, Settling
@@ -119,23 +119,24 @@ func TestRemovalOfANodeThatIsReadFromFollowsItsChange(t *testing.T) {
 	}
 }
 
-// TestLateRecords: a member's record that still has its part in a change that is done counts as if it had not, and is told.
-func TestLateRecords(t *testing.T) {
+// TestStaleRecords checks that a member record which shows a finished change as open counts as done, and is reported.
+func TestStaleRecords(t *testing.T) {
 	nodes := members(13, 3)
 	nodes[0].Change, nodes[0].Phase, nodes[0].NextWeight = 7, Settling, 2
 	nodes[1].Change, nodes[1].Phase = 7, Done
 	table := Build(nodes, 8, replicas)
-	if table.Changing() || !table.IsLate(nodes[0]) || table.IsLate(nodes[1]) || table.IsLate(nodes[2]) {
-		t.Fatal(table.Changing(), table.IsLate(nodes[0]))
+	if table.Changing() || !table.IsStale(nodes[0]) || table.IsStale(nodes[1]) || table.IsStale(nodes[2]) {
+		t.Fatal(table.Changing(), table.IsStale(nodes[0]))
 	}
 }
 
-// stuck reports whether what is left would leave nobody.
+// stuck reports whether the remaining changes would leave no node.
 func stuck(nodes []Node) bool {
 	return !slices.ContainsFunc(nodes, func(n Node) bool { return n.State == Member })
 }
 
-// TestZonesComeFirst: the primaries of every slot are in as many zones as there can be, before, during and after a change.
+// TestZonesComeFirst: the primaries of every slot are in as many zones as there can be, before, during and after a
+// change.
 func TestZonesComeFirst(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table := Build(drawNodes(t), 8, replicas)
@@ -189,7 +190,7 @@ func TestReplacementMovesNothingElse(t *testing.T) {
 	check(Build(nodes, vnodes, replicas), 2, 6)
 }
 
-// TestTheLastMemberStays: a change that would leave nobody does not take place.
+// TestTheLastMemberStays checks that a change which would leave no node does not run.
 func TestTheLastMemberStays(t *testing.T) {
 	nodes := members(11, 2)
 	for i := range nodes {

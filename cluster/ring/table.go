@@ -18,15 +18,15 @@ type Token uint64
 
 // Table is the placement of every slot. It is immutable.
 type Table struct {
-	nodes   []Node // sorted by id, without removed nodes
-	index   map[NodeID]int
-	current placement
-	next    placement  // equal to current when there is no change
-	heirs   *placement // current without lost nodes, while their removal waits for a settling change
-	pending [][]NodeID // by slot: primaries in next but not in current; nil when there is no change
-	change  change
-	version uint64
-	id      uint64 // of the change
+	nodes     []Node // sorted by id, without removed nodes
+	index     map[NodeID]int
+	current   placement
+	next      placement  // equal to current when there is no change
+	survivors *placement // current without lost nodes, while their removal waits for a settling change
+	pending   [][]NodeID // by slot: primaries in next but not in current; nil when there is no change
+	change    change
+	version   uint64
+	id        uint64 // of the change
 	// fallbacks caches Fallbacks by slot. It is nil when every node is a primary of every slot.
 	fallbacks []atomic.Pointer[[]NodeID]
 }
@@ -67,8 +67,8 @@ func Build(nodes []Node, vnodes, replicas int) *Table {
 	}
 	left := slices.DeleteFunc(slices.Clone(t.current.nodes), func(n Node) bool { return n.Gone() })
 	if t.Settling() && len(left) < len(t.current.nodes) && len(left) > 0 {
-		heirs := place(left, vnodes, replicas)
-		t.heirs = &heirs
+		survivors := place(left, vnodes, replicas)
+		t.survivors = &survivors
 	}
 	if len(t.current.nodes) > t.current.n {
 		t.fallbacks = make([]atomic.Pointer[[]NodeID], object.Slots)
@@ -145,14 +145,14 @@ func (t *Table) Next(slot object.Slot) []NodeID { return t.next.primaries(slot) 
 // after the removal. The slice must not be modified.
 func (t *Table) Lasting(slot object.Slot) []NodeID {
 	primaries := t.Primaries(slot)
-	if t.heirs == nil {
+	if t.survivors == nil {
 		return primaries
 	}
 	left := slices.DeleteFunc(slices.Clone(primaries), func(id NodeID) bool {
-		return !slices.ContainsFunc(t.heirs.nodes, func(n Node) bool { return n.ID == id })
+		return !slices.ContainsFunc(t.survivors.nodes, func(n Node) bool { return n.ID == id })
 	})
 	if len(left) == 0 {
-		return t.heirs.primaries(slot)
+		return t.survivors.primaries(slot)
 	}
 	return left
 }
@@ -171,11 +171,13 @@ func (t *Table) ChangeID() uint64 { return t.id }
 func (t *Table) Active() []uint64 { return t.change.active }
 
 // Participates reports whether a node is part of the change in progress.
-func (t *Table) Takes(n *Node) bool { return slices.Contains(t.change.active, n.Change) && n.Open() }
+func (t *Table) Participates(n *Node) bool {
+	return slices.Contains(t.change.active, n.Change) && n.Open()
+}
 
 // IsStale reports whether a member's record shows an open change that is in fact done. This happens when two nodes
 // write the record concurrently and the outdated content wins.
-func (t *Table) IsLate(n Node) bool {
+func (t *Table) IsStale(n Node) bool {
 	return n.State == Member && n.Open() && t.change.phases[n.Change] == Done
 }
 
@@ -194,13 +196,13 @@ func (t *Table) Fallbacks(slot object.Slot) []NodeID {
 	if have := t.fallbacks[slot].Load(); have != nil {
 		return *have
 	}
-	list := slices.DeleteFunc(t.current.walk(slot, len(t.current.nodes))[t.current.n:], t.goes)
+	list := slices.DeleteFunc(t.current.walk(slot, len(t.current.nodes))[t.current.n:], t.departs)
 	t.fallbacks[slot].Store(&list)
 	return list
 }
 
 // departs reports whether a node is outside the placement that the current change leads to.
-func (t *Table) goes(id NodeID) bool {
+func (t *Table) departs(id NodeID) bool {
 	after := t.next.nodes
 	if t.Settling() {
 		after = t.current.nodes

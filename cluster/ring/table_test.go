@@ -136,8 +136,8 @@ func TestPreferenceListsAreDistinctNodesAndZonesFirst(t *testing.T) {
 	}
 }
 
-// TestRunsHaveOneListOfPrimaries checks that the runs are all slots in order, each as long as can be, and that their primaries are where
-// the way around the circle begins.
+// TestRunsHaveOneListOfPrimaries checks that the runs cover all slots in order, are maximal, and have the primaries
+// with which the preference list starts.
 func TestRunsHaveOneListOfPrimaries(t *testing.T) {
 	for _, nodes := range []int{0, 1, 3, 6, 40} {
 		table := Build(members(3, nodes), 16, replicas)
@@ -212,7 +212,7 @@ func TestJoiningNodesGetWritesAndLeavingOnesServe(t *testing.T) {
 	}
 }
 
-// What a node keeps for others must not go with it.
+// A node's hints must not be lost when it leaves.
 func TestLeavingNodesAreNoFallbacks(t *testing.T) {
 	nodes := members(4, 5)
 	nodes[0].State, nodes[0].Change = Leaving, 7

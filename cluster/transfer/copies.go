@@ -22,7 +22,7 @@ import (
 // pages are consistent. To push an object, a node asks the peer to fetch it.
 const (
 	// maxConcurrentFetches limits concurrent fetches. Further ones wait.
-	fetchedAtOnce = 2
+	maxConcurrentFetches = 2
 	// pageTries is the number of attempts per request, pagePause apart. A lost connection is usually restored quickly.
 	pageTries = 5
 	pagePause = time.Second
@@ -60,13 +60,13 @@ type Copies struct {
 	// Fetched counts the fetched objects.
 	Fetched atomic.Uint64
 
-	ctx  context.Context
-	room chan struct{} // semaphore for concurrent fetches
+	ctx      context.Context
+	fetchSem chan struct{} // semaphore for concurrent fetches
 
-	mu       sync.Mutex               // guards the fields below
-	fetching map[object.Key]*fetch    // at most one per key
-	asked    map[object.Key]*fetch    // fetches requested by peers
-	served   map[uint64]*servedObject // by id
+	mu        sync.Mutex               // guards the fields below
+	fetching  map[object.Key]*fetch    // at most one per key
+	requested map[object.Key]*fetch    // fetches requested by peers
+	served    map[uint64]*servedObject // by id
 }
 
 // fetch is an object that is being fetched.
@@ -78,8 +78,8 @@ type fetch struct {
 // NewCopies returns a Copies whose background work stops when ctx ends.
 func NewCopies(ctx context.Context, o Options) *Copies {
 	return &Copies{
-		Options: o, ctx: ctx, room: make(chan struct{}, fetchedAtOnce),
-		fetching: map[object.Key]*fetch{}, asked: map[object.Key]*fetch{}, served: map[uint64]*servedObject{},
+		Options: o, ctx: ctx, fetchSem: make(chan struct{}, maxConcurrentFetches),
+		fetching: map[object.Key]*fetch{}, requested: map[object.Key]*fetch{}, served: map[uint64]*servedObject{},
 	}
 }
 
@@ -98,7 +98,7 @@ func (c *Copies) Fetching(slot object.Slot) bool {
 
 // Fetch makes this store cover the peer's current version of a key. throttle, if not nil, is called with the size of
 // each page and may block.
-func (c *Copies) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error {
+func (c *Copies) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error) error {
 	f, err := c.begin(ctx, key)
 	if err != nil {
 		return err
@@ -110,12 +110,12 @@ func (c *Copies) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pa
 		close(f.done)
 	}()
 	select {
-	case c.room <- struct{}{}:
-		defer func() { <-c.room }()
+	case c.fetchSem <- struct{}{}:
+		defer func() { <-c.fetchSem }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return c.fetch(ctx, peer, key, pay)
+	return c.fetch(ctx, peer, key, throttle)
 }
 
 // begin waits until no other fetch of the key is running, and registers a new one.
@@ -138,7 +138,7 @@ func (c *Copies) begin(ctx context.Context, key object.Key) (*fetch, error) {
 	}
 }
 
-func (c *Copies) fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error {
+func (c *Copies) fetch(ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error) error {
 	id, theirs, err := c.open(ctx, peer, key)
 	if err != nil || len(theirs) == 0 {
 		return err
@@ -153,22 +153,22 @@ func (c *Copies) fetch(ctx context.Context, peer ring.NodeID, key object.Key, pa
 	}
 	defer into.Close()
 	begun, size := time.Now(), 0
-	asked := c.askPage(ctx, peer, id, "")
+	pending := c.requestPage(ctx, peer, id, "")
 	for more := true; more; {
-		p := <-asked
+		p := <-pending
 		if p.err != nil {
 			return fmt.Errorf("page of a large object: %w", p.err)
 		}
 		if more = p.more; more {
-			asked = c.askPage(ctx, peer, id, p.next)
+			pending = c.requestPage(ctx, peer, id, p.next)
 		}
 		if err := into.Add(p.cells); err != nil {
 			return err
 		}
 		size += len(p.cells)
 		mutant.Reach(mutant.AmidHandoff, uint64(c.Store.Node()))
-		if pay != nil {
-			if err := pay(ctx, len(p.cells)); err != nil {
+		if throttle != nil {
+			if err := throttle(ctx, len(p.cells)); err != nil {
 				return err
 			}
 		}
@@ -209,14 +209,14 @@ func (c *Copies) serveTake(from ring.NodeID, key object.Key, context causal.Cont
 	if covers, err := c.covers(key, context); covers || err != nil {
 		return []byte{taken}, err
 	}
-	f := c.take(from, key)
+	f := c.startFetch(from, key)
 	timer := time.NewTimer(takeWait)
 	defer timer.Stop()
 	select {
 	case <-f.done:
-		return []byte{underWay}, f.err // the peer's next request checks the result
+		return []byte{inProgress}, f.err // the peer's next request checks the result
 	case <-timer.C:
-		return []byte{underWay}, nil
+		return []byte{inProgress}, nil
 	case <-c.ctx.Done():
 		return nil, c.ctx.Err()
 	}
@@ -226,19 +226,19 @@ func (c *Copies) serveTake(from ring.NodeID, key object.Key, context causal.Cont
 var errNotHeld = errors.New("not a slot of this node")
 
 // startFetch fetches a key in the background, unless a requested fetch of it is already running.
-func (c *Copies) take(from ring.NodeID, key object.Key) *fetch {
+func (c *Copies) startFetch(from ring.NodeID, key object.Key) *fetch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f := c.asked[key]
+	f := c.requested[key]
 	if f != nil {
 		return f
 	}
 	f = &fetch{done: make(chan struct{})}
-	c.asked[key] = f
+	c.requested[key] = f
 	c.Go(func() {
 		f.err = c.Fetch(c.ctx, from, key, nil)
 		c.mu.Lock()
-		delete(c.asked, key)
+		delete(c.requested, key)
 		c.mu.Unlock()
 		close(f.done)
 	})
@@ -289,15 +289,15 @@ type page struct {
 }
 
 // requestPage requests the page that starts at a cell name.
-func (c *Copies) askPage(ctx context.Context, peer ring.NodeID, id uint64, from object.CellName) <-chan page {
-	answer := make(chan page, 1)
+func (c *Copies) requestPage(ctx context.Context, peer ring.NodeID, id uint64, from object.CellName) <-chan page {
+	response := make(chan page, 1)
 	c.Go(func() {
 		reply, err := c.call(ctx, peer, pageRequest(id, from))
 		if err != nil {
-			answer <- page{err: err}
+			response <- page{err: err}
 			return
 		}
-		answer <- decodePage(reply)
+		response <- decodePage(reply)
 	})
-	return answer
+	return response
 }

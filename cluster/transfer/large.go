@@ -30,11 +30,11 @@ type Large struct {
 }
 
 // Fetch makes this store cover the peer's version of a key.
-func (l Large) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, pay func(context.Context, int) error) error {
+func (l Large) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error) error {
 	if await(ctx, l.PullChanges, peer, key) == nil {
 		return nil
 	}
-	return l.Copies.Fetch(ctx, peer, key, pay)
+	return l.Copies.Fetch(ctx, peer, key, throttle)
 }
 
 // Push makes a peer cover this store's version of a key.

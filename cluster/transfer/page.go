@@ -47,7 +47,7 @@ func (p *Page) Bytes() []byte { return p.b }
 var TooLarge = &object.Object{}
 
 // SplitLarge separates the items of a page from the keys of its TooLarge placeholders.
-func Part(items []*Item) (small []*Item, large []object.Key) {
+func SplitLarge(items []*Item) (small []*Item, large []object.Key) {
 	for _, item := range items {
 		if len(item.Object.Context) == 0 {
 			large = append(large, item.Key)

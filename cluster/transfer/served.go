@@ -14,9 +14,9 @@ import (
 
 const (
 	// snapshotIdleTimeout is how long an unused snapshot stays open. An open snapshot pins obsolete files.
-	servedKept = 10 * time.Minute
+	snapshotIdleTimeout = 10 * time.Minute
 	// maxServed bounds the open snapshots.
-	mostServed = 64
+	maxServed = 64
 )
 
 // errBusy means that too many objects are being served.
@@ -36,7 +36,7 @@ func (c *Copies) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch r.what {
+	switch r.op {
 	case copyOpen:
 		return c.serveOpen(r.key)
 	case copyTake:
@@ -48,7 +48,7 @@ func (c *Copies) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 		if s == nil {
 			return nil, errRefused
 		}
-		s.timer.Reset(servedKept)
+		s.timer.Reset(snapshotIdleTimeout)
 		return s.page(r.from)
 	default:
 		return nil, c.drop(r.id)
@@ -65,11 +65,11 @@ func (c *Copies) serveOpen(key object.Key) ([]byte, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.served) >= mostServed || c.ctx.Err() != nil {
+	if len(c.served) >= maxServed || c.ctx.Err() != nil {
 		return nil, errors.Join(errBusy, snapshot.Close())
 	}
 	id := rand.Uint64() // random, so that ids from before a restart do not match
-	c.served[id] = &servedObject{snapshot: snapshot, timer: time.AfterFunc(servedKept, func() {
+	c.served[id] = &servedObject{snapshot: snapshot, timer: time.AfterFunc(snapshotIdleTimeout, func() {
 		if err := c.drop(id); err != nil {
 			c.Logger.Warn("a snapshot could not be closed", "error", err)
 		}

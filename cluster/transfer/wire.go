@@ -25,13 +25,13 @@ const (
 
 // The responses to copyTake.
 const (
-	underWay = 0 // repeat the request
-	taken    = 1 // the store covers the context
+	inProgress = 0 // repeat the request
+	taken      = 1 // the store covers the context
 )
 
 // copyRequest is a decoded request.
 type copyRequest struct {
-	what    byte
+	op      byte
 	key     object.Key
 	context causal.Context
 	id      uint64
@@ -52,8 +52,8 @@ func takeRequest(key object.Key, context causal.Context) []byte {
 
 func decodeRequest(b []byte) (r copyRequest, err error) {
 	in := wire.NewReader(b)
-	r.what = in.Byte()
-	switch r.what {
+	r.op = in.Byte()
+	switch r.op {
 	case copyOpen:
 		r.key = object.Key{DB: in.Byte(), Name: string(in.Rest())}
 	case copyPage:

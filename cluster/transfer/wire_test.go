@@ -18,10 +18,10 @@ func TestRequestsAreUnderstood(t *testing.T) {
 		request []byte
 		want    copyRequest
 	}{
-		{openRequest(someKey), copyRequest{what: copyOpen, key: someKey}},
-		{pageRequest(7, "name"), copyRequest{what: copyPage, id: 7, from: "name"}},
-		{dropRequest(7), copyRequest{what: copyDrop, id: 7}},
-		{takeRequest(someKey, someContext), copyRequest{what: copyTake, key: someKey, context: someContext}},
+		{openRequest(someKey), copyRequest{op: copyOpen, key: someKey}},
+		{pageRequest(7, "name"), copyRequest{op: copyPage, id: 7, from: "name"}},
+		{dropRequest(7), copyRequest{op: copyDrop, id: 7}},
+		{takeRequest(someKey, someContext), copyRequest{op: copyTake, key: someKey, context: someContext}},
 	} {
 		if got, err := decodeRequest(test.request); err != nil || !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%x is %+v, %v; want %+v", test.request, got, err, test.want)
@@ -41,13 +41,13 @@ func FuzzDecodeRequest(f *testing.F) {
 	f.Add(dropRequest(7))
 	f.Add(takeRequest(someKey, someContext))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if r, err := decodeRequest(b); err == nil && r.what > copyTake {
+		if r, err := decodeRequest(b); err == nil && r.op > copyTake {
 			t.Errorf("%x is %+v", b, r)
 		}
 	})
 }
 
-// FuzzDecodeCopied reads whatever the other end may answer.
+// FuzzDecodeCopied decodes arbitrary responses.
 func FuzzDecodeCopied(f *testing.F) {
 	f.Add(appendOpened(nil, 7, someContext))
 	cell := object.Cell{Name: "\x02f", Versions: []causal.Version{{Dot: causal.Dot{Actor: someContext[0].Actor, Time: 5}, Payload: []byte("v")}}}

@@ -25,25 +25,25 @@ import (
 // sees it.
 
 // metaComplete is the key of the marker that a store has all the data that its node should hold.
-const metaWhole = "whole"
+const metaComplete = "whole"
 
 // DetectIncomplete reports whether a node's store needs a bootstrap, and if so sets self.Incomplete. The store of a
 // node that starts as a member, with no peers to fetch from, is complete.
 func FindLacking(store *engine.Store, self *membership.Record) (bool, error) {
-	whole, err := store.LoadMeta(metaWhole)
+	whole, err := store.LoadMeta(metaComplete)
 	if err != nil || whole != nil {
 		return false, err
 	}
 	if self.State == ring.Member {
-		return false, store.SaveMeta(metaWhole, []byte{1})
+		return false, store.SaveMeta(metaComplete, []byte{1})
 	}
 	self.Lacks = true
 	return true, nil
 }
 
 // markComplete persists the marker that the store is complete.
-func (b *Rebalancer) filled() error {
-	if err := b.store.SaveMeta(metaWhole, []byte{1}); err != nil {
+func (b *Rebalancer) markComplete() error {
+	if err := b.store.SaveMeta(metaComplete, []byte{1}); err != nil {
 		return fmt.Errorf("note that the store is whole: %w", err)
 	}
 	b.peers.Whole()
@@ -52,27 +52,27 @@ func (b *Rebalancer) filled() error {
 
 // rebuild bootstraps the store of a member that lost its previous one. It returns when the store is complete or the
 // node stops.
-func (b *Rebalancer) refill() {
-	f := newFilling(0)
-	for told := false; b.peers.Lacks() && b.peers.Context().Err() == nil; {
-		news := b.peers.News()
-		if b.beganWithOthers() {
-			if err := b.filled(); err == nil {
+func (b *Rebalancer) rebuild() {
+	f := newBootstrapState(0)
+	for logged := false; b.peers.Lacks() && b.peers.Context().Err() == nil; {
+		updates := b.peers.News()
+		if b.isFoundingMember() {
+			if err := b.markComplete(); err == nil {
 				return
 			}
 		} else if b.peers.IsMember() {
-			if !told {
+			if !logged {
 				b.logger.Warn("this node is a member and its store is new: it takes writes, and is read from when it is filled again")
-				told = true
+				logged = true
 			}
-			if b.refillFrom(f) {
-				b.becomeWhole()
+			if b.rebuildFrom(f) {
+				b.announceComplete()
 				return
 			}
 		}
 		select {
 		case <-time.After(peers.FillPause):
-		case <-news:
+		case <-updates:
 		case <-b.peers.Context().Done():
 		}
 	}
@@ -80,7 +80,7 @@ func (b *Rebalancer) refill() {
 
 // isFoundingMember reports whether the cluster was founded with this node and its current store. Its record then shows
 // a complete member, which it never does after the loss of a store.
-func (b *Rebalancer) beganWithOthers() bool {
+func (b *Rebalancer) isFoundingMember() bool {
 	r, _ := b.peers.Record(b.peers.Self)
 	return r.State == ring.Member && !r.Lacks
 }
@@ -88,28 +88,28 @@ func (b *Rebalancer) beganWithOthers() bool {
 // rebuildFrom fetches from the remaining primaries. It reports whether the rebuild is finished: everything was fetched,
 // or at least every write that W stores acknowledged. Incomplete nodes have no older data, so the rebuild also ends
 // when only they remain.
-func (b *Rebalancer) refillFrom(f *filling) bool {
-	sources := b.others(f.done)
-	down, lacking := 0, 0
+func (b *Rebalancer) rebuildFrom(f *bootstrapState) bool {
+	sources := b.rebuildSources(f.done)
+	down, incomplete := 0, 0
 	for id, set := range sources {
 		switch {
 		case b.peers.IsLacking(id):
-			lacking++
+			incomplete++
 		case !b.peers.Up(string(id)):
 			down++
-		case b.fillFrom(f, b.peers.Ring(), id, set):
+		case b.bootstrapFrom(f, b.peers.Ring(), id, set):
 			f.add(id, set)
 			delete(sources, id)
 		}
 	}
-	if len(sources) > down+lacking {
+	if len(sources) > down+incomplete {
 		return false
 	}
-	return down == 0 || b.peers.HasOthers(b.peers.Ring(), 1+down+lacking)
+	return down == 0 || b.peers.HasOthers(b.peers.Ring(), 1+down+incomplete)
 }
 
 // rebuildSources returns the slots of this node still to be fetched, by primary. Permanently lost nodes are omitted.
-func (b *Rebalancer) others(done map[ring.NodeID]*engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
+func (b *Rebalancer) rebuildSources(done map[ring.NodeID]*engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
 	t := b.peers.Ring()
 	gone := peers.GoneOf(t)
 	out := map[ring.NodeID]*engine.SlotSet{}
@@ -132,8 +132,8 @@ func (b *Rebalancer) others(done map[ring.NodeID]*engine.SlotSet) map[ring.NodeI
 }
 
 // announceComplete marks the store complete and gossips that this node serves reads.
-func (b *Rebalancer) becomeWhole() {
-	err := b.filled()
+func (b *Rebalancer) announceComplete() {
+	err := b.markComplete()
 	if err == nil {
 		err = b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
 			r.Lacks = false

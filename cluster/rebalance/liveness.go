@@ -9,37 +9,37 @@ import (
 )
 
 // liveness reports which nodes are reachable.
-type signs struct {
+type liveness struct {
 	// alive reports whether a node has a connection or is alive in gossip. Both persist for seconds after a node is
 	// lost, and it is not treated as permanently lost before both have ended.
-	answers func(ring.NodeID) bool
+	alive func(ring.NodeID) bool
 	// responded reports whether a node responded to the probe just sent.
-	answered func(ring.NodeID) bool
+	responded func(ring.NodeID) bool
 }
 
 // livenessFor takes a snapshot of liveness, for callbacks that must not call the Membership. If the changes require a
 // majority it probes all nodes, which can take up to the request timeout.
-func (p *Planner) signsFor(changes []Change) signs {
+func (p *Planner) livenessFor(changes []Change) liveness {
 	records := p.peers.Members.Records()
-	answered := map[ring.NodeID]bool{p.peers.Self: true}
+	responded := map[ring.NodeID]bool{p.peers.Self: true}
 	if slices.ContainsFunc(changes, func(c Change) bool { return (c.Kind == Remove || c.Kind == Replace) && !c.Force }) {
-		asked := map[ring.NodeID]<-chan transport.Reply{}
+		pending := map[ring.NodeID]<-chan transport.Reply{}
 		for _, r := range records {
 			if r.ID != p.peers.Self && r.State != ring.Removed {
-				asked[r.ID] = p.peers.Send(r.ID, peers.KindRingVersion, nil, p.peers.Settings().Timeout)
+				pending[r.ID] = p.peers.Send(r.ID, peers.KindRingVersion, nil, p.peers.Settings().Timeout)
 			}
 		}
-		for id, reply := range asked {
+		for id, reply := range pending {
 			_, err := p.peers.Answer(reply)
-			answered[id] = err == nil
+			responded[id] = err == nil
 		}
 	}
 	up := map[ring.NodeID]bool{}
 	for _, r := range records {
 		up[r.ID] = r.ID == p.peers.Self || p.peers.Up(string(r.ID)) || p.peers.Members.Alive(r.ID)
 	}
-	return signs{
-		answers:  func(id ring.NodeID) bool { return up[id] },
-		answered: func(id ring.NodeID) bool { return answered[id] },
+	return liveness{
+		alive:     func(id ring.NodeID) bool { return up[id] },
+		responded: func(id ring.NodeID) bool { return responded[id] },
 	}
 }

@@ -22,26 +22,26 @@ import (
 
 // connectGrace is how long a node has to connect to its sources after it learns of a change, and perhaps only then of
 // the other nodes. After that it may proceed without the unreachable ones.
-const meetPause = 500 * time.Millisecond
+const connectGrace = 500 * time.Millisecond
 
 // bootstrapState is a node's progress in one ring change.
-type filling struct {
+type bootstrapState struct {
 	id     uint64                          // of the change; 0 for a node that lost its store
 	gains  map[ring.NodeID]*engine.SlotSet // the slots that each node gains; computed lazily
 	done   map[ring.NodeID]*engine.SlotSet
 	cursor map[ring.NodeID]uint64 // the next page, by primary
 	// blank is the set of slots that were empty on this node and have not been streamed yet. It is computed lazily.
-	blank  *engine.SlotSet
-	filled bool
-	given  bool // the new owners cover this node's data
+	blank     *engine.SlotSet
+	fetched   bool
+	handedOff bool // the new owners cover this node's data
 }
 
-func newFilling(id uint64) *filling {
-	return &filling{id: id, done: map[ring.NodeID]*engine.SlotSet{}, cursor: map[ring.NodeID]uint64{}}
+func newBootstrapState(id uint64) *bootstrapState {
+	return &bootstrapState{id: id, done: map[ring.NodeID]*engine.SlotSet{}, cursor: map[ring.NodeID]uint64{}}
 }
 
 // add notes that slots have been fetched from a primary.
-func (f *filling) add(id ring.NodeID, set *engine.SlotSet) {
+func (f *bootstrapState) add(id ring.NodeID, set *engine.SlotSet) {
 	if f.done[id] == nil {
 		f.done[id] = &engine.SlotSet{}
 	}
@@ -49,14 +49,14 @@ func (f *filling) add(id ring.NodeID, set *engine.SlotSet) {
 }
 
 // changeLoop does this node's part in every ring change, until the node stops.
-func (b *Rebalancer) fillLoop() {
-	f := &filling{}
+func (b *Rebalancer) changeLoop() {
+	f := &bootstrapState{}
 	for b.peers.Context().Err() == nil {
-		news := b.peers.News()
+		updates := b.peers.News()
 		table := b.peers.Ring()
 		if !table.Changing() || table.Settling() || f.id != table.ChangeID() {
 			b.transfers.reset()
-			f = newFilling(table.ChangeID())
+			f = newBootstrapState(table.ChangeID())
 		}
 		pause := time.Hour
 		if r, ok := b.peers.Record(b.peers.Self); ok && r.State == ring.Removed {
@@ -66,14 +66,14 @@ func (b *Rebalancer) fillLoop() {
 		switch {
 		case b.peers.Joining() && !b.peers.HasMember():
 			pause = peers.FillPause
-			b.begin()
-		case table.Settling() && !b.yield(table), table.Changing() && !table.Settling() && !b.doPart(f, table):
+			b.maybeFound()
+		case table.Settling() && !b.finalHandoff(table), table.Changing() && !table.Settling() && !b.doPart(f, table):
 			pause = peers.FillPause
 		}
 		timer := time.NewTimer(pause)
 		select {
 		case <-timer.C:
-		case <-news:
+		case <-updates:
 		case <-b.peers.Context().Done():
 		}
 		timer.Stop()
@@ -81,7 +81,7 @@ func (b *Rebalancer) fillLoop() {
 }
 
 // doPart continues this node's part in a filling change, and reports whether it is finished.
-func (b *Rebalancer) doPart(f *filling, table *ring.Table) bool {
+func (b *Rebalancer) doPart(f *bootstrapState, table *ring.Table) bool {
 	if f.gains == nil {
 		f.gains = gainsOf(table)
 	}
@@ -89,15 +89,15 @@ func (b *Rebalancer) doPart(f *filling, table *ring.Table) bool {
 	if mine == nil && !leaving {
 		return true
 	}
-	if !f.filled && mine != nil && !b.fill(f, table, mine) {
+	if !f.fetched && mine != nil && !b.bootstrap(f, table, mine) {
 		return false
 	}
-	f.filled = true
-	if leaving && !f.given {
-		if !b.ready(table, f.gains) || b.store.HintStats().Keys > 0 || !b.give(table, table.Next) {
+	f.fetched = true
+	if leaving && !f.handedOff {
+		if !b.ready(table, f.gains) || b.store.HintStats().Keys > 0 || !b.handOffAll(table, table.Next) {
 			return false
 		}
-		f.given = true
+		f.handedOff = true
 	}
 	if b.peers.Ring() != table {
 		return false
@@ -105,10 +105,10 @@ func (b *Rebalancer) doPart(f *filling, table *ring.Table) bool {
 	if r, _ := b.peers.Record(b.peers.Self); r.Ready == f.id {
 		return true
 	}
-	if b.peers.Joining() && b.filled() != nil {
+	if b.peers.Joining() && b.markComplete() != nil {
 		return false // the store has failed
 	}
-	return b.sayReady(f.id) == nil
+	return b.announceReady(f.id) == nil
 }
 
 // ready reports whether all nodes that gain slots have bootstrapped.
@@ -122,7 +122,7 @@ func (b *Rebalancer) ready(table *ring.Table, gains map[ring.NodeID]*engine.Slot
 }
 
 // announceReady gossips that this node has done its part in a change. The store of a joining node is then complete.
-func (b *Rebalancer) sayReady(change uint64) error {
+func (b *Rebalancer) announceReady(change uint64) error {
 	return b.peers.Members.Set(b.peers.Self, func(r membership.Record) membership.Record {
 		r.Ready, r.Lacks = change, r.Lacks && r.State != ring.Joining
 		return r
@@ -131,7 +131,7 @@ func (b *Rebalancer) sayReady(change uint64) error {
 
 // pages returns the slots of set to stream from a primary: blank ones that no other primary has streamed. Slots before
 // the primary's cursor are left to the tree comparison.
-func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet) *engine.SlotSet {
+func (f *bootstrapState) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet) *engine.SlotSet {
 	if f.blank == nil {
 		f.blank = store.Holding()
 		for i := range f.blank {
@@ -148,7 +148,7 @@ func (f *filling) pages(store *engine.Store, id ring.NodeID, set *engine.SlotSet
 }
 
 // markStreamed removes the slots before the primary's cursor from f.blank.
-func (f *filling) came(id ring.NodeID, pages *engine.SlotSet) {
+func (f *bootstrapState) markStreamed(id ring.NodeID, pages *engine.SlotSet) {
 	for slot := range min(peers.PositionOf(f.cursor[id]).Slot, object.Slots) {
 		if pages.Has(slot) {
 			f.blank[slot/64] &^= 1 << (slot % 64)
@@ -173,11 +173,11 @@ func gainsOf(table *ring.Table) map[ring.NodeID]*engine.SlotSet {
 // takesPart reports whether this node is in the given state and part of the current change.
 func (b *Rebalancer) takesPart(table *ring.Table, state ring.State) bool {
 	i, ok := table.Index(b.peers.Self)
-	return ok && table.Nodes()[i].State == state && table.Takes(&table.Nodes()[i])
+	return ok && table.Nodes()[i].State == state && table.Participates(&table.Nodes()[i])
 }
 
 // handOffAll makes the owners cover all data on this node, and reports whether they do.
-func (b *Rebalancer) give(table *ring.Table, owners func(object.Slot) []ring.NodeID) bool {
+func (b *Rebalancer) handOffAll(table *ring.Table, owners func(object.Slot) []ring.NodeID) bool {
 	held := slices.Collect(b.store.Holding().All())
 	for len(held) > 0 {
 		some := held[:min(len(held), dropSlots)]
@@ -192,34 +192,34 @@ func (b *Rebalancer) give(table *ring.Table, owners func(object.Slot) []ring.Nod
 // finalHandoff hands off a leaving node's data once more while the change settles. From then on its acknowledgements do
 // not count as lasting copies: coordinators and hint holders either have the ring in which it is not a primary, or are
 // refused. It reports whether it is finished.
-func (b *Rebalancer) yield(table *ring.Table) bool {
-	if !b.takesPart(table, ring.Leaving) || b.yielded.Load() == table.Version() {
+func (b *Rebalancer) finalHandoff(table *ring.Table) bool {
+	if !b.takesPart(table, ring.Leaving) || b.handedOffAt.Load() == table.Version() {
 		return true
 	}
-	if b.store.HintStats().Keys > 0 || !b.give(table, table.Lasting) {
+	if b.store.HintStats().Keys > 0 || !b.handOffAll(table, table.Lasting) {
 		return false
 	}
-	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() && b.sayReady(table.ChangeID()) != nil {
+	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() && b.announceReady(table.ChangeID()) != nil {
 		return false
 	}
-	b.yielded.Store(table.Version())
+	b.handedOffAt.Store(table.Version())
 	return true
 }
 
 // bootstrap fetches the slots that this node gains, and reports whether it is finished.
-func (b *Rebalancer) fill(f *filling, table *ring.Table, mine *engine.SlotSet) bool {
+func (b *Rebalancer) bootstrap(f *bootstrapState, table *ring.Table, mine *engine.SlotSet) bool {
 	sources := b.sources(f, table, mine)
 	down := 0
 	for id, set := range sources {
 		if !b.peers.Up(string(id)) || b.peers.IsLacking(id) {
 			down++
-		} else if b.fillFrom(f, table, id, set) {
+		} else if b.bootstrapFrom(f, table, id, set) {
 			f.add(id, set)
 			delete(sources, id)
 		}
 	}
 	// While fewer than W sources are down, every acknowledged write is on one that was fetched from.
-	if len(sources) == down && down > 0 && time.Since(b.peers.ChangingSince()) >= meetPause && b.peers.HasOthers(table, down) {
+	if len(sources) == down && down > 0 && time.Since(b.peers.ChangingSince()) >= connectGrace && b.peers.HasOthers(table, down) {
 		b.logger.Warn("filled without all primaries", "unreachable", down)
 		return true
 	}
@@ -227,7 +227,7 @@ func (b *Rebalancer) fill(f *filling, table *ring.Table, mine *engine.SlotSet) b
 }
 
 // sources returns the slots still to be fetched, by primary. Permanently lost nodes are omitted.
-func (b *Rebalancer) sources(f *filling, table *ring.Table, mine *engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
+func (b *Rebalancer) sources(f *bootstrapState, table *ring.Table, mine *engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
 	out := map[ring.NodeID]*engine.SlotSet{}
 	gone := peers.GoneOf(table)
 	for slot := range object.Slot(object.Slots) {
@@ -248,11 +248,11 @@ func (b *Rebalancer) sources(f *filling, table *ring.Table, mine *engine.SlotSet
 }
 
 // bootstrapFrom fetches all objects of the slots from a primary, and reports whether it succeeded.
-func (b *Rebalancer) fillFrom(f *filling, table *ring.Table, id ring.NodeID, set *engine.SlotSet) bool {
+func (b *Rebalancer) bootstrapFrom(f *bootstrapState, table *ring.Table, id ring.NodeID, set *engine.SlotSet) bool {
 	pages := f.pages(b.store, id, set)
 	b.transfers.begin(id, set, pages)
 	err := b.fetchPages(f, id, pages)
-	f.came(id, pages)
+	f.markStreamed(id, pages)
 	if err == nil {
 		rest := *set
 		for i := range rest {

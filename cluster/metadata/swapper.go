@@ -14,7 +14,7 @@ type Swapper struct {
 	hooks SwapHooks
 
 	mapping atomic.Pointer[Databases]
-	turn    chan struct{} // held while this node coordinates a swap
+	lock    chan struct{} // held while this node coordinates a swap
 
 	mu       sync.Mutex // guards promised, and serializes promise and accept
 	promised uint64
@@ -30,7 +30,7 @@ type SwapHooks struct {
 
 // NewSwapper returns a Swapper.
 func NewSwapper(p *peers.Peers, h SwapHooks) *Swapper {
-	return &Swapper{peers: p, hooks: h, turn: make(chan struct{}, 1)}
+	return &Swapper{peers: p, hooks: h, lock: make(chan struct{}, 1)}
 }
 
 // Mapping returns this node's current mapping.

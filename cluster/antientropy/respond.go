@@ -8,19 +8,19 @@ import (
 )
 
 // respond responds to a comparison request. allowed reports whether the peer may query a slot.
-func answer(view View, kind uint8, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
+func respond(view View, kind uint8, request []byte, allowed func(object.Slot) bool) ([]byte, error) {
 	switch kind {
 	case kindGroups, kindRoots:
-		return answerSet(view, kind, question, allowed)
+		return respondSet(view, kind, request, allowed)
 	case kindBuckets:
-		return answerBuckets(view, question, allowed)
+		return respondBuckets(view, request, allowed)
 	default:
-		return answerLeaves(view, question, allowed)
+		return respondLeaves(view, request, allowed)
 	}
 }
 
-func answerSet(view View, kind uint8, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
-	r := wire.NewReader(question)
+func respondSet(view View, kind uint8, request []byte, allowed func(object.Slot) bool) ([]byte, error) {
+	r := wire.NewReader(request)
 	set := readSlots(&r)
 	if err := r.Err(ErrMalformed); err != nil {
 		return nil, err
@@ -46,12 +46,12 @@ func answerSet(view View, kind uint8, question []byte, allowed func(object.Slot)
 	return out, nil
 }
 
-func answerBuckets(view View, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
-	if len(question) > bucketsAtOnce*2 {
+func respondBuckets(view View, request []byte, allowed func(object.Slot) bool) ([]byte, error) {
+	if len(request) > bucketsAtOnce*2 {
 		return nil, ErrMalformed
 	}
 	var out []byte
-	for r := wire.NewReader(question); r.Len() > 0; {
+	for r := wire.NewReader(request); r.Len() > 0; {
 		slot := object.Slot(r.Uint16())
 		if r.Failed() || slot >= object.Slots {
 			return nil, ErrMalformed
@@ -67,14 +67,14 @@ func answerBuckets(view View, question []byte, allowed func(object.Slot) bool) (
 }
 
 // respondLeaves responds with a page of leaves. Keys with the same position are never split across pages.
-func answerLeaves(view View, question []byte, allowed func(object.Slot) bool) ([]byte, error) {
-	from, ranges, err := decodeLeavesRequest(question)
+func respondLeaves(view View, request []byte, allowed func(object.Slot) bool) ([]byte, error) {
+	from, ranges, err := decodeLeavesRequest(request)
 	if err != nil {
 		return nil, err
 	}
-	out := binary.BigEndian.AppendUint64(nil, uint64(endPlace))
+	out := binary.BigEndian.AppendUint64(nil, uint64(endPosition))
 	full := false
-	var last Place
+	var last Position
 	for _, r := range ranges {
 		if !allowed(r.Slot) {
 			return nil, ErrNotShared
@@ -83,12 +83,12 @@ func answerLeaves(view View, question []byte, allowed func(object.Slot) bool) ([
 			continue
 		}
 		err := view.Leaves(r, from, func(l Leaf) bool {
-			if len(out) >= leavesBytes && l.Place != last {
-				binary.BigEndian.PutUint64(out, uint64(l.Place))
+			if len(out) >= leavesBytes && l.Position != last {
+				binary.BigEndian.PutUint64(out, uint64(l.Position))
 				full = true
 				return false
 			}
-			last = l.Place
+			last = l.Position
 			out = appendLeaf(out, &l)
 			return true
 		})

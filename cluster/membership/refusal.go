@@ -46,27 +46,27 @@ func reasons() (all []string) {
 
 const (
 	// refusalLogInterval is how often a refused node that keeps trying is logged.
-	strangerInterval = time.Minute
+	refusalLogInterval = time.Minute
 	// maxForeignNodes bounds the addresses that are tracked individually. Further ones share an entry.
-	maxStrangers = 64
+	maxForeignNodes = 64
 )
 
 // refusalLog logs the nodes that gossip refuses. A refused node retries every few seconds, so it is logged on first
 // contact and then periodically, with a count.
-type strangers struct {
+type refusalLog struct {
 	log *slog.Logger
 	now func() time.Time
 
-	mu  sync.Mutex // guards seen
-	met map[stranger]*refusals
+	mu   sync.Mutex // guards seen
+	seen map[foreignNode]*refusals
 }
 
-func newStrangers(log *slog.Logger) *strangers {
-	return &strangers{log: log, now: time.Now, met: map[stranger]*refusals{}}
+func newRefusalLog(log *slog.Logger) *refusalLog {
+	return &refusalLog{log: log, now: time.Now, seen: map[foreignNode]*refusals{}}
 }
 
 // foreignNode identifies a refused node by its host or gossip address, and the reason.
-type stranger struct{ host, reason string }
+type foreignNode struct{ host, reason string }
 
 type refusals struct {
 	count int       // since last
@@ -74,8 +74,8 @@ type refusals struct {
 }
 
 // intercept reports whether a line of memberlist's log describes a refusal, and if so logs it as one.
-func (s *strangers) take(line string) bool {
-	key := stranger{sender(line), mismatch(line)}
+func (s *refusalLog) intercept(line string) bool {
+	key := foreignNode{sender(line), mismatch(line)}
 	if key.reason == otherCluster || key.reason == incompatible {
 		return true // already logged by the delegate
 	}
@@ -87,18 +87,18 @@ func (s *strangers) take(line string) bool {
 }
 
 // refused logs a refusal, subject to the rate limit.
-func (s *strangers) refused(key stranger) {
+func (s *refusalLog) refused(key foreignNode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.met[key] == nil && len(s.met) >= maxStrangers {
+	if s.seen[key] == nil && len(s.seen) >= maxForeignNodes {
 		key.host = "others"
 	}
-	r, now := s.met[key], s.now()
+	r, now := s.seen[key], s.now()
 	switch {
 	case r == nil:
-		s.met[key] = &refusals{last: now}
+		s.seen[key] = &refusals{last: now}
 		s.log.Warn("a node was refused", "reason", key.reason, "address", key.host)
-	case now.Sub(r.last) < strangerInterval:
+	case now.Sub(r.last) < refusalLogInterval:
 		r.count++
 	default:
 		s.log.Warn("a node is still being refused", "reason", key.reason, "address", key.host, "times", r.count+1)

@@ -20,23 +20,23 @@ const (
 	// PageBytes is the size at which a page is full.
 	PageBytes = 1 << 20
 	// idleTimeout is how long an unused snapshot stays open.
-	kept = time.Minute
+	idleTimeout = time.Minute
 	// maxSnapshots bounds the open snapshots, because each pins disk space.
-	mostKept = 4
+	maxSnapshots = 4
 )
 
 var (
 	// ErrGone is returned for an unknown or expired snapshot.
 	ErrGone = errors.New("the node does not hold this moment: it was restarted, or not asked for a minute")
 	// ErrBusy is returned if too many snapshots are open.
-	ErrBusy = fmt.Errorf("the node holds %d moments for other backups already", mostKept)
+	ErrBusy = fmt.Errorf("the node holds %d moments for other backups already", maxSnapshots)
 )
 
 // Snapshots holds the snapshots of a store for running backups. It is safe for concurrent use.
 type Moments struct {
 	store *engine.Store
 
-	mu     sync.Mutex // guards the rest
+	mu     sync.Mutex // guards the fields below
 	open   map[uint64]*Moment
 	closed bool
 }
@@ -51,11 +51,11 @@ type Moment struct {
 	*engine.Still
 	ID uint64
 
-	own   func() *object.SlotSet
-	timer *time.Timer
-	mu    sync.Mutex // held while a client reads; guards the fields below
-	over  bool
-	part  []byte // the encoding that is being fetched in pieces
+	own    func() *object.SlotSet
+	timer  *time.Timer
+	mu     sync.Mutex // held while a client reads; guards the fields below
+	closed bool
+	part   []byte // the encoding that is being fetched in pieces
 }
 
 // Hold takes a snapshot of the store. own returns this node's slots. It runs in the background, because the caller is
@@ -66,7 +66,7 @@ func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
 	if m.closed {
 		return nil, ErrGone
 	}
-	if len(m.open) >= mostKept {
+	if len(m.open) >= maxSnapshots {
 		return nil, ErrBusy
 	}
 	still, err := m.store.Still()
@@ -75,7 +75,7 @@ func (m *Moments) Hold(own func() *object.SlotSet) (*Moment, error) {
 	}
 	out := &Moment{Still: still, ID: rand.Uint64() >> 1, own: sync.OnceValue(own)}
 	go out.own()
-	out.timer = time.AfterFunc(kept, func() { _ = m.Drop(out.ID) })
+	out.timer = time.AfterFunc(idleTimeout, func() { _ = m.Drop(out.ID) })
 	m.open[out.ID] = out
 	return out, nil
 }
@@ -88,7 +88,7 @@ func (m *Moments) Get(id uint64) (*Moment, error) {
 	if found == nil {
 		return nil, ErrGone
 	}
-	found.timer.Reset(kept)
+	found.timer.Reset(idleTimeout)
 	return found, nil
 }
 
@@ -104,7 +104,7 @@ func (m *Moments) Drop(id uint64) error {
 	found.timer.Stop()
 	found.mu.Lock()
 	defer found.mu.Unlock()
-	found.over, found.part = true, nil
+	found.closed, found.part = true, nil
 	return found.Still.Close()
 }
 
@@ -129,7 +129,7 @@ func (m *Moments) Close() (err error) {
 func (m *Moment) Held() ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.over {
+	if m.closed {
 		return nil, ErrGone
 	}
 	hints, err := m.HintTrees()
@@ -139,12 +139,12 @@ func (m *Moment) Held() ([]byte, error) {
 	own := m.own()
 	var b []byte
 	for slot := range object.Slot(object.Slots) {
-		there := m.Slots.Has(slot) && own.Has(slot)
-		if !m.Hinted.Has(slot) && !there {
+		owned := m.Slots.Has(slot) && own.Has(slot)
+		if !m.Hinted.Has(slot) && !owned {
 			continue
 		}
 		tree, known := m.Trees[slot]
-		if !there {
+		if !owned {
 			tree, known = merkle.Tree{}, true
 		}
 		b = binary.BigEndian.AppendUint16(b, uint16(slot))
@@ -193,7 +193,7 @@ func DecodeHeld(b []byte) (out []Held, err error) {
 func (m *Moment) Page(buckets []Bucket, from Place, hints bool) (page []byte, next Place, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.over {
+	if m.closed {
 		return nil, 0, ErrGone
 	}
 	scan := m.Scan
@@ -213,15 +213,15 @@ func (m *Moment) Page(buckets []Bucket, from Place, hints bool) (page []byte, ne
 		}
 		slot := behind.Slot()
 		err := scan(first.inStore(), func(at merkle.Position, key object.Key, o *object.Object) (bool, error) {
-			place := placeAt(slot, at)
+			position := positionAt(slot, at)
 			switch {
-			case place.Bucket() > behind:
+			case position.Bucket() > behind:
 				return false, nil
-			case len(page) >= PageBytes && place != last:
-				next = place
+			case len(page) >= PageBytes && position != last:
+				next = position
 				return false, nil
 			}
-			last = place
+			last = position
 			page = appendObject(page, key, o)
 			return true, nil
 		})
@@ -248,7 +248,7 @@ func appendObject(page []byte, key object.Key, o *object.Object) []byte {
 func (m *Moment) Part(key object.Key, hint bool, from, end object.CellName) (piece []byte, size int, next object.CellName, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.over {
+	if m.closed {
 		return nil, 0, "", ErrGone
 	}
 	m.part = nil
@@ -276,7 +276,7 @@ var errNotHeld = errors.New("the node did not hold the key")
 func (m *Moment) Piece(offset int) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.over || offset < 0 || offset >= len(m.part) {
+	if m.closed || offset < 0 || offset >= len(m.part) {
 		return nil, ErrGone
 	}
 	piece := m.part[offset:min(len(m.part), offset+PageBytes)]

@@ -11,13 +11,13 @@ import (
 const (
 	// foundDelay is how long a node waits for each node with a lower id to found the cluster. It is several times the
 	// latency of gossip.
-	beginPause = time.Second
+	foundDelay = time.Second
 	// gatherDelay is how long the first founder waits for missing seeds after the latest one has appeared.
-	gatherPause = 500 * time.Millisecond
+	gatherDelay = 500 * time.Millisecond
 	// maxFoundRank bounds the delay of a node that has many lower ids before it.
-	mostTurns = 10
+	maxFoundRank = 10
 	// foundWarnAfter is how long a node that is not a founder waits before it warns that there is no cluster.
-	beginPatience = 10 * time.Second
+	foundWarnAfter = 10 * time.Second
 )
 
 // maybeFound founds the cluster if there is no member yet and this node's delay has passed. A founder is a node that
@@ -25,20 +25,20 @@ const (
 //
 // The node with the lowest id goes first, so that concurrent founding is rare. But that node may be down, on standby or
 // not a founder, which the others cannot tell, so each follows after a delay that grows with its rank.
-func (b *Rebalancer) begin() {
+func (b *Rebalancer) maybeFound() {
 	table := b.peers.Ring()
-	turn := slices.IndexFunc(table.Nodes(), func(o ring.Node) bool { return o.ID == b.peers.Self })
+	rank := slices.IndexFunc(table.Nodes(), func(o ring.Node) bool { return o.ID == b.peers.Self })
 	waited := b.peers.TableFor(table)
-	pause := time.Duration(min(turn, mostTurns)) * beginPause
-	if turn == 0 && !b.gathered(table) {
-		pause = gatherPause
+	pause := time.Duration(min(rank, maxFoundRank)) * foundDelay
+	if rank == 0 && !b.gathered(table) {
+		pause = gatherDelay
 	}
 	switch {
-	case turn < 0 || !b.peers.Members.Joined() || !b.peers.Members.Asked():
+	case rank < 0 || !b.peers.Members.Joined() || !b.peers.Members.SeedsDialed():
 	case b.founder && waited >= pause:
-		b.beginWith(table)
-	case !b.founder && waited >= beginPatience && !b.complains:
-		b.complains = true
+		b.foundWith(table)
+	case !b.founder && waited >= foundWarnAfter && !b.warned:
+		b.warned = true
 		b.logger.Warn("no node that is known is a member, and this one does not begin a cluster, for join does not name it. " +
 			"Start a member, or name one of the nodes in its own join, as it is advertised")
 	}
@@ -46,12 +46,12 @@ func (b *Rebalancer) begin() {
 
 // gathered reports whether all seeds have responded and all known nodes are reachable.
 func (b *Rebalancer) gathered(table *ring.Table) bool {
-	return b.peers.Members.Met() && !slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.Reaches(o.ID) })
+	return b.peers.Members.SeedsReached() && !slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.Reaches(o.ID) })
 }
 
 // foundWith founds the cluster with all reachable nodes that want to join. There has been no member, so none of them
 // needs a bootstrap.
-func (b *Rebalancer) beginWith(table *ring.Table) {
+func (b *Rebalancer) foundWith(table *ring.Table) {
 	with := map[ring.NodeID]bool{}
 	for _, o := range table.Nodes() {
 		with[o.ID] = b.peers.Reaches(o.ID)
@@ -66,7 +66,7 @@ func (b *Rebalancer) beginWith(table *ring.Table) {
 			if r.ID != b.peers.Self && !(waits && with[r.ID]) {
 				continue
 			}
-			r.Carry(ring.Done)
+			r.Advance(ring.Done)
 			r.Lacks = false
 			out = append(out, r)
 		}

@@ -20,8 +20,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// world is a node that keeps hints, a Replayer of it, and the stores of the other nodes.
-type world struct {
+// harness is a node that holds hints, its Replayer, and the stores of the other nodes.
+type harness struct {
 	t      *testing.T
 	ids    []ring.NodeID // the holder is the last
 	fs     *disktest.Mem
@@ -30,12 +30,12 @@ type world struct {
 	r      *Replayer
 	stop   func()
 
-	mu       sync.Mutex // guards the rest
+	mu       sync.Mutex // guards the fields below
 	table    *ring.Table
 	up       map[ring.NodeID]bool
 	settings Settings
-	// sent is what was sent to each node, in messages; lose drops the replies to the next few; meanwhile runs once, while a
-	// message is under way.
+	// sent is what was sent to each node, in messages; lose drops the replies to the next few; meanwhile runs once,
+	// while a message is under way.
 	sent      map[ring.NodeID]int
 	bytes     int
 	takes     time.Duration // what a message takes
@@ -45,10 +45,11 @@ type world struct {
 
 const holds object.CellName = "\x01"
 
-// inWorld runs a test with a ring of four nodes and N=3, and the fourth node as the holder, for keys whose fallback it is.
-func inWorld(t *testing.T, test func(w *world)) {
+// withHarness runs a test with a ring of four nodes and N=3. The fourth node is the holder, for keys whose fallback it
+// is.
+func withHarness(t *testing.T, test func(w *harness)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{
+		w := &harness{
 			t: t, fs: disktest.NewCrashable(), stores: map[ring.NodeID]*engine.Store{}, up: map[ring.NodeID]bool{}, sent: map[ring.NodeID]int{},
 			takes: time.Millisecond, settings: Settings{Rate: 1 << 30, MaxAge: 3 * time.Hour, Timeout: 2 * time.Second, W: 2},
 		}
@@ -71,7 +72,7 @@ func inWorld(t *testing.T, test func(w *world)) {
 	})
 }
 
-func (w *world) ring(states ...ring.State) {
+func (w *harness) ring(states ...ring.State) {
 	var nodes []ring.Node
 	for i, s := range states {
 		n := ring.Node{ID: w.ids[i], State: s}
@@ -83,7 +84,7 @@ func (w *world) ring(states ...ring.State) {
 	w.change(func() { w.table = ring.Build(nodes, 16, 3) })
 }
 
-func (w *world) open(fs disk.FS) *engine.Store {
+func (w *harness) open(fs disk.FS) *engine.Store {
 	o := engine.DefaultOptions()
 	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Logger, o.Sync = "/data", fs, 1, 1<<20, slog.New(slog.DiscardHandler), engine.SyncAlways
 	o.Random = rand.New(rand.NewPCG(rand.Uint64(), 0))
@@ -94,14 +95,14 @@ func (w *world) open(fs disk.FS) *engine.Store {
 	return s
 }
 
-func (w *world) close(s *engine.Store) {
+func (w *harness) close(s *engine.Store) {
 	if err := s.Close(); err != nil {
 		w.t.Error(err)
 	}
 }
 
 // start runs the holder.
-func (w *world) start() {
+func (w *harness) start() {
 	w.holder = w.open(w.fs)
 	w.r = New(Options{
 		Self: w.ids[3], Store: w.holder, Peers: w, Ring: func() *ring.Table { return get(w, &w.table) },
@@ -119,13 +120,13 @@ func (w *world) start() {
 	}
 }
 
-func (w *world) halt() {
+func (w *harness) halt() {
 	w.stop()
 	w.close(w.holder)
 }
 
 // crash ends the holder as the loss of power does, and starts it again.
-func (w *world) crash() {
+func (w *harness) crash() {
 	left := disktest.Crash(w.fs, 0, nil)
 	w.halt()
 	w.fs = left
@@ -133,20 +134,20 @@ func (w *world) crash() {
 }
 
 // change changes what the replayer can see.
-func (w *world) change(f func()) {
+func (w *harness) change(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	f()
 }
 
-func get[T any](w *world, field *T) T {
+func get[T any](w *harness, field *T) T {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return *field
 }
 
 // arrive brings nodes up.
-func (w *world) arrive(ids ...ring.NodeID) {
+func (w *harness) arrive(ids ...ring.NodeID) {
 	w.change(func() {
 		for _, id := range ids {
 			w.up[id] = true
@@ -154,16 +155,16 @@ func (w *world) arrive(ids ...ring.NodeID) {
 	})
 }
 
-func (w *world) setRate(rate int64) { w.change(func() { w.settings.Rate = rate }) }
+func (w *harness) setRate(rate int64) { w.change(func() { w.settings.Rate = rate }) }
 
-func (w *world) Up(id string) bool {
+func (w *harness) Up(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.up[ring.NodeID(id)]
 }
 
 // Call brings a replicate request to a node's store.
-func (w *world) CallBy(id string, kind uint8, _ uint64, payload []byte, _ time.Duration, done func(transport.Reply)) {
+func (w *harness) CallBy(id string, kind uint8, _ uint64, payload []byte, _ time.Duration, done func(transport.Reply)) {
 	payload = append([]byte(nil), payload...)
 	go func() {
 		time.Sleep(get(w, &w.takes))
@@ -190,7 +191,7 @@ func (w *world) CallBy(id string, kind uint8, _ uint64, payload []byte, _ time.D
 	}()
 }
 
-func (w *world) merge(s *engine.Store, b []byte) (reply []byte) {
+func (w *harness) merge(s *engine.Store, b []byte) (reply []byte) {
 	field := func() []byte {
 		n, size := binary.Uvarint(b)
 		out := b[size : size+int(n)]
@@ -219,7 +220,7 @@ type bodyFunc func(*engine.Access)
 
 func (f bodyFunc) Run(access *engine.Access) { f(access) }
 
-func (w *world) run(s *engine.Store, key object.Key, f func(*engine.Access)) {
+func (w *harness) run(s *engine.Store, key object.Key, f func(*engine.Access)) {
 	task := &engine.Task{Slot: key.Slot(), Body: bodyFunc(f)}
 	done := make(chan struct{})
 	if !s.Do([]*engine.Task{task}, func() { close(done) }) {
@@ -231,7 +232,7 @@ func (w *world) run(s *engine.Store, key object.Key, f func(*engine.Access)) {
 }
 
 // keys are n keys whose only fallback is the holder.
-func (w *world) keys(n int) (keys []object.Key) {
+func (w *harness) keys(n int) (keys []object.Key) {
 	for i := 0; len(keys) < n; i++ {
 		key := object.Key{Name: fmt.Sprint("k", i)}
 		if get(w, &w.table).Preference(key.Slot())[3] == w.ids[3] {
@@ -244,7 +245,7 @@ func (w *world) keys(n int) (keys []object.Key) {
 var lastTime causal.Time
 
 // keep gives the holder a hint of a new write.
-func (w *world) keep(key object.Key, value string, owners ...ring.NodeID) {
+func (w *harness) keep(key object.Key, value string, owners ...ring.NodeID) {
 	lastTime++
 	at := causal.Time(time.Now().Add(-time.Minute).UnixMilli())<<16 + lastTime
 	e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 9, Birth: at}, Time: at})
@@ -261,7 +262,7 @@ func (w *world) keep(key object.Key, value string, owners ...ring.NodeID) {
 }
 
 // value is the newest value that a store holds of a key; "-" for none.
-func (w *world) value(id ring.NodeID, key object.Key) string {
+func (w *harness) value(id ring.NodeID, key object.Key) string {
 	s := w.stores[id]
 	if id == w.ids[3] {
 		s = w.holder
@@ -277,10 +278,10 @@ func (w *world) value(id ring.NodeID, key object.Key) string {
 }
 
 // messages is how many the node has got.
-func (w *world) messages(id ring.NodeID) int {
+func (w *harness) messages(id ring.NodeID) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.sent[id]
 }
 
-func (w *world) left() int64 { return w.holder.HintStats().Keys }
+func (w *harness) left() int64 { return w.holder.HintStats().Keys }

@@ -19,28 +19,28 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// world is some stores, each with its Repairer, which call each other without a network. All replicate every slot.
-// Every test that lets time pass runs in a synctest bubble: what sleeps here sleeps on its fake clock.
-type world struct {
+// harness is a set of stores, each with a Repairer, that call each other without a network. All replicate every slot.
+// Tests that let time pass run in a synctest bubble, so sleeps use its fake clock.
+type harness struct {
 	t      testing.TB
 	table  *ring.Table
-	nodes  []*worldNode
+	nodes  []*harnessNode
 	config Settings
-	// without leaves rules of reaping out, from the next start of a node on.
+	// without disables rules of reaping, from the next start of a node.
 	without Rule
 
 	mu   sync.Mutex // guards the fields below
 	down map[ring.NodeID]bool
-	// meet, when set, is called with every request before it is served; it may refuse it.
-	meet func(from, to ring.NodeID, kind uint8) error
+	// intercept, if set, is called before every request is served, and may refuse it.
+	intercept func(from, to ring.NodeID, kind uint8) error
 }
 
-type worldNode struct {
+type harnessNode struct {
 	*Repairer
 	id    ring.NodeID
 	store *engine.Store
 	fs    *disktest.Mem
-	w     *world
+	w     *harness
 	hints bool
 	// wall is the clock of the store.
 	wall atomic.Pointer[func() time.Time]
@@ -51,15 +51,15 @@ const (
 	testOldest  = testTimeout + 60*time.Millisecond
 )
 
-// newWorld makes n nodes with stores on disks that can crash; in memory when disks is false.
-func newWorld(t testing.TB, n int, disks bool, without ...Rule) *world {
-	w := &world{t: t, down: map[ring.NodeID]bool{}, config: Settings{Rate: 64 << 20, Timeout: testTimeout, Oldest: testOldest}}
+// newHarness makes n nodes with stores on disks that can crash, or in memory if disks is false.
+func newHarness(t testing.TB, n int, disks bool, without ...Rule) *harness {
+	w := &harness{t: t, down: map[ring.NodeID]bool{}, config: Settings{Rate: 64 << 20, Timeout: testTimeout, Oldest: testOldest}}
 	for _, rule := range without {
 		w.without |= rule
 	}
 	var members []ring.Node
 	for i := range n {
-		node := &worldNode{id: ring.NodeID(fmt.Sprintf("%040x", i+1)), w: w}
+		node := &harnessNode{id: ring.NodeID(fmt.Sprintf("%040x", i+1)), w: w}
 		node.setClock(time.Now)
 		if disks {
 			node.fs = disktest.NewCrashable()
@@ -81,7 +81,7 @@ func newWorld(t testing.TB, n int, disks bool, without ...Rule) *world {
 	return w
 }
 
-func (n *worldNode) start() {
+func (n *harnessNode) start() {
 	o := engine.DefaultOptions()
 	if n.fs != nil {
 		o.Dir, o.FS = "/data", n.fs
@@ -95,7 +95,7 @@ func (n *worldNode) start() {
 		n.w.t.Fatal(err)
 	}
 	n.Repairer, err = New(Options{
-		Self: n.id, Store: n.store, Peers: worldPeers{n}, Ring: func() *ring.Table { return n.w.table },
+		Self: n.id, Store: n.store, Peers: harnessPeers{n}, Ring: func() *ring.Table { return n.w.table },
 		Settings: func() Settings { return n.w.config }, Now: time.Now, Logger: o.Logger,
 		Hints: func(object.Slot) bool { return n.hints }, Without: n.w.without,
 	})
@@ -104,30 +104,30 @@ func (n *worldNode) start() {
 	}
 }
 
-func (n *worldNode) setClock(wall func() time.Time) { n.wall.Store(&wall) }
+func (n *harnessNode) setClock(wall func() time.Time) { n.wall.Store(&wall) }
 
 // crash drops what a node's store has not synced, and starts it again.
-func (n *worldNode) crash() {
+func (n *harnessNode) crash() {
 	left := disktest.Crash(n.fs, 0, nil)
 	_ = n.store.Close()
 	n.fs = left
 	n.start()
 }
 
-// worldPeers is the way from one node to the others.
-type worldPeers struct{ from *worldNode }
+// harnessPeers connects one node to the others.
+type harnessPeers struct{ from *harnessNode }
 
-func (p worldPeers) Up(id string) bool {
+func (p harnessPeers) Up(id string) bool {
 	w := p.from.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return !w.down[ring.NodeID(id)] && !w.down[p.from.id]
 }
 
-func (p worldPeers) Call(id string, kind uint8, payload []byte, _ time.Duration, done func(transport.Reply)) {
+func (p harnessPeers) Call(id string, kind uint8, payload []byte, _ time.Duration, done func(transport.Reply)) {
 	w := p.from.w
 	w.mu.Lock()
-	meet := w.meet
+	meet := w.intercept
 	w.mu.Unlock()
 	go func() {
 		err := error(transport.ErrNotSent)
@@ -155,7 +155,7 @@ func (p worldPeers) Call(id string, kind uint8, payload []byte, _ time.Duration,
 	}()
 }
 
-func (w *world) setDown(i int, down bool) {
+func (w *harness) setDown(i int, down bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.down[w.nodes[i].id] = down
@@ -165,8 +165,8 @@ type bodyFunc func(*engine.Access)
 
 func (f bodyFunc) Run(access *engine.Access) { f(access) }
 
-// change runs a body on a key at a node's store.
-func (n *worldNode) change(name string, f func(*engine.Access, object.Key)) *object.Object {
+// change runs a txn function on a key in a node's store.
+func (n *harnessNode) change(name string, f func(*engine.Access, object.Key)) *object.Object {
 	key := object.Key{Name: name}
 	task := &engine.Task{Slot: key.Slot(), Body: bodyFunc(func(access *engine.Access) { f(access, key) })}
 	done := make(chan struct{})
@@ -181,24 +181,24 @@ func (n *worldNode) change(name string, f func(*engine.Access, object.Key)) *obj
 
 const cell object.CellName = "\x01"
 
-func (n *worldNode) set(name, value string) *object.Object {
+func (n *harnessNode) set(name, value string) *object.Object {
 	return n.change(name, func(access *engine.Access, key object.Key) { access.Edit(key).Put(cell, []byte(value)) })
 }
 
-func (n *worldNode) del(name string) *object.Object {
+func (n *harnessNode) del(name string) *object.Object {
 	return n.change(name, func(access *engine.Access, key object.Key) { access.Edit(key).Clear() })
 }
 
-func (n *worldNode) merge(name string, o *object.Object) {
+func (n *harnessNode) merge(name string, o *object.Object) {
 	n.change(name, func(access *engine.Access, key object.Key) { access.Merge(key, o) })
 }
 
-func (n *worldNode) forget(name string) {
+func (n *harnessNode) forget(name string) {
 	n.change(name, func(access *engine.Access, key object.Key) { access.Forget(key) })
 }
 
 // get is what the node's store has of a key; nil when it has nothing.
-func (n *worldNode) get(name string) *object.Object {
+func (n *harnessNode) get(name string) *object.Object {
 	o, err := n.store.Get(object.Key{Name: name})
 	if err != nil {
 		n.w.t.Fatal(err)
@@ -207,7 +207,7 @@ func (n *worldNode) get(name string) *object.Object {
 }
 
 // value is the newest value that the node's store has of a key, "-" for none.
-func (n *worldNode) value(name string) string {
+func (n *harnessNode) value(name string) string {
 	if o := n.get(name); o != nil && o.Cell(cell) != nil {
 		return string(o.Cell(cell).Newest().Payload)
 	}
@@ -215,19 +215,19 @@ func (n *worldNode) value(name string) string {
 }
 
 // everywhere merges an object into all stores.
-func (w *world) everywhere(name string, o *object.Object) {
+func (w *harness) everywhere(name string, o *object.Object) {
 	for _, n := range w.nodes {
 		n.merge(name, o)
 	}
 }
 
 // exchangeWith makes one exchange of everything.
-func (n *worldNode) exchangeWith(peer *worldNode) error {
+func (n *harnessNode) exchangeWith(peer *harnessNode) error {
 	return n.do(context.Background(), &job{peer: peer.id, slots: everySlot(), whole: true})
 }
 
 // alike reports whether all stores have equal trees.
-func (w *world) alike() bool {
+func (w *harness) alike() bool {
 	for slot := range object.Slot(object.Slots) {
 		for _, n := range w.nodes[1:] {
 			if n.store.Tree(slot) != w.nodes[0].store.Tree(slot) {

@@ -12,16 +12,16 @@ var replayDutyCycle = throttle.DutyCycle{RestRatio: 1}
 // batchSizer throttles a replay so that clients barely notice it. Batches are as small as the rate allows, because
 // other requests to the owner queue behind a whole batch. After each batch the replay pauses for as long as the batch
 // took, so it slows down when clients keep the nodes busy.
-type gait struct{ size int }
+type batchSizer struct{ size int }
 
 // limit returns the maximum number of hints in the next batch.
-func (g *gait) letter() int { return max(g.size, fewAtOnce) }
+func (g *batchSizer) limit() int { return max(g.size, minBatch) }
 
 // observe records how long the last batch took, including the deletion of its hints, and returns how long to pause. It
 // sizes the next batch to reach rate, in bytes per second, over one batch and its pause.
-func (g *gait) took(d time.Duration, rate int64) (rest time.Duration) {
-	rest = replayDutyCycle.RestAfter(d)
-	due := (d + rest).Seconds() * float64(rate) / leastCost
-	g.size = int(min(max(due, fewAtOnce), atOnce))
-	return rest
+func (g *batchSizer) observe(d time.Duration, rate int64) (pause time.Duration) {
+	pause = replayDutyCycle.RestAfter(d)
+	wanted := (d + pause).Seconds() * float64(rate) / minCost
+	g.size = int(min(max(wanted, minBatch), maxBatch))
+	return pause
 }

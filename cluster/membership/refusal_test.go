@@ -15,35 +15,36 @@ func lines(b *bytes.Buffer) []string {
 	return strings.FieldsFunc(b.String(), func(r rune) bool { return r == '\n' })
 }
 
-func TestStrangersAreLoggedOnce(t *testing.T) {
+func TestForeignNodesAreLoggedOnce(t *testing.T) {
 	var out bytes.Buffer
 	now := time.Unix(1_800_000_000, 0)
-	s := &strangers{log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return now }, met: map[stranger]*refusals{}}
+	s := &refusalLog{log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return now }, seen: map[foreignNode]*refusals{}}
 	const line = "memberlist: failed to receive: no installed keys could decrypt the message from=10.0.0.%d:%d"
 	for port := range 10 {
-		if !s.take(fmt.Sprintf(line, 1, 40000+port)) {
+		if !s.intercept(fmt.Sprintf(line, 1, 40000+port)) {
 			t.Fatal("a refusal is not recognized")
 		}
 		now = now.Add(5 * time.Second)
 	}
-	s.take(fmt.Sprintf(line, 2, 40000))
+	s.intercept(fmt.Sprintf(line, 2, 40000))
 	if got := lines(&out); len(got) != 2 || !strings.Contains(got[0], `reason="another secret" address=10.0.0.1`) ||
 		!strings.Contains(got[1], "address=10.0.0.2") {
 		t.Errorf("%q", got)
 	}
 	now = now.Add(time.Minute)
-	s.take(fmt.Sprintf(line, 1, 50000))
+	s.intercept(fmt.Sprintf(line, 1, 50000))
 	if got := lines(&out); len(got) != 1 || !strings.Contains(got[0], "address=10.0.0.1 times=10") {
 		t.Errorf("after a minute: %q", got)
 	}
-	if s.take("memberlist: Failed to join 10.0.0.9:1: no installed keys could decrypt the message") {
+	if s.intercept("memberlist: Failed to join 10.0.0.9:1: no installed keys could decrypt the message") {
 		t.Error("what this node was refused counts as a stranger")
 	}
 	for host := range 300 {
-		s.take(fmt.Sprintf(line, host, 1))
+		s.intercept(fmt.Sprintf(line, host, 1))
 	}
-	if got := lines(&out); len(s.met) > maxStrangers+1 || len(got) != maxStrangers { // one of the first two is told of again
-		t.Errorf("%d strangers are kept and %d logged", len(s.met), len(got))
+	// one of the first two is logged again
+	if got := lines(&out); len(s.seen) > maxForeignNodes+1 || len(got) != maxForeignNodes {
+		t.Errorf("%d strangers are kept and %d logged", len(s.seen), len(got))
 	}
 }
 

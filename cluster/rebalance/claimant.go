@@ -24,32 +24,32 @@ import (
 
 const (
 	// debounceDelay is how long the claimant lets updates accumulate, because they arrive in bursts.
-	swarmPause = 20 * time.Millisecond
+	debounceDelay = 20 * time.Millisecond
 	// claimantInterval is the claimant's longest polling interval. It polls sooner just after a ring update.
-	stewardPause = 200 * time.Millisecond
+	claimantInterval = 200 * time.Millisecond
 	// claimantTimeout is how long a change may stall before the other nodes act as claimants, and their polling
 	// interval.
-	stewardPatience = 3 * time.Second
+	claimantTimeout = 3 * time.Second
 )
 
 // claimantLoop advances ring changes whenever this node is a claimant, until the node stops.
-func (b *Rebalancer) stewardLoop() {
+func (b *Rebalancer) claimantLoop() {
 	for b.peers.Context().Err() == nil {
-		news, pause := b.peers.News(), time.Hour
-		if table := b.peers.Ring(); table.Changing() || slices.ContainsFunc(table.Nodes(), table.IsLate) {
+		updates, pause := b.peers.News(), time.Hour
+		if table := b.peers.Ring(); table.Changing() || slices.ContainsFunc(table.Nodes(), table.IsStale) {
 			age := b.peers.TableFor(table)
-			if pause = min(max(age, swarmPause), stewardPause); !b.peers.IsSteward(table) && !b.takesPart(table, ring.Joining) {
-				pause = stewardPatience
+			if pause = min(max(age, debounceDelay), claimantInterval); !b.peers.IsSteward(table) && !b.takesPart(table, ring.Joining) {
+				pause = claimantTimeout
 			}
-			if pause < stewardPatience || age >= stewardPatience {
-				b.step(table)
+			if pause < claimantTimeout || age >= claimantTimeout {
+				b.tryAdvance(table)
 			}
 		}
 		timer := time.NewTimer(pause)
 		select {
 		case <-timer.C:
-		case <-news:
-			_ = b.peers.Sleep(swarmPause)
+		case <-updates:
+			_ = b.peers.Sleep(debounceDelay)
 		case <-b.peers.Context().Done():
 		}
 		timer.Stop()
@@ -57,35 +57,35 @@ func (b *Rebalancer) stewardLoop() {
 }
 
 // tryAdvance moves the current change to its next phase, unless it has to wait for a node.
-func (b *Rebalancer) step(table *ring.Table) {
-	if b.finish(table); !table.Changing() {
+func (b *Rebalancer) tryAdvance(table *ring.Table) {
+	if b.fixStaleRecords(table); !table.Changing() {
 		return
 	}
 	if !table.Settling() {
 		if len(b.unready(table, gainsOf(table))) == 0 {
-			b.carry(table, ring.Settling)
+			b.advance(table, ring.Settling)
 		}
 		return
 	}
 	waits := b.disagreeing(table)
 	b.waits.Store(&waitingFor{table, waits})
 	if len(waits) == 0 {
-		b.carry(table, ring.Done)
+		b.advance(table, ring.Done)
 	}
 }
 
 // advance moves the current change to a phase.
-func (b *Rebalancer) carry(table *ring.Table, phase ring.Phase) {
+func (b *Rebalancer) advance(table *ring.Table, phase ring.Phase) {
 	err := b.peers.Members.Change(func(records membership.Records) (changed []membership.Record, err error) {
 		if b.peers.Ring() != table {
 			return nil, nil // the ring has changed
 		}
 		for _, r := range records.List() {
-			if node := r.Node(); table.Takes(&node) {
+			if node := r.Node(); table.Participates(&node) {
 				if phase == ring.Done && r.State == ring.Leaving {
 					r.Ready = table.ChangeID() // it has confirmed; a restart may have cleared Ready
 				}
-				r.Carry(phase)
+				r.Advance(phase)
 				changed = append(changed, r)
 			}
 		}
@@ -99,14 +99,14 @@ func (b *Rebalancer) carry(table *ring.Table, phase ring.Phase) {
 }
 
 // fixStaleRecords completes the change in member records that still show a finished change as open.
-func (b *Rebalancer) finish(table *ring.Table) {
-	if !slices.ContainsFunc(table.Nodes(), table.IsLate) {
+func (b *Rebalancer) fixStaleRecords(table *ring.Table) {
+	if !slices.ContainsFunc(table.Nodes(), table.IsStale) {
 		return
 	}
 	err := b.peers.Members.Change(func(records membership.Records) (changed []membership.Record, err error) {
 		for _, r := range records.List() {
-			if b.peers.Ring() == table && table.IsLate(r.Node()) {
-				r.Carry(ring.Done)
+			if b.peers.Ring() == table && table.IsStale(r.Node()) {
+				r.Advance(ring.Done)
 				changed = append(changed, r)
 			}
 		}
@@ -122,7 +122,7 @@ func (b *Rebalancer) finish(table *ring.Table) {
 func (b *Rebalancer) ServeRingVersion() []byte {
 	table := b.peers.Ring()
 	version := table.Version()
-	if b.takesPart(table, ring.Leaving) && b.yielded.Load() != version || table.Settling() && !b.ended() {
+	if b.takesPart(table, ring.Leaving) && b.handedOffAt.Load() != version || table.Settling() && !b.earlierWritesEnded() {
 		version = 0
 	}
 	return binary.BigEndian.AppendUint64(nil, version)

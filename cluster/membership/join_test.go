@@ -22,7 +22,7 @@ func (n names) lookup(host string) ([]net.IP, error) {
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
-// A node whose own name leads nowhere yet waits for that, says so, and then meets the others.
+// A node whose own name does not resolve yet waits, reports why, and then joins the others.
 func TestOwnNameComesLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, known := newWires(), names{}
@@ -46,7 +46,7 @@ func TestOwnNameComesLater(t *testing.T) {
 	})
 }
 
-// Without a secret only what leads beyond this machine is refused, and the error tells what the operator wrote.
+// Without a secret only non-loopback addresses are refused, and the error quotes the configured address.
 func TestWhatNeedsASecret(t *testing.T) {
 	known := names{"here": "127.0.0.1", "there": "10.0.0.9"}
 	for _, test := range []struct {
@@ -66,8 +66,8 @@ func TestWhatNeedsASecret(t *testing.T) {
 	}
 }
 
-// A node that finds no other knows which of the operator's words leads there, and what is the matter.
-func TestTroubleNamesWhatWasWritten(t *testing.T) {
+// A node that reaches no other reports the configured address and the cause.
+func TestJoinFailureNamesConfiguredAddress(t *testing.T) {
 	for _, test := range []struct {
 		change func(*Options)
 		says   string

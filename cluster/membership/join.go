@@ -15,22 +15,22 @@ import (
 // JoinFailure explains to operators why this node has not reached another yet. It is empty if it has, or if the cause
 // is unknown.
 func (m *Membership) Trouble() string {
-	if why := m.trouble.Load(); why != nil && !m.Joined() {
+	if why := m.joinFailure.Load(); why != nil && !m.Joined() {
 		return *why
 	}
 	return ""
 }
 
-func (m *Membership) setTrouble(why string) { m.trouble.Store(&why) }
+func (m *Membership) setJoinFailure(why string) { m.joinFailure.Store(&why) }
 
 // createLater starts gossiping as soon as the advertised name resolves. why is the error of the first attempt.
 func (m *Membership) createLater(ctx context.Context, why error) {
-	pause, told := m.options.Redial, time.Time{}
+	pause, loggedAt := m.options.Redial, time.Time{}
 	for ; why != nil; why = m.create() {
-		m.setTrouble(why.Error())
-		if time.Since(told) >= strangerInterval {
+		m.setJoinFailure(why.Error())
+		if time.Since(loggedAt) >= refusalLogInterval {
 			m.options.Logger.Warn("this node cannot gossip yet, it is tried again", "reason", why)
-			told = time.Now()
+			loggedAt = time.Now()
 		}
 		select {
 		case <-time.After(pause):
@@ -43,12 +43,12 @@ func (m *Membership) createLater(ctx context.Context, why error) {
 }
 
 // joinError describes a failed attempt to join a node.
-type unmet struct {
+type joinError struct {
 	who, reason string
 	other       bool // the node belongs to another cluster
 }
 
-func (u *unmet) Error() string { return u.who + ": " + u.reason }
+func (u *joinError) Error() string { return u.who + ": " + u.reason }
 
 // hangUps are the suffixes of errors on a connection that the peer has closed.
 var hangUps = []string{"EOF", "connection reset by peer", "broken pipe", "closed pipe"}
@@ -58,7 +58,7 @@ var hangUps = []string{"EOF", "connection reset by peer", "broken pipe", "closed
 const hangsUp = "it hangs up, as a node with another cluster-name does"
 
 // clientAddress returns the client address, by which operators know it, of the member with a gossip address.
-func (m *Membership) clientsOf(address string) string {
+func (m *Membership) clientAddress(address string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.known.records {
@@ -70,10 +70,10 @@ func (m *Membership) clientsOf(address string) string {
 }
 
 // join exchanges state with the node at address, which errors refer to as who. It returns nil on success.
-func (m *Membership) meet(address, who string) *unmet {
+func (m *Membership) join(address, who string) *joinError {
 	host, port, _ := net.SplitHostPort(address)
 	if m.options.exposed(host) {
-		return &unmet{who: who, reason: ErrNoSecret.Error()}
+		return &joinError{who: who, reason: ErrNoSecret.Error()}
 	}
 	n, err := m.list.Join([]string{address})
 	if n > 0 {
@@ -83,7 +83,7 @@ func (m *Membership) meet(address, who string) *unmet {
 	if err != nil {
 		text = strings.TrimSpace(err.Error())
 	}
-	u := &unmet{who: who, reason: mismatch(text)}
+	u := &joinError{who: who, reason: mismatch(text)}
 	u.other = u.reason == otherCluster
 	switch {
 	case u.reason != "":

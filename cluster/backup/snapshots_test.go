@@ -31,7 +31,7 @@ func do(t *testing.T, s *engine.Store, slot object.Slot, run func(*engine.Access
 	}
 }
 
-// read is all that a moment has, or its hints: strings by their names, and the fields of hashes.
+// read returns all objects or hints of a snapshot: strings by name, and the fields of hashes.
 func read(t *testing.T, m *Moment, hints bool) map[string]string {
 	t.Helper()
 	var buckets []Bucket
@@ -87,8 +87,8 @@ func read(t *testing.T, m *Moment, hints bool) map[string]string {
 	return out
 }
 
-// A moment has what the store had, hints and objects of any size, whatever becomes of the store.
-func TestMomentsStay(t *testing.T) {
+// A snapshot preserves hints and objects of any size, whatever happens to the store.
+func TestSnapshotsAreStable(t *testing.T) {
 	o := engine.DefaultOptions()
 	o.Dir, o.Random, o.Logger = "", rand.New(rand.NewPCG(1, 2)), slog.New(slog.DiscardHandler)
 	o.Fatal = func(err error) { t.Errorf("fatal: %v", err) }
