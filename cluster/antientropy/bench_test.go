@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// BenchmarkExchange compares two stores of a million keys: equal, with 100 keys that differ, and with one of them empty in
-// a sixteenth of its slots. It reports the bytes on the wire of one exchange.
+// BenchmarkExchange compares two stores of a million keys: equal, with 100 keys that differ, and with one of them empty
+// in a sixteenth of its slots. It reports the bytes on the wire of one exchange.
 func BenchmarkExchange(b *testing.B) {
 	const n = 1_000_000
 	w := newHarness(b, 2, false)
@@ -68,7 +68,8 @@ func (n *harnessNode) load(count int) {
 		for ; i < count && len(tasks) < 1024; i++ {
 			key := object.Key{Name: fmt.Sprint("key:", i)}
 			o := versionOf(9, uint64(i+1), value)
-			tasks = append(tasks, &engine.Task{Slot: key.Slot(), Body: bodyFunc(func(access *engine.Access) { access.Merge(key, o) })})
+			tasks = append(tasks,
+				&engine.Task{Slot: key.Slot(), Body: bodyFunc(func(access *engine.Access) { access.Merge(key, o) })})
 		}
 		done := make(chan struct{})
 		if !n.store.Do(tasks, func() { close(done) }) {

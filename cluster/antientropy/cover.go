@@ -74,7 +74,9 @@ func (r *Repairer) send(ctx context.Context, peer ring.NodeID, found []Differenc
 
 // hold makes a peer sync and confirm that it is a primary of the slots in the given ring version. It returns the epoch
 // of the peer's store.
-func (r *Repairer) hold(ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64) (epoch uint64, err error) {
+func (r *Repairer) hold(
+	ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, version uint64,
+) (epoch uint64, err error) {
 	response, err := r.call(ctx, peer, kindHold, appendSlots(binary.BigEndian.AppendUint64(nil, version), slots))
 	if err != nil {
 		return 0, err

@@ -46,7 +46,8 @@ func TestCoverGivesAndDoesNotFetch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if a.value("theirs") != "-" || a.value("newer") != "old" || b.value("newer") != "new" || len(b.get("siblings").Cell(cell).Versions) != 2 {
+		if a.value("theirs") != "-" || a.value("newer") != "old" || b.value("newer") != "new" ||
+			len(b.get("siblings").Cell(cell).Versions) != 2 {
 			t.Error("something was fetched, or lost")
 		}
 	})
@@ -93,7 +94,8 @@ func TestDropSlot(t *testing.T) {
 			t.Fatalf("%d dropped, %v", n, err)
 		}
 		a.set("other", "v")
-		if n, err := DropSlot(a.store, object.SlotOf("{k}"), a.store.Changed(object.SlotOf("{k}"))); n != 2 || err != nil {
+		if n, err := DropSlot(a.store, object.SlotOf("{k}"), a.store.Changed(object.SlotOf("{k}"))); n != 2 ||
+			err != nil {
 			t.Fatalf("%d dropped, %v", n, err)
 		}
 		if a.value("{k}1") != "-" || a.value("{k}2") != "-" || a.value("other") != "v" {
@@ -125,7 +127,8 @@ func TestFetchTakesWhateverThereIs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if a.value("k") != "2" || b.value("mine") != "-" || len(a.get("both").Cell(cell).Versions) != 2 {
-			t.Errorf("k is %q, mine %q, %d versions of both", a.value("k"), b.value("mine"), len(a.get("both").Cell(cell).Versions))
+			t.Errorf("k is %q, mine %q, %d versions of both",
+				a.value("k"), b.value("mine"), len(a.get("both").Cell(cell).Versions))
 		}
 	})
 }

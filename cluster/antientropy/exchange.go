@@ -57,7 +57,8 @@ func NewExchange(view View, slots *engine.SlotSet, skipBusy bool) *Exchange {
 	x := &Exchange{view: view, skipBusy: skipBusy}
 	for slot := range object.Slot(object.Slots) {
 		if slots.Has(slot) {
-			if x.slots = append(x.slots, slot); len(x.slots) > fewSlots {
+			x.slots = append(x.slots, slot)
+			if len(x.slots) > fewSlots {
 				open := *slots
 				x.slots, x.open, x.grouped = nil, &open, true
 				break
@@ -73,7 +74,8 @@ func (x *Exchange) Next() (kind uint8, request []byte, more bool) {
 	case len(x.ranges) > 0:
 		return kindLeaves, appendLeavesRequest(nil, x.cursor, x.ranges), true
 	case len(x.slots) > 0:
-		if x.requested = min(len(x.slots), bucketsAtOnce); x.seen != nil {
+		x.requested = min(len(x.slots), bucketsAtOnce)
+		if x.seen != nil {
 			x.requested = len(x.seen)
 		}
 		for _, slot := range x.slots[:x.requested] {
@@ -178,7 +180,8 @@ func (x *Exchange) handleBuckets(response []byte) error {
 		set := differences[i].Differing(&merkle.Tree{})
 		if x.seen != nil {
 			moved := set & differences[i].Differing(&x.seen[i])
-			if set &^= moved; moved != 0 {
+			set &^= moved
+			if moved != 0 {
 				x.skipped.Add(slot)
 			}
 		}
@@ -262,7 +265,8 @@ func (x *Exchange) handleLeaves(response []byte) error {
 			break
 		}
 	}
-	if x.cursor = next; next == endPosition {
+	x.cursor = next
+	if next == endPosition {
 		x.finishRanges()
 	}
 	return nil
@@ -282,7 +286,7 @@ func (x *Exchange) differ(key object.Key, d Difference, rest []Leaf) []Leaf {
 
 // check verifies that a page matches the request: its leaves are in order, within the ranges and before next.
 func (x *Exchange) check(next Position, leaves []Leaf) error {
-	if next <= x.cursor || next > endPosition || next < endPosition && len(leaves) == 0 {
+	if next <= x.cursor || next > endPosition || (next < endPosition && len(leaves) == 0) {
 		return ErrMalformed
 	}
 	ranges := x.ranges
@@ -291,7 +295,8 @@ func (x *Exchange) check(next Position, leaves []Leaf) error {
 		for len(ranges) > 0 && ranges[0].Slot < l.Position.slot() {
 			ranges = ranges[1:]
 		}
-		if len(ranges) == 0 || !ranges[0].has(l.Position) || l.Position < x.cursor || l.Position >= next || l.Digest == 0 {
+		if len(ranges) == 0 || !ranges[0].has(l.Position) || l.Position < x.cursor ||
+			l.Position >= next || l.Digest == 0 {
 			return ErrMalformed
 		}
 		if i > 0 && leaves[i-1].compare(l) >= 0 {

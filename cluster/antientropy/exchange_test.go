@@ -179,7 +179,8 @@ func TestExchangeSkipsBusyBuckets(t *testing.T) {
 	for _, skipBusy := range []bool{true, false} {
 		own := newReplica(map[object.Key]causal.Digest{standing: 1, moving: 1})
 		peers := []*replica{
-			newReplica(map[object.Key]causal.Digest{standing: 2, moving: 2}), newReplica(map[object.Key]causal.Digest{standing: 2, moving: 3}),
+			newReplica(map[object.Key]causal.Digest{standing: 2, moving: 2}),
+			newReplica(map[object.Key]causal.Digest{standing: 2, moving: 3}),
 		}
 		x, looks := NewExchange(own, everySlot(), skipBusy), 0
 		for {
@@ -205,7 +206,8 @@ func TestExchangeSkipsBusyBuckets(t *testing.T) {
 		for _, d := range x.Found() {
 			found = append(found, d.Key)
 		}
-		if skipBusy && (looks != 2 || !slices.Equal(found, []object.Key{standing}) || !x.Skipped().Has(standing.Slot())) {
+		if skipBusy &&
+			(looks != 2 || !slices.Equal(found, []object.Key{standing}) || !x.Skipped().Has(standing.Slot())) {
 			t.Errorf("patient: %d looks, found %v, skipped %v", looks, found, x.Skipped().Has(standing.Slot()))
 		}
 		if !skipBusy && (looks != 1 || len(found) != 2 || !isEmpty(x.Skipped())) {
@@ -316,7 +318,8 @@ func TestRequestsForOtherSlotsAreRefused(t *testing.T) {
 	x.ranges, x.explain = []Range{{3, 1}}, make([]bool, 1)
 	for {
 		kind, request, more := x.Next()
-		if _, err := respond(own, kind, request, func(slot object.Slot) bool { return slot != 3 }); err != ErrNotShared {
+		_, err := respond(own, kind, request, func(slot object.Slot) bool { return slot != 3 })
+		if err != ErrNotShared {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 		if kind == kindRoots {

@@ -15,7 +15,8 @@ func (r *Repairer) Fetch(ctx context.Context, peer ring.NodeID, slots *engine.Sl
 
 // compare compares slots with a peer and passes the differences to differ in batches.
 func (r *Repairer) compare(
-	ctx context.Context, peer ring.NodeID, slots *engine.SlotSet, differ func(context.Context, ring.NodeID, []Difference) error,
+	ctx context.Context, peer ring.NodeID, slots *engine.SlotSet,
+	differ func(context.Context, ring.NodeID, []Difference) error,
 ) error {
 	x := NewExchange(r.view, slots, false)
 	for {

@@ -32,7 +32,8 @@ func FuzzServe(f *testing.F) {
 		if !Handles(kind) && !errors.Is(err, ErrMalformed) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
-		if limit := objectsBytes + 64<<10 + 8*len(payload); kind != kindRoots && len(out) > limit && kind != kindBuckets {
+		limit := objectsBytes + 64<<10 + 8*len(payload)
+		if kind != kindRoots && len(out) > limit && kind != kindBuckets {
 			t.Errorf("%d bytes answer %d", len(out), len(payload))
 		}
 	})

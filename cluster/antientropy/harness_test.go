@@ -53,7 +53,9 @@ const (
 
 // newHarness makes n nodes with stores on disks that can crash, or in memory if disks is false.
 func newHarness(t testing.TB, n int, disks bool, without ...Rule) *harness {
-	w := &harness{t: t, down: map[ring.NodeID]bool{}, config: Settings{Rate: 64 << 20, Timeout: testTimeout, Oldest: testOldest}}
+	w := &harness{
+		t: t, down: map[ring.NodeID]bool{}, config: Settings{Rate: 64 << 20, Timeout: testTimeout, Oldest: testOldest},
+	}
 	for _, rule := range without {
 		w.without |= rule
 	}
@@ -240,7 +242,8 @@ func (w *harness) alike() bool {
 
 // versionOf is an object of one value under an actor of no store here.
 func versionOf(actor, time uint64, value string) *object.Object {
-	e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: causal.Node(actor), Birth: causal.Time(time)}, Time: causal.Time(time)})
+	e := object.NewEdit(nil,
+		causal.Dot{Actor: causal.Actor{Node: causal.Node(actor), Birth: causal.Time(time)}, Time: causal.Time(time)})
 	e.Put(cell, []byte(value))
 	o, _ := e.Finish()
 	return o

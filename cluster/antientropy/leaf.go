@@ -37,7 +37,8 @@ type Leaf struct {
 
 // compare orders leaves in storage order.
 func (l *Leaf) compare(o *Leaf) int {
-	return cmp.Or(cmp.Compare(l.Position, o.Position), cmp.Compare(l.Key.DB, o.Key.DB), cmp.Compare(l.Key.Name, o.Key.Name))
+	return cmp.Or(cmp.Compare(l.Position, o.Position), cmp.Compare(l.Key.DB, o.Key.DB),
+		cmp.Compare(l.Key.Name, o.Key.Name))
 }
 
 // Range is a bit set of buckets of one slot.

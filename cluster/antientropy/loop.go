@@ -149,7 +149,7 @@ func (r *Repairer) do(ctx context.Context, j *job) error {
 		if errors.Is(err, errPeerGone) || errors.Is(err, ErrNotShared) {
 			level = r.o.Logger.Debug // transient, or logged elsewhere
 		}
-		level("an exchange failed, it is made again later", "peer", j.peer, "error", err)
+		level("an exchange failed, will retry", "peer", j.peer, "error", err)
 		return err
 	}
 	r.stats.exchanges.Add(1)

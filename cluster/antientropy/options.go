@@ -63,7 +63,7 @@ type Options struct {
 	CatchUp func(peer ring.NodeID, key object.Key, done func(error))
 	// Copies transfers objects that are too large for a message. If it is nil, they are not repaired.
 	Copies Copies
-	// Hints reports whether this node holds hints for a slot, or a copy that it has not handed off. It may be nil.
+	// Hints reports whether this node holds hints or other unapplied writes for a slot. It may be nil.
 	Hints func(object.Slot) bool
 	// InDoubt reports whether this node's version of a key must not be sent to other nodes yet. It may be nil.
 	Doubts func(object.Key) bool
@@ -92,7 +92,7 @@ func (o *Options) complete() error {
 		o.Jitter = rand.Float64
 	}
 	if o.Store == nil || o.Peers == nil || o.Ring == nil || o.Settings == nil || o.Now == nil || o.Logger == nil {
-		return fmt.Errorf("antientropy options: %w", errors.New("a part is missing"))
+		return fmt.Errorf("antientropy options: %w", errors.New("a dependency is missing"))
 	}
 	return nil
 }

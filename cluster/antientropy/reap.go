@@ -41,7 +41,7 @@ const (
 func (r *Repairer) reapLoop(ctx context.Context) {
 	for throttle.Sleep(ctx, r.jittered(r.o.ReapPause)) == nil && r.limiter.Wait(ctx) == nil {
 		if err := r.reapAll(ctx); err != nil && ctx.Err() == nil {
-			r.o.Logger.Debug("reaping broke off", "error", err)
+			r.o.Logger.Debug("reaping was aborted", "error", err)
 		}
 	}
 }
@@ -93,7 +93,8 @@ func (w *reapPass) reapSlots(ctx context.Context, slots *engine.SlotSet) error {
 		}
 		var items []item
 		var err error
-		if items, more, err = w.gather(slots); err == nil && len(items) > 0 {
+		items, more, err = w.gather(slots)
+		if err == nil && len(items) > 0 {
 			err = w.reap(ctx, items)
 		}
 		if err != nil {
@@ -259,10 +260,13 @@ func (w *reapPass) forget(ctx context.Context, items []item) error {
 	for _, id := range w.nodes {
 		var err error
 		for try := range forgetTries {
-			if try > 0 && throttle.Sleep(ctx, forgetPause) != nil {
-				return ctx.Err()
+			if try > 0 {
+				if throttle.Sleep(ctx, forgetPause) != nil {
+					return ctx.Err()
+				}
 			}
-			if _, err = w.r.call(ctx, id, kindForget, message); err == nil {
+			_, err = w.r.call(ctx, id, kindForget, message)
+			if err == nil {
 				break
 			}
 		}

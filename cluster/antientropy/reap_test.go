@@ -157,7 +157,8 @@ func TestReapingRules(t *testing.T) {
 						old()
 						first.reapOnce()
 						if n := w.tombstones(); n != 0 {
-							t.Errorf("%d tombstones are left when nothing holds them any more: %v", n, first.Stats().Held)
+							t.Errorf("%d tombstones are left when nothing holds them any more: %v",
+								n, first.Stats().Held)
 						}
 					}
 				})
@@ -229,7 +230,8 @@ func TestReapingBrokenOffReturnsTombstonesOnly(t *testing.T) {
 			return nil
 		}
 		first.reapOnce()
-		if second.get(key) != nil && third.get(key) != nil || first.get(key) == nil || first.Stats().Held[HeldAway] != 1 {
+		if second.get(key) != nil && third.get(key) != nil || first.get(key) == nil ||
+			first.Stats().Held[HeldAway] != 1 {
 			t.Errorf("%v %v %v", first.get(key), second.get(key), third.get(key))
 		}
 		if got := w.anywhere(key); !slices.Equal(got, []string{"-", "-", "-"}) || w.tombstones() != 3 {

@@ -192,7 +192,9 @@ func (r *Repairer) syncKeys(ctx context.Context, peer ring.NodeID, keys []Differ
 
 // mergeResponse merges the objects in a peer's response, and fetches those that were too large for it. It returns the
 // objects of the response.
-func (r *Repairer) mergeResponse(ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject) ([]*transfer.Item, error) {
+func (r *Repairer) mergeResponse(
+	ctx context.Context, peer ring.NodeID, keys []Difference, theirs []foundObject,
+) ([]*transfer.Item, error) {
 	var items []*transfer.Item
 	for i, f := range theirs {
 		if f.state == objectHere {
@@ -284,5 +286,5 @@ func (r *Repairer) push(ctx context.Context, peer ring.NodeID, key object.Key) e
 
 // covers reports whether theirs includes all versions of own.
 func covers(theirs, own *object.Object) bool {
-	return own == nil || theirs != nil && theirs.Context.CoversAll(own.Context)
+	return own == nil || (theirs != nil && theirs.Context.CoversAll(own.Context))
 }

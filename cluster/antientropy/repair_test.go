@@ -43,7 +43,9 @@ func TestRepairBothWays(t *testing.T) {
 		if !w.alike() {
 			t.Error("the trees differ after the exchange")
 		}
-		for name, want := range map[string]string{"here": "a", "there": "b", "newer": "new", "siblings": "b", "deleted": "-"} {
+		for name, want := range map[string]string{
+			"here": "a", "there": "b", "newer": "new", "siblings": "b", "deleted": "-",
+		} {
 			for i, n := range w.nodes {
 				if got := n.value(name); got != want {
 					t.Errorf("node %d has %q of %s, want %q", i, got, name, want)
@@ -220,7 +222,9 @@ func TestRepairWaitsForHints(t *testing.T) {
 		o := a.set("k", "v")
 		owner := engine.Owner(b.id)
 		hint := func() {
-			a.change("k", func(access *engine.Access, key object.Key) { access.KeepHint(key, []engine.Owner{owner}, o) })
+			a.change("k", func(access *engine.Access, key object.Key) {
+				access.KeepHint(key, []engine.Owner{owner}, o)
+			})
 		}
 		hint()
 		a.Returned(b.id)
@@ -348,7 +352,8 @@ func TestRunOfRepair(t *testing.T) {
 		}
 		a.work(ctx, a.startedRun())
 		run, _ := a.LastRun()
-		if run.Finished.IsZero() || run.Peers != 2 || run.PeersDone != 1 || run.PeersFailed != 1 || run.Slots != 1 || run.SlotsDone != 1 {
+		if run.Finished.IsZero() || run.Peers != 2 || run.PeersDone != 1 || run.PeersFailed != 1 ||
+			run.Slots != 1 || run.SlotsDone != 1 {
 			t.Errorf("%+v", run)
 		}
 		if b.value("k") != "v" || b.value("other") != "-" {
@@ -380,7 +385,8 @@ func TestOldMessagesAreRefused(t *testing.T) {
 	if _, err := w.nodes[0].Serve(w.nodes[1].id, kindMerge, nil, testTimeout+1); !errors.Is(err, ErrTooOld) {
 		t.Error(err)
 	}
-	if _, err := w.nodes[0].Serve("stranger", kindObjects, appendItem(nil, object.Key{Name: "k"}, 0), 0); !errors.Is(err, ErrNotShared) {
+	if _, err := w.nodes[0].Serve("stranger", kindObjects, appendItem(nil, object.Key{Name: "k"}, 0),
+		0); !errors.Is(err, ErrNotShared) {
 		t.Error(err)
 	}
 }

@@ -69,7 +69,8 @@ func decodeVote(b []byte, asked int) (*vote, error) {
 	o := &vote{oldest: time.Duration(oldest) * time.Millisecond, states: make([]state, asked)}
 	for i := range o.states {
 		s := &o.states[i]
-		switch s.state = r.Byte(); s.state {
+		s.state = r.Byte()
+		switch s.state {
 		case agreeNothing:
 			s.changed = r.Uint64()
 		case agreeHolds, agreeDiffers, agreeHints:

@@ -35,7 +35,8 @@ func (r *Repairer) verify(ctx context.Context, slot object.Slot) error {
 	r.stats.verified.Add(1)
 	if wrong := v.Buckets + v.Counts; wrong > 0 {
 		r.stats.corrected.Add(uint64(wrong))
-		r.o.Logger.Warn("the tree of a slot was wrong and has been mended", "slot", slot, "buckets", v.Buckets, "counts", v.Counts)
+		r.o.Logger.Warn("the tree of a slot was wrong and has been corrected",
+			"slot", slot, "buckets", v.Buckets, "counts", v.Counts)
 	}
 	return nil
 }

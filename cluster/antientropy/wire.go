@@ -91,7 +91,7 @@ func decodeLeavesRequest(b []byte) (from Position, ranges []Range, err error) {
 	from = Position(r.Uint64())
 	for r.Len() > 0 && len(ranges) < bucketsAtOnce {
 		next := Range{Slot: object.Slot(r.Uint16()), Buckets: r.Uint16()}
-		if next.Slot >= object.Slots || len(ranges) > 0 && next.Slot <= ranges[len(ranges)-1].Slot {
+		if next.Slot >= object.Slots || (len(ranges) > 0 && next.Slot <= ranges[len(ranges)-1].Slot) {
 			return 0, nil, ErrMalformed
 		}
 		ranges = append(ranges, next)

@@ -41,5 +41,7 @@ func (b Bucket) First() Place { return Place(b) << (merkle.PositionBits - 4) }
 func (b Bucket) Slot() object.Slot { return object.Slot(b / merkle.Buckets) }
 
 func (p Place) inStore() engine.Place {
-	return engine.Place{Slot: object.Slot(p >> merkle.PositionBits), At: merkle.Position(p & (1<<merkle.PositionBits - 1))}
+	return engine.Place{
+		Slot: object.Slot(p >> merkle.PositionBits), At: merkle.Position(p & (1<<merkle.PositionBits - 1)),
+	}
 }

@@ -29,7 +29,8 @@ func TestPositions(t *testing.T) {
 		key := object.Key{DB: 1, Name: name}
 		p := PlaceOf(key)
 		b := p.Bucket()
-		if b.Slot() != key.Slot() || int(b%merkle.Buckets) != merkle.PositionOf(key).Bucket() || p < b.First() || p >= (b+1).First() {
+		if b.Slot() != key.Slot() || int(b%merkle.Buckets) != merkle.PositionOf(key).Bucket() ||
+			p < b.First() || p >= (b+1).First() {
 			t.Errorf("%q is at %x in bucket %d", name, p, b)
 		}
 	}

@@ -245,7 +245,9 @@ func appendObject(page []byte, key object.Key, o *object.Object) []byte {
 
 // Part encodes a part of an object, as made by kind.Part, and returns the first piece of the encoding and its total
 // size. Piece returns the remainder.
-func (m *Moment) Part(key object.Key, hint bool, from, end object.CellName) (piece []byte, size int, next object.CellName, err error) {
+func (m *Moment) Part(
+	key object.Key, hint bool, from, end object.CellName,
+) (piece []byte, size int, next object.CellName, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -264,7 +266,8 @@ func (m *Moment) Part(key object.Key, hint bool, from, end object.CellName) (pie
 		return nil, 0, "", err
 	}
 	size = len(m.part)
-	if piece = m.part[:min(size, PageBytes)]; size <= PageBytes {
+	piece = m.part[:min(size, PageBytes)]
+	if size <= PageBytes {
 		m.part = nil
 	}
 	return piece, size, next, nil

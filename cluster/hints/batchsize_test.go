@@ -26,7 +26,8 @@ func TestBatchSizer(t *testing.T) {
 			t.Fatalf("the first letter holds %d", g.limit())
 		}
 		if pause := g.observe(c.took, c.rate); pause != c.took || g.limit() != c.size {
-			t.Errorf("after %s at %d a second: rests %s, and %d hints; want %d", c.took, c.rate, pause, g.limit(), c.size)
+			t.Errorf("after %s at %d a second: rests %s, and %d hints; want %d",
+				c.took, c.rate, pause, g.limit(), c.size)
 		}
 	}
 }

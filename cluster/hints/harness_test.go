@@ -50,8 +50,10 @@ const holds object.CellName = "\x01"
 func withHarness(t *testing.T, test func(w *harness)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &harness{
-			t: t, fs: disktest.NewCrashable(), stores: map[ring.NodeID]*engine.Store{}, up: map[ring.NodeID]bool{}, sent: map[ring.NodeID]int{},
-			takes: time.Millisecond, settings: Settings{Rate: 1 << 30, MaxAge: 3 * time.Hour, Timeout: 2 * time.Second, W: 2},
+			t: t, fs: disktest.NewCrashable(), stores: map[ring.NodeID]*engine.Store{}, up: map[ring.NodeID]bool{},
+			sent:     map[ring.NodeID]int{},
+			takes:    time.Millisecond,
+			settings: Settings{Rate: 1 << 30, MaxAge: 3 * time.Hour, Timeout: 2 * time.Second, W: 2},
 		}
 		for i := range 4 {
 			w.ids = append(w.ids, ring.NodeID(fmt.Sprintf("%040d", i)))
@@ -86,7 +88,8 @@ func (w *harness) ring(states ...ring.State) {
 
 func (w *harness) open(fs disk.FS) *engine.Store {
 	o := engine.DefaultOptions()
-	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Logger, o.Sync = "/data", fs, 1, 1<<20, slog.New(slog.DiscardHandler), engine.SyncAlways
+	o.Dir, o.FS, o.Shards, o.CacheBytes, o.Logger, o.Sync = "/data", fs, 1, 1<<20,
+		slog.New(slog.DiscardHandler), engine.SyncAlways
 	o.Random = rand.New(rand.NewPCG(rand.Uint64(), 0))
 	s, err := engine.Open(o)
 	if err != nil {

@@ -25,7 +25,7 @@ var (
 	// errOtherRing means that a node has a different ring version.
 	errOtherRing = errors.New("the owner has another ring")
 	// errTooFew means that an expired hint must be kept, because too few other primaries have acknowledged it.
-	errTooFew = errors.New("too few other primaries can be reached to let old hints go")
+	errTooFew = errors.New("too few other primaries can be reached to drop expired hints")
 )
 
 // batch is the hints of one message.
@@ -77,7 +77,8 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 			failed = err
 		}
 		if err := r.deliver(ctx, id, &s.present); err != nil {
-			if failed = err; errors.Is(err, errGone) {
+			failed = err
+			if errors.Is(err, errGone) {
 				return err
 			}
 		}
@@ -94,7 +95,9 @@ func (r *Replayer) replay(ctx context.Context, id engine.Owner) (failed error) {
 }
 
 // gather reads the next hints of an owner, up to limit per category.
-func (r *Replayer) gather(id engine.Owner, from engine.HintPlace, limit int, s *triage) (next engine.HintPlace, err error) {
+func (r *Replayer) gather(
+	id engine.Owner, from engine.HintPlace, limit int, s *triage,
+) (next engine.HintPlace, err error) {
 	table, up := r.o.Ring(), r.o.Peers.Up(string(id))
 	s.present.ring = table.Version()
 	old := r.o.Now().Add(-r.o.Settings().MaxAge).UnixMilli()
@@ -128,7 +131,7 @@ func isPrimary(t *ring.Table, slot object.Slot, id ring.NodeID) bool {
 	if isGone(t, id) {
 		return false
 	}
-	return slices.Contains(t.Lasting(slot), id) || !t.Settling() && slices.Contains(t.Next(slot), id)
+	return slices.Contains(t.Lasting(slot), id) || (!t.Settling() && slices.Contains(t.Next(slot), id))
 }
 
 // isGone reports whether a node is not in the ring, or is permanently lost.
@@ -166,7 +169,8 @@ func (r *Replayer) deliver(ctx context.Context, id engine.Owner, l *batch) error
 func (r *Replayer) send(ctx context.Context, id ring.NodeID, l *batch) (has []bool, err error) {
 	r.limiter.Spend(max(len(l.payload), len(l.items)*minCost))
 	replies := make(chan transport.Reply, 1)
-	r.o.Peers.CallBy(string(id), coordinator.KindReplicate, l.ring, l.payload, r.o.Settings().Timeout+transport.Arrival(len(l.payload)),
+	timeout := r.o.Settings().Timeout + transport.Arrival(len(l.payload))
+	r.o.Peers.CallBy(string(id), coordinator.KindReplicate, l.ring, l.payload, timeout,
 		func(reply transport.Reply) { replies <- reply })
 	var reply transport.Reply
 	select {
@@ -228,7 +232,8 @@ func (r *Replayer) expire(ctx context.Context, id engine.Owner, l *batch) error 
 	dropped := r.release(id, held)
 	r.stats.aged.Add(uint64(dropped))
 	if dropped > 0 {
-		r.o.Logger.Warn("old hints were let go, anti-entropy brings what they held", "owner", id, "hints", dropped)
+		r.o.Logger.Warn("expired hints were dropped, anti-entropy will repair their keys",
+			"owner", id, "hints", dropped)
 	}
 	if len(held) < len(l.items) {
 		return errTooFew
@@ -292,7 +297,8 @@ func (s *releaseTxn) Run(access *engine.Access) {
 
 // adopt merges hints into this store, which is a primary of their slots, and counts it as a holder.
 func (r *Replayer) adopt(items []item, holders map[object.Key]int) {
-	tasks := r.run(len(items), func(i int) (object.Slot, engine.Body) { return items[i].key.Slot(), adoptTxn{items[i].key} })
+	tasks := r.run(len(items),
+		func(i int) (object.Slot, engine.Body) { return items[i].key.Slot(), adoptTxn{items[i].key} })
 	for i, t := range tasks {
 		if t.Err == nil {
 			holders[items[i].key]++

@@ -132,7 +132,7 @@ func (r *Replayer) end(ctx context.Context, id engine.Owner, err error) {
 	if errors.Is(err, errGone) || errors.Is(err, errOtherRing) {
 		level = r.o.Logger.Debug // transient, or logged elsewhere
 	}
-	level("hints could not be delivered, they are sent again later", "owner", id, "after", pause, "error", err)
+	level("hints could not be delivered, will retry", "owner", id, "after", pause, "error", err)
 }
 
 // Stats returns the current statistics.

@@ -145,7 +145,8 @@ func TestClustersFoundedSeparately(t *testing.T) {
 					if !n.logged("a node was refused", "with join, on an empty directory", gossipAt(other)) {
 						t.Errorf("the log does not tell of node %d:\n%s", other, &n.log)
 					}
-					if lines := strings.Count(n.log.String(), "refused"); lines > 2*11 || strings.Contains(n.log.String(), "incompatible") {
+					lines := strings.Count(n.log.String(), "refused")
+					if lines > 2*11 || strings.Contains(n.log.String(), "incompatible") {
 						t.Errorf("in ten minutes there are %d lines, or some in memberlist's words:\n%s", lines, &n.log)
 					}
 				}
@@ -246,7 +247,8 @@ func TestStandaloneMeetsAnotherCluster(t *testing.T) {
 		stop(standalone)
 		var loggedAt atomic.Int64
 		standalone = start(t, w, 2, func(o *Options) {
-			o.Storage, o.Join, o.Events.OtherCluster = standalone.disk, []string{gossipAt(1)}, func() { loggedAt.Add(1) }
+			o.Storage, o.Join, o.Events.OtherCluster = standalone.disk, []string{gossipAt(1)},
+				func() { loggedAt.Add(1) }
 		})
 		time.Sleep(time.Minute)
 		if loggedAt.Load() != 0 {
@@ -282,7 +284,9 @@ func TestMembersMeetAnotherCluster(t *testing.T) {
 		awaitTogether(t, nodes)
 		other := start(t, w, 3, begins)
 		defer stop(append(nodes, other)...)
-		await(t, "the other was called", func() bool { return nodes[1].logged("a node was refused", "it is of another cluster") })
+		await(t, "the other was called", func() bool {
+			return nodes[1].logged("a node was refused", "it is of another cluster")
+		})
 		time.Sleep(time.Minute) // of the bubble's fake clock
 		if loggedAt.Load() != 0 {
 			t.Error("a member takes its cluster for one that is to be given up")

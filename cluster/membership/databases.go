@@ -21,12 +21,12 @@ const maxDatabases = 256
 // newer reports whether d replaces o. Equal versions occur only by coincidence, and are ordered by content so that all
 // nodes converge.
 func (d *Databases) newer(o *Databases) bool {
-	return d.Version > o.Version || d.Version == o.Version && bytes.Compare(d.Stored, o.Stored) > 0
+	return d.Version > o.Version || (d.Version == o.Version && bytes.Compare(d.Stored, o.Stored) > 0)
 }
 
 // Validate checks that Stored is a permutation.
 func (d *Databases) Validate() error {
-	if len(d.Stored) > maxDatabases || len(d.Stored) > 0 && d.Version == 0 {
+	if len(d.Stored) > maxDatabases || (len(d.Stored) > 0 && d.Version == 0) {
 		return fmt.Errorf("%w: %d databases of version %d", ErrRecords, len(d.Stored), d.Version)
 	}
 	var there [maxDatabases]bool

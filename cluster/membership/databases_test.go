@@ -58,13 +58,15 @@ func TestDatabasesTravelWithRecords(t *testing.T) {
 
 func TestDatabasesAreValidated(t *testing.T) {
 	for _, d := range []Databases{
-		{Stored: []byte{1, 0}}, {Version: 1, Stored: []byte{0, 0}}, {Version: 1, Stored: []byte{0, 2}}, {Version: 1, Stored: make([]byte, 257)},
+		{Stored: []byte{1, 0}}, {Version: 1, Stored: []byte{0, 0}}, {Version: 1, Stored: []byte{0, 2}},
+		{Version: 1, Stored: make([]byte, 257)},
 	} {
 		if err := d.Validate(); !errors.Is(err, ErrRecords) {
 			t.Errorf("%v: the error is %v", d, err)
 		}
 	}
-	if _, err := decode([]byte(`{"format":1,"records":[],"databases":{"version":1,"stored":"AAA="}}`)); !errors.Is(err, ErrRecords) {
+	if _, err := decode([]byte(`{"format":1,"records":[],"databases":{"version":1,"stored":"AAA="}}`)); !errors.Is(err,
+		ErrRecords) {
 		t.Errorf("the error is %v", err)
 	}
 }

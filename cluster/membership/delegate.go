@@ -72,8 +72,8 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	}
 	self := &d.m.options.Self
 	if h.Protocol != protocol || h.Replicas != self.Replicas || h.Vnodes != self.Vnodes {
-		return d.refuse(n, fmt.Sprintf("it has protocol %d, replicas %d, vnodes %d; here they are %d, %d, %d", h.Protocol, h.Replicas, h.Vnodes,
-			protocol, self.Replicas, self.Vnodes))
+		return d.refuse(n, fmt.Sprintf("it has protocol %d, replicas %d, vnodes %d; here they are %d, %d, %d",
+			h.Protocol, h.Replicas, h.Vnodes, protocol, self.Replicas, self.Vnodes))
 	}
 	if _, ok := cluster.merge(h.Cluster); !ok {
 		d.m.refusals.refused(foreignNode{n.Address(), otherCluster})

@@ -29,7 +29,8 @@ func TestGrow(t *testing.T) {
 	if *grow == "" {
 		t.Skip("a measurement: run it with -grow 3,10,100,500")
 	}
-	fmt.Println("| nodes | at rest: sent by a node | its processor time | a join is known to all after | sent for it by a node | ring.Build |")
+	fmt.Println("| nodes | at rest: sent by a node | its processor time | a join is known to all after | sent for it " +
+		"by a node | ring.Build |")
 	fmt.Println("|--:|--:|--:|--:|--:|--:|")
 	for text := range strings.SplitSeq(*grow, ",") {
 		n, err := strconv.Atoi(text)
@@ -74,7 +75,8 @@ func measureGrowth(t *testing.T, n int) {
 	joinBytes := float64(w.sent.Load()-bytes)/float64(n+1) - restBytes*lasted
 	joinCPU := float64(processorTime(t)-cpu)/float64(n+1) - restCPU*lasted
 	build := buildTime(nodes[0].Records())
-	fmt.Printf("| %d | %.0f B/s | %.0f µs/s | %.2f s | %.0f B | %.1f ms |\n", n, restBytes, restCPU/1e3, took.Seconds(), joinBytes,
+	fmt.Printf("| %d | %.0f B/s | %.0f µs/s | %.2f s | %.0f B | %.1f ms |\n",
+		n, restBytes, restCPU/1e3, took.Seconds(), joinBytes,
 		build.Seconds()*1e3)
 	t.Logf("%d nodes: the join took a node %.1f ms of processor time in %.0f s", n, joinCPU/1e6, lasted)
 	for _, g := range nodes {

@@ -221,7 +221,8 @@ func record(i int) Record {
 // options are those of node i, which finds the others by node 1.
 func options(w *wires, i int) Options {
 	o := Options{
-		Self: record(i), Cluster: "test", Secret: []byte(secret), Storage: &disk{}, Redial: DefaultRedial, MaxRedial: DefaultMaxRedial,
+		Self: record(i), Cluster: "test", Secret: []byte(secret), Storage: &disk{}, Redial: DefaultRedial,
+		MaxRedial: DefaultMaxRedial,
 	}
 	if i != 1 {
 		o.Join = []string{net.JoinHostPort(host(1), fmt.Sprint(gossipPort))}

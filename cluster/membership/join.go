@@ -29,7 +29,7 @@ func (m *Membership) createLater(ctx context.Context, why error) {
 	for ; why != nil; why = m.create() {
 		m.setJoinFailure(why.Error())
 		if time.Since(loggedAt) >= refusalLogInterval {
-			m.options.Logger.Warn("this node cannot gossip yet, it is tried again", "reason", why)
+			m.options.Logger.Warn("this node cannot gossip yet, will retry", "reason", why)
 			loggedAt = time.Now()
 		}
 		select {
@@ -90,7 +90,8 @@ func (m *Membership) join(address, who string) *joinError {
 	case slices.ContainsFunc(hangUps, func(s string) bool { return strings.HasSuffix(text, s) }):
 		u.reason = fmt.Sprintf("%s; here that is %q", hangsUp, m.options.Cluster)
 	default:
-		if u.reason = lastClause(errors.New(text)); !strings.Contains(text, "failed to resolve") {
+		u.reason = lastClause(errors.New(text))
+		if !strings.Contains(text, "failed to resolve") {
 			u.reason += ", at gossip port " + port
 		}
 	}

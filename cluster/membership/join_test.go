@@ -32,7 +32,8 @@ func TestOwnNameComesLater(t *testing.T) {
 		})
 		defer stop(first, late)
 		time.Sleep(time.Minute) // of the bubble's fake clock
-		if why := late.Trouble(); late.Joined() || !strings.Contains(why, "advertise is pod-2") || !strings.Contains(why, "no such host") {
+		if why := late.Trouble(); late.Joined() || !strings.Contains(why, "advertise is pod-2") ||
+			!strings.Contains(why, "no such host") {
 			t.Errorf("it says %q", why)
 		}
 		if strings.Contains(late.log.String(), "secret") || !late.logged("cannot gossip yet", "advertise is pod-2") {
@@ -57,10 +58,14 @@ func TestWhatNeedsASecret(t *testing.T) {
 		{"there", "here:18001", "advertise is there"},
 		{"here", "there:18001", "join names there:7001"},
 	} {
-		o := Options{Self: record(1), Cluster: "test", Join: []string{test.join}, Lookup: known.lookup, Written: map[string]string{"there:18001": "there:7001"}}
+		o := Options{
+			Self: record(1), Cluster: "test", Join: []string{test.join}, Lookup: known.lookup,
+			Written: map[string]string{"there:18001": "there:7001"},
+		}
 		o.Self.Host = test.host
 		err := o.validate()
-		if test.says == "" && err != nil || test.says != "" && (!errors.Is(err, ErrNoSecret) || !strings.HasSuffix(err.Error(), test.says)) {
+		if test.says == "" && err != nil ||
+			test.says != "" && (!errors.Is(err, ErrNoSecret) || !strings.HasSuffix(err.Error(), test.says)) {
 			t.Errorf("%+v: %v", test, err)
 		}
 	}
@@ -73,7 +78,8 @@ func TestJoinFailureNamesConfiguredAddress(t *testing.T) {
 		says   string
 	}{
 		{func(o *Options) { o.Join = []string{gossipAt(9)} }, "join names typed:9: no answer, at gossip port 17379"},
-		{func(o *Options) { o.Cluster = "other" }, `join names typed:1: it hangs up, as a node with another cluster-name does; here that is "other"`},
+		{func(o *Options) { o.Cluster = "other" },
+			`join names typed:1: it hangs up, as a node with another cluster-name does; here that is "other"`},
 		{func(o *Options) { o.Secret = []byte("another secret of mine") }, "join names typed:1: another secret"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -88,7 +88,8 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 	}
 	next := m.known
 	var ok bool
-	if next.cluster, ok = next.cluster.merge(with.Cluster); !ok {
+	next.cluster, ok = next.cluster.merge(with.Cluster)
+	if !ok {
 		return ErrOtherCluster
 	}
 	composed, err := compose(&next.own)
@@ -128,8 +129,10 @@ func (m *Membership) update(with *encoded, compose func(own *Record) ([]Record, 
 func (m *Membership) newerRecords(records []Record) []Record {
 	newest := Records{}
 	newest.Merge(slices.DeleteFunc(slices.Clone(records), func(r Record) bool {
-		have, ok := m.known.records[r.ID]
-		return ok && !r.newer(&have) || m.refuses(&r)
+		if have, ok := m.known.records[r.ID]; ok && !r.newer(&have) {
+			return true
+		}
+		return m.refuses(&r)
 	}))
 	return newest.List()
 }
@@ -182,17 +185,20 @@ func (k *known) refute(updates []Record) *Record {
 	return nil
 }
 
-// refuses reports whether a record cannot be part of this cluster.
+// refuses reports whether a record cannot be part of this cluster, and if so logs the reason.
 func (m *Membership) refuses(r *Record) bool {
 	own := &m.known.own
 	if r.Replicas != own.Replicas || r.Vnodes != own.Vnodes {
-		m.refusals.refused(foreignNode{r.Host, fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d", r.ID, r.Replicas, r.Vnodes,
-			own.Replicas, own.Vnodes)})
+		reason := fmt.Sprintf("node %s has replicas %d, vnodes %d; here they are %d, %d",
+			r.ID, r.Replicas, r.Vnodes, own.Replicas, own.Vnodes)
+		m.refusals.refused(foreignNode{r.Host, reason})
 		return true
 	}
 	for _, o := range m.known.records {
 		if o.ID != r.ID && o.Store == r.Store && o.State != ring.Removed && r.State != ring.Removed {
-			m.refusals.refused(foreignNode{r.Host, fmt.Sprintf("node %s has the number of the store of node %s: is its directory a copy?", r.ID, o.ID)})
+			reason := fmt.Sprintf("node %s has the number of the store of node %s: is its directory a copy?",
+				r.ID, o.ID)
+			m.refusals.refused(foreignNode{r.Host, reason})
 			return true
 		}
 	}

@@ -57,8 +57,9 @@ func Start(o Options) (*Membership, error) {
 		o.Redial, o.MaxRedial = DefaultRedial, DefaultMaxRedial
 	}
 	m := &Membership{
-		options: o, refusals: newRefusalLog(o.Logger), alive: map[ring.NodeID]memberlist.Node{}, reached: map[string]bool{},
-		inbox: inbox{ready: make(chan struct{}, 1)}, created: make(chan struct{}), idChanged: make(chan struct{}, 1), contact: make(chan struct{}, 1),
+		options: o, refusals: newRefusalLog(o.Logger), alive: map[ring.NodeID]memberlist.Node{},
+		reached: map[string]bool{}, inbox: inbox{ready: make(chan struct{}, 1)}, created: make(chan struct{}),
+		idChanged: make(chan struct{}, 1), contact: make(chan struct{}, 1),
 	}
 	if err := m.load(); err != nil {
 		return nil, err

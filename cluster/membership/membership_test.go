@@ -63,7 +63,9 @@ func TestSeedsMayComeLater(t *testing.T) {
 // A partition that outlasts memberlist's memory of the other side heals, because the records persist and their nodes
 // are redialed indefinitely. Both sides then have each other's changes.
 func TestPartitionHeals(t *testing.T) {
-	for name, sides := range map[string][2][]int{"the seed among two": {{1, 2}, {3, 4, 5}}, "the seed alone": {{1}, {2, 3, 4, 5}}} {
+	for name, sides := range map[string][2][]int{
+		"the seed among two": {{1, 2}, {3, 4, 5}}, "the seed alone": {{1}, {2, 3, 4, 5}},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWires()
@@ -116,23 +118,28 @@ func TestForeignNodes(t *testing.T) {
 	}{
 		"another secret": {
 			func(o *Options) { o.Secret = []byte("wrong") },
-			[]string{"a node was refused", "another secret", host(3)}, []string{"no member answers: are join, cluster-name and secret right?"},
+			[]string{"a node was refused", "another secret", host(3)},
+			[]string{"no member answers: are join, cluster-name and secret right?"},
 		},
 		"no secret": {
 			func(o *Options) { o.Secret = nil },
-			[]string{"a node was refused", "it has no secret", host(3)}, []string{"no member answers: are join, cluster-name and secret right?"},
+			[]string{"a node was refused", "it has no secret", host(3)},
+			[]string{"no member answers: are join, cluster-name and secret right?"},
 		},
 		"another cluster": {
 			func(o *Options) { o.Cluster = "other" },
-			[]string{"a node was refused", "another cluster-name", host(3)}, []string{"no member answers: are join, cluster-name and secret right?"},
+			[]string{"a node was refused", "another cluster-name", host(3)},
+			[]string{"no member answers: are join, cluster-name and secret right?"},
 		},
 		"other replicas": {
 			func(o *Options) { o.Self.Replicas = 5 },
-			[]string{"a node was refused", "incompatible node", "replicas 5", "10.0.0.3"}, []string{"incompatible node", "replicas 3"},
+			[]string{"a node was refused", "incompatible node", "replicas 5", "10.0.0.3"},
+			[]string{"incompatible node", "replicas 3"},
 		},
 		"other vnodes": {
 			func(o *Options) { o.Self.Vnodes = 17 },
-			[]string{"a node was refused", "incompatible node", "vnodes 17", "10.0.0.3"}, []string{"incompatible node", "vnodes 16"},
+			[]string{"a node was refused", "incompatible node", "vnodes 17", "10.0.0.3"},
+			[]string{"incompatible node", "vnodes 16"},
 		},
 		"a copy of a store": {
 			func(o *Options) { o.Self.Store = 1 },
@@ -248,7 +255,9 @@ func TestMalformedUpdates(t *testing.T) {
 		before := n.Records()
 		bad := record(2)
 		bad.Host = ""
-		for _, b := range [][]byte{nil, []byte("{"), []byte(`{"format":2,"records":[]}`), Encode([]Record{record(3), bad})} {
+		for _, b := range [][]byte{
+			nil, []byte("{"), []byte(`{"format":2,"records":[]}`), Encode([]Record{record(3), bad}),
+		} {
 			(&delegate{n.Membership}).NotifyMsg(b)
 		}
 		synctest.Wait()

@@ -94,7 +94,7 @@ func (o *Options) validate() error {
 // exposed reports whether there is no secret and host resolves to a non-loopback address. A name that does not resolve
 // is not exposed yet.
 func (o *Options) exposed(host string) bool {
-	if len(o.Secret) > 0 || o.Transport != nil && o.Lookup == nil {
+	if len(o.Secret) > 0 || (o.Transport != nil && o.Lookup == nil) {
 		return false
 	}
 	ips, _ := o.lookup(host)

@@ -73,7 +73,8 @@ func (r *Record) GossipAddress() string {
 func (r *Record) Node() ring.Node {
 	return ring.Node{
 		ID: r.ID, Weight: int(r.Weight), Zone: r.Zone, State: r.State, Change: r.Change, Phase: r.Phase,
-		NextWeight: int(r.NextWeight), NextZone: r.NextZone, Replaces: r.Replaces, Removal: r.Removal, Follows: r.Follows,
+		NextWeight: int(r.NextWeight), NextZone: r.NextZone, Replaces: r.Replaces,
+		Removal: r.Removal, Follows: r.Follows,
 	}
 }
 

@@ -24,12 +24,17 @@ func someRecord(t *rapid.T) Record {
 	number := rapid.Uint16Min(1)
 	i := rapid.IntRange(1, 4).Draw(t, "node")
 	return Record{
-		ID: id(i), Store: causal.Node(rapid.Uint64().Draw(t, "store")), Host: rapid.StringN(1, 60, maxText).Draw(t, "host"),
+		ID: id(i), Store: causal.Node(rapid.Uint64().Draw(t, "store")),
+		Host: rapid.StringN(1, 60, maxText).Draw(t, "host"),
 		Port: rapid.Uint16().Draw(t, "port"), ClusterPort: rapid.Uint16().Draw(t, "cluster port"),
-		PeerPort: number.Draw(t, "peer port"), GossipPort: number.Draw(t, "gossip port"), HTTPPort: rapid.Uint16().Draw(t, "http port"),
-		Weight: number.Draw(t, "weight"), Zone: rapid.StringMatching(`[a-z0-9_.][A-Za-z0-9_.-]{0,63}|`).Draw(t, "zone"), State: ring.State(rapid.IntRange(0, 3).Draw(t, "state")),
+		PeerPort: number.Draw(t, "peer port"), GossipPort: number.Draw(t, "gossip port"),
+		HTTPPort: rapid.Uint16().Draw(t, "http port"),
+		Weight:   number.Draw(t, "weight"),
+		Zone:     rapid.StringMatching(`[a-z0-9_.][A-Za-z0-9_.-]{0,63}|`).Draw(t, "zone"),
+		State:    ring.State(rapid.IntRange(0, 3).Draw(t, "state")),
 		Replicas: number.Draw(t, "replicas"), Vnodes: number.Draw(t, "vnodes"),
-		Version: rapid.OneOf(rapid.Uint64Range(1, 4), rapid.Uint64()).Draw(t, "version"), Software: text.Draw(t, "software"),
+		Version:  rapid.OneOf(rapid.Uint64Range(1, 4), rapid.Uint64()).Draw(t, "version"),
+		Software: text.Draw(t, "software"),
 	}
 }
 
@@ -108,7 +113,8 @@ func TestDecodeRefuses(t *testing.T) {
 			t.Fatalf("the first %d of %d bytes: %v", n, len(whole), err)
 		}
 	}
-	for _, text := range []string{`{}`, `[]`, `null`, `{"format":2,"records":[]}`, string(whole) + "x", `{"format":1,"records":{}}`} {
+	for _, text := range []string{`{}`, `[]`, `null`, `{"format":2,"records":[]}`,
+		string(whole) + "x", `{"format":1,"records":{}}`} {
 		if _, err := Decode([]byte(text)); !errors.Is(err, ErrRecords) {
 			t.Errorf("%.40s: the error is %v", text, err)
 		}
@@ -144,7 +150,8 @@ func TestMemoryFollowsBytes(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add(Encode(nil))
 	f.Add(Encode([]Record{record(1), record(2)}))
-	f.Add([]byte(`{"format":1,"records":[{"id":"0000000000000000000000000000000000000001","host":"\ud800","version":1e3}]}`))
+	f.Add([]byte(
+		`{"format":1,"records":[{"id":"0000000000000000000000000000000000000001","host":"\ud800","version":1e3}]}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		records, err := Decode(b)
 		if err != nil {
@@ -165,7 +172,10 @@ func FuzzDecode(f *testing.F) {
 // FuzzMeta gives a delegate the name and metadata of a peer: only what agrees with this node's own is let in.
 func FuzzMeta(f *testing.F) {
 	self, cluster, log := record(1), ClusterID(1), slog.New(slog.DiscardHandler)
-	m := &Membership{options: Options{Self: self, Logger: log}, known: known{cluster: cluster, own: self, hello: encodeHello(&self, cluster)}, refusals: newRefusalLog(log)}
+	m := &Membership{
+		options: Options{Self: self, Logger: log},
+		known:   known{cluster: cluster, own: self, hello: encodeHello(&self, cluster)}, refusals: newRefusalLog(log),
+	}
 	d := &delegate{m}
 	f.Add(string(id(2)), d.NodeMeta(512))
 	f.Add("x", d.NodeMeta(512))

@@ -104,7 +104,7 @@ func (m *Membership) logUnreachable(err error) {
 		}
 	}
 	now := time.Now()
-	if m.Joined() || known == m.lastWarning && now.Sub(m.lastWarnedAt) < refusalLogInterval {
+	if m.Joined() || (known == m.lastWarning && now.Sub(m.lastWarnedAt) < refusalLogInterval) {
 		m.options.Logger.Debug("members do not answer", "reason", reason)
 		return
 	}

@@ -18,7 +18,10 @@ func lines(b *bytes.Buffer) []string {
 func TestForeignNodesAreLoggedOnce(t *testing.T) {
 	var out bytes.Buffer
 	now := time.Unix(1_800_000_000, 0)
-	s := &refusalLog{log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return now }, seen: map[foreignNode]*refusals{}}
+	s := &refusalLog{
+		log: slog.New(slog.NewTextHandler(&out, nil)), now: func() time.Time { return now },
+		seen: map[foreignNode]*refusals{},
+	}
 	const line = "memberlist: failed to receive: no installed keys could decrypt the message from=10.0.0.%d:%d"
 	for port := range 10 {
 		if !s.intercept(fmt.Sprintf(line, 1, 40000+port)) {
@@ -51,13 +54,17 @@ func TestForeignNodesAreLoggedOnce(t *testing.T) {
 // The lines are those of memberlist v0.7.
 func TestMismatch(t *testing.T) {
 	for line, want := range map[string]string{
-		"memberlist: failed to receive: no installed keys could decrypt the message from=1.2.3.4:5":                "another secret",
-		"memberlist: Decrypt packet failed: no installed keys could decrypt the message from=1.2.3.4:5":            "another secret",
-		"memberlist: failed to receive: encryption is configured but remote state is not encrypted from=1.2.3.4:5": "it has no secret",
-		"memberlist: failed to receive: remote state is encrypted and encryption is not configured from=1.2.3.4:5": "this node has no secret",
-		`memberlist: discarding stream with unacceptable label "other": from=1.2.3.4:5`:                            "another cluster-name",
-		"memberlist: Suspect x has failed, no acks received":                                                       "",
-		"memberlist: Push/Pull with x failed: dial tcp 1.2.3.4:5: connect: connection refused":                     "",
+		"memberlist: failed to receive: no installed keys could decrypt the message " +
+			"from=1.2.3.4:5": "another secret",
+		"memberlist: Decrypt packet failed: no installed keys could decrypt the message " +
+			"from=1.2.3.4:5": "another secret",
+		"memberlist: failed to receive: encryption is configured but remote state is not " +
+			"encrypted from=1.2.3.4:5": "it has no secret",
+		"memberlist: failed to receive: remote state is encrypted and encryption is not " +
+			"configured from=1.2.3.4:5": "this node has no secret",
+		`memberlist: discarding stream with unacceptable label "other": from=1.2.3.4:5`:        "another cluster-name",
+		"memberlist: Suspect x has failed, no acks received":                                   "",
+		"memberlist: Push/Pull with x failed: dial tcp 1.2.3.4:5: connect: connection refused": "",
 	} {
 		if got := mismatch(line); got != want {
 			t.Errorf("%q: %q, want %q", line, got, want)

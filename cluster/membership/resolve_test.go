@@ -7,7 +7,9 @@ import (
 
 // A host of several addresses is advertised by one at which the node gossips.
 func TestReachableAddress(t *testing.T) {
-	all := []net.IP{net.ParseIP("2001:db8::1"), net.ParseIP("192.0.2.1"), net.ParseIP("192.0.2.2"), net.ParseIP("2001:db8::2")}
+	all := []net.IP{
+		net.ParseIP("2001:db8::1"), net.ParseIP("192.0.2.1"), net.ParseIP("192.0.2.2"), net.ParseIP("2001:db8::2"),
+	}
 	for _, c := range []struct {
 		ips         []net.IP
 		bound, want string

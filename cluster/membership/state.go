@@ -22,7 +22,9 @@ func (d *delegate) LocalState(join bool) []byte {
 	if join {
 		return m.known.encoded
 	}
-	b, err := json.Marshal(encoded{Format: format, Cluster: m.known.cluster, Summary: &summary{m.known.own.ID, m.known.sum}})
+	b, err := json.Marshal(encoded{
+		Format: format, Cluster: m.known.cluster, Summary: &summary{m.known.own.ID, m.known.sum},
+	})
 	if err != nil {
 		panic("membership: " + err.Error())
 	}

@@ -29,7 +29,8 @@ func TestDatabases(t *testing.T) {
 		}
 		for db, stored := range model {
 			if d.Stored(uint8(db)) != stored || d.Shown(stored) != uint8(db) {
-				t.Fatalf("database %d is stored as %d, want %d; that is shown as %d", db, d.Stored(uint8(db)), stored, d.Shown(stored))
+				t.Fatalf("database %d is stored as %d, want %d; that is shown as %d",
+					db, d.Stored(uint8(db)), stored, d.Shown(stored))
 			}
 		}
 	})

@@ -41,7 +41,8 @@ func (t *table) beyond(p page) (items []keyed, reached string) {
 			return true
 		}
 		items = append(items, keyed{k, i})
-		if size += len(k) + len(i.value); size >= pageBytes {
+		size += len(k) + len(i.value)
+		if size >= pageBytes {
 			reached = k
 			return false
 		}

@@ -29,7 +29,7 @@ func (r *Register) reap(ids []string) {
 		}
 	}
 	if err := r.reapUpTo(t.sum, upTo); err != nil {
-		r.options.Logger.Warn("what was deleted of the shared settings could not be forgotten", "error", err)
+		r.options.Logger.Warn("tombstones of shared settings could not be reaped", "error", err)
 	}
 }
 

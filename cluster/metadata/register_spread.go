@@ -44,7 +44,8 @@ func (r *Register) spread(items []keyed) {
 	for _, id := range ids {
 		all.Go(func() {
 			if _, err := r.options.Peers.Ask(id, message); err != nil {
-				r.options.Logger.Warn("a node has not confirmed a shared setting, and learns of it later", "peer", id, "error", err)
+				r.options.Logger.Warn("a node has not acknowledged a shared setting, and will sync it later",
+					"peer", id, "error", err)
 			}
 		})
 	}
@@ -118,7 +119,7 @@ func (r *Register) pull(id string) {
 			after, err = r.mergePage(response)
 		}
 		if err != nil {
-			r.options.Logger.Warn("shared settings could not be learned from a node", "peer", id, "error", err)
+			r.options.Logger.Warn("shared settings could not be pulled from a node", "peer", id, "error", err)
 			return
 		}
 	}

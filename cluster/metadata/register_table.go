@@ -82,7 +82,7 @@ func (t *table) drop(key string) {
 
 // merge adds an item unless something newer is known. gone are the other items that it deletes.
 func (t *table) merge(k keyed) (taken bool, gone []keyed) {
-	if old, ok := t.items.Get(k.key); ok && !k.newer(&old) || t.cleared(k.key) >= k.version {
+	if old, ok := t.items.Get(k.key); (ok && !k.newer(&old)) || t.cleared(k.key) >= k.version {
 		return false, nil
 	}
 	if k.key[0] == prefixTag {

@@ -49,7 +49,8 @@ func TestOrderDoesNotMatter(t *testing.T) {
 			other.merge(k)
 		}
 		if !slices.Equal(contents(one), contents(other)) || one.sum != other.sum || one.tombstones != other.tombstones {
-			t.Fatalf("seed %d: %q (marks %d) and %q (marks %d)", seed, contents(one), one.tombstones, contents(other), other.tombstones)
+			t.Fatalf("seed %d: %q (marks %d) and %q (marks %d)",
+				seed, contents(one), one.tombstones, contents(other), other.tombstones)
 		}
 	}
 }

@@ -70,7 +70,9 @@ func (p peersOf) Ask(id string, message []byte) ([]byte, error) {
 }
 
 func newNet(t *testing.T, ids ...string) *net {
-	n := &net{t: t, nodes: map[string]*Register{}, disks: map[string]*rows{}, away: map[string]bool{}, now: 1e6 * time.Hour}
+	n := &net{
+		t: t, nodes: map[string]*Register{}, disks: map[string]*rows{}, away: map[string]bool{}, now: 1e6 * time.Hour,
+	}
 	for _, id := range ids {
 		n.disks[id] = &rows{kept: map[string][]byte{}}
 		n.open(id)
@@ -203,9 +205,12 @@ func TestSubscribers(t *testing.T) {
 	})
 	must(t, n.nodes["a"].Set("config/x", []byte("2")))
 	must(t, n.nodes["b"].Set("user/bob", []byte("1")))
-	must(t, n.nodes["a"].Replace("user/", Change{Name: "user/carol", Value: []byte("1")}, Change{Name: "user/bob", Value: []byte("2")}))
+	must(t, n.nodes["a"].Replace("user/", Change{Name: "user/carol", Value: []byte("1")},
+		Change{Name: "user/bob", Value: []byte("2")}))
 	must(t, n.nodes["a"].Delete("user/nobody"))
-	want := []string{"user/alice=1 false;", "user/bob=1 false;", "user/alice= true;user/bob=2 false;user/carol=1 false;"}
+	want := []string{
+		"user/alice=1 false;", "user/bob=1 false;", "user/alice= true;user/bob=2 false;user/carol=1 false;",
+	}
 	if !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}

@@ -25,7 +25,8 @@ func (i *item) appendRow(b []byte) []byte {
 
 // parseItem decodes a row. The value shares memory with it.
 func parseItem(key string, row []byte) (k keyed, err error) {
-	if len(key) == 0 || len(key) > 1+MaxName || len(row) < rowHead || row[8] > 1 || key[0] != nameTag && key[0] != prefixTag {
+	if len(key) == 0 || len(key) > 1+MaxName || len(row) < rowHead || row[8] > 1 ||
+		(key[0] != nameTag && key[0] != prefixTag) {
 		return k, ErrMalformed
 	}
 	set := row[8] == 1

@@ -51,7 +51,8 @@ const (
 const promiseTries = 3
 
 // errFewMembers means that the databases were not swapped.
-var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members, and all nodes that are connected", coordinator.ErrClusterDown)
+var errFewMembers = fmt.Errorf("%w: an exchange of databases takes most members, and all nodes that are connected",
+	coordinator.ErrClusterDown)
 
 // Swap swaps two databases, given by their client-visible numbers. On success all reachable nodes use the new mapping.
 // ErrClusterDown means that nothing was done.
@@ -107,7 +108,8 @@ func (e *Swapper) coordinate(a, b uint8) error {
 			continue
 		}
 		next := membership.Databases{Version: version, Stored: mappingOf(p.newest.Stored).swapped(a, b)}
-		if p = e.poll(appendDatabases([]byte{msgAccept}, next)); !p.enough || p.refused {
+		p = e.poll(appendDatabases([]byte{msgAccept}, next))
+		if !p.enough || p.refused {
 			return coordinator.ErrNoQuorum
 		}
 		return nil

@@ -65,5 +65,5 @@ func (c Choice) Within(n int) Choice {
 // sloppy quorums allow both reads and writes. If they allow only one of the two, it should if it reaches a majority,
 // because then no other node can do better.
 func (c Choice) Serves(up, all int) bool {
-	return up >= int(max(c.R, c.W)) || up >= int(min(c.R, c.W)) && 2*up > all
+	return up >= int(max(c.R, c.W)) || (up >= int(min(c.R, c.W)) && 2*up > all)
 }

@@ -67,8 +67,14 @@ func (b *Rebalancer) changeLoop() {
 		case b.peers.Joining() && !b.peers.HasMember():
 			pause = peers.FillPause
 			b.maybeFound()
-		case table.Settling() && !b.finalHandoff(table), table.Changing() && !table.Settling() && !b.doPart(f, table):
-			pause = peers.FillPause
+		case table.Settling():
+			if !b.finalHandoff(table) {
+				pause = peers.FillPause
+			}
+		case table.Changing():
+			if !b.doPart(f, table) {
+				pause = peers.FillPause
+			}
 		}
 		timer := time.NewTimer(pause)
 		select {
@@ -89,12 +95,17 @@ func (b *Rebalancer) doPart(f *bootstrapState, table *ring.Table) bool {
 	if mine == nil && !leaving {
 		return true
 	}
-	if !f.fetched && mine != nil && !b.bootstrap(f, table, mine) {
-		return false
+	if !f.fetched && mine != nil {
+		if !b.bootstrap(f, table, mine) {
+			return false
+		}
 	}
 	f.fetched = true
 	if leaving && !f.handedOff {
-		if !b.ready(table, f.gains) || b.store.HintStats().Keys > 0 || !b.handOffAll(table, table.Next) {
+		if !b.ready(table, f.gains) || b.store.HintStats().Keys > 0 {
+			return false
+		}
+		if !b.handOffAll(table, table.Next) {
 			return false
 		}
 		f.handedOff = true
@@ -105,8 +116,10 @@ func (b *Rebalancer) doPart(f *bootstrapState, table *ring.Table) bool {
 	if r, _ := b.peers.Record(b.peers.Self); r.Ready == f.id {
 		return true
 	}
-	if b.peers.Joining() && b.markComplete() != nil {
-		return false // the store has failed
+	if b.peers.Joining() {
+		if err := b.markComplete(); err != nil {
+			return false // the store has failed
+		}
 	}
 	return b.announceReady(f.id) == nil
 }
@@ -196,11 +209,16 @@ func (b *Rebalancer) finalHandoff(table *ring.Table) bool {
 	if !b.takesPart(table, ring.Leaving) || b.handedOffAt.Load() == table.Version() {
 		return true
 	}
-	if b.store.HintStats().Keys > 0 || !b.handOffAll(table, table.Lasting) {
+	if b.store.HintStats().Keys > 0 {
 		return false
 	}
-	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() && b.announceReady(table.ChangeID()) != nil {
+	if !b.handOffAll(table, table.Lasting) {
 		return false
+	}
+	if r, _ := b.peers.Record(b.peers.Self); r.Ready != table.ChangeID() { // its store was replaced
+		if err := b.announceReady(table.ChangeID()); err != nil {
+			return false
+		}
 	}
 	b.handedOffAt.Store(table.Version())
 	return true
@@ -219,15 +237,18 @@ func (b *Rebalancer) bootstrap(f *bootstrapState, table *ring.Table, mine *engin
 		}
 	}
 	// While fewer than W sources are down, every acknowledged write is on one that was fetched from.
-	if len(sources) == down && down > 0 && time.Since(b.peers.ChangingSince()) >= connectGrace && b.peers.HasOthers(table, down) {
-		b.logger.Warn("filled without all primaries", "unreachable", down)
+	if len(sources) == down && down > 0 && time.Since(b.peers.ChangingSince()) >= connectGrace &&
+		b.peers.HasOthers(table, down) {
+		b.logger.Warn("bootstrap finished without some primaries", "unreachable", down)
 		return true
 	}
 	return len(sources) == 0
 }
 
 // sources returns the slots still to be fetched, by primary. Permanently lost nodes are omitted.
-func (b *Rebalancer) sources(f *bootstrapState, table *ring.Table, mine *engine.SlotSet) map[ring.NodeID]*engine.SlotSet {
+func (b *Rebalancer) sources(
+	f *bootstrapState, table *ring.Table, mine *engine.SlotSet,
+) map[ring.NodeID]*engine.SlotSet {
 	out := map[ring.NodeID]*engine.SlotSet{}
 	gone := peers.GoneOf(table)
 	for slot := range object.Slot(object.Slots) {
@@ -235,7 +256,7 @@ func (b *Rebalancer) sources(f *bootstrapState, table *ring.Table, mine *engine.
 			continue
 		}
 		for _, id := range table.Primaries(slot) {
-			if have := f.done[id]; have != nil && have.Has(slot) || slices.Contains(gone, id) {
+			if have := f.done[id]; (have != nil && have.Has(slot)) || slices.Contains(gone, id) {
 				continue
 			}
 			if out[id] == nil {
@@ -266,7 +287,7 @@ func (b *Rebalancer) bootstrapFrom(f *bootstrapState, table *ring.Table, id ring
 	case errors.Is(err, peers.ErrNotYet):
 		_, _ = b.ringVersionOf(id) // it may not know of the change yet
 	default:
-		b.logger.Warn("filling from a primary failed, it is tried again", "peer", id, "error", err)
+		b.logger.Warn("bootstrap from a primary failed, will retry", "peer", id, "error", err)
 	}
 	return err == nil && b.peers.Ring().ChangeID() == table.ChangeID()
 }

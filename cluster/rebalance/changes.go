@@ -55,7 +55,8 @@ var (
 )
 
 // errCutOff prevents a partitioned node from removing all others.
-var errCutOff = impossible("most nodes do not answer this one, which may itself be cut off: ask another; FORCE when they are gone")
+var errCutOff = impossible(
+	"most nodes do not answer this one, which may itself be cut off: ask another; FORCE when they are gone")
 
 func impossible(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrChange, fmt.Sprintf(format, args...))
@@ -96,7 +97,7 @@ func compose(records membership.Records, changes []Change, stamp uint64, live li
 // anyMemberRemains reports whether the ring has a member after all changes. A joining node counts once it serves reads.
 func (c *composer) anyMemberRemains() bool {
 	for _, r := range c.records {
-		if !r.Gone() && (r.State == ring.Member || r.State == ring.Joining && r.Phase == ring.Settling) {
+		if !r.Gone() && (r.State == ring.Member || (r.State == ring.Joining && r.Phase == ring.Settling)) {
 			return true
 		}
 	}
@@ -128,7 +129,7 @@ func (c *composer) cancelLeaves() (kept bool) {
 func (c *composer) mayBeCutOff() bool {
 	responding, all := 0, 0
 	for id, r := range c.records {
-		if r.State == ring.Removed || r.Gone() || r.State == ring.Joining && r.Phase != ring.Settling {
+		if r.State == ring.Removed || r.Gone() || (r.State == ring.Joining && r.Phase != ring.Settling) {
 			continue
 		}
 		all++
@@ -144,7 +145,7 @@ func (c *composer) apply(change *Change) error {
 	if err != nil {
 		return err
 	}
-	if c.changed[r.ID] && (change.Kind != Weight && change.Kind != Zone || r.NextWeight == 0) {
+	if c.changed[r.ID] && ((change.Kind != Weight && change.Kind != Zone) || r.NextWeight == 0) {
 		return impossible("node %.8s is part of another change already", r.ID)
 	}
 	switch change.Kind {
@@ -174,14 +175,16 @@ func findRecord(records membership.Records, prefix string) (found membership.Rec
 	const minPrefix = 4
 	matches := 0
 	for id, r := range records {
-		if r.State != ring.Removed && (string(id) == prefix || len(prefix) >= minPrefix && len(id) > len(prefix) && string(id[:len(prefix)]) == prefix) {
+		hasPrefix := len(prefix) >= minPrefix && len(id) > len(prefix) && string(id[:len(prefix)]) == prefix
+		if r.State != ring.Removed && (string(id) == prefix || hasPrefix) {
 			found = r
 			matches++
 		}
 	}
 	switch {
 	case matches == 0 && len(prefix) < minPrefix:
-		return found, fmt.Errorf("%w: %s: the beginning of an id takes %d digits at least", ErrUnknownNode, prefix, minPrefix)
+		return found, fmt.Errorf("%w: %s: the beginning of an id takes %d digits at least",
+			ErrUnknownNode, prefix, minPrefix)
 	case matches == 0:
 		return found, fmt.Errorf("%w: %s", ErrUnknownNode, prefix)
 	case matches > 1:
@@ -260,14 +263,17 @@ func (c *composer) replace(old *membership.Record, change *Change) error {
 	case c.changed[by.ID]:
 		return impossible("node %.8s is part of another change already", by.ID)
 	case by.State != ring.Joining || by.Phase == ring.Settling:
-		return impossible("node %.8s holds data already: it is %s. RING REMOVE %.8s has the members take over; to take its place "+
-			"a node has to be started with --standby yes on an empty directory", by.ID, by.State, old.ID)
-	case old.State == ring.Joining && old.Change == 0, (old.State == ring.Leaving || old.State == ring.Removing) && old.Phase == ring.Settling:
+		return impossible(
+			"node %.8s holds data already: it is %s. RING REMOVE %.8s has the members take over; to take its place "+
+				"a node has to be started with --standby yes on an empty directory", by.ID, by.State, old.ID)
+	case old.State == ring.Joining && old.Change == 0,
+		(old.State == ring.Leaving || old.State == ring.Removing) && old.Phase == ring.Settling:
 		return impossible("node %.8s has no place to be taken over: it is %s", old.ID, old.State)
 	case old.Gone() && by.Replaces == old.ID: // a repeated request would restart the change and starve it
 		return impossible("node %.8s is taking the place of node %.8s", by.ID, old.ID)
 	case c.alive(old.ID) && !change.Force:
-		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE replaces it nevertheless", old.ID)
+		return impossible("node %.8s answers: RING LEAVE hands over what it holds; FORCE replaces it nevertheless",
+			old.ID)
 	case !change.Force && c.mayBeCutOff():
 		return errCutOff
 	}

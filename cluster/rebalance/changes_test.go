@@ -17,7 +17,8 @@ func idOf(i int) ring.NodeID { return ring.NodeID(fmt.Sprintf("%04x%036x", i, i)
 
 func recordOf(i int, state ring.State) membership.Record {
 	return membership.Record{
-		ID: idOf(i), Host: "h", PeerPort: 1, GossipPort: 2, Weight: 1, Zone: "z", State: state, Replicas: 3, Vnodes: 8, Version: 1,
+		ID: idOf(i), Host: "h", PeerPort: 1, GossipPort: 2, Weight: 1, Zone: "z", State: state, Replicas: 3,
+		Vnodes: 8, Version: 1,
 	}
 }
 
@@ -57,14 +58,16 @@ func TestImpossibleChanges(t *testing.T) {
 		{"a living node is replaced", []Change{{Kind: Replace, Node: name(0), By: name(2)}}, ErrChange},
 		{"by one with data", []Change{{Kind: Replace, Node: name(1), By: name(0)}}, ErrChange},
 		{"by itself", []Change{{Kind: Replace, Node: name(1), By: name(1)}}, ErrChange},
-		{"by one that does other things", []Change{{Kind: Join, Node: name(2)}, {Kind: Replace, Node: name(1), By: name(2)}}, ErrChange},
+		{"by one that does other things",
+			[]Change{{Kind: Join, Node: name(2)}, {Kind: Replace, Node: name(1), By: name(2)}}, ErrChange},
 		{"a member joins", []Change{{Kind: Join, Node: name(0)}}, ErrChange},
 		{"too heavy", []Change{{Kind: Weight, Node: name(0), Weight: 65}}, ErrChange},
 		{"weightless", []Change{{Kind: Weight, Node: name(0)}}, ErrChange},
 		{"one that leaves", []Change{{Kind: Zone, Node: name(4), Zone: "y"}}, ErrChange},
 		{"a zone of two lines", []Change{{Kind: Zone, Node: name(0), Zone: "a b\nc"}}, ErrChange},
 		{"a long zone", []Change{{Kind: Zone, Node: name(0), Zone: strings.Repeat("z", 65)}}, ErrChange},
-		{"two at one node", []Change{{Kind: Weight, Node: name(0), Weight: 2}, {Kind: Leave, Node: name(0)}}, ErrChange},
+		{"two at one node", []Change{{Kind: Weight, Node: name(0), Weight: 2}, {Kind: Leave, Node: name(0)}},
+			ErrChange},
 	} {
 		if changed, err := compose(records, c.changes, 1, up(0, 2)); !errors.Is(err, c.want) || changed != nil {
 			t.Errorf("%s: %v, %d records", c.why, err, len(changed))
@@ -86,7 +89,8 @@ func TestChangesOfOneCommitHaveOneNumber(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	}
-	if changed[1].Replaces != idOf(1) || changed[3].NextWeight != 3 || changed[3].NextZone != "y" || changed[3].Zone != "z" {
+	if changed[1].Replaces != idOf(1) || changed[3].NextWeight != 3 || changed[3].NextZone != "y" ||
+		changed[3].Zone != "z" {
 		t.Errorf("%+v", changed)
 	}
 	if records[idOf(1)].State != ring.Member {
@@ -101,7 +105,8 @@ func TestRemovalOfALeavingNodeKeepsItsChange(t *testing.T) {
 	leaving.Change, leaving.Phase = 9, ring.Settling
 	records[idOf(2)] = leaving
 	changed, err := compose(records, []Change{{Kind: Remove, Node: string(idOf(2))}}, 10, up(0, 1))
-	if err != nil || len(changed) != 1 || changed[0].State != ring.Removing || changed[0].Change != 9 || changed[0].Phase != ring.Settling {
+	if err != nil || len(changed) != 1 || changed[0].State != ring.Removing || changed[0].Change != 9 ||
+		changed[0].Phase != ring.Settling {
 		t.Fatalf("%+v, %v", changed, err)
 	}
 }
@@ -128,7 +133,8 @@ func TestRemovalWhileAChangeSettles(t *testing.T) {
 		if r.Removal != 10 || r.Change != 9 || r.Phase != ring.Settling {
 			t.Errorf("%+v", r)
 		}
-		if r.Advance(ring.Done); r.State != ring.Removing || r.Change != 10 || r.Phase != ring.Filling || r.Removal != 0 {
+		if r.Advance(ring.Done); r.State != ring.Removing || r.Change != 10 ||
+			r.Phase != ring.Filling || r.Removal != 0 {
 			t.Errorf("%+v", r)
 		}
 	}
@@ -152,10 +158,12 @@ func TestWhoLeavesStaysWhenNobodyElseIsLeft(t *testing.T) {
 	leaving.Change, leaving.Phase = 9, ring.Settling
 	records[idOf(0)] = leaving
 	changed, err := compose(records, []Change{{Kind: Remove, Node: string(idOf(1))}}, 10, up(0))
-	if err != nil || len(changed) != 2 || changed[0].State != ring.Member || changed[0].Change != 0 || changed[1].State != ring.Removing {
+	if err != nil || len(changed) != 2 || changed[0].State != ring.Member || changed[0].Change != 0 ||
+		changed[1].State != ring.Removing {
 		t.Fatalf("%+v, %v", changed, err)
 	}
-	if _, err := compose(records, []Change{{Kind: Leave, Node: string(idOf(1))}}, 10, up(0, 1)); !errors.Is(err, ErrChange) {
+	if _, err := compose(records, []Change{{Kind: Leave, Node: string(idOf(1))}}, 10,
+		up(0, 1)); !errors.Is(err, ErrChange) {
 		t.Errorf("the last member leaves: %v", err)
 	}
 }
@@ -168,7 +176,8 @@ func TestANodeThatMayBeCutOffRemovesNobody(t *testing.T) {
 	if _, err := compose(records, remove, 10, up(0, 3)); !errors.Is(err, errCutOff) {
 		t.Errorf("one of three: %v", err)
 	}
-	if _, err := compose(records, remove, 10, liveness{alive: up(0, 2).alive, responded: up(0).responded}); !errors.Is(err, errCutOff) {
+	if _, err := compose(records, remove, 10,
+		liveness{alive: up(0, 2).alive, responded: up(0).responded}); !errors.Is(err, errCutOff) {
 		t.Errorf("one of three, and one that is not known to be missed: %v", err)
 	}
 	if _, err := compose(records, remove, 10, up(0, 2)); err != nil {
@@ -196,8 +205,10 @@ func TestReplacementOfAJoiningNode(t *testing.T) {
 		r.Change = 9
 		records[idOf(i)] = r
 	}
-	changed, err := compose(records, []Change{{Kind: Replace, Node: string(idOf(2)), By: string(idOf(3))}}, 10, up(0, 3))
-	if err != nil || len(changed) != 2 || changed[0].State != ring.Removed || changed[1].Change != 9 || changed[1].Replaces != idOf(2) {
+	changed, err := compose(records, []Change{{Kind: Replace, Node: string(idOf(2)), By: string(idOf(3))}}, 10,
+		up(0, 3))
+	if err != nil || len(changed) != 2 || changed[0].State != ring.Removed || changed[1].Change != 9 ||
+		changed[1].Replaces != idOf(2) {
 		t.Fatalf("%+v, %v", changed, err)
 	}
 }
@@ -208,7 +219,8 @@ func TestPossibleChangesComeAbout(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		states := []ring.State{ring.Member}
 		for range rapid.IntRange(1, 4).Draw(t, "nodes") {
-			states = append(states, rapid.SampledFrom([]ring.State{ring.Member, ring.Member, ring.Joining, ring.Removed}).Draw(t, "state"))
+			states = append(states,
+				rapid.SampledFrom([]ring.State{ring.Member, ring.Member, ring.Joining, ring.Removed}).Draw(t, "state"))
 		}
 		records := recordsOf(states...)
 		node := rapid.IntRange(0, len(states)-1)
@@ -216,7 +228,8 @@ func TestPossibleChangesComeAbout(t *testing.T) {
 		for range rapid.IntRange(1, 3).Draw(t, "changes") {
 			changes = append(changes, Change{
 				Kind: Kind(rapid.IntRange(0, int(Zone)).Draw(t, "kind")), Node: string(idOf(node.Draw(t, "node"))),
-				By: string(idOf(node.Draw(t, "by"))), Weight: rapid.IntRange(0, 3).Draw(t, "weight"), Force: rapid.Bool().Draw(t, "force"),
+				By: string(idOf(node.Draw(t, "by"))), Weight: rapid.IntRange(0, 3).Draw(t, "weight"),
+				Force: rapid.Bool().Draw(t, "force"),
 			})
 		}
 		answers := up(rapid.SliceOfN(node, 0, len(states)).Draw(t, "up")...)
@@ -269,7 +282,8 @@ func TestAReplacementTakesOverWeightAndZone(t *testing.T) {
 	}
 	now := ring.Build(nodes, 256, 3)
 	planned := func() (Plan, Share) {
-		changed, err := compose(records, []Change{{Kind: Replace, Node: string(idOf(3)), By: string(idOf(4))}}, 7, up(0, 1, 2, 4))
+		changed, err := compose(records, []Change{{Kind: Replace, Node: string(idOf(3)), By: string(idOf(4))}}, 7,
+			up(0, 1, 2, 4))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -279,7 +293,8 @@ func TestAReplacementTakesOverWeightAndZone(t *testing.T) {
 		plan := planOf(now, after, 256, 3)
 		return plan, plan.Nodes[4]
 	}
-	if plan, taker := planned(); taker.Weight != 4 || taker.Zone != "z0" || plan.Moves != plan.Nodes[3].Before || taker.Gains != plan.Moves {
+	if plan, taker := planned(); taker.Weight != 4 || taker.Zone != "z0" || plan.Moves != plan.Nodes[3].Before ||
+		taker.Gains != plan.Moves {
 		t.Errorf("%+v", plan)
 	}
 	by.Weight, by.Zone = 2, "other"

@@ -38,7 +38,8 @@ func (b *Rebalancer) claimantLoop() {
 		updates, pause := b.peers.News(), time.Hour
 		if table := b.peers.Ring(); table.Changing() || slices.ContainsFunc(table.Nodes(), table.IsStale) {
 			age := b.peers.TableFor(table)
-			if pause = min(max(age, debounceDelay), claimantInterval); !b.peers.IsSteward(table) && !b.takesPart(table, ring.Joining) {
+			pause = min(max(age, debounceDelay), claimantInterval)
+			if !b.peers.IsSteward(table) && !b.takesPart(table, ring.Joining) {
 				pause = claimantTimeout
 			}
 			if pause < claimantTimeout || age >= claimantTimeout {
@@ -58,7 +59,8 @@ func (b *Rebalancer) claimantLoop() {
 
 // tryAdvance moves the current change to its next phase, unless it has to wait for a node.
 func (b *Rebalancer) tryAdvance(table *ring.Table) {
-	if b.fixStaleRecords(table); !table.Changing() {
+	b.fixStaleRecords(table)
+	if !table.Changing() {
 		return
 	}
 	if !table.Settling() {
@@ -92,10 +94,10 @@ func (b *Rebalancer) advance(table *ring.Table, phase ring.Phase) {
 		return changed, nil
 	})
 	if err != nil {
-		b.logger.Error("a change of the ring could not go on", "error", err)
+		b.logger.Error("a ring change could not advance", "error", err)
 		return
 	}
-	b.logger.Info("a change of the ring goes on", "changes", slices.Clone(table.Active()), "to", phase)
+	b.logger.Info("a ring change advances", "changes", slices.Clone(table.Active()), "to", phase)
 }
 
 // fixStaleRecords completes the change in member records that still show a finished change as open.
@@ -113,7 +115,7 @@ func (b *Rebalancer) fixStaleRecords(table *ring.Table) {
 		return changed, nil
 	})
 	if err != nil {
-		b.logger.Error("a change of the ring could not be ended", "error", err)
+		b.logger.Error("a ring change could not be completed", "error", err)
 	}
 }
 
@@ -122,7 +124,8 @@ func (b *Rebalancer) fixStaleRecords(table *ring.Table) {
 func (b *Rebalancer) ServeRingVersion() []byte {
 	table := b.peers.Ring()
 	version := table.Version()
-	if b.takesPart(table, ring.Leaving) && b.handedOffAt.Load() != version || table.Settling() && !b.earlierWritesEnded() {
+	handingOff := b.takesPart(table, ring.Leaving) && b.handedOffAt.Load() != version
+	if handingOff || (table.Settling() && !b.earlierWritesEnded()) {
 		version = 0
 	}
 	return binary.BigEndian.AppendUint64(nil, version)

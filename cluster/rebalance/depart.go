@@ -13,8 +13,9 @@ func (b *Rebalancer) depart(own membership.Record) {
 		return
 	}
 	if !own.Left() {
-		b.logger.Error("this node was removed from the cluster: nothing is taken from it any more. Started again it sets its data " +
-			"aside and joins as a new node")
+		b.logger.Error(
+			"this node was removed from the cluster: its peers reject it. On restart it quarantines its data " +
+				"and joins as a new node")
 		return
 	}
 	if err := b.store.Clear(); err != nil {

@@ -84,7 +84,9 @@ func (b *Rebalancer) handOver(table *ring.Table, slots []object.Slot, owners fun
 }
 
 // cover makes the owners of slots cover this node's copies. It returns the slots for which some owner failed.
-func (b *Rebalancer) cover(table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID) *engine.SlotSet {
+func (b *Rebalancer) cover(
+	table *ring.Table, slots []object.Slot, owners func(object.Slot) []ring.NodeID,
+) *engine.SlotSet {
 	failed := &engine.SlotSet{}
 	if mutant.DropsUncovered {
 		return failed
@@ -103,7 +105,7 @@ func (b *Rebalancer) cover(table *ring.Table, slots []object.Slot, owners func(o
 	}
 	for id, part := range parts {
 		if err := b.coverBy(table, id, part); err != nil {
-			b.logger.Debug("a peer does not cover what this node is to drop, it is tried again", "peer", id, "error", err)
+			b.logger.Debug("handoff to a peer failed, will retry", "peer", id, "error", err)
 			unite(failed, part)
 		}
 	}

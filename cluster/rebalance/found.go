@@ -39,14 +39,16 @@ func (b *Rebalancer) maybeFound() {
 		b.foundWith(table)
 	case !b.founder && waited >= foundWarnAfter && !b.warned:
 		b.warned = true
-		b.logger.Warn("no node that is known is a member, and this one does not begin a cluster, for join does not name it. " +
-			"Start a member, or name one of the nodes in its own join, as it is advertised")
+		b.logger.Warn(
+			"no known node is a member, and this node cannot found a cluster because join does not name it. " +
+				"Start a member, or name one of the nodes in its own join, as it is advertised")
 	}
 }
 
 // gathered reports whether all seeds have responded and all known nodes are reachable.
 func (b *Rebalancer) gathered(table *ring.Table) bool {
-	return b.peers.Members.SeedsReached() && !slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.Reaches(o.ID) })
+	return b.peers.Members.SeedsReached() &&
+		!slices.ContainsFunc(table.Nodes(), func(o ring.Node) bool { return !b.peers.Reaches(o.ID) })
 }
 
 // foundWith founds the cluster with all reachable nodes that want to join. There has been no member, so none of them
@@ -75,9 +77,9 @@ func (b *Rebalancer) foundWith(table *ring.Table) {
 	})
 	switch {
 	case err != nil:
-		b.logger.Error("the cluster could not be begun", "error", err)
+		b.logger.Error("the cluster could not be founded", "error", err)
 	case begun > 0:
-		b.logger.Info("no member was known, this node has begun the cluster", "nodes", begun)
+		b.logger.Info("no member was known, this node has founded the cluster", "nodes", begun)
 		for id, reached := range with {
 			if reached && id != b.peers.Self {
 				b.peers.Agree(id, func(bool) {}) // gossip may miss a node for many seconds

@@ -22,7 +22,8 @@ type liveness struct {
 func (p *Planner) livenessFor(changes []Change) liveness {
 	records := p.peers.Members.Records()
 	responded := map[ring.NodeID]bool{p.peers.Self: true}
-	if slices.ContainsFunc(changes, func(c Change) bool { return (c.Kind == Remove || c.Kind == Replace) && !c.Force }) {
+	needsMajority := func(c Change) bool { return (c.Kind == Remove || c.Kind == Replace) && !c.Force }
+	if slices.ContainsFunc(changes, needsMajority) {
 		pending := map[ring.NodeID]<-chan transport.Reply{}
 		for _, r := range records {
 			if r.ID != p.peers.Self && r.State != ring.Removed {

@@ -57,7 +57,9 @@ func (b *Rebalancer) fetchPages(f *bootstrapState, id ring.NodeID, set *engine.S
 }
 
 // applyPage merges a page, fetches its large objects, and advances the cursor.
-func (b *Rebalancer) applyPage(f *bootstrapState, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int) error {
+func (b *Rebalancer) applyPage(
+	f *bootstrapState, id ring.NodeID, next uint64, items []*transfer.Item, large []object.Key, size int,
+) error {
 	err := b.merge(items, b.pageWorker(f.id))
 	if err == nil {
 		err = b.fetchLarge(id, large)
@@ -101,7 +103,9 @@ func (b *Rebalancer) merge(items []*transfer.Item, worker *throttle.Worker) erro
 	return nil
 }
 
-func (b *Rebalancer) requestPage(change uint64, id ring.NodeID, set *engine.SlotSet, cursor uint64) <-chan transport.Reply {
+func (b *Rebalancer) requestPage(
+	change uint64, id ring.NodeID, set *engine.SlotSet, cursor uint64,
+) <-chan transport.Reply {
 	payload := binary.BigEndian.AppendUint64(peers.AppendSlots(nil, set), cursor)
 	payload = binary.BigEndian.AppendUint64(payload, change)
 	return b.peers.Send(id, peers.KindFill, payload, 5*b.peers.Settings().Timeout)
@@ -126,7 +130,8 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 		case b.store.InPages(o):
 			o = transfer.TooLarge
 		case o.Cut > 0:
-			switch o, failed = b.store.Whole(key); {
+			o, failed = b.store.Whole(key)
+			switch {
 			case errors.Is(failed, engine.ErrTooLarge): // replaced since the scan saw it
 				o, failed = transfer.TooLarge, nil
 			case failed != nil || o == nil:
@@ -135,7 +140,8 @@ func (b *Rebalancer) ServeFill(payload []byte) ([]byte, error) {
 		}
 		return page.Add(peers.CursorAt(p), key, o)
 	})
-	if err = errors.Join(err, failed); err != nil {
+	err = errors.Join(err, failed)
+	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
 	return page.Bytes(), nil
@@ -148,7 +154,8 @@ func (b *Rebalancer) mayServe(change uint64) bool {
 		return true
 	}
 	table := b.peers.Ring()
-	return table.Changing() && !table.Settling() && table.ChangeID() == change && b.earlierWritesEnded() && b.peers.Ring().ChangeID() == change
+	return table.Changing() && !table.Settling() && table.ChangeID() == change && b.earlierWritesEnded() &&
+		b.peers.Ring().ChangeID() == change
 }
 
 // fetchLarge fetches objects that are too large for a page, under the same throttle as pages.

@@ -96,7 +96,7 @@ func (p *Planner) Commit(changes ...Change) error {
 		return compose(records, changes, stamp, live)
 	})
 	if err == nil {
-		p.logger.Info("a change of the ring begins", "change", stamp, "nodes", len(changes))
+		p.logger.Info("a ring change begins", "change", stamp, "nodes", len(changes))
 		staged = nil
 	}
 	return err

@@ -59,8 +59,8 @@ type Rebalancer struct {
 // New returns a Rebalancer.
 func New(o Options) *Rebalancer {
 	return &Rebalancer{
-		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, handoff: o.Handoff, copies: o.Copies, founder: o.Founder, removed: o.Removed,
-		logger: o.Logger,
+		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, handoff: o.Handoff, copies: o.Copies,
+		founder: o.Founder, removed: o.Removed, logger: o.Logger,
 	}
 }
 

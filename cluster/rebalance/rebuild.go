@@ -44,7 +44,7 @@ func FindLacking(store *engine.Store, self *membership.Record) (bool, error) {
 // markComplete persists the marker that the store is complete.
 func (b *Rebalancer) markComplete() error {
 	if err := b.store.SaveMeta(metaComplete, []byte{1}); err != nil {
-		return fmt.Errorf("note that the store is whole: %w", err)
+		return fmt.Errorf("mark the store complete: %w", err)
 	}
 	b.peers.Whole()
 	return nil
@@ -62,7 +62,8 @@ func (b *Rebalancer) rebuild() {
 			}
 		} else if b.peers.IsMember() {
 			if !logged {
-				b.logger.Warn("this node is a member and its store is new: it takes writes, and is read from when it is filled again")
+				b.logger.Warn("this node is a member and its store is new: it takes writes, and is read from when it " +
+					"is filled again")
 				logged = true
 			}
 			if b.rebuildFrom(f) {
@@ -119,7 +120,7 @@ func (b *Rebalancer) rebuildSources(done map[ring.NodeID]*engine.SlotSet) map[ri
 			continue
 		}
 		for _, id := range primaries {
-			if have := done[id]; id == b.peers.Self || have != nil && have.Has(slot) || slices.Contains(gone, id) {
+			if have := done[id]; id == b.peers.Self || (have != nil && have.Has(slot)) || slices.Contains(gone, id) {
 				continue
 			}
 			if out[id] == nil {
@@ -141,7 +142,7 @@ func (b *Rebalancer) announceComplete() {
 		})
 	}
 	if err != nil {
-		b.logger.Error("this node is filled and could not say so", "error", err)
+		b.logger.Error("the store is rebuilt, but could not be marked complete", "error", err)
 		return
 	}
 	b.logger.Info("this node is filled again")

@@ -38,7 +38,10 @@ type ChangingNode struct {
 // Status returns the progress of the current ring change.
 func (b *Rebalancer) Status() Status {
 	table := b.peers.Ring()
-	s := Status{Version: table.Version(), Leftover: len(b.unownedSlots(table)), Dropped: b.Dropped.Load(), Bytes: b.handoff.Stats().Bytes}
+	s := Status{
+		Version: table.Version(), Leftover: len(b.unownedSlots(table)), Dropped: b.Dropped.Load(),
+		Bytes: b.handoff.Stats().Bytes,
+	}
 	gains := map[ring.NodeID]*engine.SlotSet{}
 	switch {
 	case table.Settling():
@@ -56,7 +59,9 @@ func (b *Rebalancer) Status() Status {
 		}
 		r, _ := b.peers.Record(node.ID)
 		c := ChangingNode{
-			ID: string(node.ID), State: displayState(node), Alive: node.ID == b.peers.Self || b.peers.Up(string(node.ID)), Waits: !takes && node.Open(),
+			ID: string(node.ID), State: displayState(node),
+			Alive: node.ID == b.peers.Self || b.peers.Up(string(node.ID)),
+			Waits: !takes && node.Open(),
 			Ready: table.Settling() || node.Gone() || r.Ready == table.ChangeID(),
 		}
 		for slot := range object.Slot(object.Slots) {

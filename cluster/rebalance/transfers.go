@@ -108,7 +108,7 @@ func (x *slotTransfer) describe(id ring.NodeID, took time.Duration) Transfer {
 	for slot := range object.Slot(object.Slots) {
 		if x.set.Has(slot) {
 			out.Slots++
-			if x.finished || slot < x.next && x.paged.Has(slot) {
+			if x.finished || (slot < x.next && x.paged.Has(slot)) {
 				out.Done++
 			}
 		}

@@ -24,7 +24,10 @@ type change struct {
 // resolve finds the change in progress. nodes must be sorted by id.
 func resolve(nodes []Node) change {
 	nodes, phases := withPhases(nodes)
-	c := change{phases: phases, settling: slices.ContainsFunc(nodes, func(n Node) bool { return n.Open() && n.Phase == Settling })}
+	c := change{
+		phases:   phases,
+		settling: slices.ContainsFunc(nodes, func(n Node) bool { return n.Open() && n.Phase == Settling }),
+	}
 	first := uint64(0)
 	for i := range nodes {
 		if n := &nodes[i]; n.Open() && n.State != Removing && (first == 0 || n.Change < first) {
@@ -70,7 +73,8 @@ func withPhases(nodes []Node) ([]Node, map[uint64]Phase) {
 	for i := range nodes {
 		n := &nodes[i]
 		for n.Open() { // a deferred removal may follow
-			if n.Phase = phases[n.Change]; n.Phase != Done {
+			n.Phase = phases[n.Change]
+			if n.Phase != Done {
 				break
 			}
 			n.apply()
@@ -81,7 +85,8 @@ func withPhases(nodes []Node) ([]Node, map[uint64]Phase) {
 
 // removes reports whether a change removes a lost node. The node that replaces it belongs to the same change.
 func removes(nodes []Node, change uint64) bool {
-	return slices.ContainsFunc(nodes, func(n Node) bool { return n.Change == change && n.Open() && n.State == Removing })
+	return slices.ContainsFunc(nodes,
+		func(n Node) bool { return n.Change == change && n.Open() && n.State == Removing })
 }
 
 // tokensOf returns the original owner of the tokens that n took over, following the chain of replacements. It is empty
@@ -89,7 +94,8 @@ func removes(nodes []Node, change uint64) bool {
 func tokensOf(nodes []Node, n *Node) NodeID {
 	id := n.Replaces
 	for range nodes { // bounded, in case the records form a cycle
-		i, ok := slices.BinarySearchFunc(nodes, id, func(n Node, id NodeID) int { return strings.Compare(string(n.ID), string(id)) })
+		i, ok := slices.BinarySearchFunc(nodes, id,
+			func(n Node, id NodeID) int { return strings.Compare(string(n.ID), string(id)) })
 		if id == "" || !ok || nodes[i].Replaces == "" {
 			break
 		}

@@ -99,7 +99,8 @@ func TestRemovalOfANodeThatIsReadFromFollowsItsChange(t *testing.T) {
 	settling := Build(nodes, 8, replicas)
 	nodes[4].Removal, nodes[2].Removal = 8, 9
 	said := Build(nodes, 8, replicas)
-	if !samePlacement(said.Primaries, settling.Primaries) || !samePlacement(said.Next, settling.Next) || said.ChangeID() != settling.ChangeID() ||
+	if !samePlacement(said.Primaries, settling.Primaries) || !samePlacement(said.Next, settling.Next) ||
+		said.ChangeID() != settling.ChangeID() ||
 		said.Version() == settling.Version() {
 		t.Fatal("the change is another because a node is gone")
 	}

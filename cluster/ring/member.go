@@ -128,7 +128,8 @@ func (n *Node) Gone() bool { return n.State == Removing || n.Removal != 0 }
 
 // Open reports whether the node is part of an unfinished change.
 func (n *Node) Open() bool {
-	return n.Change != 0 && n.Phase != Done && (n.State != Member && n.State != Removed || n.State == Member && n.NextWeight > 0)
+	pending := (n.State != Member && n.State != Removed) || (n.State == Member && n.NextWeight > 0)
+	return n.Change != 0 && n.Phase != Done && pending
 }
 
 // apply completes the node's change, and begins its deferred removal if it has one.

@@ -286,7 +286,8 @@ func (p *placement) assign() {
 			for _, node := range primaries {
 				name = binary.AppendUvarint(name, uint64(node))
 			}
-			if list, ok = known[string(name)]; !ok {
+			list, ok = known[string(name)]
+			if !ok {
 				list = uint16(len(known))
 				known[string(name)] = list
 				for _, node := range primaries {
@@ -314,7 +315,8 @@ func (p *placement) primaries(slot object.Slot) []NodeID {
 
 // walk returns the first count nodes of the slot's preference list.
 func (p *placement) walk(slot object.Slot, count int) []NodeID {
-	start, _ := slices.BinarySearchFunc(p.ring, positionOf(slot), func(v vnode, at Token) int { return cmp.Compare(v.token, at) })
+	start, _ := slices.BinarySearchFunc(p.ring, positionOf(slot),
+		func(v vnode, at Token) int { return cmp.Compare(v.token, at) })
 	w := newWalker(p)
 	out := make([]NodeID, 0, min(count, len(p.nodes)))
 	for _, node := range w.walk(start, count) {

@@ -14,7 +14,9 @@ func members(series, n int) []Node {
 	rng := rand.New(rand.NewPCG(uint64(series), 7))
 	out := make([]Node, n)
 	for i := range out {
-		out[i] = Node{ID: NodeID(fmt.Sprintf("%016x%016x%08x", rng.Uint64(), rng.Uint64(), rng.Uint32())), State: Member}
+		out[i] = Node{
+			ID: NodeID(fmt.Sprintf("%016x%016x%08x", rng.Uint64(), rng.Uint64(), rng.Uint32())), State: Member,
+		}
 	}
 	return out
 }
@@ -53,7 +55,8 @@ func TestLoadIsBalanced(t *testing.T) {
 			r, c := busiest(replicated, n), busiest(coordinated, n)
 			worstReplicated, worstCoordinated = max(worstReplicated, r), max(worstCoordinated, c)
 			if r > 1.15 || c > 1.25 {
-				t.Errorf("%d nodes, series %d: the busiest replicates %.3f and coordinates %.3f times the mean", n, series, r, c)
+				t.Errorf("%d nodes, series %d: the busiest replicates %.3f and coordinates %.3f times the mean",
+					n, series, r, c)
 			}
 		}
 	}
@@ -114,7 +117,8 @@ func TestPreferenceListsAreDistinctNodesAndZonesFirst(t *testing.T) {
 	}
 	for slot := range object.Slot(object.Slots) {
 		list := table.Preference(slot)
-		if again := table.Fallbacks(slot); !slices.Equal(list[replicas:], again) || !slices.Equal(again, table.Fallbacks(slot)) {
+		again := table.Fallbacks(slot)
+		if !slices.Equal(list[replicas:], again) || !slices.Equal(again, table.Fallbacks(slot)) {
 			t.Fatalf("slot %d: the rest of the list is not the fallbacks", slot)
 		}
 		if !slices.Equal(list[:replicas], table.Primaries(slot)) {
@@ -176,7 +180,8 @@ func TestJoiningNodesGetWritesAndLeavingOnesServe(t *testing.T) {
 	nodes := members(4, 5)
 	before := Build(nodes[:4], vnodes, replicas)
 	nodes[4].State = Joining
-	if waiting := Build(nodes, vnodes, replicas); waiting.Changing() || !samePlacement(waiting.Primaries, before.Primaries) {
+	waiting := Build(nodes, vnodes, replicas)
+	if waiting.Changing() || !samePlacement(waiting.Primaries, before.Primaries) {
 		t.Fatal("a node that takes no part yet changes the ring")
 	}
 	nodes[4].Change = 7
@@ -185,10 +190,12 @@ func TestJoiningNodesGetWritesAndLeavingOnesServe(t *testing.T) {
 	settling := Build(nodes, vnodes, replicas)
 	nodes[4].State, nodes[4].Phase = Member, Done
 	after := Build(nodes, vnodes, replicas)
-	if !samePlacement(during.Primaries, before.Primaries) || !samePlacement(during.Next, after.Primaries) || during.Settling() {
+	if !samePlacement(during.Primaries, before.Primaries) ||
+		!samePlacement(during.Next, after.Primaries) || during.Settling() {
 		t.Fatal("while a node joins slots are read as before and written as after")
 	}
-	if !samePlacement(settling.Primaries, after.Primaries) || !samePlacement(settling.Next, before.Primaries) || !settling.Settling() {
+	if !samePlacement(settling.Primaries, after.Primaries) || !samePlacement(settling.Next, before.Primaries) ||
+		!settling.Settling() {
 		t.Fatal("while a change settles slots are read as after and written as before")
 	}
 	if after.Changing() || during.ChangeID() != settling.ChangeID() {

@@ -14,7 +14,10 @@ type walker struct {
 }
 
 func newWalker(p *placement) *walker {
-	w := &walker{ring: p.ring, zones: p.zones, zone: make([]int32, len(p.nodes)), nodeSeen: make([]int, len(p.nodes)), zoneSeen: make([]int, p.zones)}
+	w := &walker{
+		ring: p.ring, zones: p.zones, zone: make([]int32, len(p.nodes)), nodeSeen: make([]int, len(p.nodes)),
+		zoneSeen: make([]int, p.zones),
+	}
 	numbers := map[string]int32{}
 	for i := range p.nodes {
 		number, ok := numbers[p.nodes[i].Zone]

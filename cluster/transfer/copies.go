@@ -98,7 +98,9 @@ func (c *Copies) Fetching(slot object.Slot) bool {
 
 // Fetch makes this store cover the peer's current version of a key. throttle, if not nil, is called with the size of
 // each page and may block.
-func (c *Copies) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error) error {
+func (c *Copies) Fetch(
+	ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error,
+) error {
 	f, err := c.begin(ctx, key)
 	if err != nil {
 		return err
@@ -138,7 +140,9 @@ func (c *Copies) begin(ctx context.Context, key object.Key) (*fetch, error) {
 	}
 }
 
-func (c *Copies) fetch(ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error) error {
+func (c *Copies) fetch(
+	ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error,
+) error {
 	id, theirs, err := c.open(ctx, peer, key)
 	if err != nil || len(theirs) == 0 {
 		return err
@@ -159,7 +163,8 @@ func (c *Copies) fetch(ctx context.Context, peer ring.NodeID, key object.Key, th
 		if p.err != nil {
 			return fmt.Errorf("page of a large object: %w", p.err)
 		}
-		if more = p.more; more {
+		more = p.more
+		if more {
 			pending = c.requestPage(ctx, peer, id, p.next)
 		}
 		if err := into.Add(p.cells); err != nil {
@@ -195,7 +200,7 @@ func (c *Copies) Push(ctx context.Context, peer ring.NodeID, key object.Key) (se
 	}
 	for request := takeRequest(key, own.Context); ; sent = true {
 		reply, err := c.call(ctx, peer, request)
-		if err != nil || len(reply) == 1 && reply[0] == taken {
+		if err != nil || (len(reply) == 1 && reply[0] == taken) {
 			return sent, err
 		}
 	}
@@ -272,7 +277,9 @@ func (c *Copies) call(ctx context.Context, peer ring.NodeID, payload []byte) ([]
 }
 
 // open makes a peer open a snapshot of a key. The returned context is empty if the peer does not have the key.
-func (c *Copies) open(ctx context.Context, peer ring.NodeID, key object.Key) (id uint64, theirs causal.Context, err error) {
+func (c *Copies) open(
+	ctx context.Context, peer ring.NodeID, key object.Key,
+) (id uint64, theirs causal.Context, err error) {
 	reply, err := c.call(ctx, peer, openRequest(key))
 	if err != nil || len(reply) == 0 {
 		return 0, nil, err

@@ -7,12 +7,12 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// FetchBeside runs Fetch in the background.
+// FetchAsync runs Fetch in the background.
 func (c *Copies) FetchBeside(peer ring.NodeID, key object.Key, done func(error)) {
 	c.Go(func() { done(c.Fetch(c.ctx, peer, key, nil)) })
 }
 
-// PushBeside runs Push in the background.
+// PushAsync runs Push in the background.
 func (c *Copies) PushBeside(peer ring.NodeID, key object.Key, done func(error)) {
 	c.Go(func() {
 		_, err := c.Push(c.ctx, peer, key)
@@ -30,7 +30,9 @@ type Large struct {
 }
 
 // Fetch makes this store cover the peer's version of a key.
-func (l Large) Fetch(ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error) error {
+func (l Large) Fetch(
+	ctx context.Context, peer ring.NodeID, key object.Key, throttle func(context.Context, int) error,
+) error {
 	if await(ctx, l.PullChanges, peer, key) == nil {
 		return nil
 	}
@@ -45,7 +47,9 @@ func (l Large) Push(ctx context.Context, peer ring.NodeID, key object.Key) (sent
 	return l.Copies.Push(ctx, peer, key)
 }
 
-func await(ctx context.Context, move func(ring.NodeID, object.Key, func(error)), peer ring.NodeID, key object.Key) error {
+func await(
+	ctx context.Context, move func(ring.NodeID, object.Key, func(error)), peer ring.NodeID, key object.Key,
+) error {
 	done := make(chan error, 1)
 	move(peer, key, func(err error) { done <- err })
 	select {

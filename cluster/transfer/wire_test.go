@@ -27,7 +27,8 @@ func TestRequestsAreUnderstood(t *testing.T) {
 			t.Errorf("%x is %+v, %v; want %+v", test.request, got, err, test.want)
 		}
 	}
-	if p := decodePage(encodePage([]byte("cells"), "next", true)); string(p.cells) != "cells" || p.next != "next" || !p.more || p.err != nil {
+	if p := decodePage(encodePage([]byte("cells"), "next", true)); string(p.cells) != "cells" || p.next != "next" ||
+		!p.more || p.err != nil {
 		t.Errorf("a page is %+v", p)
 	}
 	if p := decodePage(encodePage(nil, "next", true)); p.err == nil {
@@ -50,7 +51,10 @@ func FuzzDecodeRequest(f *testing.F) {
 // FuzzDecodeCopied decodes arbitrary responses.
 func FuzzDecodeCopied(f *testing.F) {
 	f.Add(appendOpened(nil, 7, someContext))
-	cell := object.Cell{Name: "\x02f", Versions: []causal.Version{{Dot: causal.Dot{Actor: someContext[0].Actor, Time: 5}, Payload: []byte("v")}}}
+	cell := object.Cell{
+		Name:     "\x02f",
+		Versions: []causal.Version{{Dot: causal.Dot{Actor: someContext[0].Actor, Time: 5}, Payload: []byte("v")}},
+	}
 	f.Add(encodePage(object.AppendCell(nil, &cell), "\x02g", true))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if _, context, err := decodeOpened(b); err == nil && len(context) == 0 {
