@@ -10,49 +10,49 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Assignment says which slots each node coordinates at the moment, as this node sees it: the first primary that can be
-// reached. A slot without any is nobody's, but fallbacks may stand in.
+// Assignment is this node's view of which node currently coordinates each slot: its first reachable primary. A slot
+// without one is assigned to a fallback, for sloppy quorums only.
 type Assignment struct {
 	generation uint64
 	Slots      map[ring.NodeID]*engine.SlotSet
-	// standIns are the slots without a primary that can be reached, by the fallback that coordinates sloppy commands on them.
-	standIns map[ring.NodeID]*engine.SlotSet
-	lost     int // slots of whose preference list nobody can be reached
-	// Replicated is how many slots each node is a primary of, and reach how many slots have so many primaries that can be reached.
+	// fallbacks holds the slots without a reachable primary, by the fallback that coordinates sloppy commands on them.
+	fallbacks map[ring.NodeID]*engine.SlotSet
+	lost      int // number of slots with no reachable node in their preference list
+	// Replicated counts the slots of which each node is a primary. reach counts slots by their reachability.
 	Replicated map[ring.NodeID]int
 	reach      map[reach]int
 
 	mu      sync.Mutex // guards readers
-	readers map[readerScope]parts
+	readers map[readerScope]targets
 }
 
-// reach is how many primaries a slot has, and how many of them can be reached.
+// reach is how many primaries a slot has, and how many of them are reachable.
 type reach struct{ primaries, up int }
 
-// part is what an operation on many keys asks a node about: the node's own copies, or the hints that it keeps.
-type part struct {
+// target is what a keyspace request reads: a node's own replicas, or the hints it keeps.
+type target struct {
 	id    ring.NodeID
 	hints bool
 }
 
-// parts are the slots that each is asked about.
-type parts map[part]*engine.SlotSet
+// targets maps each target to the slots requested from it.
+type targets map[target]*engine.SlotSet
 
-func (p parts) add(of part, slot object.Slot) {
-	if p[of] == nil {
-		p[of] = &engine.SlotSet{}
+func (p targets) add(to target, slot object.Slot) {
+	if p[to] == nil {
+		p[to] = &engine.SlotSet{}
 	}
-	p[of].Add(slot)
+	p[to].Add(slot)
 }
 
-// Assignment is computed once for each state of the ring and the peers.
+// Assignment returns the current assignment. It is cached until the ring or the set of connected peers changes.
 func (k *Keyspace) Assignment() *Assignment {
 	generation := k.peers.Generation()
 	if a := k.assigned.Load(); a != nil && a.generation == generation {
 		return a
 	}
 	a := &Assignment{
-		generation: generation, Slots: map[ring.NodeID]*engine.SlotSet{}, standIns: map[ring.NodeID]*engine.SlotSet{},
+		generation: generation, Slots: map[ring.NodeID]*engine.SlotSet{}, fallbacks: map[ring.NodeID]*engine.SlotSet{},
 		Replicated: map[ring.NodeID]int{}, reach: map[reach]int{},
 	}
 	table := k.peers.Ring()
@@ -68,7 +68,7 @@ func (k *Keyspace) Assignment() *Assignment {
 		}
 		for slot := first; slot < end; slot++ {
 			if id := k.peers.FallbackOf(table, slot); id != "" {
-				setOf(a.standIns, id).Add(slot)
+				setOf(a.fallbacks, id).Add(slot)
 			} else {
 				a.lost++
 			}
@@ -78,7 +78,7 @@ func (k *Keyspace) Assignment() *Assignment {
 	return a
 }
 
-// setOf is the slots of a node, none to begin with.
+// setOf returns a node's slot set, creating it if needed.
 func setOf(sets map[ring.NodeID]*engine.SlotSet, id ring.NodeID) *engine.SlotSet {
 	if sets[id] == nil {
 		sets[id] = &engine.SlotSet{}
@@ -86,7 +86,7 @@ func setOf(sets map[ring.NodeID]*engine.SlotSet, id ring.NodeID) *engine.SlotSet
 	return sets[id]
 }
 
-// WithoutQuorum is how many slots have too few primaries that can be reached for a choice of R and W.
+// WithoutQuorum returns how many slots have too few reachable primaries for the given R and W.
 func (a *Assignment) WithoutQuorum(choice quorum.Choice) (slots int) {
 	for reach, count := range a.reach {
 		if within := choice.Within(reach.primaries); reach.up < int(max(within.R, within.W)) {
@@ -96,46 +96,46 @@ func (a *Assignment) WithoutQuorum(choice quorum.Choice) (slots int) {
 	return slots
 }
 
-// scope narrows an assignment to what an operation looks at. Where a slot has no primary left, a fallback answers from what it keeps, under
-// the same choice of quorum as it answers reads of single keys: it asks no more than one store, and is sloppy. Under any
-// other choice some keys could not be told, and an iteration must not leave out keys in silence.
-func (k *Keyspace) scope(scope Scope, slot object.Slot, choice quorum.Choice) (parts, error) {
-	a, out := k.Assignment(), parts{}
+// scope returns the targets of an operation. For a slot without a reachable primary, a fallback serves its hints under
+// the same condition as for single-key reads: R is 1 and the quorum is sloppy. With any other quorum the operation
+// fails, because a scan must not omit keys silently.
+func (k *Keyspace) scope(scope Scope, slot object.Slot, choice quorum.Choice) (targets, error) {
+	a, out := k.Assignment(), targets{}
 	sloppy := k.readStores(choice) <= 1 && choice.Strict != quorum.Strict
 	switch scope {
 	case Own:
-		out[part{id: k.peers.Self}] = &engine.SlotSet{}
+		out[target{id: k.peers.Self}] = &engine.SlotSet{}
 		if set := a.Slots[k.peers.Self]; set != nil {
-			out[part{id: k.peers.Self}] = set
+			out[target{id: k.peers.Self}] = set
 		}
-		if set := a.standIns[k.peers.Self]; set != nil && sloppy {
-			out[part{k.peers.Self, true}] = set
+		if set := a.fallbacks[k.peers.Self]; set != nil && sloppy {
+			out[target{k.peers.Self, true}] = set
 		}
 	case OneSlot:
 		table := k.peers.Ring()
-		of := part{id: k.peers.PrimaryOf(table, slot, nil)}
-		if of.id == "" && sloppy {
-			of = part{k.peers.FallbackOf(table, slot), true}
+		to := target{id: k.peers.PrimaryOf(table, slot, nil)}
+		if to.id == "" && sloppy {
+			to = target{k.peers.FallbackOf(table, slot), true}
 		}
-		if of.id == "" {
+		if to.id == "" {
 			return nil, coordinator.ErrClusterDown
 		}
-		out.add(of, slot)
+		out.add(to, slot)
 	default:
-		if a.lost > 0 || len(a.standIns) > 0 && !sloppy {
+		if a.lost > 0 || (len(a.fallbacks) > 0 && !sloppy) {
 			return nil, k.peers.Down()
 		}
 		for id, set := range a.Slots {
-			out[part{id: id}] = set
+			out[target{id: id}] = set
 		}
-		for id, set := range a.standIns {
-			out[part{id, true}] = set
+		for id, set := range a.fallbacks {
+			out[target{id, true}] = set
 		}
 	}
 	return out, nil
 }
 
-// readStores is how many stores a read under a choice asks.
+// readStores returns the effective R of a quorum choice.
 func (k *Keyspace) readStores(choice quorum.Choice) int {
 	return int(choice.Within(len(k.peers.Ring().Primaries(0))).R)
 }

@@ -16,13 +16,13 @@ import (
 const (
 	// flushTimeout bounds a flush of a large cluster.
 	flushTimeout = 10 * time.Minute
-	// flushBatch is how many keys a flush removes under one round of quorums.
+	// flushBatch is how many keys a flush deletes in one quorum round trip.
 	flushBatch = 512
 )
 
-// Flush removes all keys of a database, or of all databases when db is negative. A node that is alone empties its
-// store, unless other databases have keys. Otherwise each primary that can be reached deletes what it holds, the coordinators first, like any other delete:
-// what nobody here has seen, such as a write on the other side of a partition, stays.
+// Flush removes all keys of a database, or of all databases if db is negative. A standalone node clears its store,
+// unless other databases have keys. Otherwise each reachable primary, coordinators first, deletes the keys it holds
+// with ordinary deletes. A write that none of them has seen, such as one across a partition, survives.
 func (k *Keyspace) Flush(ctx context.Context, db int) error {
 	if len(k.peers.Ring().Nodes()) == 1 {
 		if db < 0 {
@@ -32,33 +32,33 @@ func (k *Keyspace) Flush(ctx context.Context, db int) error {
 			return err
 		}
 	}
-	k.flushing() // at once, rather than key by key
-	// A fallback could only remove what it keeps, and an OK would say that all is gone.
-	asked, err := k.scope(Whole, 0, quorum.Choice{Strict: quorum.Strict})
+	k.flushing() // once, rather than per key
+	// Use a strict quorum: a fallback could delete only its hints, yet OK would mean that every key is gone.
+	requested, err := k.scope(Whole, 0, quorum.Choice{Strict: quorum.Strict})
 	if err != nil {
 		return err
 	}
-	body := []byte{1, 0} // every database?, which one
+	body := []byte{1, 0} // the all-databases flag, then the database
 	if db >= 0 {
 		body = []byte{0, byte(db)}
 	}
-	if _, err = k.each(ctx, asked, peers.KindFlush, body); err != nil {
+	if _, err = k.gather(ctx, requested, peers.KindFlush, body); err != nil {
 		return err
 	}
-	// A node that was away coordinates its slots as soon as it is back, and lacks what was written meanwhile. So the other
-	// primaries then look for what is left.
-	others := k.chooseReaders(asked, math.MaxInt)
-	for of, set := range asked {
-		others[of] = others[of].Without(set)
+	// A node that was down may coordinate its slots before it has the writes it missed, so the other primaries then
+	// delete what remains.
+	others := k.chooseReaders(requested, math.MaxInt)
+	for to, set := range requested {
+		others[to] = others[to].Without(set)
 	}
-	_, err = k.each(ctx, others, peers.KindFlush, body)
+	_, err = k.gather(ctx, others, peers.KindFlush, body)
 	return err
 }
 
-// serveFlush deletes the keys that this node holds of some slots.
+// serveFlush deletes this node's keys in the requested slots.
 func (k *Keyspace) serveFlush(payload []byte) error {
-	set, rest, err := peers.TakeSlots(payload)
-	if err != nil || len(rest) != 2 {
+	set, remainder, err := peers.TakeSlots(payload)
+	if err != nil || len(remainder) != 2 {
 		return coordinator.ErrMalformed
 	}
 	var keys []object.Key
@@ -70,7 +70,7 @@ func (k *Keyspace) serveFlush(payload []byte) error {
 				from, more = p, true
 				return false
 			}
-			if !o.Tombstone() && (rest[0] == 1 || key.DB == rest[1]) {
+			if !o.Tombstone() && (remainder[0] == 1 || key.DB == remainder[1]) {
 				keys = append(keys, key)
 			}
 			from = p
@@ -87,18 +87,19 @@ func (k *Keyspace) serveFlush(payload []byte) error {
 	return k.peers.Context().Err()
 }
 
-// awaitReplicas returns when the reachable nodes have applied what this one has sent them. The quorum of a delete need
-// not include the key's coordinator, which DBSIZE asks, and which may get the deleted write only after its own scan.
+// awaitReplicas waits until the reachable nodes have applied what this node has sent them. A delete's quorum need not
+// include the key's coordinator, which DBSIZE reads from, and which may receive the deleted write only after its own
+// scan.
 func (k *Keyspace) awaitReplicas() {
 	nodes := k.peers.Ring().Nodes()
-	applied, asked := make(chan struct{}, len(nodes)), 0
+	applied, requested := make(chan struct{}, len(nodes)), 0
 	for _, node := range nodes {
 		if node.ID != k.peers.Self && k.peers.Up(string(node.ID)) {
-			asked++
+			requested++
 			k.coordinator.Probe(node.ID, func(bool) { applied <- struct{}{} })
 		}
 	}
-	for range asked {
+	for range requested {
 		select {
 		case <-applied:
 		case <-k.peers.Context().Done():
@@ -107,7 +108,7 @@ func (k *Keyspace) awaitReplicas() {
 	}
 }
 
-// KeyCommand is a command on one key that the node gives itself.
+// KeyCommand builds an internal command on one key.
 func KeyCommand(name string, key object.Key, mode coordinator.Mode) *coordinator.Command {
 	return &coordinator.Command{
 		Args:     [][]byte{[]byte(name), []byte(key.Name)},
@@ -124,8 +125,8 @@ func (k *Keyspace) ExecuteHere(batch []*coordinator.Command) {
 	}
 }
 
-// deleteAll deletes keys that this node holds, as DEL does. Any primary may coordinate a delete, and only a node with the value has the context
-// that covers it.
+// deleteAll deletes keys that this node holds, as DEL does. Any primary may coordinate a delete, and only a node that
+// has the value has the context that covers it.
 func (k *Keyspace) deleteAll(keys []object.Key) error {
 	if len(keys) == 0 {
 		return nil

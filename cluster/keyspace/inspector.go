@@ -1,4 +1,3 @@
-// Package keyspace tells what each replica holds of a key, for operators that ask why a read was stale.
 package keyspace
 
 import (
@@ -6,7 +5,8 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Inspector looks at keys on all nodes of their preference lists. Its methods may be called from any goroutine.
+// Inspector reports what each node of a key's preference list holds, for operators investigating a stale read. It is
+// safe for concurrent use.
 type Inspector struct {
 	peers *peers.Peers
 	store *engine.Store

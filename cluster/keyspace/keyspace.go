@@ -1,5 +1,11 @@
-// Package keyspace has the operations on many keys, such as SCAN, DBSIZE and FLUSHALL: which node is asked about which slots, and how the
-// answers make one.
+// Package keyspace implements the operations that span the keys of the cluster. It has three parts:
+//
+// [Keyspace] serves SCAN, DBSIZE, RANDOMKEY and FLUSHALL by scatter-gather. Start with assignment.go, which decides
+// which node serves which slots, and gather.go, which sends the requests.
+//
+// [Sweeper] removes expired keys, and evicts keys when an in-memory store is full (sweeper*.go).
+//
+// [Inspector] reports what each replica holds of one key (inspector*.go).
 package keyspace
 
 import (
@@ -12,19 +18,20 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Options are the parts of a Keyspace.
+// Options configures a Keyspace.
 type Options struct {
 	Peers       *peers.Peers
 	Store       *engine.Store
 	Coordinator *coordinator.Coordinator
-	// Router runs the reads that settle what nodes disagree about.
+	// Router runs the quorum reads that resolve keys on which replicas disagree.
 	Router *route.Router
-	// Flushing is told when keys are about to go, but those of a store that is cleared, which tells of that itself.
+	// Flushing is called before a flush deletes keys. It is not called when the store is cleared, which the store
+	// reports itself.
 	Flushing func()
 	Now      func() time.Time
 }
 
-// Keyspace is all keys of the cluster. Its methods may be called from any goroutine.
+// Keyspace runs operations over all keys of the cluster. It is safe for concurrent use.
 type Keyspace struct {
 	peers       *peers.Peers
 	store       *engine.Store
@@ -35,7 +42,9 @@ type Keyspace struct {
 	assigned    atomic.Pointer[Assignment]
 }
 
-// New returns the Keyspace as a node sees it.
+// New returns a node's Keyspace.
 func New(o Options) *Keyspace {
-	return &Keyspace{peers: o.Peers, store: o.Store, coordinator: o.Coordinator, router: o.Router, flushing: o.Flushing, now: o.Now}
+	return &Keyspace{
+		peers: o.Peers, store: o.Store, coordinator: o.Coordinator, router: o.Router, flushing: o.Flushing, now: o.Now,
+	}
 }

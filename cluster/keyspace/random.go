@@ -10,13 +10,13 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// serveRandom answers with 1 and the name of a key, or with nothing. Slots are drawn by how many keys they have.
+// serveRandom responds with the byte 1 and a key name, or with nothing. Slots are weighted by their key count.
 func (k *Keyspace) serveRandom(hints bool, payload []byte) ([]byte, error) {
-	set, rest, err := peers.TakeSlots(payload)
-	if err != nil || len(rest) != 1 {
+	set, remainder, err := peers.TakeSlots(payload)
+	if err != nil || len(remainder) != 1 {
 		return nil, coordinator.ErrMalformed
 	}
-	db := rest[0]
+	db := remainder[0]
 	if n := k.store.Count(set, db); n > 0 && !hints {
 		if slot, ok := k.store.SlotAt(set, db, rand.Int64N(n)); ok {
 			one := &engine.SlotSet{}
@@ -26,35 +26,39 @@ func (k *Keyspace) serveRandom(hints bool, payload []byte) ([]byte, error) {
 			}
 		}
 	}
-	// All keys there have expired.
+	// No live key was found in one slot, so search them all.
 	return k.draw(hints, set, object.Slot(rand.IntN(object.Slots)), db)
 }
 
-// drawnFrom is how many keys one is drawn from. The next one behind a random place would more often be one behind a gap.
+// drawnFrom is how many consecutive keys a key is drawn from. Taking the first key after a random position would favor
+// keys that follow a gap.
 const drawnFrom = 32
 
-// draw draws a key among the next behind a random place of a slot. It is nil when there is none in the whole set.
+// draw picks one of the keys that follow a random position in a slot, wrapping around. It returns nil if the whole set
+// has none.
 func (k *Keyspace) draw(hints bool, set *engine.SlotSet, slot object.Slot, db uint8) ([]byte, error) {
 	start := engine.Place{Slot: slot, At: merkle.Position(rand.Uint64N(1 << merkle.PositionBits))}
 	now, around := k.now().UnixMilli(), false
 	var out []byte
 	seen := 0
 	visit := func(at engine.Place, key object.Key, o *object.Object) bool {
-		if around && (at.Slot > start.Slot || at.Slot == start.Slot && at.At >= start.At) {
+		if around && (at.Slot > start.Slot || (at.Slot == start.Slot && at.At >= start.At)) {
 			return false
 		}
 		if key.DB != db || isGone(o, now) {
 			return true
 		}
-		if seen++; rand.IntN(seen) == 0 {
+		seen++
+		if rand.IntN(seen) == 0 {
 			out = append(append(out[:0], 1), key.Name...)
 		}
 		return seen < drawnFrom
 	}
-	walk := k.walk(hints)
-	err := walk(set, start, visit)
-	if around = true; err == nil && seen < drawnFrom {
-		err = walk(set, engine.Place{}, visit)
+	scan := k.scanner(hints)
+	err := scan(set, start, visit)
+	around = true
+	if err == nil && seen < drawnFrom {
+		err = scan(set, engine.Place{}, visit)
 	}
 	return out, err
 }

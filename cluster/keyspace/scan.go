@@ -5,72 +5,72 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Scope says which slots an operation on many keys looks at.
+// Scope selects the slots of a keyspace operation.
 type Scope uint8
 
 const (
 	// Whole is every slot of the cluster, each as its coordinator sees it.
 	Whole Scope = iota
-	// Own is the slots whose first primary is this node.
+	// Own is the slots that this node coordinates.
 	Own
 	// OneSlot is a single slot.
 	OneSlot
 )
 
-// ScanRequest asks for a step of an iteration over keys.
+// ScanRequest requests one page of a scan.
 type ScanRequest struct {
 	DB uint8
-	// Cursor is 0 to begin, then the Next of the step before.
+	// Cursor is 0 for the first page, then the Next of the previous page.
 	Cursor uint64
-	// Count is about how many keys to look at, at least 1.
+	// Count is roughly how many keys to examine, at least 1.
 	Count int
 	// Match is a glob pattern that returned keys match; empty matches all.
 	Match string
-	// Kind is the type that returned keys have; object.None takes all.
+	// Kind filters keys by type; object.None matches all.
 	Kind  object.Kind
 	Scope Scope
 	// Slot is the slot of scope OneSlot.
 	Slot object.Slot
-	// Expired asks for keys of any type, also those that have expired or that only some replicas have.
+	// Expired requests keys of any type, including those that have expired or that only some replicas have.
 	Expired bool
-	// Quorum is completed by the node's own.
+	// Quorum's unset parts default to the node's settings.
 	Quorum quorum.Choice
 }
 
-// ScanResult is a step of an iteration. A key that exists from the first step to the last is returned at least once.
+// ScanResult is one page of a scan. A key that exists throughout the scan is returned at least once.
 type ScanResult struct {
 	Keys []string
-	// Next is the cursor to go on with; 0 when the iteration is complete. It is below 2⁵³.
+	// Next is the cursor of the next page, or 0 if the scan is complete. It is below 2⁵³.
 	Next uint64
 }
 
-// A client's cursor is below 2⁵³, for some clients keep it as a floating-point number. So it has only the highest bits of the
-// position, above a mark:
+// A client's cursor is below 2⁵³, because some clients store it as a floating-point number. It holds only the high bits
+// of the position, above a fixed tag:
 //
-//	slot (14) position (24) mark (15)
+//	slot (14) position (24) tag (15)
 //
-// Nodes of the first versions gave the whole place, in 62 bits. The mark tells theirs from others, but for one of 2²⁴.
-// Such a node takes a marked cursor for an earlier place, and gives keys again.
+// The oldest nodes return the full 62-bit position. The tag distinguishes their cursors from these, except for one in
+// 2²⁴. Such a node reads a tagged cursor as an earlier position, and returns some keys again.
 const (
 	cursorBits = 53
-	markBits   = 15
-	cursorMark = 0x52c9
-	// untoldBits are those of a place that a client's cursor lacks.
-	untoldBits = 24
-	// rounding is how far off a whole place is that was made a floating-point number, and a decimal one again.
+	tagBits    = 15
+	cursorTag  = 0x52c9
+	// droppedBits is how many low bits of a position a client's cursor omits.
+	droppedBits = 24
+	// rounding is the maximum error of a full position after conversion to floating point and back to decimal.
 	rounding = 1 << 10
 )
 
-// shownCursor is the client's cursor for a place.
-func shownCursor(place uint64) uint64 { return place>>untoldBits<<markBits | cursorMark }
+// toClientCursor returns the client's cursor for a position.
+func toClientCursor(pos uint64) uint64 { return pos>>droppedBits<<tagBits | cursorTag }
 
-// placeShown is the place where an iteration goes on that a client gives a cursor for.
-func placeShown(cursor uint64) uint64 {
+// fromClientCursor returns the position at which a scan continues for a client's cursor.
+func fromClientCursor(cursor uint64) uint64 {
 	switch {
 	case cursor >= 1<<cursorBits:
 		return cursor - rounding
-	case cursor&(1<<markBits-1) == cursorMark:
-		return cursor >> markBits << untoldBits
+	case cursor&(1<<tagBits-1) == cursorTag:
+		return cursor >> tagBits << droppedBits
 	default:
 		return cursor
 	}

@@ -1,5 +1,3 @@
-// Package keyspace removes keys that nobody has asked to remove: those whose deadline has passed, and those for which a store in memory has no
-// room.
 package keyspace
 
 import (
@@ -13,23 +11,23 @@ import (
 	"github.com/kindredkv/kindred/engine/usage"
 )
 
-// SweeperOptions are the parts of a Sweeper.
+// SweeperOptions configures a Sweeper.
 type SweeperOptions struct {
 	Peers    *peers.Peers
 	Store    *engine.Store
 	Keyspace *Keyspace
 	Events   *events.Announcer
-	// Eviction is what happens when a store in memory holds too much; nil: nothing.
+	// Eviction returns the eviction policy. If it is nil, no key is evicted.
 	Eviction func() Eviction
-	// Usage is what is known of the uses of keys; nil: nothing.
+	// Usage tracks key accesses. It may be nil.
 	Usage *usage.Tracker
-	// Paused reports that keys are not to expire, because clients are paused; nil: never.
+	// Paused, if not nil, reports whether expiry is suspended because clients are paused.
 	Paused func() bool
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Sweeper removes keys of the slots that this node coordinates.
+// Sweeper expires and evicts keys in the slots that this node coordinates.
 type Sweeper struct {
 	// Expired and Evicted count the keys that were removed.
 	Expired, Evicted atomic.Uint64
@@ -44,14 +42,15 @@ type Sweeper struct {
 	now      func() time.Time
 	logger   *slog.Logger
 
-	held   atomic.Pointer[func() bool] // see HoldWhile
-	barren atomic.Bool                 // the store holds too much, and samples have shown nothing that may go
+	held      atomic.Pointer[func() bool] // see HoldWhile
+	exhausted atomic.Bool                 // the store is full, and samples have found no evictable key
 }
 
-// NewSweeper returns a Sweeper. Expire and Evict do its work.
+// NewSweeper returns a Sweeper. The caller runs its Expire and Evict loops.
 func NewSweeper(o SweeperOptions) *Sweeper {
 	s := &Sweeper{
-		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage, now: o.Now, logger: o.Logger,
+		peers: o.Peers, store: o.Store, keyspace: o.Keyspace, events: o.Events, policy: o.Eviction, usage: o.Usage,
+		now: o.Now, logger: o.Logger,
 		paused: o.Paused,
 	}
 	if s.paused == nil {

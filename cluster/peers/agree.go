@@ -10,44 +10,45 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// Stores that have another ring than a coordinator are no part of its quorums. Gossip takes a moment to reach everybody, and
-// does not go where only data connections do, so two nodes that find that they differ tell each other their member records at once:
-// after that both have the same ring, whichever was behind.
+// A store whose ring differs from the coordinator's does not count towards its quorums. Gossip takes time to reach
+// every node, and does not pass where only data connections do, so two nodes that find that their rings differ exchange
+// their member records at once. Afterwards both have the same ring, whichever was behind.
 
-// agreeTries is how often records are exchanged before two nodes are taken to differ for good: either may learn of a change from somebody
-// else while an exchange is on its way.
+// agreeTries is how many exchanges are tried before giving up: either node may learn of a change from a third one while
+// an exchange is in flight.
 const agreeTries = 3
 
-// agreements are the exchanges of records with peers that are under way, and those that were of no use.
+// agreements tracks the exchanges of member records that are in flight, and those that failed.
 type agreements struct {
-	mu      sync.Mutex // guards the two below
+	mu      sync.Mutex // guards the fields below
 	waiting map[ring.NodeID][]func(same bool)
-	vain    map[ring.NodeID]vainly
+	failed  map[ring.NodeID]failedExchange
 }
 
-// vainly is when an exchange last left a peer with another ring than this node's, and which that was. It is not tried again at once.
-type vainly struct {
+// failedExchange records when an exchange last left a peer with a different ring, and this node's ring version at that
+// time. The exchange is not retried within RetryInterval unless that version changes.
+type failedExchange struct {
 	at      time.Time
 	version uint64
 }
 
-// Agree exchanges records with a peer, and tells whether both have the same ring then. One exchange with a peer is under way at a
-// time, for all callers.
+// Agree exchanges member records with a peer and reports to done whether both then have the same ring. Concurrent
+// callers share one exchange per peer.
 func (p *Peers) Agree(peer ring.NodeID, done func(same bool)) {
 	a := &p.agreements
 	a.mu.Lock()
-	if v, ok := a.vain[peer]; ok && v.version == p.Ring().Version() && time.Since(v.at) < FillPause {
+	if v, ok := a.failed[peer]; ok && v.version == p.Ring().Version() && time.Since(v.at) < FillPause {
 		a.mu.Unlock()
 		done(false)
 		return
 	}
 	if a.waiting == nil {
-		a.waiting, a.vain = map[ring.NodeID][]func(bool){}, map[ring.NodeID]vainly{}
+		a.waiting, a.failed = map[ring.NodeID][]func(bool){}, map[ring.NodeID]failedExchange{}
 	}
-	waiting, underWay := a.waiting[peer]
+	waiting, inFlight := a.waiting[peer]
 	a.waiting[peer] = append(waiting, done)
 	a.mu.Unlock()
-	if !underWay {
+	if !inFlight {
 		p.Go(func() { p.exchangeRecords(peer) })
 	}
 }
@@ -55,40 +56,42 @@ func (p *Peers) Agree(peer ring.NodeID, done func(same bool)) {
 func (p *Peers) exchangeRecords(peer ring.NodeID) {
 	same, err := false, error(nil)
 	for try := 0; try < agreeTries && !same && err == nil && p.started.Load(); try++ {
-		var answer []byte
-		if answer, err = p.Ask(peer, KindRecords, p.Members.Encoded(), p.Settings().Timeout/2); err == nil {
-			same, err = p.learnFrom(answer)
+		var response []byte
+		response, err = p.Ask(peer, KindRecords, p.Members.Encoded(), p.Settings().Timeout/2)
+		if err == nil {
+			same, err = p.learnFrom(response)
 		}
 	}
 	a := &p.agreements
 	a.mu.Lock()
-	_, before := a.vain[peer]
+	_, before := a.failed[peer]
 	if same {
-		delete(a.vain, peer)
+		delete(a.failed, peer)
 	} else {
-		a.vain[peer] = vainly{time.Now(), p.Ring().Version()}
+		a.failed[peer] = failedExchange{time.Now(), p.Ring().Version()}
 	}
 	waiting := a.waiting[peer]
 	delete(a.waiting, peer)
 	a.mu.Unlock()
 	if !same && !before {
-		p.options.Logger.Warn("a peer has another ring, and an exchange of the member records did not change that", "peer", peer, "error", err)
+		p.options.Logger.Warn("a peer's ring still differs after an exchange of member records",
+			"peer", peer, "error", err)
 	}
 	for _, done := range waiting {
 		done(same)
 	}
 }
 
-// learnFrom takes the reply to KindRecords. It reports whether this node has the ring that the peer has now.
-func (p *Peers) learnFrom(answer []byte) (same bool, err error) {
-	if len(answer) < 8 {
+// learnFrom merges the reply to KindRecords. It reports whether this node then has the same ring as the peer.
+func (p *Peers) learnFrom(response []byte) (same bool, err error) {
+	if len(response) < 8 {
 		return false, coordinator.ErrMalformed
 	}
-	err = p.Members.Learn(answer[8:])
-	return p.Ring().Version() == binary.BigEndian.Uint64(answer), err
+	err = p.Members.Learn(response[8:])
+	return p.Ring().Version() == binary.BigEndian.Uint64(response), err
 }
 
-// ServeRecords answers kindRecords.
+// ServeRecords handles KindRecords.
 func (p *Peers) ServeRecords(request *transport.Request) ([]byte, error) {
 	if !p.started.Load() {
 		return nil, ErrNotYet

@@ -11,12 +11,12 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// FallbackOf is the first fallback of a slot that can be reached; empty when there is none.
+// FallbackOf returns the first reachable fallback of a slot, or "" if there is none.
 func (p *Peers) FallbackOf(table *ring.Table, slot object.Slot) ring.NodeID {
 	return p.FirstOf(table.Fallbacks(slot), nil, math.MaxInt64)
 }
 
-// Reachable is how many of some nodes can be reached.
+// CountReachable returns how many of the nodes are reachable.
 func (p *Peers) Reachable(nodes []ring.NodeID) (up int) {
 	for _, id := range nodes {
 		if id == p.Self || p.Up(string(id)) {
@@ -26,33 +26,33 @@ func (p *Peers) Reachable(nodes []ring.NodeID) (up int) {
 	return up
 }
 
-// PrimaryOf is the first primary of a slot that can be reached and is not among those tried; empty when there is none.
+// PrimaryOf returns the first reachable primary of a slot that is not in tried, or "" if there is none.
 func (p *Peers) PrimaryOf(table *ring.Table, slot object.Slot, tried []ring.NodeID) ring.NodeID {
 	return p.FirstOf(table.Primaries(slot), tried, math.MaxInt64)
 }
 
-// SetLeading notes whether a node coordinates what it is the first for.
-func (p *Peers) SetLeading(id ring.NodeID, leads bool) {
+// SetCoordinating records whether a node coordinates the slots of which it is the first primary.
+func (p *Peers) SetLeading(id ring.NodeID, coordinates bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	leading := maps.Clone(*p.leading.Load())
-	if leads {
-		leading[id] = true
+	coordinating := maps.Clone(*p.coordinating.Load())
+	if coordinates {
+		coordinating[id] = true
 	} else {
-		delete(leading, id)
+		delete(coordinating, id)
 	}
-	p.leading.Store(&leading)
+	p.coordinating.Store(&coordinating)
 }
 
-// Leading reports whether a node coordinates the slots that it is the first primary of.
-func (p *Peers) Leading(id ring.NodeID) bool { return (*p.leading.Load())[id] }
+// IsCoordinating reports whether a node coordinates the slots of which it is the first primary.
+func (p *Peers) Leading(id ring.NodeID) bool { return (*p.coordinating.Load())[id] }
 
-// FirstOf is the first of some nodes that can be reached and is not among those tried. A node that does not lead yet, or is silent for longer than is
-// to be borne, comes after the others. Nodes that lack data are passed by.
-func (p *Peers) FirstOf(nodes, tried []ring.NodeID, bear time.Duration) (first ring.NodeID) {
-	lacking, leading := *p.lacking.Load(), *p.leading.Load()
+// FirstOf returns the first of the nodes that is reachable and not in tried. Nodes that do not coordinate yet, or that
+// have been unresponsive for too long (see silenceLimit), are chosen last. Bootstrapping nodes are skipped.
+func (p *Peers) FirstOf(nodes, tried []ring.NodeID, maxSilence time.Duration) (first ring.NodeID) {
+	bootstrapping, coordinating := *p.bootstrapping.Load(), *p.coordinating.Load()
 	for _, id := range nodes {
-		if lacking[id] || slices.Contains(tried, id) {
+		if bootstrapping[id] || slices.Contains(tried, id) {
 			continue
 		}
 		up, silence := true, time.Duration(0)
@@ -62,7 +62,7 @@ func (p *Peers) FirstOf(nodes, tried []ring.NodeID, bear time.Duration) (first r
 		if !up {
 			continue
 		}
-		if (leading[id] || mutant.LeadsAtOnce) && (silence == 0 || silence <= p.borne(id, bear)) {
+		if (coordinating[id] || mutant.LeadsAtOnce) && (silence == 0 || silence <= p.silenceLimit(id, maxSilence)) {
 			return id
 		}
 		if first == "" {
@@ -72,24 +72,25 @@ func (p *Peers) FirstOf(nodes, tried []ring.NodeID, bear time.Duration) (first r
 	return first
 }
 
-// borne is for how long a node may be silent and still be asked first: no longer than it would be waited for, by how late its answers
-// usually are. bear is 0 for never, or the most.
-func (p *Peers) borne(id ring.NodeID, bear time.Duration) time.Duration {
-	if bear == 0 || bear == math.MaxInt64 {
-		return bear
+// silenceLimit returns how long a node may be unresponsive and still be chosen first: no longer than a request would
+// wait for it, given its usual latency, and at most maxSilence. A maxSilence of 0 tolerates none, and math.MaxInt64
+// any.
+func (p *Peers) silenceLimit(id ring.NodeID, maxSilence time.Duration) time.Duration {
+	if maxSilence == 0 || maxSilence == math.MaxInt64 {
+		return maxSilence
 	}
 	settings := p.Settings()
 	usual := settings.Patience(p.Late(string(id)))
-	return min(bear, max(settings.HedgeDelay, (WritePatience-1)*usual))
+	return min(maxSilence, max(settings.HedgeDelay, (WritePatience-1)*usual))
 }
 
-// WritePatience is how many times longer than a read a write waits for its coordinator.
+// WriteHedgeFactor is how many times longer than a read a write waits for its coordinator.
 const WritePatience = 5
 
-// IsSteward reports whether this node takes the steps that concern all.
+// IsClaimant reports whether this node is the claimant.
 func (p *Peers) IsSteward(table *ring.Table) bool { return p.Steward(table) == p.Self }
 
-// Steward is the node that does: the first by id that can be reached.
+// Claimant returns the node that drives ring changes: the reachable node with the lowest id.
 func (p *Peers) Steward(table *ring.Table) ring.NodeID {
 	for _, node := range table.Nodes() {
 		if !node.Gone() && (node.ID == p.Self || p.Up(string(node.ID))) {
@@ -99,5 +100,5 @@ func (p *Peers) Steward(table *ring.Table) ring.NodeID {
 	return ""
 }
 
-// Reaches reports whether a node can be reached, as this one can.
+// IsReachable reports whether a node is reachable. This node always is.
 func (p *Peers) Reaches(id ring.NodeID) bool { return id == p.Self || p.Up(string(id)) }

@@ -1,5 +1,3 @@
-// Package peers watches that the others know a node for what it is: no second process has its id, its store is not an old copy, its
-// clock goes with those of the others, and nobody else is known at its address.
 package peers
 
 import (
@@ -9,18 +7,21 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// GuardOptions are the parts of a Guard.
+// GuardOptions configures a Guard.
 type GuardOptions struct {
 	Peers *Peers
 	Store *engine.Store
-	// MaxDrift is by how much the clocks of nodes may differ.
+	// MaxDrift is the maximum tolerated clock offset between nodes.
 	MaxDrift time.Duration
-	// Duplicate is told that most others refuse this node, for another process with its id answers them; nil: nobody is.
+	// Duplicate, if not nil, is called when a majority of the other nodes refuse this process because another one has
+	// its id.
 	Duplicate func(error)
 	Logger    *slog.Logger
 }
 
-// Guard watches over this node's identity. Its methods may be called from any goroutine.
+// Guard checks this node against what its peers know of it: that no second process has its id (guard_duplicate.go),
+// that its store was not restored from an old copy (guard_lineage.go), and that its clock is not behind
+// (guard_clock.go). It is safe for concurrent use.
 type Guard struct {
 	peers     *Peers
 	store     *engine.Store
@@ -35,6 +36,6 @@ type Guard struct {
 func NewGuard(o GuardOptions) *Guard {
 	return &Guard{
 		peers: o.Peers, store: o.Store, maxDrift: o.MaxDrift, duplicate: o.Duplicate, logger: o.Logger,
-		lineages: lineages{begun: time.Now()},
+		lineages: lineages{startTime: time.Now()},
 	}
 }

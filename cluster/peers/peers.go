@@ -1,5 +1,9 @@
-// Package peers is what a node knows of the other nodes, and how it asks them: the ring that their records make, which of them can be
-// reached, and which of a preference list comes first.
+// Package peers holds a node's view of the other nodes, and sends them requests.
+//
+// Start with [Peers]. It builds the ring from the member records (view.go), picks the first usable node of a preference
+// list (choose.go), and wraps the transport's calls (request.go; kinds.go lists the request kinds). [Guard] and
+// [ConfigWarner] check this node against what the others know of it. position.go encodes scan positions and slot sets
+// for the wire.
 package peers
 
 import (
@@ -16,93 +20,94 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Options are the parts of a node's Peers.
+// Options configures a Peers.
 type Options struct {
 	Self ring.NodeID
-	// Store is told whether there are other nodes.
+	// Store is notified of whether there are other nodes.
 	Store *engine.Store
-	// Settings are read for every request.
+	// Settings is called for every request.
 	Settings func() coordinator.Settings
-	// Backlog bounds, to begin with, the store's memory for the latest changes of large collections, in bytes.
+	// Backlog is the initial limit, in bytes, on the store's memory for recent changes to large collections.
 	Backlog int64
-	// Lacks says that the store has yet to get what it should hold.
+	// NeedsBootstrap is set if the store does not have all the data it should.
 	Lacks bool
-	// News is told of the records of all nodes when one has changed.
+	// OnUpdate is called with all member records when one of them changes.
 	News   func([]membership.Record)
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Peers are the other nodes, as this one sees them. Its methods may be called from any goroutine.
+// Peers is this node's view of the other nodes. It is safe for concurrent use.
 type Peers struct {
 	options Options
-	// Self is this node.
+	// Self is this node's id.
 	Self ring.NodeID
-	// Settings are read for every request.
+	// Settings is called for every request.
 	Settings func() coordinator.Settings
-	// Transport is there when the node has started. Its methods tell of peers, and call them.
+	// Transport is set once the node has started. It reports on peers and calls them.
 	*transport.Transport
-	// Members has the records of all nodes. It is there when the node has started.
+	// Members holds all member records. It is set once the node has started.
 	Members *membership.Membership
-	// Begun is when the node was started, by Now.
+	// StartTime is when the node started, according to Options.Now.
 	Begun time.Time
 
-	backlog atomic.Int64
-	started atomic.Bool // there is a membership
-	lacks   atomic.Bool // the store has yet to get what it should hold
-	alone   atomic.Bool // no other node is known
-	// allV20 is AllSpeakV20, as of when a peer last came or went.
+	backlog        atomic.Int64
+	started        atomic.Bool // Members is set
+	needsBootstrap atomic.Bool // the store does not have all the data it should
+	standalone     atomic.Bool // no other node is known
+	// allV20 caches AllSpeakV20. It is updated when a peer connects or disconnects.
 	allV20 atomic.Bool
 
-	// table is the ring of the member records, replaced as a whole.
+	// table is the ring built from the member records. It is copy-on-write, like the three maps below.
 	table atomic.Pointer[ring.Table]
-	// removed are the nodes that are no part of the cluster any more, replaced as a whole.
+	// removed holds the nodes that have been removed from the cluster.
 	removed atomic.Pointer[map[ring.NodeID]bool]
-	// lacking are the nodes whose records say that they lack data; nil when none do.
-	lacking atomic.Pointer[map[ring.NodeID]bool]
-	// leading are the nodes that coordinate what they are the first for, replaced as a whole: see package lead.
-	leading atomic.Pointer[map[ring.NodeID]bool]
-	// generation changes whenever the table does or a peer comes or goes.
+	// bootstrapping holds the nodes whose records say that their data is incomplete.
+	bootstrapping atomic.Pointer[map[ring.NodeID]bool]
+	// coordinating holds the nodes that coordinate the slots of which they are first primary. See the handover in
+	// package route.
+	coordinating atomic.Pointer[map[ring.NodeID]bool]
+	// generation changes whenever the table does, or a peer connects or disconnects.
 	generation atomic.Uint64
 
 	mu       sync.Mutex // guards the five below
 	records  []membership.Record
-	placed   []ring.Node   // what the table was built of
-	since    time.Time     // when the table came into force here
-	changing time.Time     // when the two placements of the table did
-	told     chan struct{} // closed and replaced when there is news
+	placed   []ring.Node   // the nodes that table was built from
+	since    time.Time     // when table took effect on this node
+	changing time.Time     // when the current phase of the ring change did
+	updated  chan struct{} // closed and replaced on every update
 
 	agreements agreements
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // canceled by Stop
 	cancel  context.CancelFunc
-	running sync.WaitGroup // what Go has begun
+	running sync.WaitGroup // the goroutines started by Go
 }
 
-// New returns the Peers of a node that knows itself alone.
+// New returns the Peers of a node that knows only itself.
 func New(o Options, self membership.Record) *Peers {
-	p := &Peers{options: o, Self: o.Self, Settings: o.Settings, Begun: o.Now(), told: make(chan struct{})}
-	p.lacks.Store(o.Lacks)
+	p := &Peers{options: o, Self: o.Self, Settings: o.Settings, Begun: o.Now(), updated: make(chan struct{})}
+	p.needsBootstrap.Store(o.Lacks)
 	p.backlog.Store(o.Backlog)
-	p.leading.Store(&map[ring.NodeID]bool{})
+	p.coordinating.Store(&map[ring.NodeID]bool{})
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.Changed([]membership.Record{self})
 	return p
 }
 
-// Context ends when the node stops.
+// Context returns a context that is canceled when the node stops.
 func (p *Peers) Context() context.Context { return p.ctx }
 
-// Go runs something beside, which is to end when Context does. Close waits for it.
+// Go runs f on a goroutine that Wait waits for. f must return when Context is canceled.
 func (p *Peers) Go(f func()) { p.running.Go(f) }
 
-// Stop ends Context. Wait returns when all has ended that Go began.
+// Stop cancels Context.
 func (p *Peers) Stop() { p.cancel() }
 
-// Wait is for after Stop.
+// Wait waits for the goroutines started by Go. Call it after Stop.
 func (p *Peers) Wait() { p.running.Wait() }
 
-// Start has the Peers know the membership, or that there will be none.
+// Start sets the membership, which is nil if there will be none.
 func (p *Peers) Start(m *membership.Membership) {
 	p.Members = m
 	p.started.Store(m != nil)

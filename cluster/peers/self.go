@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Started reports whether this node has met the others, or knows that there are none.
+// Started reports whether Start has been called with a membership.
 func (p *Peers) Started() bool { return p.started.Load() }
 
 // Joining reports whether this node has yet to become a member.
@@ -24,37 +24,38 @@ func (p *Peers) IsMember() bool {
 	return ok && t.Nodes()[i].State != ring.Joining
 }
 
-// Holds reports whether this node is a primary of a slot, or about to be one, also when others are removed that are gone for good.
+// Holds reports whether this node is a primary of a slot or is about to become one, including through the removal of
+// nodes that are permanently gone.
 func (p *Peers) Holds(slot object.Slot) bool {
 	table := p.Ring()
 	return slices.Contains(table.Primaries(slot), p.Self) || slices.Contains(table.Next(slot), p.Self) ||
 		slices.Contains(table.Lasting(slot), p.Self)
 }
 
-// Lacks reports whether this node's store has yet to get what it should hold.
-func (p *Peers) Lacks() bool { return p.lacks.Load() }
+// NeedsBootstrap reports whether this node's store does not yet have all the data it should.
+func (p *Peers) Lacks() bool { return p.needsBootstrap.Load() }
 
-// Whole notes that the store has it all.
-func (p *Peers) Whole() { p.lacks.Store(false) }
+// MarkBootstrapped records that the store is complete.
+func (p *Peers) Whole() { p.needsBootstrap.Store(false) }
 
-// Alone reports whether no other node is known.
-func (p *Peers) Alone() bool { return p.alone.Load() }
+// IsStandalone reports whether no other node is known.
+func (p *Peers) Alone() bool { return p.standalone.Load() }
 
-// isSole reports whether nobody but this node has a part in the cluster, and it has all that it should.
-func (p *Peers) isSole(records []membership.Record) bool {
-	return !p.lacks.Load() && !slices.ContainsFunc(records, func(r membership.Record) bool {
+// storeIsStandalone reports whether this node is the only one in the cluster and its store is complete.
+func (p *Peers) storeIsStandalone(records []membership.Record) bool {
+	return !p.needsBootstrap.Load() && !slices.ContainsFunc(records, func(r membership.Record) bool {
 		return (r.ID == p.Self) == (r.State == ring.Removed)
 	})
 }
 
-// SetBacklog bounds the store's memory for the latest changes of large collections, in bytes. A node that has no others keeps none.
+// SetBacklog limits the store's memory for recent changes to large collections, in bytes. A standalone node keeps none.
 func (p *Peers) SetBacklog(bytes int64) {
 	p.backlog.Store(bytes)
-	p.fitBacklog()
+	p.applyBacklog()
 }
 
-func (p *Peers) fitBacklog() {
-	if p.alone.Load() {
+func (p *Peers) applyBacklog() {
+	if p.standalone.Load() {
 		p.options.Store.SetBacklog(0)
 	} else {
 		p.options.Store.SetBacklog(p.backlog.Load())

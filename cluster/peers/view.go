@@ -9,34 +9,34 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// Ring is the placement of slots in force.
+// Ring returns the current assignment of slots to nodes.
 func (p *Peers) Ring() *ring.Table { return p.table.Load() }
 
-// Changed takes the records of all nodes: they alone determine the ring, whichever nodes are alive.
+// Changed applies the member records. They alone determine the ring, regardless of which nodes are up.
 func (p *Peers) Changed(records []membership.Record) {
-	if !p.isSole(records) {
-		p.options.Store.SetSole(false) // nobody has been served from it yet
+	if !p.storeIsStandalone(records) {
+		p.options.Store.SetSole(false) // before any peer is served from it
 	}
-	p.take(records)
+	p.applyRecords(records)
 	if p.options.News != nil {
 		p.options.News(records)
 	}
 }
 
-func (p *Peers) take(records []membership.Record) {
+func (p *Peers) applyRecords(records []membership.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.records = records
 	var members []ring.Node
 	var remote []transport.Peer
-	removed, lacking := map[ring.NodeID]bool{}, map[ring.NodeID]bool{}
+	removed, bootstrapping := map[ring.NodeID]bool{}, map[ring.NodeID]bool{}
 	vnodes, replicas := 1, 1
 	for i := range records {
 		r := &records[i]
 		members = append(members, r.Node())
 		removed[r.ID] = r.State == ring.Removed
 		if r.Lacks && r.State != ring.Removed {
-			lacking[r.ID] = true
+			bootstrapping[r.ID] = true
 		}
 		if r.ID == p.Self {
 			vnodes, replicas = int(r.Vnodes), int(r.Replicas)
@@ -44,26 +44,26 @@ func (p *Peers) take(records []membership.Record) {
 			remote = append(remote, transport.Peer{ID: string(r.ID), Address: r.PeerAddress()})
 		}
 	}
-	p.lacking.Store(&lacking)
+	p.bootstrapping.Store(&bootstrapping)
 	p.build(members, vnodes, replicas)
 	if removed[p.Self] {
 		remote = nil // they refuse this node
 	}
 	p.removed.Store(&removed)
-	p.alone.Store(len(remote) == 0)
-	p.fitBacklog()
-	if p.started.Load() && p.isSole(records) {
+	p.standalone.Store(len(remote) == 0)
+	p.applyBacklog()
+	if p.started.Load() && p.storeIsStandalone(records) {
 		p.options.Store.SetSole(true)
 	}
-	p.tell()
+	p.notifyLocked()
 	p.generation.Add(1)
 	if p.Transport != nil {
 		p.SetPeers(remote)
 	}
 }
 
-// build makes the ring of the members. Most news, as that of a restart, is of no account to it, and to build it takes 40 ms of processor
-// time at 500 nodes. mu is held.
+// build rebuilds the ring if the members have changed. Most updates, such as a restart, do not affect it, and a build
+// takes 40 ms of CPU at 500 nodes. mu must be held.
 func (p *Peers) build(members []ring.Node, vnodes, replicas int) {
 	before := p.table.Load()
 	if before != nil && slices.Equal(p.placed, members) {
@@ -77,7 +77,7 @@ func (p *Peers) build(members []ring.Node, vnodes, replicas int) {
 	p.table.Store(table)
 }
 
-// Record is what is known of a node.
+// Record returns a node's member record.
 func (p *Peers) Record(id ring.NodeID) (membership.Record, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,14 +89,14 @@ func (p *Peers) Record(id ring.NodeID) (membership.Record, bool) {
 	return membership.Record{}, false
 }
 
-// Records are what is known of all nodes. They must not be changed.
+// Records returns all member records. The caller must not modify them.
 func (p *Peers) Records() []membership.Record {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.records
 }
 
-// GoneOf are the nodes that are gone for good.
+// GoneOf returns the nodes that are permanently gone.
 func GoneOf(table *ring.Table) (out []ring.NodeID) {
 	for _, node := range table.Nodes() {
 		if node.Gone() {
@@ -106,25 +106,26 @@ func GoneOf(table *ring.Table) (out []ring.NodeID) {
 	return out
 }
 
-// IsRemoved reports whether a node is part of the cluster no more.
+// IsRemoved reports whether a node has been removed from the cluster.
 func (p *Peers) IsRemoved(id ring.NodeID) bool { return (*p.removed.Load())[id] }
 
-// IsLacking reports whether a node's record says that its store lacks data.
+// IsBootstrapping reports whether a node's record says that its data is incomplete.
 func (p *Peers) IsLacking(id ring.NodeID) bool {
-	return (*p.lacking.Load())[id]
+	return (*p.bootstrapping.Load())[id]
 }
 
-// HasMember reports whether any node holds the data now.
+// HasMember reports whether the ring has any node that holds data.
 func (p *Peers) HasMember() bool { return len(p.Ring().Primaries(0)) > 0 }
 
-// HasOthers reports whether so few primaries are missing that the rest has every acknowledged write.
+// HasOthers reports whether, with down nodes down in addition to those that are gone, the remaining primaries have
+// every acknowledged write.
 func (p *Peers) HasOthers(table *ring.Table, down int) bool {
 	primaries := len(table.Primaries(0))
 	missing := down + len(GoneOf(table))
 	return missing < int(p.Settings().Quorum.Within(primaries).W) && missing < primaries
 }
 
-// TableFor is for how long a table has been in force.
+// TableAge returns how long table has been in effect, or 0 if it is not the current one.
 func (p *Peers) TableFor(table *ring.Table) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,46 +135,47 @@ func (p *Peers) TableFor(table *ring.Table) time.Duration {
 	return time.Since(p.since)
 }
 
-// AtRest reports whether every command that began before this node knew of the ring has ended.
+// AtRest reports whether table is current and every command that began under an earlier ring has ended.
 func (p *Peers) AtRest(table *ring.Table) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.Ring() == table && time.Since(p.since) > 2*p.Settings().Timeout
 }
 
-// ChangingSince is when the two placements of a change, or the one after it, came into force here.
+// ChangingSince returns when the current phase of a ring change (old and new placement together, or the new one alone)
+// took effect on this node.
 func (p *Peers) ChangingSince() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.changing
 }
 
-// News is closed when records change, or a peer comes or goes.
+// Updates returns a channel that is closed when a record changes, or a peer connects or disconnects.
 func (p *Peers) News() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.told
+	return p.updated
 }
 
-// Tell ends the waiting for news.
+// NotifyUpdate wakes the goroutines that wait on Updates.
 func (p *Peers) Tell() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tell()
+	p.notifyLocked()
 }
 
-// tell ends the waiting for news. mu is held.
-func (p *Peers) tell() {
-	close(p.told)
-	p.told = make(chan struct{})
+// notifyLocked is NotifyUpdate with mu held.
+func (p *Peers) notifyLocked() {
+	close(p.updated)
+	p.updated = make(chan struct{})
 }
 
-// Moved notes that a peer has come or gone.
+// ConnectionsChanged records that a peer has connected or disconnected.
 func (p *Peers) Moved() {
 	p.allV20.Store(p.AllSpeak(transport.Version20))
 	p.options.Store.SetRevisions(p.AllSpeak(transport.VersionClusterAdmin))
 	p.generation.Add(1)
 }
 
-// Generation changes whenever the ring does, and when a peer comes or goes.
+// Generation changes whenever the ring does, or a peer connects or disconnects.
 func (p *Peers) Generation() uint64 { return p.generation.Load() }

@@ -16,16 +16,16 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// foundKey is a key with its place.
+// foundKey is a key with its scan position.
 type foundKey struct {
 	cursor uint64
 	name   string
 }
 
-// Scan makes one step of an iteration. Every reader walks its slots from the cursor on and stops after about Count keys; the
-// step ends where the first of them stopped.
+// Scan returns one page of a scan. Each reader scans its slots from the cursor and stops after about Count keys. The
+// page ends at the lowest position at which a reader stopped.
 func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err error) {
-	begin := placeShown(r.Cursor)
+	begin := fromClientCursor(r.Cursor)
 	for from := begin; from < peers.EndOfKeys; {
 		keys, end, err := k.scanFrom(ctx, r, from)
 		if err != nil {
@@ -35,8 +35,9 @@ func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err
 		if end == peers.EndOfKeys {
 			break
 		}
-		// A node of an earlier version may stop among keys that the client's cursor does not tell apart.
-		if all.Next = shownCursor(end); all.Next > shownCursor(begin) {
+		// An older node may stop between keys that the client's cursor cannot distinguish.
+		all.Next = toClientCursor(end)
+		if all.Next > toClientCursor(begin) {
 			return all, nil
 		}
 		from = end
@@ -45,7 +46,7 @@ func (k *Keyspace) Scan(ctx context.Context, r ScanRequest) (all ScanResult, err
 	return all, nil
 }
 
-// scanFrom is Scan from a place on, up to the place that it returns.
+// scanFrom scans from a position, and returns the keys and the position at which it stopped.
 func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (keys []string, end uint64, err error) {
 	choice := r.Quorum.Or(k.peers.Settings().Quorum)
 	readers, err := k.readers(r.Scope, r.Slot, choice)
@@ -56,13 +57,13 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 		id := reader.id
 		r.Expired = r.Expired && (id == k.peers.Self || k.peers.Speaks(string(id), transport.VersionClusterAdmin))
 	}
-	answers, err := k.each(ctx, readers, peers.KindScan, appendScan(nil, r, from))
+	responses, err := k.gather(ctx, readers, peers.KindScan, appendScan(nil, r, from))
 	if err != nil {
 		return nil, 0, err
 	}
 	var found []foundKey
 	end = peers.EndOfKeys
-	for _, a := range answers {
+	for _, a := range responses {
 		stopped, keys, err := decodeScan(a)
 		if err != nil {
 			return nil, 0, err
@@ -70,44 +71,44 @@ func (k *Keyspace) scanFrom(ctx context.Context, r ScanRequest, from uint64) (ke
 		end = min(end, stopped)
 		found = append(found, keys...)
 	}
-	if whole := end &^ (1<<untoldBits - 1); whole > from {
-		end = whole // the next step begins there, and gives the keys from there on
+	if aligned := end &^ (1<<droppedBits - 1); aligned > from {
+		end = aligned // the next page starts there and returns the remaining keys
 	}
-	keys, doubts := compare(found, end, readers, r.DB)
+	keys, disputed := compare(found, end, readers, r.DB)
 	if r.Expired {
-		for _, key := range doubts {
+		for _, key := range disputed {
 			keys = append(keys, key.Name)
 		}
 		return keys, end, nil
 	}
-	more, err := doubts.settle(ctx, k, choice)
+	more, err := disputed.resolve(ctx, k, choice)
 	return append(keys, more...), end, err
 }
 
-// compare puts together what the readers found before the end of the step.
-func compare(found []foundKey, end uint64, readers parts, db uint8) (keys []string, doubts doubtful) {
+// compare splits the keys found before end into those that all readers of their slot returned, and the disputed ones.
+func compare(found []foundKey, end uint64, readers targets, db uint8) (keys []string, disputed disputedKeys) {
 	slices.SortFunc(found, func(a, b foundKey) int {
 		return cmp.Or(cmp.Compare(a.cursor, b.cursor), cmp.Compare(a.name, b.name))
 	})
 	for len(found) > 0 && found[0].cursor < end {
 		f := found[0]
-		shown, asked := 0, 0
-		for shown < len(found) && found[shown] == f {
-			shown++
+		returned, requested := 0, 0
+		for returned < len(found) && found[returned] == f {
+			returned++
 		}
-		found = found[shown:]
+		found = found[returned:]
 		for _, set := range readers {
 			if set.Has(peers.PositionOf(f.cursor).Slot) {
-				asked++
+				requested++
 			}
 		}
-		if shown == asked {
+		if returned == requested {
 			keys = append(keys, f.name)
 		} else {
-			doubts = append(doubts, object.Key{DB: db, Name: f.name})
+			disputed = append(disputed, object.Key{DB: db, Name: f.name})
 		}
 	}
-	return keys, doubts
+	return keys, disputed
 }
 
 func appendScan(b []byte, r ScanRequest, from uint64) []byte {
@@ -121,17 +122,17 @@ func appendScan(b []byte, r ScanRequest, from uint64) []byte {
 }
 
 const (
-	// withExpired stands in the place of a type in a request for ScanRequest.Expired.
+	// withExpired replaces the type in a request to encode ScanRequest.Expired.
 	withExpired object.Kind = 0xff
 
-	// maxScanCount bounds what one step holds in memory.
+	// maxScanCount bounds the memory used by one page.
 	maxScanCount = 1 << 20
-	// scanOthers is how many keys a step passes that its client does not see, as those of other databases and removed ones. With Redis a
-	// few keys are one step, whatever there was beside them.
-	scanOthers = 1000
+	// scanSkipBudget is how many invisible keys (deleted, or in other databases) a page may skip. As in Redis, a
+	// database with few keys is then one page, whatever else the store holds.
+	scanSkipBudget = 1000
 )
 
-// serveScan answers with the place where it stopped and the keys found before it, each with its place.
+// serveScan responds with the position at which it stopped and the keys before it, each with its position.
 func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 	set, b, err := peers.TakeSlots(payload)
 	r := wire.NewReader(b)
@@ -148,11 +149,11 @@ func (k *Keyspace) serveScan(hints bool, payload []byte) ([]byte, error) {
 
 	out := binary.BigEndian.AppendUint64(nil, peers.EndOfKeys)
 	last := uint64(peers.EndOfKeys)
-	others := max(scanOthers, budget)
-	err = k.walk(hints)(set, from, func(p engine.Place, key object.Key, o *object.Object) bool {
+	others := max(scanSkipBudget, budget)
+	err = k.scanner(hints)(set, from, func(p engine.Place, key object.Key, o *object.Object) bool {
 		cursor := peers.CursorAt(p)
-		if (budget <= 0 || others <= 0) && cursor>>untoldBits != last>>untoldBits {
-			// All keys that a client's cursor does not tell apart belong to one step.
+		if (budget <= 0 || others <= 0) && cursor>>droppedBits != last>>droppedBits {
+			// Keys that a client's cursor cannot distinguish must be on the same page.
 			binary.BigEndian.PutUint64(out, cursor)
 			return false
 		}
@@ -186,7 +187,7 @@ func decodeScan(b []byte) (stopped uint64, keys []foundKey, err error) {
 	return stopped, keys, nil
 }
 
-// isGone reports whether clients see nothing of an object: it was removed, or it or all its fields have expired.
+// isGone reports whether an object is invisible to clients: it was deleted, or it or all its fields have expired.
 func isGone(o *object.Object, now int64) bool {
 	return o.Tombstone() || o.Expired(now) || kind.Shown(o, now).Tombstone()
 }

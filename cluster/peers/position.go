@@ -1,4 +1,3 @@
-// Package peers writes places among the keys, and sets of slots, as nodes tell them each other.
 package peers
 
 import (
@@ -10,11 +9,11 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// CursorAt is a place as one number: the slot above 48 bits of position. It means the same on every node and through every change of the
-// membership, and no node remembers anything of an iteration. Clients are shown shorter ones: see package keyspace.
+// CursorAt encodes a scan position as one number: the slot above 48 bits of hash position. It means the same on every
+// node and across ring changes, so no node keeps state for a scan. Clients get a shorter form: see package keyspace.
 func CursorAt(p engine.Place) uint64 { return uint64(p.Slot)<<merkle.PositionBits | uint64(p.At) }
 
-// PositionOf is the place of a cursor.
+// PositionOf is the inverse of CursorAt.
 func PositionOf(cursor uint64) engine.Place {
 	return engine.Place{
 		Slot: object.Slot(cursor >> merkle.PositionBits),
@@ -22,7 +21,7 @@ func PositionOf(cursor uint64) engine.Place {
 	}
 }
 
-// EndOfKeys is past every place.
+// EndOfKeys is the cursor after every position.
 const EndOfKeys = uint64(object.Slots) << merkle.PositionBits
 
 // AppendSlots appends a set of slots.
@@ -33,7 +32,7 @@ func AppendSlots(b []byte, set *engine.SlotSet) []byte {
 	return b
 }
 
-// TakeSlots reads a set of slots from the front of a request.
+// DecodeSlots decodes a set of slots from the start of a request and returns the remainder.
 func TakeSlots(b []byte) (*engine.SlotSet, []byte, error) {
 	set := &engine.SlotSet{}
 	if len(b) < len(set)*8 {

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// StampAt numbers a change of the ring at a time: changes take place in about the order in which they were asked for.
+// ChangeIDAt returns an id for a ring change requested at now. Changes run in roughly the order in which they were
+// requested.
 func StampAt(now time.Time) uint64 { return uint64(now.UnixMilli())<<16 | rand.Uint64N(1<<16) }
 
-// Stamp numbers a change of the ring that is asked for at this moment.
+// NewChangeID returns an id for a ring change requested now.
 func (p *Peers) Stamp() uint64 { return StampAt(p.options.Now()) }
 
-// Stamped is when a change was asked for.
+// ChangeTime returns when a ring change was requested.
 func Stamped(change uint64) time.Time { return time.UnixMilli(int64(change >> 16)) }

@@ -10,31 +10,31 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// Sleep waits for a while. It reports false when the node stops.
+// Sleep waits for d. It returns false if the node stops first.
 func (p *Peers) Sleep(d time.Duration) bool { return throttle.Sleep(p.Context(), d) == nil }
 
-// ErrAway says that a node cannot be reached.
+// ErrUnreachable means that a node cannot be reached.
 var ErrAway = errors.New("the node cannot be reached")
 
-// FillPause is how long a node waits before it asks again.
+// RetryInterval is how long a node waits before it repeats a request.
 const FillPause = 100 * time.Millisecond
 
-// ErrNotYet says that a primary does not know of the change, or has writes under way from before it did.
+// ErrNotYet means that a primary does not know of a ring change yet, or still has writes in flight from before it.
 var ErrNotYet = errors.New("not yet")
 
-// Ask sends a request to a peer and waits for the answer.
+// Request sends a request to a peer and waits for the response.
 func (p *Peers) Ask(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration) ([]byte, error) {
 	return p.Answer(p.Send(id, kind, payload, timeout))
 }
 
-// Send sends a request to a peer. The answer may be left unread.
+// Send sends a request to a peer. The caller need not read the response.
 func (p *Peers) Send(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration) <-chan transport.Reply {
 	replies := make(chan transport.Reply, 1)
 	p.Call(string(id), kind, payload, timeout, func(r transport.Reply) { replies <- r })
 	return replies
 }
 
-// Answer waits for the answer to a request.
+// AwaitReply waits for the response to a Send.
 func (p *Peers) Answer(replies <-chan transport.Reply) ([]byte, error) {
 	select {
 	case r := <-replies:
@@ -52,8 +52,8 @@ func (p *Peers) Answer(replies <-chan transport.Reply) ([]byte, error) {
 	}
 }
 
-// ErrLacks says that this node cannot tell what there is.
-var ErrLacks = errors.New("this node has lost its store and is being filled again")
+// ErrBootstrapping means that this node cannot serve a request because its store is incomplete.
+var ErrLacks = errors.New("this node has lost its store and is bootstrapping")
 
 // AllSpeakV20 reports whether all connected peers speak protocol version 20 or later.
 func (p *Peers) AllSpeakV20() bool { return p.allV20.Load() }

@@ -11,27 +11,28 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// maxHoldingDots bounds the dots that a Holding names.
-const maxHoldingDots = 100
+// maxSummaryDots bounds the dots listed in a Summary.
+const maxSummaryDots = 100
 
-// Holding is what a store holds of one key, without the values. The zero value is that of a store that knows nothing of it.
+// Summary describes a store's copy of one key, without the values. The zero value means that the store has no trace of
+// the key.
 type Holding struct {
 	// Context is what the store has applied. Equal contexts mean equal objects.
 	Context causal.Context
-	// Kind is the type that clients of this store alone would see: None when the key was removed or has expired.
+	// Kind is the type according to this store alone: None if the key was deleted or has expired.
 	Kind object.Kind
-	// Deadline is that of the object in Unix milliseconds, 0 for none.
+	// Deadline is the object's deadline in Unix milliseconds, or 0 for none.
 	Deadline int64
-	// Cells and Versions count what is alive: more versions than cells are siblings.
+	// Cells and Versions count live cells and versions. More versions than cells means that there are siblings.
 	Cells, Versions int
 	// Bytes estimates the memory that the object takes.
 	Bytes int
-	// Dots name the newest live versions, the newest first: all of them, or 100.
+	// Dots identifies up to 100 of the newest live versions, newest first.
 	Dots []causal.Dot
 }
 
-// holdingOf describes an object at a time in Unix milliseconds.
-func holdingOf(o *object.Object, now int64) Holding {
+// summarize describes an object as of now, in Unix milliseconds.
+func summarize(o *object.Object, now int64) Holding {
 	if o == nil {
 		return Holding{}
 	}
@@ -48,33 +49,33 @@ func holdingOf(o *object.Object, now int64) Holding {
 		}
 	}
 	if o.Outline != nil {
-		h.Versions += int(o.Outline.Rest()) // of cells in rows the siblings are not counted
+		h.Versions += int(o.Outline.Rest()) // siblings of cells stored in separate rows are not counted
 	}
 	slices.SortFunc(h.Dots, func(a, b causal.Dot) int { return b.Compare(a) })
 	h.Dots = slices.Compact(h.Dots)
-	h.Dots = slices.Clip(h.Dots[:min(len(h.Dots), maxHoldingDots)])
+	h.Dots = slices.Clip(h.Dots[:min(len(h.Dots), maxSummaryDots)])
 	return h
 }
 
-// holding reads what this node's store holds.
-func (x *Inspector) holding(key object.Key) (Holding, error) {
-	body := &holdingOfKey{key: key}
+// localSummary summarizes this node's copy of a key.
+func (x *Inspector) localSummary(key object.Key) (Holding, error) {
+	body := &summaryTxn{key: key}
 	err := x.store.View(body)
-	return body.holding, err
+	return body.summary, err
 }
 
-// holdingOfKey is the body that reads it.
-type holdingOfKey struct {
+// summaryTxn is the txn function of localSummary.
+type summaryTxn struct {
 	key     object.Key
-	holding Holding
+	summary Holding
 }
 
-func (b *holdingOfKey) Run(access *engine.Access) {
-	b.holding = holdingOf(access.Raw(b.key), access.Now())
+func (b *summaryTxn) Run(access *engine.Access) {
+	b.summary = summarize(access.Raw(b.key), access.Now())
 }
 
-// appendHolding appends the encoding of h: context, kind, deadline, cells, versions, bytes, number of dots, dots.
-func appendHolding(b []byte, h *Holding) []byte {
+// appendSummary appends the encoding of h: context, kind, deadline, cells, versions, bytes, number of dots, dots.
+func appendSummary(b []byte, h *Holding) []byte {
 	b = causal.AppendContext(b, h.Context)
 	b = append(b, byte(h.Kind))
 	b = binary.AppendVarint(b, h.Deadline)
@@ -89,18 +90,18 @@ func appendHolding(b []byte, h *Holding) []byte {
 	return b
 }
 
-// decodeHolding reads what appendHolding wrote.
-func decodeHolding(b []byte) (Holding, error) {
-	context, rest, err := causal.DecodeContext(nil, b)
+// decodeSummary is the inverse of appendSummary.
+func decodeSummary(b []byte) (Holding, error) {
+	context, remainder, err := causal.DecodeContext(nil, b)
 	if err != nil {
 		return Holding{}, coordinator.ErrMalformed
 	}
-	r := wire.NewReader(rest)
+	r := wire.NewReader(remainder)
 	h := Holding{Context: context, Kind: object.Kind(r.Byte()), Deadline: r.Varint()}
 	for _, count := range []*int{&h.Cells, &h.Versions, &h.Bytes} {
 		*count = int(r.UvarintMax(maxCount))
 	}
-	for range r.UvarintMax(maxHoldingDots) {
+	for range r.UvarintMax(maxSummaryDots) {
 		actor := causal.Actor{Node: causal.Node(r.Uint64()), Birth: causal.Time(r.Uint64())}
 		h.Dots = append(h.Dots, causal.Dot{Actor: actor, Time: causal.Time(r.Uint64())})
 	}
@@ -110,5 +111,5 @@ func decodeHolding(b []byte) (Holding, error) {
 	return h, nil
 }
 
-// maxCount bounds the counts of a Holding to what an int holds everywhere.
+// maxCount bounds the counts of a decoded Summary, so that they fit a 64-bit int.
 const maxCount = 1 << 50

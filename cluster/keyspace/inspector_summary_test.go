@@ -18,8 +18,8 @@ func dotAt(node causal.Node, at causal.Time) causal.Dot {
 	return causal.Dot{Actor: causal.Actor{Node: node, Birth: 1}, Time: at}
 }
 
-// someHolding draws what a store holds after a few writes.
-func someHolding(t *rapid.T) Holding {
+// someSummary generates the summary of an object after a few writes.
+func someSummary(t *rapid.T) Holding {
 	var o *object.Object
 	for i := range rapid.IntRange(0, 200).Draw(t, "edits") {
 		e := object.NewEdit(o, dotAt(causal.Node(rapid.Uint64Range(1, 5).Draw(t, "node")), causal.Time(100+i)))
@@ -35,14 +35,14 @@ func someHolding(t *rapid.T) Holding {
 		}
 		o, _ = e.Finish()
 	}
-	return holdingOf(o, 0)
+	return summarize(o, 0)
 }
 
-func TestHoldingEncoding(t *testing.T) {
+func TestSummaryEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := someHolding(t)
-		encoded := appendHolding(nil, &h)
-		got, err := decodeHolding(encoded)
+		h := someSummary(t)
+		encoded := appendSummary(nil, &h)
+		got, err := decodeSummary(encoded)
 		if err != nil || !got.Context.Equal(h.Context) || len(got.Dots) != len(h.Dots) {
 			t.Fatalf("%+v comes back as %+v, %v", h, got, err)
 		}
@@ -54,27 +54,28 @@ func TestHoldingEncoding(t *testing.T) {
 			t.Fatalf("%+v comes back as %+v", h, got)
 		}
 		cut := rapid.IntRange(0, len(encoded)-1).Draw(t, "cut")
-		if _, err := decodeHolding(encoded[:cut]); err == nil {
+		if _, err := decodeSummary(encoded[:cut]); err == nil {
 			t.Fatalf("%d of %d bytes are taken", cut, len(encoded))
 		}
-		if _, err := decodeHolding(append(encoded, 0)); err == nil {
+		if _, err := decodeSummary(append(encoded, 0)); err == nil {
 			t.Fatal("a byte too many is taken")
 		}
 	})
 }
 
-func TestHolding(t *testing.T) {
-	if h := holdingOf(nil, 0); h.Context != nil || h.Kind != object.None || h.Cells != 0 {
+func TestSummary(t *testing.T) {
+	if h := summarize(nil, 0); h.Context != nil || h.Kind != object.None || h.Cells != 0 {
 		t.Errorf("of nothing: %+v", h)
 	}
 	var o *object.Object
 	for i := range 150 {
 		e := object.NewEdit(o, dotAt(causal.Node(i%3+1), causal.Time(100+i)))
-		e.PutSeen(object.ValueCell, []byte("v"), nil) // has seen no other: a sibling of all
+		e.PutSeen(object.ValueCell, []byte("v"), nil) // empty context: a sibling of all the others
 		o, _ = e.Finish()
 	}
-	h := holdingOf(o, 0)
-	if h.Cells != 1 || h.Versions != 150 || len(h.Dots) != maxHoldingDots || h.Kind != object.String || len(h.Context) != 3 {
+	h := summarize(o, 0)
+	if h.Cells != 1 || h.Versions != 150 || len(h.Dots) != maxSummaryDots ||
+		h.Kind != object.String || len(h.Context) != 3 {
 		t.Errorf("of 150 siblings: %+v", h)
 	}
 	if h.Dots[0] != dotAt(3, 249) && h.Dots[0].Time != 249 || h.Dots[99].Time != 150 {
@@ -84,28 +85,29 @@ func TestHolding(t *testing.T) {
 	e.Put(object.ValueCell, []byte("v"))
 	e.SetDeadline(5000)
 	o, _ = e.Finish()
-	if h := holdingOf(o, 4999); h.Kind != object.String || h.Deadline != 5000 {
+	if h := summarize(o, 4999); h.Kind != object.String || h.Deadline != 5000 {
 		t.Errorf("before the deadline: %+v", h)
 	}
-	if h := holdingOf(o, 5000); h.Kind != object.None || h.Deadline != 5000 || len(h.Dots) != 1 {
+	if h := summarize(o, 5000); h.Kind != object.None || h.Deadline != 5000 || len(h.Dots) != 1 {
 		t.Errorf("after the deadline: %+v", h)
 	}
 }
 
-// FuzzDecodeHolding gives whatever a peer may answer.
-func FuzzDecodeHolding(f *testing.F) {
+// FuzzDecodeSummary decodes arbitrary peer responses.
+func FuzzDecodeSummary(f *testing.F) {
 	e := object.NewEdit(nil, dotAt(1, 100))
 	e.Put(object.ValueCell, []byte("v"))
 	o, _ := e.Finish()
-	h := holdingOf(o, 0)
-	f.Add(appendHolding(nil, &h))
-	f.Add(appendHolding(nil, &Holding{}))
+	h := summarize(o, 0)
+	f.Add(appendSummary(nil, &h))
+	f.Add(appendSummary(nil, &Holding{}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h, err := decodeHolding(b)
+		h, err := decodeSummary(b)
 		if err != nil {
 			return
 		}
-		if h.Cells < 0 || h.Versions < 0 || h.Bytes < 0 || len(h.Dots) > maxHoldingDots || len(h.Context)*dotSize > len(b) {
+		if h.Cells < 0 || h.Versions < 0 || h.Bytes < 0 || len(h.Dots) > maxSummaryDots ||
+			len(h.Context)*dotSize > len(b) {
 			t.Errorf("%x gives %+v", b, h)
 		}
 	})

@@ -9,19 +9,19 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A coordinator may lack acknowledged writes: it was away, or another node overtook it while it was late. So an iteration
-// asks R primaries of each slot, as a read of one key does. What all of them show is there. What only some show may
-// have been written, or removed, where the others have not heard of it yet: a read under the quorum tells.
+// A coordinator may miss acknowledged writes, because it was down, or was slow and another node took over. A scan
+// therefore reads R primaries of each slot, as a single-key read does. A key that all of them return exists. A key that
+// only some return may have a write or a delete that has not reached the others, and a quorum read resolves it.
 
-// readerScope is what a choice of readers depends on, beside the ring and the peers.
+// readerScope is the key under which an Assignment caches a choice of readers.
 type readerScope struct {
 	scope Scope
 	r     int
 }
 
-// readers are the nodes to ask about the slots of a scope, each with those that it is asked about: R primaries of a slot, or as many as
-// can be reached, the coordinator first.
-func (k *Keyspace) readers(scope Scope, slot object.Slot, choice quorum.Choice) (parts, error) {
+// readers returns the targets of a scan: R primaries of each slot, or as many as are reachable, starting with the
+// coordinator.
+func (k *Keyspace) readers(scope Scope, slot object.Slot, choice quorum.Choice) (targets, error) {
 	coordinators, err := k.scope(scope, slot, choice)
 	r := k.readStores(choice)
 	if err != nil || r <= 1 {
@@ -36,38 +36,38 @@ func (k *Keyspace) readers(scope Scope, slot object.Slot, choice quorum.Choice) 
 	key := readerScope{scope, r}
 	if a.readers[key] == nil {
 		if a.readers == nil {
-			a.readers = map[readerScope]parts{}
+			a.readers = map[readerScope]targets{}
 		}
 		a.readers[key] = k.chooseReaders(coordinators, r)
 	}
 	return a.readers[key], nil
 }
 
-// chooseReaders adds readers to the coordinators.
-func (k *Keyspace) chooseReaders(coordinators parts, r int) parts {
+// chooseReaders extends the coordinators to r readers per slot.
+func (k *Keyspace) chooseReaders(coordinators targets, r int) targets {
 	table := k.peers.Ring()
-	out := parts{}
+	out := targets{}
 	var tried []ring.NodeID
-	for of, set := range coordinators {
+	for to, set := range coordinators {
 		for slot := range object.Slot(object.Slots) {
 			if !set.Has(slot) {
 				continue
 			}
 			tried = tried[:0]
-			for id := of.id; id != "" && len(tried) < r; id = k.peers.PrimaryOf(table, slot, tried) {
+			for id := to.id; id != "" && len(tried) < r; id = k.peers.PrimaryOf(table, slot, tried) {
 				tried = append(tried, id)
-				out.add(part{id: id}, slot)
+				out.add(target{id: id}, slot)
 			}
 		}
 	}
 	return out
 }
 
-// doubtful are keys that some readers showed and others did not.
-type doubtful []object.Key
+// disputedKeys are keys that only some of their readers returned.
+type disputedKeys []object.Key
 
-// settle returns the names of those that exist.
-func (d doubtful) settle(ctx context.Context, k *Keyspace, choice quorum.Choice) (names []string, err error) {
+// resolve returns the names of the keys that exist according to a quorum read.
+func (d disputedKeys) resolve(ctx context.Context, k *Keyspace, choice quorum.Choice) (names []string, err error) {
 	if len(d) == 0 {
 		return nil, nil
 	}

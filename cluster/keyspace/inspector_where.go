@@ -12,53 +12,53 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Role is what a node is for a slot.
+// Role is a node's role for a slot.
 type Role string
 
 const (
 	// Primary is one of the slot's N replicas.
 	Primary Role = "primary"
-	// Pending will be one when the nodes that join and leave have done so, and gets every write.
+	// Pending becomes a primary once the ring change completes, and already receives every write.
 	Pending Role = "pending"
-	// Fallback stands in for a primary that is away.
+	// Fallback replaces a primary that is down.
 	Fallback Role = "fallback"
 )
 
-// Replica is what a node says of a key.
+// Replica is one node's report on a key.
 type Replica struct {
 	Node string
 	Role Role
-	// Err is why it did not say; nil when it did.
+	// Err is set if the node did not report.
 	Err     error
 	Holding Holding
 }
 
-// Where asks every node of a key's preference list what it holds of it, at one moment and without repairing anything: the
-// primaries first, then those that are to become primaries, then the fallbacks. It takes no longer than the request timeout.
+// Where queries every node of a key's preference list concurrently, without repairing anything. The result lists
+// primaries, then pending primaries, then fallbacks. It takes at most the request timeout.
 func (x *Inspector) Where(ctx context.Context, key object.Key) []Replica {
 	replicas := x.replicasOf(key.Slot())
-	type answer struct {
+	type response struct {
 		i       int
 		holding Holding
 		err     error
 	}
-	answers := make(chan answer, len(replicas))
+	responses := make(chan response, len(replicas))
 	payload := append([]byte{key.DB}, key.Name...)
 	for i := range replicas {
 		replicas[i].Err = fmt.Errorf("not asked: %w", coordinator.ErrClosed)
 		if replicas[i].Node == string(x.peers.Self) {
-			h, err := x.holding(key)
-			answers <- answer{i, h, err}
+			h, err := x.localSummary(key)
+			responses <- response{i, h, err}
 			continue
 		}
 		x.peers.Call(replicas[i].Node, peers.KindWhere, payload, x.peers.Settings().Timeout, func(r transport.Reply) {
-			h, err := holdingReply(r)
-			answers <- answer{i, h, err}
+			h, err := summaryReply(r)
+			responses <- response{i, h, err}
 		})
 	}
 	for range replicas {
 		select {
-		case a := <-answers:
+		case a := <-responses:
 			replicas[a.i].Holding, replicas[a.i].Err = a.holding, a.err
 		case <-ctx.Done():
 			return replicas
@@ -69,7 +69,7 @@ func (x *Inspector) Where(ctx context.Context, key object.Key) []Replica {
 	return replicas
 }
 
-// replicasOf lists the nodes to ask about a slot.
+// replicasOf lists the nodes to query for a slot.
 func (x *Inspector) replicasOf(slot object.Slot) []Replica {
 	table := x.peers.Ring()
 	var out []Replica
@@ -88,25 +88,25 @@ func (x *Inspector) replicasOf(slot object.Slot) []Replica {
 	return out
 }
 
-func holdingReply(r transport.Reply) (Holding, error) {
+func summaryReply(r transport.Reply) (Holding, error) {
 	switch {
 	case r.Err != nil:
 		return Holding{}, r.Err
 	case r.Status != coordinator.StatusOK:
 		return Holding{}, errors.New(string(r.Payload))
 	default:
-		return decodeHolding(r.Payload)
+		return decodeSummary(r.Payload)
 	}
 }
 
-// ServeWhere answers a peer.
+// ServeWhere handles KindWhere.
 func (x *Inspector) ServeWhere(payload []byte) ([]byte, error) {
 	if len(payload) == 0 {
 		return nil, coordinator.ErrMalformed
 	}
-	h, err := x.holding(object.Key{DB: payload[0], Name: string(payload[1:])})
+	h, err := x.localSummary(object.Key{DB: payload[0], Name: string(payload[1:])})
 	if err != nil {
 		return nil, err
 	}
-	return appendHolding(nil, &h), nil
+	return appendSummary(nil, &h), nil
 }

@@ -1,0 +1,255 @@
+package keyspace
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// Eviction selects the keys that an in-memory store removes when it is full, like Redis's maxmemory-policy.
+type Eviction struct {
+	// Evicts is false if no key may be evicted.
+	Evicts bool
+	// Volatile restricts eviction to keys with a deadline.
+	Volatile bool
+	// By is the eviction order.
+	By EvictionOrder
+}
+
+// EvictionOrder is the order in which keys are evicted.
+type EvictionOrder uint8
+
+const (
+	// AtRandom evicts in random order.
+	AtRandom EvictionOrder = iota
+	// LeastRecent evicts the least recently used keys first.
+	LeastRecent
+	// LeastFrequent evicts the least frequently used keys first.
+	LeastFrequent
+	// SoonestDeadline evicts the keys that expire soonest first.
+	SoonestDeadline
+)
+
+// Like Redis, eviction samples keys and removes the lowest-scoring ones of each sample.
+const (
+	// A sample has evictSample keys, in runs of evictRun adjacent keys. Keys are in hash order, so adjacent keys are as
+	// random as any, and cheaper to find.
+	evictSample, evictRun = 512, 128
+	// One in evictShare keys of a sample is evicted.
+	evictShare = 4
+	// evictPause is how long to wait when nothing could be evicted.
+	evictPause = 100 * time.Millisecond
+	// After evictTries consecutive samples without an evictable key, the sweeper assumes that there is none.
+	evictTries = 3
+)
+
+// candidate is a key that may be evicted.
+type candidate struct {
+	key   object.Key
+	score float64 // the lowest is evicted first
+}
+
+// sample is a sample of the keys in the slots that this node coordinates.
+type sample struct {
+	live       []candidate
+	tombstones []object.Key // deleted keys that still take up space
+}
+
+// Evict removes keys from the slots that this node coordinates whenever its store is over its memory limit, until the
+// node stops. Keys are removed by ordinary quorum deletes, so that replicas stay equal. A standalone node has no
+// replicas to inform, so it purges keys and tombstones instead.
+func (w *Sweeper) Evict() {
+	for {
+		select {
+		case <-w.peers.Context().Done():
+			return
+		case <-w.store.Pressed():
+		}
+		for missed := 0; w.peers.Context().Err() == nil && w.store.Room() < 0; {
+			if w.evictSome() {
+				missed = 0
+				w.exhausted.Store(false)
+				continue
+			}
+			missed++
+			w.exhausted.Store(missed >= evictTries)
+			w.peers.Sleep(evictPause)
+		}
+		w.exhausted.Store(false)
+	}
+}
+
+// Evicting reports whether eviction can be expected to free space. It is true even before the first eviction, because a
+// few large writes can fill the store before the sweeper runs.
+func (w *Sweeper) Evicting() bool { return w.policy().Evicts && !w.exhausted.Load() }
+
+// evictSome takes one sample and evicts its lowest-scoring keys. It reports whether anything was removed.
+func (w *Sweeper) evictSome() bool {
+	policy := w.policy()
+	slots := w.keyspace.Assignment().Slots[w.peers.Self]
+	if slots == nil {
+		return false
+	}
+	standalone := len(w.peers.Ring().Nodes()) == 1
+	s, err := w.sample(policy, slots, standalone)
+	if err != nil {
+		w.logger.Warn("looking for keys to evict", "error", err)
+		return false
+	}
+	slices.SortFunc(s.live, func(a, b candidate) int { return cmp.Compare(a.score, b.score) })
+	worst := s.live[:(len(s.live)+evictShare-1)/evictShare]
+	keys := make([]object.Key, len(worst))
+	for i := range worst {
+		keys[i] = worst[i].key
+	}
+	if !standalone {
+		return w.evicted(w.deleteEach(keys))
+	}
+	if len(s.tombstones) > 0 {
+		return len(w.purge(s.tombstones)) > 0
+	}
+	return w.evicted(w.purge(keys))
+}
+
+// evicted counts evicted keys and publishes their events. It reports whether there were any.
+func (w *Sweeper) evicted(gone []object.Key) bool {
+	w.Evicted.Add(uint64(len(gone)))
+	w.events.Ended(events.Evicted, "evicted", gone)
+	return len(gone) > 0
+}
+
+// sample finds keys that the policy may evict and, on a standalone node, tombstones.
+func (w *Sweeper) sample(policy Eviction, slots *engine.SlotSet, standalone bool) (s sample, err error) {
+	everything := policy.Evicts && !policy.Volatile
+	if policy.Evicts && policy.Volatile {
+		s.live, err = w.sampleVolatile(policy, slots)
+		if err != nil {
+			return s, err
+		}
+	}
+	if !everything && !standalone {
+		return s, nil
+	}
+	var positions [evictSample / evictRun]engine.Place
+	for i := range positions {
+		positions[i].Slot = object.Slot(rand.IntN(object.Slots))
+	}
+	err = w.store.Sample(slots, positions[:], evictRun, func(key object.Key, o *object.Object) {
+		switch {
+		case o.Tombstone():
+			s.tombstones = append(s.tombstones, key)
+		case everything:
+			s.live = append(s.live, candidate{key, w.score(policy, key, o)})
+		}
+	})
+	return s, err
+}
+
+// sampleVolatile finds keys with a deadline, starting at the earliest deadline or at a random one.
+func (w *Sweeper) sampleVolatile(policy Eviction, slots *engine.SlotSet) (found []candidate, err error) {
+	first, last, some, err := w.store.DueRange()
+	if err != nil || !some {
+		return nil, err
+	}
+	var from engine.DuePlace
+	if policy.By != SoonestDeadline {
+		from = engine.DueAt(first + rand.Int64N(last-first+1))
+	}
+	// Other nodes coordinate some of the keys, so more are read than are needed.
+	wrapped := from == nil
+	for pages := 0; pages < 4 && len(found) < evictSample; pages++ {
+		from, err = w.store.ScanDue(nil, math.MaxInt64-1, from, evictSample, func(key object.Key, o *object.Object) {
+			if slots.Has(key.Slot()) && o.Deadline() != object.NoDeadline && !o.Tombstone() {
+				found = append(found, candidate{key, w.score(policy, key, o)})
+			}
+		})
+		if err != nil || (from == nil && wrapped) {
+			break
+		}
+		wrapped = wrapped || from == nil
+	}
+	return found, err
+}
+
+// score ranks a key under a policy. Access statistics are local to this node, so the time of the latest write
+// approximates the accesses that other nodes have seen.
+func (w *Sweeper) score(policy Eviction, key object.Key, o *object.Object) float64 {
+	now := w.now().UnixMilli()
+	written := float64(o.LatestWrite())
+	table := w.usage.Table()
+	switch policy.By {
+	case LeastRecent:
+		if table != nil {
+			if idle, known := table.Idle(key, now); known {
+				return max(written, float64(now-idle.Milliseconds()))
+			}
+		}
+		return written
+	case LeastFrequent:
+		if table != nil {
+			// Among equally used keys, the one written earlier is evicted first.
+			return float64(table.Uses(key, now)) + written/math.MaxInt64
+		}
+		return written
+	case SoonestDeadline:
+		return float64(o.Deadline())
+	default:
+		return 0
+	}
+}
+
+// deleteEach deletes keys as DEL does, and returns those that existed. A key whose delete fails is left for a later
+// sample.
+func (w *Sweeper) deleteEach(keys []object.Key) (gone []object.Key) {
+	batch := make([]*coordinator.Command, len(keys))
+	for i, key := range keys {
+		batch[i] = KeyCommand("DEL", key, coordinator.Write|coordinator.Idempotent)
+		batch[i].Silent = true
+	}
+	if len(batch) > 0 {
+		w.keyspace.ExecuteHere(batch)
+	}
+	for i, c := range batch {
+		if c.Err == nil && string(c.Reply) == ":1\r\n" {
+			gone = append(gone, keys[i])
+		}
+	}
+	return gone
+}
+
+// purgeTask removes a key without leaving a tombstone.
+type purgeTask struct {
+	engine.Task
+	key object.Key
+}
+
+// Run purges the key.
+func (f *purgeTask) Run(access *engine.Access) { access.Forget(f.key) }
+
+// purge removes keys that no other node has, and returns those that existed.
+func (w *Sweeper) purge(keys []object.Key) (gone []object.Key) {
+	purges := make([]purgeTask, len(keys))
+	tasks := make([]*engine.Task, len(keys))
+	for i, key := range keys {
+		f := &purges[i]
+		f.key, f.Slot, f.Body = key, key.Slot(), f
+		tasks[i] = &f.Task
+	}
+	done := make(chan struct{})
+	if !w.store.Do(tasks, func() { close(done) }) {
+		<-done
+	}
+	for i, t := range tasks {
+		if len(t.Changes) > 0 {
+			gone = append(gone, keys[i])
+		}
+	}
+	return gone
+}

@@ -1,0 +1,107 @@
+package keyspace
+
+import (
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/events"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/throttle"
+)
+
+const (
+	// expireInterval is the interval between expiry passes.
+	expireInterval = 500 * time.Millisecond
+	// expireGrace is how long an expired key is kept. It is hidden from its deadline on, but a node whose clock is
+	// slightly behind may still extend the deadline.
+	expireGrace = time.Second
+	// expireNotifyDelay replaces both when expiry events are enabled.
+	expireNotifyDelay = 100 * time.Millisecond
+	// expireBatch is how many keys a standalone store purges at once, which a client may have to wait for. expireRound
+	// is how many keys are deleted in one quorum round trip, whose latency exceeds the cost of the keys.
+	expireBatch, expireRound = 256, 256
+)
+
+// expireDutyCycle pauses for half as long as a batch took, since compactions follow on another CPU, and for as long as
+// it took when the CPUs are contended.
+var expireDutyCycle = throttle.DutyCycle{RestRatio: 1, Uncontended: 4 * time.Millisecond}
+
+// Expire removes expired keys from the slots that this node coordinates, until the node stops. Keys that their
+// coordinator has not removed, because it is down or never learned of the deadline, are skipped and revisited on the
+// next pass.
+func (w *Sweeper) Expire() {
+	for w.peers.Sleep(w.expirePause()) {
+		if err := w.expirePass(); err != nil {
+			w.logger.Warn("looking for expired keys", "error", err)
+		}
+	}
+}
+
+// HoldWhile suspends the removal of expired keys while holds returns true.
+func (w *Sweeper) HoldWhile(holds func() bool) { w.held.Store(&holds) }
+
+func (w *Sweeper) isHeld() bool {
+	holds := w.held.Load()
+	return holds != nil && (*holds)()
+}
+
+// expirePause returns the delay before the next pass, and expireGrace how long ago a key must have expired.
+func (w *Sweeper) expirePause() time.Duration { return w.expireWithin(expireInterval) }
+
+func (w *Sweeper) expireGrace() time.Duration { return w.expireWithin(expireGrace) }
+
+func (w *Sweeper) expireWithin(limit time.Duration) time.Duration {
+	if w.events.Wants(events.Expired) {
+		return expireNotifyDelay
+	}
+	return limit
+}
+
+// expirePass makes one pass over the expired keys, pausing after each batch.
+func (w *Sweeper) expirePass() (err error) {
+	worker := expireDutyCycle.Start()
+	for pos := engine.DuePlace(nil); w.peers.Context().Err() == nil && !w.paused() && !w.isHeld(); {
+		pos, err = w.expireSome(pos)
+		if err != nil || pos == nil {
+			return err
+		}
+		worker.Yield(w.peers.Context())
+	}
+	return nil
+}
+
+// expireSome removes one batch and returns the position of the next, or nil if there is none. A standalone store purges
+// the keys. Otherwise they are removed by ordinary quorum deletes, so that replicas stay equal.
+func (w *Sweeper) expireSome(pos engine.DuePlace) (next engine.DuePlace, err error) {
+	until := w.now().Add(-w.expireGrace()).UnixMilli()
+	var expired []object.Key
+	if w.store.Sole() {
+		var gone []object.Key
+		gone, expired, next, err = w.store.ForgetDue(until, pos, expireBatch)
+		w.Expired.Add(uint64(len(gone)))
+		w.events.Ended(events.Expired, "expired", gone)
+	} else if slots := w.keyspace.Assignment().Slots[w.peers.Self]; slots != nil {
+		expired, next, err = w.store.DueIn(slots, until, pos, expireRound)
+	}
+	w.removeExpired(expired)
+	return next, err
+}
+
+// removeExpired removes those of the keys that have expired, and the expired fields of the others.
+func (w *Sweeper) removeExpired(keys []object.Key) {
+	if len(keys) == 0 {
+		return
+	}
+	batch := make([]*coordinator.Command, len(keys))
+	for i, key := range keys {
+		batch[i] = KeyCommand("kindred.expire", key, coordinator.Read|coordinator.Write|coordinator.Idempotent)
+	}
+	w.keyspace.ExecuteHere(batch)
+	for _, c := range batch {
+		// Failures are retried on the next pass.
+		if c.Err == nil && string(c.Reply) == ":1\r\n" {
+			w.Expired.Add(1)
+		}
+	}
+}
