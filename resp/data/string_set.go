@@ -141,7 +141,8 @@ func set(c *command.Call) {
 	if !proceed {
 		return
 	}
-	// A deadline that has passed since setMode leaves an expired value: a blind write cannot remove what it has not read.
+	// A deadline that has passed since setMode leaves an expired value: a blind write cannot remove what it has
+	// not read.
 	if at != object.NoDeadline && at <= c.Access.ExpiryTime() && seen == nil && c.Command.Mode&cluster.Read != 0 {
 		c.Access.Remove([]object.Key{key})
 	} else {

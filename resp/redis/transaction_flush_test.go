@@ -35,9 +35,10 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 			for i := range c.keys {
 				fill = append(fill, fmt.Sprint("k", i, " v"))
 			}
-			lines := []string{"flushall", "select 1", "set a 5", "select 0", strings.Join(fill, " "), "watch a", "multi"}
-			lines = append(append(lines, strings.Split(c.lines, "; ")...), "exec")
-			batch := batchOf(append(lines, "select 0", "dbsize", "mget a b c d", "select 1", "dbsize", "mget a b c d")...)
+			lines := []string{"flushall", "select 1", "set a 5", "select 0", strings.Join(fill, " "), "watch a"}
+			lines = append(lines, strings.Split("multi; "+c.lines+"; exec", "; ")...)
+			lines = append(lines, "select 0", "dbsize", "mget a b c d", "select 1", "dbsize", "mget a b c d")
+			batch := batchOf(lines...)
 			if ours, theirs := n.replies(t, n.session(), batch), redis.doAll(batch); !reflect.DeepEqual(ours, theirs) {
 				t.Errorf("%d keys, sole %t, %s:\nours   %v\ntheirs %v", c.keys, sole, c.lines, ours, theirs)
 			}
