@@ -68,7 +68,8 @@ func dialRedis(how *ClientFlags, address string) (*client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the Redis at %s: %w", address, err)
 	}
-	_, err = c.conn.Do("CLIENT", "NO-TOUCH", "ON") // so that eviction is not misled; older servers refuse it
+	_, _ = c.conn.Do("CLIENT", "NO-TOUCH", "ON") // so that eviction is not misled; older servers refuse it
+	_, err = c.conn.Do("PING")
 	switch text := replyError(err); {
 	case strings.HasPrefix(text, "NOAUTH"):
 		err = errors.New("it asks for a password: " + passwordHint)

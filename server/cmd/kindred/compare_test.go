@@ -200,6 +200,7 @@ func TestCompareLogsIn(t *testing.T) {
 		says, env, args string
 	}{
 		{1, "asks for a password", "", "redis://" + plain}, // Kindred's password is not sent to the Redis
+		{1, "KINDRED_FOLLOW_AUTH", "", "redis://" + plain},
 		{1, "WRONGPASS", "", "redis://:hidden@" + plain},
 		{1, "without a database", "", "redis://:hidden@" + plain + "/1"},
 		{0, "", "same", "redis://" + plain},
