@@ -62,8 +62,9 @@ func (a *subscriberPool) subscribe(port int) error {
 		return err
 	}
 	fd := -1
-	err = errors.Join(raw.Control(func(from uintptr) { fd, err = unix.Dup(int(from)) }), err)
-	if err != nil {
+	var dupErr error
+	err = raw.Control(func(from uintptr) { fd, dupErr = unix.Dup(int(from)) })
+	if err := errors.Join(err, dupErr); err != nil {
 		return err
 	}
 	a.conns = append(a.conns, fd)
