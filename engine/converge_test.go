@@ -8,13 +8,14 @@ import (
 
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // TestChangesBringTheObject gives another store what each change of a batch is sent as, and demands that it has the object then:
 // also where cells go into rows, or the key is removed and made anew, within the batch.
 func TestChangesBringTheObject(t *testing.T) {
 	seeds := uint64(15)
-	if testing.Short() {
+	if !testkit.Soak {
 		seeds = 2
 	}
 	for _, inline := range []int{-1, 0, 60, 2048} {

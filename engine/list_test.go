@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // listModel is a list as a slice.
@@ -170,7 +171,7 @@ func TestListsInRows(t *testing.T) {
 func TestQueueLeavesNothing(t *testing.T) {
 	const depth, batch = 100, 500
 	steps := 200_000
-	if testing.Short() {
+	if !testkit.Soak {
 		steps = 20_000
 	}
 	s := openOrdered(t)

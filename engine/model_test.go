@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // The model test runs random schedules of one object on several real stores: adds, removals and clears at any of them;
@@ -359,7 +360,7 @@ func runModel(t *testing.T, seed uint64, steps, inline int) error {
 
 func TestModel(t *testing.T) {
 	schedules := uint64(200)
-	if testing.Short() {
+	if !testkit.Soak {
 		schedules = 40
 	}
 	// With every cell in a row, with rows from the third cell on, and with all cells in one.

@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // cache is a client of a node that keeps what it has read until it is told of a change.
@@ -88,7 +89,7 @@ func (c *caching) get(node int, key string) {
 // Whatever happens to nodes and links, no client is left with something that it has read and that has changed.
 func TestCachesAmongFaults(t *testing.T) {
 	seeds := uint64(4)
-	if testing.Short() {
+	if !testkit.Soak {
 		seeds = 2 // of three nodes
 	}
 	for seed := range seeds {

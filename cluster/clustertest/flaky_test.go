@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // Clients of all nodes count on one key while links break. Each increment takes effect once, though the changes of others are on top of it, and no
 // client is shown one that is taken back.
 func TestOnceOverFlakyLinks(t *testing.T) {
 	rounds := 150
-	if testing.Short() {
+	if !testkit.Soak {
 		rounds = 10
 	}
 	for _, nodes := range []int{3, 4} {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -120,7 +121,7 @@ func TestNobodySeesHalf(t *testing.T) {
 func (i isolation) run(t *testing.T, c *clients, tag string) {
 	const writes, reads = 4, 12
 	meetings := 30
-	if testing.Short() {
+	if !testkit.Soak {
 		meetings = 6
 	}
 	read, failed := spread(i.read, tag, 0), false

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // Two clients ask for each of many locks at the same moment, through two nodes, again and again, while the third node dies and comes back. One of them has it at a
@@ -31,7 +32,7 @@ func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 
 // deaths is how often the third node dies. A broken rule costs a lock at some deaths only, so there are many where nodes are far apart and commands are few.
 func deaths(apart time.Duration) int {
-	if testing.Short() || apart == time.Millisecond {
+	if !testkit.Soak || apart == time.Millisecond {
 		return 4
 	}
 	return 32

@@ -5,6 +5,7 @@ package clustertest
 import (
 	"os"
 	"os/exec"
+	"sync"
 	"testing"
 )
 
@@ -38,12 +39,16 @@ func TestMutants(t *testing.T) {
 	}
 	run := func(scenario, broken string) error {
 		cmd := exec.Command(exe, "-test.count=1", "-test.run="+scenario)
-		cmd.Env = append(os.Environ(), "KINDRED_MUTANT="+broken)
+		cmd.Env = append(os.Environ(), "KINDRED_MUTANT="+broken, "KINDRED_SOAK=1") // some mutants need many rounds
 		return cmd.Run()
+	}
+	intact := map[string]func() error{} // each scenario runs once without a mutant
+	for _, scenario := range scenarios {
+		intact[scenario] = sync.OnceValue(func() error { return run(scenario, "") })
 	}
 	for broken, scenario := range scenarios {
 		t.Run(broken, func(t *testing.T) {
-			if err := run(scenario, ""); err != nil {
+			if err := intact[scenario](); err != nil {
 				t.Fatalf("%s fails with all rules kept: %v", scenario, err)
 			}
 			if run(scenario, broken) == nil {

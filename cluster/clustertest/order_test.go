@@ -7,13 +7,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 // What a client writes after an acknowledged write holds, however late nodes answer: no second run of the first undoes it. Links are slow now
 // and then, as between the processes of a machine that has too much to do. At times a node stalls for longer than writes wait for their coordinator.
 func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 	rounds := 400
-	if testing.Short() {
+	if !testkit.Soak {
 		rounds = 60
 	}
 	synctest.Test(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -179,7 +180,7 @@ func TestLongRepliesAreNotMixedUp(t *testing.T) {
 	}
 	lengths := []int{1, 100, 4 << 10, 9<<10 - 20, 16<<10 - 7, 16 << 10, 40_000, 64 << 10, 72 << 10, 200_000}
 	rounds := 60
-	if testing.Short() {
+	if !testkit.Soak {
 		rounds = 6
 	}
 	var clients sync.WaitGroup

@@ -20,7 +20,7 @@ import (
 // Half of them run on a store that has other replicas.
 func TestEffectsAgreeWithRedis8(t *testing.T) {
 	commands := 2000
-	if testing.Short() {
+	if !testkit.Soak {
 		commands /= 10
 	}
 	all := append(commandFamilies(),

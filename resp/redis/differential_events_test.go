@@ -25,7 +25,7 @@ func TestEventsAgreeWithRedis(t *testing.T) {
 }
 
 func compareEvents(t *testing.T, f *family, commands int) {
-	if testing.Short() {
+	if !testkit.Soak {
 		commands /= 10
 	}
 	n := newKeyspaceOver(t, engine.DefaultOptions())

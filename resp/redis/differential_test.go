@@ -38,7 +38,7 @@ func TestCommandsBehaveLikeRedis(t *testing.T) {
 
 // compareFamily compares replies with cells beside their objects and in rows, in RESP2 and RESP3. The family nil is all of them.
 func compareFamily(t *testing.T, f *family, commands int) {
-	if testing.Short() {
+	if !testkit.Soak {
 		commands /= 10
 	}
 	for i, proto := range []string{"2", "3"} {

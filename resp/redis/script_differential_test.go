@@ -44,7 +44,7 @@ func inScript(proto string, commands [][][]byte) [][]byte {
 func TestCommandsInScriptsBehaveLikeRedis(t *testing.T) {
 	testkit.NeedRedis(t)
 	rounds := 3000
-	if testing.Short() {
+	if !testkit.Soak {
 		rounds /= 5
 	}
 	for i, proto := range []string{"2", "3"} {

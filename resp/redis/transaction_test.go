@@ -64,7 +64,7 @@ func TestKeyThatExpiresInATransaction(t *testing.T) {
 func TestTransactionsBehaveLikeRedis(t *testing.T) {
 	testkit.NeedRedis(t)
 	rounds := 4000
-	if testing.Short() {
+	if !testkit.Soak {
 		rounds /= 10
 	}
 	for i, proto := range []string{"2", "3"} {

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kindredkv/kindred/internal/testkit"
 )
 
 var (
@@ -23,15 +25,18 @@ var (
 	once    = flag.Bool("once", true, "check that each command takes effect once, even when processes are paused")
 )
 
-// shortSeeds is how many seeds a plain go test runs.
-const shortSeeds = 100
+// shortSeeds is how many seeds a plain go test runs, and soakSeeds how many `make soak` runs.
+const shortSeeds, soakSeeds = 20, 100
 
 // TestSeeds runs simulations, each in a process of its own: this binary again.
 func TestSeeds(t *testing.T) {
 	n, brief := *seeds, false
 	if n == 0 {
 		n, brief = shortSeeds, true
-		if testing.Short() {
+		switch {
+		case testkit.Soak:
+			n = soakSeeds
+		case testing.Short():
 			n = 4 // also for the race detector, which takes several times as long
 		}
 	}
