@@ -5,10 +5,10 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// Announced are the addresses that clients are told for a node.
+// Announced holds the addresses that a node advertises to clients.
 type Announced = membership.Announced
 
-// Announce changes those of this node, and tells the other nodes.
+// Announce changes this node's advertised addresses and gossips them.
 func (n *Node) Announce(a Announced) error {
 	if own, _ := n.peers.Record(n.peers.Self); own.Announced == a {
 		return nil
@@ -19,18 +19,18 @@ func (n *Node) Announce(a Announced) error {
 	})
 }
 
-// Presence is what cluster and Sentinel clients need to know of a node beside its NodeStatus.
+// Presence is what cluster and Sentinel clients need to know about a node in addition to its NodeStatus.
 type Presence struct {
-	// Started is when its process began, in Unix milliseconds; 0 when it does not say.
+	// Started is the start time of its process in Unix milliseconds, or 0 if unknown.
 	Started   int64
 	Announced Announced
 }
 
-// Presence is zero for an unknown node.
+// Presence returns the Presence of a node, which is zero if the node is unknown.
 func (n *Node) Presence(id string) Presence {
 	r, _ := n.peers.Record(ring.NodeID(id))
 	return Presence{r.Started, r.Announced}
 }
 
-// News is closed when Status or Presence may show other nodes, states or addresses than before.
+// Updates returns a channel that is closed when the nodes, states or addresses in Status or Presence may have changed.
 func (n *Node) News() <-chan struct{} { return n.peers.News() }

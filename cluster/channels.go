@@ -12,13 +12,13 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Deliveries give published messages to clients of this node: see channels.Options.
+// Deliveries are the callbacks that deliver published messages to this node's clients: see pubsub.Options.
 type Deliveries struct {
 	Deliver    func(to *subscription.Topic, m pubsub.Message)
 	Begin, End func()
 }
 
-// Channels has what clients are subscribed to, and publishes messages.
+// Channels returns the pub/sub service.
 func (n *Node) Channels() *pubsub.Service { return n.channels }
 
 func (n *Node) newChannels(d Deliveries) *pubsub.Service {
@@ -29,7 +29,7 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 		Deliver: d.Deliver, Begin: d.Begin, End: d.End, Logger: n.logger, Published: n.logPublished,
 		Self:         n.peers.Self,
 		KnowsForeign: func(id ring.NodeID) bool { return n.peers.Speaks(string(id), transport.VersionClusterAdmin) },
-		// The transport is made later.
+		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.CallParts(string(id), kind, 0, payload, timeout, done)
 		},
@@ -40,7 +40,7 @@ func (n *Node) newChannels(d Deliveries) *pubsub.Service {
 	})
 }
 
-// publishEvent publishes what happened to a key.
+// publishEvent publishes a keyspace event.
 func (n *Node) publishEvent(slot object.Slot, channel, message []byte) {
 	master := cmp.Or(n.peers.PrimaryOf(n.peers.Ring(), slot, nil), n.peers.Self)
 	n.channels.PublishEvent(pubsub.Message{Kind: subscription.Channel, Channel: channel, Payload: message}, master)

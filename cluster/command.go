@@ -4,13 +4,13 @@ import (
 	"github.com/kindredkv/kindred/cluster/coordinator"
 )
 
-// What a command is, and what may become of it, is told where commands are run.
+// Aliases, so that the protocol layer need not import package coordinator, where they are documented.
 type (
 	// Command is one command on keys of one slot.
 	Command = coordinator.Command
-	// Rest is the part of a command's reply that is not there yet.
-	Rest = coordinator.Rest
-	// Pieces are a Rest that is in memory.
+	// Remainder is the part of a reply that has not been produced yet.
+	Remainder = coordinator.Rest
+	// Pieces is a Remainder held in memory.
 	Pieces = coordinator.Pieces
 	// Mode says what a command does to its keys.
 	Mode = coordinator.Mode
@@ -25,7 +25,7 @@ const (
 	Idempotent = coordinator.Idempotent
 	Untouched  = coordinator.Untouched
 	Paged      = coordinator.Paged
-	AtOnce     = coordinator.AtOnce
+	AtOnce     = coordinator.Atomic
 	Replay     = coordinator.Replay
 )
 

@@ -14,13 +14,16 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Status describes the cluster as this node sees it. Nodes are in the order of their ids. This node is among them even when it is no member
-// any more.
+// Status describes the cluster as this node sees it. Nodes are sorted by id, and include this node even if it has been
+// removed.
 func (n *Node) Status() Status {
 	records := slices.Clone(n.peers.Records())
 	slices.SortFunc(records, func(a, b membership.Record) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	assigned := n.keyspace.Assignment()
-	s := Status{RingVersion: n.peers.Ring().Version(), Stats: n.Stats(), WithoutQuorum: assigned.WithoutQuorum(n.peers.Settings().Quorum)}
+	s := Status{
+		RingVersion: n.peers.Ring().Version(), Stats: n.Stats(),
+		WithoutQuorum: assigned.WithoutQuorum(n.peers.Settings().Quorum),
+	}
 	s.Serves, s.Settling = n.reachesQuorum() == nil, n.settling()
 	for _, r := range records {
 		if r.State == ring.Removed && r.ID != n.peers.Self {
@@ -40,7 +43,8 @@ func nodeStatus(n *Node, r membership.Record, assigned *keyspace.Assignment) Nod
 		Port: int(r.Port), ClusterPort: int(r.ClusterPort), PeerPort: int(r.PeerPort),
 		GossipPort: int(r.GossipPort), HTTPPort: int(r.HTTPPort),
 		Zone: r.Zone, Weight: int(r.Weight), State: stateOf(&r),
-		Alive: r.ID == n.peers.Self || n.peers.Up(string(r.ID)), Replicated: assigned.Replicated[r.ID], Version: r.Software,
+		Alive:      r.ID == n.peers.Self || n.peers.Up(string(r.ID)),
+		Replicated: assigned.Replicated[r.ID], Version: r.Software,
 		ClockAhead: n.peers.ClockAhead(string(r.ID)),
 	}
 	if set := assigned.Slots[r.ID]; set != nil {
@@ -55,7 +59,8 @@ func nodeStatus(n *Node, r membership.Record, assigned *keyspace.Assignment) Nod
 	return out
 }
 
-// stateOf is a node's state in a word. A member whose store lacks data is being filled, though it holds its place.
+// stateOf returns a node's state as one word. A member that is bootstrapping a new store is "filling"; it keeps its
+// ring position.
 func stateOf(r *membership.Record) string {
 	if r.Lacks && r.State != ring.Joining {
 		return "filling"
@@ -63,7 +68,7 @@ func stateOf(r *membership.Record) string {
 	return r.State.String()
 }
 
-// Stats are the counters of the quorum paths.
+// Stats returns the replication counters.
 func (n *Node) Stats() Stats {
 	c, hints := &n.coordinator.Stats, n.hints.Stats()
 	return Stats{
@@ -99,8 +104,9 @@ func (n *Node) Preference(slot object.Slot) (primaries, fallbacks []string) {
 	return primaries, fallbacks
 }
 
-// WaitReplicas returns how many other nodes have applied all that this node sent them before the call. It returns when
-// want have, or when ctx ends. Writes that this node forwarded are with their coordinators and are not part of it.
+// WaitReplicas returns how many other nodes have applied everything that this node sent them before the call. It
+// returns once want nodes have, or when ctx ends. Writes that this node forwarded to other coordinators are not
+// covered.
 func (n *Node) WaitReplicas(ctx context.Context, want int) (int, error) {
 	records := n.peers.Records()
 	answers := make(chan bool, len(records))
@@ -128,10 +134,10 @@ func (n *Node) WaitReplicas(ctx context.Context, want int) (int, error) {
 	return got, nil
 }
 
-// Sync returns when all that this node has acknowledged is on its disk.
+// Sync returns when everything that this node has acknowledged is on its disk.
 func (n *Node) Sync(context.Context) error { return n.store.Sync() }
 
-// Share is this node's weight and zone, as they are to be when the change under way is done.
+// Share returns the weight and zone that this node will have after the current ring change.
 func (n *Node) Share() (weight int, zone string) {
 	r, _ := n.peers.Record(n.peers.Self)
 	if r.NextWeight > 0 {
@@ -143,7 +149,7 @@ func (n *Node) Share() (weight int, zone string) {
 // ID is this node's id.
 func (n *Node) ID() string { return string(n.peers.Self) }
 
-// Serving reports why this node should get no clients, nil when it should: it is no member, it is being filled, or it
+// Serving returns nil if this node should receive clients, or else the reason: it is not a member, is bootstrapping, or
 // reaches too few nodes for a quorum even with fallbacks.
 func (n *Node) Serving() error {
 	if n.peers.IsRemoved(n.peers.Self) {
@@ -167,7 +173,7 @@ func (n *Node) Serving() error {
 	return n.reachesQuorum()
 }
 
-// reachesQuorum reports why this node reaches too few nodes for sloppy quorums, nil when it reaches enough.
+// reachesQuorum returns an error if this node reaches too few nodes for sloppy quorums.
 func (n *Node) reachesQuorum() error {
 	table := n.peers.Ring()
 	primaries := table.Primaries(0)
@@ -193,7 +199,8 @@ func (n *Node) Ready() error {
 		primaries := table.Primaries(slot)
 		up, within := n.peers.Reachable(primaries), n.peers.Settings().Quorum.Within(len(primaries))
 		if up < int(max(within.R, within.W)) {
-			return fmt.Errorf("slot %d has %d of %d primaries, too few for R=%d W=%d", slot, up, len(primaries), within.R, within.W)
+			return fmt.Errorf("slot %d has %d of %d primaries, too few for R=%d W=%d",
+				slot, up, len(primaries), within.R, within.W)
 		}
 	}
 	return nil

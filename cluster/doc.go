@@ -1,22 +1,27 @@
-// Package cluster is what the protocol layer calls: it brings a command to the coordinator of its slot, runs it there
-// under its quorum, and describes the ring. A Node puts the parts together; face.go lists what it can do, and which part does it.
+// Package cluster is the interface that the protocol layer calls. It routes a command to the coordinator of its slot,
+// runs it there under its quorum, and describes the ring. Node only wires the subpackages together; api.go lists its
+// operations. DESIGN.md has the invariants and the reasons.
 //
-// The way of a command: Node.Execute takes a batch, the commands of one read of a client connection. Those whose slot
-// this node coordinates go to the coordinator package; the others are forwarded (route), one frame for each other node. The
-// coordinator consults R stores, runs the command against its own store, sends what changed to the other replicas and
-// answers when W stores have it.
+// To follow a command, start at Node.Execute. It takes a batch: the commands from one read of a client connection.
+// Package route forwards those that other nodes coordinate, in one frame per node, and passes the others to package
+// coordinator. The coordinator reads from R stores, runs the command against its own store, replicates the changes, and
+// replies when W stores have them. To follow a transaction over several slots, start at Node.RunTxn.
 //
-// The parts, from the ground up:
+// The subpackages, from the bottom up:
 //
-//	ring, quorum            where slots are, and how many stores a command takes
-//	transport, membership   connections between nodes, and which there are
-//	coordinator             a command under its quorum; once, turns and transact for commands that run once, and for several keys
-//	peers                   what this node knows of the others, and how it asks them
-//	route                   the way to the coordinator, and on to the next when it is late
-//	keyspace, sweep         SCAN and its kin; expired and evicted keys
-//	watch, channels, events clients that wait for keys, and messages
-//	hint, antientropy       what brings replicas together again
-//	reshape, rebalance      changes of the ring: asked for, and carried out
-//	identity, inspect       whether a node is what it says, and what each replica holds of a key
-//	databases, register     what all nodes have in common
+//	ring, quorum           slot placement and quorum arithmetic
+//	transport, membership  connections between nodes, and gossip
+//	peers                  this node's view of the others
+//	dedup, locks           request ids and key locks
+//	coordinator            quorum reads and writes, and the replica's side of them
+//	route                  choice of the coordinator, hedging and failover
+//	transaction            transactions on keys of several slots
+//	keyspace               SCAN and similar commands, expiry and eviction
+//	blocking               clients that wait for keys
+//	pubsub, subscription   published messages
+//	events, feed           keyspace events, cache invalidation, MONITOR and change logs
+//	hints, antientropy     hinted handoff and background repair
+//	transfer, rebalance    bulk data transfer and ring changes
+//	metadata               cluster-wide settings and the database mapping
+//	backup                 backups
 package cluster

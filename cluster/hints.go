@@ -6,15 +6,15 @@ import (
 	"github.com/kindredkv/kindred/cluster/hints"
 )
 
-// HintSettings are what a node can change of the replay of hints while it runs.
+// HintSettings are the hinted handoff settings that can change at run time.
 type HintSettings struct {
-	// Rate is how many bytes of hints a second are sent; 0 pauses it.
+	// Rate limits hint delivery, in bytes per second; 0 pauses it.
 	Rate int64
-	// MaxAge is the age from which on a hint is let go when other primaries have what it holds.
+	// MaxAge is the age after which a hint is dropped, provided that other primaries have its content.
 	MaxAge time.Duration
 }
 
-// newReplayer makes what delivers the hints of this node's store.
+// newReplayer builds the replayer for this node's hints.
 func (n *Node) newReplayer(settings func() HintSettings) *hints.Replayer {
 	return hints.New(hints.Options{
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
@@ -25,15 +25,15 @@ func (n *Node) newReplayer(settings func() HintSettings) *hints.Replayer {
 	})
 }
 
-// HintStatus is what a node keeps for others.
+// HintStatus describes the hints that a node holds.
 type HintStatus struct {
-	// Keys is the number of hints, Bytes what they take.
+	// Keys is the number of hints, and Bytes their size.
 	Keys, Bytes int64
-	// Owners are the nodes that they are owed to, by id.
+	// Owners are the nodes that the hints are for, sorted by id.
 	Owners []HintOwner
 }
 
-// HintOwner is what a node keeps for another.
+// HintOwner describes the hints held for one node.
 type HintOwner struct {
 	ID          string
 	Keys, Bytes int64
@@ -42,7 +42,7 @@ type HintOwner struct {
 	hints.Status
 }
 
-// HintStatus tells what this node keeps for others.
+// HintStatus describes the hints that this node holds.
 func (n *Node) HintStatus() HintStatus {
 	stats := n.store.HintStats()
 	out := HintStatus{Keys: stats.Keys, Bytes: stats.Bytes}

@@ -14,12 +14,12 @@ func (n *Node) newMonitor(show func(lines []byte, here bool)) *feed.Monitor {
 	}
 	return feed.NewMonitor(feed.MonitorOptions{
 		Show: show, Logger: n.logger,
-		// The transport is made later.
+		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)
 		},
 	})
 }
 
-// Monitor tells clients of the commands that are run.
+// Monitor returns the feed of executed commands, for MONITOR.
 func (n *Node) Monitor() *feed.Monitor { return n.monitor }

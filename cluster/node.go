@@ -30,7 +30,7 @@ import (
 	"github.com/kindredkv/kindred/engine/usage"
 )
 
-// Options are the parts and settings of a cluster node.
+// Options are the dependencies and settings of a cluster node.
 type Options struct {
 	// Store is the local store. It outlives the node.
 	Store *engine.Store
@@ -38,95 +38,96 @@ type Options struct {
 	Runner Runner
 	// Settings are read for every batch.
 	Settings func() coordinator.Settings
-	// RepairRate is how many bytes a second repair may take; 0 pauses it.
+	// RepairRate limits anti-entropy, in bytes per second; 0 pauses it.
 	RepairRate func() int64
-	// Hints bound the replay of hints.
+	// Hints returns the limits of hinted handoff.
 	Hints func() HintSettings
-	// HandoffRate is how many bytes a second of data this node may take or give when the ring changes; 0 pauses that. nil:
-	// no bound.
+	// HandoffRate limits the data that this node sends or receives in a ring change, in bytes per second; 0 pauses the
+	// transfer. If nil, there is no limit.
 	HandoffRate func() int64
-	// Backlog bounds, to begin with, the memory for the latest changes of large collections, in bytes.
+	// Backlog is the initial memory limit for recent deltas of large collections, in bytes.
 	Backlog int64
-	// ReapPause is the mean pause between two attempts to reap tombstones; 0: 5 s.
+	// ReapPause is the mean interval between attempts to reap tombstones; 0 means 5 s.
 	ReapPause time.Duration
-	// Transport has all but the handler, the events and the clock.
+	// Transport configures the peer transport. Start sets its handler, events and clock.
 	Transport transport.Options
-	// Membership has all but the events.
+	// Membership configures gossip. Start sets its events.
 	Membership membership.Options
-	// Founder lets this node begin the cluster when none of the nodes that join is a member yet: it was named a seed
-	// itself. A node whose record says member at the start needs no leave.
+	// Founder allows this node to found the cluster if none of the joining nodes is a member yet. It is set for a node
+	// that is among its own seeds. A node whose record already says member does not need it.
 	Founder bool
-	// Standby has a node that joins wait until it is told to take part in the ring.
+	// Standby makes a joining node wait until an operator adds it to the ring.
 	Standby bool
-	// Removed is told that the cluster removed this node before it started. It must not wait for the node's end. nil: nobody is.
+	// Removed, if set, is called if the cluster removed this node before it started. It must not wait for the node to
+	// stop.
 	Removed func()
-	// OtherCluster is told, perhaps more than once, that this node has been a cluster of its own and is to join another. It must not wait
-	// for the node's end. nil: nobody is.
+	// OtherCluster, if set, is called, possibly repeatedly, if this node formed a cluster of its own and is now to join
+	// another. It must not wait for the node to stop.
 	OtherCluster func()
-	// Duplicate is told that most others refuse this node, for another process with its id answers them. It is called again while that
-	// lasts, and must not wait for the node's end. nil: nobody is.
+	// Duplicate, if set, is called repeatedly while most peers refuse this node because another process has its id. It
+	// must not wait for the node to stop.
 	Duplicate func(error)
-	// Eviction is what happens when a store in memory holds too much; nil: nothing.
+	// Eviction, if set, returns the eviction policy of an in-memory store.
 	Eviction func() keyspace.Eviction
-	// Usage is what is known of the uses of keys; nil: nothing.
+	// Usage, if set, tracks how keys are used.
 	Usage *usage.Tracker
-	// Deliveries take what is published; the zero value: nobody does.
+	// Deliveries receive published messages. The zero value discards them.
 	Deliveries Deliveries
-	// Caches are told of keys that change; the zero value: nobody is.
+	// Caches are notified of changed keys. The zero value ignores them.
 	Caches Caches
-	// Describe makes the effects of writes that Redis replicas are sent. nil: there can be none.
+	// Describe renders writes as commands for Redis replicas. If nil, no Redis replica can attach.
 	Describe changelog.Describer
-	// Monitor is told of the commands that are run: see monitor.MonitorOptions. nil: nobody is.
+	// Monitor, if set, receives the executed commands: see feed.MonitorOptions.
 	Monitor func(lines []byte, here bool)
-	// Errand runs commands of a user for another node, within the timeout: see Errand. nil: they are refused.
+	// ServeForwarded runs a user's commands for another node within the timeout: see Node.Forward. If nil, such
+	// requests are refused.
 	Errand func(user string, commands []byte, timeout time.Duration) ([]byte, error)
-	// Paused reports that clients are paused, and so keys are not to expire; nil: never.
+	// Paused, if set, reports whether clients are paused, in which case keys must not expire.
 	Paused func() bool
-	// Events are the classes of what happens to keys that is published; nil: none.
+	// Events, if set, returns the classes of keyspace events to publish.
 	Events func() events.Class
 	// Now is the wall clock.
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Node is a member of the cluster, as the protocol layer sees it: it puts its parts together, and each does one thing. Its methods may be called
-// from any goroutine.
+// Node is a cluster member as the protocol layer sees it. It is safe for concurrent use.
 type Node struct {
 	store  *engine.Store
 	now    func() time.Time
 	logger *slog.Logger
 
-	peers       *peers.Peers             // what is known of the others
+	peers       *peers.Peers             // this node's view of the others
 	coordinator *coordinator.Coordinator // runs commands under their quorums
-	router      *route.Router            // brings them to their coordinators
-	steps       *transaction.Runner      // what works on several keys at once
-	keyspace    *keyspace.Keyspace       // what is about many keys
-	sweeper     *keyspace.Sweeper        // expired and evicted keys
+	router      *route.Router            // sends commands to their coordinators
+	txns        *transaction.Runner      // multi-key transactions
+	keyspace    *keyspace.Keyspace       // SCAN, DBSIZE, FLUSHALL and similar commands
+	sweeper     *keyspace.Sweeper        // expiry and eviction
 	waiting     *blocking.Service        // clients that wait for keys
 	channels    *pubsub.Service          // published messages
-	feed        *feed.Keys               // keys that change, for clients that cache them
+	feed        *feed.Keys               // invalidation of client-side caches
 	tail        *feed.ChangeLog          // the change logs, for Redis replicas
-	monitor     *feed.Monitor            // commands, for clients that watch them
-	events      *events.Announcer        // what happens to keys
+	monitor     *feed.Monitor            // executed commands, for MONITOR
+	events      *events.Announcer        // keyspace events
 	databases   *metadata.Swapper
-	lead        *route.Handover    // from when on nodes coordinate
+	handover    *route.Handover    // decides when a node starts to coordinate
 	register    *metadata.Register // settings that all nodes share
 
-	hints      *hints.Replayer       // delivers what is kept for others
-	repair     *antientropy.Repairer // among replicas of one ring
-	repairRate func() int64
-	copies     *transfer.Copies // objects that are too large for a message
-	planner    *rebalance.Planner
-	rebalancer *rebalance.Rebalancer
-	guard      *peers.Guard
-	inspector  *keyspace.Inspector
-	errand     func(user string, commands []byte, timeout time.Duration) ([]byte, error)
+	hints        *hints.Replayer       // hinted handoff
+	repair       *antientropy.Repairer // anti-entropy
+	repairRate   func() int64
+	copies       *transfer.Copies // objects that are too large for a message
+	planner      *rebalance.Planner
+	rebalancer   *rebalance.Rebalancer
+	guard        *peers.Guard
+	inspector    *keyspace.Inspector
+	runForwarded func(user string, commands []byte, timeout time.Duration) ([]byte, error)
 }
 
-// Start makes this node a member: alone, or of the cluster that its membership options name.
+// Start starts a node: standalone, or as a member of the cluster that its membership options name.
 func Start(o Options) (*Node, error) {
-	n := &Node{store: o.Store, now: o.Now, logger: o.Logger, repairRate: o.RepairRate, errand: o.Errand}
-	if err := n.meet(&o); err != nil {
+	n := &Node{store: o.Store, now: o.Now, logger: o.Logger, repairRate: o.RepairRate, runForwarded: o.Errand}
+	if err := n.initPeers(&o); err != nil {
 		return nil, err
 	}
 	if err := n.build(&o); err != nil {
@@ -147,8 +148,8 @@ func Start(o Options) (*Node, error) {
 	return n, nil
 }
 
-// meet makes what the node knows of the others: nothing but itself, to begin with.
-func (n *Node) meet(o *Options) error {
+// initPeers creates the peer table, which at first contains only this node.
+func (n *Node) initPeers(o *Options) error {
 	self := &o.Membership.Self
 	lacks, err := rebalance.FindLacking(o.Store, self)
 	if err != nil {
@@ -159,7 +160,8 @@ func (n *Node) meet(o *Options) error {
 	}
 	oddities := &peers.Oddities{Self: self.ID, Logger: o.Logger}
 	n.peers = peers.New(peers.Options{
-		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, Lacks: lacks, Now: o.Now, Logger: o.Logger,
+		Self: self.ID, Store: o.Store, Settings: o.Settings, Backlog: o.Backlog, Lacks: lacks,
+		Now: o.Now, Logger: o.Logger,
 		News: func(records []membership.Record) {
 			oddities.Look(records)
 			if n.waiting != nil {
@@ -170,7 +172,7 @@ func (n *Node) meet(o *Options) error {
 	return nil
 }
 
-// build makes the parts, each from those that it needs.
+// build creates the components in dependency order.
 func (n *Node) build(o *Options) (err error) {
 	if n.register, err = n.newRegister(); err != nil {
 		return err
@@ -185,22 +187,25 @@ func (n *Node) build(o *Options) (err error) {
 		Store: o.Store, Peers: n.peers, Kind: peers.KindCopies, Takes: n.peers.Holds, Go: n.peers.Go, Logger: o.Logger,
 	})
 	n.coordinator = coordinator.New(coordinator.Options{
-		Self: n.peers.Self, Store: o.Store, Peers: n.peers, Ring: n.peers.Ring, Runner: o.Runner, Settings: o.Settings, Logger: o.Logger,
-		Lacks:    n.peers.Lacks,
-		Events:   events.NewOrder(n.events.Happened),
-		Leads:    n.leads,
-		Agree:    n.peers.Agree,
-		CopyFrom: n.copies.FetchBeside,
-		CopyTo:   n.copies.PushBeside,
-		Missed:   func(peer ring.NodeID, slots *engine.SlotSet) { n.repair.Touch(slots, peer) },
+		Self: n.peers.Self, Store: o.Store, Peers: n.peers, Ring: n.peers.Ring, Runner: o.Runner,
+		Settings: o.Settings, Logger: o.Logger,
+		Incomplete:  n.peers.Lacks,
+		Events:      events.NewOrder(n.events.Happened),
+		Coordinates: n.coordinates,
+		Agree:       n.peers.Agree,
+		CopyFrom:    n.copies.FetchBeside,
+		CopyTo:      n.copies.PushBeside,
+		Missed:      func(peer ring.NodeID, slots *engine.SlotSet) { n.repair.Touch(slots, peer) },
 	})
 	n.router = route.New(route.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator})
-	n.steps = n.newSteps()
-	n.keyspace = keyspace.New(keyspace.Options{Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
+	n.txns = n.newTxnRunner()
+	n.keyspace = keyspace.New(keyspace.Options{
+		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Router: n.router, Now: o.Now,
 		Flushing: func() { n.feed.Forget() }, // at once, rather than key by key
 	})
 	n.sweeper = keyspace.NewSweeper(keyspace.SweeperOptions{
-		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage, Now: o.Now, Logger: o.Logger,
+		Peers: n.peers, Store: o.Store, Keyspace: n.keyspace, Events: n.events, Eviction: o.Eviction, Usage: o.Usage,
+		Now: o.Now, Logger: o.Logger,
 		Paused: o.Paused,
 	})
 	if n.repair, err = n.newRepairer(o, o.RepairRate, n.coordinator.CatchUp); err != nil {
@@ -209,7 +214,7 @@ func (n *Node) build(o *Options) (err error) {
 	if o.HandoffRate == nil {
 		o.HandoffRate = func() int64 { return math.MaxInt64 }
 	}
-	// It compares at a rate of its own when the ring changes, and does nothing by itself.
+	// A second repairer compares replicas during ring changes, at the handoff rate. It has no background loop.
 	comparing, err := n.newRepairer(o, o.HandoffRate, nil)
 	if err != nil {
 		return err
@@ -221,10 +226,11 @@ func (n *Node) build(o *Options) (err error) {
 	n.tail = n.newTail(o.Describe)
 	n.monitor = n.newMonitor(o.Monitor)
 	n.databases = metadata.NewSwapper(n.peers, metadata.SwapHooks{Changed: n.feed.ForgetHere, Moved: n.waiting.Moved})
-	n.lead = n.newLead()
+	n.handover = n.newHandover()
 	n.planner = rebalance.NewPlanner(n.peers, o.Store, o.Logger)
 	n.rebalancer = rebalance.New(rebalance.Options{
-		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies, Founder: o.Founder, Removed: o.Removed,
+		Peers: n.peers, Store: o.Store, Coordinator: n.coordinator, Handoff: comparing, Copies: n.copies,
+		Founder: o.Founder, Removed: o.Removed,
 		Logger: o.Logger,
 	})
 	n.guard = peers.NewGuard(peers.GuardOptions{
@@ -234,11 +240,13 @@ func (n *Node) build(o *Options) (err error) {
 	return nil
 }
 
-// connect opens the peer port, and has the node look for the others.
+// connect opens the peer port and starts gossip.
 func (n *Node) connect(o *Options) (err error) {
 	o.Transport.Handler, o.Transport.Now = n, o.Now
 	o.Transport.Refuses = func(id string) bool { return n.peers.IsRemoved(ring.NodeID(id)) }
-	o.Transport.Events = transport.Events{Up: n.peerUp, Down: n.peerDown, Second: n.guard.TellDuplicate, Duplicate: n.guard.Taken}
+	o.Transport.Events = transport.Events{
+		Up: n.peerUp, Down: n.peerDown, Second: n.guard.TellDuplicate, Duplicate: n.guard.Taken,
+	}
 	greet := n.greeting(&o.Transport)
 	if n.peers.Transport, err = transport.New(o.Transport); err != nil {
 		return fmt.Errorf("peer port: %w", err)
@@ -261,8 +269,9 @@ func (n *Node) connect(o *Options) (err error) {
 	return nil
 }
 
-// greeting has the handshakes of peers tell of the cluster's id, and refuse those of another cluster: such a peer may have this cluster's
-// address and even id of a node that it has replaced. They wait until greet is called, when there is a membership or will be none.
+// greeting makes handshakes carry the cluster id and refuse peers of another cluster. Such a peer may have the address,
+// and even the id, of a member that it has replaced. Handshakes block until greet is called, once membership has
+// started or failed to start.
 func (n *Node) greeting(o *transport.Options) (greet func()) {
 	begun := make(chan struct{})
 	o.ClusterID = func() uint64 {
@@ -279,7 +288,7 @@ func (n *Node) greeting(o *transport.Options) (greet func()) {
 	return func() { close(begun) }
 }
 
-// Close leaves the peers' connections and stops. Commands must have ended.
+// Close disconnects from the peers and stops the node. All commands must have finished.
 func (n *Node) Close() error {
 	n.peers.Stop()
 	err := n.peers.Members.Close()
@@ -294,10 +303,10 @@ func (n *Node) Close() error {
 
 func (n *Node) peerUp(id string) {
 	peer := ring.NodeID(id)
-	n.guard.AskLineage(peer) // before anything else is asked
-	n.lead.Up(peer)
+	n.guard.AskLineage(peer) // must be the first request on the connection
+	n.handover.Up(peer)
 	n.coordinator.PeerFound(id)
-	n.coordinator.TellOvertaken(peer)
+	n.coordinator.SendSuperseded(peer)
 	n.coordinator.PeersChanged()
 	n.guard.Accepted(id)
 	n.databases.Tell(peer)
@@ -317,7 +326,7 @@ func (n *Node) peerUp(id string) {
 
 func (n *Node) peerDown(id string) {
 	peer := ring.NodeID(id)
-	n.lead.Down(peer)
+	n.handover.Down(peer)
 	n.coordinator.PeerLost(id)
 	n.coordinator.PeersChanged()
 	n.channels.Down(peer)

@@ -10,16 +10,24 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// newRepairer makes the node's part in anti-entropy, or in handoff, which goes at a rate of its own, and is not among replicas of one ring.
-func (n *Node) newRepairer(o *Options, rate func() int64, catchUp func(ring.NodeID, object.Key, func(error))) (*antientropy.Repairer, error) {
+// newRepairer builds a repairer, either for anti-entropy or for ring changes. The latter has its own rate, and compares
+// nodes that are not replicas under the same ring.
+func (n *Node) newRepairer(
+	o *Options, rate func() int64, catchUp func(ring.NodeID, object.Key, func(error)),
+) (*antientropy.Repairer, error) {
 	return antientropy.New(antientropy.Options{
 		Self: n.peers.Self, Store: n.store, Peers: n.peers, Ring: n.peers.Ring, Now: n.now, Logger: n.logger,
 		ReapPause: o.ReapPause, Without: brokenRules(),
-		Doubts:  n.coordinator.Doubts,
-		CatchUp: catchUp, Copies: transfer.Large{Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push},
-		// A long message may be under way for longer than the oldest of the others, and so may a large object.
+		Doubts:  n.coordinator.InDoubt,
+		CatchUp: catchUp,
+		Copies: transfer.Large{
+			Copies: n.copies, PullChanges: n.coordinator.Pull, PushChanges: n.coordinator.Push,
+		},
+		// Reaping also waits for batch log entries, large objects and long messages, which may be in flight for longer
+		// than oldestMessage.
 		Hints: func(slot object.Slot) bool {
-			return n.store.HintsOf(slot) > 0 || n.coordinator.Entrusted(slot) || n.copies.Fetching(slot) || n.peers.Lingering(2*n.oldestMessage())
+			return n.store.HintsOf(slot) > 0 || n.coordinator.HasBatchLog(slot) || n.copies.Fetching(slot) ||
+				n.peers.Lingering(2*n.oldestMessage())
 		},
 		Settings: func() antientropy.Settings {
 			return antientropy.Settings{Rate: rate(), Timeout: n.peers.Settings().Timeout, Oldest: n.oldestMessage()}
@@ -27,7 +35,8 @@ func (n *Node) newRepairer(o *Options, rate func() int64, catchUp func(ring.Node
 	})
 }
 
-// oldestMessage is how old objects in messages can be when they are merged, but for messages that the transport says are lingering.
+// oldestMessage bounds the age of objects in messages when they are merged, except for messages that the transport
+// reports as lingering.
 func (n *Node) oldestMessage() time.Duration {
 	s := n.peers.Settings()
 	replicas := time.Duration(len(n.peers.Ring().Primaries(0)))
@@ -35,7 +44,7 @@ func (n *Node) oldestMessage() time.Duration {
 	return s.Timeout + s.Timeout/2 + replicas*s.HedgeDelay
 }
 
-// brokenRules are the rules of reaping that are not kept: none, in any ordinary build.
+// brokenRules returns the reaping rules that a mutation test disables. In ordinary builds there are none.
 func brokenRules() (rules antientropy.Rule) {
 	if mutant.ReapsWhatDiffers {
 		rules |= antientropy.RuleSame | antientropy.RuleLate
@@ -49,18 +58,18 @@ func brokenRules() (rules antientropy.Rule) {
 	return rules
 }
 
-// RepairStatus is what a node's repair is doing and has done.
+// RepairStatus is the state and the counters of a node's anti-entropy.
 type RepairStatus struct {
-	// Paused says that this node begins nothing, by command or because the rate is 0.
+	// Paused is set if this node starts no repairs, because of a command or a rate of 0.
 	Paused bool
-	// Rate is in bytes a second.
+	// Rate is in bytes per second.
 	Rate int64
-	// Run is the run asked for last; nil when none has been since the start.
+	// Run is the most recently requested run, or nil if there was none since startup.
 	Run *antientropy.RunState
 	antientropy.Stats
 }
 
-// RepairStatus tells how this node's repair does.
+// RepairStatus returns this node's RepairStatus.
 func (n *Node) RepairStatus() RepairStatus {
 	s := RepairStatus{Paused: n.repair.Paused(), Rate: n.repairRate(), Stats: n.repair.Stats()}
 	if run, ok := n.repair.LastRun(); ok {
@@ -69,10 +78,10 @@ func (n *Node) RepairStatus() RepairStatus {
 	return s
 }
 
-// RepairStart begins a run of repair at this node, over the slots from first to last.
+// RepairStart starts a repair run on this node, over the slots from first to last.
 func (n *Node) RepairStart(full bool, first, last object.Slot) error {
 	return n.repair.Start(full, first, last)
 }
 
-// RepairPause pauses what this node's repair begins, or lets it go on.
+// RepairPause pauses or resumes the repairs that this node starts.
 func (n *Node) RepairPause(paused bool) { n.repair.Pause(paused) }

@@ -14,12 +14,13 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// serve answers a request to a part that may wait, or reads many rows. It runs on a goroutine of its own.
+// serve handles a request that may block or read many rows. It runs on its own goroutine.
 func (n *Node) serve(request *transport.Request) {
 	var out []byte
 	var err error
 	switch request.Kind {
-	case peers.KindScan, peers.KindCount, peers.KindRandom, peers.KindFlush, peers.KindScanHints, peers.KindCountHints, peers.KindRandomHints:
+	case peers.KindScan, peers.KindCount, peers.KindRandom, peers.KindFlush, peers.KindScanHints, peers.KindCountHints,
+		peers.KindRandomHints:
 		out, err = n.keyspace.Local(request.Kind, request.Payload)
 	case peers.KindFill:
 		out, err = n.rebalancer.ServeFill(request.Payload)
@@ -36,7 +37,7 @@ func (n *Node) serve(request *transport.Request) {
 	case peers.KindDuplicate:
 		out = n.guard.ServeDuplicate(request)
 	case peers.KindErrand:
-		out, err = n.serveErrand(request)
+		out, err = n.serveForwarded(request)
 	case peers.KindTail:
 		out, err = n.tail.Serve(ring.NodeID(request.From), request.Payload)
 	case peers.KindWhere:
@@ -48,7 +49,7 @@ func (n *Node) serve(request *transport.Request) {
 		}
 		err = fmt.Errorf("%w: kind %d", coordinator.ErrMalformed, request.Kind)
 	}
-	if passing(err) {
+	if isTransient(err) {
 		request.Respond(coordinator.StatusRefused, []byte(err.Error()))
 		return
 	}
@@ -60,8 +61,8 @@ func (n *Node) serve(request *transport.Request) {
 	request.Respond(coordinator.StatusOK, out)
 }
 
-// passing reports whether a request failed for a reason that is expected for a while and no news to the log.
-func passing(err error) bool {
+// isTransient reports whether an error is temporary and expected, and so not worth logging.
+func isTransient(err error) bool {
 	return errors.Is(err, peers.ErrNotYet) || errors.Is(err, peers.ErrLacks) || errors.Is(err, antientropy.ErrNotShared)
 }
 
@@ -69,7 +70,8 @@ func passing(err error) bool {
 func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 	start := 0
 	for i, r := range batch {
-		if r.Kind < peers.KindManyKeys && !blocking.Handles(r.Kind) || r.Kind == coordinator.KindReserve || r.Kind == coordinator.KindNear {
+		if (r.Kind < peers.KindManyKeys && !blocking.Handles(r.Kind)) || r.Kind == coordinator.KindReserve ||
+			r.Kind == coordinator.KindFollowerDigest {
 			continue
 		}
 		if start < i {
@@ -92,13 +94,13 @@ func (n *Node) ServeBatch(from string, batch []*transport.Request) {
 			n.monitor.Serve(ring.NodeID(from), r)
 			continue
 		}
-		if r.Kind == coordinator.KindBundle {
-			n.coordinator.ServeBundle(r)
+		if r.Kind == coordinator.KindBatchLog {
+			n.coordinator.ServeBatchLog(r)
 			continue
 		}
 		if r.Kind == peers.KindLead {
 			r.Respond(coordinator.StatusOK)
-			n.lead.Take(ring.NodeID(from), r.Payload)
+			n.handover.Receive(ring.NodeID(from), r.Payload)
 			continue
 		}
 		if r.Kind == peers.KindLineage {

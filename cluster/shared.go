@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Register has the settings that all nodes of the cluster share.
+// Register returns the settings that all nodes of the cluster share.
 func (n *Node) Register() *metadata.Register { return n.register }
 
 func (n *Node) newRegister() (*metadata.Register, error) {
@@ -18,16 +18,16 @@ func (n *Node) newRegister() (*metadata.Register, error) {
 	})
 }
 
-// AwaitRegister waits until this node has what the others share: one of them has told it, or there are no others. It reports false when the context or
-// the node ends before that.
+// AwaitRegister waits until this node has the shared settings: a peer has sent them, or there are no peers. It returns
+// false if ctx ends or the node stops first.
 func (n *Node) AwaitRegister(ctx context.Context) bool {
 	for {
-		news := n.peers.News()
+		updates := n.peers.News()
 		if n.knowsRegister() {
 			return true
 		}
 		select {
-		case <-news:
+		case <-updates:
 		case <-n.register.Told():
 		case <-ctx.Done():
 			return false
@@ -46,13 +46,14 @@ func (n *Node) knowsRegister() bool {
 	}
 }
 
-// registerRows keeps the settings beside the data.
+// registerRows stores the settings in the store's metadata rows.
 type registerRows struct{ store *engine.Store }
 
 const metaRegister = "register/"
 
 func (s registerRows) Load(visit func(string, []byte) error) error {
-	return s.store.EachMeta(metaRegister, func(name string, row []byte) error { return visit(name[len(metaRegister):], row) })
+	return s.store.EachMeta(metaRegister,
+		func(name string, row []byte) error { return visit(name[len(metaRegister):], row) })
 }
 
 func (s registerRows) Save(keep map[string][]byte, remove []string) error {

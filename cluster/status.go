@@ -14,9 +14,9 @@ type Status struct {
 	Nodes []NodeStatus
 	// Replicas is the configured N.
 	Replicas int
-	// RingVersion identifies the placement of slots; equal on nodes that know the same members.
+	// RingVersion identifies the placement of slots. It is equal on nodes that know the same members.
 	RingVersion uint64
-	// WithoutQuorum is how many slots have too few primaries that this node can reach for the configured R and W.
+	// WithoutQuorum is the number of slots with too few reachable primaries for the configured R and W.
 	WithoutQuorum int
 	// Serves says that this node reaches enough nodes for sloppy quorums, so those slots are degraded but available.
 	Serves bool
@@ -36,14 +36,14 @@ type NodeStatus struct {
 	Port, ClusterPort, PeerPort, GossipPort, HTTPPort int
 	Zone                                              string
 	Weight                                            int
-	// State is joining, member, filling, leaving or removed. A node that is filling is a member with a new store, which is not
-	// read from until the others have filled it.
+	// State is joining, member, filling, leaving or removed. A filling node is a member with a new store, which is not
+	// read from until it has bootstrapped.
 	State string
-	// Alive says that this node can reach it.
+	// Alive is set if this node can reach it.
 	Alive bool
-	// ClockAhead is by how much its clock is ahead, when this node refuses it for that; else 0.
+	// ClockAhead is how far its clock is ahead if this node refuses it for that reason, and otherwise 0.
 	ClockAhead time.Duration
-	// Slots are the slots whose coordinator it is now: the first of the preference list that is alive.
+	// Slots are the slots that it currently coordinates, as the first live node of their preference lists.
 	Slots []SlotRange
 	// Replicated is how many slots it is a primary of.
 	Replicated int
@@ -53,22 +53,22 @@ type NodeStatus struct {
 // SlotRange is First to Last, both included.
 type SlotRange struct{ First, Last object.Slot }
 
-// Stats counts what the quorum paths met since the node started.
+// Stats holds replication counters since the node started.
 type Stats struct {
 	Forwarded   uint64 // commands sent to another coordinator
 	ReadRepairs uint64 // objects sent to a replica that a read found stale
-	DeltaGaps   uint64 // changes that a replica could not apply for want of an earlier one
-	CaughtUp    uint64 // of such earlier changes, those that replicas were sent later
+	DeltaGaps   uint64 // deltas that a replica could not apply because it had missed an earlier one
+	CaughtUp    uint64 // missed deltas that were sent to replicas later
 	Refills     uint64 // large objects sent whole instead
 	Copied      uint64 // objects too large for a message that this node fetched in pages
 	Hedges      uint64 // requests sent to a further replica because the first was late
 	Failovers   uint64 // commands taken over by the next in the preference list
 	Expired     uint64 // keys that this node, as their coordinator, removed after their deadline
-	Evicted     uint64 // keys that this node, as their coordinator, removed for want of room
+	Evicted     uint64 // keys that this node, as their coordinator, evicted to free memory
 	NoQuorum    uint64 // commands answered with NOQUORUM
 	ClusterDown uint64 // commands refused with CLUSTERDOWN
-	OtherRing   uint64 // requests of coordinators that had another ring, refused
-	// HintsReplayed counts hints that their owners have confirmed, HintsDropped those that were let go for their age, and changes
-	// that there was no room to keep for others.
+	OtherRing   uint64 // requests refused because their coordinator had a different ring
+	// HintsReplayed counts hints that their owners have confirmed. HintsDropped counts hints dropped for their age or
+	// for lack of space.
 	HintsReplayed, HintsDropped uint64
 }

@@ -40,7 +40,7 @@ func (n *Node) reachableNodes() []ring.NodeID {
 	return ids
 }
 
-// logPublished has a client's message reach the Redis replicas.
+// logPublished adds a published message to the change log, for Redis replicas.
 func (n *Node) logPublished(m pubsub.Message) {
 	if !n.store.ChangeLog().On() {
 		return

@@ -14,10 +14,10 @@ import (
 // Waiter is a client that waits for keys, or is about to.
 type Waiter = blocking.Waiter
 
-// Wait has a client attempt its keys, and wait when they have nothing: see package watch.
+// Wait tries a client's keys, and queues the client if they are empty: see package blocking.
 func (n *Node) Wait(w *Waiter) { n.waiting.Wait(w) }
 
-// Leave has a client leave without a reply, unless it is too late for that.
+// Leave removes a waiting client without a reply, unless it is already being served.
 func (n *Node) Leave(w *Waiter) { n.waiting.Leave(w) }
 
 // WaitedKeys is the number of keys that clients of this node wait for.
@@ -25,13 +25,14 @@ func (n *Node) WaitedKeys() int { return n.waiting.Keys() }
 
 func (n *Node) newWaiting() *blocking.Service {
 	s := blocking.New(blocking.Options{
-		Self: n.peers.Self, Store: waitingStore{n}, Logger: n.logger, Coordinator: func(key object.Key) ring.NodeID { return n.writtenAt(key.Slot()) },
-		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
-		Stored:  func(db uint8) uint8 { return n.Databases().Stored(db) },
-		Shown:   func(db uint8) uint8 { return n.Databases().Shown(db) },
+		Self: n.peers.Self, Store: waitingStore{n}, Logger: n.logger,
+		Coordinator: func(key object.Key) ring.NodeID { return n.writeCoordinator(key.Slot()) },
+		Timeout:     func() time.Duration { return n.peers.Settings().Timeout },
+		Stored:      func(db uint8) uint8 { return n.Databases().Stored(db) },
+		Shown:       func(db uint8) uint8 { return n.Databases().Shown(db) },
 
 		Standalone: func() bool { return n.store.Sole() },
-		// The transport is made later.
+		// A closure, because the transport does not exist yet.
 		Call: func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 			n.peers.Call(string(id), kind, payload, timeout, done)
 		},
@@ -40,10 +41,11 @@ func (n *Node) newWaiting() *blocking.Service {
 	return s
 }
 
-// writtenAt is the node that this one has writes of a slot coordinated by; empty when there is none.
-func (n *Node) writtenAt(slot object.Slot) ring.NodeID {
+// writeCoordinator returns the node to which this one sends a slot's writes, or "" if there is none.
+func (n *Node) writeCoordinator(slot object.Slot) ring.NodeID {
 	table := n.peers.Ring()
-	if id := n.peers.FirstOf(table.Primaries(slot), nil, (peers.WritePatience-1)*n.peers.Settings().HedgeDelay); id != "" {
+	id := n.peers.FirstOf(table.Primaries(slot), nil, (peers.WritePatience-1)*n.peers.Settings().HedgeDelay)
+	if id != "" {
 		return id
 	}
 	return n.peers.FirstOf(table.Fallbacks(slot), nil, math.MaxInt64)
@@ -56,7 +58,7 @@ func (s waitingStore) Watch(key object.Key) { s.n.store.Watch(key) }
 
 func (s waitingStore) Unwatch(key object.Key) { s.n.store.Unwatch(key) }
 
-// Elements looks at the hint of a key that this node holds no object of: it may stand in for a primary.
+// Elements uses the hint of a key if the store has no object for it: this node may be acting as a fallback.
 func (s waitingStore) Elements(key object.Key) (object.Kind, int64) {
 	o, err := s.n.store.Get(key)
 	if o == nil && err == nil && s.n.store.HintsOf(key.Slot()) > 0 {

@@ -11,24 +11,24 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// errAgain says that stores are to be asked again: the effect which one held could not be had, for it may have been
-// taken back, or too many have not answered.
-var errAgain = errors.New("it is not known whether a command has taken effect")
+// errPrepareAgain means that the prepare must be repeated: an effect that a store held could not be fetched, perhaps
+// because it was rolled back, or too many stores did not respond.
+var errPrepareAgain = errors.New("it is not known whether a command has taken effect")
 
-// adopt has this store, and as many others as the command asks for, hold the effect that one of them has.
-func (l *claim) adopt(item *claimed) error {
+// adopt copies the effect of an earlier attempt to this store, and to as many others as the command's W requires.
+func (l *prepare) adopt(item *prepareItem) error {
 	c, command := l.c, item.command
 	table := c.Ring()
 	primaries := table.Primaries(command.Slot)
 	holders := len(item.held)
-	if item.answer != dedup.Held {
+	if item.response != dedup.Held {
 		for key := range command.Keys {
-			if got := l.get(item, key, slices.Concat(primaries, table.Next(command.Slot))); !got {
-				return errAgain
+			if got := l.fetch(item, key, slices.Concat(primaries, table.Next(command.Slot))); !got {
+				return errPrepareAgain
 			}
 		}
 		if holders == 1 && !c.stillHolds(item.held[0], command) {
-			return errAgain
+			return errPrepareAgain
 		}
 		c.replica.apply(&engine.Task{Slot: command.Slot, Body: adopted{item}, Behind: true})
 	}
@@ -36,13 +36,13 @@ func (l *claim) adopt(item *claimed) error {
 		holders++
 	}
 	need := int(command.Quorum.Or(l.settings.Quorum).Within(len(primaries)).W)
-	late := item.owed // stores that may hold it when they are asked again
+	late := item.pending // stores that may hold it after another prepare
 	for _, id := range item.free {
 		if holders >= need {
 			break
 		}
 		if !slices.Contains(primaries, id) {
-			continue // a fallback keeps no more than it is sent
+			continue // a fallback keeps only the hints that it is sent
 		}
 		has := true
 		for key := range command.Keys {
@@ -58,7 +58,7 @@ func (l *claim) adopt(item *claimed) error {
 		}
 	}
 	if holders < need && late > 0 {
-		return errAgain
+		return errPrepareAgain
 	}
 	c.Stats.Adopted.Add(1)
 	if holders < need || len(item.reply) == 0 {
@@ -69,9 +69,9 @@ func (l *claim) adopt(item *claimed) error {
 	return nil
 }
 
-// get has this store get what a holder has of a key. Where that is a fallback its hint may have been delivered
-// meanwhile, and gone: then a replica has it.
-func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool {
+// fetch copies a key from a holder of the effect to this store. If the holder is a fallback, it may have delivered and
+// deleted its hint meanwhile; the key is then pulled from the replicas.
+func (l *prepare) fetch(item *prepareItem, key object.Key, replicas []ring.NodeID) bool {
 	c := l.c
 	if i := slices.IndexFunc(item.held, func(id ring.NodeID) bool { return slices.Contains(replicas, id) }); i >= 0 {
 		return c.wait(c.Pull, item.held[i], key)
@@ -98,19 +98,19 @@ func (l *claim) get(item *claimed, key object.Key, replicas []ring.NodeID) bool 
 	return m.Err == nil
 }
 
-// stillHolds asks a store once more whether it holds the effect of a command. It may have taken that back before it
-// gave its keys away.
+// stillHolds asks a store again whether it holds the effect of a command. It may have rolled the effect back before its
+// keys were fetched.
 func (c *Coordinator) stillHolds(id ring.NodeID, command *Command) bool {
 	key := command.Key(command.FirstKey)
 	holds := make(chan bool, 1)
-	c.replica.call(place{id, key}, KindClaim, &message{b: appendMark(wire.AppendKey(nil, key), command.Mark)},
-		c.Settings().Timeout, func(reply []byte, err error) {
-			holds <- err == nil && len(reply) > 0 && dedup.Answer(reply[0]) == dedup.Held
-		})
+	request := &message{b: appendRequestID(wire.AppendKey(nil, key), command.RequestID)}
+	c.replica.call(peerKey{id, key}, KindPrepare, request, c.Settings().Timeout, func(reply []byte, err error) {
+		holds <- err == nil && len(reply) > 0 && dedup.Response(reply[0]) == dedup.Held
+	})
 	return <-holds
 }
 
-// wait is Pull or Push, and reports whether it succeeded.
+// wait calls Pull or Push synchronously and reports whether it succeeded.
 func (c *Coordinator) wait(move func(ring.NodeID, object.Key, func(error)), peer ring.NodeID, key object.Key) bool {
 	result := make(chan error, 1)
 	move(peer, key, func(err error) { result <- err })

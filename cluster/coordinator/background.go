@@ -2,15 +2,14 @@ package coordinator
 
 import "sync"
 
-// background is what reads the store by itself, or for other nodes, beside commands.
+// background tracks the goroutines that use the store outside of a command, so that Close can wait for them.
 type background struct {
 	mu      sync.Mutex
 	ended   bool
 	running sync.WaitGroup
 }
 
-// start runs f on a goroutine of its own, unless end was called: the store may be closed then. It reports whether it
-// does.
+// start runs f on a new goroutine and returns true. After end it returns false: the store may be closed.
 func (b *background) start(f func()) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -20,8 +19,8 @@ func (b *background) start(f func()) bool {
 	return !b.ended
 }
 
-// goOn is start for what ends commands that somebody waits for: when f does not run they fail.
-func (b *background) goOn(commands []*Command, done, f func()) {
+// resume is like start, for an f that completes commands. If f cannot run, the commands fail with ErrClosed.
+func (b *background) resume(commands []*Command, done, f func()) {
 	if started := b.start(f); started {
 		return
 	}
@@ -46,8 +45,8 @@ func (b *background) do(f func()) {
 	f()
 }
 
-// over reports whether end was called: what goes on by itself must return.
-func (b *background) over() bool {
+// closed reports whether end was called. Background loops must then return.
+func (b *background) closed() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.ended
@@ -60,6 +59,6 @@ func (b *background) end() {
 	b.running.Wait()
 }
 
-// Close returns when the coordinator no longer reads the store for other nodes. Commands must have ended, and the
-// connections of peers.
+// Close waits until the coordinator's background work has stopped using the store. All commands must have finished, and
+// peer connections must be closed.
 func (c *Coordinator) Close() { c.running.end() }

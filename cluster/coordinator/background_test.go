@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestWhatWaitsHasAnEnd: commands that were to go on when the coordinator has closed fail, and their clients are told.
+// TestWhatWaitsHasAnEnd checks that commands resumed after Close fail, and that their callers are notified.
 func TestWhatWaitsHasAnEnd(t *testing.T) {
 	for _, closed := range []bool{false, true} {
 		var b background
@@ -13,7 +13,7 @@ func TestWhatWaitsHasAnEnd(t *testing.T) {
 			b.end()
 		}
 		command, ran, told := &Command{}, make(chan struct{}), false
-		b.goOn([]*Command{command}, func() { told = true }, func() { close(ran) })
+		b.resume([]*Command{command}, func() { told = true }, func() { close(ran) })
 		if !closed {
 			<-ran
 		}

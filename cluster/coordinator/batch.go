@@ -9,55 +9,55 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// batch is the commands of one Execute on their way through ask, run and replicate. It is used again when nobody refers
-// to it any more: its Execute, messages without an answer, and the hedger.
+// batch carries the commands of one Execute through the read, run and replicate phases. It is reference counted and
+// pooled. References are held by Execute, by each request that awaits a response, and by the hedger.
 type batch struct {
-	c        *Coordinator
-	settings Settings
-	done     func()
-	resume   func() // b.ran, made once
-	refs     atomic.Int32
-	parts    atomic.Int32 // refs, without the hedger's
-	hedges   int          // the hedger's references, guarded by its lock
-	state    atomic.Uint32
-	behind   bool        // this node may lack what others have acknowledged meanwhile
-	writes   bool        // some command may change something, or runs on hints: it takes the applier
-	atOnce   bool        // the same for a command that only reads
-	short    atomic.Bool // a command was refused for want of room, and another node is to run it
-	counted  bool        // as under way, in phase
-	phase    uint32
-	tardy    atomic.Bool // the same for an answer that came too late
-	due      atomic.Bool // the key of a near read is about at its deadline
+	c          *Coordinator
+	settings   Settings
+	done       func()
+	resume     func() // b.ran, bound once
+	refs       atomic.Int32
+	parts      atomic.Int32 // refs, without the hedger's
+	hedges     int          // the hedger's references, guarded by its lock
+	state      atomic.Uint32
+	maybeStale bool        // the local store may miss writes that others have acknowledged
+	writes     bool        // some command may write, or runs on hints: the batch must run on the shards
+	atomic     bool        // some read is atomic, and so must run on the shards too
+	diskFull   atomic.Bool // a command was refused for lack of space, and will go to another node
+	counted    bool        // counted in Coordinator.InFlight, under phase
+	phase      uint32
+	anyLate    atomic.Bool // a command was too late to run here, and will go to another node
+	nearExpiry atomic.Bool // the key of a follower read is close to its deadline
 
-	mu sync.Mutex // guards the tallies and outcomes of the ops, merges, lags, and the rest
-	// asking says that the batch is in its first step. An answer that comes later changes nothing.
-	asking bool
-	// open is how many ops the present step still waits for.
-	open    int
-	ops     []op
-	step    *step                    // what runs in place of ops; nil in most
-	spare   *step                    // the same, for reuse
-	changes mem.Arena[engine.Change] // of ops on several keys
-	planned bool                     // the writes are noted as planned: see drains
-	view    *engine.View             // of the keys that were asked for, when the batch only reads
-	tasks   []*engine.Task
-	merges  []*merge
-	lags    []lag
-	// outrun says that a replica has more than view, and this store by now, too.
-	outrun bool
-	// far says that a near read was not confirmed.
-	far bool
+	mu sync.Mutex // guards the ops' tallies and outcomes, and the fields below
+	// reading is set during the read phase. Read responses that arrive later are ignored.
+	reading bool
+	// open is the number of ops that the current phase still waits for.
+	open     int
+	ops      []op
+	txn      *txn                     // runs in place of the ops; nil unless the batch is a transaction
+	spareTxn *txn                     // kept for reuse
+	changes  mem.Arena[engine.Change] // memory for ops on several keys
+	planned  bool                     // the writes are counted in Coordinator.drains
+	view     *engine.View             // the compared keys of a read-only batch
+	tasks    []*engine.Task
+	merges   []*merge
+	stale    []staleReplica
+	// viewStale is set if a replica has changes that are missing from view but have since reached the local store.
+	viewStale bool
+	// unconfirmed is set if a follower read was not confirmed.
+	unconfirmed bool
 
-	up         []peerState // as of when the batch was planned
-	questions  pool[question]
-	deliveries pool[delivery]
-	hintings   []*hinting // what went to fallbacks
-	doubt      *doubt     // on the keys of marked commands; nil when there are none
-	// begun is when changes went out, lateAt when a node that has not confirmed them is late and fallbacks may be
-	// needed; zero for never.
+	up           []peerState // cached at first use
+	requests     pool[readRequest]
+	deliveries   pool[delivery]
+	hintRequests []*hintRequest // requests sent to fallbacks
+	inDoubt      *inDoubtEntry  // the keys of commands with request ids; nil if there are none
+	// begun is when replication started. lateAt is when replicas that have not acknowledged are replaced by fallbacks,
+	// or zero for never.
 	begun, lateAt time.Time
-	arrival       time.Duration // of the largest of them
-	entrusted     entrusted
+	arrival       time.Duration // transfer time of the largest delivery
+	logEntry      batchLogRef
 }
 
 // newBatch returns a batch with one reference, for Execute.
@@ -74,7 +74,7 @@ func (c *Coordinator) newBatch(n int, done func()) *batch {
 	return b
 }
 
-// keptOps is the largest batch that is used again.
+// keptOps is the size of the largest batch that is pooled.
 const keptOps = 512
 
 // ref takes references.
@@ -83,18 +83,18 @@ func (b *batch) ref(n int32) {
 	b.refs.Add(n)
 }
 
-// unref gives up a reference.
+// unref drops a reference taken by ref or newBatch.
 func (b *batch) unref() {
 	if b.parts.Add(-1) == 0 {
 		b.settled()
-		if b.refs.Load() > 1 && b.parts.Load() == 0 { // the hedger may have a reference, and nothing new is under way
+		if b.refs.Load() > 1 && b.parts.Load() == 0 { // the hedger may have a reference, and no new request was sent
 			b.c.hedger.forget(b)
 		}
 	}
 	b.release()
 }
 
-// release gives up one of refs: a reference, or the hedger's.
+// release decrements refs, for unref or the hedger, and recycles the batch at zero.
 func (b *batch) release() {
 	if b.refs.Add(-1) > 0 {
 		return
@@ -103,22 +103,22 @@ func (b *batch) release() {
 	if cap(b.ops) > keptOps {
 		return
 	}
-	if b.step != nil {
-		b.step.body, b.step.of = nil, nil
+	if b.txn != nil {
+		b.txn.body, b.txn.of = nil, nil
 	}
 	b.changes.Clear()
 	clear(b.ops)
 	clear(b.tasks)
 	clear(b.merges)
-	clear(b.lags)
-	b.ops, b.tasks, b.merges, b.lags, b.up = b.ops[:0], b.tasks[:0], b.merges[:0], b.lags[:0], b.up[:0]
-	b.short.Store(false)
-	b.tardy.Store(false)
-	b.due.Store(false)
-	b.done, b.step, b.writes, b.asking, b.outrun, b.open = nil, nil, false, false, false, 0
-	b.atOnce, b.far = false, false
-	b.hintings, b.begun, b.lateAt, b.arrival, b.entrusted = nil, time.Time{}, time.Time{}, 0, entrusted{}
-	b.questions.recycle((*question).clear)
+	clear(b.stale)
+	b.ops, b.tasks, b.merges, b.stale, b.up = b.ops[:0], b.tasks[:0], b.merges[:0], b.stale[:0], b.up[:0]
+	b.diskFull.Store(false)
+	b.anyLate.Store(false)
+	b.nearExpiry.Store(false)
+	b.done, b.txn, b.writes, b.reading, b.viewStale, b.open = nil, nil, false, false, false, 0
+	b.atomic, b.unconfirmed = false, false
+	b.hintRequests, b.begun, b.lateAt, b.arrival, b.logEntry = nil, time.Time{}, time.Time{}, 0, batchLogRef{}
+	b.requests.recycle((*readRequest).clear)
 	b.deliveries.recycle((*delivery).clear)
 	b.c.batches.Put(b)
 }
@@ -130,7 +130,7 @@ func (b *batch) closeView() {
 	}
 }
 
-// pool is the messages of a batch, for reuse with it.
+// pool holds the requests of a batch, which are reused with it.
 type pool[T any] struct {
 	all  []*T
 	used int
@@ -151,14 +151,14 @@ func (p *pool[T]) recycle(clean func(*T)) {
 	p.used = 0
 }
 
-// A batch that finishes while Execute is still at work is reported by its result, later by done.
+// States of a batch. If it finishes before Execute returns, Execute returns true; otherwise done is called.
 const (
 	batchExecuting uint32 = iota
 	batchWaiting
 	batchFinished
 )
 
-// decided counts down the ops of the present step. It is called with mu held, and reports whether that was the last.
+// decided counts down the ops of the current phase and reports whether that was the last. mu must be held.
 func (b *batch) decided() bool {
 	b.open--
 	return b.open == 0

@@ -46,7 +46,7 @@ func (noPeers) CallParts(_ string, _ uint8, _ uint64, _ [][]byte, _ time.Duratio
 	done(transport.Reply{Err: transport.ErrNotSent})
 }
 
-// BenchmarkAlone runs batches on a node that is alone, as pipelines of 1 and 16 bring them.
+// BenchmarkAlone runs batches of 1 and 16 commands on a standalone node.
 func BenchmarkAlone(b *testing.B) {
 	o := engine.DefaultOptions()
 	o.Dir, o.Logger, o.Shards, o.CacheBytes = b.TempDir(), slog.New(slog.DiscardHandler), 1, 1<<30

@@ -15,21 +15,21 @@ import (
 type Mode uint8
 
 const (
-	// Write marks a command that may change its keys: it runs in the slot's applier and is acknowledged by W stores.
+	// Write marks a command that may change its keys: it runs on the slot's shard and is acknowledged by W stores.
 	Write Mode = 1 << iota
-	// Read marks a command whose reply depends on what its keys hold: R stores are consulted before it runs. A blind
-	// write, such as a plain SET, does without.
+	// Read marks a command whose reply depends on its keys' values: R stores are consulted before it runs. A blind
+	// write, such as a plain SET, does not have it.
 	Read
 	// Idempotent marks a command that another coordinator may run again when the first did not answer in time.
 	Idempotent
-	// Untouched marks a command that does not count as a use of its keys.
+	// NoTouch marks a command that does not count as a use of its keys.
 	Untouched
-	// StandIn marks a command that is sent to a fallback, since no primary answers its sender.
-	StandIn
-	// Paged marks a command whose caller takes long replies in pages: see Command.Rest.
+	// Fallback marks a command that is sent to a fallback because its sender reaches no primary.
+	Fallback
+	// Paged marks a command whose caller accepts long replies in pages: see Command.Remainder.
 	Paged
-	// AtOnce marks a read of several keys or cells, between which no write may come. It runs in the slot's applier.
-	AtOnce
+	// Atomic marks a read of several keys or cells that no write may interleave with. It runs on the slot's shard.
+	Atomic
 	// Replay marks a command of a replicated stream, for which nothing has expired. Nodes below
 	// transport.VersionClusterAdmin ignore it.
 	Replay
@@ -37,59 +37,58 @@ const (
 
 // Command is one command on keys of one slot. It runs on the coordinator of the slot, wherever it was received.
 type Command struct {
-	// Args are the command's name and arguments. They stay unchanged until the command is done; those of StableArg
-	// bytes and more for good, since copying them would be most of their cost.
+	// Args are the command's name and arguments. They must not change until the command is done. Arguments of StableArg
+	// bytes or more must never change, because copying them would be most of their cost.
 	Args [][]byte
-	// FirstKey, LastKey and Step are the positions of the keys in Args, as in the command table; all keys are in Slot.
+	// FirstKey, LastKey and KeyStep locate the keys in Args, as in the command table. All keys are in Slot.
 	FirstKey, LastKey, Step int
 	Slot                    object.Slot
 	DB                      uint8
-	// Element is the position of a member or field of the first key, for the store to look it up ahead; 0 for none. It
-	// does not travel.
+	// Element is the position in Args of a member or field of the first key, which the store may prefetch; 0 for none.
+	// It is not sent to peers.
 	Element int
-	// Known are keys that the submitter has made already, for Key not to copy their names. They need not be all, and do
-	// not travel.
+	// Known holds keys that the submitter has already built, so that Key need not copy their names. It may be
+	// incomplete, and is not sent to peers.
 	Known []object.Key
 	// Proto is the RESP version, 2 or 3, that the reply is encoded in.
 	Proto  uint8
 	Mode   Mode
 	Quorum quorum.Choice
-	// Mark names a write that may be given to several coordinators, and takes effect once. Before is when the next may
-	// be asked: from then on this one does not begin with it. The zero time: at any time.
-	Mark   dedup.Mark
-	Before time.Time
-	// MayBeNear says that a read of one key may run on any replica that holds the same as its coordinator. Near says
-	// that it is to: see near.go. The router sets that. Neither travels.
+	// RequestID identifies a write that may be sent to several coordinators and must take effect once. Before is the
+	// start deadline, after which the sender may turn to the next coordinator; zero means none.
+	RequestID dedup.RequestID
+	Before    time.Time
+	// AllowFollowerRead is set for a single-key read that may run on any replica that agrees with its coordinator. The
+	// router sets FollowerRead if it does run that way: see follower_read.go. Neither is sent to peers.
 	MayBeNear, Near bool
-	// Leads says that the node which runs the command is the first primary of Slot, as it does while all is well. The
-	// coordinator sets it.
+	// AtFirstPrimary is set by the coordinator if it is the first primary of Slot, as it is in a healthy cluster.
 	Leads bool
 
-	// By is the client that has sent the command, for clients that are told of changes; 0 when none asks.
+	// By identifies the client that sent the command, for client tracking; 0 if that is not needed.
 	By uint64
 
 	// Reply is the encoded RESP reply, appended to by the runner. It is to be sent only when Err is nil.
 	Reply []byte
-	// Rest is what follows Reply, nil when that is all. Only a command that is Paged has one, and its receiver must
+	// Remainder continues Reply, and is nil if Reply is complete. Only a Paged command has one, and the receiver must
 	// close it.
 	Rest Rest
 	// Err is why there is no reply: ErrClusterDown, ErrNoQuorum or another error of this package.
 	Err error
 
-	// Silent says that nobody is told of what the command does to keys, by way of Events. It does not travel.
+	// Silent suppresses the command's keyspace events. It is not sent to peers.
 	Silent bool
-	// Events are what the command did to keys, for subscribers. The runner adds them, in order, and begins anew each
-	// time it runs the command.
+	// Events are the command's keyspace events. The runner appends them in order, and resets them each time it runs the
+	// command.
 	Events []events.Event
 
-	// happened says that a store was found to hold the effect of an earlier attempt: whatever stores say from then on,
-	// the command is not to run again.
+	// happened is set once a store was found to hold the effect of an earlier attempt. The command must then never run
+	// again, whatever stores respond later.
 	happened bool
-	// promised are the replicas that take no effect of earlier attempts at a marked command, when there were some.
+	// promised lists, for a retry, the replicas that have promised to reject earlier attempts.
 	promised []ring.NodeID
 
-	pages *pages // takes the reply of a running command; nil when it is not to be cut
-	first string // the name of the first key, once somebody asked for it
+	pages *pages // receives the reply while the command runs; nil if it is not paged
+	first string // cached name of the first key
 }
 
 // Key is the key that argument i names.
@@ -103,12 +102,12 @@ func (c *Command) Key(i int) object.Key {
 	return object.Key{DB: c.DB, Name: c.first}
 }
 
-// mostKnown is how many keys are looked through for a name. More take longer than a copy.
-const mostKnown = 16
+// maxKnown is the longest Known that is searched. Beyond it, copying the name is faster.
+const maxKnown = 16
 
 // name is argument i as a string.
 func (c *Command) name(i int) string {
-	if len(c.Known) <= mostKnown {
+	if len(c.Known) <= maxKnown {
 		for _, key := range c.Known {
 			if key.Name == string(c.Args[i]) {
 				return key.Name
@@ -127,13 +126,13 @@ func (c *Command) Keys(yield func(object.Key) bool) {
 	}
 }
 
-// StableArg is from how many bytes on an argument of a command stays as it is even when the command is done.
+// StableArg is the size from which an argument remains unchanged even after its command is done.
 const StableArg = 1 << 20
 
-// largeWrite is from how many bytes of arguments on a command takes its time to write.
+// largeWrite is the total argument size from which a write is considered slow.
 const largeWrite = 1 << 20
 
-// large reports whether the command writes much.
+// large reports whether the command is a write of at least largeWrite bytes.
 func (c *Command) large() bool {
 	if c.Mode&Write == 0 {
 		return false
@@ -151,5 +150,5 @@ type Runner interface {
 	Run(access *engine.Access, c *Command)
 }
 
-// again reports whether other nodes were asked to run the command before.
-func (c *Command) again() bool { return c.Mark.Marked() && c.Mark.Attempt > 0 }
+// isRetry reports whether the command was sent to another coordinator before.
+func (c *Command) isRetry() bool { return c.RequestID.IsSet() && c.RequestID.Attempt > 0 }

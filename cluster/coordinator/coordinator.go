@@ -1,24 +1,27 @@
 // Package coordinator runs commands under their quorums.
 //
-// A batch, the commands that one read of a client brought, goes through three steps, each with at most one message to
-// every replica, however many commands there are:
+// A batch, the commands from one read of a client connection, goes through three phases. Each phase sends at most one
+// message to each replica, however many commands there are:
 //
-//  1. ask: for commands that depend on what their keys hold, R−1 other replicas are sent the digest of what this node
-//     holds. A replica that holds something else answers with its object, which is merged here first.
-//  2. run: the commands run against this node's store, in order. What differs now gets a dot.
-//  3. replicate: the changes go to all other primaries at once. A command is answered when W stores have it.
+//  1. read: for commands that depend on their keys' values, R−1 other replicas are sent the digest of the local copy.
+//     A replica that differs responds with its object, which is merged into the local store.
+//  2. run: the commands run against the local store, in order. Each change gets a dot.
+//  3. replicate: the changes go to all other primaries at once. A command is answered when W stores have them.
 //
-// Unless a command is strict, the next fallbacks of the preference list stand in for primaries that are away, and for
-// those that are late when they are needed (standin.go): they keep hints for them. A node that coordinates though it is
-// no primary runs commands on its hints (Task.StandsFor).
+// A batch of plain SETs skips the first phase and a batch of GETs the last, so each takes one round trip. A read first
+// merges what R stores have, and a write reaches W stores, so with R+W > N a read sees every write acknowledged before
+// it.
 //
-// A batch of plain SETs skips the first step and one of GETs the last, so each takes one round trip. Since a read has
-// first merged what R stores know, and a write is known to W of them, a read sees every write acknowledged before it
-// when R+W > N.
+// Under a sloppy quorum, the next fallbacks of the preference list keep hints for primaries that are down, and for slow
+// ones that the quorum needs (fallback.go). A coordinator that is not a primary runs commands on its hints.
 //
-// The package has two sides. Coordinator, batch and op run commands, with a file for each phase: plan.go, ask.go and
-// answer.go, run.go, replicate.go and standin.go, finish.go. The type replica, in replica*.go, is the other end of
-// their messages, and serve.go hands each request to one side. DeCandia et al., Dynamo (2007), sections 4.5 and 4.6.
+// Start reading at Coordinator.Execute. Coordinator, batch and op are the coordinating side, with files by phase:
+// plan.go, read.go and read_response.go, run.go, replicate.go and fallback.go, finish.go. A retry goes through
+// prepare.go first. A transaction takes its locks in locks.go and enters the same phases through txn.go. The type
+// replica, in replica*.go, is the other end of these messages, and serve.go passes each request to one of the two
+// sides.
+//
+// See DESIGN.md, and DeCandia et al., Dynamo (2007), sections 4.5 and 4.6.
 package coordinator
 
 import (
@@ -40,38 +43,38 @@ import (
 
 // Peers carries requests to other nodes.
 type Peers interface {
-	// Reach reports whether there is a connection to the node, and whether it is silent: for how long it had left calls
-	// without an answer when it was last suspected, 0 when it has been heard since.
+	// Reach reports whether the node is connected, and how long it had been unresponsive when it was last suspected.
+	// silence is 0 if the node has been heard from since.
 	Reach(id string) (up bool, silence time.Duration)
-	// Suspect has the silence of the node noted if it is at least so long.
+	// Suspect marks the node as unresponsive if it has left calls unanswered for at least the given time.
 	Suspect(id string, after time.Duration)
-	// CallParts sends a request that goes by the ring of a version, and calls done once, from any goroutine, with the
-	// reply or why there is none. The payload comes in parts, and must not be changed before that.
+	// CallParts sends a request planned with the given ring version, and calls done once, from any goroutine, with the
+	// reply or an error. The parts of the payload must not change until then.
 	CallParts(id string, kind uint8, ring uint64, payload [][]byte, timeout time.Duration, done func(transport.Reply))
 	// Hold and Release enclose calls that are to be sent together.
 	Hold()
 	Release()
-	// Late is after how long an answer of the node is later than nearly all have been lately; 0 when nothing is known.
+	// Late returns the latency that nearly all recent responses of the node stayed below, or 0 if it is unknown.
 	Late(id string) time.Duration
 	// SpeaksV20 reports whether the node is connected and speaks protocol version 20 or later: it understands request
 	// ids, reservations, the batch log and string patches.
 	SpeaksV20(id string) bool
-	// Sending reports whether a request that is not short is on its way to the node, and flows.
+	// Sending reports whether a long request to the node is being sent and is making progress.
 	Sending(id string) bool
 }
 
-// Settings are what a node can change while it runs.
+// Settings are the options that can change at run time.
 type Settings struct {
-	// Quorum is R and W where neither connection nor command says otherwise.
+	// Quorum is the default R and W.
 	Quorum quorum.Choice
-	// HedgeDelay is how long a replica may keep a read waiting before the next is asked too, where nothing is known of
-	// how long it takes. Patience tells the rest.
+	// HedgeDelay is how long a read waits for a replica of unknown latency before it also asks the next. See
+	// HedgeAfter.
 	HedgeDelay time.Duration
-	// Timeout is how long a command may take. Messages that were under way for longer are refused.
+	// Timeout is how long a command may take. Messages that were in flight for longer are refused.
 	Timeout time.Duration
 }
 
-// Options are the parts a coordinator works with.
+// Options are the dependencies of a Coordinator.
 type Options struct {
 	Self     ring.NodeID
 	Store    *engine.Store
@@ -79,20 +82,20 @@ type Options struct {
 	Ring     func() *ring.Table
 	Runner   Runner
 	Settings func() Settings
-	// Missed, when set, is told of slots with changes that a replica has not confirmed. It must not block.
+	// Missed, if set, is called with the slots of changes that a replica has not acknowledged. It must not block.
 	Missed func(peer ring.NodeID, slots *engine.SlotSet)
-	// Lacks, when set, reports whether this node's store lacks data that it should hold: it then answers no digests and
+	// Incomplete, if set, reports whether the local store has yet to bootstrap. The node then serves no digests and
 	// coordinates nothing.
-	Lacks func() bool
-	// Leads, when set, reports whether this node coordinates a slot, as far as it knows.
-	Leads func(object.Slot) bool
-	// Agree, when set, has this node and another tell each other what they know of the ring. It must not block; done is
-	// called once, from any goroutine, with whether both have the same ring now.
+	Incomplete func() bool
+	// Coordinates, if set, reports whether this node coordinates a slot, as far as it knows.
+	Coordinates func(object.Slot) bool
+	// Agree, if set, exchanges member records with a peer. It must not block; done is called once, from any goroutine,
+	// with whether both now have the same ring.
 	Agree func(peer ring.NodeID, done func(same bool))
-	// CopyFrom has this store cover what another holds of a key that is too large for a message, CopyTo the other way
-	// round. They must not block; done is called once, from any goroutine.
+	// CopyFrom fetches an object that is too large for one message from a peer, and CopyTo sends one. They must not
+	// block; done is called once, from any goroutine.
 	CopyFrom, CopyTo func(peer ring.NodeID, key object.Key, done func(error))
-	// Events, when set, tells what commands did to keys.
+	// Events, if set, publishes keyspace events in order.
 	Events *events.Order
 	Logger *slog.Logger
 }
@@ -101,53 +104,53 @@ type Options struct {
 type Coordinator struct {
 	Options
 	Stats Stats
-	// Underway are the writes that this node runs, and those of its clients that others run.
-	Underway Underway
+	// InFlight counts the writes that this node runs, and those that it has forwarded.
+	InFlight InFlight
 
-	replica  replica // the local store as other coordinators see it
-	outbox   outbox
-	hedger   hedger
-	lost     sync.Map // when peers were last lost, by id: times, the zero one for a peer that was found since
-	kept     kept
-	gaps     gaps
-	turns    locks.Table
-	drains   drains
-	takeover takeover
-	running  background
-	batches  sync.Pool
-	// lastBundle is the id of this node's latest entry in another node's batch log.
-	lastBundle atomic.Uint64
-	// behind is until when this node may lack acknowledged writes, because it was paused or cut off. It is in
-	// microseconds, on the clock of unsure.
-	behind atomic.Int64
-	// writing counts, for each slot, the writes of this coordinator that have not been answered by all, or given up.
+	replica    replica // the local store as other coordinators see it
+	outbox     outbox
+	hedger     hedger
+	lost       sync.Map // peer id → when it was last lost; the zero time if it has reconnected
+	remainders remainders
+	gaps       gaps
+	locks      locks.Table
+	drains     drains
+	takeover   takeover
+	running    background
+	batches    sync.Pool
+	// lastBatchLogID is the id of this node's latest entry in another node's batch log.
+	lastBatchLogID atomic.Uint64
+	// staleUntil is the time until which this node may miss acknowledged writes, because it was paused or partitioned.
+	// It is in microseconds, on the clock of inDoubtSet.
+	staleUntil atomic.Int64
+	// writing counts, per slot, this coordinator's writes that still await a response from some replica.
 	writing [object.Slots]atomic.Int32
 }
 
-// Stats counts what the quorum paths met since the node started.
+// Stats holds replication counters since the node started.
 type Stats struct {
 	ReadRepairs, Hedges, NoQuorum, ClusterDown atomic.Uint64
-	// DeltaGaps counts deltas that a replica could not apply; CaughtUp those that replicas were sent later, and Refills
-	// the large objects that they were sent instead.
+	// DeltaGaps counts deltas that a replica could not apply, CaughtUp the missed deltas sent later, and Refills the
+	// large objects sent whole instead.
 	DeltaGaps, CaughtUp, Refills atomic.Uint64
-	// HintsDropped counts changes that this node was to keep for primaries and had no room for.
+	// HintsDropped counts hints that this node had no space for.
 	HintsDropped atomic.Uint64
-	// Claims counts commands that another coordinator was asked to run before, Adopted those whose effect was found,
-	// and TakenBack the keys whose change was taken back, since another attempt at its command took effect.
-	Claims, Adopted, TakenBack atomic.Uint64
-	// OtherRing counts requests of coordinators that had another ring than this node.
+	// Prepares counts prepared retries, Adopted those whose effect was found, and RolledBack the keys whose change was
+	// rolled back because another attempt won.
+	Prepares, Adopted, RolledBack atomic.Uint64
+	// OtherRing counts requests from coordinators with a different ring.
 	OtherRing atomic.Uint64
 }
 
-// New returns a coordinator of its parts.
+// New returns a Coordinator.
 func New(o Options) *Coordinator {
 	c := &Coordinator{Options: o}
-	c.replica.init(&c.Options, &c.Stats, &c.running, c.Holds)
-	if c.Lacks == nil {
-		c.Lacks = func() bool { return false }
+	c.replica.init(&c.Options, &c.Stats, &c.running, c.MayBlock)
+	if c.Incomplete == nil {
+		c.Incomplete = func() bool { return false }
 	}
-	if c.Leads == nil {
-		c.Leads = func(object.Slot) bool { return true }
+	if c.Coordinates == nil {
+		c.Coordinates = func(object.Slot) bool { return true }
 	}
 	if c.Agree == nil {
 		c.Agree = func(_ ring.NodeID, done func(bool)) { done(false) }
@@ -157,7 +160,7 @@ func New(o Options) *Coordinator {
 		c.CopyTo = c.CopyFrom
 	}
 	c.outbox.c = c
-	c.gaps.at = map[place]*gap{}
+	c.gaps.at = map[peerKey]*gap{}
 	c.batches.New = func() any {
 		b := &batch{c: c}
 		b.resume = b.ran
@@ -166,33 +169,33 @@ func New(o Options) *Coordinator {
 	return c
 }
 
-// Hold keeps what is executed from now on from running and from being sent, until Release: a caller that is about to
-// execute many batches has them share commits and messages. The time between must be short.
+// Hold queues subsequent commands and messages until Release, so that many batches share commits and messages. Release
+// must follow promptly.
 func (c *Coordinator) Hold() {
 	c.Peers.Hold()
 	c.outbox.hold()
 	c.Store.Hold()
 }
 
-// Release ends a Hold: what waits runs on this goroutine, and then all that is to be sent is.
+// Release ends a Hold. It runs the queued work on this goroutine, and then sends the queued messages.
 func (c *Coordinator) Release() {
 	c.Store.Release()
 	c.outbox.release()
 	c.Peers.Release()
 }
 
-// Holds reports whether commands may have to wait here before they run. The ring may be another by then, and this node
-// no replica of their slots.
-func (c *Coordinator) Holds() bool {
-	return c.takeover.under.Load() > 0 || c.turns.Busy() || c.replica.unsure.overdue()
+// MayBlock reports whether commands may have to wait here before they run. The ring may change during that wait, so
+// that this node is no longer a replica of their slots.
+func (c *Coordinator) MayBlock() bool {
+	return c.takeover.active.Load() > 0 || c.locks.Busy() || c.replica.inDoubt.overdue()
 }
 
-// Execute runs commands whose slots this node replicates, or for whose replicas it stands in. It returns true when all
-// are done; otherwise done is called once, later, from another goroutine.
+// Execute runs commands for whose slots this node is a primary or a fallback. It returns true when all are done;
+// otherwise done is called once, later, from another goroutine.
 func (c *Coordinator) Execute(commands []*Command, done func()) bool {
-	if c.replica.unsure.overdue() {
+	if c.replica.inDoubt.overdue() {
 		longest := c.Settings().Timeout / 2
-		waits := c.replica.unsure.wait(commands, longest, func(over bool) { c.goOn(commands, done, over) })
+		waits := c.replica.inDoubt.wait(commands, longest, func(over bool) { c.resumeAfterDoubt(commands, done, over) })
 		if waits {
 			return false
 		}
@@ -200,16 +203,16 @@ func (c *Coordinator) Execute(commands []*Command, done func()) bool {
 	return c.start(commands, done)
 }
 
-// start is Execute, whatever is known of the keys.
+// start is Execute without the wait for keys that are in doubt.
 func (c *Coordinator) start(commands []*Command, done func()) bool {
-	if slices.ContainsFunc(commands, (*Command).again) {
-		c.claim(commands, done)
+	if slices.ContainsFunc(commands, (*Command).isRetry) {
+		c.prepare(commands, done)
 		return false
 	}
 	return c.execute(commands, done)
 }
 
-// execute runs commands that no other node is known to have been asked to run.
+// execute runs commands that need no prepare, or have passed it, once no takeover or lock blocks them.
 func (c *Coordinator) execute(commands []*Command, done func()) bool {
 	if len(c.Ring().Nodes()) <= 1 {
 		return c.begin(commands, nil, false, done)
@@ -217,7 +220,7 @@ func (c *Coordinator) execute(commands []*Command, done func()) bool {
 	if waits := c.waitTakeover(commands, done); waits {
 		return false
 	}
-	if waits := c.waitTurn(commands, done); waits {
+	if waits := c.waitForLocks(commands, done); waits {
 		return false
 	}
 	return c.begin(commands, nil, true, done)
@@ -230,58 +233,57 @@ func callIfFinished(finished bool, done func()) {
 	}
 }
 
-// begin runs commands whose turn it is, or a step that they are the parts of. planned says that their writes are noted:
-// see drains.
-func (c *Coordinator) begin(commands []*Command, step engine.Body, planned bool, done func()) bool {
+// begin plans a batch and starts its first phase. If txn is not nil, the commands are its parts. planned means that
+// their writes are counted in drains.
+func (c *Coordinator) begin(commands []*Command, txn engine.Body, planned bool, done func()) bool {
 	b := c.newBatch(len(commands), done)
 	b.planned = planned
-	if step != nil {
-		b.beginStep(commands, step)
+	if txn != nil {
+		b.beginTxn(commands, txn)
 	}
-	b.behind = c.isBehind()
+	b.maybeStale = c.mayBeStale()
 	table := c.Ring()
 	reads := false
 	for i, command := range commands {
 		o := &b.ops[i]
 		o.plan(b, command, table)
-		reads = reads || o.asks()
+		reads = reads || o.needsRead()
 		b.writes = b.writes || command.Mode&Write != 0 || o.StandsFor != nil
-		b.atOnce = b.atOnce || command.Mode&AtOnce != 0
+		b.atomic = b.atomic || command.Mode&Atomic != 0
 	}
 	if b.writes {
-		b.counted, b.phase = true, c.Underway.Begin()
+		b.counted, b.phase = true, c.InFlight.Begin()
 	}
-	if reads && !(step != nil && mutant.StepsAskNobody) {
-		b.ask()
+	if reads && !(txn != nil && mutant.StepsAskNobody) {
+		b.readReplicas()
 	} else {
 		b.run()
 	}
 	if b.state.CompareAndSwap(batchExecuting, batchWaiting) {
-		return false // from here on the batch is not ours
+		return false // the batch may be recycled from here on
 	}
 	b.unref()
 	return true
 }
 
-// Patience is how long to wait for an answer before another node is asked too: until it is later than nearly all have
-// been, within a tenth of the hedge delay and ten times that. While all nodes are slow for having too much to do,
-// asking more of them would only make them slower; and a node that was away has a bad average when it comes back. 0:
-// there is no hedging.
+// HedgeAfter returns how long to wait for a node before also asking another. That is late, the latency of nearly all
+// its responses, clamped to between a tenth of HedgeDelay and ten times HedgeDelay. The delay adapts because hedging in
+// an overloaded cluster only adds load, and is capped because a node that was down returns with a bad average. 0 means
+// no hedging.
 func (s *Settings) Patience(late time.Duration) time.Duration {
 	if late <= 0 {
 		return s.HedgeDelay
 	}
-	return min(max(late, s.HedgeDelay/10), s.longestPatience())
+	return min(max(late, s.HedgeDelay/10), s.maxHedgeDelay())
 }
 
-// longestPatience is the longest that Patience can be, and the longest that the hedger is asked to wait: a command that
-// waits in it for longer holds up those behind.
-func (s *Settings) longestPatience() time.Duration { return 10 * s.HedgeDelay }
+// maxHedgeDelay bounds HedgeAfter and every wait in the hedger, where a longer wait would delay the entries after it.
+func (s *Settings) maxHedgeDelay() time.Duration { return 10 * s.HedgeDelay }
 
-// goOn executes commands whose keys were in doubt. Where that lasts they run on what there is: a node that is cut off
-// must go on.
-func (c *Coordinator) goOn(commands []*Command, done func(), over bool) {
-	c.running.goOn(commands, done, func() {
+// resumeAfterDoubt executes commands that waited for keys in doubt. If the doubt is not over, they run on the current
+// values: a partitioned node must stay available.
+func (c *Coordinator) resumeAfterDoubt(commands []*Command, done func(), over bool) {
+	c.running.resume(commands, done, func() {
 		run := c.start
 		if over {
 			run = c.Execute
@@ -290,38 +292,37 @@ func (c *Coordinator) goOn(commands []*Command, done func(), over bool) {
 	})
 }
 
-// noteBehind notes that this node may lack for a while what others have acknowledged.
-func (c *Coordinator) noteBehind(d time.Duration) {
-	if until := c.replica.unsure.now() + d.Microseconds(); until > c.behind.Load() {
-		c.behind.Store(until)
+// markStale records that for the next d this node may miss writes that others have acknowledged.
+func (c *Coordinator) markStale(d time.Duration) {
+	if until := c.replica.inDoubt.now() + d.Microseconds(); until > c.staleUntil.Load() {
+		c.staleUntil.Store(until)
 	}
 }
 
 const (
-	// behindFor is how many hedge delays it takes until all is read that has waited for this node while it stood still.
-	behindFor = 5
-	// behindAfterCut is how long it takes until hints and repair have brought what was written while nodes could not
-	// reach each other.
-	behindAfterCut = 10 * time.Second
+	// staleAfterPause is how many hedge delays it takes to read the messages that queued up while this node was paused.
+	staleAfterPause = 5
+	// staleAfterPartition is how long hints and repair take to deliver the writes made during a partition.
+	staleAfterPartition = 10 * time.Second
 )
 
-// PeersChanged notes that a peer has come or gone.
-func (c *Coordinator) PeersChanged() { c.noteBehind(behindAfterCut) }
+// PeersChanged is called when a peer connects or is lost.
+func (c *Coordinator) PeersChanged() { c.markStale(staleAfterPartition) }
 
-func (c *Coordinator) isBehind() bool {
-	until := c.behind.Load()
+func (c *Coordinator) mayBeStale() bool {
+	until := c.staleUntil.Load()
 	if until == 0 {
 		return false
 	}
-	if c.replica.unsure.now() < until {
+	if c.replica.inDoubt.now() < until {
 		return true
 	}
-	c.behind.CompareAndSwap(until, 0)
+	c.staleUntil.CompareAndSwap(until, 0)
 	return false
 }
 
-// Written takes those slots out of a set of which this coordinator has no write under way: all replicas have answered
-// each, or are given up.
+// Written removes from a set the slots in which this coordinator has no write in flight: every replica has responded or
+// timed out.
 func (c *Coordinator) Written(slots *engine.SlotSet) {
 	for slot := range slots.All() {
 		if c.writing[slot].Load() == 0 {
@@ -330,9 +331,9 @@ func (c *Coordinator) Written(slots *engine.SlotSet) {
 	}
 }
 
-// Quiet reports that this node coordinates no write that replicas have yet to answer, and no step on several keys.
+// Quiet reports whether this node has no write that awaits a replica, and no locked key.
 func (c *Coordinator) Quiet() bool {
-	if c.turns.Busy() {
+	if c.locks.Busy() {
 		return false
 	}
 	for slot := range c.writing {

@@ -18,13 +18,13 @@ var (
 	// ErrNotReplica says that a command was sent to a node that holds no replica of its slot: the sender knows another
 	// ring. Nothing was done; sending it again is safe.
 	ErrNotReplica = errors.New("this node is no replica of the slot")
-	// ErrLate says that a coordinator did not run a command, or has taken back what it did: another one may have been
-	// asked meanwhile.
+	// ErrLate says that a coordinator did not run a command, or rolled it back, because another one may have been asked
+	// meanwhile.
 	ErrLate = errors.New("another node may have been asked to run the command")
 	// ErrClosed says that the node is stopping.
 	ErrClosed = errors.New("the node is shutting down")
-	// ErrNoRoom says that the disk of the node that was to run a command is nearly full, and that nothing was done. It
-	// is an ErrClusterDown, and travels as that: another node may be asked.
+	// ErrNoRoom says that nothing was done because the coordinator's disk is nearly full. It matches ErrClusterDown and
+	// is sent to peers as that, so that another node is tried.
 	ErrNoRoom error = noRoom{}
 )
 

@@ -11,17 +11,17 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// finish tells the submitter that every command has its reply or error.
+// finish notifies the submitter that every command has its reply or error.
 func (b *batch) finish() {
 	mutant.Reach(mutant.BeforeAcknowledgement, uint64(b.c.Store.Node()))
-	b.sure()
-	b.tellEvents()
+	b.clearInDoubt()
+	b.publishEvents()
 	if b.counted {
 		b.counted = false
-		b.c.Underway.End(b.phase)
+		b.c.InFlight.End(b.phase)
 	}
 	if b.state.CompareAndSwap(batchExecuting, batchFinished) {
-		return // Execute has not returned yet and will say so itself
+		return // Execute has not returned yet, and will return true
 	}
 	if b.done != nil {
 		b.done()
@@ -30,30 +30,30 @@ func (b *batch) finish() {
 	b.unref()
 }
 
-// sure ends the doubt on the keys of a batch whose commands have their outcomes, unless something is to be taken back.
-func (b *batch) sure() {
+// clearInDoubt removes the in-doubt entry of a finished batch, unless something must be rolled back.
+func (b *batch) clearInDoubt() {
 	if !b.writes {
 		return
 	}
 	b.mu.Lock()
-	d := b.doubt
+	d := b.inDoubt
 	for i := range b.ops {
-		if b.ops[i].once.void {
+		if b.ops[i].dedup.superseded {
 			d = nil
 		}
 	}
 	if d != nil {
-		b.doubt = nil
+		b.inDoubt = nil
 	}
 	b.mu.Unlock()
 	if d != nil {
-		b.c.replica.unsure.end(d)
+		b.c.replica.inDoubt.end(d)
 	}
 }
 
-// tellEvents tells what commands did that are about to be answered. A command that too few replicas have confirmed has
-// changed its keys here.
-func (b *batch) tellEvents() {
+// publishEvents releases the keyspace events of commands that are about to be answered. A command that missed its write
+// quorum has still changed its keys locally, so its events are published.
+func (b *batch) publishEvents() {
 	for i := range b.ops {
 		if o := &b.ops[i]; o.noted != nil {
 			err := o.command.Err
@@ -63,8 +63,8 @@ func (b *batch) tellEvents() {
 	}
 }
 
-// finishReads finishes a batch that has only read. Where it has seen what is taken back it runs anew. It waits for half
-// a timeout at most: a node that is cut off must go on.
+// finishReads finishes a read-only batch. If it has read unshared changes, it waits until another store holds them, and
+// runs again if they are rolled back. It waits for at most half a timeout: a partitioned node must stay available.
 func (b *batch) finishReads() {
 	all, commands := b.unsharedReads()
 	if len(all) == 0 || mutant.ReadsUnshared {
@@ -73,34 +73,34 @@ func (b *batch) finishReads() {
 	}
 	c := b.c
 	var first sync.Once
-	goOn := func(kept bool) {
+	resume := func(kept bool) {
 		first.Do(func() {
-			c.running.goOn(commands, b.finish, func() {
+			c.running.resume(commands, b.finish, func() {
 				finished := kept
 				if !kept {
-					finished = b.runAnew(commands)
+					finished = b.rerun(commands)
 				}
 				callIfFinished(finished, b.finish)
 			})
 		})
 	}
-	timer := time.AfterFunc(b.settings.Timeout/2, func() { goOn(true) })
+	timer := time.AfterFunc(b.settings.Timeout/2, func() { resume(true) })
 	c.replica.whenShared(all, func(kept bool) {
 		timer.Stop()
-		goOn(kept)
+		resume(kept)
 	})
 }
 
-// unsharedReads are the keys with unshared changes that the batch has read. Where there are some, commands are all that
+// unsharedReads returns the keys with unshared changes that the batch has read and, if there are any, all commands that
 // have a reply.
-func (b *batch) unsharedReads() (all []shown, commands []*Command) {
-	if b.step != nil || !b.c.replica.unshared.Any() {
+func (b *batch) unsharedReads() (all []exposed, commands []*Command) {
+	if b.txn != nil || !b.c.replica.unshared.Any() {
 		return nil, nil
 	}
 	for i := range b.ops {
 		for key := range b.ops[i].Keys {
 			if !b.ops[i].failed() && b.c.replica.unshared.Has(key) {
-				all = append(all, shown{key: key})
+				all = append(all, exposed{key: key})
 			}
 		}
 	}
@@ -112,18 +112,18 @@ func (b *batch) unsharedReads() (all []shown, commands []*Command) {
 	return all, commands
 }
 
-// runAnew takes back the replies of the batch, and executes its commands as another. It reports whether they are done.
-func (b *batch) runAnew(commands []*Command) bool {
+// rerun discards the batch's replies and executes its commands in a new batch. It reports whether they are done.
+func (b *batch) rerun(commands []*Command) bool {
 	for i := range b.ops {
 		b.ops[i].dropReply()
 	}
 	return b.c.Execute(commands, b.finish)
 }
 
-// settled notes that nothing of the batch is under way any more: all have answered, or never will.
+// settled is called when no request of the batch is in flight any more.
 func (b *batch) settled() {
-	b.entrusted.release(b)
-	b.takeBack()
+	b.logEntry.release(b)
+	b.resolveUnshared()
 	b.repair()
 	for i := range b.ops {
 		if o := &b.ops[i]; o.writes {
@@ -133,35 +133,37 @@ func (b *batch) settled() {
 	}
 }
 
-// takeBack sees to the marked commands whose changes no other store has taken. Nothing of the batch is under way any
-// more.
+// resolveUnshared handles the commands with request ids whose changes no other store has accepted. It runs when no
+// request of the batch is in flight.
 //
-// Where another attempt takes effect the changes are taken back: the store gives up what it knows of their keys, for
-// what the other replicas hold. Whatever was acknowledged is there. Where no store has answered, as when this process
-// stood still for long, they are asked first.
-func (b *batch) takeBack() {
-	d := b.doubt
-	b.doubt = nil
-	var open []regret
-	var unshared map[dedup.Mark][]object.Key
+// If another attempt has won, the changes are rolled back: the store replaces its copy of the keys with that of the
+// other replicas, which contains every acknowledged write. If no store has responded, as after a long pause of this
+// process, the replicas are asked first.
+func (b *batch) resolveUnshared() {
+	d := b.inDoubt
+	b.inDoubt = nil
+	var open []rollback
+	var unshared map[dedup.RequestID][]object.Key
 	for i := range b.ops {
 		o := &b.ops[i]
-		if !o.mark.Marked() || o.once.held || o.once.lone || !o.once.void && !o.failed() || len(o.Changes) == 0 {
-			o.unrun()
-			// with W=1 the client may have been told that it is done, and no other attempt need have taken effect
+		if !o.reqID.IsSet() || o.dedup.held || o.dedup.unreplicated ||
+			(!o.dedup.superseded && !o.failed()) || len(o.Changes) == 0 {
+			o.dropUnshared()
+			// With W=1 the client may already have its reply, and no other attempt need have taken effect.
 			continue
 		}
 		if unshared == nil {
-			unshared = map[dedup.Mark][]object.Key{}
+			unshared = map[dedup.RequestID][]object.Key{}
 		}
-		unshared[o.mark] = slices.Clone(o.once.unshared)
+		unshared[o.reqID] = slices.Clone(o.dedup.unshared)
 		for j := range o.Changes {
-			open = append(open, regret{key: o.Changes[j].Key, mark: o.mark, replicas: o.owners(), void: o.once.void})
+			open = append(open,
+				rollback{key: o.Changes[j].Key, reqID: o.reqID, replicas: o.owners(), superseded: o.dedup.superseded})
 		}
 	}
 	if len(open) == 0 {
 		if d != nil {
-			b.c.replica.unsure.end(d)
+			b.c.replica.inDoubt.end(d)
 		}
 		return
 	}
@@ -170,28 +172,28 @@ func (b *batch) takeBack() {
 		for i := range open {
 			keys[i] = open[i].key
 		}
-		d = b.c.replica.unsure.hold(keys)
+		d = b.c.replica.inDoubt.block(keys)
 	}
 	c := b.c
 	c.running.start(func() {
 		for i := range open {
-			c.replica.settleOpen(&open[i])
+			c.replica.resolve(&open[i])
 		}
 		c.replica.settleUnshared(unshared)
-		c.replica.unsure.end(d)
+		c.replica.inDoubt.end(d)
 	})
 }
 
-// repair sends what replicas lack to them. Nobody waits for it.
+// repair sends read repairs to stale replicas, without waiting for responses.
 //
-// What is sent has no marks. A replica that has promised to take no such attempt would get the effect of a marked
-// command with it. So keys of these wait until the batch is settled.
+// A repair carries no request ids, so it could give a replica the effect of an attempt that it has promised to reject.
+// Keys with unsettled commands are therefore deferred until the batch has settled.
 func (b *batch) repair() {
-	lags := b.lags
-	b.lags = b.lags[:0]
-	for _, l := range lags {
-		if b.c.replica.unsure.concerns(l.key) && !mutant.RepairsUnsettled {
-			b.lags = append(b.lags, l)
+	stale := b.stale
+	b.stale = b.stale[:0]
+	for _, l := range stale {
+		if b.c.replica.inDoubt.contains(l.key) && !mutant.RepairsUnsettled {
+			b.stale = append(b.stale, l)
 			continue
 		}
 		own, err := b.c.Store.Peek(l.key)
@@ -199,12 +201,12 @@ func (b *batch) repair() {
 			continue
 		}
 		if own.Outline != nil || own.Cut > 0 || own.Size() > largeObject {
-			b.c.refill(place{l.peer, l.key})
+			b.c.repairLarge(peerKey{l.peer, l.key})
 			continue
 		}
 		b.c.Stats.ReadRepairs.Add(1)
 		var repair message
 		repair.object(l.key, object.Append(nil, own))
-		b.c.outbox.post(l.peer, KindReplicate, l.ring, &repair, 1, nobody{1})
+		b.c.outbox.post(l.peer, KindReplicate, l.ring, &repair, 1, discardReply{1})
 	}
 }

@@ -9,31 +9,31 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// A replica has a gap when it has not seen what a delta builds on. A small object is then sent whole. Of a large one
-// the delta is sent again after a moment: most often what is missing is another coordinator's delta, on its way on
-// another connection. Only when that does not help the replica gets what it lacks, once for however many deltas
-// (replica_catchup.go). What is written to the key meanwhile waits and follows in order: each delta builds on the one
-// before, so a delta that went ahead would have a gap as well.
+// A replica has a gap when it has not seen the state that a delta builds on. A small object is then sent whole. For a
+// large one, the delta is resent after a short pause, because what is missing is usually another coordinator's delta,
+// in flight on another connection. If the gap remains, the replica is caught up, once for any number of deltas
+// (replica_catchup.go). Later writes to the key wait and follow in order: each delta builds on the previous one, so one
+// that went ahead would hit a gap too.
 
-// maxGaps is how often a change is sent again that a replica could not apply. A replica that loses again what it was
-// given is down, or nearly.
+// maxGaps bounds how often a change is resent after a gap. A replica that keeps losing what it was sent is effectively
+// down.
 const maxGaps = 4
 
-// errGap says that there is no time left to send a replica what it needs for a delta.
+// errGap means that there is no time left to fill a replica's gap.
 var errGap = errors.New("the replica lacks what the change builds on")
 
-// gapsOf is what a replica needs again of one delivery.
-type gapsOf struct {
-	op     *op // the last command concerned, and what it is in
+// resends collects the changes of one delivery that must be sent again.
+type resends struct {
+	op     *op // the latest command added; last is its delivery
 	last   *delivery
 	small  *delivery // of whole objects
 	large  []*delivery
-	untold untold
+	resets piggybackResets
 }
 
-// again has a change sent to the replica once more. It reports false when there is no time left for that. b.mu is held.
-// The changes of one command stay together, for they are confirmed together.
-func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
+// resend queues a change to be sent again, and returns false if time or retries have run out. The changes of one
+// command stay in one delivery, because they are acknowledged together. b.mu must be held.
+func (g *resends) resend(d *delivery, item deliveryItem) bool {
 	b := d.b
 	b.c.Stats.DeltaGaps.Add(1)
 	encoding, small := item.change.Encoding()
@@ -53,8 +53,8 @@ func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
 		g.large = append(g.large, to)
 	}
 	if small {
-		g.untold.note(&b.c.replica, d.peer, item.change.Key)
-		item.riders, item.whole = item.op.riders(d.peer, item.change.Key, encoding), true
+		g.resets.note(&b.c.replica, d.peer, item.change.Key)
+		item.piggyback, item.whole = item.op.piggyback(d.peer, item.change.Key, encoding), true
 	}
 	if to == g.small {
 		item.gaps++
@@ -64,8 +64,8 @@ func (g *gapsOf) again(d *delivery, item deliveryItem) bool {
 	return true
 }
 
-// send sends it, or has it wait.
-func (g *gapsOf) send(b *batch) {
+// send sends the whole objects, and queues the deltas at their gaps.
+func (g *resends) send(b *batch) {
 	if g.small != nil {
 		b.ref(1)
 		b.deliver([]*delivery{g.small})
@@ -77,49 +77,49 @@ func (g *gapsOf) send(b *batch) {
 			again = again || d.items[i].gaps > 0
 			d.items[i].gaps++
 		}
-		b.c.stall(place{d.peer, d.items[0].change.Key}, d, again)
+		b.c.stall(peerKey{d.peer, d.items[0].change.Key}, d, again)
 	}
 }
 
-// gaps are the places where replicas have one, with what waits to be sent there.
+// gaps holds the open gaps by replica and key, each with the deliveries that wait for it.
 type gaps struct {
-	open atomic.Int32
+	count atomic.Int32
 
 	mu sync.Mutex // guards at
-	at map[place]*gap
+	at map[peerKey]*gap
 }
 
 type gap struct {
-	waiting []*delivery // in the order of their changes
-	filling bool        // what is missing is on its way
+	waiting    []*delivery // in the order of their changes
+	catchingUp bool        // the replica is being caught up
 }
 
-func (g *gaps) any() bool { return g.open.Load() > 0 }
+func (g *gaps) any() bool { return g.count.Load() > 0 }
 
-// here is the gap at a place, a fresh one where there is none. mu is held.
-func (g *gaps) here(at place) (here *gap, fresh bool) {
-	here = g.at[at]
-	if here != nil {
-		return here, false
+// open returns the gap of a key at a replica, creating it if needed. mu must be held.
+func (g *gaps) open(at peerKey) (found *gap, fresh bool) {
+	found = g.at[at]
+	if found != nil {
+		return found, false
 	}
-	here = &gap{}
-	g.at[at] = here
-	g.open.Add(1)
-	return here, true
+	found = &gap{}
+	g.at[at] = found
+	g.count.Add(1)
+	return found, true
 }
 
-// stall has a delivery wait at a place until what is missing there may have arrived, or was sent.
-func (c *Coordinator) stall(at place, d *delivery, fill bool) {
+// stall queues a delivery at a gap, until the missing change has had time to arrive or, with catchUp, has been sent.
+func (c *Coordinator) stall(at peerKey, d *delivery, catchUp bool) {
 	g := &c.gaps
 	g.mu.Lock()
-	here, fresh := g.here(at)
-	here.waiting = append(here.waiting, d)
-	fill = fill && !here.filling
-	here.filling = here.filling || fill
+	found, fresh := g.open(at)
+	found.waiting = append(found.waiting, d)
+	catchUp = catchUp && !found.catchingUp
+	found.catchingUp = found.catchingUp || catchUp
 	g.mu.Unlock()
 	switch {
-	case fill:
-		c.running.start(func() { c.fill(at) })
+	case catchUp:
+		c.running.start(func() { c.closeGap(at) })
 	case fresh:
 		settings := c.Settings()
 		pause := max(settings.Patience(c.Peers.Late(string(at.peer))), time.Millisecond)
@@ -129,48 +129,48 @@ func (c *Coordinator) stall(at place, d *delivery, fill bool) {
 	}
 }
 
-// refill sends a replica that lacks some of a large object what it lacks, unless that is being done.
-func (c *Coordinator) refill(at place) {
+// repairLarge starts to catch a replica up on a large object, unless that is already in progress.
+func (c *Coordinator) repairLarge(at peerKey) {
 	g := &c.gaps
 	g.mu.Lock()
-	here, _ := g.here(at)
-	fill := !here.filling
-	here.filling = true
+	found, _ := g.open(at)
+	catchUp := !found.catchingUp
+	found.catchingUp = true
 	g.mu.Unlock()
-	if fill {
-		c.running.start(func() { c.fill(at) })
+	if catchUp {
+		c.running.start(func() { c.closeGap(at) })
 	}
 }
 
-// fill sends a replica what it lacks, and then what has waited for that.
-func (c *Coordinator) fill(at place) {
+// closeGap sends a replica the changes that it misses, and then the deliveries that waited.
+func (c *Coordinator) closeGap(at peerKey) {
 	c.replica.push(at, func(err error) {
 		if errors.Is(err, engine.ErrTooLarge) {
-			c.replica.copyLater(at, c.CopyTo) // what waits counts as not confirmed
+			c.replica.copyLater(at, c.CopyTo) // the waiting deliveries count as unacknowledged
 		} else if err != nil {
-			c.Logger.Warn("a replica lacks some of an object, and was not given it", "peer", at.peer, "error", err)
+			c.Logger.Warn("a replica could not be caught up", "peer", at.peer, "error", err)
 			c.replica.touch(at.peer, at.key)
 		}
 		c.resume(at, true, err)
 	})
 }
 
-// resume sends what waits at a place, in one message. What has become too old counts as not confirmed, and so does all
-// when the replica could not be given what it lacks.
-func (c *Coordinator) resume(at place, filled bool, err error) {
+// resume sends the deliveries that wait at a gap, in one message. Those that have become too old count as
+// unacknowledged, as do all if the catch-up failed.
+func (c *Coordinator) resume(at peerKey, filled bool, err error) {
 	g := &c.gaps
 	var late []*delivery
 	c.Hold()
 	g.mu.Lock()
-	if here := g.at[at]; here != nil && (filled || !here.filling) {
+	if found := g.at[at]; found != nil && (filled || !found.catchingUp) {
 		delete(g.at, at)
-		g.open.Add(-1)
-		for _, d := range here.waiting {
+		g.count.Add(-1)
+		for _, d := range found.waiting {
 			if err != nil || !c.replica.mayRepeat(d.b.begun) {
 				late = append(late, d)
 				continue
 			}
-			d.post() // held, so nothing is sent and nobody answers before Release
+			d.post() // nothing is sent, and so no response arrives, before Release
 		}
 	}
 	g.mu.Unlock()
@@ -180,8 +180,8 @@ func (c *Coordinator) resume(at place, filled bool, err error) {
 	c.Release()
 }
 
-// holdBack takes the commands out of a delivery whose changes must wait for others of their keys, and returns the rest;
-// nil for nothing.
+// holdBack moves the commands whose keys have an open gap out of a delivery and into the gap's queue. It returns the
+// remaining delivery, or nil if nothing remains.
 func (b *batch) holdBack(d *delivery) *delivery {
 	g := &b.c.gaps
 	b.mu.Lock()
@@ -192,17 +192,17 @@ func (b *batch) holdBack(d *delivery) *delivery {
 	held := false
 	for from := 0; from < len(d.items); {
 		to := from + 1
-		here := g.at[place{d.peer, d.items[from].change.Key}]
+		found := g.at[peerKey{d.peer, d.items[from].change.Key}]
 		for ; to < len(d.items) && d.items[to].op == d.items[from].op; to++ {
-			if here == nil {
-				here = g.at[place{d.peer, d.items[to].change.Key}]
+			if found == nil {
+				found = g.at[peerKey{d.peer, d.items[to].change.Key}]
 			}
 		}
 		part := rest
-		if here != nil {
+		if found != nil {
 			held = true
 			part = b.newDelivery(d.peer, d.ring)
-			here.waiting = append(here.waiting, part)
+			found.waiting = append(found.waiting, part)
 			b.ref(1)
 		} else if part == nil {
 			rest = b.newDelivery(d.peer, d.ring)
@@ -216,7 +216,7 @@ func (b *batch) holdBack(d *delivery) *delivery {
 	if !held {
 		return d
 	}
-	d.answered = true // others have taken its place
+	d.answered = true // the new deliveries replace it
 	if rest != nil {
 		b.ref(1)
 	}

@@ -28,7 +28,7 @@ func (settingAll) Run(access *engine.Access, c *Command) {
 // gappingPeer answers the first change of each key as it is told, and takes later ones.
 type gappingPeer struct {
 	noPeers
-	mu    sync.Mutex // guards the rest
+	mu    sync.Mutex // guards the fields below
 	first map[string]byte
 	taken []string
 }
@@ -45,7 +45,8 @@ func (p *gappingPeer) CallParts(
 	for i := range changes {
 		name := changes[i].key.Name
 		status := p.first[name]
-		if delete(p.first, name); status == replicaHas {
+		delete(p.first, name)
+		if status == replicaHas {
 			p.taken = append(p.taken, name)
 		}
 		reply.Payload = append(reply.Payload, status)
@@ -66,7 +67,7 @@ func TestGapsInSeveralKeysOfACommand(t *testing.T) {
 		"a refusal, and a gap": {replicaRefuse, replicaGap, ErrNoQuorum},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := alone(t)
+			c := standalone(t)
 			table := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16,
 				2)
 			peer := &gappingPeer{first: map[string]byte{"{k}a": want.a, "{k}b": want.b}}
@@ -84,7 +85,7 @@ func TestGapsInSeveralKeysOfACommand(t *testing.T) {
 			defer peer.mu.Unlock()
 			slices.Sort(peer.taken)
 			if !errors.Is(command.Err, want.err) ||
-				want.err == nil && !slices.Equal(peer.taken, []string{"{k}a", "{k}b"}) {
+				(want.err == nil && !slices.Equal(peer.taken, []string{"{k}a", "{k}b"})) {
 				t.Errorf("%s: %v, and the replica has %v", name, command.Err, peer.taken)
 			}
 		})

@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// hedger wakes batches that wait for an answer. They all wait for about the same while, so one timer and a queue serve
-// them all: a timer for each was a tenth of what a read cost.
+// hedger wakes batches whose responses are overdue. All wait for about the same time, so one timer and a queue serve
+// them all. A timer per batch would add about a tenth to the cost of a read.
 type hedger struct {
 	mu      sync.Mutex // guards the three below
-	waiting []hedge    // in the order of their times, nearly: a batch may be woken late by the difference of two delays
+	waiting []hedge    // roughly by time: a batch may be woken late by the difference of two delays
 	timer   *time.Timer
 	armed   bool
 }
 
 type hedge struct {
-	b  *batch // nil when it waits no more
+	b  *batch // nil if cancelled
 	at time.Time
 }
 
-// add wakes b after a while. It takes a reference.
+// add schedules b.hedge after a delay. It takes a reference.
 func (h *hedger) add(b *batch, after time.Duration) {
 	b.refs.Add(1)
 	h.mu.Lock()
@@ -31,8 +31,8 @@ func (h *hedger) add(b *batch, after time.Duration) {
 	}
 }
 
-// forget gives up the references to a batch that waits for nothing any more. So it is used again while the processor's
-// cache has it. The caller has a reference.
+// forget drops the hedger's references to a batch that no longer waits, so that it is reused while still in the CPU
+// cache. The caller must hold a reference.
 func (h *hedger) forget(b *batch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -45,7 +45,7 @@ func (h *hedger) forget(b *batch) {
 	}
 }
 
-// arm sets the timer. It is called with mu held.
+// arm sets the timer. mu must be held.
 func (h *hedger) arm(after time.Duration) {
 	h.armed = true
 	if h.timer == nil {

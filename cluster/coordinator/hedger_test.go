@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestHedgerForgets: a batch that waits for nothing is free at once, and others keep their turn.
+// TestHedgerForgets checks that a batch that no longer waits is released at once, and that the others stay queued.
 func TestHedgerForgets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h hedger
@@ -29,7 +29,8 @@ func TestHedgerForgets(t *testing.T) {
 		if due := h.due(); !slices.Equal(due, []*batch{late}) || len(h.waiting) > 0 {
 			t.Fatalf("%d batches are due and %d wait, want the late one and none", len(due), len(h.waiting))
 		}
-		if h.forget(late); late.refs.Load() != 1 {
+		h.forget(late)
+		if late.refs.Load() != 1 {
 			t.Errorf("a batch that is being woken has %d references, want 1", late.refs.Load())
 		}
 	})

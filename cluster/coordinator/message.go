@@ -7,25 +7,25 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// message is the payload of a request while it is put together. Large values are not copied into it: it refers to them
-// where they are, in the row that the store keeps, and the transport takes them from there.
+// message is a request payload under construction. Large values are not copied into it: it refers to the store's row,
+// and the transport reads them from there.
 type message struct {
 	b    []byte
 	refs []reference
 }
 
-// reference is bytes that stand in a message behind the first at bytes of b.
+// reference is a slice p that is logically inserted at offset at of message.b.
 type reference struct {
 	at int
 	p  []byte
 }
 
-// referred is from how many bytes on a value is referred to.
-const referred = 16 << 10
+// minReferenced is the size from which a value is referenced rather than copied.
+const minReferenced = 16 << 10
 
-// bytes appends a length and that many bytes, which must stay as they are.
+// bytes appends a length-prefixed slice, which must not change afterwards.
 func (m *message) bytes(p []byte) {
-	if len(p) < referred {
+	if len(p) < minReferenced {
 		m.b = wire.AppendBytes(m.b, p)
 		return
 	}
@@ -38,14 +38,14 @@ func (m *message) object(key object.Key, encoding []byte) {
 	m.change(key, effect{}, formObject, encoding)
 }
 
-// change appends a change in one of its forms. by is the marked command that has made it, if any.
+// change appends a change in the given form. by identifies the command that made it, if that has a request id.
 func (m *message) change(key object.Key, by effect, form byte, encoding []byte) {
 	m.b = wire.AppendKey(m.b, key)
-	if by.riders != nil {
-		m.b = appendRiders(append(m.b, formRiders), by.riders)
+	if by.piggyback != nil {
+		m.b = appendPiggyback(append(m.b, formPiggyback), by.piggyback)
 	}
-	if by.mark.Marked() {
-		m.b = wire.AppendBytes(appendMark(append(m.b, formMarked), by.mark), by.reply)
+	if by.reqID.IsSet() {
+		m.b = wire.AppendBytes(appendRequestID(append(m.b, formRequestID), by.reqID), by.reply)
 	}
 	m.b = append(m.b, form)
 	m.bytes(encoding)
@@ -68,7 +68,7 @@ func (m *message) size() int {
 	return n
 }
 
-// parts appends the message as it is to be sent.
+// parts appends the slices that make up the message.
 func (m *message) parts(to [][]byte) [][]byte {
 	from := 0
 	for _, r := range m.refs {
@@ -82,7 +82,7 @@ func (m *message) parts(to [][]byte) [][]byte {
 func (m *message) clear() {
 	clear(m.refs)
 	m.b, m.refs = m.b[:0], m.refs[:0]
-	if cap(m.b) > keptParcel {
+	if cap(m.b) > keptEnvelope {
 		m.b = nil
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// op is one command of a batch, on its way through the batch's phases: plan, ask, run, replicate, finish.
+// op is one command of a batch, on its way through the batch's phases: plan, read, run, replicate, finish.
 //
 //	                    ┌───── nothing to replicate ─────┐
 //	                    │                                ▼
@@ -22,29 +22,29 @@ import (
 //
 // Invariants:
 //   - done and failed are final, and every op is in one of them when the batch finishes. Replies of replicas that
-//     arrive later change only once.held and once.void, which decide about a rollback.
+//     arrive later change only dedup.held and dedup.superseded, which decide about a rollback.
 //   - The store may stop a run and repeat it, so Run is also called in the states ran and late. It undoes the earlier
 //     run first.
-//   - The parts of a transaction do not run one by one: they leave planned when the transaction's body has run.
+//   - The parts of a transaction do not run one by one: they leave planned when the transaction function has run.
 //   - A failed op has command.Err set and has added nothing to command.Reply.
 //   - batch.open counts the ops that the current phase waits for: planned ones with an open tally while the batch
-//     asks, and replicating ones afterwards.
+//     reads, and replicating ones afterwards.
 //   - While requests to replicas are outstanding, batch.mu guards the op. During the run phase the store owns it.
 type op struct {
 	engine.Task
 	b       *batch
-	command *Command   // valid until the batch finishes: the submitter may reuse it then
-	mark    dedup.Mark // the command's request id, which is needed for longer
+	command *Command        // valid until the batch finishes: the submitter may reuse it then
+	reqID   dedup.RequestID // the command's request id, which is needed for longer
 	state   opState
 	writes  bool // the op is counted in Coordinator.writing
 	replied int  // the length of command.Reply before the run
 	placement
-	tally  quorum.Tally // among primaries: of the read while planned, of the write while replicating
-	coming quorum.Tally // of the write, among future
-	read   readProgress
-	hints  hintProgress
-	once   onceProgress
-	noted  *events.Entry // the command's keyspace events; nil for none
+	tally        quorum.Tally // among primaries: of the read while planned, of the write while replicating
+	pendingTally quorum.Tally // of the write, among the future primaries
+	read         readProgress
+	hints        hintProgress
+	dedup        dedupProgress
+	noted        *events.Entry // the command's keyspace events; nil for none
 }
 
 // opState is where an op is in its life cycle.
@@ -78,31 +78,31 @@ type placement struct {
 
 // readProgress is the state of the read from R replicas that precedes the run.
 type readProgress struct {
-	rule     readRule
-	consults bool     // other replicas are asked; a ring change does not alter this
-	lacking  bool     // fewer than R primaries are reachable, so hints must make up for them
-	answered bool     // the coordinator of a follower read has answered, or was given up on
-	next     int      // the first candidate that has not been asked
-	asked    int      // how many fallbacks have been asked
-	looked   int      // the index of the command's first key in the batch's view
-	overlay  []*merge // what replicas answered to a fallback, which stores it only with its own write
+	rule      readRule
+	consults  bool     // other replicas are asked; a ring change does not alter this
+	degraded  bool     // fewer than R primaries are reachable, so hints must make up for them
+	answered  bool     // the coordinator of a follower read has answered, or was given up on
+	next      int      // the first candidate that has not been asked
+	asked     int      // how many fallbacks have been asked
+	viewIndex int      // the index of the command's first key in the batch's view
+	overlay   []*merge // objects that replicas sent to a fallback, which stores them only with its own write
 }
 
 // hintProgress is the state of a write's sloppy quorum.
 type hintProgress struct {
-	away     bool // some primary is unreachable
-	spare    int  // the first of fallbacks that has not been sent the changes
-	spent    int  // how many fallbacks have been sent them
-	rehinted int  // how often a fallback has been sent them again
+	primaryDown bool // some primary is unreachable
+	next        int  // the first of fallbacks that has not been sent the changes
+	used        int  // how many fallbacks have been sent them
+	rehinted    int  // how often a fallback has been sent them again
 }
 
-// onceProgress decides whether the changes of a command with a request id may have to be rolled back.
-type onceProgress struct {
-	void     bool          // a replica has promised the command to another attempt
-	held     bool          // another store holds the changes
-	lone     bool          // the local store alone may acknowledge them (W=1)
-	unshared []object.Key  // keys whose changes are recorded as held by the local store alone
-	oneKey   [1]object.Key // backs unshared for a single key
+// dedupProgress decides whether the changes of a command with a request id may have to be rolled back.
+type dedupProgress struct {
+	superseded   bool          // a replica has promised the command to another attempt
+	held         bool          // another store holds the changes
+	unreplicated bool          // the local store alone may acknowledge them (W=1)
+	unshared     []object.Key  // keys whose changes are recorded as held by the local store alone
+	oneKey       [1]object.Key // backs unshared for a single key
 }
 
 // finished reports whether the op is in a final state.
@@ -112,7 +112,7 @@ func (o *op) finished() bool { return o.state >= opDone }
 func (o *op) failed() bool { return o.state == opFailed }
 
 // hasRun reports whether command.Reply may hold the output of a run.
-func (o *op) hasRun() bool { return o.state != opPlanned && o.state != opFailed && o.b.step == nil }
+func (o *op) hasRun() bool { return o.state != opPlanned && o.state != opFailed && o.b.txn == nil }
 
 // dropReply removes the output of a run, if there was one.
 func (o *op) dropReply() {
@@ -122,7 +122,7 @@ func (o *op) dropReply() {
 	}
 }
 
-// fail ends a command with an error. What it has replied is taken back: another node may run it, and reply.
+// fail ends a command with an error and discards its reply: another node may still run it.
 func (o *op) fail(err error) {
 	o.dropReply()
 	o.command.Err, o.state = err, opFailed
@@ -130,7 +130,7 @@ func (o *op) fail(err error) {
 
 // missed ends a command that too few replicas confirmed.
 func (o *op) missed() {
-	if o.once.void {
+	if o.dedup.superseded {
 		o.fail(ErrLate)
 		return
 	}

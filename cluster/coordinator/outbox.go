@@ -11,81 +11,79 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// outbox sends what batches have for other nodes. What is posted between Hold and Release goes out together, in one
-// message to each node: the connections of one round of a client's event loop, and the batches that one message from a
-// peer moves on. At one command per round trip a message of its own for each command was most of what the command cost.
+// outbox batches requests to other nodes. Everything posted between Hold and Release goes out in one message per node
+// and kind: the commands of one event loop iteration, or the batches that one peer message advances. Without this,
+// messages would be most of the cost of an unpipelined command.
 //
-// Requests of a kind are lists, and so are the replies: joining two requests gives one request, whose reply is the
-// replies to both, one behind the other. Nobody waits for the others: a reply to a list is sent when the replica has
-// looked at all, which it does at once.
+// Requests and replies are lists, so concatenated requests form one request whose reply is the concatenation of their
+// replies. That delays nobody, because a replica processes a whole list at once.
 //
-// Messages that are not short may be overtaken by others on their way. That is what they are cut for, and for most of
-// what is sent it does not matter: whole objects are joined in any order. It does for two things, which therefore wait
-// until the long message with changes of their slot has been answered:
+// The transport splits long messages so that others can overtake them. That is usually harmless, since whole objects
+// merge in any order. Two kinds of request must wait until a long message with changes of their slot has been answered:
 //
-//   - deltas: a delta that overtakes another of its key finds a gap, and the whole object is sent in its place;
-//   - digests: a digest that overtakes a change finds a difference that is none, and the object goes back and forth.
+//   - deltas: one that overtakes another of its key hits a gap, and the whole object is sent instead;
+//   - digests: one that overtakes a change finds a false difference, and the object is sent back and forth.
 type outbox struct {
 	c *Coordinator
 
-	mu   sync.Mutex // guards the rest, and slots and behind of parcels
+	mu   sync.Mutex // guards the fields below, and slots and waiting of envelopes
 	held int
-	open []*parcel
-	full []*parcel // have grown too large to wait
-	long []*parcel // with changes, not short, under way
-	free []*parcel
+	open []*envelope
+	full []*envelope // too large to add to
+	long []*envelope // long requests with changes, in flight
+	free []*envelope
 }
 
-// parcel is one request on its way, and the reply.
-type parcel struct {
+// envelope is one request on the wire, made of the posts of several receivers.
+type envelope struct {
 	box     *outbox
 	peer    ring.NodeID
 	kind    uint8
-	ring    uint64 // the version that the request goes by
+	ring    uint64 // the ring version that it was planned with
 	sent    time.Time
 	message message
-	cut     [][]byte // the message, as it is sent
+	cut     [][]byte // message.parts, as passed to the transport
 	items   int
 	parts   []receiver
-	done    func(transport.Reply) // p.answered, made once
-	// While it is in long: the slots of its changes, and what waits for the answer, in order.
-	slots  map[object.Slot]struct{}
-	behind []*parcel
+	done    func(transport.Reply) // p.answered, bound once
+	// While it is in outbox.long: the slots of its changes, and the requests that wait for its response, in order.
+	slots   map[object.Slot]struct{}
+	waiting []*envelope
 }
 
-// receiver takes its part of a reply.
+// receiver consumes its part of a reply.
 type receiver interface {
-	// received reads exactly as many items as it has posted, or is told why there are none.
+	// received must read exactly as many items as were posted, unless err is set.
 	received(r *wire.Reader, err error)
-	// brings notes the slots of changes that the request brings.
-	brings(slots map[object.Slot]struct{})
-	// follows reports whether the request must not overtake another that brings changes of these slots.
-	follows(slots map[object.Slot]struct{}) bool
+	// addSlots adds the slots that the request changes.
+	addSlots(slots map[object.Slot]struct{})
+	// mustFollow reports whether the request must not overtake one that changes these slots.
+	mustFollow(slots map[object.Slot]struct{}) bool
 }
 
 const (
-	// largeParcel is the size from which on a request does not wait for more: most stay short.
-	largeParcel = transport.Short * 3 / 4
-	// keptParcel and freeParcels bound what is kept for reuse.
-	keptParcel  = 64 << 10
-	freeParcels = 16
+	// largeEnvelope is the size at which a request stops growing, so that most stay below transport.Short.
+	largeEnvelope = transport.Short * 3 / 4
+	// keptEnvelope and freeEnvelopes bound what is kept for reuse.
+	keptEnvelope  = 64 << 10
+	freeEnvelopes = 16
 )
 
-// post sends a request of some items that goes by the ring of a version, or the part of one. to is told of the reply
-// once, maybe before post returns. The message is copied, but for what it refers to.
+// post queues a message with the given number of items, planned with the given ring version. to receives the reply
+// once, possibly before post returns. The message is copied, except for its references.
 func (o *outbox) post(peer ring.NodeID, kind uint8, version uint64, m *message, items int, to receiver) {
 	o.mu.Lock()
-	var p *parcel
+	var p *envelope
 	if first := o.ahead(peer, to); first != nil {
 		p = o.fresh(peer, kind, version)
-		first.behind = append(first.behind, p)
+		first.waiting = append(first.waiting, p)
 	} else {
-		p = o.parcel(peer, kind, version, m.size() > transport.Short)
+		p = o.envelope(peer, kind, version, m.size() > transport.Short)
 	}
 	p.message.add(m)
 	p.items += items
 	p.parts = append(p.parts, to)
-	var send []*parcel
+	var send []*envelope
 	if o.held == 0 {
 		send = o.take()
 	}
@@ -93,14 +91,14 @@ func (o *outbox) post(peer ring.NodeID, kind uint8, version uint64, m *message, 
 	o.send(send)
 }
 
-// ahead is a long request to the peer that this one must not overtake, nil for none. mu is held.
-func (o *outbox) ahead(peer ring.NodeID, to ...receiver) *parcel {
+// ahead returns a long request to the peer that the receivers must not overtake, or nil. mu must be held.
+func (o *outbox) ahead(peer ring.NodeID, to ...receiver) *envelope {
 	for _, p := range o.long {
 		if p.peer != peer {
 			continue
 		}
 		for _, r := range to {
-			if r.follows(p.slots) {
+			if r.mustFollow(p.slots) {
 				return p
 			}
 		}
@@ -108,13 +106,13 @@ func (o *outbox) ahead(peer ring.NodeID, to ...receiver) *parcel {
 	return nil
 }
 
-// parcel is the open request to a peer, a new one for a message that is not short. It is called with mu held.
-func (o *outbox) parcel(peer ring.NodeID, kind uint8, version uint64, long bool) *parcel {
+// envelope returns the open request to a peer, or a new one if that is full or the message is long. mu must be held.
+func (o *outbox) envelope(peer ring.NodeID, kind uint8, version uint64, long bool) *envelope {
 	for i, p := range o.open {
 		if p.kind != kind || p.peer != peer || p.ring != version {
 			continue
 		}
-		if !long && p.message.size() < largeParcel {
+		if !long && p.message.size() < largeEnvelope {
 			return p
 		}
 		o.full = append(o.full, p)
@@ -126,20 +124,20 @@ func (o *outbox) parcel(peer ring.NodeID, kind uint8, version uint64, long bool)
 	return p
 }
 
-func (o *outbox) fresh(peer ring.NodeID, kind uint8, version uint64) *parcel {
-	var p *parcel
+func (o *outbox) fresh(peer ring.NodeID, kind uint8, version uint64) *envelope {
+	var p *envelope
 	if n := len(o.free); n > 0 {
 		p, o.free = o.free[n-1], o.free[:n-1]
 	} else {
-		p = &parcel{box: o}
+		p = &envelope{box: o}
 		p.done = p.answered
 	}
 	p.peer, p.kind, p.ring = peer, kind, version
 	return p
 }
 
-// take takes all that waits. It is called with mu held.
-func (o *outbox) take() []*parcel {
+// take removes and returns the requests that are ready to send. mu must be held.
+func (o *outbox) take() []*envelope {
 	if len(o.open) == 0 {
 		return nil
 	}
@@ -148,20 +146,20 @@ func (o *outbox) take() []*parcel {
 	return o.ordered(all)
 }
 
-// ordered notes which requests are long, and leaves out those that have to wait for one. mu is held.
-func (o *outbox) ordered(all []*parcel) []*parcel {
+// ordered registers long requests, and filters out those that must wait for one. mu must be held.
+func (o *outbox) ordered(all []*envelope) []*envelope {
 	send := all[:0]
 	for _, p := range all {
 		if len(o.long) > 0 {
 			if first := o.ahead(p.peer, p.parts...); first != nil {
-				first.behind = append(first.behind, p)
+				first.waiting = append(first.waiting, p)
 				continue
 			}
 		}
 		if p.message.size() > transport.Short {
 			p.slots = map[object.Slot]struct{}{}
 			for _, r := range p.parts {
-				r.brings(p.slots)
+				r.addSlots(p.slots)
 			}
 			if len(p.slots) > 0 {
 				o.long = append(o.long, p)
@@ -172,8 +170,8 @@ func (o *outbox) ordered(all []*parcel) []*parcel {
 	return send
 }
 
-// arrived ends the time in which others wait for a long request.
-func (o *outbox) arrived(p *parcel) {
+// arrived sends the requests that waited for the long request p.
+func (o *outbox) arrived(p *envelope) {
 	if p.slots == nil {
 		return
 	}
@@ -181,8 +179,8 @@ func (o *outbox) arrived(p *parcel) {
 	if i := slices.Index(o.long, p); i >= 0 {
 		o.long = slices.Delete(o.long, i, i+1)
 	}
-	behind := o.ordered(p.behind)
-	p.slots, p.behind = nil, nil
+	behind := o.ordered(p.waiting)
+	p.slots, p.waiting = nil, nil
 	o.mu.Unlock()
 	o.send(behind)
 }
@@ -201,44 +199,44 @@ func (o *outbox) release() {
 	o.send(send)
 }
 
-func (o *outbox) send(parcels []*parcel) {
-	if len(parcels) == 0 {
+func (o *outbox) send(envelopes []*envelope) {
+	if len(envelopes) == 0 {
 		return
 	}
 	now := time.Now()
-	for _, p := range parcels {
+	for _, p := range envelopes {
 		p.sent = now
 		p.cut = p.message.parts(p.cut[:0])
 		p.send()
 	}
 }
 
-func (p *parcel) send() {
+func (p *envelope) send() {
 	c := p.box.c
 	c.Peers.CallParts(string(p.peer), p.kind, p.ring, p.cut, c.Settings().Timeout+transport.Arrival(p.message.size()),
 		p.done)
 }
 
-// answered takes the reply.
+// answered handles the reply.
 //
-// A peer that has another ring is told of this node's, and tells of its own. When it was the one behind it gets the
-// request again.
-func (p *parcel) answered(reply transport.Reply) {
+// If the peer has a different ring, the two nodes exchange member records. If it was the peer that was out of date, the
+// request is sent again.
+func (p *envelope) answered(reply transport.Reply) {
 	if reply.Err == nil && reply.Status == StatusOtherRing {
 		p.box.c.Agree(p.peer, func(same bool) {
 			if c := p.box.c; same && p.ring == c.Ring().Version() && c.replica.mayRepeat(p.sent) {
 				p.send()
 			} else {
-				p.hand(transport.Reply{Err: errOtherRing})
+				p.dispatch(transport.Reply{Err: errOtherRing})
 			}
 		})
 		return
 	}
-	p.hand(reply)
+	p.dispatch(reply)
 }
 
-// hand gives every part its share of the reply. What they do next is held until all have theirs.
-func (p *parcel) hand(reply transport.Reply) {
+// dispatch gives each receiver its part of the reply, under one Hold, so that their follow-up work is batched.
+func (p *envelope) dispatch(reply transport.Reply) {
 	err := reply.Err
 	if err == nil && (reply.Status != StatusOK || !wellFormed(p.kind, reply.Payload, p.items)) {
 		err = ErrMalformed
@@ -254,7 +252,7 @@ func (p *parcel) hand(reply transport.Reply) {
 	p.recycle()
 }
 
-func (p *parcel) recycle() {
+func (p *envelope) recycle() {
 	clear(p.parts)
 	clear(p.cut)
 	p.message.clear()
@@ -262,12 +260,12 @@ func (p *parcel) recycle() {
 	o := p.box
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if len(o.free) < freeParcels {
+	if len(o.free) < freeEnvelopes {
 		o.free = append(o.free, p)
 	}
 }
 
-// wellFormed reports whether a reply consists of just so many items.
+// wellFormed reports whether a reply has exactly the given number of items.
 func wellFormed(kind uint8, payload []byte, items int) bool {
 	if kind == KindReplicate || kind == KindHint {
 		return len(payload) == items
@@ -279,19 +277,19 @@ func wellFormed(kind uint8, payload []byte, items int) bool {
 	return r.Done()
 }
 
-// nobody takes replies that nobody waits for. What it stands for are whole objects, which bring nobody news.
-type nobody struct{ items int }
+// discardReply is the receiver of read repairs, which nothing waits for and nothing needs to be ordered after.
+type discardReply struct{ items int }
 
-func (nobody) brings(map[object.Slot]struct{})       {}
-func (nobody) follows(map[object.Slot]struct{}) bool { return false }
+func (discardReply) addSlots(map[object.Slot]struct{})        {}
+func (discardReply) mustFollow(map[object.Slot]struct{}) bool { return false }
 
-func (n nobody) received(r *wire.Reader, err error) {
+func (n discardReply) received(r *wire.Reader, err error) {
 	for i := 0; i < n.items && err == nil; i++ {
 		r.Byte()
 	}
 }
 
-// probe asks nothing: it is answered behind all changes that were posted before it.
+// probe is a dummy request that is answered after all changes posted before it.
 type probe struct{ done func(ok bool) }
 
 func (p probe) received(r *wire.Reader, err error) {
@@ -301,11 +299,11 @@ func (p probe) received(r *wire.Reader, err error) {
 	p.done(err == nil)
 }
 
-func (probe) brings(map[object.Slot]struct{})       {}
-func (probe) follows(map[object.Slot]struct{}) bool { return true }
+func (probe) addSlots(map[object.Slot]struct{})        {}
+func (probe) mustFollow(map[object.Slot]struct{}) bool { return true }
 
-// Probe tells when a node has in its store all changes that this one sent it before, or that it cannot be asked. done
-// is called once, maybe before Probe returns.
+// Probe reports when a peer has stored all changes that this node sent it earlier, or that the request failed. done is
+// called once, possibly before Probe returns.
 func (c *Coordinator) Probe(peer ring.NodeID, done func(ok bool)) {
 	var m message
 	m.b = appendDigestItem(nil, object.Key{}, 0)

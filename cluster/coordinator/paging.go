@@ -11,83 +11,83 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// The rest of a reply stays at the node that made it, and the node that asked for the reply fetches it page by page,
-// each when there is room for it: so neither of them has more of it in memory, and a page is not long in the way of
-// other messages. While the client does not read, the holder is told now and then that it is still wanted.
+// The remainder of a long reply stays on the coordinator, and the forwarding node fetches it page by page as its client
+// reads. So neither node holds more than a page, and other messages are not delayed for long. While the client does not
+// read, the forwarding node sends keep-alives.
 
 const (
-	// restKept is for how long the rest of a reply is kept that nobody asks for.
-	restKept = time.Minute
-	// restTouched is how often it is asked for at least.
-	restTouched = restKept / 4
-	// pageTimeout is how long a page may take: others may have to be made first.
+	// remainderTTL is how long a remainder is kept after the last request for it.
+	remainderTTL = time.Minute
+	// remainderKeepAlive is the interval of keep-alives.
+	remainderKeepAlive = remainderTTL / 4
+	// pageTimeout is how long a page may take: other pages may have to be produced first.
 	pageTimeout = 30 * time.Second
 )
 
-// What a request about a rest wants, behind its id.
+// Operations of a KindPage request. The byte follows the remainder's id.
 const (
-	pageNext  = 0 // a page: the reply is a byte, 1 behind the last, and the page
-	pageTouch = 1 // that it is kept
-	pageDrop  = 2 // that it is not
+	pageNext  = 0 // fetch a page; the reply is 0 and the page, or 1 at the end
+	pageTouch = 1 // keep the remainder alive
+	pageDrop  = 2 // discard it
 )
 
-// kept are the rests of replies that other nodes fetch.
-type kept struct {
-	mu    sync.Mutex // guards what follows
-	rests map[uint64]*keptRest
-	last  uint64
+// remainders holds the reply remainders that other nodes are fetching.
+type remainders struct {
+	mu   sync.Mutex // guards what follows
+	byID map[uint64]*keptRemainder
+	last uint64
 }
 
-// keptRest is one of them.
-type keptRest struct {
-	of    *kept
+// keptRemainder is an entry of remainders.
+type keptRemainder struct {
+	of    *remainders
 	id    uint64
 	timer *time.Timer
 
-	mu   sync.Mutex // held while a page is made
-	rest Rest
-	left []byte // of what rest gave
+	mu        sync.Mutex // held while a page is produced
+	remainder Rest
+	left      []byte // the unsent part of the last chunk
 }
 
-// add keeps a rest, and returns the id that it can be asked for by.
-func (k *kept) add(rest Rest) uint64 {
+// add registers a remainder and returns its id.
+func (k *remainders) add(rest Rest) uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.rests == nil {
-		k.rests = map[uint64]*keptRest{}
+	if k.byID == nil {
+		k.byID = map[uint64]*keptRemainder{}
 	}
 	k.last++
-	r := &keptRest{of: k, id: k.last, rest: rest}
-	r.timer = time.AfterFunc(restKept, r.drop)
-	k.rests[r.id] = r
+	r := &keptRemainder{of: k, id: k.last, remainder: rest}
+	r.timer = time.AfterFunc(remainderTTL, r.drop)
+	k.byID[r.id] = r
 	return r.id
 }
 
-// find returns a rest, nil when it is gone. Its time begins anew.
-func (k *kept) find(id uint64) *keptRest {
+// find returns a remainder and restarts its TTL. It returns nil if the remainder is gone.
+func (k *remainders) find(id uint64) *keptRemainder {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	r := k.rests[id]
+	r := k.byID[id]
 	if r != nil {
-		r.timer.Reset(restKept)
+		r.timer.Reset(remainderTTL)
 	}
 	return r
 }
 
-func (r *keptRest) drop() {
+func (r *keptRemainder) drop() {
 	r.of.mu.Lock()
-	delete(r.of.rests, r.id)
+	delete(r.of.byID, r.id)
 	r.timer.Stop()
 	r.of.mu.Unlock()
-	r.rest.Close()
+	r.remainder.Close()
 }
 
 // next is the next page, and whether it is the last.
-func (r *keptRest) next() (page []byte, last bool, err error) {
+func (r *keptRemainder) next() (page []byte, last bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.left) == 0 {
-		r.left, err = r.rest.Next()
+		r.left, err = r.remainder.Next()
 		if err == io.EOF {
 			return nil, true, nil
 		} else if err != nil {
@@ -99,14 +99,14 @@ func (r *keptRest) next() (page []byte, last bool, err error) {
 	return page, false, nil
 }
 
-// servePage answers a request about the rest of a reply. Making a page takes its time.
+// servePage handles KindPage. Pages are produced on another goroutine, because that can be slow.
 func (c *Coordinator) servePage(request *transport.Request) error {
 	in := wire.NewReader(request.Payload)
 	id, what := in.Uint64(), in.Byte()
 	if !in.Done() {
 		return ErrMalformed
 	}
-	r := c.kept.find(id)
+	r := c.remainders.find(id)
 	if r == nil {
 		request.Respond(StatusRefused)
 		return nil
@@ -125,7 +125,7 @@ func (c *Coordinator) servePage(request *transport.Request) error {
 	return nil
 }
 
-func (r *keptRest) serve(request *transport.Request) {
+func (r *keptRemainder) serve(request *transport.Request) {
 	page, last, err := r.next()
 	if last || err != nil {
 		r.drop()
@@ -140,14 +140,14 @@ func (r *keptRest) serve(request *transport.Request) {
 	}
 }
 
-// Caller sends requests to other nodes, whatever ring they go by.
+// Caller sends requests that do not depend on a ring version.
 type Caller interface {
-	// Call sends a request and calls done once, from any goroutine, with the reply or why there is none.
+	// Call sends a request and calls done once, from any goroutine, with the reply or an error.
 	Call(id string, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 }
 
-// farRest is the rest of a reply that another node keeps.
-type farRest struct {
+// remoteRemainder is a Remainder that another node holds.
+type remoteRemainder struct {
 	peers Caller
 	peer  string
 	id    uint64
@@ -155,27 +155,27 @@ type farRest struct {
 	over  atomic.Bool
 }
 
-func newFarRest(peers Caller, peer string, id uint64) *farRest {
-	r := &farRest{peers: peers, peer: peer, id: id}
-	r.touch = time.AfterFunc(restTouched, r.touched)
+func newRemoteRemainder(peers Caller, peer string, id uint64) *remoteRemainder {
+	r := &remoteRemainder{peers: peers, peer: peer, id: id}
+	r.touch = time.AfterFunc(remainderKeepAlive, r.touched)
 	return r
 }
 
-func (r *farRest) call(what byte, done func(transport.Reply)) {
+func (r *remoteRemainder) call(what byte, done func(transport.Reply)) {
 	payload := append(binary.BigEndian.AppendUint64(nil, r.id), what)
 	r.peers.Call(r.peer, KindPage, payload, pageTimeout, done)
 }
 
-func (r *farRest) touched() {
+func (r *remoteRemainder) touched() {
 	r.call(pageTouch, func(reply transport.Reply) {
 		if !r.over.Load() && (reply.Err != nil || reply.Status == StatusOK) {
-			r.touch.Reset(restTouched)
+			r.touch.Reset(remainderKeepAlive)
 		}
 	})
 }
 
 // Next fetches a page.
-func (r *farRest) Next() ([]byte, error) {
+func (r *remoteRemainder) Next() ([]byte, error) {
 	if r.over.Load() {
 		return nil, io.EOF
 	}
@@ -187,7 +187,7 @@ func (r *farRest) Next() ([]byte, error) {
 		return nil, reply.Err
 	case reply.Status != StatusOK || len(reply.Payload) == 0:
 		r.end()
-		return nil, errCut
+		return nil, errTruncated
 	case reply.Payload[0] == 1:
 		r.end()
 		return nil, io.EOF
@@ -196,14 +196,14 @@ func (r *farRest) Next() ([]byte, error) {
 }
 
 // Close lets the other node drop what is left.
-func (r *farRest) Close() {
+func (r *remoteRemainder) Close() {
 	if !r.over.Load() {
 		r.end()
 		r.call(pageDrop, func(transport.Reply) {})
 	}
 }
 
-func (r *farRest) end() {
+func (r *remoteRemainder) end() {
 	r.over.Store(true)
 	r.touch.Stop()
 }

@@ -10,7 +10,7 @@ import (
 
 // plan finds the nodes that take part in a command, and refuses it when too few of them can be reached.
 func (o *op) plan(b *batch, command *Command, table *ring.Table) {
-	o.b, o.command, o.mark = b, command, command.Mark
+	o.b, o.command, o.reqID = b, command, command.RequestID
 	o.Slot, o.Body, o.Large, o.By = command.Slot, o, command.large(), command.By
 	o.writes = command.Mode&Write != 0
 	if o.writes {
@@ -19,14 +19,14 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 			o.Room = b.changes.Take(n)
 		}
 	}
-	o.place(table)
+	o.assignReplicas(table)
 	o.read.rule = ruleFor(command.Mode, o.choice, len(o.fallbacks), o.writes && o.mayBeStale())
 	o.read.consults = o.choice.R > 1 && o.read.rule != readSkipped
 	if !slices.Contains(o.primaries, b.c.Self) {
-		o.standIn()
-		o.guest = b.step != nil && !b.troubled(o.primaries)
-		// The body of a step sees what primaries have, whatever R is.
-		o.read.consults = o.read.consults || b.step != nil && command.Mode&Read != 0
+		o.runAsFallback()
+		o.guest = b.txn != nil && !b.anyUnhealthy(o.primaries)
+		// A transaction must see the primaries' data, whatever R is.
+		o.read.consults = o.read.consults || (b.txn != nil && command.Mode&Read != 0)
 	}
 	need := 1
 	if command.Mode&Write != 0 {
@@ -37,19 +37,19 @@ func (o *op) plan(b *batch, command *Command, table *ring.Table) {
 	}
 	switch {
 	case o.finished():
-	case o.writes && o.future != nil && !o.canCome():
+	case o.writes && o.future != nil && !o.pendingReachable():
 		o.refuse()
 	case need > 1:
 		up := b.reachable(o.primaries)
-		o.read.lacking = up < int(o.choice.R)
+		o.read.degraded = up < int(o.choice.R)
 		if up < need && up+b.reachable(o.fallbacks) < need {
 			o.refuse()
 		}
 	}
 }
 
-// place plans a command by a ring.
-func (o *op) place(table *ring.Table) {
+// assignReplicas computes the command's placement from a ring.
+func (o *op) assignReplicas(table *ring.Table) {
 	o.table, o.primaries, o.future, o.fallbacks = table, table.Primaries(o.Slot), nil, nil
 	o.command.Leads = len(o.primaries) > 0 && o.primaries[0] == o.b.c.Self
 	if table.Changing() {
@@ -61,24 +61,23 @@ func (o *op) place(table *ring.Table) {
 	}
 }
 
-// canCome reports whether a write can reach as many nodes as it needs: those that will hold the slot, and those that
-// may keep a hint for them. A node that has just started knows of the change of the ring before it has found all the
-// others.
-func (o *op) canCome() bool {
+// pendingReachable reports whether a write can reach its quorum among the future primaries and their fallbacks. A node
+// that has just started learns of a ring change before it has connected to all peers.
+func (o *op) pendingReachable() bool {
 	up := o.b.reachable(o.future)
 	for _, id := range o.fallbacks {
 		if !slices.Contains(o.future, id) && o.b.isUp(id) {
 			up++
 		}
 	}
-	return up >= o.writesToCome()
+	return up >= o.pendingW()
 }
 
-// counts reports whether this node's own store is one of those that a quorum among some primaries is made of. It is not
-// when a newer ring gives the command's slot to other nodes.
+// counts reports whether the local store counts towards a quorum among the given primaries. It does not if a newer ring
+// has moved the command's slot to other nodes.
 func (o *op) counts(primaries []ring.NodeID) bool {
 	self := o.b.c.Self
-	return slices.Contains(primaries, self) || o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self)
+	return slices.Contains(primaries, self) || (o.StandsFor != nil && !o.guest && slices.Contains(o.fallbacks, self))
 }
 
 // refuse ends a command before anything was done, so that another node may be asked.
@@ -87,12 +86,12 @@ func (o *op) refuse() {
 	o.fail(ErrClusterDown)
 }
 
-// standIn makes the op one of a node that is no primary of the slot: it runs on hints, which all primaries are owed.
+// runAsFallback prepares an op for a node that is not a primary of the slot: it runs on hints owed to all primaries.
 //
-// A part of a step does so under strict quorums, too, for no node may be a primary of all its keys. This node's store
-// does not count then: R primaries are asked, and W confirm.
-func (o *op) standIn() {
-	if o.b.step == nil && !slices.Contains(o.fallbacks, o.b.c.Self) {
+// A part of a transaction does so even under a strict quorum, because there may be no node that is a primary of all its
+// keys. The local store then does not count: R primaries are read, and W must acknowledge.
+func (o *op) runAsFallback() {
+	if o.b.txn == nil && !slices.Contains(o.fallbacks, o.b.c.Self) {
 		o.fail(ErrNotReplica)
 		return
 	}
@@ -101,7 +100,7 @@ func (o *op) standIn() {
 	}
 }
 
-// owners are the present and the coming primaries.
+// owners returns the current and the future primaries.
 func (o *op) owners() []ring.NodeID {
 	out := slices.Clone(o.primaries)
 	for _, id := range o.future {
@@ -143,10 +142,10 @@ func ruleFor(mode Mode, choice quorum.Choice, fallbacks int, stale bool) readRul
 // mayBeStale reports whether the local store may lack acknowledged writes of the command's keys: this node was paused
 // or cut off, or the slot's writes normally go through another node.
 func (o *op) mayBeStale() bool {
-	if o.b.behind || o.command.again() {
+	if o.b.maybeStale || o.command.isRetry() {
 		return true
 	}
-	return o.b.step == nil && o.b.firstUp(o.primaries) != o.b.c.Self
+	return o.b.txn == nil && o.b.firstUp(o.primaries) != o.b.c.Self
 }
 
 // firstUp is the first of the nodes that is connected, or none.
@@ -159,11 +158,11 @@ func (b *batch) firstUp(nodes []ring.NodeID) ring.NodeID {
 	return ""
 }
 
-// peerState is whether a node can be reached, and does not answer.
+// peerState is a peer's connectivity, as cached by a batch.
 type peerState struct {
-	id     ring.NodeID
-	up     bool
-	silent bool
+	id           ring.NodeID
+	up           bool
+	unresponsive bool
 }
 
 // reachable counts the nodes that can take part, this one included.
@@ -177,7 +176,7 @@ func (b *batch) reachable(nodes []ring.NodeID) int {
 	return n
 }
 
-// isUp reports whether a node could be reached when the batch first asked.
+// isUp reports whether a node was reachable when the batch first checked.
 func (b *batch) isUp(id ring.NodeID) bool { return b.peer(id).up }
 
 func (b *batch) peer(id ring.NodeID) peerState {
@@ -191,10 +190,10 @@ func (b *batch) peer(id ring.NodeID) peerState {
 	return b.up[len(b.up)-1]
 }
 
-// troubled reports whether some of the nodes cannot be reached, or is silent.
-func (b *batch) troubled(nodes []ring.NodeID) bool {
+// anyUnhealthy reports whether any of the nodes is down or unresponsive.
+func (b *batch) anyUnhealthy(nodes []ring.NodeID) bool {
 	return slices.ContainsFunc(nodes, func(id ring.NodeID) bool {
 		peer := b.peer(id)
-		return id != b.c.Self && (!peer.up || peer.silent)
+		return id != b.c.Self && (!peer.up || peer.unresponsive)
 	})
 }

@@ -25,47 +25,47 @@ type replica struct {
 	*Options
 	stats   *Stats
 	running *background
-	// holds reports whether the local coordinator may delay commands. Follower reads are not confirmed then.
-	holds func() bool
+	// mayBlock reports whether the local coordinator may delay commands. Follower reads are not confirmed then.
+	mayBlock func() bool
 
 	// The exactly-once state.
-	once      *dedup.Table   // the request ids that the store holds, or has promised
-	unshared  dedup.Unshared // changes that no other store holds yet
-	unsure    unsure         // keys whose changes are in doubt
-	lone      loneChanges    // changes that the store may have acknowledged alone
-	overtaken overtaken      // the keys of promises
-	leftovers leftovers      // keys that may have orphaned writes of an earlier run
+	requestIDs   *dedup.Table        // the request ids that the store holds, or has promised
+	unshared     dedup.Unshared      // changes that no other store holds yet
+	inDoubt      inDoubtSet          // keys whose changes are in doubt
+	unreplicated unreplicatedChanges // changes that the store may have acknowledged alone
+	superseded   supersededKeys      // keys for which the store has made promises
+	orphans      orphans             // keys that may have orphaned writes of an earlier run
 
 	refusals refusals
-	bundles  bundles   // the batch log, kept for other nodes
-	works    sync.Pool // of *served
-	// merging counts, for each peer, the changes it sent that are not yet in the store: a digest that it asks for after
-	// them must see them.
+	batchLog batchLog  // the batch log, kept for other nodes
+	works    sync.Pool // of *replicaWork
+	// merging counts, per peer, the batches of its changes that are not yet in the store. A later digest request from
+	// that peer must see them.
 	merging sync.Map      // string → *atomic.Int64
 	wholes  chan struct{} // limits how many whole objects are read at once
 
 	pullsMu sync.Mutex // guards the two below
-	pulls   map[place][]func(error)
-	copying map[place]bool // what copyLater has begun
+	pulls   map[peerKey][]func(error)
+	copying map[peerKey]bool // copies that copyLater has in progress
 }
 
 func (rep *replica) init(o *Options, stats *Stats, running *background, holds func() bool) {
-	rep.Options, rep.stats, rep.running, rep.holds = o, stats, running, holds
-	rep.once = dedup.New(rememberEffects, rememberPromises)
-	rep.unsure.begun = time.Now()
+	rep.Options, rep.stats, rep.running, rep.mayBlock = o, stats, running, holds
+	rep.requestIDs = dedup.New(rememberEffects, rememberPromises)
+	rep.inDoubt.begun = time.Now()
 	rep.wholes = make(chan struct{}, wholesAtOnce)
-	rep.pulls, rep.copying = map[place][]func(error){}, map[place]bool{}
+	rep.pulls, rep.copying = map[peerKey][]func(error){}, map[peerKey]bool{}
 	rep.works.New = func() any {
-		w := &served{rep: rep}
+		w := &replicaWork{rep: rep}
 		w.finish = w.done
 		return w
 	}
 }
 
-// serve serves one request of a peer. Changes and digests are added to work, which the caller submits; next is the work
-// to go on with. After an error the request has not been answered.
-func (rep *replica) serve(from string, request *transport.Request, work *served) (next *served, err error) {
-	if (request.Kind == KindDigest || request.Kind == KindFetch) && rep.Lacks() {
+// serve handles one request of a peer. Changes and digests are added to work, which the caller submits; next is the
+// work to continue with. After an error the request has not been answered.
+func (rep *replica) serve(from string, request *transport.Request, work *replicaWork) (next *replicaWork, err error) {
+	if (request.Kind == KindDigest || request.Kind == KindFetch) && rep.Incomplete() {
 		request.Respond(StatusRefused)
 		return work, nil
 	}
@@ -74,24 +74,24 @@ func (rep *replica) serve(from string, request *transport.Request, work *served)
 		if len(request.Payload) < largeWrite {
 			return work, work.replicate(request)
 		}
-		work.submit() // others do not wait for what takes long
+		work.submit() // other requests must not wait for a large write
 		large := rep.newWork(from)
 		err = large.replicate(request)
 		large.submit()
 		return rep.newWork(from), err
 	case KindDigest:
 		err = work.digest(request)
-		if err == nil && (rep.unsure.overdue() || rep.refusals.some.Load()) {
-			work.refuseDoubtful()
+		if err == nil && (rep.inDoubt.overdue() || rep.refusals.some.Load()) {
+			work.refuseInDoubt()
 		}
-	case KindNear:
-		err = work.near(request)
+	case KindFollowerDigest:
+		err = work.followerDigest(request)
 	case KindFetch:
 		err = rep.serveFetch(request)
-	case KindClaim, KindReserve:
-		err = rep.serveClaim(request)
-	case KindOvertaken:
-		err = rep.serveOvertaken(request)
+	case KindPrepare, KindReserve:
+		err = rep.servePrepare(request)
+	case KindSuperseded:
+		err = rep.serveSuperseded(request)
 	case KindProbe:
 		request.Respond(StatusOK)
 	case KindHint:
@@ -104,18 +104,17 @@ func (rep *replica) serve(from string, request *transport.Request, work *served)
 	return work, err
 }
 
-// A quorum is one of stores that have the same ring as the coordinator at the time of their answers, and so had it
-// since the request came. Else what a store confirms could be gone with the slots that it has given away meanwhile, and
-// a read could ask stores that are no longer written to. cluster/DESIGN.md has the argument.
+// A store counts towards a quorum only if it has the coordinator's ring both when the request arrives and when it
+// responds. Otherwise an acknowledged write could be dropped with slots that the store has given away, and a read could
+// consult stores that no longer receive writes. cluster/rebalance/DESIGN.md has the argument.
 //
-// Requests carry the version of the ring that they were planned by. A store that has another refuses: the two tell each
-// other what they know, and either the request is sent again, for the store was behind, or the coordinator plans anew,
-// for it was itself.
+// Requests carry the ring version that they were planned with, and a store with a different one refuses. The two nodes
+// then exchange member records. If the store was out of date the request is resent; otherwise the coordinator replans.
 
-// errOtherRing says that a peer has another ring than the request was planned by.
+// errOtherRing means that a peer's ring differs from the one that the request was planned with.
 var errOtherRing = errors.New("the peer has another ring")
 
-// otherRing reports whether a request was planned by another ring than this node has.
+// otherRing reports whether a request was planned with a ring other than this node's.
 func (rep *replica) otherRing(request *transport.Request) bool {
 	if mutant.AcceptsOtherRings {
 		return false
@@ -128,7 +127,7 @@ func (rep *replica) refuse(request *transport.Request) {
 	request.Respond(StatusOtherRing)
 }
 
-// respond answers a request whose work is done, unless this node has got another ring while it was.
+// respond sends the response to a completed request, or refuses it if this node's ring has changed meanwhile.
 func (rep *replica) respond(request *transport.Request, status uint8, reply []byte) {
 	if rep.otherRing(request) {
 		rep.refuse(request)
@@ -137,20 +136,20 @@ func (rep *replica) respond(request *transport.Request, status uint8, reply []by
 	request.Respond(status, reply)
 }
 
-// mayRepeat reports whether a message that was made at a time may be sent again: peers refuse what is older than the
-// timeout, and what remembers removed keys goes on the premise that nothing arrives that is older than one and a half.
+// mayRepeat reports whether a message created at the given time may still be resent. Peers refuse messages that were in
+// flight for longer than the timeout, and tombstone reaping assumes that nothing older than 1.5 timeouts arrives.
 func (rep *replica) mayRepeat(made time.Time) bool {
 	return time.Since(made) < rep.Settings().Timeout/2
 }
 
-// place is a key at a replica.
-type place struct {
+// peerKey identifies a key at a replica.
+type peerKey struct {
 	peer ring.NodeID
 	key  object.Key
 }
 
 // call sends a request about one key.
-func (rep *replica) call(at place, kind uint8, payload *message, timeout time.Duration, done func([]byte, error)) {
+func (rep *replica) call(at peerKey, kind uint8, payload *message, timeout time.Duration, done func([]byte, error)) {
 	rep.Peers.CallParts(string(at.peer), kind, rep.Ring().Version(), payload.parts(nil), timeout,
 		func(reply transport.Reply) {
 			err := reply.Err
@@ -165,7 +164,7 @@ func (rep *replica) call(at place, kind uint8, payload *message, timeout time.Du
 		})
 }
 
-// apply has this store run tasks, and waits for them.
+// apply runs tasks on the local store and waits for them.
 func (rep *replica) apply(tasks ...*engine.Task) {
 	done := make(chan struct{})
 	if finished := rep.Store.Do(tasks, func() { close(done) }); !finished {
@@ -173,7 +172,7 @@ func (rep *replica) apply(tasks ...*engine.Task) {
 	}
 }
 
-// touch tells that a replica may lack some of a key.
+// touch reports to anti-entropy that a replica may miss changes of a key.
 func (rep *replica) touch(peer ring.NodeID, key object.Key) {
 	if rep.Missed == nil {
 		return

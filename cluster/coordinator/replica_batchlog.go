@@ -13,55 +13,54 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// With more nodes than replicas no store gets all changes of a step. Should the node that runs it be lost while they go
-// out, some stores would have theirs and others not. So another node, the keeper, has them all first, as a bundle. When
-// it loses the sender it brings every change to its replicas.
+// The batch log. With more nodes than replicas, no single store may receive all changes of a transaction. If the node
+// that runs it died while replicating, only some would be applied. So it first writes all changes to another node's
+// batch log. That node replays the entry to the replicas if it loses the sender.
 
 const (
-	// mostBundled bounds a bundle, in bytes. A larger step goes without.
-	mostBundled = 8 << 20
-	// mostKept bounds the bundles that a node keeps, in bytes.
-	mostKept = 64 << 20
-	// keepFor is for how long it keeps one whose end it has not heard of: the sender has brought all by then, or its
-	// hints have.
-	keepFor = time.Minute
-	// keepersTried is how many nodes are asked to keep a bundle. When none answers the step goes on without.
-	keepersTried = 2
+	// maxBatchLogEntry bounds an entry, in bytes. A larger transaction is replicated without one.
+	maxBatchLogEntry = 8 << 20
+	// maxBatchLog bounds a node's batch log, in bytes.
+	maxBatchLog = 64 << 20
+	// batchLogTTL is how long an unreleased entry is kept. By then the sender or its hints have delivered everything.
+	batchLogTTL = time.Minute
+	// maxLogNodes is how many nodes are tried for an entry. If none accepts it, the transaction proceeds without one.
+	maxLogNodes = 2
 )
 
-// bundles are those that this node keeps for others.
-type bundles struct {
-	mu   sync.Mutex // guards the rest
-	of   map[string][]*bundle
+// batchLog holds the entries that this node keeps for others, by sender.
+type batchLog struct {
+	mu   sync.Mutex // guards the fields below
+	of   map[string][]*batchLogEntry
 	size int
 }
 
-type bundle struct {
+type batchLogEntry struct {
 	id    uint64
 	at    time.Time
-	items []byte        // as those of KindReplicate
-	slots []object.Slot // of the items, once somebody has asked; see bundles.concern
+	items []byte        // encoded as in KindReplicate
+	slots []object.Slot // the items' slots, decoded on demand by slotList
 }
 
-// keep keeps a bundle, unless there is no room.
-func (k *bundles) keep(from string, b *bundle) bool {
+// keep adds an entry, unless the log is full.
+func (k *batchLog) keep(from string, b *batchLogEntry) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.drop(from, func(old *bundle) bool { return old.id == b.id || b.at.Sub(old.at) > keepFor })
-	if k.size+len(b.items) > mostKept {
+	k.drop(from, func(old *batchLogEntry) bool { return old.id == b.id || b.at.Sub(old.at) > batchLogTTL })
+	if k.size+len(b.items) > maxBatchLog {
 		return false
 	}
 	if k.of == nil {
-		k.of = map[string][]*bundle{}
+		k.of = map[string][]*batchLogEntry{}
 	}
 	k.of[from] = append(k.of[from], b)
 	k.size += len(b.items)
 	return true
 }
 
-// drop drops bundles of a node. mu is held.
-func (k *bundles) drop(from string, over func(*bundle) bool) {
-	rest := slices.DeleteFunc(k.of[from], func(b *bundle) bool {
+// drop removes the matching entries of a sender. mu must be held.
+func (k *batchLog) drop(from string, over func(*batchLogEntry) bool) {
+	rest := slices.DeleteFunc(k.of[from], func(b *batchLogEntry) bool {
 		if !over(b) {
 			return false
 		}
@@ -75,19 +74,19 @@ func (k *bundles) drop(from string, over func(*bundle) bool) {
 	k.of[from] = rest
 }
 
-// end ends the keeping of a bundle.
-func (k *bundles) end(from string, id uint64) {
+// end removes an entry that its sender has released.
+func (k *batchLog) end(from string, id uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.drop(from, func(b *bundle) bool { return b.id == id })
+	k.drop(from, func(b *batchLogEntry) bool { return b.id == id })
 }
 
-// take gives up all bundles of a node that was lost, for them to be brought.
-func (k *bundles) take(from string, now time.Time) (out []*bundle) {
+// take removes all entries of a lost node, and returns the unexpired ones for replay.
+func (k *batchLog) take(from string, now time.Time) (out []*batchLogEntry) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.drop(from, func(b *bundle) bool {
-		if now.Sub(b.at) <= keepFor {
+	k.drop(from, func(b *batchLogEntry) bool {
+		if now.Sub(b.at) <= batchLogTTL {
 			out = append(out, b)
 		}
 		return true
@@ -95,13 +94,13 @@ func (k *bundles) take(from string, now time.Time) (out []*bundle) {
 	return out
 }
 
-// concern reports whether a bundle that may yet be brought has changes of a slot.
-func (k *bundles) concern(slot object.Slot, now time.Time) bool {
+// hasSlot reports whether an entry that may yet be replayed changes a slot.
+func (k *batchLog) hasSlot(slot object.Slot, now time.Time) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, kept := range k.of {
 		for _, b := range kept {
-			if now.Sub(b.at) <= keepFor && slices.Contains(b.concerned(), slot) {
+			if now.Sub(b.at) <= batchLogTTL && slices.Contains(b.slotList(), slot) {
 				return true
 			}
 		}
@@ -109,10 +108,10 @@ func (k *bundles) concern(slot object.Slot, now time.Time) bool {
 	return false
 }
 
-// concerned are the slots of a bundle. mu of those that have it is held.
-func (b *bundle) concerned() []object.Slot {
+// slotList returns the slots that an entry changes. batchLog.mu must be held.
+func (b *batchLogEntry) slotList() []object.Slot {
 	if b.slots == nil {
-		all, _ := decodeBundle(b.items) // a bundle that cannot be read is never brought
+		all, _ := decodeBatchLogEntry(b.items) // an undecodable entry is never replayed
 		b.slots = []object.Slot{}
 		for i := range all {
 			b.slots = append(b.slots, all[i].key.Slot())
@@ -121,8 +120,8 @@ func (b *bundle) concerned() []object.Slot {
 	return b.slots
 }
 
-// serveBundle keeps the changes of a step for a peer, or ends that.
-func (rep *replica) serveBundle(request *transport.Request) {
+// serveBatchLog adds or releases a peer's batch log entry.
+func (rep *replica) serveBatchLog(request *transport.Request) {
 	r := wire.NewReader(request.Payload)
 	id := r.Uvarint()
 	switch {
@@ -130,9 +129,9 @@ func (rep *replica) serveBundle(request *transport.Request) {
 		request.Respond(StatusRefused)
 		return
 	case r.Len() == 0:
-		rep.bundles.end(request.From, id)
+		rep.batchLog.end(request.From, id)
 	default:
-		kept := rep.bundles.keep(request.From, &bundle{id: id, at: time.Now(), items: slices.Clone(r.Rest())})
+		kept := rep.batchLog.keep(request.From, &batchLogEntry{id: id, at: time.Now(), items: slices.Clone(r.Rest())})
 		if !kept {
 			request.Respond(StatusRefused)
 			return
@@ -140,58 +139,58 @@ func (rep *replica) serveBundle(request *transport.Request) {
 	}
 	request.Respond(StatusOK)
 	if up, _ := rep.Peers.Reach(request.From); !up {
-		rep.bringAll(request.From) // it was lost meanwhile
+		rep.replayAll(request.From) // it was lost meanwhile
 	}
 }
 
-// bringAll brings what a lost node may not have brought.
-func (rep *replica) bringAll(from string) {
-	for _, b := range rep.bundles.take(from, time.Now()) {
+// replayAll replays the entries of a lost node.
+func (rep *replica) replayAll(from string) {
+	for _, b := range rep.batchLog.take(from, time.Now()) {
 		if !mutant.ForgetsBundles {
-			rep.running.start(func() { rep.bring(from, b) })
+			rep.running.start(func() { rep.replay(from, b) })
 		}
 	}
 }
 
-// brought is a change on its way, and the stores that have it.
-type brought struct {
+// replayItem is a change being replayed, and the stores that have acknowledged it.
+type replayItem struct {
 	incoming
-	item []byte // it, as it is sent
+	item []byte // its wire encoding
 	has  []ring.NodeID
 }
 
-// bring has the replicas of each change take it: all that can be reached, and one at least. Changes that they have
-// already do nothing.
+// replay sends each change to all its reachable replicas, retrying until at least one has it. Replay is idempotent.
 //
-// Nothing is reaped while a node is away, or keeps a bundle, so however old a change is it meets what has seen it. When
-// the sender is back that holds for young changes only.
-func (rep *replica) bring(from string, b *bundle) {
-	all, err := decodeBundle(b.items)
+// No tombstone is reaped while a node is down or a batch log has the slot, so even an old change cannot resurrect a
+// key. Once the sender is back, that is guaranteed only for recent changes.
+func (rep *replica) replay(from string, b *batchLogEntry) {
+	all, err := decodeBatchLogEntry(b.items)
 	if err != nil {
-		rep.Logger.Warn("the changes of a step cannot be read", "peer", from, "error", err)
+		rep.Logger.Warn("a batch log entry cannot be decoded", "peer", from, "error", err)
 		return
 	}
 	rep.Logger.Info("a node was lost while it ran a transaction: its changes are brought to their replicas",
 		"peer", from, "keys", len(all))
-	for begun := time.Now(); time.Since(begun) < keepFor && !rep.running.over(); time.Sleep(rep.Settings().HedgeDelay) {
+	begun := time.Now()
+	for ; time.Since(begun) < batchLogTTL && !rep.running.closed(); time.Sleep(rep.Settings().HedgeDelay) {
 		if up, _ := rep.Peers.Reach(from); up && !rep.mayRepeat(b.at) {
 			return
 		}
-		if over := rep.bringOnce(all); over {
+		if over := rep.replayOnce(all); over {
 			return
 		}
 	}
 }
 
-// bringOnce sends each replica that can be reached what it has not confirmed. It reports whether there was nothing left
-// to send.
-func (rep *replica) bringOnce(all []brought) (over bool) {
+// replayOnce sends each reachable replica the changes that it has not acknowledged. It reports whether the replay is
+// complete.
+func (rep *replica) replayOnce(all []replayItem) (over bool) {
 	table := rep.Ring()
 	over = true
-	to := map[ring.NodeID][]*brought{}
+	to := map[ring.NodeID][]*replayItem{}
 	for i := range all {
 		item := &all[i]
-		for _, id := range rep.lacking(table, item) {
+		for _, id := range rep.unacknowledged(table, item) {
 			to[id] = append(to[id], item)
 		}
 		over = over && len(item.has) > 0
@@ -206,14 +205,14 @@ func (rep *replica) bringOnce(all []brought) (over bool) {
 			mu.Lock()
 			defer mu.Unlock()
 			for i, item := range items {
-				// what it lacks besides comes by anti-entropy
+				// anti-entropy fills a gap
 				if i < len(statuses) && (statuses[i] == replicaHas || statuses[i] == replicaGap) {
 					item.has = append(item.has, id)
 				}
 			}
 		}
 		if id == rep.Self {
-			took(rep.takeIn(items))
+			took(rep.applyLocally(items))
 			continue
 		}
 		var payload []byte
@@ -233,8 +232,8 @@ func (rep *replica) bringOnce(all []brought) (over bool) {
 	return false
 }
 
-// lacking are the replicas of a change that can be reached and have not confirmed it.
-func (rep *replica) lacking(table *ring.Table, item *brought) (out []ring.NodeID) {
+// unacknowledged returns the reachable replicas that have not acknowledged a change.
+func (rep *replica) unacknowledged(table *ring.Table, item *replayItem) (out []ring.NodeID) {
 	slot := item.key.Slot()
 	for _, id := range slices.Concat(table.Primaries(slot), table.Next(slot)) {
 		up, _ := rep.Peers.Reach(string(id))
@@ -245,8 +244,8 @@ func (rep *replica) lacking(table *ring.Table, item *brought) (out []ring.NodeID
 	return out
 }
 
-// takeIn has this store take changes, and tells what became of each.
-func (rep *replica) takeIn(items []*brought) []byte {
+// applyLocally applies changes to the local store and returns the status of each.
+func (rep *replica) applyLocally(items []*replayItem) []byte {
 	changes := make([]incoming, len(items))
 	tasks := make([]*engine.Task, len(items))
 	for i, item := range items {
@@ -263,15 +262,15 @@ func (rep *replica) takeIn(items []*brought) []byte {
 	return out
 }
 
-// decodeBundle takes the changes of a bundle apart.
-func decodeBundle(b []byte) (all []brought, err error) {
+// decodeBatchLogEntry decodes the changes of an entry.
+func decodeBatchLogEntry(b []byte) (all []replayItem, err error) {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		before := r.Peek()
 		in := incoming{key: r.Key()}
 		if err := readChange(&r, &in); err != nil {
 			return nil, err
 		}
-		all = append(all, brought{incoming: in, item: before[:len(before)-r.Len()]})
+		all = append(all, replayItem{incoming: in, item: before[:len(before)-r.Len()]})
 	}
 	return all, nil
 }

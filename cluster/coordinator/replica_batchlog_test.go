@@ -9,13 +9,13 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestBundles: a node keeps what it is given until that ends, or it loses the sender. Old bundles go, and there is a
-// bound.
-func TestBundles(t *testing.T) {
-	var k bundles
+// TestBatchLog checks that an entry is kept until it is released or its sender is lost, that old entries expire, and
+// that the size is bounded.
+func TestBatchLog(t *testing.T) {
+	var k batchLog
 	now := time.Now()
 	keep := func(from string, id uint64, at time.Time, size int) bool {
-		return k.keep(from, &bundle{id: id, at: at, items: make([]byte, size)})
+		return k.keep(from, &batchLogEntry{id: id, at: at, items: make([]byte, size)})
 	}
 	for id := range uint64(4) {
 		if !keep("a", id, now, 10) || !keep("b", id, now, 10) {
@@ -24,10 +24,10 @@ func TestBundles(t *testing.T) {
 	}
 	k.end("a", 2)
 	k.end("c", 2)
-	if keep("c", 1, now, mostKept) {
+	if keep("c", 1, now, maxBatchLog) {
 		t.Error("a bundle is kept for which there is no room")
 	}
-	ids := func(all []*bundle) (out []uint64) {
+	ids := func(all []*batchLogEntry) (out []uint64) {
 		for _, b := range all {
 			out = append(out, b.id)
 		}
@@ -39,8 +39,8 @@ func TestBundles(t *testing.T) {
 	if got := ids(k.take("a", now)); got != nil {
 		t.Errorf("of node a there are %d again", got)
 	}
-	keep("b", 9, now.Add(keepFor+1), 10)
-	if got := ids(k.take("b", now.Add(keepFor+1))); !slices.Equal(got, []uint64{9}) {
+	keep("b", 9, now.Add(batchLogTTL+1), 10)
+	if got := ids(k.take("b", now.Add(batchLogTTL+1))); !slices.Equal(got, []uint64{9}) {
 		t.Errorf("of node b there are %d", got)
 	}
 	if k.size != 0 || len(k.of) != 0 {
@@ -48,14 +48,14 @@ func TestBundles(t *testing.T) {
 	}
 }
 
-// FuzzBundle gives the reader of bundles any bytes. What it takes is what it was given.
-func FuzzBundle(f *testing.F) {
+// FuzzBatchLogEntry decodes arbitrary bytes as a batch log entry. The decoded items must add up to the input.
+func FuzzBatchLogEntry(f *testing.F) {
 	key, o, delta := sampleChange()
 	f.Add(appendReplicateItem(appendReplicateItem(nil, key, object.Append(nil, o), nil), key, nil,
 		object.AppendDelta(nil, delta)))
 	f.Add([]byte{0})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		all, err := decodeBundle(b)
+		all, err := decodeBatchLogEntry(b)
 		if err != nil {
 			return
 		}

@@ -13,17 +13,17 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// How two replicas of a large collection become equal: the one with more gives the other the changes that it lacks,
-// from the store's backlog, or the whole object where that does not reach back far enough. Redis calls these partial
-// and full resynchronization.
+// Catch-up makes two replicas of a large collection equal. The one that is ahead sends the missing deltas from its
+// store's backlog, or the whole object if the backlog does not reach back far enough. Redis calls these partial and
+// full resynchronization.
 
 // deltasBytes is about how many bytes of deltas are sent in one message.
 const deltasBytes = 128 << 10
 
-// catchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any
+// catchUp pulls a key from a replica and then pushes it back, so that both are equal. done is called once, from any
 // goroutine.
 func (rep *replica) catchUp(peer ring.NodeID, key object.Key, done func(error)) {
-	at := place{peer, key}
+	at := peerKey{peer, key}
 	rep.pull(at, inPages(rep.CopyFrom, at, func(err error) {
 		if err != nil {
 			done(err)
@@ -33,8 +33,8 @@ func (rep *replica) catchUp(peer ring.NodeID, key object.Key, done func(error)) 
 	}))
 }
 
-// inPages is done, but for an object that turned out to be too large for a message: that is copied in pages first.
-func inPages(copied func(ring.NodeID, object.Key, func(error)), at place, done func(error)) func(error) {
+// inPages wraps done, so that an object that turns out too large for one message is first copied in pages.
+func inPages(copied func(ring.NodeID, object.Key, func(error)), at peerKey, done func(error)) func(error) {
 	return func(err error) {
 		if errors.Is(err, engine.ErrTooLarge) {
 			copied(at.peer, at.key, done)
@@ -44,9 +44,9 @@ func inPages(copied func(ring.NodeID, object.Key, func(error)), at place, done f
 	}
 }
 
-// copyLater has an object copied to a replica, or from it, without anybody waiting for that: it may take longer than
-// any command. It is done once for all that ask.
-func (rep *replica) copyLater(at place, copied func(ring.NodeID, object.Key, func(error))) {
+// copyLater copies an object to or from a replica in the background, since that may take longer than any command.
+// Concurrent calls share one copy.
+func (rep *replica) copyLater(at peerKey, copied func(ring.NodeID, object.Key, func(error))) {
 	rep.pullsMu.Lock()
 	begun := rep.copying[at]
 	rep.copying[at] = true
@@ -61,23 +61,23 @@ func (rep *replica) copyLater(at place, copied func(ring.NodeID, object.Key, fun
 		if err != nil {
 			rep.Logger.Warn("a large object could not be copied", "peer", at.peer, "error", err)
 		}
-		rep.touch(at.peer, at.key) // one of the two lacks what was written meanwhile
+		rep.touch(at.peer, at.key) // one of the two misses what was written during the copy
 	})
 }
 
 var (
-	// errNotTaken says that a replica has not taken what it was sent.
+	// errNotTaken means that a replica did not accept what it was sent.
 	errNotTaken = errors.New("the replica has not taken it")
-	// errRefused says that a replica does not answer for what it holds: its store lacks data, or the request was too
-	// old.
+	// errRefused means that a replica refused a read, for example because its store is incomplete or the request was
+	// too old.
 	errRefused = errors.New("the replica refuses to answer")
 )
 
-// wholeTimeouts is how many timeouts it may take to read a whole object, or to join one.
+// wholeTimeouts is how many request timeouts reading or merging a whole object may take.
 const wholeTimeouts = 5
 
-// push gives a replica what it lacks of what this store holds of a key. done is called once, from any goroutine.
-func (rep *replica) push(at place, done func(error)) {
+// push sends a replica the changes of a key that it misses. done is called once, from any goroutine.
+func (rep *replica) push(at peerKey, done func(error)) {
 	own, err := rep.Store.Digest(at.key)
 	if err != nil {
 		done(err)
@@ -86,7 +86,7 @@ func (rep *replica) push(at place, done func(error)) {
 	digest := message{b: appendDigestItem(nil, at.key, own)}
 	rep.call(at, KindDigest, &digest, rep.Settings().Timeout, func(payload []byte, err error) {
 		if errors.Is(err, errRefused) {
-			rep.pushWhole(at, done) // a store that is being filled takes what it is given
+			rep.pushWhole(at, done) // a bootstrapping store refuses reads but accepts writes
 			return
 		}
 		if err != nil {
@@ -110,8 +110,8 @@ func (rep *replica) push(at place, done func(error)) {
 	})
 }
 
-// pushDeltas gives a replica that has seen a context the deltas that it lacks, or the whole object.
-func (rep *replica) pushDeltas(at place, seen causal.Context, done func(error)) {
+// pushDeltas sends a replica the deltas after the context seen, or else the whole object.
+func (rep *replica) pushDeltas(at peerKey, seen causal.Context, done func(error)) {
 	deltas, ok := rep.Store.DeltasSince(at.key, seen, deltasBytes)
 	if !ok {
 		rep.pushWhole(at, done)
@@ -120,7 +120,7 @@ func (rep *replica) pushDeltas(at place, seen causal.Context, done func(error)) 
 	var payload message
 	size := 0
 	for _, delta := range deltas {
-		payload.change(at.key, rep.maker(at, delta), formDelta, delta)
+		payload.change(at.key, rep.effectOfDelta(at, delta), formDelta, delta)
 		size += len(delta)
 	}
 	rep.stats.CaughtUp.Add(uint64(len(deltas)))
@@ -143,8 +143,8 @@ func (rep *replica) pushDeltas(at place, seen causal.Context, done func(error)) 
 	})
 }
 
-// pushWhole gives a replica the whole object, unless that is too large for a message.
-func (rep *replica) pushWhole(at place, done func(error)) {
+// pushWhole sends a replica the whole object, unless that is too large for a message.
+func (rep *replica) pushWhole(at peerKey, done func(error)) {
 	rep.running.start(func() {
 		rep.wholes <- struct{}{}
 		finish := func(err error) {
@@ -158,8 +158,8 @@ func (rep *replica) pushWhole(at place, done func(error)) {
 		}
 		rep.stats.Refills.Add(1)
 		var payload message
-		rep.unshared.Untell(at.key, string(at.peer))
-		payload.change(at.key, effect{riders: rep.riders(at, encoding, dedup.Mark{})}, formObject, encoding)
+		rep.unshared.ResetPeer(at.key, string(at.peer))
+		payload.change(at.key, effect{piggyback: rep.piggyback(at, encoding, dedup.RequestID{})}, formObject, encoding)
 		rep.call(at, KindReplicate, &payload, wholeTimeouts*rep.Settings().Timeout, func(reply []byte, err error) {
 			if err == nil && (len(reply) != 1 || !Has(reply[0])) {
 				err = errNotTaken
@@ -169,9 +169,9 @@ func (rep *replica) pushWhole(at place, done func(error)) {
 	})
 }
 
-// pull has this store get what a replica holds of a key that it lacks. done is called once, from any goroutine; when
-// several ask for the same it is done once for all.
-func (rep *replica) pull(at place, done func(error)) {
+// pull fetches from a replica the changes of a key that the local store misses. Concurrent calls share one pull. done
+// is called once, from any goroutine.
+func (rep *replica) pull(at peerKey, done func(error)) {
 	rep.pullsMu.Lock()
 	waiting, under := rep.pulls[at]
 	rep.pulls[at] = append(waiting, done)
@@ -181,7 +181,7 @@ func (rep *replica) pull(at place, done func(error)) {
 	}
 }
 
-func (rep *replica) pulled(at place, err error) {
+func (rep *replica) pulled(at peerKey, err error) {
 	rep.pullsMu.Lock()
 	waiting := rep.pulls[at]
 	delete(rep.pulls, at)
@@ -191,8 +191,8 @@ func (rep *replica) pulled(at place, err error) {
 	}
 }
 
-// pullFrom asks for a page of deltas, or for the whole object.
-func (rep *replica) pullFrom(at place, whole bool) {
+// pullFrom requests a page of deltas, or the whole object.
+func (rep *replica) pullFrom(at peerKey, whole bool) {
 	var seen causal.Context
 	if own, err := rep.Store.Peek(at.key); err != nil {
 		rep.pulled(at, err)
@@ -206,12 +206,12 @@ func (rep *replica) pullFrom(at place, whole bool) {
 			rep.pulled(at, err)
 			return
 		}
-		rep.takePulled(at, seen, reply)
+		rep.mergePulled(at, seen, reply)
 	})
 }
 
-// takePulled merges what a replica has answered with, and asks for more where there is more.
-func (rep *replica) takePulled(at place, seen causal.Context, payload []byte) {
+// mergePulled merges a replica's response, and requests the next page if there is one.
+func (rep *replica) mergePulled(at peerKey, seen causal.Context, payload []byte) {
 	r := wire.NewReader(payload)
 	how := r.Byte()
 	switch how {
@@ -257,9 +257,9 @@ func (rep *replica) takePulled(at place, seen causal.Context, payload []byte) {
 	callIfFinished(rep.Store.Do(tasks, merged), merged)
 }
 
-// A fetch request is a list of keys with the context that the asker has of each. The reply is as that to a digest
-// request, but never has a context; and where the asker lacks a few deltas it has 3 and these, and where the object is
-// too large for a message 4 alone.
+// appendFetchItem appends an item of a fetch request: a key and the requester's context. The reply is like a digest
+// reply, but never has digestSeen. It may have digestDeltas with the missing deltas, or digestLarge alone if the object
+// is too large for a message.
 func appendFetchItem(b []byte, key object.Key, seen causal.Context) []byte {
 	return wire.AppendBytes(wire.AppendKey(b, key), causal.AppendContext(nil, seen))
 }
@@ -295,11 +295,11 @@ func decodeFetched(how byte, b []byte) (changes []*incoming, more bool, err erro
 	return changes, more, nil
 }
 
-// hintAt is what a fallback keeps of a key for others, nil for nothing.
+// hintAt fetches a fallback's hint for a key; it returns nil if there is none.
 func (rep *replica) hintAt(id ring.NodeID, key object.Key) (hint *object.Object, err error) {
 	query := message{b: appendDigestItem(nil, key, 0)}
 	done := make(chan struct{})
-	rep.call(place{id, key}, KindHintDigest, &query, rep.Settings().Timeout, func(reply []byte, failed error) {
+	rep.call(peerKey{id, key}, KindHintDigest, &query, rep.Settings().Timeout, func(reply []byte, failed error) {
 		defer close(done)
 		r := wire.NewReader(reply)
 		how := r.Byte()

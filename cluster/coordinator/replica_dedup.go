@@ -11,30 +11,30 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A command with a request id may be given to several coordinators and takes effect once; package dedup has the rules.
-// This file has the replica's part: its promises to later attempts, and its vote on the changes that arrive. claim.go
-// has what the coordinator of a later attempt does first.
+// A command with a request id may be sent to several coordinators and takes effect once; package dedup has the rules.
+// This file has the replica's part: its promises to later attempts, and its vote on incoming changes. prepare.go has
+// the part of a retry's coordinator.
 
 const (
-	// rememberEffects is for how long a store knows which marked commands its changes came from: a client's command may
-	// be given to the next coordinator until its own node has waited for the one before.
+	// rememberEffects is how long a store retains the request ids of its changes. It must cover the time during which
+	// the client's node may still retry the command.
 	rememberEffects = 10 * time.Second
-	// rememberPromises is for how long it refuses the changes of attempts that were overtaken. Nodes that were stopped
-	// for longer are removed from their connections, and what they send is too old.
+	// rememberPromises is how long a store rejects superseded attempts. A node that was paused for longer has lost its
+	// connections, and its messages are refused as too old.
 	rememberPromises = 15 * time.Minute
 )
 
-// effect is what a marked command has done: its changes travel with it.
+// effect is the exactly-once metadata that is sent with a change.
 type effect struct {
-	mark   dedup.Mark
-	reply  []byte        // empty when it is too long to be sent along
-	riders *dedup.Riders // nil for none; with them the mark may be the zero one
+	reqID     dedup.RequestID
+	reply     []byte           // empty if it is too long to send
+	piggyback *dedup.Piggyback // may be nil; if set, reqID may be zero
 }
 
-// longestReply is the length up to which a reply travels with the changes.
-const longestReply = 16 << 10
+// maxRecordedReply is the size of the longest reply that is sent with the changes.
+const maxRecordedReply = 16 << 10
 
-// known is a reply, nil when it was not sent along.
+// known returns reply, or nil if none was sent.
 func known(reply []byte) []byte {
 	if len(reply) == 0 {
 		return nil
@@ -42,53 +42,53 @@ func known(reply []byte) []byte {
 	return reply
 }
 
-// mayTakeBack reports whether the effect of a command that this store holds may have to go.
-func (rep *replica) mayTakeBack(key object.Key, mark dedup.Mark) bool {
-	return rep.unsure.doubts(key) || rep.unshared.Concerns(key, mark)
+// mayRollBack reports whether the local store's effect of a command may yet be rolled back.
+func (rep *replica) mayRollBack(key object.Key, reqID dedup.RequestID) bool {
+	return rep.inDoubt.blocked(key) || rep.unshared.HasCommand(key, reqID)
 }
 
-// promise asks this store for a command on some keys.
-func (rep *replica) promise(keys iter.Seq[object.Key], mark dedup.Mark, now int64) (dedup.Answer, []byte) {
-	answer, reply := rep.once.Claim(mark, now)
-	if (answer == dedup.Free || answer == dedup.Undone) && mark.Attempt > 0 {
+// promise prepares an attempt at the local store, and remembers the keys if that supersedes an earlier one.
+func (rep *replica) promise(keys iter.Seq[object.Key], reqID dedup.RequestID, now int64) (dedup.Response, []byte) {
+	answer, reply := rep.requestIDs.Prepare(reqID, now)
+	if (answer == dedup.Free || answer == dedup.RolledBack) && reqID.Attempt > 0 {
 		for key := range keys {
-			rep.overtaken.note(key)
+			rep.superseded.note(key)
 		}
 	}
 	return answer, reply
 }
 
-// servedClaim is one command that another coordinator asks for.
-type servedClaim struct {
+// servedPrepare is one command of a prepare or reserve request.
+type servedPrepare struct {
 	engine.Task
 	key      object.Key
-	mark     dedup.Mark
+	reqID    dedup.RequestID
 	rep      *replica
-	answer   dedup.Answer
+	response dedup.Response
 	reply    []byte
-	reserves bool // the asker holds the effect
+	reserves bool // the requester holds the effect
 }
 
-// Run asks this store.
-func (s *servedClaim) Run(access *engine.Access) {
+// Run prepares the command at the local store.
+func (s *servedPrepare) Run(access *engine.Access) {
 	if s.reserves {
-		s.answer = s.rep.once.Reserve(s.mark, access.Now())
+		s.response = s.rep.requestIDs.Reserve(s.reqID, access.Now())
 		return
 	}
-	s.answer, s.reply = s.rep.promise(s.Keys, s.mark, access.Now())
+	s.response, s.reply = s.rep.promise(s.Keys, s.reqID, access.Now())
 }
 
-// Keys is the command's first key.
-func (s *servedClaim) Keys(yield func(object.Key) bool) { yield(s.key) }
+// Keys yields the command's first key.
+func (s *servedPrepare) Keys(yield func(object.Key) bool) { yield(s.key) }
 
-// serveClaim answers for each command of a request: a byte, and the noted reply where the effect is here.
-func (rep *replica) serveClaim(request *transport.Request) error {
+// servePrepare responds with one byte per command, followed by the recorded reply if the store holds the effect.
+func (rep *replica) servePrepare(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
-	var all []*servedClaim
+	var all []*servedPrepare
 	var tasks []*engine.Task
 	for r.Len() > 0 {
-		s := &servedClaim{key: r.Key(), mark: readMark(&r), rep: rep, reserves: request.Kind == KindReserve}
-		s.Slot, s.Body, s.Behind = s.key.Slot(), s, true // a change of the command on another key may be under way
+		s := &servedPrepare{key: r.Key(), reqID: readRequestID(&r), rep: rep, reserves: request.Kind == KindReserve}
+		s.Slot, s.Body, s.Behind = s.key.Slot(), s, true // the command's change of another key may be in progress
 		all, tasks = append(all, s), append(tasks, &s.Task)
 	}
 	if r.Failed() || len(all) == 0 {
@@ -101,18 +101,18 @@ func (rep *replica) serveClaim(request *transport.Request) error {
 				request.Respond(StatusRefused)
 				return
 			}
-			unsure := false
+			inDoubt := false
 			switch {
-			case s.answer == dedup.Held:
-				unsure = rep.mayTakeBack(s.key, s.mark)
-			case s.answer == dedup.Free && s.mark.Attempt > 0:
-				unsure = rep.hasLeftover(s.key)
+			case s.response == dedup.Held:
+				inDoubt = rep.mayRollBack(s.key, s.reqID)
+			case s.response == dedup.Free && s.reqID.Attempt > 0:
+				inDoubt = rep.mayHaveOrphan(s.key)
 			}
-			if unsure {
-				s.answer = dedup.Unsure
+			if inDoubt {
+				s.response = dedup.InDoubt
 			}
-			reply = append(reply, byte(s.answer))
-			if s.answer == dedup.Held {
+			reply = append(reply, byte(s.response))
+			if s.response == dedup.Held {
 				reply = wire.AppendBytes(reply, s.reply)
 			}
 		}
@@ -122,67 +122,67 @@ func (rep *replica) serveClaim(request *transport.Request) error {
 	return nil
 }
 
-// vote is what a store's notes say to a change that arrives, and what they learn from it.
+// vote checks an incoming change against the dedup table, and records it there.
 type vote struct {
-	by    effect
-	once  *dedup.Table // nil when no marked command is concerned
-	no    byte         // why the change is not taken; replicaHas when it is
-	noted []dedup.Mark // riders that were news
+	by      effect
+	table   *dedup.Table      // nil if the change has no request ids
+	verdict byte              // why the change was rejected; replicaHas if it was not
+	noted   []dedup.RequestID // piggybacked ids that were new to the table
 }
 
-// begin has a table vote, where there is something to vote on.
+// begin attaches the table if the change has request ids.
 func (v *vote) begin(table *dedup.Table) {
-	if v.by.mark.Marked() || v.by.riders != nil {
-		v.once = table
+	if v.by.reqID.IsSet() || v.by.piggyback != nil {
+		v.table = table
 	}
 }
 
-// admits reports whether the store may take the change.
+// admits reports whether the store may accept the change.
 func (v *vote) admits() bool {
-	v.no = replicaHas
+	v.verdict = replicaHas
 	switch {
-	case v.once == nil:
-	case v.by.mark.Marked() && !v.once.Admits(v.by.mark):
-		v.no = replicaVoid
-	case v.by.riders == nil:
-	case v.by.riders.After.Marked() && !v.once.Holds(v.by.riders.After):
-		v.no = replicaGap
+	case v.table == nil:
+	case v.by.reqID.IsSet() && !v.table.Admits(v.by.reqID):
+		v.verdict = replicaSuperseded
+	case v.by.piggyback == nil:
+	case v.by.piggyback.After.IsSet() && !v.table.Holds(v.by.piggyback.After):
+		v.verdict = replicaGap
 	default:
-		for _, e := range v.by.riders.Effects {
-			if !v.once.Admits(e.Mark) {
-				v.no = replicaRefuse
+		for _, e := range v.by.piggyback.Effects {
+			if !v.table.Admits(e.ID) {
+				v.verdict = replicaRefuse
 			}
 		}
 	}
-	return v.no == replicaHas
+	return v.verdict == replicaHas
 }
 
-// note notes that the store has taken the change.
+// note records that the store has accepted the change.
 func (v *vote) note(access *engine.Access) {
-	v.no = replicaHas
-	if v.once == nil || access.Refused() != nil {
+	v.verdict = replicaHas
+	if v.table == nil || access.Refused() != nil {
 		return
 	}
-	if v.by.mark.Marked() {
-		v.once.Note(v.by.mark, known(v.by.reply), access.Now())
+	if v.by.reqID.IsSet() {
+		v.table.Record(v.by.reqID, known(v.by.reply), access.Now())
 	}
-	if v.by.riders == nil {
+	if v.by.piggyback == nil {
 		return
 	}
-	for _, e := range v.by.riders.Effects {
-		if !v.once.Holds(e.Mark) {
-			v.once.Note(e.Mark, known(e.Reply), access.Now())
-			v.noted = append(v.noted, e.Mark)
+	for _, e := range v.by.piggyback.Effects {
+		if !v.table.Holds(e.ID) {
+			v.table.Record(e.ID, known(e.Reply), access.Now())
+			v.noted = append(v.noted, e.ID)
 		}
 	}
 }
 
-// forget undoes note, for the commit has failed.
+// forget undoes note after a failed commit.
 func (v *vote) forget() {
-	if v.by.mark.Marked() && v.once != nil {
-		v.once.Forget(v.by.mark)
+	if v.by.reqID.IsSet() && v.table != nil {
+		v.table.Forget(v.by.reqID)
 	}
-	for _, mark := range v.noted {
-		v.once.Forget(mark)
+	for _, reqID := range v.noted {
+		v.table.Forget(reqID)
 	}
 }

@@ -17,14 +17,14 @@ type digestQuery struct {
 	engine.Task
 	key    object.Key
 	theirs causal.Digest
-	own    []byte // the encoding of what this store holds, when that is something else
+	own    []byte // the encoded local object, if it differs
 	seen   bool   // own is a context: the object is large
 }
 
-// Keys is the key that is compared.
+// Keys implements engine.Body.
 func (d *digestQuery) Keys(yield func(object.Key) bool) { yield(d.key) }
 
-// Run notes what this store holds.
+// Run compares the local object with the coordinator's digest.
 func (d *digestQuery) Run(access *engine.Access) {
 	d.own, d.seen = nil, false
 	o := access.Raw(d.key)
@@ -56,8 +56,8 @@ func (d *digestQuery) appendReply(b []byte) []byte {
 	}
 }
 
-// digest takes the keys of a request apart.
-func (w *served) digest(request *transport.Request) error {
+// digest decodes a digest request and adds its keys to the work.
+func (w *replicaWork) digest(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	from := len(w.queries)
 	for r.Len() > 0 {
@@ -72,7 +72,7 @@ func (w *served) digest(request *transport.Request) error {
 }
 
 // compare answers digests from a view.
-func (w *served) compare() {
+func (w *replicaWork) compare() {
 	if len(w.queries) == 0 {
 		return
 	}
@@ -89,26 +89,25 @@ func (w *served) compare() {
 			if q := &w.queries[j]; view.Digest(j) != q.theirs {
 				o, err := view.Object(j)
 				if err != nil {
-					status = StatusRefused // what is held is not known
+					status = StatusRefused // the local copy cannot be read
 				} else {
 					q.note(o)
 				}
-			} else if r.request.Kind == KindNear {
-				w.noteNear(q.key)
+			} else if r.request.Kind == KindFollowerDigest {
+				w.countFollowerRead(q.key)
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.rep.show(r.request, status, w.reply, w.shown(&r))
+		w.rep.respondWhenShared(r.request, status, w.reply, w.exposed(&r))
 		w.sent()
 	}
 }
 
-// wholesAtOnce is how many whole objects are read for others at a time. Each may take as much memory as a message can
-// hold.
+// wholesAtOnce limits concurrent reads of whole objects for peers. Each may take as much memory as the largest message.
 const wholesAtOnce = 2
 
-// serveFetch answers with what this store holds of the keys of a request, beyond what the asker has seen. Reading it
-// may take long, so it is done by a goroutine of its own.
+// serveFetch responds with the changes of the requested keys that the requester has not seen. Reading them may be slow,
+// so it happens on another goroutine.
 func (rep *replica) serveFetch(request *transport.Request) error {
 	type item struct {
 		key  object.Key
@@ -123,7 +122,7 @@ func (rep *replica) serveFetch(request *transport.Request) error {
 		if err != nil || r.Failed() {
 			return ErrMalformed
 		}
-		if rep.unsure.doubts(i.key) || rep.lacks(i.key) {
+		if rep.inDoubt.blocked(i.key) || rep.missesRefused(i.key) {
 			request.Respond(StatusRefused)
 			return nil
 		}
@@ -134,25 +133,25 @@ func (rep *replica) serveFetch(request *transport.Request) error {
 	}
 	rep.running.start(func() {
 		var reply []byte
-		var all []shown
+		var all []exposed
 		for _, i := range items {
 			var err error
 			reply, err = rep.appendFetched(reply, i.key, i.seen)
 			if err != nil {
-				rep.Logger.Warn("a coordinator cannot be given an object", "error", err)
+				rep.Logger.Warn("an object cannot be read for a coordinator", "error", err)
 				request.Respond(StatusRefused)
 				return
 			}
 			if rep.unshared.Has(i.key) {
-				all = append(all, shown{key: i.key})
+				all = append(all, exposed{key: i.key})
 			}
 		}
-		rep.show(request, StatusOK, reply, all)
+		rep.respondWhenShared(request, StatusOK, reply, all)
 	})
 	return nil
 }
 
-// appendFetched appends the answer about one key. A node that has seen nothing gets an object.
+// appendFetched appends the response for one key. An empty context always gets a whole object.
 func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context) ([]byte, error) {
 	own, err := rep.Store.Get(key)
 	if err != nil {
@@ -189,14 +188,14 @@ func (rep *replica) appendFetched(b []byte, key object.Key, seen causal.Context)
 	return wire.AppendBytes(append(b, digestDiffer), encoding), nil
 }
 
-// refuseDoubtful refuses the latest request for digests when there is a doubt on one of its keys, or the store lacks
-// some of it.
-func (w *served) refuseDoubtful() {
-	w.refuseIf(func(key object.Key) bool { return w.rep.unsure.doubts(key) || w.rep.lacks(key) })
+// refuseInDoubt refuses the latest digest request if one of its keys is in doubt, or misses a write that the store
+// refused.
+func (w *replicaWork) refuseInDoubt() {
+	w.refuseIf(func(key object.Key) bool { return w.rep.inDoubt.blocked(key) || w.rep.missesRefused(key) })
 }
 
-// refuseIf refuses the last request for digests when one of its keys is unfit.
-func (w *served) refuseIf(unfit func(object.Key) bool) {
+// refuseIf refuses the latest digest request if unfit is true for one of its keys.
+func (w *replicaWork) refuseIf(unfit func(object.Key) bool) {
 	last := len(w.requests) - 1
 	r := w.requests[last]
 	if slices.ContainsFunc(w.queries[r.from:r.to], func(q digestQuery) bool { return unfit(q.key) }) {
@@ -205,38 +204,38 @@ func (w *served) refuseIf(unfit func(object.Key) bool) {
 	}
 }
 
-// Users is a Runner that counts the uses of keys.
+// UsageRecorder is a Runner that counts the uses of keys.
 type Users interface {
-	// Read notes a read of a key that this node coordinates, and that another has run.
+	// Read records a follower read of a key that this node coordinates.
 	Read(key object.Key)
 }
 
-// near takes a request about near reads apart, or refuses it.
-func (w *served) near(request *transport.Request) error {
+// followerDigest decodes a request to confirm follower reads, or refuses it.
+func (w *replicaWork) followerDigest(request *transport.Request) error {
 	rep := w.rep
-	if rep.Lacks() || rep.holds() && !mutant.ConfirmsInTurns {
+	if rep.Incomplete() || (rep.mayBlock() && !mutant.ConfirmsInTurns) {
 		request.Respond(StatusRefused)
 		return nil
 	}
 	if err := w.digest(request); err != nil {
 		return err
 	}
-	w.refuseIf(func(key object.Key) bool { return !rep.Leads(key.Slot()) || rep.lacks(key) })
+	w.refuseIf(func(key object.Key) bool { return !rep.Coordinates(key.Slot()) || rep.missesRefused(key) })
 	return nil
 }
 
-// noteNear counts a near read that was confirmed as a use of its key.
-func (w *served) noteNear(key object.Key) {
+// countFollowerRead counts a confirmed follower read as a use of its key.
+func (w *replicaWork) countFollowerRead(key object.Key) {
 	if users, ok := w.rep.Runner.(Users); ok {
 		users.Read(key)
 	}
 }
 
-// shown are the objects with unshared changes in the reply to a request for digests.
-func (w *served) shown(r *servedRequest) (all []shown) {
-	for j := r.from; j < r.to && !r.brings(); j++ {
+// exposed returns the objects with unshared changes in a digest reply.
+func (w *replicaWork) exposed(r *servedRequest) (all []exposed) {
+	for j := r.from; j < r.to && !r.isReplicate(); j++ {
 		if q := &w.queries[j]; q.own != nil && !q.seen && w.rep.unshared.Has(q.key) {
-			all = append(all, shown{q.key, object.ContextOf(q.own)})
+			all = append(all, exposed{q.key, object.ContextOf(q.own)})
 		}
 	}
 	return all

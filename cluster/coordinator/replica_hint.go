@@ -13,19 +13,19 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// keeping is one change that this node is to keep for owners.
-type keeping struct {
+// incomingHint is a task that stores one hint.
+type incomingHint struct {
 	engine.Task
 	key     object.Key
 	owners  []engine.Owner
 	object  *object.Object
-	primary bool // this node is a primary of the slot itself: what it gets is its own
+	primary bool // this node is itself a primary of the slot, and merges the change as data
 	full    bool
 	vote
 }
 
-// Run keeps the change.
-func (k *keeping) Run(access *engine.Access) {
+// Run stores the change.
+func (k *incomingHint) Run(access *engine.Access) {
 	admitted := k.admits()
 	if !admitted && !mutant.KeepsOvertakenHints {
 		return
@@ -40,17 +40,17 @@ func (k *keeping) Run(access *engine.Access) {
 	}
 }
 
-// Keys is the key of the change.
-func (k *keeping) Keys(yield func(object.Key) bool) { yield(k.key) }
+// Keys implements engine.Body.
+func (k *incomingHint) Keys(yield func(object.Key) bool) { yield(k.key) }
 
-func (k *keeping) status() byte {
+func (k *incomingHint) status() byte {
 	switch {
 	case errors.Is(k.Err, engine.ErrNoRoom):
 		return replicaFull
 	case k.Err != nil:
 		return replicaRefuse
-	case k.no != replicaHas:
-		return k.no
+	case k.verdict != replicaHas:
+		return k.verdict
 	case k.full:
 		return replicaFull
 	default:
@@ -69,7 +69,7 @@ func (rep *replica) serveHint(request *transport.Request) error {
 	for i, k := range all {
 		k.Slot, k.Body = k.key.Slot(), k
 		k.primary = slices.Contains(table.Primaries(k.Slot), rep.Self)
-		k.begin(rep.once)
+		k.begin(rep.requestIDs)
 		tasks[i] = &k.Task
 	}
 	respond := func() {
@@ -92,15 +92,15 @@ func (rep *replica) serveHint(request *transport.Request) error {
 	return nil
 }
 
-// A hint request is a list of changes: key, owners, and the whole object. Of a marked command 0 comes before the number
-// of owners, with the mark and the reply. hintRiders and the riders come before both.
+// hint appends an item of a hint request: key, owners, and the whole object. If the command has a request id, a 0 byte,
+// the id and the reply precede the owner count. hintPiggyback and the piggybacked ids precede both.
 func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by effect) {
 	m.b = wire.AppendKey(m.b, key)
-	if by.riders != nil {
-		m.b = appendRiders(append(m.b, hintRiders), by.riders)
+	if by.piggyback != nil {
+		m.b = appendPiggyback(append(m.b, hintPiggyback), by.piggyback)
 	}
-	if by.mark.Marked() {
-		m.b = wire.AppendBytes(appendMark(append(m.b, 0), by.mark), by.reply)
+	if by.reqID.IsSet() {
+		m.b = wire.AppendBytes(appendRequestID(append(m.b, 0), by.reqID), by.reply)
 	}
 	m.b = append(m.b, byte(len(owners)))
 	for _, id := range owners {
@@ -109,13 +109,13 @@ func (m *message) hint(key object.Key, owners []ring.NodeID, encoding []byte, by
 	m.bytes(encoding)
 }
 
-// hintRiders is more than a hint has owners.
-const hintRiders = 255
+// hintPiggyback is a tag in the position of the owner count, which is never that large.
+const hintPiggyback = 255
 
-func decodeHints(b []byte) (all []*keeping, err error) {
+func decodeHints(b []byte) (all []*incomingHint, err error) {
 	r := wire.NewReader(b)
 	for r.Len() > 0 {
-		k, err := readKeeping(&r)
+		k, err := readHint(&r)
 		if err != nil {
 			return nil, err
 		}
@@ -127,16 +127,16 @@ func decodeHints(b []byte) (all []*keeping, err error) {
 	return all, nil
 }
 
-// readKeeping reads one change to be kept.
-func readKeeping(r *wire.Reader) (*keeping, error) {
-	k := &keeping{key: r.Key()}
+// readHint decodes one item of a hint request.
+func readHint(r *wire.Reader) (*incomingHint, error) {
+	k := &incomingHint{key: r.Key()}
 	n := int(r.Byte())
-	if n == hintRiders {
-		k.by.riders = readRiders(r)
+	if n == hintPiggyback {
+		k.by.piggyback = readPiggyback(r)
 		n = int(r.Byte())
 	}
 	if !r.Failed() && n == 0 {
-		k.by.mark, k.by.reply = readMark(r), r.Bytes()
+		k.by.reqID, k.by.reply = readRequestID(r), r.Bytes()
 		n = int(r.Byte())
 	}
 	if r.Failed() || n == 0 {
@@ -161,9 +161,8 @@ func readKeeping(r *wire.Reader) (*keeping, error) {
 	return k, err
 }
 
-// serveHintDigest compares the hints that this node keeps with what the coordinator holds. The reply is that of a
-// digest request, with nothing for an object where there is no hint. The work is the applier's, so that hints which
-// came before are seen.
+// serveHintDigest compares this node's hints with the coordinator's digests. The reply is like a digest reply, with an
+// empty object where there is no hint. It runs on the shards, so that it sees hints that arrived earlier.
 func (rep *replica) serveHintDigest(request *transport.Request) error {
 	all, err := decodeHintQueries(request.Payload)
 	if err != nil {
@@ -206,10 +205,10 @@ type hintQuery struct {
 	key    object.Key
 	theirs uint64
 	same   bool
-	hint   []byte // the encoding of what this node keeps, when that is something else; empty for nothing
+	hint   []byte // the encoded hint, if it differs; empty if there is none
 }
 
-// Run notes what this node keeps.
+// Run compares the hint with the coordinator's digest.
 func (q *hintQuery) Run(access *engine.Access) {
 	h := access.Hint(q.key)
 	switch {

@@ -16,8 +16,8 @@ const (
 	ownerB ring.NodeID = "0000000000000000000000000000000000000002"
 )
 
-// hintRequest is a request to keep two changes.
-func hintRequest() []byte {
+// sampleHintRequest is a request to keep two changes.
+func sampleHintRequest() []byte {
 	dot := causal.Dot{Actor: causal.Actor{Node: 1, Birth: 2}, Time: 3}
 	e := object.NewEdit(nil, dot)
 	e.Put("\x01", []byte("v"))
@@ -27,7 +27,7 @@ func hintRequest() []byte {
 }
 
 func TestHintRequests(t *testing.T) {
-	b := hintRequest()
+	b := sampleHintRequest()
 	all, err := decodeHints(b)
 	if err != nil || len(all) != 2 || all[0].key != (object.Key{DB: 1, Name: "k"}) || len(all[1].owners) != 2 ||
 		all[1].owners[1] != engine.Owner(ownerB) || string(all[0].object.Cell("\x01").Newest().Payload) != "v" {
@@ -54,8 +54,8 @@ func TestHintRequests(t *testing.T) {
 func noObject() []byte { return object.Append(nil, &object.Object{}) }
 
 func FuzzDecodeHints(f *testing.F) {
-	f.Add(hintRequest())
-	f.Add(markedHint(3))
+	f.Add(sampleHintRequest())
+	f.Add(hintWithID(3))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		all, err := decodeHints(b)
 		if err != nil {
@@ -87,7 +87,7 @@ func FuzzDecodeHintQueries(f *testing.F) {
 			again = appendDigestItem(again, q.key, causal.Digest(q.theirs))
 		}
 		if got, err := decodeHintQueries(again); err != nil || len(got) != len(all) ||
-			len(again) > len(b) && !bytes.Equal(again, b) {
+			(len(again) > len(b) && !bytes.Equal(again, b)) {
 			t.Fatalf("%x is encoded again as %x, %v", b, again, err)
 		}
 	})

@@ -10,40 +10,41 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// unsure are the keys of marked commands that run here and are not confirmed yet. While a command is in time nobody
-// else is asked to run it. Once it is overdue, as when this process stood still, another node may have run it, and what
-// this store holds of its keys may have to be taken back. Until that is known nobody is shown these keys.
-type unsure struct {
+// inDoubtSet tracks the keys of commands with request ids that have run here and are not acknowledged yet. Before a
+// command's start deadline no other node is asked to run it. Once it is overdue, for example because this process was
+// paused, another node may have run it, and the local changes may have to be rolled back. Its keys are blocked until
+// the outcome is known.
+type inDoubtSet struct {
 	begun time.Time
-	// earliest is when the first of doubts is overdue, in microseconds since begun; 0 when there are none.
+	// earliest is when the first entry becomes overdue, in microseconds since begun; 0 if there is none.
 	earliest atomic.Int64
 
-	mu          sync.Mutex // guards the rest
-	first, last *doubt     // in the order of before
-	free        *doubt
+	mu          sync.Mutex    // guards the fields below
+	first, last *inDoubtEntry // a list sorted by before
+	free        *inDoubtEntry
 }
 
-// doubt is on the keys of the marked commands of one batch.
-type doubt struct {
-	before     int64 // when they are overdue, as earliest
+// inDoubtEntry covers the keys of one batch's commands with request ids.
+type inDoubtEntry struct {
+	before     int64 // when it becomes overdue, in the unit of earliest
 	keys       []object.Key
 	waiting    []func()
-	prev, next *doubt
+	prev, next *inDoubtEntry
 }
 
-func (u *unsure) now() int64 { return time.Since(u.begun).Microseconds() }
+func (u *inDoubtSet) now() int64 { return time.Since(u.begun).Microseconds() }
 
-// hold has nobody shown some keys from now on.
-func (u *unsure) hold(keys []object.Key) *doubt {
-	d := u.take()
+// block adds an entry that is already overdue, which blocks the keys until end is called.
+func (u *inDoubtSet) block(keys []object.Key) *inDoubtEntry {
+	d := u.alloc()
 	d.keys = append(d.keys, keys...)
 	d.before = 0
 	u.add(d)
 	return d
 }
 
-// hurry makes a doubt an overdue one.
-func (u *unsure) hurry(d *doubt) {
+// expire makes an entry overdue at once.
+func (u *inDoubtSet) expire(d *inDoubtEntry) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.unlink(d)
@@ -51,8 +52,8 @@ func (u *unsure) hurry(d *doubt) {
 	u.put(d, nil)
 }
 
-// unlink takes a doubt out of the list. mu is held.
-func (u *unsure) unlink(d *doubt) {
+// unlink removes an entry from the list. mu must be held.
+func (u *inDoubtSet) unlink(d *inDoubtEntry) {
 	if d.prev == nil {
 		u.first = d.next
 	} else {
@@ -65,29 +66,29 @@ func (u *unsure) unlink(d *doubt) {
 	}
 }
 
-func (u *unsure) take() *doubt {
+func (u *inDoubtSet) alloc() *inDoubtEntry {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	d := u.free
 	if d == nil {
-		return &doubt{}
+		return &inDoubtEntry{}
 	}
 	u.free, d.next = d.next, nil
 	return d
 }
 
-func (u *unsure) add(d *doubt) {
+func (u *inDoubtSet) add(d *inDoubtEntry) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	after := u.last
-	for after != nil && after.before > d.before { // seldom more than once: what begins later is overdue later
+	for after != nil && after.before > d.before { // seldom more than once: entries arrive nearly sorted
 		after = after.prev
 	}
 	u.put(d, after)
 }
 
-// put puts a doubt behind another, nil for before all. mu is held.
-func (u *unsure) put(d, after *doubt) {
+// put inserts d after another entry, or at the front if that is nil. mu must be held.
+func (u *inDoubtSet) put(d, after *inDoubtEntry) {
 	d.prev, d.next = after, u.first
 	if after != nil {
 		d.next = after.next
@@ -100,11 +101,11 @@ func (u *unsure) put(d, after *doubt) {
 	} else {
 		u.last = d
 	}
-	u.note()
+	u.updateEarliest()
 }
 
-// note keeps earliest. mu is held.
-func (u *unsure) note() {
+// updateEarliest recomputes earliest. mu must be held.
+func (u *inDoubtSet) updateEarliest() {
 	if u.first == nil {
 		u.earliest.Store(0)
 		return
@@ -112,14 +113,14 @@ func (u *unsure) note() {
 	u.earliest.Store(max(1, u.first.before))
 }
 
-// end ends a doubt, and has what has waited for that go on.
-func (u *unsure) end(d *doubt) {
+// end removes an entry and resumes its waiters.
+func (u *inDoubtSet) end(d *inDoubtEntry) {
 	u.mu.Lock()
 	u.unlink(d)
-	u.note()
+	u.updateEarliest()
 	waiting := d.waiting
 	clear(d.keys)
-	*d = doubt{keys: d.keys[:0], next: u.free}
+	*d = inDoubtEntry{keys: d.keys[:0], next: u.free}
 	u.free = d
 	u.mu.Unlock()
 	for _, resume := range waiting {
@@ -127,14 +128,14 @@ func (u *unsure) end(d *doubt) {
 	}
 }
 
-// overdue reports whether there may be keys that nobody is to be shown. It looks at a number and the clock.
-func (u *unsure) overdue() bool {
+// overdue reports whether any key may be blocked. It costs an atomic load and a clock read.
+func (u *inDoubtSet) overdue() bool {
 	earliest := u.earliest.Load()
 	return earliest != 0 && u.now() >= earliest && !mutant.ShowsDoubtful
 }
 
-// of is an overdue doubt on one of some keys, nil when there is none. mu is held.
-func (u *unsure) of(keys func(yield func(object.Key) bool)) *doubt {
+// find returns an overdue entry for one of the keys, or nil. mu must be held.
+func (u *inDoubtSet) find(keys func(yield func(object.Key) bool)) *inDoubtEntry {
 	now := u.now()
 	for d := u.first; d != nil && d.before <= now; d = d.next {
 		for key := range keys {
@@ -146,13 +147,13 @@ func (u *unsure) of(keys func(yield func(object.Key) bool)) *doubt {
 	return nil
 }
 
-// wait has resume called when the doubt on a key of some commands is over, or has lasted so long. It reports false when
-// there is none.
-func (u *unsure) wait(commands []*Command, longest time.Duration, resume func(over bool)) bool {
+// wait calls resume once, when an entry that blocks the commands ends or after longest. It returns false if no entry
+// blocks them.
+func (u *inDoubtSet) wait(commands []*Command, longest time.Duration, resume func(over bool)) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, command := range commands {
-		if d := u.of(command.Keys); d != nil {
+		if d := u.find(command.Keys); d != nil {
 			var first sync.Once
 			d.waiting = append(d.waiting, func() { first.Do(func() { resume(true) }) })
 			time.AfterFunc(longest, func() { first.Do(func() { resume(false) }) })
@@ -162,8 +163,8 @@ func (u *unsure) wait(commands []*Command, longest time.Duration, resume func(ov
 	return false
 }
 
-// concerns reports whether some marked command on a key is not settled, overdue or not.
-func (u *unsure) concerns(key object.Key) bool {
+// contains reports whether a key has an entry, overdue or not.
+func (u *inDoubtSet) contains(key object.Key) bool {
 	if u.earliest.Load() == 0 {
 		return false
 	}
@@ -177,12 +178,12 @@ func (u *unsure) concerns(key object.Key) bool {
 	return false
 }
 
-// doubts reports whether there is a doubt on a key.
-func (u *unsure) doubts(key object.Key) bool {
+// blocked reports whether a key has an overdue entry.
+func (u *inDoubtSet) blocked(key object.Key) bool {
 	if !u.overdue() {
 		return false
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.of(func(yield func(object.Key) bool) { yield(key) }) != nil
+	return u.find(func(yield func(object.Key) bool) { yield(key) }) != nil
 }

@@ -15,81 +15,81 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A coordinator can die when a change is on its disk and no other store has it. Another node makes the next attempt at
-// the command, and when the first is back nothing on its disk tells that its change was overtaken. So stores that have
-// promised to take no earlier attempt remember the keys, and tell each peer when it connects, before anything else.
+// A coordinator can die with a change on its disk that no other store has: an orphaned write. Another node runs the
+// next attempt, and after the restart nothing on the first node's disk shows that its change was superseded. So stores
+// remember the keys of their promises, and send them to each peer as soon as it connects.
 
-// overtaken are the keys of promises.
-type overtaken struct {
+// supersededKeys holds the keys for which this store has promised to reject earlier attempts.
+type supersededKeys struct {
 	mu   sync.Mutex // guards keys
 	keys map[object.Key]time.Time
 }
 
 const (
-	// mostOvertaken is from how many keys on the old ones are forgotten. Promises are made for what was under way to a
-	// node when it was lost.
-	mostOvertaken = 1 << 16
-	// overtakenAtOnce is how many keys a message names.
-	overtakenAtOnce = 500
+	// maxSuperseded bounds the set; expired keys are purged when it is full. Promises are made only for commands in
+	// flight to a node when it was lost.
+	maxSuperseded = 1 << 16
+	// supersededPerMessage is the number of keys in one message.
+	supersededPerMessage = 500
 )
 
-func (o *overtaken) note(key object.Key) {
+func (o *supersededKeys) note(key object.Key) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.keys == nil {
 		o.keys = map[object.Key]time.Time{}
 	}
-	if len(o.keys) >= mostOvertaken {
+	if len(o.keys) >= maxSuperseded {
 		for k, at := range o.keys {
 			if time.Since(at) > rememberPromises {
 				delete(o.keys, k)
 			}
 		}
 	}
-	if len(o.keys) < mostOvertaken {
+	if len(o.keys) < maxSuperseded {
 		o.keys[key] = time.Now()
 	}
 }
 
-// tellOvertaken tells a peer of keys for which it may hold a change that was overtaken before it was lost.
-func (rep *replica) tellOvertaken(peer ring.NodeID) {
+// sendSuperseded sends a peer the keys for which it may hold a superseded change from before it was lost.
+func (rep *replica) sendSuperseded(peer ring.NodeID) {
 	if !rep.Peers.SpeaksV20(string(peer)) {
 		return
 	}
 	table := rep.Ring()
-	rep.overtaken.mu.Lock()
+	rep.superseded.mu.Lock()
 	var m message
 	n := 0
 	var messages []message
-	for key, at := range rep.overtaken.keys {
+	for key, at := range rep.superseded.keys {
 		if time.Since(at) > rememberPromises || !slices.Contains(table.Primaries(key.Slot()), peer) {
 			continue
 		}
 		m.b = wire.AppendKey(m.b, key)
 		n++
-		if n%overtakenAtOnce == 0 {
+		if n%supersededPerMessage == 0 {
 			messages = append(messages, m)
 			m = message{}
 		}
 	}
-	rep.overtaken.mu.Unlock()
+	rep.superseded.mu.Unlock()
 	if len(m.b) > 0 {
 		messages = append(messages, m)
 	}
 	for i := range messages {
-		rep.Peers.CallParts(string(peer), KindOvertaken, 0, messages[i].parts(nil), rep.Settings().Timeout,
+		rep.Peers.CallParts(string(peer), KindSuperseded, 0, messages[i].parts(nil), rep.Settings().Timeout,
 			func(transport.Reply) {})
 	}
 }
 
-// serveOvertaken takes back changes that an earlier run of this store has made of some keys, and that no other replica
-// has.
-func (rep *replica) serveOvertaken(request *transport.Request) error {
+// serveSuperseded rolls back the changes of the listed keys that this store made before its restart and that no other
+// replica has.
+func (rep *replica) serveSuperseded(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
-	var open []regret
+	var open []rollback
 	for r.Len() > 0 {
 		key := object.Key(r.Key())
-		if !r.Failed() && rep.leftBehind(key) {
+		if !r.Failed() && rep.wroteBeforeRestart(key) {
 			open = append(open, rep.orphanOf(key))
 		}
 	}
@@ -101,55 +101,55 @@ func (rep *replica) serveOvertaken(request *transport.Request) error {
 		for i := range open {
 			keys[i] = open[i].key
 		}
-		d := rep.unsure.hold(keys)
+		d := rep.inDoubt.block(keys)
 		rep.running.start(func() {
 			for i := range open {
-				if err := rep.retake(&open[i]); err != nil && !errors.Is(err, ErrClusterDown) {
-					rep.Logger.Warn("a change that another node may have made as well is kept", "error", err)
+				if err := rep.rollBack(&open[i]); err != nil && !errors.Is(err, ErrClusterDown) {
+					rep.Logger.Warn("a possibly superseded write was not rolled back", "error", err)
 				}
 			}
-			rep.unsure.end(d)
+			rep.inDoubt.end(d)
 		})
 	}
 	request.Respond(StatusOK)
 	return nil
 }
 
-// lastMoments is how long before its end a store can have made changes that it did not send, its clock's reserve
-// included.
-const lastMoments = causal.Reserve + 5*time.Second
+// orphanWindow is how long before a crash a store can have made changes that it did not send, including its clock's
+// reserve.
+const orphanWindow = causal.Reserve + 5*time.Second
 
-// leftBehind reports whether this store has changed a key shortly before its last run ended. Where some client asked
-// for W=1 then, that change alone may have been acknowledged, and is kept.
-func (rep *replica) leftBehind(key object.Key) bool {
+// wroteBeforeRestart reports whether this store changed a key shortly before its previous process ended. It returns
+// false if a W=1 write was made in that window: the change may have been acknowledged, and is kept.
+func (rep *replica) wroteBeforeRestart(key object.Key) bool {
 	own, err := rep.Store.Peek(key)
 	if err != nil || own == nil || rep.Settings().Quorum.W < 2 {
 		return false
 	}
 	end := rep.Store.Begun()
-	if rep.lone.since(rep.Store, causal.TimeAt(end.Milliseconds()-lastMoments.Milliseconds())) {
+	if rep.unreplicated.since(rep.Store, causal.TimeAt(end.Milliseconds()-orphanWindow.Milliseconds())) {
 		return false
 	}
 	return slices.ContainsFunc(own.Context, func(e causal.Entry) bool {
 		return e.Node == rep.Store.Node() && e.Time <= end &&
-			e.Time.Milliseconds() > end.Milliseconds()-lastMoments.Milliseconds()
+			e.Time.Milliseconds() > end.Milliseconds()-orphanWindow.Milliseconds()
 	})
 }
 
-// A coordinator can die when a change is on its disk and no other store has it, and be back before another node makes
-// the next attempt at the command. Then it is asked whether it has the effect, and its disk does not tell. So it gives
-// up first what all other replicas lack, and until then its answer is that it is not sure.
+// A coordinator with an orphaned write can also restart before the next attempt is made. The prepare then asks whether
+// it holds the effect, which its disk does not record. So it first rolls back what all other replicas miss, and
+// responds InDoubt until it has.
 
-// leftovers are the keys that this node was asked for, and has changed shortly before it was started.
-type leftovers struct {
-	deciding atomic.Int32 // keys for which retake is running
+// orphans tracks the keys that a prepare asked about and that this store changed shortly before its restart.
+type orphans struct {
+	deciding atomic.Int32 // keys for which rollBack is running
 
 	mu   sync.Mutex // guards keys
 	keys map[object.Key]bool
 }
 
-// note notes a key. known says that it was noted before, and settled what has become of it.
-func (l *leftovers) note(key object.Key) (settled, known bool) {
+// note adds a key. known reports that it was present already, and settled that it has been resolved.
+func (l *orphans) note(key object.Key) (settled, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	settled, known = l.keys[key]
@@ -162,8 +162,8 @@ func (l *leftovers) note(key object.Key) (settled, known bool) {
 	return settled, known
 }
 
-// end notes whether a key is settled. Else it is looked at again with the next question.
-func (l *leftovers) end(key object.Key, settled bool) {
+// end marks a key as resolved, or else forgets it so that the next prepare checks it again.
+func (l *orphans) end(key object.Key, settled bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if settled {
@@ -173,38 +173,39 @@ func (l *leftovers) end(key object.Key, settled bool) {
 	}
 }
 
-// hasLeftover reports whether this store may have a change of a key from before it was started that no other has, and
-// sees to it that this ends. Later than rememberEffects nobody makes a further attempt at a command from before.
-func (rep *replica) hasLeftover(key object.Key) bool {
-	if time.Since(rep.unsure.begun) >= rememberEffects || !rep.leftBehind(key) {
+// mayHaveOrphan reports whether this store may have an orphaned write of a key, and starts to resolve it. After
+// rememberEffects, no command from before the restart is retried any more.
+func (rep *replica) mayHaveOrphan(key object.Key) bool {
+	if time.Since(rep.inDoubt.begun) >= rememberEffects || !rep.wroteBeforeRestart(key) {
 		return false
 	}
-	settled, known := rep.leftovers.note(key)
+	settled, known := rep.orphans.note(key)
 	if known {
 		return !settled
 	}
 	rep.running.start(func() {
-		// Reads of the key are not blocked for the usual case. The asker's coordinator is down, so they need this node.
+		// Reads of the key are not blocked in the usual case. The requester's coordinator is down, so they need this
+		// node.
 		r := rep.orphanOf(key)
 		var err error
 		if !rep.replicated(&r) {
-			d := rep.unsure.hold([]object.Key{key})
-			defer rep.unsure.end(d)
-			err = rep.retake(&r)
+			d := rep.inDoubt.block([]object.Key{key})
+			defer rep.inDoubt.end(d)
+			err = rep.rollBack(&r)
 		}
-		rep.leftovers.end(key, err == nil)
+		rep.orphans.end(key, err == nil)
 	})
 	return true
 }
 
-// orphanOf names the changes of a key that earlier runs of this store have made, and perhaps sent to nobody.
-func (rep *replica) orphanOf(key object.Key) regret {
-	return regret{key: key, replicas: rep.Ring().Primaries(key.Slot()), until: rep.Store.Begun()}
+// orphanOf describes the rollback of a key's changes from before the restart.
+func (rep *replica) orphanOf(key object.Key) rollback {
+	return rollback{key: key, replicas: rep.Ring().Primaries(key.Slot()), until: rep.Store.Begun()}
 }
 
 // replicated reports whether another replica has all changes that earlier runs of this store have made of a key. One
 // such answer proves that there is nothing to roll back, whichever replicas are down.
-func (rep *replica) replicated(r *regret) bool {
+func (rep *replica) replicated(r *rollback) bool {
 	own, err := rep.Store.Peek(r.key)
 	if err != nil {
 		return false
@@ -218,7 +219,7 @@ func (rep *replica) replicated(r *regret) bool {
 			continue
 		}
 		asked++
-		rep.askContext(place{id, r.key}, func(theirs causal.Context, err error) {
+		rep.requestContext(peerKey{id, r.key}, func(theirs causal.Context, err error) {
 			covered <- err == nil && theirs.CoversAll(earlier)
 		})
 	}
@@ -230,8 +231,8 @@ func (rep *replica) replicated(r *regret) bool {
 	return false
 }
 
-// askContext asks a replica for its context of a key. done is called once, from any goroutine.
-func (rep *replica) askContext(at place, done func(causal.Context, error)) {
+// requestContext requests a replica's context of a key. done is called once, from any goroutine.
+func (rep *replica) requestContext(at peerKey, done func(causal.Context, error)) {
 	query := message{b: appendDigestItem(nil, at.key, 0)} // only a replica without the key has this digest
 	rep.call(at, KindDigest, &query, rep.Settings().Timeout, func(reply []byte, err error) {
 		if err != nil {

@@ -6,9 +6,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestLeftovers: a key is looked at once, and again only when that has failed.
-func TestLeftovers(t *testing.T) {
-	var l leftovers
+// TestOrphans checks that a key is examined once, and again only after a failure.
+func TestOrphans(t *testing.T) {
+	var l orphans
 	key := object.Key{Name: "k"}
 	for _, settled := range []bool{false, true} {
 		if _, known := l.note(key); known {

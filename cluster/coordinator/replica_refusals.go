@@ -13,30 +13,30 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// refusals are the keys of which this store has refused changes for want of room. Fallbacks keep these, and count
-// towards W. So the store is no part of a quorum that reads such a key until it has what it refused.
+// refusals tracks the keys of which this store has refused changes for lack of space. Fallbacks keep those changes and
+// count towards W, so this store must stay out of the key's read quorums until it has them.
 type refusals struct {
-	some atomic.Bool // there are some
+	some atomic.Bool // keys is not empty
 
-	mu      sync.Mutex // guards the rest
+	mu      sync.Mutex // guards the fields below
 	keys    map[object.Key]causal.Context
-	latest  time.Time // when something was refused
-	watched bool      // somebody looks from time to time
+	latest  time.Time // the time of the latest refusal
+	watched bool      // pollRefusals is running
 }
 
-// maxRefusals bounds the keys that are remembered. Beyond it any one is forgotten for the next, as a node forgets all
-// when it is started again: hints and repair bring what it lacks in any case.
+// maxRefusals bounds the set. Beyond it an arbitrary key is evicted, just as a restart forgets all keys: hints and
+// repair deliver the changes in any case.
 const maxRefusals = 100_000
 
 const (
-	// refusalsLooked is how often the node looks whether its store has by now what it refused.
-	refusalsLooked = 10 * time.Second
-	// refusalsKept is after which time without another refusal hints and repair have brought everything. What a key has
-	// lost since, as with a tombstone that is reaped, would count as lacking for ever.
-	refusalsKept = 10 * time.Minute
+	// refusalsPoll is how often the node checks whether the refused changes have arrived.
+	refusalsPoll = 10 * time.Second
+	// refusalsTTL is the time after the last refusal by which hints and repair have delivered everything. Without it, a
+	// key whose tombstone was reaped would count as incomplete forever.
+	refusalsTTL = 10 * time.Minute
 )
 
-// note remembers that the store has refused a version of a key. It reports whether somebody has to look from now on.
+// note records a refused version of a key. It reports whether the caller must start polling.
 func (r *refusals) note(key object.Key, refused causal.Context) (watch bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -57,7 +57,7 @@ func (r *refusals) note(key object.Key, refused causal.Context) (watch bool) {
 	return watch
 }
 
-// forget forgets what was refused of a key, unless there is more by now.
+// forget removes a key, unless more of it has been refused since.
 func (r *refusals) forget(key object.Key, refused causal.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,7 +67,7 @@ func (r *refusals) forget(key object.Key, refused causal.Context) {
 	}
 }
 
-// of is what was refused of a key.
+// of returns the refused context of a key.
 func (r *refusals) of(key object.Key) (refused causal.Context, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,12 +75,11 @@ func (r *refusals) of(key object.Key) (refused causal.Context, known bool) {
 	return refused, known
 }
 
-// all returns the keys, for somebody to look at. It forgets them when they are old, and then nobody has to look any
-// more.
+// all returns the keys to poll. It clears the set after refusalsTTL; an empty result ends the polling.
 func (r *refusals) all() []object.Key {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.latest) > refusalsKept {
+	if time.Since(r.latest) > refusalsTTL {
 		clear(r.keys)
 		r.some.Store(false)
 	}
@@ -88,37 +87,36 @@ func (r *refusals) all() []object.Key {
 	return slices.Collect(maps.Keys(r.keys))
 }
 
-// refused notes a version of a key that the store has not taken, if that was for want of room and a fallback will keep
-// it.
+// refused records a rejected version of a key, if the reason was lack of space and a fallback will keep it.
 func (rep *replica) refused(err error, key object.Key, version causal.Context) {
 	if !errors.Is(err, engine.ErrNoRoom) || len(rep.Ring().Fallbacks(key.Slot())) == 0 {
 		return
 	}
 	if watch := rep.refusals.note(key, version); watch {
-		rep.lookAtRefusals()
+		rep.pollRefusals()
 	}
 }
 
-// lookAtRefusals forgets, from time to time, what the store has by now.
-func (rep *replica) lookAtRefusals() {
-	time.AfterFunc(refusalsLooked, func() {
+// pollRefusals periodically removes the keys whose refused changes have arrived.
+func (rep *replica) pollRefusals() {
+	time.AfterFunc(refusalsPoll, func() {
 		rep.running.do(func() {
 			keys := rep.refusals.all()
 			for _, key := range keys {
-				rep.lacks(key)
+				rep.missesRefused(key)
 			}
 			if len(keys) > 0 {
-				rep.lookAtRefusals()
+				rep.pollRefusals()
 			}
 		})
 	})
 }
 
-// lacksSome reports whether the store lacks something that it refused of one of some keys.
-func (rep *replica) lacksSome(keys func(yield func(object.Key) bool)) bool {
+// missesAnyRefused is missesRefused for several keys.
+func (rep *replica) missesAnyRefused(keys func(yield func(object.Key) bool)) bool {
 	if rep.refusals.some.Load() {
 		for key := range keys {
-			if rep.lacks(key) {
+			if rep.missesRefused(key) {
 				return true
 			}
 		}
@@ -126,8 +124,8 @@ func (rep *replica) lacksSome(keys func(yield func(object.Key) bool)) bool {
 	return false
 }
 
-// lacks reports whether the store still lacks something that it refused of a key.
-func (rep *replica) lacks(key object.Key) bool {
+// missesRefused reports whether the store still misses a change of the key that it refused.
+func (rep *replica) missesRefused(key object.Key) bool {
 	refused, known := rep.refusals.of(key)
 	if !known {
 		return false

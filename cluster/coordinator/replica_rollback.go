@@ -15,46 +15,46 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// settleOpen finds out whether a change is to be taken back, and does it.
-func (rep *replica) settleOpen(r *regret) {
-	for !r.void {
+// resolve finds out whether a change was superseded and, if so, rolls it back.
+func (rep *replica) resolve(r *rollback) {
+	for !r.superseded {
 		known := false
-		r.void, known = rep.askLater(r)
+		r.superseded, known = rep.reserve(r)
 		if known {
 			break
 		}
 		time.Sleep(rep.Settings().HedgeDelay)
-		if rep.running.over() {
+		if rep.running.closed() {
 			return
 		}
 	}
-	if !r.void || mutant.KeepsOvertaken {
+	if !r.superseded || mutant.KeepsOvertaken {
 		return
 	}
-	rep.stats.TakenBack.Add(1)
-	if err := rep.retake(r); err != nil {
-		rep.Logger.Warn("a change that another node has made as well could not be taken back", "error", err)
+	rep.stats.RolledBack.Add(1)
+	if err := rep.rollBack(r); err != nil {
+		rep.Logger.Warn("a superseded write could not be rolled back", "error", err)
 	}
 }
 
-// askLater asks the other replicas whether a later attempt at the command takes effect. One answer suffices where all
-// but this store are needed for an acknowledgement, as with two of three. A replica that knows of none reserves the
-// command: repair brings it the change without the mark.
-func (rep *replica) askLater(r *regret) (later, known bool) {
+// reserve asks the other replicas whether a later attempt has won. One response suffices if a write quorum without this
+// store needs all of them, as with W=2 of N=3. A replica that knows of no later attempt reserves the command, because
+// repair will bring it the change without the request id.
+func (rep *replica) reserve(r *rollback) (later, known bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for _, id := range r.replicas {
 		if id == rep.Self || !rep.Peers.SpeaksV20(string(id)) {
 			continue
 		}
-		m := message{b: appendMark(wire.AppendKey(nil, r.key), r.mark)}
+		m := message{b: appendRequestID(wire.AppendKey(nil, r.key), r.reqID)}
 		all.Add(1)
-		rep.call(place{id, r.key}, KindReserve, &m, rep.Settings().Timeout, func(reply []byte, err error) {
+		rep.call(peerKey{id, r.key}, KindReserve, &m, rep.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil && len(reply) > 0 {
-				later, known = later || dedup.Answer(reply[0]) == dedup.Later, true
+				later, known = later || dedup.Response(reply[0]) == dedup.Later, true
 			}
 		})
 	}
@@ -62,62 +62,62 @@ func (rep *replica) askLater(r *regret) (later, known bool) {
 	return later, known
 }
 
-// regret is a key with a change that may have to be taken back.
-type regret struct {
-	key      object.Key
-	mark     dedup.Mark
-	replicas []ring.NodeID
-	void     bool // another attempt takes effect, as a replica has said
-	// until, when it is not 0, says that the change is of an earlier run of this store, whose last time it is. Only
-	// what all other replicas lack is taken back then.
+// rollback describes a change of one key that may have to be rolled back.
+type rollback struct {
+	key        object.Key
+	reqID      dedup.RequestID
+	replicas   []ring.NodeID
+	superseded bool // a replica has reported that another attempt won
+	// until is non-zero for an orphaned write: it is the last time of the store's previous process. Only changes that
+	// all other replicas miss are then rolled back.
 	until causal.Time
 }
 
-// retakeFor is for how many timeouts of commands it is tried to take a change back. The other replicas may have to wait
-// for what a slow node has sent them.
-const retakeFor = 5
+// rollbackTimeouts is for how many request timeouts a rollback is retried. The other replicas may still be waiting for
+// changes from a slow node.
+const rollbackTimeouts = 5
 
-// retake has this store hold what the other replicas hold of a key, when they have all that it has of others: no change
-// of another node may be lost.
-func (rep *replica) retake(r *regret) error {
+// rollBack replaces the local copy of a key with that of the other replicas. It waits until they have all changes by
+// other nodes that the local copy has, so that none of those is lost.
+func (rep *replica) rollBack(r *rollback) error {
 	if r.until != 0 {
-		rep.leftovers.deciding.Add(1)
-		defer rep.leftovers.deciding.Add(-1)
+		rep.orphans.deciding.Add(1)
+		defer rep.orphans.deciding.Add(-1)
 	}
-	end := time.Now().Add(retakeFor * rep.Settings().Timeout)
+	end := time.Now().Add(rollbackTimeouts * rep.Settings().Timeout)
 	for {
 		if r.until != 0 && rep.replicated(r) {
 			return nil
 		}
-		theirs, err := rep.others(r)
+		theirs, err := rep.fetchOthers(r)
 		if err == nil {
-			t := &retaking{key: r.key, mark: r.mark, theirs: theirs, until: r.until, rep: rep}
+			t := &rollbackTask{key: r.key, reqID: r.reqID, theirs: theirs, until: r.until, rep: rep}
 			t.Slot, t.Body = r.key.Slot(), t
 			rep.apply(&t.Task)
-			if t.lone {
-				return errLone
+			if t.unreplicated {
+				return errUnreplicated
 			}
 			err = t.Err
 			if err == nil && !t.taken {
 				err = errBehind
 			}
 		}
-		if err == nil || time.Now().After(end) || rep.running.over() {
+		if err == nil || time.Now().After(end) || rep.running.closed() {
 			return err
 		}
 		time.Sleep(rep.Settings().HedgeDelay / 4)
 	}
 }
 
-// errBehind says that other replicas have not got all yet that this store has from them.
+// errBehind means that the other replicas still miss changes by other nodes that this store has.
 var errBehind = errors.New("the other replicas lack some of the key")
 
-// others joins what all other replicas that can be reached hold of a key, and what fallbacks keep of it. Replicas that
-// have something to take back themselves refuse, and are left out.
-func (rep *replica) others(r *regret) (*object.Object, error) {
+// fetchOthers merges the copies of a key from all other reachable replicas, and the fallbacks' hints. Replicas with a
+// pending rollback of their own refuse, and are skipped.
+func (rep *replica) fetchOthers(r *rollback) (*object.Object, error) {
 	var mu sync.Mutex
 	var joined *object.Object
-	var fault error
+	var failure error
 	asked, answered := 0, 0
 	var all sync.WaitGroup
 	for _, id := range r.replicas {
@@ -127,7 +127,7 @@ func (rep *replica) others(r *regret) (*object.Object, error) {
 		asked++
 		all.Add(1)
 		fetch := message{b: appendFetchItem(nil, r.key, nil)}
-		rep.call(place{id, r.key}, KindFetch, &fetch, rep.Settings().Timeout, func(reply []byte, err error) {
+		rep.call(peerKey{id, r.key}, KindFetch, &fetch, rep.Settings().Timeout, func(reply []byte, err error) {
 			defer all.Done()
 			var theirs *object.Object
 			if err == nil {
@@ -140,7 +140,7 @@ func (rep *replica) others(r *regret) (*object.Object, error) {
 				answered++
 				joined = object.Join(joined, theirs)
 			case !errors.Is(err, errRefused):
-				fault = errors.Join(fault, err)
+				failure = errors.Join(failure, err)
 			}
 		})
 	}
@@ -149,17 +149,17 @@ func (rep *replica) others(r *regret) (*object.Object, error) {
 		if up, silence := rep.Peers.Reach(string(id)); id == rep.Self || !up || silence > 0 {
 			continue
 		}
-		if hint, err := rep.hintAt(id, r.key); err == nil && hint != nil { // what is missed so is delivered later
+		if hint, err := rep.hintAt(id, r.key); err == nil && hint != nil { // a hint missed here is delivered later
 			joined = object.Join(joined, hint)
 		}
 	}
-	if asked == 0 || r.until != 0 && answered < len(r.replicas)-1 {
+	if asked == 0 || (r.until != 0 && answered < len(r.replicas)-1) {
 		return nil, ErrClusterDown
 	}
-	if fault == nil && answered == 0 {
-		fault = errRefused
+	if failure == nil && answered == 0 {
+		failure = errRefused
 	}
-	return joined, fault
+	return joined, failure
 }
 
 // decodeWhole reads the reply to a request for a whole object.
@@ -176,23 +176,23 @@ func decodeWhole(reply []byte) (*object.Object, error) {
 	return o, errors.Join(err, r.Err(ErrMalformed))
 }
 
-// retaking puts what others hold of a key in the place of what this store does.
-type retaking struct {
+// rollbackTask replaces the local copy of a key with theirs.
+type rollbackTask struct {
 	engine.Task
-	key    object.Key
-	mark   dedup.Mark
-	theirs *object.Object
-	until  causal.Time
-	rep    *replica
-	taken  bool
-	lone   bool // nothing is taken back: others may lack what this store has acknowledged alone
+	key          object.Key
+	reqID        dedup.RequestID
+	theirs       *object.Object
+	until        causal.Time
+	rep          *replica
+	taken        bool
+	unreplicated bool // nothing was rolled back: the others may miss a change that only this store acknowledged
 }
 
-// Run is described with Access.Retake.
-func (r *retaking) Run(access *engine.Access) {
+// Run implements engine.Body.
+func (r *rollbackTask) Run(access *engine.Access) {
 	own := access.Raw(r.key)
-	r.lone = r.until == 0 && r.rep.lone.missing(r.rep.Store.Node(), r.Slot, r.mark, own, r.theirs)
-	if r.lone {
+	r.unreplicated = r.until == 0 && r.rep.unreplicated.missing(r.rep.Store.Node(), r.Slot, r.reqID, own, r.theirs)
+	if r.unreplicated {
 		return
 	}
 	had := slices.Clone(contextOf(own))
@@ -201,18 +201,18 @@ func (r *retaking) Run(access *engine.Access) {
 		return
 	}
 	rep, key := r.rep, r.key
-	undone := rep.unshared.TakeBack(key, had, contextOf(r.theirs)) // what was changed on top goes with it
-	for _, mark := range undone {
-		rep.once.Undo(mark)
+	rolledBack := rep.unshared.RollBack(key, had, contextOf(r.theirs)) // later changes on top of it are lost too
+	for _, reqID := range rolledBack {
+		rep.requestIDs.Undo(reqID)
 	}
-	rep.once.Undo(r.mark)
-	if len(undone) > 0 {
-		time.AfterFunc(rep.Settings().Timeout, func() { rep.unshared.Expire(key, undone...) })
+	rep.requestIDs.Undo(r.reqID)
+	if len(rolledBack) > 0 {
+		time.AfterFunc(rep.Settings().Timeout, func() { rep.unshared.Expire(key, rolledBack...) })
 	}
 }
 
-// Keys is the key.
-func (r *retaking) Keys(yield func(object.Key) bool) { yield(r.key) }
+// Keys implements engine.Body.
+func (r *rollbackTask) Keys(yield func(object.Key) bool) { yield(r.key) }
 
 func contextOf(o *object.Object) causal.Context {
 	if o == nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// latePeers are replicas that get to know an object at some time, or are away until then.
+// latePeers are replicas that receive an object at some time, or are down until then.
 type latePeers struct {
 	noPeers
 	object *object.Object
@@ -59,17 +59,17 @@ func wantTwo(t *testing.T, s *engine.Store, key object.Key) {
 
 const otherNode = ring.NodeID("1123456789abcdef0123456789abcdef01234567")
 
-// TestTakingBackWaitsForOthers: a change is given up only when the other replicas have what this store has of a third.
-// On slow links that takes longer than a command may.
-func TestTakingBackWaitsForOthers(t *testing.T) {
+// TestRollbackWaitsForOthers checks that a rollback waits until the other replicas have a third node's changes. On slow
+// links that takes longer than the request timeout.
+func TestRollbackWaitsForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := alone(t)
+		c := standalone(t)
 		key, theirs, _ := sampleChange()
 		c.Peers = latePeers{object: theirs, after: time.Now().Add(3 * c.Settings().Timeout)}
 		run(t, c.Store, key,
 			func(access *engine.Access) { access.Merge(key, theirs) },
 			func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("void")) })
-		err := c.replica.retake(&regret{key: key, mark: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}})
+		err := c.replica.rollBack(&rollback{key: key, reqID: sampleMark, replicas: []ring.NodeID{c.Self, otherNode}})
 		if err != nil {
 			t.Errorf("it was not taken back: %v", err)
 		}
@@ -77,18 +77,18 @@ func TestTakingBackWaitsForOthers(t *testing.T) {
 	})
 }
 
-// TestLeftoverOfAnEarlierRun: a store that has just been started and is asked for a command is not sure of a key that
-// it has changed shortly before, until it has given up what no other replica has. Later it is sure of all.
-func TestLeftoverOfAnEarlierRun(t *testing.T) {
+// TestOrphanOfAnEarlierRun checks that a restarted store responds InDoubt for a key that it changed just before, until
+// it has rolled back what no other replica has. Long after the restart no key is in doubt.
+func TestOrphanOfAnEarlierRun(t *testing.T) {
 	dir := t.TempDir()
 	key, theirs, _ := sampleChange()
 	untouched := object.Key{Name: "untouched"}
 	synctest.Test(t, func(t *testing.T) {
-		run(t, aloneOn(t, dir).Store, key,
+		run(t, standaloneOn(t, dir).Store, key,
 			func(access *engine.Access) { access.Edit(key).Put("\x01", []byte("left behind")) })
 	})
 	synctest.Test(t, func(t *testing.T) {
-		c := aloneOn(t, dir)
+		c := standaloneOn(t, dir)
 		nodes := []ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}
 		c.Ring = func() *ring.Table { return ring.Build(nodes, 16, 2) }
 		settings := c.Settings()
@@ -96,12 +96,12 @@ func TestLeftoverOfAnEarlierRun(t *testing.T) {
 		c.Settings = func() Settings { return settings }
 		c.Peers = latePeers{object: theirs, after: time.Now().Add(time.Second), away: true}
 		for range 2 {
-			if !c.replica.hasLeftover(key) || c.replica.hasLeftover(untouched) {
+			if !c.replica.mayHaveOrphan(key) || c.replica.mayHaveOrphan(untouched) {
 				t.Error("the store is sure of its last change, or not sure of what it has not changed")
 			}
 		}
 		time.Sleep(2 * time.Second) // of the bubble's fake clock
-		if c.replica.hasLeftover(key) {
+		if c.replica.mayHaveOrphan(key) {
 			t.Error("the store is not sure although it has given up its change")
 		}
 		wantTwo(t, c.Store, key)
@@ -112,33 +112,33 @@ type bodyOf func(*engine.Access)
 
 func (f bodyOf) Run(access *engine.Access) { f(access) }
 
-// overtakingPeers are replicas that take no change, for another attempt at the command has run.
-type overtakingPeers struct{ latePeers }
+// supersedingPeers are replicas that take no change, for another attempt at the command has run.
+type supersedingPeers struct{ latePeers }
 
-func (overtakingPeers) SpeaksV20(string) bool { return true }
+func (supersedingPeers) SpeaksV20(string) bool { return true }
 
-func (p overtakingPeers) CallParts(
+func (p supersedingPeers) CallParts(
 	id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply),
 ) {
 	if kind == KindReplicate {
-		done(transport.Reply{Status: StatusOK, Payload: []byte{replicaVoid}})
+		done(transport.Reply{Status: StatusOK, Payload: []byte{replicaSuperseded}})
 		return
 	}
 	p.latePeers.CallParts(id, kind, ring, parts, timeout, done)
 }
 
-// TestWhatIsAcknowledgedAloneStays: with W=1 a change stays although the other replica has that of another attempt.
-// With W=2 it is taken back.
+// TestWhatIsAcknowledgedAloneStays checks that with W=1 a change stays although the other replica has another
+// attempt's. With W=2 it is rolled back.
 func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 	for w, want := range map[uint8]string{1: "new", 2: "two"} {
 		synctest.Test(t, func(t *testing.T) {
-			c := alone(t)
+			c := standalone(t)
 			nodes := []ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}
 			c.Ring = func() *ring.Table { return ring.Build(nodes, 16, 2) }
 			key, theirs, _ := sampleChange()
-			c.Peers = overtakingPeers{latePeers{object: theirs}}
+			c.Peers = supersedingPeers{latePeers{object: theirs}}
 			command := &Command{
-				Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1,
+				RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1,
 				LastKey: 1, Step: 1, Slot: key.Slot(), DB: key.DB,
 				Mode: Write, Quorum: quorum.Choice{R: 1, W: w, Strict: quorum.Strict},
 			}
@@ -149,7 +149,7 @@ func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 			if acknowledged := command.Err == nil; acknowledged != (w == 1) {
 				t.Errorf("W=%d: %v", w, command.Err)
 			}
-			time.Sleep(time.Minute) // of the bubble's fake clock, for what is to be taken back
+			time.Sleep(time.Minute) // of the bubble's fake clock, for the rollback
 			if got, err := c.Store.Get(key); err != nil || string(got.Cell("\x01").Newest().Payload) != want {
 				t.Errorf("W=%d: the store has %+v, %v", w, got, err)
 			}
@@ -158,7 +158,7 @@ func TestWhatIsAcknowledgedAloneStays(t *testing.T) {
 }
 
 // refusingPeers take no change, and say so a moment later. They hold the effect of a later attempt.
-type refusingPeers struct{ overtakingPeers }
+type refusingPeers struct{ supersedingPeers }
 
 func (p refusingPeers) CallParts(
 	id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(transport.Reply),
@@ -169,21 +169,21 @@ func (p refusingPeers) CallParts(
 	case KindReserve:
 		done(transport.Reply{Status: StatusOK, Payload: wire.AppendBytes([]byte{byte(dedup.Later)}, "")})
 	default:
-		p.overtakingPeers.CallParts(id, kind, ring, parts, timeout, done)
+		p.supersedingPeers.CallParts(id, kind, ring, parts, timeout, done)
 	}
 }
 
-// A submitter may use its command for another as soon as it has been told. A change that has failed is taken back
-// nevertheless.
-func TestTakingBackNeedsNothingOfTheCommand(t *testing.T) {
+// A submitter may reuse its command as soon as it is done. A failed change must still be rolled back.
+func TestRollbackNeedsNothingOfTheCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := alone(t)
+		c := standalone(t)
 		table := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 2)
 		c.Ring = func() *ring.Table { return table }
 		key, theirs, _ := sampleChange()
-		c.Peers = refusingPeers{overtakingPeers{latePeers{object: theirs}}}
+		c.Peers = refusingPeers{supersedingPeers{latePeers{object: theirs}}}
 		command := &Command{
-			Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
+			RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")},
+			FirstKey: 1, LastKey: 1,
 			Step: 1, Slot: key.Slot(), DB: key.DB,
 			Mode: Write, Quorum: quorum.Choice{R: 1, W: 2, Strict: quorum.Strict},
 		}
@@ -195,7 +195,7 @@ func TestTakingBackNeedsNothingOfTheCommand(t *testing.T) {
 		if err := <-told; !errors.Is(err, ErrNoQuorum) {
 			t.Errorf("the command has ended with %v", err)
 		}
-		time.Sleep(time.Minute) // of the bubble's fake clock, for what is to be taken back
+		time.Sleep(time.Minute) // of the bubble's fake clock, for the rollback
 		wantTwo(t, c.Store, key)
 	})
 }

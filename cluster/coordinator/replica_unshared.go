@@ -15,36 +15,36 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// A whole object has the changes of all commands on its key. While only this store holds the change of a marked
-// command, no other may get it without the mark. So objects that are sent for other commands name such commands as
-// riders.
+// A whole object contains the changes of all commands on its key. While only this store holds a change with a request
+// id, no other store may receive the change without the id. So the id is piggybacked on objects that are sent for other
+// commands.
 
-// settleUnshared notes that this store has taken back the changes of some commands, or keeps them.
-func (rep *replica) settleUnshared(keys map[dedup.Mark][]object.Key) {
-	each := func(f func(object.Key, dedup.Mark)) {
-		for mark, own := range keys {
+// settleUnshared records that the changes of some commands have been resolved: rolled back or kept.
+func (rep *replica) settleUnshared(keys map[dedup.RequestID][]object.Key) {
+	each := func(f func(object.Key, dedup.RequestID)) {
+		for reqID, own := range keys {
 			for _, key := range own {
-				f(key, mark)
+				f(key, reqID)
 			}
 		}
 	}
 	each(rep.unshared.Settle)
 	time.AfterFunc(2*rememberEffects, func() {
-		each(func(key object.Key, mark dedup.Mark) { rep.unshared.Expire(key, mark) })
+		each(func(key object.Key, reqID dedup.RequestID) { rep.unshared.Expire(key, reqID) })
 	})
 }
 
-// riders are those of an object that a peer is sent for a command, nil for none.
-func (rep *replica) riders(at place, encoding []byte, own dedup.Mark) *dedup.Riders {
-	r := rep.unshared.Riders(at.key, encoding, own, string(at.peer))
+// piggyback returns the ids to send with an object for the command own, or nil.
+func (rep *replica) piggyback(at peerKey, encoding []byte, own dedup.RequestID) *dedup.Piggyback {
+	r := rep.unshared.Piggyback(at.key, encoding, own, string(at.peer))
 	if r == nil || !rep.Peers.SpeaksV20(string(at.peer)) || mutant.HidesRiders {
 		return nil
 	}
 	return r
 }
 
-// maker is what a peer is told with a delta from the backlog.
-func (rep *replica) maker(at place, delta []byte) effect {
+// effectOfDelta returns the metadata to send with a delta from the backlog.
+func (rep *replica) effectOfDelta(at peerKey, delta []byte) effect {
 	if !rep.unshared.Has(at.key) || !rep.Peers.SpeaksV20(string(at.peer)) {
 		return effect{}
 	}
@@ -52,66 +52,66 @@ func (rep *replica) maker(at place, delta []byte) effect {
 	if err != nil {
 		return effect{} // the peer refuses it
 	}
-	by := rep.unshared.By(at.key, d.Dot)
-	return effect{mark: by.Mark, reply: by.Reply}
+	by := rep.unshared.EffectOf(at.key, d.Dot)
+	return effect{reqID: by.ID, reply: by.Reply}
 }
 
-// untold are the keys of one reply for which the peer has missed some riders.
-type untold map[object.Key]bool
+// piggybackResets holds the keys for which one reply reported missed piggybacked ids.
+type piggybackResets map[object.Key]bool
 
-// note has the next object of a key name all its riders, once for each key.
-func (u *untold) note(rep *replica, peer ring.NodeID, key object.Key) {
+// note makes the next object of a key list all its ids again. It acts once per key.
+func (u *piggybackResets) note(rep *replica, peer ring.NodeID, key object.Key) {
 	if (*u)[key] {
 		return
 	}
 	if *u == nil {
-		*u = untold{}
+		*u = piggybackResets{}
 	}
 	(*u)[key] = true
-	rep.unshared.Untell(key, string(peer))
+	rep.unshared.ResetPeer(key, string(peer))
 }
 
-// Riders are a byte that says whether a mark follows, that mark, and a number of marks with their replies.
-func appendRiders(b []byte, r *dedup.Riders) []byte {
-	b = wire.AppendBool(b, r.After.Marked())
-	if r.After.Marked() {
-		b = appendMark(b, r.After)
+// appendPiggyback appends a flag byte, After if the flag is set, and a counted list of request ids with their replies.
+func appendPiggyback(b []byte, r *dedup.Piggyback) []byte {
+	b = wire.AppendBool(b, r.After.IsSet())
+	if r.After.IsSet() {
+		b = appendRequestID(b, r.After)
 	}
 	b = binary.AppendUvarint(b, uint64(len(r.Effects)))
 	for _, e := range r.Effects {
-		b = wire.AppendBytes(appendMark(b, e.Mark), e.Reply)
+		b = wire.AppendBytes(appendRequestID(b, e.ID), e.Reply)
 	}
 	return b
 }
 
-func readRiders(r *wire.Reader) *dedup.Riders {
-	riders := &dedup.Riders{After: readOptionalMark(r)}
+func readPiggyback(r *wire.Reader) *dedup.Piggyback {
+	piggyback := &dedup.Piggyback{After: readOptionalRequestID(r)}
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
-		riders.Effects = append(riders.Effects, dedup.Effect{Mark: readMark(r), Reply: r.Bytes()})
+		piggyback.Effects = append(piggyback.Effects, dedup.Effect{ID: readRequestID(r), Reply: r.Bytes()})
 	}
-	return riders
+	return piggyback
 }
 
-// The change of a marked command may be taken back for as long as only this store holds it. An answer or a read that
-// has seen such a change waits until another store has it.
+// A change with a request id may be rolled back for as long as only this store holds it. A response or a read that
+// exposes such a change waits until another store has it.
 
-// shown is what an answer has of a key.
-type shown struct {
+// exposed is the version of a key that a response reveals.
+type exposed struct {
 	key     object.Key
-	context causal.Context // nil: all that the store has
+	context causal.Context // nil means everything that the store has
 }
 
-// whenShared has then called once, when other stores hold all that is shown, or some of it was taken back. then must
-// not block.
-func (rep *replica) whenShared(all []shown, then func(kept bool)) {
+// whenShared calls then once, when every exposed change is held by another store or was rolled back. then must not
+// block.
+func (rep *replica) whenShared(all []exposed, then func(kept bool)) {
 	var left atomic.Int32
-	var undone atomic.Bool
+	var rolledBack atomic.Bool
 	one := func(kept bool) {
 		if !kept {
-			undone.Store(true)
+			rolledBack.Store(true)
 		}
 		if left.Add(-1) == 0 {
-			then(!undone.Load())
+			then(!rolledBack.Load())
 		}
 	}
 	left.Store(int32(len(all)))
@@ -122,13 +122,13 @@ func (rep *replica) whenShared(all []shown, then func(kept bool)) {
 	}
 }
 
-// show answers a request of another coordinator. It refuses the request when some of what the reply has was taken back.
-func (rep *replica) show(request *transport.Request, status uint8, reply []byte, all []shown) {
+// respondWhenShared responds to a coordinator once the exposed changes are shared, and refuses if any was rolled back.
+func (rep *replica) respondWhenShared(request *transport.Request, status uint8, reply []byte, all []exposed) {
 	if len(all) == 0 || mutant.ShowsUnshared {
 		rep.respond(request, status, reply)
 		return
 	}
-	reply = bytes.Clone(reply) // the caller uses its buffer again
+	reply = bytes.Clone(reply) // the caller reuses its buffer
 	rep.whenShared(all, func(kept bool) {
 		if kept {
 			rep.respond(request, status, reply)

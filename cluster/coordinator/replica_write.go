@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-func (rep *replica) newWork(peer string) *served {
-	work := rep.works.Get().(*served)
+func (rep *replica) newWork(peer string) *replicaWork {
+	work := rep.works.Get().(*replicaWork)
 	work.merging = rep.mergingOf(peer)
 	return work
 }
@@ -27,11 +27,11 @@ func (rep *replica) mergingOf(peer string) *atomic.Int64 {
 	return n.(*atomic.Int64)
 }
 
-// served is the work of one ServeBatch: changes, and digests to compare. It is used again when all is answered.
-type served struct {
+// replicaWork is the work of one ServeBatch: changes to apply and digests to compare. It is pooled.
+type replicaWork struct {
 	rep      *replica
 	merging  *atomic.Int64
-	finish   func() // w.done, made once
+	finish   func() // w.done, bound once
 	changes  []incoming
 	queries  []digestQuery
 	requests []servedRequest
@@ -39,17 +39,17 @@ type served struct {
 	reply    []byte
 }
 
-// servedRequest is a request with its share of the changes or of the queries.
+// servedRequest is a request with its range of replicaWork.changes or replicaWork.queries.
 type servedRequest struct {
 	request  *transport.Request
 	from, to int
 }
 
-func (r *servedRequest) brings() bool { return r.request.Kind == KindReplicate }
+func (r *servedRequest) isReplicate() bool { return r.request.Kind == KindReplicate }
 
-// submit starts the work. Without changes, among those before it or from the same peer and not yet in the store,
-// digests are compared at once.
-func (w *served) submit() {
+// submit starts the work. If no change from this peer is pending, here or in earlier work, digests are compared at once
+// on a view. Otherwise everything runs on the shards, in order.
+func (w *replicaWork) submit() {
 	if len(w.changes) == 0 && w.merging.Load() == 0 {
 		w.compare()
 		w.recycle()
@@ -58,7 +58,7 @@ func (w *served) submit() {
 	for i := range w.requests {
 		r := &w.requests[i]
 		for j := r.from; j < r.to; j++ {
-			if r.brings() {
+			if r.isReplicate() {
 				in := &w.changes[j]
 				in.Slot, in.Body = in.key.Slot(), in
 				w.tasks = append(w.tasks, &in.Task)
@@ -73,14 +73,14 @@ func (w *served) submit() {
 	callIfFinished(w.rep.Store.Do(w.tasks, w.finish), w.finish)
 }
 
-func (w *served) done() {
+func (w *replicaWork) done() {
 	w.merging.Add(-1)
 	for i := range w.requests {
 		r := &w.requests[i]
 		w.reply = w.reply[:0]
 		status := StatusOK
 		for j := r.from; j < r.to; j++ {
-			if r.brings() {
+			if r.isReplicate() {
 				in := &w.changes[j]
 				if in.Err != nil {
 					w.rep.refused(in.Err, in.key, in.context())
@@ -90,28 +90,28 @@ func (w *served) done() {
 				continue
 			}
 			if w.queries[j].Err != nil {
-				status = StatusRefused // what is held is not known, or too large for a message
+				status = StatusRefused // the local copy cannot be read, or is too large for a message
 			}
 			w.reply = w.queries[j].appendReply(w.reply)
 		}
-		w.rep.show(r.request, status, w.reply, w.shown(r))
+		w.rep.respondWhenShared(r.request, status, w.reply, w.exposed(r))
 		w.sent()
 	}
 	w.recycle()
 }
 
-// sent ends the use of the reply. A long one belongs to the transport.
-func (w *served) sent() {
+// sent is called after a response. A long reply buffer now belongs to the transport and cannot be reused.
+func (w *replicaWork) sent() {
 	if len(w.reply) > transport.Short {
 		w.reply = nil
 	}
 }
 
-// keptServed is how many changes and how many bytes of a reply are kept for reuse.
+// keptServed bounds the changes and queries of pooled work.
 const keptServed = 1024
 
-func (w *served) recycle() {
-	if cap(w.changes)+cap(w.queries) > 2*keptServed || cap(w.reply) > keptParcel {
+func (w *replicaWork) recycle() {
+	if cap(w.changes)+cap(w.queries) > 2*keptServed || cap(w.reply) > keptEnvelope {
 		return
 	}
 	clear(w.changes)
@@ -123,13 +123,13 @@ func (w *served) recycle() {
 	w.rep.works.Put(w)
 }
 
-// incoming is one change that another coordinator made, on its way into this store.
+// incoming is a task that applies another coordinator's change to the local store.
 type incoming struct {
 	engine.Task
 	key     object.Key
 	object  *object.Object
 	delta   *object.Delta
-	encoded []byte // delta's
+	encoded []byte // the encoding of delta
 	gap     bool
 	vote
 }
@@ -150,10 +150,10 @@ func (i *incoming) Run(access *engine.Access) {
 	}
 }
 
-// Keys is the key of the change.
+// Keys implements engine.Body.
 func (i *incoming) Keys(yield func(object.Key) bool) { yield(i.key) }
 
-// context is that of the object that the change leads to.
+// context returns the context of the object after the change.
 func (i *incoming) context() causal.Context {
 	if i.delta != nil {
 		return i.delta.Context()
@@ -167,8 +167,8 @@ func (i *incoming) status() byte {
 		return replicaFull
 	case i.Err != nil:
 		return replicaRefuse
-	case i.no != replicaHas:
-		return i.no
+	case i.verdict != replicaHas:
+		return i.verdict
 	case i.gap:
 		return replicaGap
 	default:
@@ -176,8 +176,8 @@ func (i *incoming) status() byte {
 	}
 }
 
-// replicate takes the changes of a request apart.
-func (w *served) replicate(request *transport.Request) error {
+// replicate decodes a replicate request and adds its changes to the work.
+func (w *replicaWork) replicate(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	from := len(w.changes)
 	for r.Len() > 0 {
@@ -186,7 +186,7 @@ func (w *served) replicate(request *transport.Request) error {
 			w.changes = w.changes[:from]
 			return err
 		}
-		in.begin(w.rep.once)
+		in.begin(w.rep.requestIDs)
 		w.changes = append(w.changes, in)
 	}
 	if len(w.changes) == from {
@@ -196,15 +196,15 @@ func (w *served) replicate(request *transport.Request) error {
 	return nil
 }
 
-// readChange reads what a change brings.
+// readChange decodes the part of a change that follows its key.
 func readChange(r *wire.Reader, in *incoming) (err error) {
 	form := r.Byte()
-	if form == formRiders {
-		in.by.riders = readRiders(r)
+	if form == formPiggyback {
+		in.by.piggyback = readPiggyback(r)
 		form = r.Byte()
 	}
-	if form == formMarked {
-		in.by.mark, in.by.reply = readMark(r), r.Bytes()
+	if form == formRequestID {
+		in.by.reqID, in.by.reply = readRequestID(r), r.Bytes()
 		form = r.Byte()
 	}
 	body := r.Bytes()

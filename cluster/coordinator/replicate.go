@@ -19,21 +19,21 @@ import (
 type delivery struct {
 	b       *batch
 	peer    ring.NodeID
-	ring    uint64 // the version that it goes by
+	ring    uint64 // the ring version that it was planned with
 	message message
 	items   []deliveryItem
-	// answered says that there was an answer, or will be none; replaced that a fallback was asked in place of the peer.
+	// answered is set after the response or an error; replaced once a fallback was asked in place of the peer.
 	answered, replaced bool
 }
 
 type deliveryItem struct {
-	op     *op
-	change *engine.Change
-	riders *dedup.Riders
-	// now and coming say in which tallies the replica's confirmation counts.
-	now, coming bool
-	whole       bool // the object is sent, though there may be a delta
-	gaps        int  // how often the replica has had one
+	op        *op
+	change    *engine.Change
+	piggyback *dedup.Piggyback
+	// current and pending say whether the acknowledgement counts among the current and the future primaries.
+	current, pending bool
+	whole            bool // send the whole object even if there is a delta
+	gaps             int  // how often the replica has reported a gap
 }
 
 func (d *delivery) clear() {
@@ -42,13 +42,13 @@ func (d *delivery) clear() {
 	*d = delivery{message: d.message, items: d.items[:0]}
 }
 
-func (d *delivery) brings(slots map[object.Slot]struct{}) {
+func (d *delivery) addSlots(slots map[object.Slot]struct{}) {
 	for i := range d.items {
 		slots[d.items[i].op.Slot] = struct{}{}
 	}
 }
 
-func (d *delivery) follows(slots map[object.Slot]struct{}) bool {
+func (d *delivery) mustFollow(slots map[object.Slot]struct{}) bool {
 	for i := range d.items {
 		if _, ok := slots[d.items[i].op.Slot]; ok && d.items[i].change.Delta != nil {
 			return true
@@ -57,14 +57,15 @@ func (d *delivery) follows(slots map[object.Slot]struct{}) bool {
 	return false
 }
 
-// replicate sends what the commands changed to the other replicas, and finishes those that need nobody else.
+// replicate is the replicate phase. It sends the commands' changes to the other replicas, and completes the commands
+// that need no acknowledgement.
 //
-// Where this node has got another ring since, commands are planned anew: what its own store took before counts by the
-// ring that it has now.
+// If the ring has changed since planning, commands are replanned, so the local commit counts according to the current
+// ring.
 func (b *batch) replicate() {
 	b.mu.Lock()
 	var deliveries []*delivery
-	var hintings []*hinting
+	var hintRequests []*hintRequest
 	hedged := false
 	b.begun = time.Now()
 	table := b.c.Ring()
@@ -74,14 +75,14 @@ func (b *batch) replicate() {
 			continue
 		}
 		if len(o.Changes) > 0 && o.table.Version() != table.Version() {
-			o.place(table)
+			o.assignReplicas(table)
 		}
-		if len(o.Changes) == 0 || len(o.primaries)+len(o.future) <= 1 && o.counts(o.primaries) {
+		if len(o.Changes) == 0 || (len(o.primaries)+len(o.future) <= 1 && o.counts(o.primaries)) {
 			o.state = opDone
 			continue
 		}
 		o.state = opReplicating
-		deliveries, hintings = o.spread(deliveries, hintings)
+		deliveries, hintRequests = o.addressAll(deliveries, hintRequests)
 		o.decide()
 		if !o.finished() {
 			b.open++
@@ -96,7 +97,7 @@ func (b *batch) replicate() {
 	b.mu.Unlock()
 	b.ref(1 + int32(len(deliveries)))
 	b.deliver(deliveries)
-	b.hint(hintings)
+	b.hint(hintRequests)
 	if delay > 0 {
 		b.c.hedger.add(b, delay)
 	}
@@ -106,30 +107,30 @@ func (b *batch) replicate() {
 	b.unref()
 }
 
-// spread addresses what a command changed to all nodes that are to have it.
-func (o *op) spread(deliveries []*delivery, hintings []*hinting) ([]*delivery, []*hinting) {
-	o.hints.away, o.hints.spare, o.hints.spent = false, 0, 0
-	o.tally = quorum.NewTally(o.needNow(), 0)
-	o.coming = quorum.NewTally(o.needComing(), 0)
+// addressAll resets the write tallies and adds a command's changes to the requests for all its replicas and fallbacks.
+func (o *op) addressAll(deliveries []*delivery, hintRequests []*hintRequest) ([]*delivery, []*hintRequest) {
+	o.hints.primaryDown, o.hints.next, o.hints.used = false, 0, 0
+	o.tally = quorum.NewTally(o.needCurrent(), 0)
+	o.pendingTally = quorum.NewTally(o.needPending(), 0)
 	for j := range o.Changes {
 		deliveries = o.address(deliveries, &o.Changes[j])
 	}
 	for _, d := range deliveries {
 		last := &d.items[len(d.items)-1]
-		if last.op == o && last.now {
+		if last.op == o && last.current {
 			o.tally.Asked()
 		}
-		if last.op == o && last.coming {
-			o.coming.Asked()
+		if last.op == o && last.pending {
+			o.pendingTally.Asked()
 		}
 	}
-	if o.hints.away && o.fallbacks != nil {
-		hintings = o.replaceAway(hintings)
+	if o.hints.primaryDown && o.fallbacks != nil {
+		hintRequests = o.hintForDown(hintRequests)
 	}
-	return deliveries, hintings
+	return deliveries, hintRequests
 }
 
-// deliver sends deliveries, for which references have been taken.
+// deliver sends deliveries. The caller has taken a reference for each.
 func (b *batch) deliver(deliveries []*delivery) {
 	for _, d := range deliveries {
 		if b.c.gaps.any() {
@@ -146,20 +147,20 @@ func (d *delivery) post() {
 	d.b.c.outbox.post(d.peer, KindReplicate, d.ring, &d.message, len(d.items), d)
 }
 
-// expectLate says after which while replicas that have not confirmed are late; 0: never. mu is held.
+// expectLate sets lateAt and returns the delay for the hedger, or 0 for no hedging. mu must be held.
 func (b *batch) expectLate(deliveries []*delivery) (delay time.Duration) {
 	for _, d := range deliveries {
 		arrival := transport.Arrival(d.message.size())
 		b.arrival = max(b.arrival, arrival)
-		delay = max(delay, b.patience(d.peer)+arrival)
+		delay = max(delay, b.hedgeAfter(d.peer)+arrival)
 	}
 	delay = max(delay, b.settings.HedgeDelay)
 	b.lateAt = b.begun.Add(delay)
-	return min(delay, b.settings.longestPatience())
+	return min(delay, b.settings.maxHedgeDelay())
 }
 
-// needNow is how many other stores that are primaries must confirm.
-func (o *op) needNow() int {
+// needCurrent returns how many other current primaries must acknowledge.
+func (o *op) needCurrent() int {
 	if mutant.AcknowledgesEarly {
 		return 0
 	}
@@ -169,35 +170,35 @@ func (o *op) needNow() int {
 	return int(o.choice.W)
 }
 
-// needComing is how many other stores that will be primaries must confirm.
-func (o *op) needComing() int {
+// needPending returns how many other future primaries must acknowledge.
+func (o *op) needPending() int {
 	if o.future == nil {
 		return 0
 	}
-	need := o.writesToCome()
+	need := o.pendingW()
 	if o.counts(o.future) {
 		need--
 	}
 	return need
 }
 
-// writesToCome is how many of the nodes that will hold the slot, this node included, a write needs.
-func (o *op) writesToCome() int {
+// pendingW returns the write quorum among the future primaries, this node included.
+func (o *op) pendingW() int {
 	return int(o.command.Quorum.Or(o.b.settings.Quorum).Within(len(o.future)).W)
 }
 
 // decide finishes the command when both tallies are met, or one of them can no longer be.
 func (o *op) decide() {
-	now, coming := o.tally.State(), o.coming.State()
+	now, pending := o.tally.State(), o.pendingTally.State()
 	switch {
-	case now == quorum.Missed || coming == quorum.Missed:
+	case now == quorum.Missed || pending == quorum.Missed:
 		o.missed()
-	case now == quorum.Met && coming == quorum.Met:
+	case now == quorum.Met && pending == quorum.Met:
 		o.state = opDone
 	}
 }
 
-// conclude is decide for an op that the batch waits for. It reports whether the op was the last such. mu is held.
+// conclude is decide for an op that the batch waits for. It reports whether the op was the last such. mu must be held.
 func (o *op) conclude() (last bool) {
 	o.decide()
 	if !o.finished() {
@@ -210,11 +211,11 @@ func (o *op) conclude() (last bool) {
 func (o *op) address(deliveries []*delivery, change *engine.Change) []*delivery {
 	for _, id := range o.primaries {
 		deliveries = o.addressTo(deliveries, id,
-			deliveryItem{op: o, change: change, now: true, coming: slices.Contains(o.future, id)})
+			deliveryItem{op: o, change: change, current: true, pending: slices.Contains(o.future, id)})
 	}
 	for _, id := range o.future {
 		if !slices.Contains(o.primaries, id) {
-			deliveries = o.addressTo(deliveries, id, deliveryItem{op: o, change: change, coming: true})
+			deliveries = o.addressTo(deliveries, id, deliveryItem{op: o, change: change, pending: true})
 		}
 	}
 	return deliveries
@@ -225,7 +226,7 @@ func (o *op) addressTo(deliveries []*delivery, id ring.NodeID, what deliveryItem
 		return deliveries
 	}
 	if !o.b.isUp(id) {
-		o.hints.away = true
+		o.hints.primaryDown = true
 		return deliveries
 	}
 	var d *delivery
@@ -240,14 +241,14 @@ func (o *op) addressTo(deliveries []*delivery, id ring.NodeID, what deliveryItem
 		d = o.b.newDelivery(id, version)
 		deliveries = append(deliveries, d)
 	}
-	what.riders = o.ridersOf(id, what.change)
+	what.piggyback = o.piggybackFor(id, what.change)
 	d.add(what)
 	return deliveries
 }
 
 // add adds a change to the request.
 func (d *delivery) add(item deliveryItem) {
-	by := item.op.effect(d.peer, item.riders)
+	by := item.op.effect(d.peer, item.piggyback)
 	if item.whole {
 		encoding, _ := item.change.Encoding()
 		d.message.change(item.change.Key, by, formObject, encoding)
@@ -263,16 +264,16 @@ func (b *batch) newDelivery(peer ring.NodeID, version uint64) *delivery {
 	return d
 }
 
-// received takes a replica's answer, or its absence, for all the changes of the delivery.
+// received handles a replica's response, or the error in its place, for all changes of the delivery.
 func (d *delivery) received(r *wire.Reader, err error) {
 	b := d.b
 	b.mu.Lock()
 	d.answered = true
 	last, short := false, false
-	var gaps gapsOf
+	var gaps resends
 	var renewed []*delivery
-	var hintings []*hinting
-	anew := errors.Is(err, errOtherRing) && b.mayReplace()
+	var hintRequests []*hintRequest
+	replan := errors.Is(err, errOtherRing) && b.mayReplace()
 	for rest := d.items; len(rest) > 0; {
 		item, n := rest[0], 1
 		for n < len(rest) && rest[n].op == item.op {
@@ -284,29 +285,29 @@ func (d *delivery) received(r *wire.Reader, err error) {
 		}
 		rest, short = rest[n:], short || full
 		unkept := err != nil || full
-		if o.finished() || gaps.op == o || o.table.Version() != d.ring || anew && o.outdated() {
+		if o.finished() || gaps.op == o || o.table.Version() != d.ring || (replan && o.outdated()) {
 			continue
 		}
 		if unkept && o.fallbacks != nil && !d.replaced && b.mayReplace() {
-			hintings = o.replace(hintings, []ring.NodeID{d.peer})
+			hintRequests = o.replace(hintRequests, []ring.NodeID{d.peer})
 		}
-		if item.now {
+		if item.current {
 			o.tally.Count(counted)
 		}
-		if item.coming {
-			o.coming.Count(counted)
+		if item.pending {
+			o.pendingTally.Count(counted)
 		}
 		last = o.conclude() || last
 	}
-	if anew && !last {
-		renewed, hintings, last = b.renew(hintings)
+	if replan && !last {
+		renewed, hintRequests, last = b.readdress(hintRequests)
 	}
 	b.ref(int32(len(renewed)))
 	b.mu.Unlock()
 	if err != nil || short {
 		d.missed()
 	}
-	b.hint(hintings)
+	b.hint(hintRequests)
 	b.deliver(renewed)
 	gaps.send(b)
 	if last {
@@ -315,9 +316,9 @@ func (d *delivery) received(r *wire.Reader, err error) {
 	b.unref()
 }
 
-// statuses reads what the replica says to the changes of one command: whether it has all of them, and whether it lacks
-// room. Where only gaps are in the way, all changes with a gap are sent again. mu is held.
-func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) (has, full bool) {
+// statuses reads the replica's statuses for one command's changes: whether it has them all, and whether it is out of
+// space. If gaps are the only problem, the affected changes are resent. mu must be held.
+func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *resends) (has, full bool) {
 	o, refused := items[0].op, false
 	var missing []deliveryItem
 	for _, item := range items {
@@ -326,15 +327,15 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 			missing = append(missing, item)
 		} else if status != replicaHas {
 			refused, full = true, full || status == replicaFull
-			d.b.c.replica.touch(d.peer, item.change.Key) // where the changes stay nevertheless it lacks them
+			d.b.c.replica.touch(d.peer, item.change.Key) // if the changes are not rolled back, it misses them
 		}
-		if status == replicaVoid && !o.once.void {
-			o.distrust()
+		if status == replicaSuperseded && !o.dedup.superseded {
+			o.markSuperseded()
 		}
 	}
 	for _, item := range missing {
 		if !refused {
-			refused = !gaps.again(d, item)
+			refused = !gaps.resend(d, item)
 		}
 		if refused {
 			d.b.c.replica.touch(d.peer, item.change.Key)
@@ -342,78 +343,77 @@ func (d *delivery) statuses(r *wire.Reader, items []deliveryItem, gaps *gapsOf) 
 	}
 	has = !refused && len(missing) == 0
 	if has {
-		o.hold()
+		o.markShared()
 	}
 	return has, full
 }
 
-// outdated reports whether an op was planned by a ring that this node no longer has.
+// outdated reports whether the ring has changed since the op was planned.
 func (o *op) outdated() bool { return o.table.Version() != o.b.c.Ring().Version() }
 
-// renew addresses the changes of open ops anew, to the stores that the present ring names, and adds to hintings. mu is
-// held. The answers to what was sent before count no more. It reports whether no op is open any more.
-func (b *batch) renew(before []*hinting) (deliveries []*delivery, hintings []*hinting, last bool) {
-	hintings = before
+// readdress replans open writes with the current ring, and appends new hint requests to before. Responses to the
+// earlier requests no longer count. It reports whether the replicate phase has ended. mu must be held.
+func (b *batch) readdress(before []*hintRequest) (deliveries []*delivery, hintRequests []*hintRequest, last bool) {
+	hintRequests = before
 	for i := range b.ops {
 		o := &b.ops[i]
 		if o.finished() || !o.outdated() {
 			continue
 		}
-		o.place(b.c.Ring())
-		deliveries, hintings = o.spread(deliveries, hintings)
+		o.assignReplicas(b.c.Ring())
+		deliveries, hintRequests = o.addressAll(deliveries, hintRequests)
 		last = o.conclude() || last
 	}
-	return deliveries, hintings, last
+	return deliveries, hintRequests, last
 }
 
-// effect is what a replica is told of the command with a change.
-func (o *op) effect(peer ring.NodeID, riders *dedup.Riders) effect {
-	if !o.mark.Marked() || !o.b.c.Peers.SpeaksV20(string(peer)) {
-		return effect{riders: riders}
+// effect returns the exactly-once metadata to send to a peer with the op's changes.
+func (o *op) effect(peer ring.NodeID, piggyback *dedup.Piggyback) effect {
+	if !o.reqID.IsSet() || !o.b.c.Peers.SpeaksV20(string(peer)) {
+		return effect{piggyback: piggyback}
 	}
-	return effect{o.mark, o.shortReply(), riders}
+	return effect{o.reqID, o.shortReply(), piggyback}
 }
 
-func (o *op) riders(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Riders {
-	return o.b.c.replica.riders(place{peer, key}, encoding, o.mark)
+func (o *op) piggyback(peer ring.NodeID, key object.Key, encoding []byte) *dedup.Piggyback {
+	return o.b.c.replica.piggyback(peerKey{peer, key}, encoding, o.reqID)
 }
 
-// ridersOf are those of a change as it is sent first. A delta has none: a replica takes it only on top of all earlier
-// changes.
-func (o *op) ridersOf(peer ring.NodeID, change *engine.Change) *dedup.Riders {
+// piggybackFor returns the ids to piggyback when a change is first sent. A delta needs none: a replica applies it only
+// on top of all earlier changes.
+func (o *op) piggybackFor(peer ring.NodeID, change *engine.Change) *dedup.Piggyback {
 	if change.Delta != nil || !o.b.c.replica.unshared.Any() {
 		return nil
 	}
 	encoding, _ := change.Encoding()
-	return o.riders(peer, change.Key, encoding)
+	return o.piggyback(peer, change.Key, encoding)
 }
 
-// hold notes that another store holds the changes. mu is held.
-func (o *op) hold() {
-	for _, key := range o.once.unshared {
-		o.b.c.replica.unshared.Shared(key, o.mark)
+// markShared records that another store holds the changes. mu must be held.
+func (o *op) markShared() {
+	for _, key := range o.dedup.unshared {
+		o.b.c.replica.unshared.Shared(key, o.reqID)
 	}
-	o.once.held, o.once.unshared = true, nil
+	o.dedup.held, o.dedup.unshared = true, nil
 }
 
-// distrust notes that another attempt at the command takes effect: nobody is shown its keys until that of this one is
-// taken back. mu is held.
-func (o *op) distrust() {
-	o.once.void = true
-	u := &o.b.c.replica.unsure
-	if o.b.doubt != nil {
-		u.hurry(o.b.doubt)
+// markSuperseded records that another attempt has won, and blocks the keys until this one is rolled back. mu must be
+// held.
+func (o *op) markSuperseded() {
+	o.dedup.superseded = true
+	u := &o.b.c.replica.inDoubt
+	if o.b.inDoubt != nil {
+		u.expire(o.b.inDoubt)
 		return
 	}
 	var keys []object.Key
 	for i := range o.Changes {
 		keys = append(keys, o.Changes[i].Key)
 	}
-	o.b.doubt = u.hold(keys)
+	o.b.inDoubt = u.block(keys)
 }
 
-// missed tells that the replica did not confirm the changes of the delivery: it may lack them, and nobody sends them
-// again.
+// missed reports to anti-entropy that the replica did not acknowledge the delivery, which will not be resent.
 func (d *delivery) missed() {
 	if d.b.c.Missed == nil {
 		return

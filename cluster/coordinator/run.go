@@ -11,15 +11,15 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// run runs the commands in order. A batch without writes needs no applier, but where it must merge first; and where it
-// has asked, it has looked its keys up already, unless they have changed since.
+// run is the run phase: it executes the commands in order. A read-only batch bypasses the shards, unless it is atomic
+// or must merge first. It reuses the view of the read phase if that is still current.
 func (b *batch) run() {
-	if b.step != nil {
-		b.runStep()
+	if b.txn != nil {
+		b.runTxn()
 		return
 	}
-	if b.far || b.outrun || len(b.merges) > 0 {
-		b.sendFar() // they would not see just what was confirmed
+	if b.unconfirmed || b.viewStale || len(b.merges) > 0 {
+		b.failFollowerReads() // they would not see exactly what was confirmed
 	}
 	for _, m := range b.merges {
 		b.tasks = append(b.tasks, &m.Task)
@@ -29,38 +29,38 @@ func (b *batch) run() {
 			b.tasks = append(b.tasks, &o.Task)
 		}
 	}
-	b.doubt = beginDoubt(&b.c.replica.unsure, b.ops)
+	b.inDoubt = trackInDoubt(&b.c.replica.inDoubt, b.ops)
 	start := b.c.Store.Do
-	if !b.writes && !b.atOnce && len(b.merges) == 0 {
+	if !b.writes && !b.atomic && len(b.merges) == 0 {
 		start = b.c.Store.Read
-		if b.view != nil && !b.outrun {
+		if b.view != nil && !b.viewStale {
 			start = b.view.Read
 		}
 	}
 	callIfFinished(start(b.tasks, b.resume), b.resume)
 }
 
-// ran goes on when the commands have run.
+// ran continues after the store has run and committed the commands.
 func (b *batch) ran() {
 	b.unplan()
-	if b.due.Load() {
-		b.sendFar()
+	if b.nearExpiry.Load() {
+		b.failFollowerReads()
 	}
 	for _, m := range b.merges {
 		if m.Err != nil && m.op.Err == nil {
-			m.op.Err = m.Err // the command ran without what it should have seen
+			m.op.Err = m.Err // the command ran without data that it should have seen
 		}
 	}
 	for i := range b.ops {
 		switch o := &b.ops[i]; {
 		case o.finished():
 		case o.Err != nil:
-			b.c.replica.once.Forget(o.mark)
-			o.unrun()
+			b.c.replica.requestIDs.Forget(o.reqID)
+			o.dropUnshared()
 			o.fail(errorOf(o.Err))
 		case o.state == opLate:
 			o.fail(ErrLate)
-		case !b.writes || o.wasSole():
+		case !b.writes || o.wasStandalone():
 			o.state = opDone
 		}
 	}
@@ -68,15 +68,15 @@ func (b *batch) ran() {
 	switch {
 	case !b.writes:
 		b.finishReads()
-	case b.step != nil:
-		b.entrust()
+	case b.txn != nil:
+		b.writeBatchLog()
 	default:
 		b.replicate()
 	}
 }
 
-// errorOf is the error of a command for its sender: a store that is closed, has failed or has no room is one node's
-// affair, and no news to clients as long as others can take over.
+// errorOf translates a store error for the command's sender. A closed, failed or full store affects only this node, and
+// clients need not see the error if another node can take over.
 func errorOf(err error) error {
 	switch {
 	case errors.Is(err, engine.ErrClosed):
@@ -89,29 +89,31 @@ func errorOf(err error) error {
 	return err
 }
 
-// Run runs the command in the applier, or in a view when the whole batch only reads.
+// Run runs the command on its shard, or on a view if the whole batch is read-only.
 //
-// It may be run again after it was stopped, and then replies anew.
+// The store may stop a run and repeat it, in which case the earlier reply is discarded.
 func (o *op) Run(access *engine.Access) {
 	if o.state != opPlanned {
 		o.command.Reply = o.command.Reply[:o.replied]
-		o.unrun()
+		o.dropUnshared()
 	}
 	o.state, o.replied = opRan, len(o.command.Reply)
-	if !o.mayBegin() || o.b.tardy.Load() && o.follows(func(before *op) bool { return before.state == opLate }) {
+	if !o.mayBegin() ||
+		(o.b.anyLate.Load() && o.followsMoved(func(before *op) bool { return before.state == opLate })) {
 		o.state = opLate
-		o.b.tardy.Store(true)
+		o.b.anyLate.Store(true)
 		return
 	}
-	if o.command.Near && o.endsSoon(access) {
-		o.b.due.Store(true)
+	if o.command.Near && o.expiresSoon(access) {
+		o.b.nearExpiry.Store(true)
 		return
 	}
 	if access.Alone() && o.command.Mode&Paged != 0 {
 		o.runPaged(access)
 		return
 	}
-	if o.b.short.Load() && o.follows(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrNoRoom) }) {
+	if o.b.diskFull.Load() &&
+		o.followsMoved(func(before *op) bool { return errors.Is(before.Task.Err, engine.ErrNoRoom) }) {
 		access.Refuse(engine.ErrNoRoom)
 		return
 	}
@@ -121,15 +123,15 @@ func (o *op) Run(access *engine.Access) {
 	o.b.c.Runner.Run(access, o.command)
 	o.noteEvents(access)
 	if errors.Is(access.Refused(), engine.ErrNoRoom) {
-		o.b.short.Store(true)
+		o.b.diskFull.Store(true)
 	}
-	o.noteLone(access)
-	o.note(access)
+	o.noteUnreplicated(access)
+	o.recordEffect(access)
 }
 
-// follows reports whether a command of the same slot that came before has not run here, and goes to another node: where
-// that goes this one goes too, or the two would change places. Commands of a slot run one after the other.
-func (o *op) follows(left func(before *op) bool) bool {
+// followsMoved reports whether an earlier command of the same slot matches left, meaning that it goes to another node.
+// This command must then go there too, or the two would be reordered. The commands of a slot run sequentially.
+func (o *op) followsMoved(left func(before *op) bool) bool {
 	for i := range o.b.ops {
 		before := &o.b.ops[i]
 		if before == o {
@@ -142,7 +144,7 @@ func (o *op) follows(left func(before *op) bool) bool {
 	return false
 }
 
-// Keys are the command's keys.
+// Keys yields the command's keys.
 func (o *op) Keys(yield func(object.Key) bool) { o.command.Keys(yield) }
 
 // Element is the member or field that the command names.
@@ -154,8 +156,8 @@ func (o *op) Element() (key object.Key, name []byte, ok bool) {
 	return c.Key(c.FirstKey), c.Args[c.Element], true
 }
 
-// wasSole reports whether the store had no others when the command ran, whatever the ring is by now.
-func (o *op) wasSole() bool {
+// wasStandalone reports whether the store had no peers when the command ran, whatever the ring is now.
+func (o *op) wasStandalone() bool {
 	for i := range o.Changes {
 		if o.Changes[i].Sole {
 			return true
@@ -164,12 +166,12 @@ func (o *op) wasSole() bool {
 	return false
 }
 
-// runPaged runs a command by itself. Once the first page has been handed over the command is done and may be used
-// again, so what goes on is a copy.
+// runPaged runs a command with a streamed reply. The runner gets a copy, because the command is done, and may be
+// reused, once the first page is emitted.
 func (o *op) runPaged(access *engine.Access) {
 	command, runner := o.command, o.b.c.Runner
 	command.Rest = nil
-	command.Reply = bytes.Clone(command.Reply) // without the room for what was found before it was stopped
+	command.Reply = bytes.Clone(command.Reply) // release the capacity that the stopped run used
 	p := &pages{access: access, queue: make(chan []byte), gone: make(chan struct{})}
 	p.first = func(page []byte) {
 		command.Reply = append(command.Reply, page...)
@@ -182,7 +184,7 @@ func (o *op) runPaged(access *engine.Access) {
 	for i, arg := range command.Args {
 		own.Args[i] = bytes.Clone(arg)
 	}
-	p.err = errCut // should the runner panic
+	p.err = errTruncated // should the runner panic
 	defer func() {
 		if p.first == nil {
 			close(p.queue)
@@ -204,74 +206,74 @@ func (o *op) runPaged(access *engine.Access) {
 	}
 }
 
-// mayBegin reports whether the command may run here: no later attempt was promised, and if it is the first its time is
-// not over. Further attempts have asked the other stores, so they may take the time that it takes: on slow links all
-// would be late.
+// mayBegin reports whether the command may run here: no later attempt was promised and, for a first attempt, the start
+// deadline has not passed. Retries have prepared, so they need no deadline; on slow links they would all miss it.
 func (o *op) mayBegin() bool {
-	if !o.mark.Marked() {
+	if !o.reqID.IsSet() {
 		return true
 	}
-	if o.mark.Attempt == 0 && !o.command.Before.IsZero() && !time.Now().Before(o.command.Before) {
+	if o.reqID.Attempt == 0 && !o.command.Before.IsZero() && !time.Now().Before(o.command.Before) {
 		return false
 	}
-	return o.b.c.replica.once.Admits(o.mark)
+	return o.b.c.replica.requestIDs.Admits(o.reqID)
 }
 
-// note notes that this store holds the effect of the command, unless its body was stopped.
-func (o *op) note(access *engine.Access) {
-	if o.mark.Marked() && access.Refused() == nil {
-		o.b.c.replica.once.Note(o.mark, o.shortReply(), access.Now())
-		o.unshare(access)
+// recordEffect records that this store holds the command's effect, unless the run was aborted.
+func (o *op) recordEffect(access *engine.Access) {
+	if o.reqID.IsSet() && access.Refused() == nil {
+		o.b.c.replica.requestIDs.Record(o.reqID, o.shortReply(), access.Now())
+		o.recordUnshared(access)
 	}
 }
 
 func (o *op) shortReply() []byte {
-	if reply := o.command.Reply[o.replied:]; len(reply) <= longestReply {
+	if reply := o.command.Reply[o.replied:]; len(reply) <= maxRecordedReply {
 		return reply
 	}
 	return nil
 }
 
-// unshare notes that only this store holds what the command has changed.
-func (o *op) unshare(access *engine.Access) {
-	if o.once.lone || len(o.primaries) < 2 && o.future == nil {
-		return // nothing of it is ever taken back
+// recordUnshared records that only this store holds the command's changes.
+func (o *op) recordUnshared(access *engine.Access) {
+	if o.dedup.unreplicated || (len(o.primaries) < 2 && o.future == nil) {
+		return // such changes are never rolled back
 	}
-	effect := dedup.Effect{Mark: o.mark}
+	effect := dedup.Effect{ID: o.reqID}
 	if o.command.FirstKey == o.command.LastKey {
-		effect.Reply = o.shortReply() // one of several keys is not the whole effect, and must not be taken for it
+		effect.Reply = o.shortReply() // one key of several is not the whole effect, and must not be mistaken for it
 	}
-	o.once.unshared = o.once.oneKey[:0]
+	o.dedup.unshared = o.dedup.oneKey[:0]
 	for key := range o.Keys {
 		edit := access.Edited(key)
 		if edit == nil {
 			continue
 		}
 		if added := o.b.c.replica.unshared.Add(key, edit.Dot(), effect); added {
-			o.once.unshared = append(o.once.unshared, key)
+			o.dedup.unshared = append(o.dedup.unshared, key)
 		}
 	}
 }
 
-// unrun forgets that, for the run of the command has had no effect.
-func (o *op) unrun() {
-	for _, key := range o.once.unshared {
-		o.b.c.replica.unshared.Drop(key, o.mark)
+// dropUnshared undoes recordUnshared.
+func (o *op) dropUnshared() {
+	for _, key := range o.dedup.unshared {
+		o.b.c.replica.unshared.Drop(key, o.reqID)
 	}
-	o.once.unshared = nil
+	o.dedup.unshared = nil
 }
 
-// beginDoubt notes the marked commands among those that are about to run. It returns nil when there are none.
-func beginDoubt(u *unsure, ops []op) *doubt {
-	var d *doubt
+// trackInDoubt adds an in-doubt entry for the commands with request ids that are about to run. It returns nil if there
+// are none.
+func trackInDoubt(u *inDoubtSet, ops []op) *inDoubtEntry {
+	var d *inDoubtEntry
 	for i := range ops {
 		o := &ops[i]
-		if o.finished() || !o.mark.Marked() {
+		if o.finished() || !o.reqID.IsSet() {
 			continue
 		}
 		if d == nil {
-			d = u.take()
-			d.before = math.MaxInt64 // when another node is asked is not known here
+			d = u.alloc()
+			d.before = math.MaxInt64 // no start deadline, so never overdue by itself
 			if !o.command.Before.IsZero() {
 				d.before = o.command.Before.Sub(u.begun).Microseconds()
 			}
@@ -286,8 +288,8 @@ func beginDoubt(u *unsure, ops []op) *doubt {
 	return d
 }
 
-// noteLone notes what the command has changed, when this store alone may acknowledge it.
-func (o *op) noteLone(access *engine.Access) {
+// noteUnreplicated records the command's changes if this store alone may acknowledge them.
+func (o *op) noteUnreplicated(access *engine.Access) {
 	if o.choice.W != 1 || !o.writes || o.StandsFor != nil || len(o.primaries) < 2 || access.Refused() != nil {
 		return
 	}
@@ -296,14 +298,15 @@ func (o *op) noteLone(access *engine.Access) {
 		if edit == nil {
 			continue
 		}
-		o.once.lone = true
-		if err := o.b.c.replica.lone.note(o.b.c.Store, o.Slot, loneChange{o.mark, edit.Dot().Time}); err != nil {
+		o.dedup.unreplicated = true
+		err := o.b.c.replica.unreplicated.note(o.b.c.Store, o.Slot, unreplicatedChange{o.reqID, edit.Dot().Time})
+		if err != nil {
 			access.Refuse(err)
 		}
 	}
 }
 
-// noteEvents follows every run of a command, in the order of the slot: what an earlier one noted did not happen.
+// noteEvents queues a run's keyspace events in slot order, and cancels those of an earlier run.
 func (o *op) noteEvents(access *engine.Access) {
 	order := o.b.c.Events
 	if o.noted != nil {
@@ -315,7 +318,7 @@ func (o *op) noteEvents(access *engine.Access) {
 	}
 }
 
-// unplan notes that the writes of a batch have run, or will not.
+// unplan removes the batch's writes from drains: they have run, or never will.
 func (b *batch) unplan() {
 	if !b.planned {
 		return
@@ -324,5 +327,5 @@ func (b *batch) unplan() {
 	for i := range b.ops {
 		b.c.drains.plan(b.ops[i].command, -1)
 	}
-	b.c.drains.over()
+	b.c.drains.notify()
 }

@@ -25,7 +25,7 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 			continue
 		}
 		if request.Delay > hedge {
-			c.noteBehind(behindFor * hedge) // it stood still
+			c.markStale(staleAfterPause * hedge) // this process was probably paused
 		}
 		if c.replica.otherRing(request) {
 			c.replica.refuse(request)
@@ -35,10 +35,10 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 		switch request.Kind {
 		case KindRun:
 			err = c.serveRun(request, request.Payload, time.Time{}, false)
-		case KindRunSoon, KindRunMarked:
-			err = c.serveRunSoon(request)
-		case KindTurn:
-			err = c.serveTurn(request)
+		case KindRunWithin, KindRunWithIDs:
+			err = c.serveRunWithin(request)
+		case KindLock:
+			err = c.serveLock(request)
 		case KindPage:
 			err = c.servePage(request)
 		default:
@@ -53,24 +53,24 @@ func (c *Coordinator) ServeBatch(from string, batch []*transport.Request) {
 	c.Release()
 }
 
-// serveRun coordinates commands that another node received. They are not sent on: of two nodes that disagree about
-// the coordinator, the one asked runs the command, provided that it holds a replica, or is asked to stand in.
+// serveRun coordinates commands that another node has forwarded. They are never forwarded again: if two nodes disagree
+// about the coordinator, the receiver runs the command, provided that it is a primary or was asked as a fallback.
 func (c *Coordinator) serveRun(request *transport.Request, payload []byte, before time.Time, late bool) error {
 	r := wire.NewReader(payload)
 	var commands, mine []*Command
 	table := c.Ring()
 	for r.Len() > 0 {
-		var mark dedup.Mark
-		if request.Kind == KindRunMarked {
-			mark = readOptionalMark(&r)
+		var reqID dedup.RequestID
+		if request.Kind == KindRunWithIDs {
+			reqID = readOptionalRequestID(&r)
 		}
 		command := readCommand(&r)
-		command.Mark, command.Before = mark, before
+		command.RequestID, command.Before = reqID, before
 		if r.Failed() {
 			return ErrMalformed
 		}
 		commands = append(commands, command)
-		if !c.Lacks() && (command.Mode&StandIn != 0 || slices.Contains(table.Primaries(command.Slot), c.Self)) {
+		if !c.Incomplete() && (command.Mode&Fallback != 0 || slices.Contains(table.Primaries(command.Slot), c.Self)) {
 			mine = append(mine, command)
 		} else {
 			command.Err = ErrNotReplica
@@ -79,14 +79,14 @@ func (c *Coordinator) serveRun(request *transport.Request, payload []byte, befor
 	if len(commands) == 0 {
 		return ErrMalformed
 	}
-	if late && !slices.ContainsFunc(commands, (*Command).again) {
+	if late && !slices.ContainsFunc(commands, (*Command).isRetry) {
 		request.Respond(StatusLate)
 		return nil
 	}
 	respond := func() {
 		var out []byte
 		for _, command := range commands {
-			out = appendOutcome(out, command, c.kept.add)
+			out = appendOutcome(out, command, c.remainders.add)
 		}
 		request.Respond(StatusOK, out)
 	}
@@ -94,8 +94,8 @@ func (c *Coordinator) serveRun(request *transport.Request, payload []byte, befor
 	return nil
 }
 
-// serveRunSoon is serveRun, but for commands that were sent too long ago.
-func (c *Coordinator) serveRunSoon(request *transport.Request) error {
+// serveRunWithin is serveRun for commands with a start deadline.
+func (c *Coordinator) serveRunWithin(request *transport.Request) error {
 	r := wire.NewReader(request.Payload)
 	within := r.Uvarint()
 	if r.Failed() {
@@ -108,23 +108,23 @@ func (c *Coordinator) serveRunSoon(request *transport.Request) error {
 	return c.serveRun(request, r.Rest(), time.Now().Add(left), left < 0)
 }
 
-// RunParts encodes commands as the payload of a request, in parts, and names its kind. within is how soon they are to
-// be begun; 0 for at any time. marks says that the node understands marked commands.
-func RunParts(commands []*Command, within time.Duration, marks bool) (kind uint8, payload [][]byte) {
+// RunParts encodes commands as a run request and returns its kind and payload. within is the time in which they must
+// start, or 0 for no limit. supportsIDs says whether the receiver understands request ids.
+func RunParts(commands []*Command, within time.Duration, supportsIDs bool) (kind uint8, payload [][]byte) {
 	var m message
 	kind = KindRun
-	marks = marks && slices.ContainsFunc(commands, func(c *Command) bool { return c.Mark.Marked() })
-	if within > 0 || marks {
-		kind, m.b = KindRunSoon, binary.AppendUvarint(nil, uint64(within.Microseconds()))
+	supportsIDs = supportsIDs && slices.ContainsFunc(commands, func(c *Command) bool { return c.RequestID.IsSet() })
+	if within > 0 || supportsIDs {
+		kind, m.b = KindRunWithin, binary.AppendUvarint(nil, uint64(within.Microseconds()))
 	}
-	if marks {
-		kind = KindRunMarked
+	if supportsIDs {
+		kind = KindRunWithIDs
 	}
 	for _, command := range commands {
 		switch {
-		case marks && command.Mark.Marked():
-			m.b = appendMark(append(m.b, 1), command.Mark)
-		case marks:
+		case supportsIDs && command.RequestID.IsSet():
+			m.b = appendRequestID(append(m.b, 1), command.RequestID)
+		case supportsIDs:
 			m.b = append(m.b, 0)
 		}
 		m.command(command)
@@ -132,55 +132,53 @@ func RunParts(commands []*Command, within time.Duration, marks bool) (kind uint8
 	return kind, m.parts(nil)
 }
 
-// DecodeOutcomes reads the reply to a request to run commands into its commands. What is left of their replies is
-// fetched from the peer.
+// DecodeOutcomes decodes the response to a run request into its commands. Remainders of long replies are fetched from
+// the peer.
 func DecodeOutcomes(payload []byte, commands []*Command, peers Caller, peer string) error {
 	r := wire.NewReader(payload)
-	far := func(id uint64) Rest { return newFarRest(peers, peer, id) }
+	remote := func(id uint64) Rest { return newRemoteRemainder(peers, peer, id) }
 	for _, command := range commands {
-		readOutcome(&r, command, far)
+		readOutcome(&r, command, remote)
 	}
 	return r.Err(ErrMalformed)
 }
 
 // Other packages reach the replica through the methods below.
 
-// CatchUp has this store and a replica give each other what the other lacks of a key. done is called once, from any
-// goroutine.
+// CatchUp makes the local copy of a key and a replica's equal. done is called once, from any goroutine.
 func (c *Coordinator) CatchUp(peer ring.NodeID, key object.Key, done func(error)) {
 	c.replica.catchUp(peer, key, done)
 }
 
-// Pull has this store get what it lacks of what a replica holds of a key, and Push the other way round. An object of
-// which so much is lacking that it must be sent whole, and that is too large for that, is engine.ErrTooLarge.
+// Pull fetches from a replica the changes of a key that the local store misses. It fails with engine.ErrTooLarge if the
+// whole object is needed and does not fit in a message.
 func (c *Coordinator) Pull(peer ring.NodeID, key object.Key, done func(error)) {
-	c.replica.pull(place{peer, key}, done)
+	c.replica.pull(peerKey{peer, key}, done)
 }
 
-// Push is described with Pull.
+// Push is Pull in the other direction.
 func (c *Coordinator) Push(peer ring.NodeID, key object.Key, done func(error)) {
-	c.replica.push(place{peer, key}, done)
+	c.replica.push(peerKey{peer, key}, done)
 }
 
-// Doubts reports whether what this store holds of a key may have to be taken back, so that nobody is to be given it
-// without marks.
-func (c *Coordinator) Doubts(key object.Key) bool { return c.replica.unsure.concerns(key) }
+// InDoubt reports whether the local copy of a key may be rolled back, and so must not be sent without request ids.
+func (c *Coordinator) InDoubt(key object.Key) bool { return c.replica.inDoubt.contains(key) }
 
-// TellOvertaken tells a peer of keys for which it may hold a change that was overtaken before it was lost.
-func (c *Coordinator) TellOvertaken(peer ring.NodeID) {
-	c.replica.tellOvertaken(peer)
+// SendSuperseded sends a peer the keys for which it may hold a superseded change from before it was lost.
+func (c *Coordinator) SendSuperseded(peer ring.NodeID) {
+	c.replica.sendSuperseded(peer)
 }
 
 // RollingBack reports whether this node is deciding about writes of its last run, which takes all their replicas.
-func (c *Coordinator) RollingBack() bool { return c.replica.leftovers.deciding.Load() > 0 }
+func (c *Coordinator) RollingBack() bool { return c.replica.orphans.deciding.Load() > 0 }
 
-// Entrusted reports whether this node may yet bring changes of a slot that another node has made. No tombstone of the
-// slot may be forgotten meanwhile: what it has removed would be back.
-func (c *Coordinator) Entrusted(slot object.Slot) bool {
-	return c.replica.bundles.concern(slot, time.Now())
+// HasBatchLog reports whether this node may yet replay another node's changes of a slot. The slot's tombstones must not
+// be reaped meanwhile, or the replay could resurrect keys.
+func (c *Coordinator) HasBatchLog(slot object.Slot) bool {
+	return c.replica.batchLog.hasSlot(slot, time.Now())
 }
 
-// ServeBundle keeps the changes of a step for a peer, or ends that.
-func (c *Coordinator) ServeBundle(request *transport.Request) {
-	c.replica.serveBundle(request)
+// ServeBatchLog adds or releases a peer's batch log entry.
+func (c *Coordinator) ServeBatchLog(request *transport.Request) {
+	c.replica.serveBatchLog(request)
 }

@@ -16,11 +16,11 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// alone is a coordinator of a cluster of one node.
-func alone(t testing.TB) *Coordinator { return aloneOn(t, t.TempDir()) }
+// standalone is a coordinator of a cluster of one node.
+func standalone(t testing.TB) *Coordinator { return standaloneOn(t, t.TempDir()) }
 
-// aloneOn is one with its store in a folder.
-func aloneOn(t testing.TB, dir string) *Coordinator {
+// standaloneOn is one with its store in a folder.
+func standaloneOn(t testing.TB, dir string) *Coordinator {
 	o := engine.DefaultOptions()
 	o.Dir, o.Logger, o.Shards, o.CacheBytes = dir, slog.New(slog.DiscardHandler), 1, 4<<20
 	store, err := engine.Open(o)
@@ -43,12 +43,11 @@ func aloneOn(t testing.TB, dir string) *Coordinator {
 	return c
 }
 
-// caller is a peer of a coordinator that is alone: a node with a connection to it, whose messages are not a
-// coordinator's.
+// caller is a node connected to a standalone coordinator, to which it sends hand-made messages.
 type caller struct {
 	*transport.Transport
-	served  *Coordinator
-	network *memnet.Network
+	replicaWork *Coordinator
+	network     *memnet.Network
 }
 
 func newCaller(t testing.TB) *caller {
@@ -65,9 +64,9 @@ func newCaller(t testing.TB) *caller {
 		t.Cleanup(tr.Close)
 		return tr
 	}
-	c := &caller{served: alone(t), network: network}
-	begin("served", c.served)
-	c.Transport = begin("caller", c.served)
+	c := &caller{replicaWork: standalone(t), network: network}
+	begin("served", c.replicaWork)
+	c.Transport = begin("caller", c.replicaWork)
 	c.SetPeers([]transport.Peer{{ID: "served", Address: "served:1"}})
 	for start := time.Now(); !c.Up("served"); time.Sleep(time.Millisecond) {
 		if time.Since(start) > time.Minute {
@@ -96,7 +95,7 @@ func (c *caller) content(t testing.TB) string {
 		all.Add(slot)
 	}
 	var b []byte
-	err := c.served.Store.Scan(all, engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
+	err := c.replicaWork.Store.Scan(all, engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
 		b = object.Append(wire.AppendKey(b, key), o)
 		return true
 	})
@@ -156,7 +155,7 @@ func TestServeRefusesGarbage(t *testing.T) {
 	}
 }
 
-// Commands that come later than they are to be begun change nothing.
+// Commands that arrive after their start deadline change nothing.
 func TestServeRefusesLateCommands(t *testing.T) {
 	c := newCaller(t)
 	c.network.SetDelay("caller", "served", 2*time.Millisecond)
@@ -172,7 +171,7 @@ func TestServeRefusesLateCommands(t *testing.T) {
 			t.Errorf("to be begun within %v, it has changed the store: %t", within, late)
 		}
 	}
-	if r := c.ask(t, KindRunSoon, []byte{0x80}); r.Status != StatusRefused {
+	if r := c.ask(t, KindRunWithin, []byte{0x80}); r.Status != StatusRefused {
 		t.Errorf("half a number is answered %d", r.Status)
 	}
 }
@@ -192,7 +191,7 @@ func TestServeRefusesTheFuture(t *testing.T) {
 	if r.Status != StatusOK || !bytes.Equal(r.Payload, []byte{replicaRefuse, replicaHas, replicaRefuse}) {
 		t.Errorf("it is answered %d %x", r.Status, r.Payload)
 	}
-	if got, err := c.served.Store.Get(object.Key{Name: "future"}); got != nil || err != nil {
+	if got, err := c.replicaWork.Store.Get(object.Key{Name: "future"}); got != nil || err != nil {
 		t.Errorf("the store holds %+v, %v", got, err)
 	}
 }
@@ -271,7 +270,7 @@ func FuzzConfirmation(f *testing.F) {
 	f.Add(uint8(StatusOK), []byte{replicaHas, replicaHas})
 	f.Add(uint8(StatusOK), []byte{replicaRefuse, 77})
 	f.Add(uint8(StatusRefused), []byte{})
-	c := alone(f)
+	c := standalone(f)
 	f.Fuzz(func(t *testing.T, status uint8, b []byte) {
 		finished := 0
 		batch := c.newBatch(2, func() { finished++ })
@@ -282,13 +281,13 @@ func FuzzConfirmation(f *testing.F) {
 		for i := range batch.ops {
 			o := &batch.ops[i]
 			key, obj, delta := sampleChange()
-			o.b, o.command, o.table, o.tally, o.coming = batch, &Command{}, c.Ring(),
+			o.b, o.command, o.table, o.tally, o.pendingTally = batch, &Command{}, c.Ring(),
 				quorum.NewTally(1, 0), quorum.NewTally(0, 0)
 			o.tally.Asked()
 			change := engine.NewChange(key, obj, object.AppendDelta(nil, delta))
-			d.items = append(d.items, deliveryItem{op: o, change: &change, now: true})
+			d.items = append(d.items, deliveryItem{op: o, change: &change, current: true})
 		}
-		p := &parcel{box: &c.outbox, kind: KindReplicate, items: len(d.items), parts: []receiver{d}}
+		p := &envelope{box: &c.outbox, kind: KindReplicate, items: len(d.items), parts: []receiver{d}}
 		p.answered(transport.Reply{Status: status, Payload: b})
 		if finished != 1 {
 			t.Fatalf("the batch ended %d times", finished)

@@ -9,24 +9,24 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// takeover holds up what goes by what its keys hold while slots come to this node from another coordinator: what that
-// one has begun, or has let steps begin, is to be over, or two clients could get one lock. Blind writes and reads go
-// on.
+// takeover blocks read-modify-write commands while this node takes slots over. The previous coordinator's writes, and
+// the transactions that it granted locks to, must finish first, or two clients could both win SET NX. Blind writes and
+// reads proceed.
 type takeover struct {
-	under atomic.Int32 // takeovers that are not over
+	active atomic.Int32 // takeovers in progress
 
 	mu      sync.Mutex // guards waiting
 	waiting []func()
 }
 
-// begin has commands wait until end is called, or longest is over. They go on by themselves: the caller of end may hold
-// locks that they need, and a command that ends may call it, too.
+// begin blocks commands until end is called or longest has passed. They resume on a new goroutine: the caller of end
+// may hold locks that they need, and may itself be a finishing command.
 func (t *takeover) begin(longest time.Duration) (end func()) {
-	t.under.Add(1)
+	t.active.Add(1)
 	var once sync.Once
 	end = func() {
 		once.Do(func() {
-			if t.under.Add(-1) == 0 {
+			if t.active.Add(-1) == 0 {
 				go t.resume()
 			}
 		})
@@ -45,22 +45,22 @@ func (t *takeover) resume() {
 	}
 }
 
-// wait has resume called when all takeovers are over. It reports false when there are none.
+// wait calls resume when all takeovers have ended. It returns false if none is in progress.
 func (t *takeover) wait(resume func()) bool {
-	if t.under.Load() == 0 {
+	if t.active.Load() == 0 {
 		return false
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.under.Load() == 0 {
+	if t.active.Load() == 0 {
 		return false
 	}
 	t.waiting = append(t.waiting, resume)
 	return true
 }
 
-// TakeOver notes that slots come to this node from another coordinator. Over is to be called when the commands of that
-// are over. This node waits for it as long as longest.
+// TakeOver starts a takeover of slots from another coordinator. The caller calls over when that coordinator's commands
+// have finished. The takeover ends by itself after longest.
 func (c *Coordinator) TakeOver(longest time.Duration) (over func()) {
 	if mutant.TakesOverAtOnce {
 		return func() {}
@@ -68,22 +68,22 @@ func (c *Coordinator) TakeOver(longest time.Duration) (over func()) {
 	return c.takeover.begin(longest)
 }
 
-// takesOver reports whether a slot may just have come to this node. What other nodes send here since they have yet to
-// hear of its coordinator is part of what that waits for.
+// takesOver reports whether a slot may just have moved to this node. Other slots are not blocked: commands that peers
+// send here because they do not know the new coordinator yet are among those that it waits for.
 func (c *Coordinator) takesOver(slot object.Slot) bool {
-	return c.takeover.under.Load() > 0 && c.Leads(slot)
+	return c.takeover.active.Load() > 0 && c.Coordinates(slot)
 }
 
-// waitTakeover has commands wait if one of them goes by what its keys hold, and writes. It reports false when they need
-// not.
+// waitTakeover delays a batch with a read-modify-write command on a slot being taken over. It returns false if the
+// batch need not wait.
 func (c *Coordinator) waitTakeover(commands []*Command, done func()) bool {
-	if c.takeover.under.Load() == 0 {
+	if c.takeover.active.Load() == 0 {
 		return false
 	}
 	for _, command := range commands {
 		if command.Mode&(Read|Write) == Read|Write && c.takesOver(command.Slot) {
 			return c.takeover.wait(func() {
-				c.running.goOn(commands, done, func() {
+				c.running.resume(commands, done, func() {
 					callIfFinished(c.execute(commands, done), done)
 				})
 			})

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What waits for the end of a takeover may end it itself, and may need what its caller has locked.
+// A waiter may itself end the takeover, and may need a lock that the caller of end holds.
 func TestTakeoverEndsWithinItself(t *testing.T) {
 	var over takeover
 	var mu sync.Mutex
@@ -30,7 +30,7 @@ func TestTakeoverEndsWithinItself(t *testing.T) {
 	case <-time.After(10 * time.Second):
 		t.Fatal("it waits for itself")
 	}
-	if over.under.Load() != 0 || len(resumed) > 0 {
-		t.Errorf("%d takeovers are left, and %d resumed again", over.under.Load(), len(resumed))
+	if over.active.Load() != 0 || len(resumed) > 0 {
+		t.Errorf("%d takeovers are left, and %d resumed again", over.active.Load(), len(resumed))
 	}
 }

@@ -18,52 +18,52 @@ import (
 const (
 	// KindRun asks a node to coordinate commands.
 	KindRun uint8 = 1
-	// KindDigest asks a replica whether it holds what the coordinator holds.
+	// KindDigest asks a replica whether its copies of some keys equal the coordinator's.
 	KindDigest uint8 = 2
-	// KindReplicate brings changes to a replica.
+	// KindReplicate sends changes to a replica.
 	KindReplicate uint8 = 3
-	// KindHint brings a fallback changes that it is to keep for primaries.
+	// KindHint sends a fallback changes to keep as hints.
 	KindHint uint8 = 4
-	// KindHintDigest asks a fallback whether it keeps what the coordinator holds.
+	// KindHintDigest is KindDigest for a fallback's hints.
 	KindHintDigest uint8 = 5
 	// KindPage asks a node that has coordinated a command for more of its reply.
 	KindPage uint8 = 6
-	// KindFetch asks a replica for what it holds beyond what the coordinator has seen.
+	// KindFetch requests the changes that a replica has beyond the coordinator's context.
 	KindFetch uint8 = 7
-	// KindRunSoon is KindRun of commands that are not to be begun later than so many microseconds after they were sent:
-	// the payload begins with their number.
-	KindRunSoon uint8 = 10
-	// KindProbe asks for a sign of life.
+	// KindRunWithin is KindRun with a start deadline. The payload begins with the time allowed after sending, in
+	// microseconds.
+	KindRunWithin uint8 = 10
+	// KindProbe is a liveness probe.
 	KindProbe uint8 = 11
-	// KindRunMarked is KindRunSoon with marked commands among the others. The number is 0 when they may be begun at any
-	// time.
-	KindRunMarked uint8 = 12
-	// KindClaim asks a replica whether it holds the effect of an earlier attempt at a command, and not to take it any
-	// more.
-	KindClaim uint8 = 13
-	// KindOvertaken names keys for which the peer may hold a change that was overtaken before it was lost.
-	KindOvertaken uint8 = 14
-	// KindTurn is about the turn of a step at keys that the node coordinates.
-	KindTurn uint8 = 15
-	// KindBundle has a node keep the changes of a step: a number, and items as those of KindReplicate. Without items
-	// the keeping ends. Since protocol version 20.
-	KindBundle uint8 = 66
-	// KindReserve is KindClaim of a coordinator that holds the effect alone, and wants to keep it. Since protocol
-	// version 20.
+	// KindRunWithIDs is KindRunWithin with an optional request id before each command. A time of 0 means no deadline.
+	KindRunWithIDs uint8 = 12
+	// KindPrepare asks a replica whether it holds the effect of an earlier attempt and, if not, to promise to reject
+	// it.
+	KindPrepare uint8 = 13
+	// KindSuperseded lists keys for which the peer may hold a superseded change from before it was lost.
+	KindSuperseded uint8 = 14
+	// KindLock acquires or releases a transaction's locks on keys that the node coordinates.
+	KindLock uint8 = 15
+	// KindBatchLog adds a batch log entry: an id, and items as in KindReplicate. Without items it releases the entry.
+	// Since protocol version 20.
+	KindBatchLog uint8 = 66
+	// KindReserve is KindPrepare from a coordinator that is the only holder of the effect and wants to keep it. Since
+	// protocol version 20.
 	KindReserve uint8 = 68
-	// KindNear is KindDigest of a replica that runs reads in place of their coordinator. Since protocol version 20.
-	KindNear uint8 = 69
+	// KindFollowerDigest is KindDigest from a replica to the coordinator, to confirm follower reads. Since protocol
+	// version 20.
+	KindFollowerDigest uint8 = 69
 )
 
 // The status of a reply.
 const (
 	StatusOK uint8 = iota
-	// StatusRefused says that the request was not looked at: it was too old, or not understood.
+	// StatusRefused means that the request was not served, for example because it was too old or malformed.
 	StatusRefused
-	// StatusOtherRing says that the request was made by a ring that is not the one of this node. What it brought may
-	// have been taken, and does not count.
+	// StatusOtherRing means that the request was planned with a different ring. Its changes may have been applied, but
+	// do not count.
 	StatusOtherRing
-	// StatusLate says that commands came later than they were to be begun, and were not.
+	// StatusLate means that the commands arrived after their start deadline and did not run.
 	StatusLate
 )
 
@@ -93,7 +93,8 @@ func skipDigestAnswer(r *wire.Reader) {
 	}
 }
 
-// largeObject is from how many bytes on an object is not sent before it is known to be news.
+// largeObject is the size above which a digest reply has only an object's context, since the coordinator may not need
+// the object.
 const largeObject = 4 << 10
 
 // decodeContext reads a context that is all of b.
@@ -107,19 +108,19 @@ func decodeContext(b []byte) (causal.Context, error) {
 
 // A replicate request is a list of changes: key, form, bytes.
 const (
-	formObject = 0
-	formDelta  = 1
-	formMarked = 2 // the mark of the command follows, and its reply, then one of the forms above
-	formRiders = 3 // riders follow, then one of the forms above
+	formObject    = 0
+	formDelta     = 1
+	formRequestID = 2 // followed by the command's request id and reply, then one of the forms above
+	formPiggyback = 3 // followed by piggybacked ids, then one of the forms above
 )
 
 // A replicate reply has one byte for each change in turn.
 const (
-	replicaHas    = 0 // the replica covers the change now
-	replicaGap    = 1 // it needs the whole object, with all its riders
-	replicaRefuse = 2 // its store failed, or it refuses the time or a rider
-	replicaFull   = 3 // it has no room: its hints take as much as they may, or its disk is nearly full
-	replicaVoid   = 4 // another attempt at the command takes effect there
+	replicaHas        = 0 // the replica covers the change now
+	replicaGap        = 1 // it needs the whole object, with all piggybacked ids
+	replicaRefuse     = 2 // its store failed, or it rejects the timestamp or a piggybacked id
+	replicaFull       = 3 // its hints are at their limit, or its disk is nearly full
+	replicaSuperseded = 4 // it has accepted or promised another attempt
 )
 
 // appendReplicateItem appends the encoding of a change's delta, or of the whole object where there is none.
@@ -131,7 +132,8 @@ func appendReplicateItem(b []byte, key object.Key, encoding, delta []byte) []byt
 	return wire.AppendBytes(append(b, formObject), encoding)
 }
 
-// changeOf appends what brings another replica an edit, of which the engine has always given the one or the other.
+// changeOf appends a change as a delta if it has one, and otherwise as the whole object. The engine always provides one
+// of the two.
 func (m *message) changeOf(c *engine.Change, by effect) {
 	if c.Delta != nil {
 		m.change(c.Key, by, formDelta, c.Delta)
@@ -139,14 +141,14 @@ func (m *message) changeOf(c *engine.Change, by effect) {
 	}
 	encoding, ok := c.Encoding()
 	if !ok {
-		// a replica would take that for all there is
+		// a replica would mistake a partial object for the whole
 		panic("coordinator: a change without a delta lacks some of its object")
 	}
 	m.change(c.Key, by, formObject, encoding)
 }
 
-// addChange appends what brings some replicas an edit. Where one of them does not understand a change of parts of a
-// string, it is the whole string.
+// addChange appends a change for the given replicas. A string patch is replaced by the whole string if one of them does
+// not support patches.
 func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to ...ring.NodeID) {
 	takes := func(id ring.NodeID) bool { return id == c.Self || c.Peers.SpeaksV20(string(id)) }
 	if change.Patched && slices.ContainsFunc(to, func(id ring.NodeID) bool { return !takes(id) }) {
@@ -158,24 +160,24 @@ func (c *Coordinator) addChange(m *message, change *engine.Change, by effect, to
 	m.changeOf(change, by)
 }
 
-func appendMark(b []byte, m dedup.Mark) []byte {
+func appendRequestID(b []byte, m dedup.RequestID) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, m.Attempt), m.Origin)
 	return binary.AppendUvarint(b, m.Number)
 }
 
-func readMark(r *wire.Reader) dedup.Mark {
-	return dedup.Mark{Attempt: r.Byte(), Origin: r.Uint64(), Number: r.Uvarint()}
+func readRequestID(r *wire.Reader) dedup.RequestID {
+	return dedup.RequestID{Attempt: r.Byte(), Origin: r.Uint64(), Number: r.Uvarint()}
 }
 
-// readOptionalMark reads a flag byte and, if that is set, a request id.
-func readOptionalMark(r *wire.Reader) dedup.Mark {
+// readOptionalRequestID reads a flag byte and, if that is set, a request id.
+func readOptionalRequestID(r *wire.Reader) dedup.RequestID {
 	if flag := r.Byte(); flag == 0 {
-		return dedup.Mark{}
+		return dedup.RequestID{}
 	}
-	return readMark(r)
+	return readRequestID(r)
 }
 
-// A run request is a list of commands. Arguments that stay as they are for good are not copied.
+// command appends an item of a run request. Arguments of StableArg bytes or more are not copied.
 func (m *message) command(c *Command) {
 	b := m.b
 	b = binary.BigEndian.AppendUint16(b, uint16(c.Slot))
@@ -216,8 +218,8 @@ func readCommand(r *wire.Reader) *Command {
 // maxPosition bounds the position of the first key, and the distance between keys.
 const maxPosition = 1 << 20
 
-// A run reply has an item for each command in turn: its outcome, and the RESP reply or the text of an unnamed error.
-// Where the reply has a rest there is the id of that, too.
+// appendOutcome appends an item of a run reply: the outcome code, then the RESP reply or the text of an unnumbered
+// error. If the reply has a remainder, its id follows.
 func appendOutcome(b []byte, c *Command, keep func(Rest) uint64) []byte {
 	code := outcomeOf(c.Err)
 	if code == outcomeReply && c.Rest != nil {
@@ -236,15 +238,15 @@ func appendOutcome(b []byte, c *Command, keep func(Rest) uint64) []byte {
 	}
 }
 
-// readOutcome reads one item into its command. far is the rest of a reply that its node keeps under an id.
-func readOutcome(r *wire.Reader, c *Command, far func(uint64) Rest) {
+// readOutcome decodes one item into its command. remote returns the Remainder for an id.
+func readOutcome(r *wire.Reader, c *Command, remote func(uint64) Rest) {
 	switch code := r.Byte(); code {
 	case outcomeReply:
 		c.Reply = append(c.Reply, r.Bytes()...)
 	case outcomeBegun:
 		c.Reply = append(c.Reply, r.Bytes()...)
 		if id := r.Uint64(); !r.Failed() {
-			c.Rest = far(id)
+			c.Rest = remote(id)
 		}
 	case outcomeOther:
 		c.Err = errors.New(r.Text())
@@ -257,7 +259,7 @@ func readOutcome(r *wire.Reader, c *Command, far func(uint64) Rest) {
 	}
 }
 
-// outcomes are the errors that travel by number.
+// outcomes lists the errors that are sent as numbers.
 var outcomes = [...]error{
 	outcomeReply: nil,
 	outcomeOther: nil,
@@ -289,8 +291,7 @@ func outcomeOf(err error) byte {
 	return outcomeOther
 }
 
-// AppendObject appends a whole object to a replicate request that is not a coordinator's: a hint on its way to its
-// owner.
+// AppendObject appends a whole object to a replicate request. It is for hinted handoff.
 func AppendObject(b []byte, key object.Key, encoding []byte) []byte {
 	return appendReplicateItem(b, key, encoding, nil)
 }

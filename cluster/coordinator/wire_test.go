@@ -98,9 +98,9 @@ func sampleCommand() *Command {
 }
 
 // joined is the message that fill puts together, as the peer gets it.
-func joined(fill func(m *message)) []byte {
+func joined(catchUp func(m *message)) []byte {
 	var m message
-	fill(&m)
+	catchUp(&m)
 	return bytes.Join(m.parts(nil), nil)
 }
 
@@ -125,25 +125,25 @@ func decodeRun(b []byte) ([]*Command, error) {
 
 // decodeReplicate reads the changes of a replicate request.
 func decodeReplicate(b []byte) ([]incoming, error) {
-	w := &served{rep: &replica{}}
+	w := &replicaWork{rep: &replica{}}
 	if err := w.replicate(&transport.Request{Payload: b}); err != nil {
 		return nil, err
 	}
 	return w.changes, nil
 }
 
-// decodeDigestReply reads the reply to a question about n keys.
+// decodeDigestReply reads the reply to a digest request for n keys.
 func decodeDigestReply(b []byte, n int) ([]*object.Object, error) {
 	if !wellFormed(KindDigest, b, n) {
 		return nil, ErrMalformed
 	}
-	q := &question{items: make([]questionItem, n)}
+	q := &readRequest{items: make([]readItem, n)}
 	if err := q.decode(readerOf(b)); err != nil {
 		return nil, err
 	}
 	out := make([]*object.Object, n)
 	for i := range q.items {
-		out[i] = q.items[i].answer
+		out[i] = q.items[i].theirs
 	}
 	return out, nil
 }
@@ -309,7 +309,7 @@ func decoders() map[string]struct {
 		"object": {appendChange(nil, key, o, nil), replicate},
 		"delta":  {appendChange(nil, key, o, d), replicate},
 		"digest": {appendDigestItem(nil, key, o.Context.Digest()), func(b []byte) error {
-			return (&served{}).digest(&transport.Request{Payload: b})
+			return (&replicaWork{}).digest(&transport.Request{Payload: b})
 		}},
 		"digest reply": {(&digestQuery{own: object.Append(nil, o)}).appendReply(nil), func(b []byte) error {
 			_, err := decodeDigestReply(b, 1)
@@ -432,7 +432,7 @@ func FuzzDecodeRun(f *testing.F) {
 func FuzzDecodeDigests(f *testing.F) {
 	seeds(f, "digest")
 	f.Fuzz(func(t *testing.T, b []byte) {
-		w := &served{}
+		w := &replicaWork{}
 		if err := w.digest(&transport.Request{Payload: b}); err != nil {
 			return
 		}

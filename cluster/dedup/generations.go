@@ -5,81 +5,84 @@ import (
 	"slices"
 )
 
-// generations is a map whose entries are remembered for between one and two lives, at no cost for each.
+// generations is a map whose entries live for between one and two lifetimes. Entries expire a generation at a time, so
+// expiry has no per-entry cost.
 //
-// Commands come about in the order of their numbers, so neighbours share a page. The few pages in use stay in the processor's cache, however many there are.
+// Commands arrive roughly in the order of their numbers, so neighbours share a page. The few active pages stay in the
+// CPU cache however large the map is.
 type generations[V any] struct {
-	life  int64 // milliseconds
-	begun int64
-	maps  [2]map[name]*page[V] // the present one and the one before, by name.page
+	lifetime int64 // milliseconds
+	begun    int64
+	maps     [2]map[commandID]*page[V] // the current and the previous generation, by commandID.page
 }
 
-// pageNumbers is how many numbers a page is for.
+// pageNumbers is the number of consecutive command numbers that a page covers.
 const pageNumbers = 64
 
-// page has the entries of some numbers that follow each other. A store of a large cluster sees few of them.
+// page holds the entries of a range of command numbers. It is sparse: in a large cluster a store sees few of them.
 type page[V any] struct {
-	taken   uint64 // a bit for each number
-	entries []V    // in the order of their numbers
+	present uint64 // bitmap of the numbers present
+	entries []V    // sorted by number
 }
 
-// page is what the names of one page have in common.
-func (n name) page() name { return name{n.origin, n.number / pageNumbers} }
+// page returns the key of the page that holds n.
+func (n commandID) page() commandID { return commandID{n.origin, n.number / pageNumbers} }
 
-func (n name) bit() uint64 { return 1 << (n.number % pageNumbers) }
+func (n commandID) bit() uint64 { return 1 << (n.number % pageNumbers) }
 
-// place is where the entry of a name is, or belongs.
-func (p *page[V]) place(n name) (at int, there bool) {
+// position returns the index at which the entry for n is, or would be inserted.
+func (p *page[V]) position(n commandID) (at int, found bool) {
 	if p == nil {
 		return 0, false
 	}
-	return bits.OnesCount64(p.taken & (n.bit() - 1)), p.taken&n.bit() != 0
+	return bits.OnesCount64(p.present & (n.bit() - 1)), p.present&n.bit() != 0
 }
 
-// turn begins another generation when the present one is a life old, or the clock was set back. It reports whether it did.
-func (g *generations[V]) turn(now int64) bool {
-	if age := now - g.begun; age >= 0 && age < g.life && g.maps[0] != nil {
+// rotate starts a new generation if the current one is a lifetime old or the clock went back, and reports whether it
+// did.
+func (g *generations[V]) rotate(now int64) bool {
+	if age := now - g.begun; age >= 0 && age < g.lifetime && g.maps[0] != nil {
 		return false
 	}
 	g.begun = now
-	g.maps[0], g.maps[1] = map[name]*page[V]{}, g.maps[0]
+	g.maps[0], g.maps[1] = map[commandID]*page[V]{}, g.maps[0]
 	return true
 }
 
-func (g *generations[V]) find(n name) (v V, ok bool) {
+func (g *generations[V]) find(n commandID) (v V, ok bool) {
 	v, generation := g.at(n)
 	return v, generation >= 0
 }
 
-// at is an entry and its place in maps, -1 when there is none.
-func (g *generations[V]) at(n name) (v V, generation int) {
+// at returns an entry and its index in maps, or -1 if there is no entry.
+func (g *generations[V]) at(n commandID) (v V, generation int) {
 	for i, m := range g.maps {
 		p := m[n.page()]
-		if at, there := p.place(n); there {
+		if at, found := p.position(n); found {
 			return p.entries[at], i
 		}
 	}
 	return v, -1
 }
 
-func (g *generations[V]) put(n name, v V) {
+func (g *generations[V]) put(n commandID, v V) {
 	p := g.maps[0][n.page()]
 	if p == nil {
 		p = &page[V]{}
 		g.maps[0][n.page()] = p
 	}
-	if at, there := p.place(n); there {
+	if at, found := p.position(n); found {
 		p.entries[at] = v
 	} else {
-		p.taken, p.entries = p.taken|n.bit(), slices.Insert(p.entries, at, v)
+		p.present, p.entries = p.present|n.bit(), slices.Insert(p.entries, at, v)
 	}
 }
 
-func (g *generations[V]) remove(n name) {
+func (g *generations[V]) remove(n commandID) {
 	for _, m := range g.maps {
 		p := m[n.page()]
-		if at, there := p.place(n); there {
-			p.taken, p.entries = p.taken&^n.bit(), slices.Delete(p.entries, at, at+1)
+		if at, found := p.position(n); found {
+			p.present, p.entries = p.present&^n.bit(), slices.Delete(p.entries, at, at+1)
 		}
 	}
 }

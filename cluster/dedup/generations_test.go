@@ -8,12 +8,12 @@ import (
 // TestGenerationsAreMaps compares random changes with those of two plain maps.
 func TestGenerationsAreMaps(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	g := generations[int]{life: 1500}
-	var want [2]map[name]int
-	draw := func() name { return name{random.Uint64N(2), random.Uint64N(5*pageNumbers) - pageNumbers} }
+	g := generations[int]{lifetime: 1500}
+	var want [2]map[commandID]int
+	draw := func() commandID { return commandID{random.Uint64N(2), random.Uint64N(5*pageNumbers) - pageNumbers} }
 	for step := range 20_000 {
-		if g.turn(int64(step)) {
-			want = [2]map[name]int{{}, want[0]}
+		if g.rotate(int64(step)) {
+			want = [2]map[commandID]int{{}, want[0]}
 		}
 		if n := draw(); random.IntN(3) > 0 {
 			g.put(n, step)

@@ -1,18 +1,21 @@
-// Package dedup has a command take effect once, although several nodes may be asked to run it.
+// Package dedup makes a write take effect exactly once, although several nodes may be asked to run it.
 //
-// A node that passes a write on marks it. When its coordinator is silent, another is asked to run it, as the next attempt. Whatever
-// the first one did, or does when it wakes, only one of the two attempts may take effect:
+// A node that forwards a write gives it a RequestID. If the coordinator is unresponsive, the write is sent to another
+// one as the next attempt. Whatever the first coordinator did, or does when it resumes, only one attempt may take
+// effect:
 //
-//   - A store notes the marks of the changes that it holds, with the commands' replies.
-//   - The coordinator of a further attempt first asks the other replicas whether they hold the effect of an earlier one. If one does, the command
-//     is not run again, and has the reply that was noted. A replica that does not promises to take no change of an earlier attempt from then on.
-//   - A coordinator whose change is refused for such a promise takes its own change back.
-//   - The first other store to get a change gets its mark, whichever message brings it: see Unshared.
+//   - Each store records the request ids of the changes it holds, together with the commands' replies.
+//   - Before a retry, its coordinator prepares: it asks the other replicas whether they hold the effect of an earlier
+//     attempt. If one does, the recorded reply is returned and the command is not run again. A replica that does not
+//     promises to reject earlier attempts from then on.
+//   - A coordinator whose change is rejected because of such a promise rolls it back.
+//   - The first other store to receive a change also receives its request id, whichever message carries the change:
+//     see Unshared.
 //
-// Each store thus votes for one attempt, as acceptors of Paxos do for a ballot: Lamport, Paxos Made Simple (2001), section 2.2. The notes of
-// replies are those of RIFL (Lee et al., SOSP 2015).
+// Each store thus votes for one attempt, as a Paxos acceptor does for a ballot: Lamport, Paxos Made Simple (2001),
+// section 2.2. Replies are recorded as in RIFL (Lee et al., SOSP 2015).
 //
-// A Table is one store's notes. It decides and does nothing else.
+// Start with Table, which holds one store's records. The package only decides; package coordinator does the I/O.
 package dedup
 
 import (
@@ -20,179 +23,185 @@ import (
 	"time"
 )
 
-// Table is what one store knows of marked commands. Its methods may be called from any goroutine; those about one command must be called by
-// the applier of its keys, so that a note and the change that it is about are one step.
+// Table is one store's record of effects and promises. It is safe for concurrent use, but calls about a command must
+// come from the shard that owns its keys, so that a record and its change are atomic.
 type Table struct {
 	stripes [stripes]stripe
 }
 
 const stripes = 16
 
-// stripe is a part of the table.
+// stripe is an independently locked part of the table.
 type stripe struct {
-	mu      sync.Mutex // guards the rest
-	effects generations[effect]
-	claims  generations[uint8] // the attempt that was promised to
-	replies [2][]byte          // of the effects of the two generations
+	mu       sync.Mutex // guards the fields below
+	effects  generations[effect]
+	promises generations[uint8] // the attempt that was promised
+	replies  [2][]byte          // reply bytes of the two generations of effects
 }
 
-// state is what a store has to do with an effect.
+// state is the status of an effect at this store.
 type state uint8
 
 const (
-	held     state = iota
-	reserved       // another store holds it, and this one may get it without the mark
-	undone         // the store has taken it back
+	held       state = iota
+	reserved         // another store holds it, and this one may receive it without the request id
+	rolledBack       // this store has rolled it back
 )
 
 // effect is a change that the store knows of.
 type effect struct {
 	attempt  uint8
 	state    state
-	known    bool   // the reply is
-	from, to uint32 // the reply, in replies
+	known    bool   // the reply was recorded
+	from, to uint32 // the reply's range in stripe.replies
 }
 
-// New returns a table that remembers effects for at least the one time and promises for at least the other.
+// New returns a table that retains effects and promises for at least the given durations.
 func New(effects, promises time.Duration) *Table {
 	t := &Table{}
 	for i := range t.stripes {
-		t.stripes[i].effects.life = effects.Milliseconds()
-		t.stripes[i].claims.life = promises.Milliseconds()
+		t.stripes[i].effects.lifetime = effects.Milliseconds()
+		t.stripes[i].promises.lifetime = promises.Milliseconds()
 	}
 	return t
 }
 
-func (t *Table) stripe(m Mark) *stripe { return &t.stripes[m.name().page().number%stripes] }
+func (t *Table) stripe(m RequestID) *stripe { return &t.stripes[m.command().page().number%stripes] }
 
-// Admits reports whether the store may take the effect of an attempt: it has neither that of another one, nor promised a later one not to.
-func (t *Table) Admits(m Mark) bool {
+// Admits reports whether the store may accept the effect of an attempt: it holds no other attempt's effect and has made
+// no promise to a later one.
+func (t *Table) Admits(m RequestID) bool {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if promised, ok := s.claims.find(m.name()); ok && promised > m.Attempt {
+	if promised, ok := s.promises.find(m.command()); ok && promised > m.Attempt {
 		return false
 	}
-	e, ok := s.effects.find(m.name())
-	return !ok || e.attempt == m.Attempt || e.state == undone
+	e, ok := s.effects.find(m.command())
+	return !ok || e.attempt == m.Attempt || e.state == rolledBack
 }
 
 // Holds reports whether the store has the effect of an attempt.
-func (t *Table) Holds(m Mark) bool {
+func (t *Table) Holds(m RequestID) bool {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, ok := s.effects.find(m.name())
+	e, ok := s.effects.find(m.command())
 	return ok && e.attempt == m.Attempt && e.state == held
 }
 
-// Note notes that the store holds the effect of an attempt, and the command's reply, nil when that is not known. now is a time in
-// milliseconds, of any clock.
-func (t *Table) Note(m Mark, reply []byte, now int64) {
+// Record records that the store holds the effect of an attempt. reply is nil if it is unknown. now is in milliseconds,
+// on any clock.
+func (t *Table) Record(m RequestID, reply []byte, now int64) {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.turn(now)
-	e := effect{attempt: m.Attempt, known: reply != nil && len(s.replies[0])+len(reply) <= mostReplies}
+	s.rotate(now)
+	e := effect{attempt: m.Attempt, known: reply != nil && len(s.replies[0])+len(reply) <= maxReplyBytes}
 	if e.known {
 		e.from = uint32(len(s.replies[0]))
 		s.replies[0] = append(s.replies[0], reply...)
 		e.to = uint32(len(s.replies[0]))
 	}
-	s.effects.put(m.name(), e)
+	s.effects.put(m.command(), e)
 }
 
-// turn begins another generation of effects when it is time. mu is held.
-func (s *stripe) turn(now int64) {
-	if s.effects.turn(now) {
+// rotate starts a new generation of effects if the current one has expired. mu must be held.
+func (s *stripe) rotate(now int64) {
+	if s.effects.rotate(now) {
 		s.replies[0], s.replies[1] = s.replies[1][:0], s.replies[0]
 	}
 }
 
-// mostReplies bounds the bytes of replies in a generation of a stripe.
-const mostReplies = 16 << 20
+// maxReplyBytes bounds the replies in one generation of a stripe.
+const maxReplyBytes = 16 << 20
 
-// Undo notes that the store has taken back the effect of an attempt.
-func (t *Table) Undo(m Mark) {
+// Undo records that the store has rolled back the effect of an attempt.
+func (t *Table) Undo(m RequestID) {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e, ok := s.effects.find(m.name()); ok && e.attempt == m.Attempt {
-		s.effects.put(m.name(), effect{attempt: m.Attempt, state: undone})
+	if e, ok := s.effects.find(m.command()); ok && e.attempt == m.Attempt {
+		s.effects.put(m.command(), effect{attempt: m.Attempt, state: rolledBack})
 	}
 }
 
-// Forget notes that the store does not hold the effect of an attempt: the change was not committed.
-func (t *Table) Forget(m Mark) {
+// Forget removes the record of an attempt whose change was not committed.
+func (t *Table) Forget(m RequestID) {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e, ok := s.effects.find(m.name()); ok && e.attempt == m.Attempt {
-		s.effects.remove(m.name())
+	if e, ok := s.effects.find(m.command()); ok && e.attempt == m.Attempt {
+		s.effects.remove(m.command())
 	}
 }
 
-// Answer is what a store says to a claim.
-type Answer uint8
+// Response is a store's response to a prepare.
+type Response uint8
 
 const (
-	// Free: the store does not hold the command's effect, and takes no earlier attempt's from now on.
-	Free Answer = iota
-	// Held: it holds the effect of this attempt, or of an earlier one.
+	// Free means that the store does not hold the command's effect, and promises to reject earlier attempts.
+	Free Response = iota
+	// Held means that it holds the effect of this attempt or an earlier one.
 	Held
-	// Later: it holds the effect of a later one, or has promised it not to take this one's.
+	// Later means that it holds the effect of a later attempt, or has made a promise to one.
 	Later
-	// Unsure: it holds the effect, and may have to take it back; or another store has reserved the command.
-	Unsure
-	// Undone is Free of a store that has taken the effect back. Any other store may have got that meanwhile.
-	Undone
+	// InDoubt means that it holds the effect but may have to roll it back, or that another store has reserved the
+	// command.
+	InDoubt
+	// RolledBack is like Free, from a store that has rolled the effect back. Any other store may have received the
+	// effect before the rollback.
+	RolledBack
 )
 
-// Claim asks for a command on behalf of an attempt. reply is that of the command when the answer is Held and the reply is known.
-func (t *Table) Claim(m Mark, now int64) (a Answer, reply []byte) {
+// Prepare handles the prepare request of an attempt. reply is the command's reply if the response is Held and the reply
+// is known.
+func (t *Table) Prepare(m RequestID, now int64) (a Response, reply []byte) {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, ok := s.effects.find(m.name())
+	e, ok := s.effects.find(m.command())
 	if ok && e.attempt > m.Attempt {
 		return Later, nil
 	}
-	if ok && e.state != undone {
+	if ok && e.state != rolledBack {
 		if e.state == reserved {
-			return Unsure, nil
+			return InDoubt, nil
 		}
 		if !e.known {
 			return Held, nil
 		}
-		_, old := s.effects.at(m.name())
+		_, old := s.effects.at(m.command())
 		return Held, append([]byte{}, s.replies[old][e.from:e.to]...)
 	}
-	if promised, ok := s.claims.find(m.name()); ok && promised > m.Attempt {
+	if promised, ok := s.promises.find(m.command()); ok && promised > m.Attempt {
 		return Later, nil
 	}
-	s.claims.turn(now)
-	s.claims.put(m.name(), m.Attempt)
+	s.promises.rotate(now)
+	s.promises.put(m.command(), m.Attempt)
 	if ok {
-		return Undone, nil
+		return RolledBack, nil
 	}
 	return Free, nil
 }
 
-// Reserve is Claim for a coordinator that holds the effect of its attempt alone, and wants to keep it. Where the answer is Free, the store takes no other
-// attempt from then on, and answers their claims with Unsure. Later stands for any other attempt.
-func (t *Table) Reserve(m Mark, now int64) Answer {
+// Reserve is like Prepare, for a coordinator that is the only holder of its attempt's effect and wants to keep it.
+// After the response Free, the store rejects all other attempts and answers their prepares with InDoubt. Later is
+// returned for any other attempt, earlier or later.
+func (t *Table) Reserve(m RequestID, now int64) Response {
 	s := t.stripe(m)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e, ok := s.effects.find(m.name())
-	promised, _ := s.claims.find(m.name())
-	switch ok = ok && e.state != undone; {
+	e, ok := s.effects.find(m.command())
+	promised, _ := s.promises.find(m.command())
+	ok = ok && e.state != rolledBack
+	switch {
 	case ok && e.attempt != m.Attempt, !ok && promised > m.Attempt:
 		return Later
 	case ok && e.state == held:
 		return Held
 	}
-	s.turn(now)
-	s.effects.put(m.name(), effect{attempt: m.Attempt, state: reserved})
+	s.rotate(now)
+	s.effects.put(m.command(), effect{attempt: m.Attempt, state: reserved})
 	return Free
 }

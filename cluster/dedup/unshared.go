@@ -10,43 +10,45 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Effect is a marked command with its reply, which is empty when it is not known.
+// Effect is a request id with the command's reply, which is empty if unknown.
 type Effect struct {
-	Mark  Mark
+	ID    RequestID
 	Reply []byte
 }
 
-// Riders are the marked commands whose changes a whole object brings along, besides those of the command that it is sent for.
-type Riders struct {
-	// After is the latest of those that the receiver was told of in an earlier message. It is the zero Mark for none.
-	After Mark
-	// Effects are the others.
+// Piggyback lists the other commands whose changes are contained in a whole object that is sent for one command.
+type Piggyback struct {
+	// After is the latest of those commands that an earlier message to the receiver listed, or zero if there is none.
+	After RequestID
+	// Effects are the commands not listed before.
 	Effects []Effect
 }
 
-// Unshared are the changes of marked commands that only their coordinator's store holds. The first other store to get such a change must get its mark,
-// or it would deny the effect that it holds. Its methods may be called from any goroutine.
+// Unshared tracks changes with a request id that only their coordinator's store holds. The first other store to receive
+// such a change must also receive its id, or it would deny holding an effect that it has. Unshared is safe for
+// concurrent use.
 type Unshared struct {
 	keys    atomic.Int64
 	stripes [stripes]unsharedStripe
 }
 
 type unsharedStripe struct {
-	mu    sync.Mutex // guards the rest, and the piles
-	piles map[object.Key]*pile
-	free  []*pile
+	mu     sync.Mutex // guards the fields below and every keyState
+	states map[object.Key]*keyState
+	free   []*keyState
 }
 
-// pile is what concerns one key.
-type pile struct {
-	changes []change // in their order
-	room    [1]change
-	// undone were taken back. Objects that are about to be sent may still have them, and are no newer than undoneAt.
-	undone   []change
-	undoneAt causal.Time
-	// reserved are settled, and go if another change of the key is taken back.
+// keyState is the state of one key.
+type keyState struct {
+	changes []change // oldest first
+	inline  [1]change
+	// rolledBack holds changes that were rolled back. Objects queued for sending may still contain them; such objects
+	// are no newer than rolledBackAt.
+	rolledBack   []change
+	rolledBackAt causal.Time
+	// reserved holds settled changes, which are lost if another change of the key is rolled back.
 	reserved []change
-	told     map[string]causal.Time // up to which change each peer was given the marks
+	sentUpTo map[string]causal.Time // per peer, the latest change whose id it was sent
 	waiters  []waiter
 }
 
@@ -60,20 +62,20 @@ type waiter struct {
 	done func(kept bool)
 }
 
-// freePiles bounds what a stripe keeps for reuse.
-const freePiles = 256
+// maxFreeStates bounds a stripe's free list.
+const maxFreeStates = 256
 
-// lock locks the stripe of a key. The pile is nil when the key has none.
-func (u *Unshared) lock(key object.Key) (*unsharedStripe, *pile) {
+// lock locks the stripe of a key and returns it with the key's state, which may be nil.
+func (u *Unshared) lock(key object.Key) (*unsharedStripe, *keyState) {
 	s := &u.stripes[key.Slot()%stripes]
 	s.mu.Lock()
-	return s, s.piles[key]
+	return s, s.states[key]
 }
 
-// Any reports whether some key has such changes.
+// Any reports whether any key is tracked.
 func (u *Unshared) Any() bool { return u.keys.Load() > 0 }
 
-// Has reports whether a key has such changes.
+// Has reports whether a key has unshared changes.
 func (u *Unshared) Has(key object.Key) bool {
 	if !u.Any() {
 		return false
@@ -83,14 +85,15 @@ func (u *Unshared) Has(key object.Key) bool {
 	return p != nil && len(p.changes) > 0
 }
 
-// Concerns reports whether some attempt at a command has made such a change of a key.
-func (u *Unshared) Concerns(key object.Key, m Mark) bool {
+// HasCommand reports whether any attempt of a command has an unshared change of the key.
+func (u *Unshared) HasCommand(key object.Key, m RequestID) bool {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
-	return p != nil && slices.ContainsFunc(p.changes, func(c change) bool { return c.Mark.name() == m.name() })
+	return p != nil && slices.ContainsFunc(p.changes, func(c change) bool { return c.ID.command() == m.command() })
 }
 
-// Add notes the latest change of a key, before it is committed. It reports false when that is noted already, for the command names the key twice.
+// Add records the latest change of a key, before it is committed. It returns false if the change is already recorded,
+// which happens when a command names the key twice.
 func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) bool {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
@@ -98,12 +101,12 @@ func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) bool {
 		if n := len(s.free); n > 0 {
 			p, s.free = s.free[n-1], s.free[:n-1]
 		} else {
-			p = &pile{}
+			p = &keyState{}
 		}
-		if s.piles == nil {
-			s.piles = map[object.Key]*pile{}
+		if s.states == nil {
+			s.states = map[object.Key]*keyState{}
 		}
-		p.changes, s.piles[key] = p.room[:0], p
+		p.changes, s.states[key] = p.inline[:0], p
 		u.keys.Add(1)
 	}
 	if n := len(p.changes); n > 0 && p.changes[n-1].dot == dot {
@@ -113,23 +116,24 @@ func (u *Unshared) Add(key object.Key, dot causal.Dot, e Effect) bool {
 	return true
 }
 
-// Shared notes that another store holds a command's change of a key, and so all earlier ones.
-func (u *Unshared) Shared(key object.Key, m Mark) {
-	u.edit(key, true, func(p *pile) { p.changes = p.changes[p.index(m)+1:] })
+// Shared records that another store holds a command's change of a key, and therefore all earlier changes.
+func (u *Unshared) Shared(key object.Key, m RequestID) {
+	u.edit(key, true, func(p *keyState) { p.changes = p.changes[p.index(m)+1:] })
 }
 
 // Drop forgets a command's change of a key, which was not committed.
-func (u *Unshared) Drop(key object.Key, m Mark) {
-	u.edit(key, true, func(p *pile) {
+func (u *Unshared) Drop(key object.Key, m RequestID) {
+	u.edit(key, true, func(p *keyState) {
 		if i := p.index(m); i >= 0 {
 			p.changes = slices.Delete(p.changes, i, i+1)
 		}
 	})
 }
 
-// Settle notes that the store keeps a command's change of a key, and may give it away without its mark. TakeBack knows of it until Expire.
-func (u *Unshared) Settle(key object.Key, m Mark) {
-	u.edit(key, true, func(p *pile) {
+// Settle records that the store keeps a command's change of a key and may send it without its request id. RollBack
+// still covers the change until Expire is called.
+func (u *Unshared) Settle(key object.Key, m RequestID) {
+	u.edit(key, true, func(p *keyState) {
 		if i := p.index(m); i >= 0 {
 			p.reserved = append(p.reserved, p.changes[i])
 			p.changes = slices.Delete(p.changes, i, i+1)
@@ -137,109 +141,113 @@ func (u *Unshared) Settle(key object.Key, m Mark) {
 	})
 }
 
-// TakeBack notes that the store had seen one context of a key, and has kept what another covers. It returns the commands that are undone. They ride with
-// earlier objects until Expire.
-func (u *Unshared) TakeBack(key object.Key, had, kept causal.Context) (undone []Mark) {
-	u.edit(key, false, func(p *pile) {
+// RollBack records that the key's context went from had to kept, and returns the commands whose changes were lost.
+// Until Expire is called, their ids are still piggybacked on objects encoded before the rollback.
+func (u *Unshared) RollBack(key object.Key, had, kept causal.Context) (rolledBack []RequestID) {
+	u.edit(key, false, func(p *keyState) {
 		for _, c := range slices.Concat(p.reserved, p.changes) {
 			if !kept.Covers(c.dot) {
-				p.undone, undone = append(p.undone, c), append(undone, c.Mark)
+				p.rolledBack, rolledBack = append(p.rolledBack, c), append(rolledBack, c.ID)
 			}
 		}
-		p.changes, p.reserved, p.undoneAt = nil, nil, max(p.undoneAt, had.Newest())
+		p.changes, p.reserved, p.rolledBackAt = nil, nil, max(p.rolledBackAt, had.Newest())
 	})
-	return undone
+	return rolledBack
 }
 
-// Expire forgets commands that were taken back or settled.
-func (u *Unshared) Expire(key object.Key, marks ...Mark) {
-	gone := make(map[Mark]bool, len(marks))
-	for _, m := range marks {
+// Expire forgets commands that were rolled back or settled.
+func (u *Unshared) Expire(key object.Key, ids ...RequestID) {
+	gone := make(map[RequestID]bool, len(ids))
+	for _, m := range ids {
 		gone[m] = true
 	}
-	expired := func(c change) bool { return gone[c.Mark] }
-	u.edit(key, true, func(p *pile) {
-		p.undone, p.reserved = slices.DeleteFunc(p.undone, expired), slices.DeleteFunc(p.reserved, expired)
+	expired := func(c change) bool { return gone[c.ID] }
+	u.edit(key, true, func(p *keyState) {
+		p.rolledBack, p.reserved = slices.DeleteFunc(p.rolledBack, expired), slices.DeleteFunc(p.reserved, expired)
 	})
 }
 
-func (p *pile) index(m Mark) int {
-	return slices.IndexFunc(p.changes, func(c change) bool { return c.Mark == m })
+func (p *keyState) index(m RequestID) int {
+	return slices.IndexFunc(p.changes, func(c change) bool { return c.ID == m })
 }
 
-// edit removes changes from the pile of a key, and ends the waits for them.
-func (u *Unshared) edit(key object.Key, kept bool, remove func(*pile)) {
+// edit removes changes from a key's state and wakes the waiters that no longer have anything to wait for.
+func (u *Unshared) edit(key object.Key, kept bool, remove func(*keyState)) {
 	s, p := u.lock(key)
 	if p == nil {
 		s.mu.Unlock()
 		return
 	}
 	remove(p)
-	var over []waiter
+	var woken []waiter
 	p.waiters = slices.DeleteFunc(p.waiters, func(w waiter) bool {
 		if len(p.changes) > 0 && p.changes[0].dot.Time <= w.upTo {
 			return false
 		}
-		over = append(over, w)
+		woken = append(woken, w)
 		return true
 	})
-	if len(p.changes)+len(p.undone)+len(p.reserved) == 0 {
-		delete(s.piles, key)
+	if len(p.changes)+len(p.rolledBack)+len(p.reserved) == 0 {
+		delete(s.states, key)
 		u.keys.Add(-1)
-		if *p = (pile{}); len(s.free) < freePiles {
+		*p = keyState{}
+		if len(s.free) < maxFreeStates {
 			s.free = append(s.free, p)
 		}
 	}
 	s.mu.Unlock()
-	for _, w := range over {
+	for _, w := range woken {
 		w.done(kept)
 	}
 }
 
-// within is how many of the changes a context covers.
-func (p *pile) within(context causal.Context) int {
+// within returns how many of the changes a context covers.
+func (p *keyState) within(context causal.Context) int {
 	return sort.Search(len(p.changes), func(i int) bool { return !context.Covers(p.changes[i].dot) })
 }
 
-// Riders is what a peer is to be told with the encoding of a key's object, which is sent for the command own. It is nil for nothing. A peer is told of each
-// change once, until Untell.
-func (u *Unshared) Riders(key object.Key, encoding []byte, own Mark, peer string) *Riders {
+// Piggyback returns the ids to send to a peer with the encoded object of a key, or nil if there are none. own is the
+// command that the object is sent for. Each change is listed once per peer, until ResetPeer.
+func (u *Unshared) Piggyback(key object.Key, encoding []byte, own RequestID, peer string) *Piggyback {
 	if !u.Any() {
 		return nil
 	}
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
-	if p == nil || len(p.undone) == 0 && (len(p.changes) == 0 || len(p.changes) == 1 && p.changes[0].Mark == own) {
+	if p == nil ||
+		(len(p.rolledBack) == 0 && (len(p.changes) == 0 || (len(p.changes) == 1 && p.changes[0].ID == own))) {
 		return nil
 	}
 	context := object.ContextOf(encoding)
-	r := &Riders{}
-	for _, c := range p.undone {
-		if c.Mark != own && context.Covers(c.dot) && context.Newest() <= p.undoneAt {
+	r := &Piggyback{}
+	for _, c := range p.rolledBack {
+		if c.ID != own && context.Covers(c.dot) && context.Newest() <= p.rolledBackAt {
 			r.Effects = append(r.Effects, c.Effect)
 		}
 	}
-	brought, until := p.changes[:p.within(context)], p.told[peer]
-	told := sort.Search(len(brought), func(i int) bool { return brought[i].dot.Time > until })
-	if told > 0 {
-		r.After = brought[told-1].Mark
+	included, until := p.changes[:p.within(context)], p.sentUpTo[peer]
+	sent := sort.Search(len(included), func(i int) bool { return included[i].dot.Time > until })
+	if sent > 0 {
+		r.After = included[sent-1].ID
 	}
-	for _, c := range brought[told:] {
-		if until = c.dot.Time; c.Mark != own {
+	for _, c := range included[sent:] {
+		until = c.dot.Time
+		if c.ID != own {
 			r.Effects = append(r.Effects, c.Effect)
 		}
 	}
-	if p.told == nil {
-		p.told = map[string]causal.Time{}
+	if p.sentUpTo == nil {
+		p.sentUpTo = map[string]causal.Time{}
 	}
-	if p.told[peer] = until; told == 0 && len(r.Effects) == 0 {
+	p.sentUpTo[peer] = until
+	if sent == 0 && len(r.Effects) == 0 {
 		return nil
 	}
 	return r
 }
 
-// By is the command that has made such a change, the zero Effect for any other dot.
-func (u *Unshared) By(key object.Key, dot causal.Dot) Effect {
+// EffectOf returns the command that made the unshared change with the given dot, or the zero Effect.
+func (u *Unshared) EffectOf(key object.Key, dot causal.Dot) Effect {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
 	if p != nil {
@@ -250,17 +258,17 @@ func (u *Unshared) By(key object.Key, dot causal.Dot) Effect {
 	return Effect{}
 }
 
-// Untell notes that a peer lacks some of what it was told of a key.
-func (u *Unshared) Untell(key object.Key, peer string) {
+// ResetPeer records that a peer has missed some ids of a key, so that all are sent again.
+func (u *Unshared) ResetPeer(key object.Key, peer string) {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()
 	if p != nil {
-		delete(p.told, peer)
+		delete(p.sentUpTo, peer)
 	}
 }
 
-// Await has done called when no change of a key that a context covers is unshared any more. kept is false when they were taken back. Await reports
-// false, and does nothing, when there is none. The nil context stands for all that there are.
+// Await calls done once none of the key's changes that context covers is unshared; a nil context covers all. kept is
+// false if they were rolled back. If there is nothing to wait for, Await returns false and never calls done.
 func (u *Unshared) Await(key object.Key, context causal.Context, done func(kept bool)) bool {
 	s, p := u.lock(key)
 	defer s.mu.Unlock()

@@ -1,8 +1,8 @@
-// Package locks orders what works on the same keys at one node: steps, which take several keys at once, and
-// single commands, which pass between them. It knows neither stores nor messages.
+// Package locks is the key lock table of one node. It orders transactions, which lock several keys at once, and plain
+// commands, which pass through the same queues. It knows nothing of stores or messages.
 //
-// Everybody joins the lines of all their keys at the same moment, and has their turn when they are the first in each. So nobody waits
-// in a circle at one node. Among nodes there could be circles: a step that would wait for an older one is refused instead,
-// lets go of what it has elsewhere, and comes again with the age that it has. The oldest is never refused.
-// Waiting behind commands counts as waiting for the steps that those wait for.
+// A request joins the wait queues of all its keys atomically, and is granted when it is at the head of each. So there
+// is no deadlock within a node. Deadlocks across nodes are avoided by wait-die: a transaction that would wait for an
+// older one is refused, releases its locks on other nodes, and retries with its original timestamp. The oldest is never
+// refused. Waiting behind commands counts as waiting for the transactions that those commands wait for.
 package locks

@@ -9,74 +9,76 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// ID names a step: when it began, by the clock stamp of the node that runs it, and that node. Try counts how often it has been refused.
+// ID identifies a transaction by its start timestamp and the node that runs it. Try counts its retries.
 type ID struct {
 	Began uint64
 	Node  string
 	Try   uint32
 }
 
-// Before reports whether a step is the older one.
+// Before reports whether id is the older transaction.
 func (id ID) Before(other ID) bool {
-	return id.Began < other.Began || id.Began == other.Began && id.Node < other.Node
+	return id.Began < other.Began || (id.Began == other.Began && id.Node < other.Node)
 }
 
-// Turn is the place of a step, or of commands, in the lines of its keys.
-type Turn struct {
-	id   ID // zero for commands
-	keys []object.Key
-	call func() // when the turn has come
-	left int    // lines in which others are first
-	// age is what a step that would wait behind this turn is compared with: the step's own id, or for commands that of
-	// the oldest step which they wait for. A batch of commands links the lines of all its keys.
+// request is the entry of a transaction, or of a batch of commands, in the wait queues of its keys.
+type request struct {
+	id      ID // zero for commands
+	keys    []object.Key
+	grant   func() // called when the request is granted
+	blocked int    // number of queues in which it is not at the head
+	// age is what wait-die compares a later transaction with: this transaction's id or, for commands, the id of the
+	// oldest transaction they wait for. A batch of commands links the queues of all its keys.
 	age ID
 }
 
-// Table has the lines at one node. Its methods may be called from any goroutine.
+// Table holds the wait queues of one node. It is safe for concurrent use.
 type Table struct {
-	taken atomic.Int32 // turns that have not ended
+	active atomic.Int32 // requests that are waiting or granted
 
-	mu    sync.Mutex // guards the rest
-	lines map[object.Key][]*Turn
-	steps map[ID]*Turn
+	mu     sync.Mutex // guards the fields below
+	queues map[object.Key][]*request
+	txns   map[ID]*request
 }
 
-// Busy reports whether any key has a line. It costs next to nothing.
-func (t *Table) Busy() bool { return t.taken.Load() > 0 }
+// Busy reports whether any key is locked. It is a single atomic load.
+func (t *Table) Busy() bool { return t.active.Load() > 0 }
 
-// Take has a step join the lines of its keys, each named once. come is called when its turn has come, perhaps before Take returns. It reports
-// false when the step would wait for an older one, and then it has not joined. patient has it wait for those too.
-func (t *Table) Take(id ID, keys []object.Key, patient bool, come func()) bool {
+// Acquire enqueues a transaction for its keys, which must be distinct. granted is called when it holds all locks,
+// possibly before Acquire returns. If the transaction would wait for an older one, Acquire returns false without
+// enqueuing it, unless alwaysWait is set.
+func (t *Table) Acquire(id ID, keys []object.Key, alwaysWait bool, granted func()) bool {
 	t.mu.Lock()
-	if !patient {
+	if !alwaysWait {
 		for _, key := range keys {
-			if slices.ContainsFunc(t.lines[key], func(other *Turn) bool { return other.age.Before(id) }) {
+			if slices.ContainsFunc(t.queues[key], func(other *request) bool { return other.age.Before(id) }) {
 				t.mu.Unlock()
 				return false
 			}
 		}
 	}
-	turn := &Turn{id: id, age: id, keys: keys, call: come}
-	if t.steps == nil {
-		t.steps = map[ID]*Turn{}
+	req := &request{id: id, age: id, keys: keys, grant: granted}
+	if t.txns == nil {
+		t.txns = map[ID]*request{}
 	}
-	t.steps[id] = turn
-	first := t.join(turn)
+	t.txns[id] = req
+	first := t.enqueue(req)
 	t.mu.Unlock()
 	if first {
-		come()
+		granted()
 	}
 	return true
 }
 
-// Pass has commands join the lines of their keys, if there are any. pass is called when their turn has come, and they must have begun to run when it
-// returns: that ends the turn. It reports false when nobody is in line for any of their keys.
+// Pass enqueues a batch of commands if any of its keys is locked, and returns false otherwise. pass is called when the
+// batch is at the head of all queues. The batch leaves the queues when pass returns, so the commands must have started
+// by then.
 func (t *Table) Pass(keys iter.Seq[object.Key], pass func()) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var oldest *Turn
+	var oldest *request
 	for key := range keys {
-		for _, other := range t.lines[key] {
+		for _, other := range t.queues[key] {
 			if oldest == nil || other.age.Before(oldest.age) {
 				oldest = other
 			}
@@ -85,88 +87,91 @@ func (t *Table) Pass(keys iter.Seq[object.Key], pass func()) bool {
 	if oldest == nil {
 		return false
 	}
-	turn := &Turn{age: oldest.age, call: pass}
+	req := &request{age: oldest.age, grant: pass}
 	for key := range keys {
-		if !slices.Contains(turn.keys, key) {
-			turn.keys = append(turn.keys, key)
+		if !slices.Contains(req.keys, key) {
+			req.keys = append(req.keys, key)
 		}
 	}
-	t.join(turn)
+	t.enqueue(req)
 	return true
 }
 
-// join puts a turn at the end of its lines, and reports whether it is the first in all. mu is held.
-func (t *Table) join(turn *Turn) bool {
-	t.taken.Add(1)
-	if t.lines == nil {
-		t.lines = map[object.Key][]*Turn{}
+// enqueue appends a request to its queues and reports whether it is at the head of all. mu must be held.
+func (t *Table) enqueue(req *request) bool {
+	t.active.Add(1)
+	if t.queues == nil {
+		t.queues = map[object.Key][]*request{}
 	}
-	for _, key := range turn.keys {
-		line := t.lines[key]
-		if len(line) > 0 {
-			turn.left++
+	for _, key := range req.keys {
+		queue := t.queues[key]
+		if len(queue) > 0 {
+			req.blocked++
 		}
-		t.lines[key] = append(line, turn)
+		t.queues[key] = append(queue, req)
 	}
-	return turn.left == 0
+	return req.blocked == 0
 }
 
-// End ends the turn of a step, or its waiting. A step that is not there has ended already.
-func (t *Table) End(id ID) {
+// Release releases a transaction's locks or cancels its wait. It does nothing for an unknown id.
+func (t *Table) Release(id ID) {
 	t.mu.Lock()
-	turn := t.steps[id]
-	delete(t.steps, id)
+	req := t.txns[id]
+	delete(t.txns, id)
 	t.mu.Unlock()
-	if turn != nil {
-		t.end(turn)
+	if req != nil {
+		t.release(req)
 	}
 }
 
-// EndOf ends all turns of a node's steps.
-func (t *Table) EndOf(node string) {
+// ReleaseNode calls Release for all transactions of a node.
+func (t *Table) ReleaseNode(node string) {
 	t.mu.Lock()
 	var gone []ID
-	for id := range t.steps {
+	for id := range t.txns {
 		if id.Node == node {
 			gone = append(gone, id)
 		}
 	}
 	t.mu.Unlock()
 	for _, id := range gone {
-		t.End(id)
+		t.Release(id)
 	}
 }
 
-// end ends a turn, and calls those whose turn has come by that. Commands have no turn any more when they have been called.
-func (t *Table) end(turn *Turn) {
-	for ended := []*Turn{turn}; len(ended) > 0; ended = ended[1:] {
-		for _, other := range t.leave(ended[0]) {
-			if other.call(); other.id == (ID{}) {
+// release removes a request and grants those that it blocked. Batches of commands are released in turn as soon as their
+// callback returns.
+func (t *Table) release(req *request) {
+	for ended := []*request{req}; len(ended) > 0; ended = ended[1:] {
+		for _, other := range t.dequeue(ended[0]) {
+			other.grant()
+			if other.id == (ID{}) {
 				ended = append(ended, other)
 			}
 		}
 	}
 }
 
-// leave takes a turn out of its lines, and returns those that are the first in all of theirs now.
-func (t *Table) leave(turn *Turn) (next []*Turn) {
+// dequeue removes a request from its queues and returns the requests that this unblocks.
+func (t *Table) dequeue(req *request) (next []*request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.taken.Add(-1)
-	for _, key := range turn.keys {
-		line := t.lines[key]
-		at := slices.Index(line, turn)
-		line = slices.Delete(line, at, at+1)
-		if len(line) == 0 {
-			delete(t.lines, key)
+	t.active.Add(-1)
+	for _, key := range req.keys {
+		queue := t.queues[key]
+		at := slices.Index(queue, req)
+		queue = slices.Delete(queue, at, at+1)
+		if len(queue) == 0 {
+			delete(t.queues, key)
 			continue
 		}
-		t.lines[key] = line
+		t.queues[key] = queue
 		if at > 0 {
 			continue
 		}
-		if line[0].left--; line[0].left == 0 {
-			next = append(next, line[0])
+		queue[0].blocked--
+		if queue[0].blocked == 0 {
+			next = append(next, queue[0])
 		}
 	}
 	return next

@@ -16,11 +16,12 @@ func keysOf(names string) (keys []object.Key) {
 	return keys
 }
 
-func TestTurnsComeInOrder(t *testing.T) {
+func TestLocksAreGrantedInOrder(t *testing.T) {
 	var table Table
 	var came []string
-	take := func(began uint64, names string, patient bool) bool {
-		return table.Take(ID{Began: began, Node: "n"}, keysOf(names), patient, func() { came = append(came, fmt.Sprint(began)) })
+	take := func(began uint64, names string, alwaysWait bool) bool {
+		return table.Acquire(ID{Began: began, Node: "n"}, keysOf(names), alwaysWait,
+			func() { came = append(came, fmt.Sprint(began)) })
 	}
 	pass := func(names string) bool {
 		return table.Pass(slices.Values(keysOf(names)), func() { came = append(came, names) })
@@ -43,49 +44,50 @@ func TestTurnsComeInOrder(t *testing.T) {
 	if take(7, "bc", false) {
 		t.Fatal("a younger step waits for an older one")
 	}
-	patient := func() bool {
-		return table.Take(ID{Began: 8, Node: "last"}, keysOf("c"), true, func() { came = append(came, "8") })
+	alwaysWait := func() bool {
+		return table.Acquire(ID{Began: 8, Node: "last"}, keysOf("c"), true, func() { came = append(came, "8") })
 	}
-	if !take(3, "bc", false) || !patient() || !take(1, "d", false) {
+	if !take(3, "bc", false) || !alwaysWait() || !take(1, "d", false) {
 		t.Fatal("an older step, a patient one, or one on other keys was refused")
 	}
 	expect("on other keys", "1")
-	table.End(ID{Began: 5, Node: "n"})
+	table.Release(ID{Began: 5, Node: "n"})
 	expect("those behind it", "b", "bb", "3")
-	table.EndOf("m")
+	table.ReleaseNode("m")
 	expect("another node's steps end")
-	table.EndOf("n")
+	table.ReleaseNode("n")
 	expect("all of the node end", "8")
-	table.EndOf("last")
-	if table.Busy() || len(table.lines)+len(table.steps) > 0 {
-		t.Fatalf("%d lines are left", len(table.lines))
+	table.ReleaseNode("last")
+	if table.Busy() || len(table.queues)+len(table.txns) > 0 {
+		t.Fatalf("%d lines are left", len(table.queues))
 	}
 }
 
-// Steps of several nodes take keys at several tables in any order. Never do two have a key at once, and all end, for the oldest is never refused.
-func TestNobodyWaitsForEver(t *testing.T) {
-	const tables, steps = 3, 40
+// Transactions lock keys in several tables in any order. No two hold a key at once, and all finish, because the oldest
+// is never refused.
+func TestNoDeadlock(t *testing.T) {
+	const tables, txns = 3, 40
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var at [tables]Table
 		owner := map[object.Key]int{}
-		granted := make([]int, steps)
-		began := make([]bool, steps) // it has joined since it was last refused
+		granted := make([]int, txns)
+		began := make([]bool, txns) // enqueued since it was last refused
 		done := 0
 		key := func(table int) object.Key { return object.Key{Name: fmt.Sprint(table, r.IntN(2))} }
-		wants := make([][tables]object.Key, steps)
+		wants := make([][tables]object.Key, txns)
 		for i := range wants {
 			for table := range tables {
 				wants[i][table] = key(table)
 			}
 		}
 		id := func(i int) ID { return ID{Began: uint64(i), Node: "n"} }
-		ended := make([]bool, steps)
-		for round := 0; done < steps; round++ {
+		ended := make([]bool, txns)
+		for round := 0; done < txns; round++ {
 			if round > 100_000 {
-				t.Fatalf("seed %d: %d of %d steps have ended", seed, done, steps)
+				t.Fatalf("seed %d: %d of %d steps have ended", seed, done, txns)
 			}
-			i := r.IntN(steps)
+			i := r.IntN(txns)
 			switch {
 			case ended[i]:
 			case !began[i]:
@@ -99,7 +101,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 						owner[want] = i
 						granted[i]++
 					}
-					if !at[table].Take(id(i), []object.Key{want}, false, came) {
+					if !at[table].Acquire(id(i), []object.Key{want}, false, came) {
 						began[i] = false
 						break
 					}
@@ -123,25 +125,25 @@ func leave(at *[3]Table, owner map[object.Key]int, i int, id ID) {
 		}
 	}
 	for table := range at {
-		at[table].End(id)
+		at[table].Release(id)
 	}
 }
 
-// A batch of commands on two keys must not let a younger step wait for an older one. The older one may be waiting for
-// the younger one at another node, and both would stand until their timeout.
-func TestNoWaitForAnOlderStepBehindCommands(t *testing.T) {
+// A batch of commands on two keys must not make a younger transaction wait for an older one. The older one may be
+// waiting for the younger one at another node, and both would block until their timeout.
+func TestNoWaitForAnOlderTxnBehindCommands(t *testing.T) {
 	for _, batches := range [][]string{{"ab"}, {"ax", "xb"}} {
 		var table Table
-		table.Take(ID{Began: 5, Node: "n"}, keysOf("a"), false, func() {})
+		table.Acquire(ID{Began: 5, Node: "n"}, keysOf("a"), false, func() {})
 		for _, names := range batches {
 			if !table.Pass(slices.Values(keysOf(names)), func() {}) {
 				t.Fatalf("commands on %s do not wait", names)
 			}
 		}
-		if table.Take(ID{Began: 7, Node: "m"}, keysOf("b"), false, func() {}) {
+		if table.Acquire(ID{Began: 7, Node: "m"}, keysOf("b"), false, func() {}) {
 			t.Errorf("behind %v a younger step waits for an older one", batches)
 		}
-		if !table.Take(ID{Began: 3, Node: "m"}, keysOf("b"), false, func() {}) {
+		if !table.Acquire(ID{Began: 3, Node: "m"}, keysOf("b"), false, func() {}) {
 			t.Errorf("behind %v the oldest step is refused", batches)
 		}
 	}

@@ -11,19 +11,19 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-func (g *gathering) send(attempts []*attempt) {
-	// Remote attempts first: they are under way while this node works on its own.
+func (g *dispatch) send(attempts []*attempt) {
+	// Send remote attempts first, so that they overlap with the local work.
 	for _, a := range attempts {
 		if a.peer != g.router.peers.Self {
 			g.router.Forwarded.Add(uint64(len(a.commands)))
-			a.marks = make([]dedup.Mark, len(a.commands)) // the commands may be gone when the answer comes
+			a.reqIDs = make([]dedup.RequestID, len(a.commands)) // the commands may be gone when the response arrives
 			for i, c := range a.commands {
-				a.marks[i] = c.Mark
+				a.reqIDs[i] = c.RequestID
 			}
-			// The coordinator has to write what is large, and to send it on.
+			// The coordinator needs time to write large values and to replicate them.
 			timeout := g.router.peers.Settings().Timeout + 2*arrival(a.commands)
-			marks := g.router.peers.SpeaksV20(string(a.peer))
-			kind, payload := coordinator.RunParts(a.commands, a.within, marks)
+			supportsIDs := g.router.peers.SpeaksV20(string(a.peer))
+			kind, payload := coordinator.RunParts(a.commands, a.within, supportsIDs)
 			g.router.peers.CallParts(string(a.peer), kind, 0, payload, timeout, a.answered)
 		}
 	}
@@ -34,10 +34,10 @@ func (g *gathering) send(attempts []*attempt) {
 	}
 }
 
-// ran takes the outcomes of commands that this node ran itself.
+// ran handles the outcomes of commands that ran on this node.
 func (a *attempt) ran() { a.settle(nil) }
 
-// answered takes the outcomes of commands that another node ran.
+// answered handles the response of another node.
 func (a *attempt) answered(reply transport.Reply) {
 	err := reply.Err
 	switch {
@@ -45,34 +45,34 @@ func (a *attempt) answered(reply transport.Reply) {
 	case reply.Status == coordinator.StatusLate:
 		err = errLate
 	default:
-		err = transport.ErrNotSent // refused unread
+		err = transport.ErrNotSent // refused without being decoded
 	}
 	if err != nil {
 		a.commands = nil
 		a.settle(err)
 		return
 	}
-	room := spareOutcomes.Get().(*outcomes)
-	a.commands = room.take(a.marks)
+	buffer := outcomesPool.Get().(*outcomes)
+	a.commands = buffer.take(a.reqIDs)
 	err = coordinator.DecodeOutcomes(reply.Payload, a.commands, a.g.router.peers.Transport, string(a.peer))
 	for i := 0; err != nil && i < len(a.commands); i++ {
 		a.commands[i].Drop()
 	}
 	a.settle(err)
-	room.clear(len(a.marks))
-	spareOutcomes.Put(room)
+	buffer.clear(len(a.reqIDs))
+	outcomesPool.Put(buffer)
 }
 
-// settle ends the attempt. With err it brought no outcome for any of its errands.
+// settle ends the attempt. A non-nil err means that it produced no outcome for any command.
 func (a *attempt) settle(err error) {
 	g := a.g
 	g.mu.Lock()
-	for _, e := range a.errands {
-		e.here = false
+	for _, e := range a.items {
+		e.local = false
 	}
-	var again []*errand
+	var again []*routed
 	before := g.open
-	for i, e := range a.errands {
+	for i, e := range a.items {
 		e.answered(a.peer)
 		if e.settled || e.replied {
 			if err == nil {
@@ -85,7 +85,7 @@ func (a *attempt) settle(err error) {
 		if err == nil {
 			result = a.commands[i].Err
 		}
-		e.doubt = e.doubt || result != nil && !neverRan(result)
+		e.inDoubt = e.inDoubt || (result != nil && !neverRan(result))
 		e.late = e.late || errors.Is(result, errLate)
 		e.full = e.full || errors.Is(result, coordinator.ErrNoRoom)
 		switch {
@@ -95,16 +95,17 @@ func (a *attempt) settle(err error) {
 				e.command.Rest = a.commands[i].Rest
 				e.command.Err = nil // this node may have refused it
 			}
-			e.replied, e.outrun = true, a.commands[i].Mark.Attempt < e.mark.Attempt && g.shared(e.command)
+			e.replied = true
+			e.hasLaterAttempt = a.commands[i].RequestID.Attempt < e.reqID.Attempt && g.shared(e.command)
 			g.release(e)
 		case errors.Is(result, errLate):
-			if e.away == 0 { // it has not moved on, so it may begin there at any time
+			if e.pending == 0 { // no other attempt is pending, so the same node may be tried again
 				e.tried = slices.DeleteFunc(e.tried, func(id ring.NodeID) bool { return id == a.peer })
 				again = append(again, e)
 			}
-		case movesOn(e.command, result):
+		case canFailOver(e.command, result):
 			again = append(again, e)
-		case e.away == 0:
+		case e.pending == 0:
 			g.settle(e, indeterminate(result))
 		}
 	}
@@ -121,28 +122,31 @@ func (a *attempt) settle(err error) {
 	}
 }
 
-// errLate says that a coordinator got commands later than it was to begin with them, and did not, or has taken back what it did.
+// errLate means that a coordinator received commands after their start deadline and did not run them, or rolled them
+// back.
 var errLate = coordinator.ErrLate
 
-// movesOn reports whether a command that met this error may be tried at the next node.
-func movesOn(c *coordinator.Command, err error) bool {
+// canFailOver reports whether a command that failed with err may be sent to the next node.
+func canFailOver(c *coordinator.Command, err error) bool {
 	switch {
 	case neverRan(err):
 		return true
-	case errors.Is(err, transport.ErrLost), errors.Is(err, transport.ErrTimeout), errors.Is(err, coordinator.ErrIndeterminate):
+	case errors.Is(err, transport.ErrLost), errors.Is(err, transport.ErrTimeout),
+		errors.Is(err, coordinator.ErrIndeterminate):
 		return movable(c)
 	default:
 		return false
 	}
 }
 
-// neverRan reports whether a command that met this error was provably not run there.
+// neverRan reports whether err proves that the command did not run at that node.
 func neverRan(err error) bool {
-	return errors.Is(err, transport.ErrNotSent) || errors.Is(err, errLate) || errors.Is(err, coordinator.ErrNotReplica) ||
-		errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrClosed)
+	return errors.Is(err, transport.ErrNotSent) || errors.Is(err, errLate) ||
+		errors.Is(err, coordinator.ErrNotReplica) || errors.Is(err, coordinator.ErrClusterDown) ||
+		errors.Is(err, coordinator.ErrClosed)
 }
 
-// indeterminate is the error for a command whose coordinator was lost.
+// indeterminate maps a transport error to the error of a command whose outcome is unknown.
 func indeterminate(err error) error {
 	switch {
 	case errors.Is(err, transport.ErrLost):
@@ -154,20 +158,20 @@ func indeterminate(err error) error {
 	}
 }
 
-// copyCommands gives the attempt commands of its own. An earlier attempt may still settle the errand, and the
-// client's buffers are reused as soon as it is.
+// copyCommands gives the attempt its own copies of the commands. An earlier attempt may still settle a command, and the
+// client's buffers are reused as soon as it does.
 func (a *attempt) copyCommands() {
-	for i, e := range a.errands {
+	for i, e := range a.items {
 		a.commands[i] = e.copyCommand()
 		a.commands[i].Mode |= a.mode
 	}
 }
 
-func (e *errand) copyCommand() *coordinator.Command {
+func (e *routed) copyCommand() *coordinator.Command {
 	c := e.command
 	own := &coordinator.Command{
-		Mark:     e.mark,
-		FirstKey: c.FirstKey, LastKey: c.LastKey, Step: c.Step, Slot: c.Slot,
+		RequestID: e.reqID,
+		FirstKey:  c.FirstKey, LastKey: c.LastKey, Step: c.Step, Slot: c.Slot,
 		DB: c.DB, Proto: c.Proto, Mode: c.Mode, Quorum: c.Quorum, Args: make([][]byte, len(c.Args)),
 	}
 	for j, arg := range c.Args {
@@ -179,13 +183,13 @@ func (e *errand) copyCommand() *coordinator.Command {
 	return own
 }
 
-func (g *gathering) finish() {
-	g.router.coordinator.Underway.End(g.phase)
+func (g *dispatch) finish() {
+	g.router.coordinator.InFlight.End(g.phase)
 	if g.timer != nil {
 		g.timer.Stop()
 	}
-	if g.state.CompareAndSwap(gatherStarting, gatherFinished) {
-		return // Execute has not returned yet and will say so itself
+	if g.state.CompareAndSwap(dispatchStarting, dispatchFinished) {
+		return // Execute has not returned yet, and will return true
 	}
 	g.done()
 }

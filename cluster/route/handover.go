@@ -1,12 +1,3 @@
-// Package route has slots go from one coordinator to another at one moment for all nodes.
-//
-// A slot is coordinated by the first of its nodes that can be reached. Nodes find that out one by one, though: for a while some would have one node
-// coordinate a slot, and some another. Then two clients could get one lock. So:
-//
-//  1. Every node that reaches another asks it whether it leads, and has the next nodes coordinate until it has the answer.
-//  2. A node that has started answers when all others have asked, all at once. It leads from then on.
-//  3. A node that has the answer, or has lost a peer, tells the others when all is over that it began before.
-//  4. Until all have told, the next coordinator runs no command that depends on what its keys hold. See coordinator.TakeOver.
 package route
 
 import (
@@ -17,245 +8,263 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
+// Handover moves slots from one coordinator to the next at a single point for all nodes.
+//
+// A slot is coordinated by its first reachable node, but nodes notice changes of reachability at different times. For a
+// while a slot could have two coordinators, and two clients could both win SET NX. To prevent that:
+//
+//  1. A node that connects to a peer queries whether the peer is active, and routes around it until it responds.
+//  2. A node that has just started responds to all peers at once, when all have queried. It is active from then on.
+//  3. A node that receives the response, or loses a peer, notifies the others once its earlier writes have drained.
+//  4. Until all have drained, the new coordinator runs no read-modify-write command. See Coordinator.TakeOver.
+
 const (
-	// longestWait is how long a node that has started waits for others to ask: some may be down.
-	longestWait = 2 * time.Second
-	// longestSilence is how long an answer is waited for. Without one the peer leads.
-	longestSilence = 2 * longestWait
+	// maxQueryWait is how long a starting node waits for its peers' queries: some peers may be down.
+	maxQueryWait = 2 * time.Second
+	// maxResponseWait is how long to wait for a response before the peer is considered active anyway.
+	maxResponseWait = 2 * maxQueryWait
 )
 
-// HandoverOptions are what a Service works with.
+// HandoverOptions are the dependencies of a Handover.
 type HandoverOptions struct {
 	Self ring.NodeID
-	// Others are the nodes that are to ask.
+	// Others returns the nodes that are expected to query.
 	Others func() []ring.NodeID
-	// Understands reports whether a peer speaks of this.
-	Understands func(id ring.NodeID) bool
-	// Tell sends a message to a peer that does.
-	Tell func(id ring.NodeID, message []byte)
-	// Leads is told whether a node leads, this one too.
-	Leads func(id ring.NodeID, leads bool)
-	// Writes has done called when all writes are over that this node has begun, or another for it. Steps is the same for steps that have their turn.
-	Writes, Steps func(done func())
-	// TakeOver is called when slots of other coordinators come to this node, and over when what those have begun is over.
+	// Supports reports whether a peer implements this protocol.
+	Supports func(id ring.NodeID) bool
+	// Send sends a message to such a peer.
+	Send func(id ring.NodeID, message []byte)
+	// SetActive is called when a node, possibly this one, starts or stops coordinating.
+	SetActive func(id ring.NodeID, active bool)
+	// Writes calls done when all writes now in flight have finished, whether this node runs them or forwarded them.
+	// Txns does the same for transactions that hold locks.
+	Writes, Txns func(done func())
+	// TakeOver is called when this node takes slots over, and over when the previous coordinators' work has drained.
 	TakeOver func() (over func())
 }
 
-// The messages.
+// Message types.
 const (
-	leadAsk  byte = iota // asks whether the node leads
-	leadNow              // says that the sender does
-	leadOver             // says that all is over that the sender had begun when it heard of a node, which follows, that it leads or is lost
+	msgQuery  byte = iota // asks whether the receiver is active
+	msgActive             // the sender is active
+	// followed by a node id: the sender has finished all it began before that node became active or was lost
+	msgDrained
 )
 
-// Handover is a node's part in it. Its methods may be called from any goroutine.
+// Handover is one node's state in the protocol above. It is safe for concurrent use.
 type Handover struct {
 	options HandoverOptions
 
-	mu     sync.Mutex // guards the rest
-	leads  bool
-	waits  bool                          // has begun to wait for others to ask
-	ready  bool                          // to lead, whichever nodes have not asked
-	up     map[ring.NodeID]*peer         // those that can be reached
-	asking map[ring.NodeID]bool          // answers to the questions that wait
-	debts  map[ring.NodeID]*debt         // by the node that leads or is lost
-	early  map[ring.NodeID][]ring.NodeID // nodes that have told of a lost one that this node has yet to lose
+	mu      sync.Mutex // guards the fields below
+	active  bool
+	waits   bool                             // the maxQueryWait timer has started
+	ready   bool                             // may become active without further queries
+	up      map[ring.NodeID]*peer            // reachable peers
+	queried map[ring.NodeID]bool             // peers whose queries await a response
+	pending map[ring.NodeID]*pendingTakeover // by the node that became active or was lost
+	early   map[ring.NodeID][]ring.NodeID    // by lost node: peers that drained before this node noticed the loss
 }
 
 // peer is a connection to another node.
-type peer struct{ leads bool }
+type peer struct{ active bool }
 
-// debt is what a takeover waits for.
-type debt struct {
-	by   map[ring.NodeID]bool // nodes that have yet to tell
+// pendingTakeover is a takeover that waits for nodes to drain.
+type pendingTakeover struct {
+	by   map[ring.NodeID]bool // nodes that have not drained yet
 	over func()
 }
 
-// NewHandover returns the Service of a node that does not lead yet.
+// NewHandover returns the Handover of a node that is not active yet.
 func NewHandover(o HandoverOptions) *Handover {
 	return &Handover{
-		options: o, up: map[ring.NodeID]*peer{}, asking: map[ring.NodeID]bool{}, debts: map[ring.NodeID]*debt{},
-		early: map[ring.NodeID][]ring.NodeID{},
+		options: o, up: map[ring.NodeID]*peer{}, queried: map[ring.NodeID]bool{},
+		pending: map[ring.NodeID]*pendingTakeover{},
+		early:   map[ring.NodeID][]ring.NodeID{},
 	}
 }
 
-// Up is called when a peer can be reached.
+// Up is called when a peer becomes reachable.
 func (s *Handover) Up(id ring.NodeID) {
 	s.mu.Lock()
 	p := &peer{}
 	s.up[id] = p
 	delete(s.early, id)
 	s.beginWaiting()
-	s.answer() // it may have asked before it could be reached
+	s.activate() // its query may have arrived before the connection was up
 	s.mu.Unlock()
-	if !s.options.Understands(id) {
-		s.note(id, p)
+	if !s.options.Supports(id) {
+		s.markActive(id, p)
 		return
 	}
-	s.options.Tell(id, []byte{leadAsk})
-	time.AfterFunc(longestSilence, func() { s.note(id, p) })
+	s.options.Send(id, []byte{msgQuery})
+	time.AfterFunc(maxResponseWait, func() { s.markActive(id, p) })
 }
 
-// note notes that a peer leads, unless the connection is gone by which that is known.
-func (s *Handover) note(id ring.NodeID, p *peer) {
+// markActive records that a peer is active, unless the connection p has been replaced since.
+func (s *Handover) markActive(id ring.NodeID, p *peer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p != nil && s.up[id] == p && !p.leads {
-		p.leads = true
-		s.options.Leads(id, true)
+	if p != nil && s.up[id] == p && !p.active {
+		p.active = true
+		s.options.SetActive(id, true)
 	}
 }
 
-// follow notes that a peer has said that it leads. What this node has begun is counted first, for writes that the peer gets from then on wait for that.
-func (s *Handover) follow(id ring.NodeID) {
-	s.options.Writes(func() { s.tell(id, id) })
+// onActive handles msgActive. It notes the writes in flight before routing to the peer, because writes sent to the peer
+// from then on wait for the drain.
+func (s *Handover) onActive(id ring.NodeID) {
+	s.options.Writes(func() { s.sendDrained(id, id) })
 	s.mu.Lock()
 	p := s.up[id]
 	s.mu.Unlock()
-	s.note(id, p)
+	s.markActive(id, p)
 }
 
-// tell tells a peer that all is over that this node had begun when it heard of a node.
-func (s *Handover) tell(peer, of ring.NodeID) { s.options.Tell(peer, append([]byte{leadOver}, of...)) }
+// sendDrained sends msgDrained about the node of.
+func (s *Handover) sendDrained(peer, of ring.NodeID) {
+	s.options.Send(peer, append([]byte{msgDrained}, of...))
+}
 
-// Down is called when a peer can be reached no more. What it coordinated comes to others, this node perhaps.
+// Down is called when a peer becomes unreachable. Its slots move to other nodes, possibly this one.
 func (s *Handover) Down(id ring.NodeID) {
 	s.mu.Lock()
 	delete(s.up, id)
-	s.options.Leads(id, false)
-	for of := range s.debts {
-		s.pay(of, id)
+	s.options.SetActive(id, false)
+	for of := range s.pending {
+		s.markDrained(of, id)
 	}
 	var peers []ring.NodeID
 	for peer := range s.up {
-		if s.options.Understands(peer) {
+		if s.options.Supports(peer) {
 			peers = append(peers, peer)
 		}
 	}
-	s.owe(id, append(peers, s.options.Self))
+	s.beginTakeover(id, append(peers, s.options.Self))
 	for _, peer := range s.early[id] {
-		s.pay(id, peer)
+		s.markDrained(id, peer)
 	}
 	delete(s.early, id)
 	s.mu.Unlock()
-	s.options.Steps(func() {
+	s.options.Txns(func() {
 		for _, peer := range peers {
-			s.tell(peer, id)
+			s.sendDrained(peer, id)
 		}
-		s.settle(id)
+		s.selfDrained(id)
 	})
 }
 
-// settle notes that this node has told of another.
-func (s *Handover) settle(of ring.NodeID) {
+// selfDrained records that this node has drained for the node of.
+func (s *Handover) selfDrained(of ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pay(of, s.options.Self)
+	s.markDrained(of, s.options.Self)
 }
 
-// owe has this node take over, and wait until some have told of a node. mu is held.
-func (s *Handover) owe(of ring.NodeID, by []ring.NodeID) {
-	if earlier := s.debts[of]; earlier != nil {
+// beginTakeover starts a takeover that lasts until the nodes in by have drained for the node of. mu must be held.
+func (s *Handover) beginTakeover(of ring.NodeID, by []ring.NodeID) {
+	if earlier := s.pending[of]; earlier != nil {
 		earlier.over()
 	}
-	d := &debt{by: map[ring.NodeID]bool{}, over: s.options.TakeOver()}
+	d := &pendingTakeover{by: map[ring.NodeID]bool{}, over: s.options.TakeOver()}
 	for _, id := range by {
 		d.by[id] = true
 	}
-	s.debts[of] = d
+	s.pending[of] = d
 }
 
-// pay notes that a node has told of another, or never will. mu is held.
-func (s *Handover) pay(of, by ring.NodeID) {
-	d := s.debts[of]
+// markDrained records that by has drained for the node of, or never will. mu must be held.
+func (s *Handover) markDrained(of, by ring.NodeID) {
+	d := s.pending[of]
 	if d == nil {
 		return
 	}
-	if delete(d.by, by); len(d.by) == 0 {
-		delete(s.debts, of)
+	delete(d.by, by)
+	if len(d.by) == 0 {
+		delete(s.pending, of)
 		d.over()
 	}
 }
 
-// Take takes a message of a peer.
-func (s *Handover) Take(from ring.NodeID, message []byte) {
+// Receive handles a message from a peer.
+func (s *Handover) Receive(from ring.NodeID, message []byte) {
 	switch {
 	case len(message) == 0:
-	case message[0] == leadAsk:
-		s.asked(from)
-	case message[0] == leadNow:
-		s.follow(from)
-	case message[0] == leadOver:
-		s.told(from, ring.NodeID(message[1:]))
+	case message[0] == msgQuery:
+		s.onQuery(from)
+	case message[0] == msgActive:
+		s.onActive(from)
+	case message[0] == msgDrained:
+		s.onDrained(from, ring.NodeID(message[1:]))
 	}
 }
 
-// told notes that a peer has told of a node.
-func (s *Handover) told(from, of ring.NodeID) {
+// onDrained handles msgDrained.
+func (s *Handover) onDrained(from, of ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.up[of] != nil && !slices.Contains(s.early[of], from) {
 		s.early[of] = append(s.early[of], from)
 	}
-	s.pay(of, from)
+	s.markDrained(of, from)
 }
 
-// asked notes that a peer wants to know whether this node leads.
-func (s *Handover) asked(from ring.NodeID) {
+// onQuery handles msgQuery.
+func (s *Handover) onQuery(from ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.beginWaiting()
-	s.asking[from] = true
-	s.answer()
+	s.queried[from] = true
+	s.activate()
 }
 
-// beginWaiting bounds how long this node waits for others to ask, from the first that it hears of. mu is held.
+// beginWaiting starts the maxQueryWait timer on first contact with a peer. mu must be held.
 func (s *Handover) beginWaiting() {
 	if s.waits {
 		return
 	}
 	s.waits = true
-	time.AfterFunc(longestWait, func() {
+	time.AfterFunc(maxQueryWait, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.ready = true
-		s.answer()
+		s.activate()
 	})
 }
 
-// allAsk reports whether every other node has asked, and can be answered. mu is held.
-func (s *Handover) allAsk() bool {
+// allQueried reports whether every other node has queried and is reachable. mu must be held.
+func (s *Handover) allQueried() bool {
 	for _, id := range s.options.Others() {
-		if !s.asking[id] || s.up[id] == nil {
+		if !s.queried[id] || s.up[id] == nil {
 			return false
 		}
 	}
 	return true
 }
 
-// answer has this node lead if it is ready, and answers those that have asked and can be reached. Older nodes ask nothing, and have it coordinate
-// all the same. mu is held.
-func (s *Handover) answer() {
-	if s.ready = s.ready || s.allAsk(); !s.ready {
+// activate makes this node active if it is ready, and responds to the pending queries of reachable peers. Nodes of
+// older versions never query, and send it commands regardless. mu must be held.
+func (s *Handover) activate() {
+	s.ready = s.ready || s.allQueried()
+	if !s.ready {
 		return
 	}
-	owing := []ring.NodeID{s.options.Self}
-	for id := range s.asking {
+	awaited := []ring.NodeID{s.options.Self}
+	for id := range s.queried {
 		if s.up[id] != nil {
-			owing = append(owing, id)
-			delete(s.asking, id)
+			awaited = append(awaited, id)
+			delete(s.queried, id)
 		}
 	}
-	if s.leads && len(owing) == 1 {
+	if s.active && len(awaited) == 1 {
 		return
 	}
-	s.owe(s.options.Self, owing)
-	if !s.leads {
-		s.leads = true
-		s.options.Leads(s.options.Self, true)
+	s.beginTakeover(s.options.Self, awaited)
+	if !s.active {
+		s.active = true
+		s.options.SetActive(s.options.Self, true)
 	}
-	for _, id := range owing[1:] {
-		s.options.Tell(id, []byte{leadNow})
+	for _, id := range awaited[1:] {
+		s.options.Send(id, []byte{msgActive})
 	}
-	go s.options.Writes(func() { s.settle(s.options.Self) }) // which may be at once, and needs mu
+	go s.options.Writes(func() { s.selfDrained(s.options.Self) }) // the callback may run at once, and locks mu
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// node is one of some nodes that hear each other at once.
+// node is a test node whose messages are delivered without delay.
 type node struct {
 	*Handover
-	mu         sync.Mutex // guards the rest
+	mu         sync.Mutex // guards the fields below
 	leading    map[ring.NodeID]bool
-	takeovers  int      // that are not over
-	unfinished []func() // who waits for the writes and steps of this node, while it has some
+	takeovers  int      // in progress
+	unfinished []func() // callbacks that wait for this node's writes and transactions while it is busy
 	busy       bool
 }
 
@@ -38,16 +38,16 @@ func nodes(ids ...ring.NodeID) map[ring.NodeID]*node {
 			}
 		}
 		n.Handover = NewHandover(HandoverOptions{
-			Self: id, Writes: over, Steps: over,
+			Self: id, Writes: over, Txns: over,
 			Others: func() []ring.NodeID {
 				return slices.DeleteFunc(slices.Clone(ids), func(other ring.NodeID) bool { return other == id })
 			},
-			Understands: func(id ring.NodeID) bool { return id != "old" },
-			Tell:        func(to ring.NodeID, message []byte) { go all[to].Take(id, message) },
-			Leads: func(id ring.NodeID, leads bool) {
+			Supports: func(id ring.NodeID) bool { return id != "old" },
+			Send:     func(to ring.NodeID, message []byte) { go all[to].Receive(id, message) },
+			SetActive: func(id ring.NodeID, active bool) {
 				n.mu.Lock()
 				defer n.mu.Unlock()
-				n.leading[id] = leads
+				n.leading[id] = active
 			},
 			TakeOver: func() func() {
 				n.count(1)
@@ -66,7 +66,7 @@ func (n *node) count(by int) (takeovers int) {
 	return n.takeovers
 }
 
-// finish ends what is under way.
+// finish ends the work in flight.
 func (n *node) finish() {
 	n.mu.Lock()
 	unfinished := n.unfinished
@@ -80,11 +80,11 @@ func (n *node) finish() {
 func (n *node) leaders() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	maps.DeleteFunc(n.leading, func(_ ring.NodeID, leads bool) bool { return !leads })
+	maps.DeleteFunc(n.leading, func(_ ring.NodeID, active bool) bool { return !active })
 	return fmt.Sprint(slices.Sorted(maps.Keys(n.leading)))
 }
 
-// A node that comes leads when all others have asked, for all at once, and waits for what they have begun.
+// A starting node becomes active for all peers at once, when all have queried, and waits for their writes to drain.
 func TestANodeThatComesLeadsForAllAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := nodes("a", "b", "c")
@@ -113,13 +113,13 @@ func TestANodeThatComesLeadsForAllAtOnce(t *testing.T) {
 	})
 }
 
-// A node does not wait for ever for others that are down.
+// A node does not wait forever for peers that are down.
 func TestANodeLeadsWithoutThoseThatAreDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := nodes("a", "b", "c")
 		all["c"].Up("a")
 		all["a"].Up("c")
-		time.Sleep(longestWait - time.Millisecond)
+		time.Sleep(maxQueryWait - time.Millisecond)
 		synctest.Wait()
 		if got := all["a"].leaders(); got != "[]" {
 			t.Fatalf("b may still come, and a has %s lead", got)
@@ -132,7 +132,7 @@ func TestANodeLeadsWithoutThoseThatAreDown(t *testing.T) {
 	})
 }
 
-// When a node is lost the others wait for each other's steps, whichever of them finds out first.
+// When a node is lost, the others wait for each other's transactions, whichever of them notices first.
 func TestLostNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := nodes("a", "b", "c")
@@ -164,7 +164,7 @@ func TestLostNodes(t *testing.T) {
 	})
 }
 
-// Nodes that do not speak of this lead at once, and have this node lead, which must not think otherwise.
+// Nodes without the protocol are active at once and treat this node as active, so it must do the same.
 func TestOlderNodesLeadAtOnce(t *testing.T) {
 	a := nodes("a")["a"]
 	a.Up("old")

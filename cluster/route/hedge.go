@@ -10,25 +10,25 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// hedge brings commands that still wait, and may run twice, to the next node of their lists. A command that runs here is not
-// among them: it works on the client's own buffers, which are reused as soon as it is settled.
-func (g *gathering) hedge() {
+// hedge sends the pending commands that may run twice to the next node of their preference lists. A command that runs
+// locally is never hedged: it uses the client's buffers, which are reused as soon as it is settled.
+func (g *dispatch) hedge() {
 	g.mu.Lock()
 	waited := time.Since(g.begun)
-	g.suspect(waited / 2) // the last was sent a little later
+	g.suspect(waited / 2) // the last attempt was sent a little later
 	if g.releaseAll() {
 		g.mu.Unlock()
 		g.finish()
 		return
 	}
-	late, later := g.late(waited)
-	if wait := arrivalOf(late); !g.patient && wait > g.delay {
-		g.patient = true
+	late, later := g.overdue(waited)
+	if wait := arrivalOf(late); !g.extended && wait > g.delay {
+		g.extended = true
 		g.timer.Reset(wait)
 		g.mu.Unlock()
 		return
 	}
-	if wait := g.flows(late, waited); wait > 0 {
+	if wait := g.transferWait(late, waited); wait > 0 {
 		g.timer.Reset(wait)
 		g.mu.Unlock()
 		return
@@ -43,19 +43,19 @@ func (g *gathering) hedge() {
 	case len(attempts) > 0:
 		g.timer.Reset(g.delay)
 	case later:
-		g.timer.Reset(max(g.delay, g.writesAfter()/writeLooks))
+		g.timer.Reset(max(g.delay, g.writeFailoverDelay()/writeProbes))
 	}
 	g.mu.Unlock()
 	g.send(attempts)
 }
 
-// writeLooks is how often a coordinator is asked for a sign of life before a write moves on from it.
-const writeLooks = 4
+// writeProbes is how often a coordinator is probed before a write fails over from it.
+const writeProbes = 4
 
-// awaited reports whether a node that is not silent may still run the errand. mu is held.
-func (g *gathering) awaited(e *errand) bool {
+// awaited reports whether a responsive node may still run the command. mu must be held.
+func (g *dispatch) awaited(e *routed) bool {
 	for i, id := range e.tried {
-		if e.away&(1<<i) == 0 {
+		if e.pending&(1<<i) == 0 {
 			continue
 		}
 		if id == g.router.peers.Self {
@@ -68,36 +68,36 @@ func (g *gathering) awaited(e *errand) bool {
 	return false
 }
 
-// release settles an errand that has its reply, unless it is a write that another node may still run: what that does could else undo what
-// the client writes next. mu is held.
-func (g *gathering) release(e *errand) {
+// release settles a command that has its reply, unless it is a write that another node may still run: that run could
+// undo the client's next write. mu must be held.
+func (g *dispatch) release(e *routed) {
 	switch {
 	case e.settled || !e.replied:
 	case g.timer != nil && mayRunTwice(e.command) && g.awaited(e):
 		g.timer.Reset(g.delay)
-	case e.outrun && !mutant.LeavesAttempts:
+	case e.hasLaterAttempt && !mutant.LeavesAttempts:
 		g.close(e)
 	default:
 		g.settle(e, nil)
 	}
 }
 
-// shared reports whether a write was acknowledged by more stores than that of its coordinator. Another may have yet to reach the others, which
-// must take it.
-func (g *gathering) shared(c *coordinator.Command) bool {
+// shared reports whether a write needs more stores than its coordinator's. A write with W=1 may not have reached the
+// other replicas yet, so they must not be told to reject it.
+func (g *dispatch) shared(c *coordinator.Command) bool {
 	return c.Quorum.Or(g.router.peers.Settings().Quorum).W > 1
 }
 
-// close has no later attempt at an errand take effect, and then releases it. An attempt that changed nothing has left no mark at other stores, so these
-// could not tell the holder of the later one. mu is held.
-func (g *gathering) close(e *errand) {
+// close fences the later attempts of a command and then releases it. This is needed because an attempt that changed
+// nothing leaves no request id at other stores, so they would accept a later one. mu must be held.
+func (g *dispatch) close(e *routed) {
 	if e.closing {
 		return
 	}
 	e.closing = true
 	g.router.coordinator.Abandon(e.copyCommand(), func() {
 		g.mu.Lock()
-		e.outrun = false
+		e.hasLaterAttempt = false
 		over := g.releaseAll()
 		g.mu.Unlock()
 		if over {
@@ -106,47 +106,49 @@ func (g *gathering) close(e *errand) {
 	})
 }
 
-// releaseAll releases what waits only for nodes that have become silent. It reports whether nothing is left to do. mu is held.
-func (g *gathering) releaseAll() bool {
+// releaseAll releases the commands that wait only for unresponsive nodes. It reports whether that completed the batch.
+// mu must be held.
+func (g *dispatch) releaseAll() bool {
 	before := g.open
-	for i := range g.errands {
-		g.release(&g.errands[i])
+	for i := range g.items {
+		g.release(&g.items[i])
 	}
 	return before > 0 && g.open == 0
 }
 
-// flows is how long to wait before large commands are looked at again, 0 when they are late: their coordinator has as long to send on
-// what it has got as that took. It is called with mu held.
-func (g *gathering) flows(late []*errand, waited time.Duration) time.Duration {
+// transferWait returns how much longer to wait for large commands, or 0 if they are overdue. Their coordinator gets
+// time to replicate them in proportion to the time that sending took. mu must be held.
+func (g *dispatch) transferWait(late []*routed, waited time.Duration) time.Duration {
 	wait := arrivalOf(late)
 	if wait == 0 {
 		return 0
 	}
-	if slices.ContainsFunc(late, func(e *errand) bool { return g.router.peers.Sending(string(e.tried[len(e.tried)-1])) }) {
-		g.flowed = waited
+	sending := func(e *routed) bool { return g.router.peers.Sending(string(e.tried[len(e.tried)-1])) }
+	if slices.ContainsFunc(late, sending) {
+		g.sendingFor = waited
 		return max(g.delay, g.router.peers.Settings().HedgeDelay)
 	}
-	return max(0, 3*max(g.flowed, wait)-waited)
+	return max(0, 3*max(g.sendingFor, wait)-waited)
 }
 
-// late are the errands that are to be sent to the next node after a while without an answer, in their order; later says that
-// there will be more. It is called with mu held.
-func (g *gathering) late(waited time.Duration) (late []*errand, later bool) {
+// overdue returns, in order, the commands to send to the next node now. later reports that more may become overdue. mu
+// must be held.
+func (g *dispatch) overdue(waited time.Duration) (late []*routed, later bool) {
 	bound, writing := map[object.Slot]bool{}, map[object.Slot]bool{}
-	for i := range g.errands {
-		if e := &g.errands[i]; !e.settled && !e.replied {
+	for i := range g.items {
+		if e := &g.items[i]; !e.settled && !e.replied {
 			slot := e.command.Slot
-			bound[slot] = bound[slot] || e.here || !movable(e.command)
+			bound[slot] = bound[slot] || e.local || !movable(e.command)
 			writing[slot] = writing[slot] || e.command.Mode&coordinator.Write != 0
 		}
 	}
-	for i := range g.errands {
-		e := &g.errands[i]
+	for i := range g.items {
+		e := &g.items[i]
 		switch {
-		case e.settled || e.replied || e.away == 0:
+		case e.settled || e.replied || e.pending == 0:
 		case bound[e.command.Slot]:
-			later = later || waited < g.writesAfter() // to suspect the node once more
-		case writing[e.command.Slot] && (waited < g.writesAfter() || g.awaited(e)):
+			later = later || waited < g.writeFailoverDelay() // to check the node once more
+		case writing[e.command.Slot] && (waited < g.writeFailoverDelay() || g.awaited(e)):
 			g.router.peers.Probe(string(e.tried[len(e.tried)-1]), coordinator.KindProbe)
 			later = true
 		default:
@@ -157,14 +159,15 @@ func (g *gathering) late(waited time.Duration) (late []*errand, later bool) {
 }
 
 const (
-	// leastArgument is what an argument of a command of very many counts as, in bytes, if they are shorter: to make an element of it takes as
-	// long as to carry so many.
-	leastArgument = 64
-	// fewArguments are those of commands that take no longer than others, however many are sent together.
+	// minArgumentBytes is the least that an argument counts as in a command with very many: turning it into an element
+	// takes as long as transferring that many bytes.
+	minArgumentBytes = 64
+	// fewArguments is the number of arguments up to which a command gets no extra time, however many commands are sent
+	// together.
 	fewArguments = 1000
 )
 
-// arrival is how long commands may be on their way. Sending large ones again while they still are would make it longer.
+// arrival estimates how long commands take to transfer. Hedging large ones sooner would only slow them down.
 func arrival(commands []*coordinator.Command) time.Duration {
 	bytes := 0
 	for _, c := range commands {
@@ -172,15 +175,15 @@ func arrival(commands []*coordinator.Command) time.Duration {
 		for _, arg := range c.Args {
 			size += len(arg)
 		}
-		bytes += max(size, leastArgument*(len(c.Args)-fewArguments))
+		bytes += max(size, minArgumentBytes*(len(c.Args)-fewArguments))
 	}
 	return transport.Arrival(bytes)
 }
 
-// arrivalOf is arrival of the commands of errands. The lock is held: they are the client's, and gone when they are settled.
-func arrivalOf(errands []*errand) time.Duration {
-	commands := make([]*coordinator.Command, len(errands))
-	for i, e := range errands {
+// arrivalOf is arrival for routed commands. mu must be held: the commands belong to the client once they are settled.
+func arrivalOf(items []*routed) time.Duration {
+	commands := make([]*coordinator.Command, len(items))
+	for i, e := range items {
 		commands[i] = e.command
 	}
 	return arrival(commands)

@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// TestArrival says for which commands their coordinator is given time beyond what it usually takes. Half a million short members are as
-// much work as tens of megabytes: taken for late, they would be sent to the next node while the first is still at them, and again.
+// TestArrival checks which commands get extra time. Half a million short members are as much work as tens of megabytes:
+// without extra time they would be hedged repeatedly while the first node is still working.
 func TestArrival(t *testing.T) {
 	command := func(n int, arg string) []*coordinator.Command {
 		c := &coordinator.Command{}
@@ -24,8 +24,8 @@ func TestArrival(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		commands []*coordinator.Command
-		least    time.Duration
-		most     time.Duration
+		atLeast  time.Duration
+		atMost   time.Duration
 	}{
 		{"a short one", command(3, "k"), 0, 0},
 		{"a few hundred fields", command(800, "field"), 0, 0},
@@ -33,8 +33,8 @@ func TestArrival(t *testing.T) {
 		{"a large value", command(1, value), transport.Arrival(len(value)), transport.Arrival(len(value))},
 		{"half a million members", command(500_000, "member"), 3 * time.Second, 10 * time.Second},
 	} {
-		if got := arrival(test.commands); got < test.least || got > test.most {
-			t.Errorf("%s: %s, want %s to %s", test.name, got, test.least, test.most)
+		if got := arrival(test.commands); got < test.atLeast || got > test.atMost {
+			t.Errorf("%s: %s, want %s to %s", test.name, got, test.atLeast, test.atMost)
 		}
 	}
 }

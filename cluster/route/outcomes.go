@@ -7,29 +7,29 @@ import (
 	"github.com/kindredkv/kindred/cluster/dedup"
 )
 
-// outcomes take what another node answers of some commands, until the attempt is settled. They are used again, with the room of their replies.
+// outcomes holds a decoded response until its attempt is settled. It is pooled, along with its reply buffers.
 type outcomes struct{ commands []*coordinator.Command }
 
 const (
-	// keptOutcomes and keptReply bound what is kept for the next answer: commands, and bytes for the reply of each.
+	// keptOutcomes and keptReply bound what is pooled: the number of commands, and the reply capacity of each.
 	keptOutcomes = 256
 	keptReply    = 1 << 10
 )
 
-var spareOutcomes = sync.Pool{New: func() any { return &outcomes{} }}
+var outcomesPool = sync.Pool{New: func() any { return &outcomes{} }}
 
-// take returns a command for each mark, with nothing else.
-func (o *outcomes) take(marks []dedup.Mark) []*coordinator.Command {
-	for len(o.commands) < len(marks) {
+// take returns one empty command for each request id.
+func (o *outcomes) take(reqIDs []dedup.RequestID) []*coordinator.Command {
+	for len(o.commands) < len(reqIDs) {
 		o.commands = append(o.commands, &coordinator.Command{})
 	}
-	for i, mark := range marks {
-		o.commands[i].Mark = mark
+	for i, reqID := range reqIDs {
+		o.commands[i].RequestID = reqID
 	}
-	return o.commands[:len(marks)]
+	return o.commands[:len(reqIDs)]
 }
 
-// clear ends the use of the first n commands.
+// clear resets the first n commands.
 func (o *outcomes) clear(n int) {
 	if len(o.commands) > keptOutcomes {
 		o.commands = nil

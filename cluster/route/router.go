@@ -1,5 +1,8 @@
-// Package route brings commands to their coordinators: the first node of the preference list of each slot that can be reached, and the next
-// when that one is late or lost.
+// Package route sends commands to their coordinators: the first reachable node of each slot's preference list, or the
+// next one if that is slow or lost.
+//
+// Start reading at Router.Execute. dispatch.go and attempt.go track a batch that involves other nodes, hedge.go decides
+// when to try the next node, and handover.go moves slots between coordinators when nodes come and go.
 package route
 
 import (
@@ -15,25 +18,25 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Options are the parts of a Router.
+// Options are the dependencies of a Router.
 type Options struct {
 	Peers       *peers.Peers
 	Store       *engine.Store
 	Coordinator *coordinator.Coordinator
 }
 
-// Router sends commands to their coordinators, this node among them. Its methods may be called from any goroutine.
+// Router sends commands to their coordinators, which may be this node. It is safe for concurrent use.
 type Router struct {
-	// Forwarded counts commands that were sent to another node, Failovers those that the next of their list took over.
+	// Forwarded counts commands sent to another node, and Failovers those hedged to the next node of their list.
 	Forwarded, Failovers atomic.Uint64
 
 	peers       *peers.Peers
 	store       *engine.Store
 	coordinator *coordinator.Coordinator
-	origin      uint64        // the number of this process in the marks of commands
-	marked      atomic.Uint64 // counts them
-	far         atomic.Int32  // batches that are not to have near reads
-	detours     detours
+	origin      uint64        // identifies this process in request ids
+	lastID      atomic.Uint64 // the latest request number
+	backoff     atomic.Int32  // remaining batches without follower reads
+	reroutes    reroutes
 }
 
 // New returns a Router.
@@ -44,14 +47,16 @@ func New(o Options) *Router {
 // Execute runs each command at the coordinator of its slot: the first node of its preference list that can be
 // reached. It returns true when all are done; otherwise done is called once, later, from another goroutine.
 func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
-	table, bear := r.peers.Ring(), r.Bearable(batch)
-	others := r.store.Short() || r.coordinator.Holds() // may have to take over
+	table, maxSilence := r.peers.Ring(), r.MaxSilence(batch)
+	others := r.store.Short() || r.coordinator.MayBlock() // another node may have to take over
 	for _, c := range batch {
-		if id, _ := r.CoordinatorOf(table, c, nil, bear); id != r.peers.Self || others {
-			if !others && !slices.ContainsFunc(batch, writes) && r.chooseNear(table, batch) {
-				return r.executeNear(batch, done)
+		if id, _ := r.CoordinatorOf(table, c, nil, maxSilence); id != r.peers.Self || others {
+			if !others && !slices.ContainsFunc(batch, writes) {
+				if chosen := r.chooseFollowerReads(table, batch); chosen {
+					return r.executeFollowerReads(batch, done)
+				}
 			}
-			return r.gather(table, batch, bear, done)
+			return r.dispatch(table, batch, maxSilence, done)
 		}
 		if len(table.Nodes()) == 1 {
 			break // all slots have the same coordinator
@@ -60,33 +65,38 @@ func (r *Router) Execute(batch []*coordinator.Command, done func()) bool {
 	return r.coordinator.Execute(batch, done)
 }
 
-// gather is Execute for commands that other nodes may have to run.
-func (r *Router) gather(table *ring.Table, batch []*coordinator.Command, bear time.Duration, done func()) bool {
-	g := &gathering{router: r, done: done, bear: bear, errands: make([]errand, len(batch)), phase: r.coordinator.Underway.Begin()}
-	for i := range g.errands {
-		g.errands[i].command = batch[i]
+// dispatch is Execute for commands that other nodes may have to run.
+func (r *Router) dispatch(table *ring.Table, batch []*coordinator.Command, maxSilence time.Duration, done func()) bool {
+	g := &dispatch{
+		router: r, done: done, maxSilence: maxSilence, items: make([]routed, len(batch)),
+		phase: r.coordinator.InFlight.Begin(),
+	}
+	for i := range g.items {
+		g.items[i].command = batch[i]
 	}
 	return g.start(table)
 }
 
 func writes(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 }
 
-// Bearable is for how long at most a node may be silent to be still the first that is asked to coordinate commands. Reads may go to any
-// replica. Writes go elsewhere only when others have been late by nearly all their patience: a slot with two coordinators can get
-// siblings.
-func (r *Router) Bearable(batch []*coordinator.Command) time.Duration {
+// MaxSilence returns how long a node may be unresponsive before a batch goes to the next one first. Reads may go to any
+// replica. Writes bypass a node only after nearly the whole failover delay, because two coordinators for one slot can
+// create siblings.
+func (r *Router) MaxSilence(batch []*coordinator.Command) time.Duration {
 	if slices.ContainsFunc(batch, writes) {
 		return (peers.WritePatience - 1) * r.peers.Settings().HedgeDelay
 	}
 	return 0
 }
 
-// CoordinatorOf is the first node of the preference list of the command's slot that can be reached and is not among those tried;
-// empty when there is none, or as many have been tried as is enough. A fallback stands in only when no primary is left, and
-// the command is not strict.
-func (r *Router) CoordinatorOf(table *ring.Table, c *coordinator.Command, tried []ring.NodeID, bear time.Duration) (id ring.NodeID, standIn bool) {
+// CoordinatorOf returns the first reachable node of the command's preference list that is not in tried, or "" if there
+// is none or enough have been tried. A fallback is chosen only if no primary is left and the quorum is sloppy.
+func (r *Router) CoordinatorOf(
+	table *ring.Table, c *coordinator.Command, tried []ring.NodeID, maxSilence time.Duration,
+) (id ring.NodeID, fallback bool) {
 	primaries := table.Primaries(c.Slot)
-	if id = r.peers.FirstOf(primaries, tried, bear); id != "" {
+	id = r.peers.FirstOf(primaries, tried, maxSilence)
+	if id != "" {
 		if id != primaries[0] {
 			r.noteRoute(table, c.Slot, id)
 		}
@@ -95,6 +105,6 @@ func (r *Router) CoordinatorOf(table *ring.Table, c *coordinator.Command, tried 
 	if c.Quorum.Or(r.peers.Settings().Quorum).Strict == quorum.Strict || len(tried) >= 2*len(primaries) {
 		return "", false
 	}
-	id = r.peers.FirstOf(table.Fallbacks(c.Slot), tried, bear)
+	id = r.peers.FirstOf(table.Fallbacks(c.Slot), tried, maxSilence)
 	return id, id != ""
 }

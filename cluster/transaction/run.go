@@ -10,16 +10,16 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// run is a body on its way through the coordinator, with one part for each slot and database of a step's keys.
+// run is one execution of a transaction by the coordinator, with one part per slot and database.
 type run struct {
-	step    *Step
+	txn     *Txn
 	body    engine.Body
-	refused error // why the body was, the last time: a step without keys has no part that could tell
+	refused error // why the last run aborted: a transaction without keys has no part to report that
 	parts   []*coordinator.Command
 	done    func()
-	later   func() // ends the run and calls done; made once
+	later   func() // endLater, bound once
 
-	// The memory of the parts.
+	// Memory for the parts.
 	lists    mem.Arena[*coordinator.Command]
 	commands mem.Arena[coordinator.Command]
 	keys     mem.Arena[object.Key]
@@ -27,23 +27,23 @@ type run struct {
 	names    mem.Arena[byte]
 }
 
-// run runs a body on the keys of a step. It returns true when that is over, like Start.
-func (r *Runner) run(s *Step, body engine.Body, done func()) bool {
+// run executes body on the keys of a transaction. Its result and done are as in Start.
+func (r *Runner) run(s *Txn, body engine.Body, done func()) bool {
 	if s.run == nil {
 		s.run = &run{}
 		s.run.later = s.run.endLater
 	}
 	u := s.run
-	u.step, u.body, u.done = s, body, done
+	u.txn, u.body, u.done = s, body, done
 	u.divide()
-	if !r.Coordinator.Together(u.parts, u, u.later) {
+	if !r.Coordinator.ExecuteTxn(u.parts, u, u.later) {
 		return false
 	}
 	u.end()
 	return true
 }
 
-// Run runs the body.
+// Run implements engine.Body.
 func (u *run) Run(access *engine.Access) {
 	u.body.Run(access)
 	u.refused = access.Refused()
@@ -55,9 +55,9 @@ func (u *run) endLater() {
 	done()
 }
 
-// end gives the step its outcome.
+// end sets the transaction's outcome.
 func (u *run) end() {
-	s := u.step
+	s := u.txn
 	s.Err = nil
 	if len(u.parts) == 0 {
 		s.Err = u.refused
@@ -73,29 +73,31 @@ func (u *run) end() {
 	u.keys.Clear()
 	u.args.Clear()
 	u.names.Clear()
-	if s.Happened != nil && (s.Err == nil || errors.Is(s.Err, coordinator.ErrNoQuorum) || errors.Is(s.Err, coordinator.ErrIndeterminate)) {
+	if s.Happened != nil &&
+		(s.Err == nil || errors.Is(s.Err, coordinator.ErrNoQuorum) || errors.Is(s.Err, coordinator.ErrIndeterminate)) {
 		s.Happened()
 	}
 }
 
-// neverRan reports whether an error says that nothing was done.
+// neverRan reports whether an error guarantees that nothing was done.
 func neverRan(err error) bool {
-	return errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrNotReplica) || errors.Is(err, coordinator.ErrClosed)
+	return errors.Is(err, coordinator.ErrClusterDown) || errors.Is(err, coordinator.ErrNotReplica) ||
+		errors.Is(err, coordinator.ErrClosed)
 }
 
-// fewKeys is how many keys of a step are looked through for one of the same part.
+// fewKeys is the number of keys up to which parts are found by linear search.
 const fewKeys = 32
 
-// part is what the keys of a part have in common.
+// part identifies a part of a transaction.
 type part struct {
 	slot object.Slot
 	db   uint8
 }
 
-// divide makes a command of the keys of each slot and database.
+// divide builds one command for the keys of each slot and database.
 func (u *run) divide() {
-	keys := u.step.Keys
-	var at map[part]*coordinator.Command // the parts, where keys may be of many
+	keys := u.txn.Keys
+	var at map[part]*coordinator.Command // index of the parts; nil for few keys
 	if len(keys) > fewKeys {
 		at = make(map[part]*coordinator.Command, len(keys))
 	}
@@ -114,21 +116,25 @@ func (u *run) divide() {
 	}
 }
 
-// commandOf finds the command of a part, or adds one without keys.
+// commandOf returns the command of a part, adding an empty one if needed.
 func (u *run) commandOf(p part, at map[part]*coordinator.Command) *coordinator.Command {
 	if at == nil {
-		if i := slices.IndexFunc(u.parts, func(c *coordinator.Command) bool { return c.Slot == p.slot && c.DB == p.db }); i >= 0 {
+		i := slices.IndexFunc(u.parts, func(c *coordinator.Command) bool { return c.Slot == p.slot && c.DB == p.db })
+		if i >= 0 {
 			return u.parts[i]
 		}
 	} else if c := at[p]; c != nil {
 		return c
 	}
 	c := u.commands.New()
-	c.Slot, c.DB, c.Mode, c.Quorum, c.By, c.Step, c.LastKey = p.slot, p.db, coordinator.Read, u.step.Quorum, u.step.By, 1, -1
-	if !u.step.ReadOnly {
+	c.Slot, c.DB, c.Mode = p.slot, p.db, coordinator.Read
+	c.Quorum, c.By = u.txn.Quorum, u.txn.By
+	c.Step, c.LastKey = 1, -1
+	if !u.txn.ReadOnly {
 		c.Mode |= coordinator.Write
 	}
-	if u.parts = append(u.parts, c); at != nil {
+	u.parts = append(u.parts, c)
+	if at != nil {
 		at[p] = c
 	}
 	return c

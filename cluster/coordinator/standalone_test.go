@@ -17,10 +17,10 @@ func (then pushing) Run(access *engine.Access, c *Command) {
 	then()
 }
 
-// A node joins while a command runs in a store that is still sole. The change has no delta, and the node that joins is
-// filled with it.
-func TestTheChangeOfASoleStoreIsNotSent(t *testing.T) {
-	c := alone(t)
+// A node joins while a command runs in a store that is still standalone. The change has no delta, and the joining node
+// gets it by bootstrap.
+func TestTheChangeOfAStandaloneStoreIsNotSent(t *testing.T) {
+	c := standalone(t)
 	c.Store.SetSole(true)
 	key, _, _ := sampleChange()
 	both := ring.Build([]ring.Node{{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}}, 16, 3)

@@ -41,7 +41,7 @@ func (p answeringPeers) CallParts(
 
 // setAmong has a node of three run an attempt at a SET. It reports whether the node has reserved the command.
 func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byte) (reserved bool, err error) {
-	c := alone(t)
+	c := standalone(t)
 	nodes := []ring.Node{
 		{ID: c.Self, State: ring.Member}, {ID: otherNode, State: ring.Member}, {ID: thirdNode, State: ring.Member},
 	}
@@ -50,11 +50,11 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 	c.Ring, c.Peers = func() *ring.Table { return table }, peers
 	key, _, _ := sampleChange()
 	command := &Command{
-		Mark: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
+		RequestID: sampleMark, Args: [][]byte{[]byte("set"), []byte(key.Name), []byte("new")}, FirstKey: 1, LastKey: 1,
 		Step: 1, Slot: key.Slot(), DB: key.DB,
 		Mode: Write, Quorum: quorum.Choice{R: 1, W: 2},
 	}
-	command.Mark.Attempt = attempt
+	command.RequestID.Attempt = attempt
 	done := make(chan struct{})
 	if !c.Execute([]*Command{command}, func() { close(done) }) {
 		<-done
@@ -66,12 +66,13 @@ func setAmong(t *testing.T, attempt uint8, answers map[ring.NodeID]map[uint8]byt
 	return peers.reserved.Load(), command.Err
 }
 
-// One replica does not answer. It may hold an effect that the other has taken back, so the command must not run again.
-func TestAnEffectThatIsTakenBackMayBeElsewhere(t *testing.T) {
-	for answer, want := range map[dedup.Answer]error{dedup.Free: nil, dedup.Undone: ErrNoQuorum} {
+// One replica does not respond. It may hold an effect that the other has rolled back, so the command must not run
+// again.
+func TestARolledBackEffectMayBeElsewhere(t *testing.T) {
+	for answer, want := range map[dedup.Response]error{dedup.Free: nil, dedup.RolledBack: ErrNoQuorum} {
 		synctest.Test(t, func(t *testing.T) {
 			_, err := setAmong(t, 1,
-				map[ring.NodeID]map[uint8]byte{otherNode: {KindClaim: byte(answer), KindReplicate: replicaHas}})
+				map[ring.NodeID]map[uint8]byte{otherNode: {KindPrepare: byte(answer), KindReplicate: replicaHas}})
 			if !errors.Is(err, want) {
 				t.Errorf("answer %d: %v, want %v", answer, err, want)
 			}
@@ -79,8 +80,8 @@ func TestAnEffectThatIsTakenBackMayBeElsewhere(t *testing.T) {
 	}
 }
 
-// Repair brings a change without its mark. So a coordinator that keeps a change which no replica took reserves the
-// command.
+// Repair sends a change without its request id. So a coordinator that keeps a change which no replica accepted reserves
+// the command.
 func TestAChangeThatStaysIsReserved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reserved, err := setAmong(t, 0, map[ring.NodeID]map[uint8]byte{otherNode: {KindReserve: byte(dedup.Free)}})

@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// Whoever waits is called when all is over that began before, whatever begins meanwhile.
-func TestUnderwayWaitsForWhatHasBegun(t *testing.T) {
-	var u Underway
+// A waiter is called when the earlier operations have ended, whatever begins meanwhile.
+func TestInFlightWaitsForEarlierOperations(t *testing.T) {
+	var u InFlight
 	var called []string
-	wait := func(name string) { u.Over(func() { called = append(called, name) }) }
+	wait := func(name string) { u.AfterCurrent(func() { called = append(called, name) }) }
 	wait("nothing")
 	if len(called) != 1 {
 		t.Fatalf("nothing was under way, and %q were called", called)
@@ -35,9 +35,9 @@ func TestUnderwayWaitsForWhatHasBegun(t *testing.T) {
 	u.End(third)
 }
 
-// All who wait are called, however many begin and end at once, and none too early.
-func TestUnderwayAmongMany(t *testing.T) {
-	var u Underway
+// Every waiter is called, and none too early, however many operations begin and end concurrently.
+func TestInFlightConcurrently(t *testing.T) {
+	var u InFlight
 	var began, ended [4]atomic.Int64
 	var waiting, all sync.WaitGroup
 	for i := range began {
@@ -54,7 +54,7 @@ func TestUnderwayAmongMany(t *testing.T) {
 						}
 					}
 					waiting.Add(1)
-					u.Over(func() {
+					u.AfterCurrent(func() {
 						for j := range ended {
 							if got := ended[j].Load(); got < before[j] {
 								t.Errorf("%d of %d were over", got, before[j])

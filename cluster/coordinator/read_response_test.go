@@ -40,7 +40,7 @@ func TestLargeObjectsAreAnsweredByTheirContext(t *testing.T) {
 	c := newCaller(t)
 	for size, form := range map[int]byte{10: digestDiffer, 100 << 10: digestSeen} {
 		key := object.Key{Name: "k"}
-		own := c.served.write(writing{key, size})
+		own := c.replicaWork.write(writing{key, size})
 		reply := make(chan transport.Reply, 1)
 		c.Call("served", KindDigest, appendDigestItem(nil, key, 77), time.Minute,
 			func(r transport.Reply) { reply <- r })
@@ -70,9 +70,9 @@ func (p *fetches) CallParts(_ string, kind uint8, _ uint64, _ [][]byte, _ time.D
 	}
 }
 
-// What a replica answers about a large object is fetched only when it is news. Where it lacks something it is sent
-// that, unless the reason may be that writes are on their way.
-func TestOnlyNewsIsFetched(t *testing.T) {
+// A large object is fetched only if the replica has unseen changes. A replica that misses changes is sent them, unless
+// they may be in flight.
+func TestOnlyUnseenChangesAreFetched(t *testing.T) {
 	for _, test := range []struct {
 		name                     string
 		seen                     func(before, own causal.Context) causal.Context
@@ -88,7 +88,7 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			peers := &fetches{}
-			c := alone(t)
+			c := standalone(t)
 			c.Peers = peers
 			key := object.Key{Name: "k"}
 			before := c.write(writing{key, 100 << 10})
@@ -98,7 +98,7 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 			}
 			ran := false
 			b := c.newBatch(1, func() { ran = true })
-			b.asking, b.open = true, 1
+			b.reading, b.open = true, 1
 			b.state.Store(batchWaiting)
 			b.ref(1)
 			o := &b.ops[0]
@@ -109,7 +109,7 @@ func TestOnlyNewsIsFetched(t *testing.T) {
 			o.choice.R, o.read.consults = 2, true
 			o.Slot, o.Body = key.Slot(), o
 			o.tally.Asked()
-			q := &question{b: b, peer: ownerA, ring: c.Ring().Version(), items: []questionItem{{op: o, key: key}}}
+			q := &readRequest{b: b, peer: ownerA, ring: c.Ring().Version(), items: []readItem{{op: o, key: key}}}
 			payload := wire.AppendBytes([]byte{digestSeen},
 				causal.AppendContext(nil, test.seen(before.Context, own.Context)))
 			q.received(readerOf(payload), nil)
@@ -128,13 +128,13 @@ func FuzzDecodeFetched(f *testing.F) {
 	f.Add(byte(digestDiffer), object.Append(nil, o))
 	f.Add(byte(digestDeltas), appendDeltas(nil, [][]byte{object.AppendDelta(nil, delta)}, true))
 	f.Add(byte(digestSeen), []byte{0})
-	c := alone(f)
+	c := standalone(f)
 	f.Fuzz(func(t *testing.T, how byte, b []byte) {
 		changes, more, err := decodeFetched(how, b)
 		if err != nil {
 			return
 		}
-		if len(changes) == 0 || how == digestDiffer && (more || len(changes) != 1) {
+		if len(changes) == 0 || (how == digestDiffer && (more || len(changes) != 1)) {
 			t.Fatalf("%d changes, and more: %v", len(changes), more)
 		}
 		key := object.Key{Name: "k"}

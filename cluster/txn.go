@@ -11,15 +11,16 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Step is a body that works on several keys at once: see package transact.
-type Step = transaction.Step
+// Txn is a transaction on several keys: see package transaction.
+type Step = transaction.Txn
 
-// Together runs a step on keys of any slots. It returns true when that is over; otherwise done is called once, later, from another goroutine.
+// RunTxn runs a transaction on keys of any slots. It returns true if it has finished; otherwise done is called once,
+// later, from another goroutine.
 func (n *Node) Together(ctx context.Context, s *Step, done func()) bool {
-	return n.steps.Start(ctx, s, done)
+	return n.txns.Start(ctx, s, done)
 }
 
-// Steps reports whether the coordinator of a slot understands transactions.
+// SupportsTxns reports whether the coordinator of a slot understands transactions.
 func (n *Node) Steps(slot object.Slot) bool {
 	if n.peers.Alone() {
 		return true
@@ -28,13 +29,14 @@ func (n *Node) Steps(slot object.Slot) bool {
 	return id == "" || id == n.peers.Self || n.peers.SpeaksV20(string(id))
 }
 
-func (n *Node) newSteps() *transaction.Runner {
+func (n *Node) newTxnRunner() *transaction.Runner {
 	return &transaction.Runner{Options: transaction.Options{
-		Self: n.peers.Self, Coordinator: n.coordinator, Alone: n.peers.Alone, Now: n.now,
+		Self: n.peers.Self, Coordinator: n.coordinator, Standalone: n.peers.Alone, Now: n.now,
 		Timeout: func() time.Duration { return n.peers.Settings().Timeout },
-		Leader: func(slot object.Slot) (ring.NodeID, bool) {
+		CoordinatorOf: func(slot object.Slot) (ring.NodeID, bool) {
 			table := n.peers.Ring()
-			id, _ := n.router.CoordinatorOf(table, &Command{Slot: slot, Mode: Write}, nil, n.router.Bearable([]*Command{{Mode: Write}}))
+			id, _ := n.router.CoordinatorOf(table, &Command{Slot: slot, Mode: Write}, nil,
+				n.router.MaxSilence([]*Command{{Mode: Write}}))
 			primaries := table.Primaries(slot)
 			return id, len(primaries) > 0 && primaries[0] == id
 		},
@@ -42,7 +44,7 @@ func (n *Node) newSteps() *transaction.Runner {
 			if !n.peers.SpeaksV20(string(id)) {
 				return false
 			}
-			n.peers.Call(string(id), coordinator.KindTurn, payload, timeout, done)
+			n.peers.Call(string(id), coordinator.KindLock, payload, timeout, done)
 			return true
 		},
 	}}

@@ -10,17 +10,18 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// The errors of errands.
+// Errors of forwarded requests.
 var (
-	// ErrNoErrands says that a node cannot run commands for this one.
-	ErrNoErrands = errors.New("the node cannot be asked from here: its version is older")
-	errRefused   = errors.New("this node runs no commands for others")
+	// ErrCannotForward means that the other node's version is too old to run forwarded requests.
+	ErrCannotForward = errors.New("the node cannot be asked from here: its version is older")
+	errRefused       = errors.New("this node runs no commands for others")
 )
 
 // maxUser bounds the name of a user, whose length takes one byte.
 const maxUser = 255
 
-// Errand has another node run commands of a user, and returns their replies. Both are in RESP. The other goes by its own rules for that user.
+// Forward runs commands on another node on behalf of a user and returns their replies, both in RESP. The other node
+// applies its own ACL rules for that user.
 func (n *Node) Errand(node, user string, commands []byte, timeout time.Duration) ([]byte, error) {
 	return n.send(node, transport.Version20, user, commands, timeout)
 }
@@ -32,26 +33,26 @@ func (n *Node) send(node string, version uint8, user string, commands []byte, ti
 	case !n.peers.Up(node):
 		return nil, peers.ErrAway
 	case !n.peers.Speaks(node, version):
-		return nil, ErrNoErrands
+		return nil, ErrCannotForward
 	}
 	payload := append(append([]byte{byte(len(user))}, user...), commands...)
 	return n.peers.Ask(ring.NodeID(node), peers.KindErrand, payload, timeout)
 }
 
-// NoErrand reports whether an error of Errand says that the other node has run nothing.
+// NotForwarded reports whether an error from Forward guarantees that the other node ran nothing.
 func NoErrand(err error) bool {
-	return errors.Is(err, ErrNoErrands) || errors.Is(err, peers.ErrAway) || errors.Is(err, transport.ErrNotSent)
+	return errors.Is(err, ErrCannotForward) || errors.Is(err, peers.ErrAway) || errors.Is(err, transport.ErrNotSent)
 }
 
-// serveErrand answers a peer.
-func (n *Node) serveErrand(request *transport.Request) ([]byte, error) {
+// serveForwarded runs a request that a peer has forwarded.
+func (n *Node) serveForwarded(request *transport.Request) ([]byte, error) {
 	p := request.Payload
 	switch {
-	case n.errand == nil:
+	case n.runForwarded == nil:
 		return nil, errRefused
 	case len(p) == 0 || len(p) < 1+int(p[0]):
 		return nil, coordinator.ErrMalformed
 	}
 	end := 1 + int(p[0])
-	return n.errand(string(p[1:end]), p[end:], request.Timeout-request.Age())
+	return n.runForwarded(string(p[1:end]), p[end:], request.Timeout-request.Age())
 }

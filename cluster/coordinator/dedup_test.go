@@ -1,0 +1,282 @@
+package coordinator
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/dedup"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+var sampleMark = dedup.RequestID{Origin: 7, Number: 300}
+
+// changeWithID is a replicate request with the change of an attempt at a command.
+func changeWithID(attempt uint8) []byte {
+	key, o, _ := sampleChange()
+	reqID := sampleMark
+	reqID.Attempt = attempt
+	var m message
+	m.change(key, effect{reqID: reqID, reply: []byte(":1\r\n")}, formObject, object.Append(nil, o))
+	return bytes.Join(m.parts(nil), nil)
+}
+
+// hintWithID is a request to keep that change.
+func hintWithID(attempt uint8) []byte {
+	key, o, _ := sampleChange()
+	reqID := sampleMark
+	reqID.Attempt = attempt
+	return joined(func(m *message) {
+		m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{reqID: reqID, reply: []byte(":1\r\n")})
+	})
+}
+
+// piggybacked is a replicate request of a command without a request id, whose object piggybacks attempt 0.
+func piggybacked(piggyback dedup.Piggyback) []byte {
+	key, o, _ := sampleChange()
+	return joined(func(m *message) { m.change(key, effect{piggyback: &piggyback}, formObject, object.Append(nil, o)) })
+}
+
+// piggybackedHint is a request to keep that object.
+func piggybackedHint(piggyback dedup.Piggyback) []byte {
+	key, o, _ := sampleChange()
+	return joined(func(m *message) {
+		m.hint(key, []ring.NodeID{ownerA}, object.Append(nil, o), effect{piggyback: &piggyback})
+	})
+}
+
+func claimOf(attempt uint8) []byte {
+	key, _, _ := sampleChange()
+	reqID := sampleMark
+	reqID.Attempt = attempt
+	return appendRequestID(wire.AppendKey(nil, key), reqID)
+}
+
+// TestAReplicaTakesOneAttempt checks that a replica's responses to two attempts depend on which arrives first.
+func TestAReplicaTakesOneAttempt(t *testing.T) {
+	held := wire.AppendBytes([]byte{byte(dedup.Held)}, []byte(":1\r\n"))
+	rider, told := dedup.Piggyback{Effects: []dedup.Effect{{ID: sampleMark, Reply: []byte(":1\r\n")}}},
+		dedup.Piggyback{After: sampleMark}
+	free := []byte{byte(dedup.Free)}
+	type txn struct {
+		kind uint8
+		b    []byte
+		want []byte
+	}
+	for name, steps := range map[string][]txn{
+		"the change arrives first": {
+			{KindReplicate, changeWithID(0), []byte{replicaHas}}, {KindPrepare, claimOf(1), held},
+			{KindReplicate, changeWithID(1), []byte{replicaSuperseded}},
+		},
+		"the claim arrives first": {
+			{KindPrepare, claimOf(1), []byte{byte(dedup.Free)}},
+			{KindReplicate, changeWithID(0), []byte{replicaSuperseded}},
+			{KindReplicate, changeWithID(1), []byte{replicaHas}},
+		},
+		"the change is to be kept for another": {
+			{KindHint, hintWithID(0), []byte{replicaHas}}, {KindPrepare, claimOf(1), held},
+			{KindHint, hintWithID(1), []byte{replicaSuperseded}},
+		},
+		"the change rides with another": {{KindReplicate, piggybacked(rider), []byte{replicaHas}},
+			{KindPrepare, claimOf(1), held}},
+		"it rides with a hint": {{KindHint, piggybackedHint(rider), []byte{replicaHas}},
+			{KindPrepare, claimOf(1), held}},
+		"it rides behind the claim": {{KindPrepare, claimOf(1), free}, {KindReplicate, piggybacked(rider),
+			[]byte{replicaRefuse}}, {KindHint, piggybackedHint(rider), []byte{replicaRefuse}}},
+		"the message with its mark is lost": {
+			{KindReplicate, piggybacked(told), []byte{replicaGap}},
+			{KindHint, piggybackedHint(told), []byte{replicaGap}},
+			{KindReplicate, changeWithID(0), []byte{replicaHas}},
+			{KindReplicate, piggybacked(told), []byte{replicaHas}},
+		},
+		"the command is reserved": {
+			{KindReserve, claimOf(0), free}, {KindPrepare, claimOf(1), []byte{byte(dedup.InDoubt)}},
+			{KindReplicate, changeWithID(1), []byte{replicaSuperseded}},
+			{KindReplicate, changeWithID(0), []byte{replicaHas}},
+		},
+		"it is reserved behind the claim": {{KindPrepare, claimOf(1), free},
+			{KindReserve, claimOf(0), []byte{byte(dedup.Later)}}},
+		"it is reserved behind an earlier attempt": {{KindReplicate, changeWithID(0), []byte{replicaHas}},
+			{KindReserve, claimOf(1), []byte{byte(dedup.Later)}}},
+		"it comes behind the claim": {
+			{KindPrepare, claimOf(1), []byte{byte(dedup.Free)}}, {KindHint, hintWithID(0), []byte{replicaSuperseded}},
+			{KindHint, hintWithID(1), []byte{replicaHas}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCaller(t)
+			for i, s := range steps {
+				if r := c.ask(t, s.kind, s.b); r.Status != StatusOK || !bytes.Equal(r.Payload, s.want) {
+					t.Errorf("step %d is answered %d %x, want %x", i, r.Status, r.Payload, s.want)
+				}
+			}
+		})
+	}
+}
+
+// TestARetryIsNotRunAgain checks that a coordinator holding the effect of an earlier attempt returns the recorded reply
+// and changes nothing.
+func TestARetryIsNotRunAgain(t *testing.T) {
+	c := newCaller(t)
+	run := func(attempt uint8) string {
+		command := sampleCommand()
+		command.RequestID = sampleMark
+		command.RequestID.Attempt = attempt
+		kind, payload := RunParts([]*Command{command}, 0, true)
+		r := c.ask(t, kind, bytes.Join(payload, nil))
+		if err := DecodeOutcomes(r.Payload, []*Command{command}, noPeers{}, ""); err != nil || command.Err != nil {
+			t.Fatalf("attempt %d: %v, %v", attempt, err, command.Err)
+		}
+		return string(command.Reply)
+	}
+	first := run(0)
+	before := c.content(t)
+	if again := run(1); again != first {
+		t.Errorf("the second attempt is answered %q, the first was %q", again, first)
+	}
+	if after := c.content(t); after != before {
+		t.Errorf("the second attempt changed %q to %q", before, after)
+	}
+}
+
+// TestAnEffectThatWasFoundOnce has a store report the effect of an earlier attempt and then stop responding. The
+// command must not run, because the local store may have part of the effect. Once it has all, it reports that.
+func TestAnEffectThatWasFoundOnce(t *testing.T) {
+	c := standalone(t)
+	settle := func(found bool) *Command {
+		command := sampleCommand()
+		command.Quorum.W = 1
+		command.RequestID = sampleMark.Next()
+		command.happened = found
+		done := make(chan struct{})
+		c.prepareUntil([]*Command{command}, func() { close(done) }, time.Now())
+		<-done
+		return command
+	}
+	if command := settle(true); !errors.Is(command.Err, ErrNoQuorum) || len(command.Reply) > 0 {
+		t.Errorf("it is answered %q, %v", command.Reply, command.Err)
+	}
+	item := &prepareItem{command: sampleCommand(), c: c, reply: []byte(":1\r\n")}
+	item.command.RequestID = sampleMark.Next()
+	c.replica.apply(&engine.Task{Slot: item.command.Slot, Body: adopted{item}})
+	if command := settle(false); command.Err != nil || string(command.Reply) != ":1\r\n" {
+		t.Errorf("with the effect here it is answered %q, %v", command.Reply, command.Err)
+	}
+}
+
+// TestKeysInDoubt checks that an overdue command's keys are blocked until it is resolved or the wait times out.
+func TestKeysInDoubt(t *testing.T) {
+	u := inDoubtSet{begun: time.Now()}
+	command := sampleCommand()
+	command.RequestID, command.Before = sampleMark, time.Now().Add(time.Hour)
+	ops := []op{{command: command, reqID: command.RequestID}}
+	key := command.Key(command.FirstKey)
+	d := trackInDoubt(&u, ops)
+	if u.blocked(key) {
+		t.Error("a command in time makes its key doubtful")
+	}
+	u.expire(d)
+	if !u.blocked(key) || u.blocked(object.Key{Name: "another"}) {
+		t.Errorf("doubts: its key %t, another %t", u.blocked(key), u.blocked(object.Key{Name: "another"}))
+	}
+	settled, late := make(chan bool, 1), make(chan bool, 1)
+	if !u.wait([]*Command{command}, time.Hour, func(over bool) { settled <- over }) {
+		t.Fatal("a command on the key does not wait")
+	}
+	if !u.wait([]*Command{command}, time.Millisecond, func(over bool) { late <- over }) {
+		t.Fatal("another does not")
+	}
+	if <-late {
+		t.Error("a command that has waited for as long as it may is told that the doubt is over")
+	}
+	u.end(d)
+	if !<-settled {
+		t.Error("a command is not told that the doubt is over")
+	}
+	if u.overdue() || trackInDoubt(&u, []op{{command: sampleCommand()}}) != nil {
+		t.Error("there is still a doubt")
+	}
+}
+
+// TestRollBack checks that a rollback discards the store's own changes, but never another store's.
+func TestRollBack(t *testing.T) {
+	c := newCaller(t)
+	key, theirs, _ := sampleChange()
+	c.ask(t, KindRun, appendRun([]*Command{sampleCommand()}))
+	own := sampleCommand().Key(sampleCommand().FirstKey)
+	rollBack := func(key object.Key, o *object.Object) bool {
+		r := &rollbackTask{key: key, reqID: sampleMark, theirs: o, rep: &c.replicaWork.replica}
+		r.Slot, r.Body = key.Slot(), r
+		done := make(chan struct{})
+		if !c.replicaWork.Store.Do([]*engine.Task{&r.Task}, func() { close(done) }) {
+			<-done
+		}
+		if r.Err != nil {
+			t.Fatal(r.Err)
+		}
+		return r.taken
+	}
+	if !rollBack(own, nil) {
+		t.Error("a change of its own is kept")
+	}
+	if got, err := c.replicaWork.Store.Get(own); got != nil || err != nil {
+		t.Errorf("the store holds %+v, %v", got, err)
+	}
+	c.ask(t, KindReplicate, appendReplicateItem(nil, key, object.Append(nil, theirs), nil))
+	if rollBack(key, nil) {
+		t.Error("a change of another store is given up")
+	}
+	if got, err := c.replicaWork.Store.Get(key); got == nil || err != nil {
+		t.Errorf("the store holds %+v, %v", got, err)
+	}
+}
+
+// FuzzServeRequestIDs sends arbitrary bytes as requests about commands with request ids.
+func FuzzServeRequestIDs(f *testing.F) {
+	command := sampleCommand()
+	command.RequestID = sampleMark
+	_, run := RunParts([]*Command{command, sampleCommand()}, time.Hour, true)
+	f.Add(uint8(0), bytes.Join(run, nil))
+	f.Add(uint8(1), claimOf(1))
+	f.Add(uint8(2), changeWithID(0))
+	f.Add(uint8(3), hintWithID(0))
+	f.Add(uint8(1), binary.AppendUvarint(nil, 1<<40))
+	piggyback := dedup.Piggyback{After: sampleMark, Effects: []dedup.Effect{{ID: sampleMark, Reply: []byte("+OK\r\n")}}}
+	f.Add(uint8(2), piggybacked(piggyback))
+	f.Add(uint8(3), piggybackedHint(piggyback))
+	f.Add(uint8(4), claimOf(0))
+	c := newCaller(f)
+	f.Fuzz(func(t *testing.T, kind uint8, b []byte) {
+		kinds := []uint8{KindRunWithIDs, KindPrepare, KindReplicate, KindHint, KindReserve}
+		if r := c.ask(t, kinds[int(kind)%len(kinds)], b); r.Status > StatusLate {
+			t.Errorf("the status is %d", r.Status)
+		}
+	})
+}
+
+// TestNothingOvertakesALateCommand checks that when a late write goes to another node, the client's later commands
+// follow it. A read that ran here would not see the write.
+func TestNothingOvertakesALateCommand(t *testing.T) {
+	c := standalone(t)
+	command := func(key string, mode Mode) *Command {
+		command := sampleCommand()
+		command.Args[1], command.Slot, command.Mode, command.Quorum.W = []byte(key), object.SlotOf(key), mode, 1
+		return command
+	}
+	before, late, read, other := command("k", Read), command("k", Write), command("k", Read), command("another", Read)
+	late.RequestID, late.Before = sampleMark, time.Now().Add(-time.Second)
+	done := make(chan struct{})
+	if !c.Execute([]*Command{before, late, read, other}, func() { close(done) }) {
+		<-done
+	}
+	for i, want := range []error{nil, ErrLate, ErrLate, nil} {
+		if got := []*Command{before, late, read, other}[i].Err; !errors.Is(got, want) {
+			t.Errorf("command %d: %v, want %v", i, got, want)
+		}
+	}
+}

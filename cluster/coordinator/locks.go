@@ -1,0 +1,193 @@
+package coordinator
+
+import (
+	"encoding/binary"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/locks"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+	"github.com/kindredkv/kindred/internal/wire"
+)
+
+// A transaction runs on one node, but its keys may have several coordinators. It first locks the keys at each of them,
+// which delays their commands on those keys until it ends. Locks are advisory: they expire after the request timeout,
+// and writes that then overlap are concurrent like any others.
+
+// drains delays a lock grant until the writes that were planned before it have run.
+type drains struct {
+	waiting atomic.Int32
+	// planned counts, for each slot, the writes that have been planned and have not run yet.
+	planned [object.Slots]atomic.Int32
+
+	mu  sync.Mutex // guards all
+	all []*drain
+}
+
+type drain struct {
+	keys []object.Key
+	done func()
+}
+
+// await calls done when the keys' slots have no planned writes.
+func (d *drains) await(keys []object.Key, done func()) {
+	d.mu.Lock()
+	d.waiting.Add(1)
+	d.all = append(d.all, &drain{keys, done})
+	d.mu.Unlock()
+	d.check()
+}
+
+func (d *drains) check() {
+	var over []func()
+	d.mu.Lock()
+	rest := d.all[:0]
+	for _, w := range d.all {
+		idle := true
+		for _, key := range w.keys {
+			idle = idle && d.planned[key.Slot()].Load() == 0
+		}
+		if idle {
+			over = append(over, w.done)
+		} else {
+			rest = append(rest, w)
+		}
+	}
+	clear(d.all[len(rest):])
+	d.all = rest
+	d.waiting.Add(-int32(len(over)))
+	d.mu.Unlock()
+	for _, done := range over {
+		done()
+	}
+}
+
+// plan adjusts the count of planned writes: by 1 before a write runs, and by -1 when it has run or never will.
+func (d *drains) plan(c *Command, by int32) {
+	if c.Mode&Write != 0 {
+		d.planned[c.Slot].Add(by)
+	}
+}
+
+// notify wakes waiters after counts have dropped.
+func (d *drains) notify() {
+	if d.waiting.Load() > 0 {
+		d.check()
+	}
+}
+
+// waitForLocks queues commands after the transactions that hold or await their keys. If there are none, it returns
+// false and leaves the commands counted as planned. Commands are counted before they check the locks, and a transaction
+// is enqueued before it checks the counts, so at least one of the two sees the other.
+func (c *Coordinator) waitForLocks(commands []*Command, done func()) bool {
+	for _, command := range commands {
+		c.drains.plan(command, 1)
+	}
+	if !c.locks.Busy() {
+		return false
+	}
+	keys := func(yield func(object.Key) bool) {
+		for _, command := range commands {
+			for key := range command.Keys {
+				if !yield(key) {
+					return
+				}
+			}
+		}
+	}
+	waits := c.locks.Pass(keys, func() {
+		for _, command := range commands {
+			c.drains.plan(command, 1)
+		}
+		callIfFinished(c.begin(commands, nil, true, done), done)
+	})
+	if waits {
+		for _, command := range commands {
+			c.drains.plan(command, -1)
+		}
+		c.drains.notify()
+	}
+	return waits
+}
+
+// maxMisdirectedTries is how often a transaction is refused when it locks keys that this node does not believe it
+// coordinates. One of the two nodes is about to learn who does.
+const maxMisdirectedTries = 5
+
+// LockKeys requests a transaction's locks on keys that this node coordinates. granted is called when it holds them; no
+// other command changes the keys here until UnlockKeys or the timeout. LockKeys returns false if the transaction must
+// retry, because an older one is in the way or the slots are changing hands.
+func (c *Coordinator) LockKeys(id locks.ID, keys []object.Key, granted func()) bool {
+	if mutant.SkipsTurns {
+		granted()
+		return true
+	}
+	if slices.ContainsFunc(keys, func(key object.Key) bool {
+		return c.takesOver(key.Slot()) ||
+			(id.Try < maxMisdirectedTries && !c.Coordinates(key.Slot()))
+	}) {
+		return false
+	}
+	if queued := c.locks.Acquire(id, keys, false, func() { c.drains.await(keys, granted) }); !queued {
+		return false
+	}
+	time.AfterFunc(c.Settings().Timeout, func() { c.locks.Release(id) })
+	return true
+}
+
+// UnlockKeys releases a transaction's locks or cancels its wait.
+func (c *Coordinator) UnlockKeys(id locks.ID) { c.locks.Release(id) }
+
+// PeerFound is called when a peer connects.
+func (c *Coordinator) PeerFound(id string) { c.lost.Store(id, time.Time{}) }
+
+// PeerLost releases the locks of a lost node's transactions, records the time, and replays its batch log entries.
+func (c *Coordinator) PeerLost(id string) {
+	c.locks.ReleaseNode(id)
+	c.lost.Store(id, time.Now())
+	c.replica.replayAll(id)
+}
+
+const (
+	lockRelease byte = iota // releases a transaction's locks
+	lockAcquire             // locks the keys that follow; the reply is one byte, 0 if the transaction must retry
+)
+
+// LockRequest encodes a KindLock request for a transaction of this node. Without keys it releases the locks.
+func LockRequest(id locks.ID, keys []object.Key) []byte {
+	b := binary.AppendUvarint(binary.BigEndian.AppendUint64([]byte{lockRelease}, id.Began), uint64(id.Try))
+	if len(keys) > 0 {
+		b[0] = lockAcquire
+	}
+	for _, key := range keys {
+		b = wire.AppendKey(b, key)
+	}
+	return b
+}
+
+// serveLock handles KindLock.
+func (c *Coordinator) serveLock(request *transport.Request) error {
+	r := wire.NewReader(request.Payload)
+	what, id := r.Byte(), locks.ID{Began: r.Uint64(), Try: uint32(r.Uvarint()), Node: request.From}
+	var keys []object.Key
+	for r.Len() > 0 {
+		keys = append(keys, r.Key())
+	}
+	switch {
+	case r.Failed() || what > lockAcquire || (what == lockAcquire) != (len(keys) > 0):
+		return ErrMalformed
+	case what == lockRelease:
+		c.UnlockKeys(id)
+		request.Respond(StatusOK)
+	default:
+		queued := c.LockKeys(id, keys, func() { request.Respond(StatusOK, []byte{1}) })
+		if !queued {
+			request.Respond(StatusOK, []byte{0})
+		}
+	}
+	return nil
+}

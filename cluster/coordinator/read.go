@@ -1,0 +1,363 @@
+package coordinator
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// readRequest is a digest request to one replica, for the keys of some of the batch's commands.
+type readRequest struct {
+	b            *batch
+	peer         ring.NodeID
+	ring         uint64 // the ring version that it was planned with
+	fallback     bool   // peer is a fallback, and is asked for its hints
+	whole        bool   // fetch whole objects, not digests: this node is acting as a fallback
+	pulls        bool   // pull the peer's changes before counting its response
+	followerRead bool   // peer is the coordinator, and is asked to confirm follower reads
+	payload      []byte
+	items        []readItem
+	answered     bool
+}
+
+type readItem struct {
+	op     *op
+	key    object.Key
+	theirs *object.Object // the replica's object; nil if it equals ours
+	seen   causal.Context // the replica's context, if its object differs and is large
+	none   bool           // the fallback has no hint
+}
+
+func (q *readRequest) clear() {
+	clear(q.items)
+	*q = readRequest{payload: q.payload[:0], items: q.items[:0]}
+}
+
+func (q *readRequest) addSlots(map[object.Slot]struct{}) {}
+
+func (q *readRequest) mustFollow(slots map[object.Slot]struct{}) bool {
+	for i := range q.items {
+		if _, ok := slots[q.items[i].op.Slot]; ok {
+			return true
+		}
+	}
+	return false
+}
+
+// readReplicas is the read phase. It consults R−1 other replicas for each command that depends on its keys' values.
+func (b *batch) readReplicas() {
+	b.mu.Lock()
+	if !b.writes {
+		b.openView()
+	}
+	var requests []*readRequest
+	for i := range b.ops {
+		o := &b.ops[i]
+		if !o.needsRead() {
+			continue
+		}
+		if o.command.Near {
+			var waits bool
+			requests, waits = o.requestConfirmation(requests)
+			if waits {
+				b.open++
+			}
+			continue
+		}
+		requests = o.consult(requests)
+		switch o.tally.State() {
+		case quorum.Open:
+			b.open++
+		case quorum.Missed:
+			o.readFailed()
+		}
+	}
+	waiting := b.open > 0
+	b.reading = waiting
+	b.mu.Unlock()
+	if !waiting {
+		b.run()
+		return
+	}
+	delay := b.hedgeDelay(requests)
+	b.send(requests)
+	if delay > 0 {
+		b.c.hedger.add(b, delay)
+	}
+}
+
+// consult resets a command's read tally and adds requests to as many replicas as it needs.
+func (o *op) consult(requests []*readRequest) []*readRequest {
+	need := int(o.choice.R)
+	if o.counts(o.primaries) && o.b.knows(o) {
+		need--
+	}
+	o.tally, o.read.next, o.read.asked = quorum.NewTally(need, 0), 0, 0
+	for range need {
+		requests = o.b.readNext(o, requests)
+	}
+	return requests
+}
+
+// knows reports whether the local copy of a command's keys counts towards R.
+func (b *batch) knows(o *op) bool {
+	if o.StandsFor != nil {
+		return b.keepsHints(o)
+	}
+	return !b.c.replica.missesAnyRefused(o.Keys)
+}
+
+// openView looks up the keys that are about to be compared. A read-only batch later runs on this view, which is the
+// state that R stores agreed on.
+func (b *batch) openView() {
+	b.view = b.c.Store.OpenView()
+	for i := range b.ops {
+		if o := &b.ops[i]; o.needsRead() {
+			o.read.viewIndex = b.view.Expected()
+			for key := range o.command.Keys {
+				b.view.Expect(key)
+			}
+		}
+	}
+	b.view.Look()
+}
+
+// digest returns the local digest of a command's i-th key.
+func (b *batch) digest(o *op, i int, key object.Key) causal.Digest {
+	if b.view != nil {
+		return b.view.Digest(o.read.viewIndex + i)
+	}
+	if o.StandsFor != nil {
+		return b.hintDigest(key)
+	}
+	own, _ := b.c.Store.Digest(key) // the error recurs when the command runs
+	return own
+}
+
+// readNext adds a command's keys to the request for its next reachable candidate.
+func (b *batch) readNext(o *op, requests []*readRequest) []*readRequest {
+	for ; o.hasCandidates(); o.read.next++ {
+		peer, fallback, ok := o.candidate(o.read.next)
+		if !ok {
+			continue
+		}
+		o.read.next++
+		if fallback {
+			o.read.asked++
+		}
+		o.tally.Asked()
+		version := o.table.Version()
+		whole := o.StandsFor != nil && !fallback
+		q := find(requests, peer, version, fallback, whole)
+		if q == nil {
+			q = b.requests.next()
+			q.b, q.peer, q.ring, q.fallback, q.whole = b, peer, version, fallback, whole
+			requests = append(requests, q)
+		}
+		i := 0
+		for key := range o.command.Keys {
+			if whole {
+				q.payload = appendFetchItem(q.payload, key, nil)
+			} else {
+				q.payload = appendDigestItem(q.payload, key, b.digest(o, i, key))
+			}
+			q.items = append(q.items, readItem{op: o, key: key})
+			i++
+		}
+		return requests
+	}
+	return requests
+}
+
+func find(requests []*readRequest, peer ring.NodeID, version uint64, fallback, whole bool) *readRequest {
+	for _, q := range requests {
+		if q.peer == peer && q.ring == version && q.fallback == fallback && q.whole == whole &&
+			!q.pulls && !q.followerRead {
+			return q
+		}
+	}
+	return nil
+}
+
+func (b *batch) send(requests []*readRequest) {
+	b.ref(int32(len(requests)))
+	for _, q := range requests {
+		if q.pulls {
+			q.pull()
+			continue
+		}
+		b.c.outbox.post(q.peer, q.kind(), q.ring, &message{b: q.payload}, len(q.items), q)
+	}
+}
+
+func (q *readRequest) kind() uint8 {
+	switch {
+	case q.followerRead:
+		return KindFollowerDigest
+	case q.fallback:
+		return KindHintDigest
+	case q.whole:
+		return KindFetch
+	default:
+		return KindDigest
+	}
+}
+
+// hedgeDelay returns how long to wait for the responses before hedging, or 0 if hedging is off.
+func (b *batch) hedgeDelay(requests []*readRequest) time.Duration {
+	var delay time.Duration
+	for _, q := range requests {
+		delay = max(delay, b.hedgeAfter(q.peer))
+	}
+	return delay
+}
+
+func (b *batch) hedgeAfter(peer ring.NodeID) time.Duration {
+	return b.settings.Patience(b.c.Peers.Late(string(peer)))
+}
+
+// hedge sends one more read request for each command that still awaits responses, and one more hint for each
+// unacknowledged write. A best-effort read with no candidates left is abandoned. hedge returns the delay until it
+// should run again, or 0 if there are no more nodes to try.
+func (b *batch) hedge() (again time.Duration) {
+	b.mu.Lock()
+	var requests []*readRequest
+	more, last := false, false
+	if b.reading {
+		b.suspect()
+		last = b.abandonFollowerReads()
+		for i := range b.ops {
+			if o := &b.ops[i]; o.needsRead() && !o.command.Near && o.tally.State() == quorum.Open {
+				if o.read.rule == readBestEffort && !o.hasCandidates() {
+					o.tally = quorum.NewTally(0, 0)
+					last = b.decided() || last
+					continue
+				}
+				before := o.read.next
+				requests = b.readNext(o, requests)
+				more = more || o.hasCandidates() || o.read.rule == readBestEffort
+				if o.read.next > before {
+					b.c.Stats.Hedges.Add(1)
+				}
+			}
+		}
+	}
+	hintRequests := b.replaceLate()
+	later := b.open > 0 && b.arrival > 0 && time.Until(b.lateAt) > 0
+	b.reading = b.reading && !last
+	b.mu.Unlock()
+	b.send(requests)
+	b.hint(hintRequests)
+	if last {
+		b.run()
+		return 0
+	}
+	switch {
+	case later:
+		return min(max(b.settings.HedgeDelay, time.Until(b.lateAt)), b.settings.maxHedgeDelay())
+	case more || len(hintRequests) > 0:
+		return b.settings.HedgeDelay
+	}
+	return 0
+}
+
+// suspect reports the nodes that have not responded to the failure detector. mu must be held.
+func (b *batch) suspect() {
+	for _, q := range b.requests.all[:b.requests.used] {
+		if !q.answered {
+			b.c.Peers.Suspect(string(q.peer), b.hedgeAfter(q.peer))
+		}
+	}
+}
+
+// needsRead reports whether other replicas must be consulted before the command runs.
+func (o *op) needsRead() bool { return !o.finished() && o.read.consults }
+
+// readFailed fails a command that has missed its read quorum, unless the read is optional.
+func (o *op) readFailed() {
+	if o.read.rule != readRequired {
+		return
+	}
+	if !o.read.degraded {
+		o.missed()
+		return
+	}
+	o.refuse()
+}
+
+// noteReadError records why a replica gave no answer. If it was unreachable, an awaited read must succeed elsewhere.
+func (o *op) noteReadError(err error) {
+	unreachable := errors.Is(err, transport.ErrTimeout) || errors.Is(err, transport.ErrLost) ||
+		errors.Is(err, transport.ErrNotSent)
+	if unreachable && o.read.rule == readAwaited {
+		o.read.rule = readRequired
+	}
+}
+
+// candidate returns the i-th node to read from: responsive primaries first, then unresponsive ones, then fallbacks. ok
+// is false if the position must be skipped: it is this node, is unreachable, or belongs to the other pass over the
+// primaries.
+func (o *op) candidate(i int) (id ring.NodeID, fallback, ok bool) {
+	n := len(o.primaries)
+	if i < 2*n {
+		id = o.primaries[i%n]
+	} else {
+		id, fallback = o.fallbacks[i-2*n], true
+	}
+	if id == o.b.c.Self || (o.command.isRetry() && !slices.Contains(o.command.promised, id)) {
+		return id, fallback, false // without a promise it may return the changes of a superseded attempt
+	}
+	peer := o.b.peer(id)
+	return id, fallback, peer.up && (fallback || peer.unresponsive == (i >= n))
+}
+
+// hasCandidates reports whether more nodes may be left to read from. At most N fallbacks are tried.
+func (o *op) hasCandidates() bool {
+	n := len(o.primaries)
+	return o.read.next < 2*n || (o.read.next < 2*n+len(o.fallbacks) && o.read.asked < n)
+}
+
+// keepsHints reports whether this node keeps hints of all keys of a command.
+func (b *batch) keepsHints(o *op) bool {
+	for key := range o.command.Keys {
+		if b.hintDigest(key) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// hintDigest returns the digest of this node's hint for a key, or 0 if it has none.
+func (b *batch) hintDigest(key object.Key) causal.Digest {
+	own, _ := b.c.Store.Hint(key) // the error recurs when the command runs
+	if own == nil {
+		return 0
+	}
+	return own.Context.Digest()
+}
+
+// restartReads replans open reads with the current ring. It reports whether the read phase has ended. mu must be held.
+func (b *batch) restartReads() (requests []*readRequest, last bool) {
+	for i := range b.ops {
+		o := &b.ops[i]
+		if !o.needsRead() || o.command.Near || o.tally.State() != quorum.Open || !o.outdated() {
+			continue
+		}
+		o.assignReplicas(b.c.Ring())
+		requests = o.consult(requests)
+		if o.tally.State() == quorum.Open {
+			continue
+		}
+		if o.tally.State() == quorum.Missed {
+			o.readFailed()
+		}
+		last = b.decided() || last
+	}
+	return requests, last
+}

@@ -1,0 +1,105 @@
+package coordinator
+
+import (
+	"errors"
+	"io"
+	"sync"
+
+	"github.com/kindredkv/kindred/engine"
+)
+
+// Long replies are streamed. A command that scans many rows runs on its own goroutine, outside the shard, and emits its
+// output in pages. The first page is its Reply, and the command counts as done with it. Its Remainder produces the
+// other pages on demand. A large string is emitted directly from the store, without a copy.
+
+// PageBytes is roughly how much of a long reply is in memory at a time. A page may exceed it by one element.
+const PageBytes = 128 << 10
+
+// Remainder is the part of a reply that has not been produced yet. It is not safe for concurrent use.
+type Rest interface {
+	// Next returns the next part of the reply, or io.EOF at the end. Any other error leaves the reply incomplete. The
+	// caller owns the result, except that a string of a megabyte or more belongs to the store and must not be changed.
+	Next() ([]byte, error)
+	// Close discards the unread part.
+	Close()
+}
+
+// errTruncated means that a reply ended prematurely.
+var errTruncated = errors.New("the reply broke off")
+
+// Pageable reports whether the reply may be emitted in pages while the command runs.
+func (c *Command) Pageable() bool { return c.pages != nil }
+
+// Page emits part of a pageable reply and takes ownership of b. It blocks until the reader wants the page.
+func (c *Command) Page(b []byte) { c.pages.put(b) }
+
+// pages is the Remainder of a command that is still running.
+type pages struct {
+	access *engine.Access
+	first  func(page []byte) // receives the first page; nil afterwards
+	queue  chan []byte
+	gone   chan struct{} // closed when the reader gives up
+	once   sync.Once
+	err    error // why the reply was truncated; set before queue is closed
+}
+
+func (p *pages) put(b []byte) {
+	switch {
+	case p.access.Failed() != nil:
+	case p.first != nil:
+		p.first(b)
+		p.first = nil
+	default:
+		p.send(b)
+	}
+}
+
+func (p *pages) send(b []byte) {
+	p.access.Wait(func(stop <-chan struct{}) {
+		select {
+		case p.queue <- b:
+		case <-p.gone:
+			p.access.Abandon()
+		case <-stop:
+			p.access.Abandon()
+		}
+	})
+}
+
+// Next waits for the next page.
+func (p *pages) Next() ([]byte, error) {
+	if b, ok := <-p.queue; ok {
+		return b, nil
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	return nil, io.EOF
+}
+
+// Close ends the command.
+func (p *pages) Close() { p.once.Do(func() { close(p.gone) }) }
+
+// Pieces is a Remainder held in memory.
+type Pieces [][]byte
+
+// Next returns the next piece.
+func (p *Pieces) Next() ([]byte, error) {
+	if len(*p) == 0 {
+		return nil, io.EOF
+	}
+	b := (*p)[0]
+	*p = (*p)[1:]
+	return b, nil
+}
+
+// Close does nothing.
+func (p *Pieces) Close() {}
+
+// Drop closes the remainder of an unwanted reply.
+func (c *Command) Drop() {
+	if c.Rest != nil {
+		c.Rest.Close()
+		c.Rest = nil
+	}
+}

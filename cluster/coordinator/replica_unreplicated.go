@@ -1,0 +1,121 @@
+package coordinator
+
+import (
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/dedup"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/causal"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// With W=1 this store may be the only holder of an acknowledged change. A rollback of the key must not discard it.
+
+// unreplicatedChanges tracks the latest changes that this store may have acknowledged alone.
+type unreplicatedChanges struct {
+	mu    sync.Mutex // guards the fields below
+	slots map[object.Slot]*[2]unreplicatedChange
+	// before is the latest time at which an earlier process may have made such a change. It is loaded before this
+	// process makes its first.
+	before causal.Time
+	read   bool
+	// until is the persisted upper bound on the times of such changes.
+	until causal.Time
+}
+
+// unreplicatedChange is one command's newest change. A slot keeps two: the latest command's, and the newest of any
+// other command.
+type unreplicatedChange struct {
+	reqID dedup.RequestID
+	at    causal.Time
+}
+
+const (
+	metaUnreplicated = "lone"
+	// unreplicatedAhead is how far ahead the bound is persisted, so that commands seldom wait for that write.
+	unreplicatedAhead = 10 * time.Second
+)
+
+// note records a change before it is committed.
+func (l *unreplicatedChanges) note(store *engine.Store, slot object.Slot, change unreplicatedChange) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if change.at > l.until {
+		if _, err := l.earlier(store); err != nil {
+			return err
+		}
+		until := causal.TimeAt(change.at.Milliseconds() + unreplicatedAhead.Milliseconds())
+		if err := store.SaveMeta(metaUnreplicated, binary.BigEndian.AppendUint64(nil, uint64(until))); err != nil {
+			return err
+		}
+		l.until = until
+	}
+	latest := l.slots[slot]
+	if latest == nil {
+		if l.slots == nil {
+			l.slots = map[object.Slot]*[2]unreplicatedChange{}
+		}
+		latest = &[2]unreplicatedChange{}
+		l.slots[slot] = latest
+	}
+	if latest[0].reqID != change.reqID || !change.reqID.IsSet() {
+		latest[1] = latest[0]
+	}
+	latest[0] = change
+	return nil
+}
+
+// earlier returns before, loading it if needed. mu must be held.
+func (l *unreplicatedChanges) earlier(store *engine.Store) (causal.Time, error) {
+	if l.read {
+		return l.before, nil
+	}
+	kept, err := store.LoadMeta(metaUnreplicated)
+	if err == nil && len(kept) == 8 {
+		l.before = causal.Time(binary.BigEndian.Uint64(kept))
+	}
+	l.read = err == nil
+	return l.before, err
+}
+
+// since reports whether an earlier process may have made such a change at or after the given time.
+func (l *unreplicatedChanges) since(store *engine.Store, at causal.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	last, err := l.earlier(store)
+	return err != nil || last >= at
+}
+
+// missing reports whether own may contain an unreplicated change of another command that theirs does not have.
+func (l *unreplicatedChanges) missing(
+	self causal.Node, slot object.Slot, reqID dedup.RequestID, own, theirs *object.Object,
+) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	latest := l.slots[slot]
+	if latest == nil || own == nil {
+		return false
+	}
+	newest := latest[0]
+	if reqID.IsSet() && newest.reqID == reqID {
+		newest = latest[1]
+	}
+	for _, e := range own.Context {
+		if e.Node != self || newest.at < e.Birth {
+			continue
+		}
+		// If newest is covered, so is every older change. newest may belong to another key of the slot, in which case
+		// this errs on the side of keeping acknowledged writes.
+		if theirs == nil || (!theirs.Context.Covers(causal.Dot(e)) &&
+			!theirs.Context.Covers(causal.Dot{Actor: e.Actor, Time: newest.at})) {
+			return true
+		}
+	}
+	return false
+}
+
+// errUnreplicated means that a rollback was skipped to protect a change that only this store has acknowledged.
+var errUnreplicated = errors.New("this store alone has acknowledged a later change of the key, or one shortly before")

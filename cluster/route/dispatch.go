@@ -1,0 +1,252 @@
+package route
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/dedup"
+	"github.com/kindredkv/kindred/cluster/peers"
+	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/cluster/ring"
+)
+
+// dispatch is a batch whose commands go to several coordinators.
+//
+// If a coordinator is slow, the commands that are safe to send twice are hedged to the next node of the preference
+// list, and the first outcome wins. Other commands fail over only if the coordinator provably never received them.
+//
+// A client's commands on one slot must run in order, so they are hedged all or none. If the SET and GET of the pipeline
+// SET, INCR, GET went to another node without the INCR, the GET would return the wrong value.
+//
+// Reads may run any number of times. Writes carry a request id so that they take effect once (package dedup). A write
+// fails over only from a coordinator that is unresponsive or lost. A write that was sent to two nodes completes when
+// both have finished with it, or one is unresponsive.
+type dispatch struct {
+	router     *Router
+	done       func()
+	state      atomic.Uint32
+	timer      *time.Timer
+	maxSilence time.Duration // from Router.MaxSilence
+	phase      uint32        // from coordinator.InFlight
+
+	mu         sync.Mutex // guards the fields below, and the commands of unsettled items
+	items      []routed
+	open       int           // items without an outcome
+	extended   bool          // the delay was extended once for large commands
+	sendingFor time.Duration // how long sending them took
+	delay      time.Duration
+	begun      time.Time
+}
+
+const (
+	dispatchStarting uint32 = iota
+	dispatchWaiting
+	dispatchFinished
+)
+
+// routed is the routing state of one command.
+type routed struct {
+	command         *coordinator.Command
+	settled         bool
+	reqID           dedup.RequestID // of the latest attempt
+	local           bool            // this node runs the original command, not a copy
+	inDoubt         bool            // a node that gave no reply may have run it
+	full            bool            // a node refused it because its disk is full
+	late            bool            // a node missed the start deadline, or rolled the command back
+	hasLaterAttempt bool            // the reply came from an attempt other than the latest
+	closing         bool            // the stores were asked to reject the later attempts
+	replied         bool            // the command has its reply; another attempt may still be running
+	tried           []ring.NodeID   // nodes that received it or were unreachable
+	first           [1]ring.NodeID  // initial backing array of tried
+	pending         uint64          // bitmap over tried: the nodes that have not responded
+}
+
+// begun reports whether some node may have run the command, or still may.
+func (e *routed) begun() bool { return e.inDoubt || e.late || e.pending != 0 }
+
+// answered records the end of an attempt.
+func (e *routed) answered(by ring.NodeID) { e.pending &^= 1 << slices.Index(e.tried, by) }
+
+// attempt is a set of commands sent to one node.
+type attempt struct {
+	g        *dispatch
+	peer     ring.NodeID
+	items    []*routed
+	commands []*coordinator.Command // what runs: the items' own commands, or copies
+	mode     coordinator.Mode       // added to the commands' modes: Fallback if the peer may not be a primary
+	within   time.Duration          // the peer must start within this time; 0 for no limit
+	reqIDs   []dedup.RequestID      // of the commands that were sent
+}
+
+// initialItems is the initial capacity of an attempt.
+const initialItems = 12
+
+// newAttempt returns an attempt for up to n commands.
+func newAttempt(g *dispatch, peer ring.NodeID, n int) *attempt {
+	n = min(n, initialItems)
+	return &attempt{g: g, peer: peer, items: make([]*routed, 0, n), commands: make([]*coordinator.Command, 0, n)}
+}
+
+func (g *dispatch) start(table *ring.Table) bool {
+	g.mu.Lock()
+	all := make([]*routed, len(g.items))
+	for i := range g.items {
+		all[i] = &g.items[i]
+	}
+	g.open = len(all)
+	attempts := g.route(table, all)
+	hedged := false
+	for _, a := range attempts {
+		hedged = hedged || a.peer != g.router.peers.Self
+		for i := 0; a.mode != 0 && i < len(a.commands); i++ {
+			a.commands[i].Mode |= a.mode
+		}
+		for _, e := range a.items {
+			e.local = a.peer == g.router.peers.Self
+		}
+	}
+	g.delay = g.hedgeDelay(attempts)
+	if hedged && g.delay > 0 {
+		g.begun = time.Now()
+		for _, a := range attempts {
+			g.assignIDs(table, a)
+			a.within = g.beginWithin(a.commands)
+		}
+		g.timer = time.AfterFunc(g.delay, g.hedge)
+	}
+	finished := g.open == 0
+	g.mu.Unlock()
+	g.send(attempts)
+	if finished {
+		g.finish()
+	}
+	return !g.state.CompareAndSwap(dispatchStarting, dispatchWaiting)
+}
+
+// hedgeDelay returns how long to wait for the first responses.
+func (g *dispatch) hedgeDelay(attempts []*attempt) (delay time.Duration) {
+	settings := g.router.peers.Settings()
+	for _, a := range attempts {
+		if a.peer != g.router.peers.Self {
+			delay = max(delay, settings.Patience(g.router.peers.Late(string(a.peer))))
+		}
+	}
+	return delay
+}
+
+// writeFailoverDelay returns how long a write waits for its coordinator: a multiple of the peer's usual worst latency
+// or of the configured hedge delay, whichever is longer. A process on a busy machine can stall for one or two hedge
+// delays by itself. mu must be held.
+func (g *dispatch) writeFailoverDelay() time.Duration {
+	return peers.WritePatience * max(g.delay, g.router.peers.Settings().HedgeDelay)
+}
+
+// beginWithin returns the time within which a coordinator must start writes that may fail over. It returns 0, for no
+// limit, if there are no such writes or the commands are large and slow to arrive. mu must be held.
+func (g *dispatch) beginWithin(commands []*coordinator.Command) time.Duration {
+	if !slices.ContainsFunc(commands, mayRunTwice) || arrival(commands) > 0 {
+		return 0
+	}
+	return g.writeFailoverDelay() * 3 / 4
+}
+
+func mayRunTwice(c *coordinator.Command) bool { return c.Mode&coordinator.Write != 0 && movable(c) }
+
+// movable reports whether a command may be sent to a second node while the first may still run it: it is idempotent, or
+// has a request id.
+func movable(c *coordinator.Command) bool {
+	return c.Mode&coordinator.Idempotent != 0 || c.RequestID.IsSet()
+}
+
+// assignIDs gives request ids to the writes of a first attempt, if the peer supports them. Under a sloppy quorum with
+// fallbacks all nodes must support them, because fallbacks vote too (package dedup). Commands sent to a fallback get no
+// ids: it runs them on its hints.
+func (g *dispatch) assignIDs(table *ring.Table, a *attempt) {
+	if a.peer == g.router.peers.Self || a.mode != 0 || !g.router.peers.SpeaksV20(string(a.peer)) {
+		return
+	}
+	usual := g.router.peers.Settings().Quorum
+	for i, c := range a.commands {
+		counted := c.Quorum.Or(usual).Strict != quorum.Strict && len(table.Fallbacks(c.Slot)) > 0
+		if c.Mode&coordinator.Write != 0 && (!counted || g.router.peers.AllSpeakV20()) {
+			c.RequestID = dedup.RequestID{Origin: g.router.origin, Number: g.router.lastID.Add(1)}
+			a.items[i].reqID = c.RequestID
+		}
+	}
+}
+
+// suspect reports the nodes that have not responded after waited to the failure detector. mu must be held.
+func (g *dispatch) suspect(waited time.Duration) {
+	var last ring.NodeID
+	for i := range g.items {
+		e := &g.items[i]
+		if e.settled || e.pending == 0 {
+			continue
+		}
+		if peer := e.tried[len(e.tried)-1]; peer != g.router.peers.Self && peer != last {
+			g.router.peers.Suspect(string(peer), waited)
+			last = peer
+		}
+	}
+}
+
+// route groups commands by the next coordinator to try. Commands with none left and no pending attempt fail.
+func (g *dispatch) route(table *ring.Table, items []*routed) []*attempt {
+	var attempts []*attempt
+	for _, e := range items {
+		peer, fallback := g.router.CoordinatorOf(table, e.command, e.tried, g.maxSilence)
+		if peer == "" || (fallback && (g.readsLate(table, e) || (e.begun() && e.reqID.IsSet()))) {
+			switch {
+			case e.pending != 0:
+			case e.inDoubt:
+				g.settle(e, coordinator.ErrNoQuorum)
+			case e.full:
+				g.settle(e, coordinator.ErrNoRoom)
+			default:
+				g.settle(e, g.router.peers.Down())
+			}
+			continue
+		}
+		switch {
+		case fallback:
+			e.reqID, e.command.RequestID = dedup.RequestID{}, dedup.RequestID{}
+		case e.begun():
+			e.reqID = e.reqID.Next()
+		}
+		e.pending |= 1 << len(e.tried)
+		if e.tried == nil {
+			e.tried = e.first[:0]
+		}
+		e.tried = append(e.tried, peer)
+		i := slices.IndexFunc(attempts, func(a *attempt) bool { return a.peer == peer })
+		if i < 0 {
+			i = len(attempts)
+			attempts = append(attempts, newAttempt(g, peer, len(items)))
+		}
+		if fallback {
+			attempts[i].mode = coordinator.Fallback
+		}
+		attempts[i].items = append(attempts[i].items, e)
+		attempts[i].commands = append(attempts[i].commands, e.command)
+	}
+	return attempts
+}
+
+// readsLate reports whether a command is a read for which a reachable primary is merely slow. Such a read must not go
+// to a fallback, which has only hints and with R=1 would report the key as missing. mu must be held.
+func (g *dispatch) readsLate(table *ring.Table, e *routed) bool {
+	return e.command.Mode&coordinator.Write == 0 && (e.pending != 0 || e.inDoubt) &&
+		g.router.peers.PrimaryOf(table, e.command.Slot, nil) != ""
+}
+
+// settle completes a command with an error, or with nil if it has its reply.
+func (g *dispatch) settle(e *routed, err error) {
+	if err != nil {
+		e.command.Err = err
+	}
+	e.settled = true
+	g.open--
+}

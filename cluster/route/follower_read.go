@@ -1,0 +1,66 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/ring"
+)
+
+// followerReadBackoff is how many batches skip follower reads after one was not confirmed. That read wasted a round
+// trip, and keys that are being written are often read again.
+const followerReadBackoff = 16
+
+// chooseFollowerReads reports whether this node can run a whole read-only batch, using follower reads (see package
+// coordinator) for slots that it does not coordinate. It flags those commands.
+func (r *Router) chooseFollowerReads(table *ring.Table, batch []*coordinator.Command) bool {
+	if r.backoff.Load() > 0 {
+		r.backoff.Add(-1)
+		return false
+	}
+	for i, c := range batch {
+		id, _ := r.CoordinatorOf(table, c, nil, 0)
+		c.Near = id != r.peers.Self
+		if c.Mode&coordinator.Atomic != 0 || (c.Near && !r.canFollowerRead(table, c, id)) {
+			for _, flagged := range batch[:i+1] {
+				flagged.Near = false
+			}
+			return false
+		}
+	}
+	return true
+}
+
+// canFollowerRead reports whether this node and the coordinator form the read's quorum, and both are healthy.
+func (r *Router) canFollowerRead(table *ring.Table, c *coordinator.Command, id ring.NodeID) bool {
+	settings, primaries := r.peers.Settings(), table.Primaries(c.Slot)
+	return c.MayBeNear && c.Mode&coordinator.Untouched == 0 && c.Quorum.Or(settings.Quorum).R == 2 &&
+		settings.HedgeDelay > 0 && slices.Contains(primaries, r.peers.Self) && id == primaries[0] &&
+		!r.coordinator.Incomplete() && r.peers.SpeaksV20(string(id))
+}
+
+// executeFollowerReads is Execute for a batch that chooseFollowerReads accepted.
+func (r *Router) executeFollowerReads(batch []*coordinator.Command, done func()) bool {
+	return r.coordinator.Execute(batch, func() {
+		if r.finishFollowerReads(batch, done) && done != nil {
+			done()
+		}
+	}) && r.finishFollowerReads(batch, done)
+}
+
+// finishFollowerReads forwards the unconfirmed follower reads to their coordinators. It reports whether the batch is
+// done.
+func (r *Router) finishFollowerReads(batch []*coordinator.Command, done func()) bool {
+	var unconfirmed []*coordinator.Command
+	for _, c := range batch {
+		if c.Near && c.Err != nil {
+			c.Err, unconfirmed = nil, append(unconfirmed, c)
+		}
+		c.Near = false
+	}
+	if len(unconfirmed) == 0 {
+		return true
+	}
+	r.backoff.Store(followerReadBackoff)
+	return r.dispatch(r.peers.Ring(), unconfirmed, 0, done)
+}

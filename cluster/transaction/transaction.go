@@ -1,0 +1,243 @@
+// Package transaction runs transactions: functions that atomically read and change several keys, whichever nodes
+// coordinate those keys.
+//
+// A transaction runs on one node, against the keys as R replicas of each have them. Start reading at Runner.Start:
+//
+//  1. It locks its keys against the other transactions of this node. While it waits, another may run it as part of a
+//     group commit (group.go).
+//  2. It locks its keys at their coordinators, in parallel. If an older transaction is in the way, it releases all
+//     those locks and retries (wait-die, see package locks).
+//  3. Its function runs and commits as one batch of the local store, and each slot's changes are replicated to W
+//     stores like those of a command (Coordinator.ExecuteTxn).
+//  4. It releases the locks.
+//
+// A standalone node takes no locks: its store runs transactions in isolation.
+package transaction
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kindredkv/kindred/cluster/coordinator"
+	"github.com/kindredkv/kindred/cluster/locks"
+	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/cluster/ring"
+	"github.com/kindredkv/kindred/cluster/transport"
+	"github.com/kindredkv/kindred/engine"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/mutant"
+)
+
+// Txn is a transaction: a function and the keys that it works on.
+type Txn struct {
+	// Keys are the keys that Body may read and change. They must be distinct.
+	Keys []object.Key
+	// ReadOnly is set if Body changes nothing.
+	ReadOnly bool
+	Quorum   quorum.Choice
+	// By identifies the client, as in coordinator.Command.
+	By uint64
+	// Body is the transaction function. It may run more than once; only the last run has an effect.
+	Body engine.Body
+	// AtFirstPrimary is set before Body runs if every key was locked at its first primary.
+	Leads bool
+	// OnCommit, if set, is called after Body has taken effect and before the locks are released.
+	Happened func()
+	// Err is the outcome. An error means that nothing was done, except for ErrNoQuorum and ErrIndeterminate, which
+	// leave the transaction in doubt.
+	Err error
+
+	run *run // for reuse
+}
+
+// Reset clears a finished transaction for reuse, keeping its memory.
+func (s *Txn) Reset() { *s = Txn{run: s.run} }
+
+// Options are the dependencies of a Runner.
+type Options struct {
+	Self        ring.NodeID
+	Coordinator *coordinator.Coordinator
+	// Standalone reports whether this is the only node.
+	Standalone func() bool
+	// CoordinatorOf returns the coordinator of a slot, or "" if none is reachable, and whether it is the first primary.
+	CoordinatorOf func(slot object.Slot) (id ring.NodeID, first bool)
+	// Call sends a lock request. It returns false if the node's protocol version has no locks.
+	Call func(id ring.NodeID, payload []byte, timeout time.Duration, done func(transport.Reply)) bool
+	// Timeout returns the request timeout.
+	Timeout func() time.Duration
+	// Now is the wall clock, from which wait-die timestamps are taken.
+	Now func() time.Time
+}
+
+// Runner runs the transactions of one node.
+type Runner struct {
+	Options
+	// InFlight counts the transactions that hold or request locks at coordinators.
+	InFlight coordinator.InFlight
+
+	local  locks.Table   // orders this node's transactions, on all keys
+	latest atomic.Uint64 // the latest timestamp issued
+	groups groups
+}
+
+// stamp returns a timestamp that is unique on this node.
+func (r *Runner) stamp() uint64 {
+	for {
+		latest := r.latest.Load()
+		next := max(latest+1, uint64(r.Now().UnixMicro()))
+		if r.latest.CompareAndSwap(latest, next) {
+			return next
+		}
+	}
+}
+
+// errLocksExpired means that a transaction's locks may have expired before its function started.
+var errLocksExpired = errors.New("a transaction has waited for too long")
+
+// Start runs a transaction. It returns true if it has finished; otherwise done is called once, later, from another
+// goroutine.
+func (r *Runner) Start(ctx context.Context, s *Txn, done func()) bool {
+	if r.Standalone() {
+		s.Leads = true
+		return r.run(s, s.Body, done)
+	}
+	go func() {
+		s.Err = r.runLocked(ctx, s)
+		done()
+	}()
+	return false
+}
+
+// runLocked locks the keys of a transaction, runs it and unlocks them, retrying until the timeout.
+func (r *Runner) runLocked(ctx context.Context, s *Txn) error {
+	id := locks.ID{Began: r.stamp(), Node: string(r.Self)}
+	deadline := time.Now().Add(r.Timeout())
+	granted := make(chan struct{})
+	w := r.groups.join(s)
+	r.local.Acquire(id, s.Keys, true, func() { close(granted) })
+	defer r.local.Release(id)
+	if ran, err := r.groups.wait(ctx, w, granted, deadline); ran || err != nil {
+		return err
+	}
+	for ; time.Now().Before(deadline); id.Try++ {
+		phase, writing := r.InFlight.Begin(), r.Coordinator.InFlight.Begin()
+		held, granted, err := r.lock(ctx, id, s, deadline)
+		if err == nil && granted {
+			until := time.Now().Add(r.Timeout() / 2)
+			members := r.groups.take(s)
+			r.runWith(s, members, until)
+			ran := notify(members, s)
+			if len(members) > 0 && !ran {
+				r.runWith(s, nil, until)
+			}
+			err = s.Err
+		}
+		r.unlock(id, held)
+		r.InFlight.End(phase)
+		r.Coordinator.InFlight.End(writing)
+		if !errors.Is(err, errLocksExpired) && (err != nil || granted) {
+			return err
+		}
+		pause := time.NewTimer(time.Duration(rand.Int64N(int64(min(id.Try+1, 10)) * int64(time.Millisecond))))
+		select {
+		case <-pause.C:
+		case <-ctx.Done():
+			pause.Stop()
+			return ctx.Err()
+		}
+	}
+	return coordinator.ErrClusterDown
+}
+
+// runWith runs a transaction that holds its locks, together with its group.
+func (r *Runner) runWith(s *Txn, members []*waiting, until time.Time) {
+	all := bodies{s.Body}
+	for _, w := range members {
+		w.txn.Leads = s.Leads
+		all = append(all, w.txn.Body)
+	}
+	over := make(chan struct{})
+	if !r.run(s, withDeadline{all, until}, func() { close(over) }) {
+		<-over
+	}
+}
+
+// withDeadline aborts a transaction function whose locks may have expired.
+type withDeadline struct {
+	engine.Body
+	until time.Time
+}
+
+// Run implements engine.Body.
+func (t withDeadline) Run(access *engine.Access) {
+	if time.Now().After(t.until) {
+		access.Refuse(errLocksExpired)
+		return
+	}
+	t.Body.Run(access)
+}
+
+// lock requests locks from the coordinators of a transaction's keys, and waits until all are granted or one is refused.
+// held lists the nodes that may have granted one.
+func (r *Runner) lock(
+	ctx context.Context, id locks.ID, s *Txn, deadline time.Time,
+) (held []ring.NodeID, granted bool, err error) {
+	of := map[ring.NodeID][]object.Key{}
+	s.Leads = true
+	for _, key := range s.Keys {
+		owner, first := r.CoordinatorOf(key.Slot())
+		s.Leads = s.Leads && first
+		if owner == "" {
+			return nil, false, coordinator.ErrClusterDown
+		}
+		if _, ok := of[owner]; !ok {
+			held = append(held, owner)
+		}
+		of[owner] = append(of[owner], key)
+	}
+	answers := make(chan bool, len(held))
+	for _, node := range held {
+		if node == r.Self {
+			if !r.Coordinator.LockKeys(id, of[node], func() { answers <- true }) {
+				answers <- false
+			}
+			continue
+		}
+		took := func(reply transport.Reply) {
+			lost := errors.Is(reply.Err, transport.ErrLost) || errors.Is(reply.Err, transport.ErrNotSent)
+			// If the node was lost, retry: another one now coordinates its keys. Any other failure counts as granted,
+			// so that the node blocks nobody; only the ordering at that node is lost.
+			answers <- (!lost || mutant.RunsWithoutLostTurns) &&
+				(reply.Err != nil || reply.Status != coordinator.StatusOK || !slices.Equal(reply.Payload, []byte{0}))
+		}
+		if !r.Call(node, coordinator.LockRequest(id, of[node]), time.Until(deadline), took) {
+			answers <- true
+		}
+	}
+	for range held {
+		select {
+		case ok := <-answers:
+			if !ok {
+				return held, false, nil
+			}
+		case <-ctx.Done():
+			return held, false, ctx.Err()
+		}
+	}
+	return held, true, nil
+}
+
+// unlock releases the locks of a transaction.
+func (r *Runner) unlock(id locks.ID, held []ring.NodeID) {
+	for _, node := range held {
+		if node == r.Self {
+			r.Coordinator.UnlockKeys(id)
+		} else {
+			r.Call(node, coordinator.LockRequest(id, nil), r.Timeout(), func(transport.Reply) {})
+		}
+	}
+}
