@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// maxAcceptPause is the longest pause after an error of the listener, such as a lack of file descriptors.
+// maxAcceptPause is the longest backoff after a listener error, such as running out of file descriptors.
 const maxAcceptPause = time.Second
 
-// accept takes connections until the listener is closed.
+// accept accepts connections until the listener is closed.
 func (t *Transport) accept() {
 	pause := time.Duration(0)
 	for {
@@ -33,9 +33,9 @@ func (t *Transport) accept() {
 	}
 }
 
-// admit starts the handshake of an accepted connection. When too many are in theirs the oldest is closed: a handshake
-// between live nodes takes a moment, so the oldest is the least likely to come to an end, and a stranger that opens many
-// connections and says nothing keeps no peer out.
+// admit starts the handshake of an accepted connection. If too many handshakes are pending, the oldest is closed. A
+// handshake between live nodes is quick, so the oldest is the least likely to complete, and an unauthenticated client
+// that opens many idle connections cannot lock peers out.
 func (t *Transport) admit(conn net.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,26 +48,27 @@ func (t *Transport) admit(conn net.Conn) {
 		t.pending = slices.Delete(t.pending, 0, 1)
 	}
 	t.pending = append(t.pending, conn)
-	t.work.Go(func() { t.welcome(conn) })
+	t.work.Go(func() { t.serveConn(conn) })
 }
 
-// welcome authenticates an accepted connection and serves it.
-func (t *Transport) welcome(conn net.Conn) {
+// serveConn authenticates an accepted connection and serves it.
+func (t *Transport) serveConn(conn net.Conn) {
 	from, clock, err := t.handshaker().accept(conn)
-	speaking := conn
-	if err == nil && t.seals(from.version) {
-		speaking, err = t.seal(conn, false)
+	secured := conn
+	if err == nil && t.usesTLS(from.version) {
+		secured, err = t.startTLS(conn, false)
 	}
-	in := t.settle(conn, speaking, from, clock, err)
+	in := t.register(conn, secured, from, clock, err)
 	if in == nil {
 		conn.Close()
 		return
 	}
-	t.Kick(from.id) // it is there, whatever our last attempt met
+	t.Kick(from.id) // it is up, even if our last dial failed
 	t.work.Go(in.write)
-	in.startBeats()
+	in.startHeartbeats()
 	in.serve()
-	t.options.Logger.Info("connection of a peer ended", "peer", from.id, "remote", conn.RemoteAddr().String(), "cause", in.cause)
+	t.options.Logger.Info("connection of a peer ended",
+		"peer", from.id, "remote", conn.RemoteAddr().String(), "cause", in.cause)
 
 	t.mu.Lock()
 	if t.incoming[from.id] == in {
@@ -76,9 +77,10 @@ func (t *Transport) welcome(conn net.Conn) {
 	t.mu.Unlock()
 }
 
-// settle takes a connection out of those pending and, when it was authenticated, registers it, as what it speaks. A peer has one: an older
-// one is a connection that the peer gave up before we noticed.
-func (t *Transport) settle(conn, speaking net.Conn, from caller, clock stopwatch, err error) *incoming {
+// register removes conn from the pending connections and, if the handshake succeeded, registers secured, which is conn
+// or its TLS wrapper. A peer has one incoming connection: an older one is one that the peer abandoned before we
+// noticed.
+func (t *Transport) register(conn, secured net.Conn, from dialerInfo, clock stopwatch, err error) *incoming {
 	t.mu.Lock()
 	at := slices.Index(t.pending, conn)
 	if at >= 0 {
@@ -88,7 +90,7 @@ func (t *Transport) settle(conn, speaking net.Conn, from caller, clock stopwatch
 		err = refusal{reason: reasonRemoved}
 	}
 	if err == nil && at >= 0 && !t.closed {
-		in := newIncoming(t, speaking, from, clock)
+		in := newIncoming(t, secured, from, clock)
 		old := t.incoming[from.id]
 		t.incoming[from.id] = in
 		t.mu.Unlock()
@@ -99,10 +101,12 @@ func (t *Transport) settle(conn, speaking net.Conn, from caller, clock stopwatch
 	}
 	closed := t.closed
 	t.mu.Unlock()
-	if err != nil && !closed && t.refusals.log("accept", from.id, err, "remote", conn.RemoteAddr().String()) {
-		if two := duplicateOf(err, false); two != "" {
-			t.options.Events.Second(from.id, two)
-		}
+	if err == nil || closed {
+		return nil
+	}
+	logged := t.refusals.log("accept", from.id, err, "remote", conn.RemoteAddr().String())
+	if detail := duplicateOf(err, false); logged && detail != "" {
+		t.options.Events.Second(from.id, detail)
 	}
 	return nil
 }

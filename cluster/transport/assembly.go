@@ -8,31 +8,31 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// headRoom is how many times as much memory is set aside for a long message as has come of it, once half of that has come no
-// more than the message. The copies of a growing buffer thus add little to its length.
-const headRoom = 8
+// maxGrowth bounds the buffer of a long message as a multiple of the bytes received. The buffer doubles until the whole
+// message is within that bound, and then takes its final size, so that growing copies little.
+const maxGrowth = 8
 
 var (
 	errTooManyOpen = errors.New("too many long messages at once")
-	errNoLeave     = errors.New("a long message came without leave")
+	errNoGrant     = errors.New("a long message arrived without a grant")
 )
 
-// assembly is a long message on its way in.
+// assembly is an incoming long message that is being reassembled.
 type assembly struct {
-	id     uint64
-	length int
-	body   []byte
-	claim  *claim // of room; nil where none is needed
+	id          uint64
+	length      int
+	body        []byte
+	reservation *reservation // nil if the message needs no grant
 }
 
-// assemblies are those of a connection, and belong to its reader.
+// assemblies holds the assemblies of one connection. It belongs to the reader goroutine.
 type assemblies struct {
-	room  *room
-	share share
-	open  []*assembly
+	budget *budget
+	share  share
+	open   []*assembly
 }
 
-// find returns an assembly, nil when there is none.
+// find returns the assembly with the given id, or nil.
 func (a *assemblies) find(id uint64) *assembly {
 	for _, m := range a.open {
 		if m.id == id {
@@ -42,8 +42,8 @@ func (a *assemblies) find(id uint64) *assembly {
 	return nil
 }
 
-// begin opens an assembly. leave is called, maybe at once and by any goroutine, when the message may be sent on.
-func (a *assemblies) begin(id uint64, length, limit int, leave func()) error {
+// begin opens an assembly. onGrant is called, from any goroutine and possibly at once, when the sender may continue.
+func (a *assemblies) begin(id uint64, length, limit int, onGrant func()) error {
 	if length <= Short || length > limit || a.find(id) != nil {
 		return errFrameBody
 	}
@@ -52,20 +52,20 @@ func (a *assemblies) begin(id uint64, length, limit int, leave func()) error {
 	}
 	m := &assembly{id: id, length: length}
 	a.open = append(a.open, m)
-	if length > unasked {
-		m.claim = a.room.take(int64(length), &a.share, leave)
+	if length > maxUngranted {
+		m.reservation = a.budget.reserve(int64(length), &a.share, onGrant)
 	}
 	return nil
 }
 
-// add takes a part, and returns the body of the message when that was the last; nil too for a message that was given up.
+// add appends a part and, if it was the last, returns the body of the message. Parts of a canceled message are ignored.
 func (a *assemblies) add(id uint64, part []byte) (whole []byte, err error) {
 	m := a.find(id)
 	if m == nil {
 		return nil, nil
 	}
-	if m.claim != nil && !m.claim.granted.Load() {
-		return nil, errNoLeave
+	if m.reservation != nil && !m.reservation.granted.Load() {
+		return nil, errNoGrant
 	}
 	if len(part) == 0 || len(part) > m.length-len(m.body) {
 		return nil, errFrameBody
@@ -78,14 +78,14 @@ func (a *assemblies) add(id uint64, part []byte) (whole []byte, err error) {
 	return m.body, nil
 }
 
-// grown is the body with room for n bytes more.
+// grown returns the body with capacity for n more bytes.
 func (m *assembly) grown(n int) []byte {
-	least := len(m.body) + n
-	if least <= cap(m.body) {
+	needed := len(m.body) + n
+	if needed <= cap(m.body) {
 		return m.body
 	}
-	size := 2 * least
-	if headRoom*least >= m.length {
+	size := 2 * needed
+	if maxGrowth*needed >= m.length {
 		size = m.length
 	}
 	grown := mem.Room(size)[:len(m.body)]
@@ -93,69 +93,69 @@ func (m *assembly) grown(n int) []byte {
 	return grown
 }
 
-// end forgets an assembly.
+// end discards an assembly and releases its reservation.
 func (a *assemblies) end(id uint64) {
 	for i, m := range a.open {
 		if m.id == id {
 			a.open = append(a.open[:i:i], a.open[i+1:]...)
-			if m.claim != nil {
-				a.room.give(m.claim)
+			if m.reservation != nil {
+				a.budget.release(m.reservation)
 			}
 			return
 		}
 	}
 }
 
-// close forgets all: the connection is gone.
+// close discards all assemblies when the connection ends.
 func (a *assemblies) close() {
 	for len(a.open) > 0 {
 		a.end(a.open[0].id)
 	}
 }
 
-// claim is the room that a message takes.
-type claim struct {
+// reservation is one message's part of the memory budget.
+type reservation struct {
 	bytes   int64
 	share   *share
-	leave   func()
+	onGrant func()
 	granted atomic.Bool
 }
 
-// takeLong takes a frame about long messages, those that come in and those that go out. When it was the last part of one it
-// returns the body and the stamp. known says whether a message is wanted that begins.
-func (w *wire) takeLong(body []byte, known func(id uint64) bool) (whole []byte, stamp int64, err error) {
+// handleLong handles a frame about a long message in either direction. On the last part of a message it returns the
+// body and the stamp. known, if not nil, reports whether a new message is wanted.
+func (w *endpoint) handleLong(body []byte, known func(id uint64) bool) (whole []byte, stamp int64, err error) {
 	if len(body) < numberSize {
 		return nil, 0, errFrameBody
 	}
 	id := binary.LittleEndian.Uint64(body[1:])
-	switch rest := body[numberSize:]; body[0] {
+	switch tail := body[numberSize:]; body[0] {
 	case frameBegin:
-		if len(rest) != 4 {
+		if len(tail) != 4 {
 			return nil, 0, errFrameBody
 		}
 		if known != nil && !known(id) {
-			w.tell(frameStop, id)
+			w.sendFrame(frameStop, id)
 			return nil, 0, nil
 		}
-		length := int(binary.LittleEndian.Uint32(rest))
-		return nil, 0, w.coming.begin(id, length, w.longest, func() { w.tell(frameGrant, id) })
+		length := int(binary.LittleEndian.Uint32(tail))
+		return nil, 0, w.assemblies.begin(id, length, w.maxMessage, func() { w.sendFrame(frameGrant, id) })
 	case framePart:
-		if len(rest) < 8 {
+		if len(tail) < 8 {
 			return nil, 0, errFrameBody
 		}
-		whole, err = w.coming.add(id, rest[8:])
-		return whole, int64(binary.LittleEndian.Uint64(rest)), err
+		whole, err = w.assemblies.add(id, tail[8:])
+		return whole, int64(binary.LittleEndian.Uint64(tail)), err
 	}
 	if len(body) != numberSize {
 		return nil, 0, errFrameBody
 	}
 	switch body[0] {
 	case frameGrant:
-		w.goOn(id)
+		w.handleGrant(id)
 	case frameStop:
-		w.stop(id)
+		w.handleStop(id)
 	case frameCancel:
-		w.coming.end(id)
+		w.assemblies.end(id)
 	}
 	return nil, 0, nil
 }

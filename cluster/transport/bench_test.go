@@ -18,8 +18,8 @@ func (echo) ServeBatch(_ string, batch []*transport.Request) {
 	}
 }
 
-// BenchmarkCallTCP makes calls with 64-byte payloads over loopback, so many at a time; each reply starts the next call of
-// its chain, as a pipelining client does.
+// BenchmarkCallTCP makes calls with 64-byte payloads over loopback at several levels of concurrency. Each reply starts
+// the next call of its chain, as a pipelining client does.
 func BenchmarkCallTCP(b *testing.B) {
 	for _, concurrency := range []int{1, 50, 800} {
 		b.Run(fmt.Sprint("inflight=", concurrency), func(b *testing.B) { benchmarkCalls(b, concurrency) })

@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// Reply is the end of a call.
+// Reply is the result of a call.
 type Reply struct {
-	// Status is what the handler gave to Respond; it means nothing when Err is set.
+	// Status is what the handler passed to Respond. It is undefined if Err is set.
 	Status uint8
-	// Payload belongs to the receiver and is never reused. Small payloads share an allocation of 4 KB: copy what is kept.
+	// Payload belongs to the receiver and is never reused. Small payloads share a 4 KB allocation, so copy any that are
+	// retained.
 	Payload []byte
 	// Err is nil, ErrNotSent, ErrLost, ErrTimeout or ErrReplyTooLarge, possibly wrapped.
 	Err error
@@ -18,17 +19,17 @@ type Reply struct {
 // call is a slot of a callTable. Times are microseconds of the connection's stopwatch.
 type call struct {
 	done     func(Reply) // nil in a free slot
-	start    int64       // when it was made, or a part of a long message came or went
+	start    int64       // when the call was made, or last made progress on a long message
 	deadline int64
 	timeout  int64
-	end      uint64 // position in the byte stream just behind the frame; math.MaxUint64 while a part of the request is not there
-	long     bool   // request or reply is a long message
-	uses     uint32 // how often the slot was taken: a reply to an earlier use is recognized as late
+	end      uint64 // stream offset just after the frame; math.MaxUint64 until the whole request is queued
+	long     bool   // the request or the reply is a long message
+	uses     uint32 // the slot's generation, which identifies replies to an earlier call
 	next     int32  // the next free slot plus one, in a free slot
 }
 
-// callTable holds the calls in flight on one connection. A call's id is its slot and how often the slot was used, so
-// that making and ending a call neither hashes nor allocates. The caller locks.
+// callTable holds the calls in flight on one connection. A call's id is its slot and the slot's generation, so starting
+// and ending a call neither hashes nor allocates. The caller provides locking.
 type callTable struct {
 	slots    []call
 	free     int32 // the first free slot plus one, 0 when none is
@@ -63,10 +64,10 @@ func (t *callTable) find(id uint64) *call {
 	return c
 }
 
-// progress notes that bytes of the call flow.
+// progress restarts the call's timeout.
 func (c *call) progress(now int64) { c.start, c.deadline = now, now+c.timeout }
 
-// take removes the call with this id. It reports false when there is none: it has ended before.
+// take removes the call with this id. It returns false if the call has already ended.
 func (t *callTable) take(id uint64) (call, bool) {
 	c := t.find(id)
 	if c == nil {
@@ -85,29 +86,29 @@ func (t *callTable) release(slot int) {
 	t.inFlight--
 }
 
-// lateCall is a call that has ended without a reply.
-type lateCall struct {
+// expiredCall is a call that has timed out.
+type expiredCall struct {
 	id   uint64
 	done func(Reply)
 	end  uint64
 }
 
-// expire removes the calls whose deadline is not after now, and returns them and the earliest deadline left, math.MaxInt64
-// when none is.
-func (t *callTable) expire(now int64) (late []lateCall, earliest int64) {
+// expire removes and returns the calls whose deadline is not after now. It also returns the earliest remaining
+// deadline, or math.MaxInt64.
+func (t *callTable) expire(now int64) (expired []expiredCall, earliest int64) {
 	earliest = math.MaxInt64
 	for i := range t.slots {
 		c := &t.slots[i]
 		switch {
 		case c.done == nil:
 		case c.deadline <= now:
-			late = append(late, lateCall{uint64(c.uses)<<32 | uint64(uint32(i)), c.done, c.end})
+			expired = append(expired, expiredCall{uint64(c.uses)<<32 | uint64(uint32(i)), c.done, c.end})
 			t.release(i)
 		default:
 			earliest = min(earliest, c.deadline)
 		}
 	}
-	return late, earliest
+	return expired, earliest
 }
 
 // drain removes all calls.
@@ -122,9 +123,9 @@ func (t *callTable) drain() []call {
 	return left
 }
 
-// moveLatency adds a sample to moving averages of round trips and of their distance from that: each reply moves the one by an
-// eighth of the difference, the other by a quarter, as in Jacobson, Congestion avoidance and control (1988).
-func moveLatency(average, deviation, sample time.Duration) (newAverage, newDeviation time.Duration) {
+// updateLatency adds a sample to the moving averages of the round-trip time and of its deviation, with gains of 1/8 and
+// 1/4, as in Jacobson, Congestion avoidance and control (1988).
+func updateLatency(average, deviation, sample time.Duration) (newAverage, newDeviation time.Duration) {
 	if average == 0 {
 		return sample, sample / 2
 	}
@@ -132,13 +133,14 @@ func moveLatency(average, deviation, sample time.Duration) (newAverage, newDevia
 	return average + off/8, deviation + (max(off, -off)-deviation)/4
 }
 
-// slowLink is the least that a connection is expected to carry, and a receiver to make of a message, in bytes a second.
-const slowLink = 8 << 20
+// minThroughput is the lowest rate, in bytes per second, at which a message is expected to be sent and processed.
+const minThroughput = 8 << 20
 
-// Arrival is how long a message of so many bytes may take beside what short ones take: to be sent, or to be served.
+// TransferTime returns the extra time, compared with a short message, to allow for sending or serving a message of this
+// size.
 func Arrival(bytes int) time.Duration {
 	if bytes <= Short {
 		return 0
 	}
-	return time.Duration(bytes) * time.Second / slowLink
+	return time.Duration(bytes) * time.Second / minThroughput
 }

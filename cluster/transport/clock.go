@@ -10,34 +10,35 @@ type stopwatch struct{ start time.Time }
 
 func (s stopwatch) micros() int64 { return time.Since(s.start).Microseconds() }
 
-// beatsPerWindow is how many beats an estimate of the peer's clock stays in force for: at 450 ms, up to 14 s, in which
-// two clocks that differ by 100 millionths drift apart by 1.4 ms.
-const beatsPerWindow = 16
+// heartbeatsPerWindow is the length of a window for estimating the peer's clock. An estimate lasts two windows: at 450
+// ms, up to 14 s, in which clocks that differ by 100 ppm drift apart by 1.4 ms.
+const heartbeatsPerWindow = 16
 
-// peerClock bounds from below what the acceptor's stopwatch reads, so that the dialer can stamp its requests in the
-// acceptor's own time. The age that the acceptor computes, its time less the stamp, is then never less than the truth:
+// peerClock is a lower bound on the acceptor's stopwatch, with which the dialer stamps requests in the acceptor's own
+// time. The age that the acceptor computes, its time minus the stamp, is then never an underestimate:
 //
 //  1. The acceptor starts its stopwatch and sends the challenge.
 //  2. The dialer receives the challenge and starts its own. From here on acceptor − dialer ≥ 0.
-//  3. Each beat of the acceptor carries its reading a; received when the dialer's reads d, it shows acceptor − dialer ≥ a − d.
+//  3. Each heartbeat of the acceptor carries its reading a. If it arrives at the dialer's d, acceptor − dialer ≥ a − d.
 //
-// The greatest bound of the last two windows is used: the error is the fastest delivery among them, not that of the
-// handshake, and drift does not add up.
+// The highest bound of the last two windows is used, so the error is the fastest delivery among them rather than that
+// of the handshake, and drift does not accumulate.
 type peerClock struct {
-	ahead atomic.Int64 // the bound in force; the rest belongs to the reader goroutine
+	ahead atomic.Int64 // the current bound; the other fields belong to the reader goroutine
 
 	current, previous int64
-	beats             int
+	heartbeats        int
 }
 
-// observe takes a beat: the acceptor's clock as it was sent, and the dialer's when it came.
+// observe records a heartbeat: the acceptor's clock when it was sent, and the dialer's when it arrived.
 func (p *peerClock) observe(acceptor, dialer int64) {
 	bound := acceptor - dialer
-	if p.beats == 0 || bound > p.current {
+	if p.heartbeats == 0 || bound > p.current {
 		p.current = bound
 	}
 	p.ahead.Store(max(p.current, p.previous))
-	if p.beats++; p.beats == beatsPerWindow {
-		p.previous, p.beats = p.current, 0
+	p.heartbeats++
+	if p.heartbeats == heartbeatsPerWindow {
+		p.previous, p.heartbeats = p.current, 0
 	}
 }

@@ -6,15 +6,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestPeerClock lets two clocks run at rates that differ by up to 200 millionths for up to an hour, with beats that take
-// from 100 µs to half a second, and compares the bound with the truth. It must never be above it, but for the drift of two
-// windows, and below it by no more than the fastest recent delivery and that drift.
+// TestPeerClock runs two clocks whose rates differ by up to 200 ppm for up to an hour, with heartbeat latencies from
+// 100 µs to half a second. The bound must not exceed the true offset by more than the drift of two windows, nor fall
+// short of it by more than that drift plus the fastest recent delivery.
 func TestPeerClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		drift := rapid.Float64Range(-200e-6, 200e-6).Draw(t, "drift")
 		acceptorAt := func(at int64) int64 { return at + int64(float64(at)*drift) }
 		const period = 450_000
-		const slack = 2 * beatsPerWindow * period * 200 / 1_000_000
+		const slack = 2 * heartbeatsPerWindow * period * 200 / 1_000_000
 		var p peerClock
 		var transits []int64
 		beats := rapid.IntRange(1, 8000).Draw(t, "beats")
@@ -32,8 +32,8 @@ func TestPeerClock(t *testing.T) {
 				continue
 			}
 			truth := acceptorAt(arrived) - arrived
-			fastest := transits[max(0, i-beatsPerWindow+1)]
-			for _, x := range transits[max(0, i-beatsPerWindow+1):] {
+			fastest := transits[max(0, i-heartbeatsPerWindow+1)]
+			for _, x := range transits[max(0, i-heartbeatsPerWindow+1):] {
 				fastest = min(fastest, x)
 			}
 			if bound := p.ahead.Load(); bound > truth+slack+1 || bound < truth-fastest-slack-1 {
@@ -43,7 +43,7 @@ func TestPeerClock(t *testing.T) {
 	})
 }
 
-// TestPeerClockForgets: after the way has become slower the bound stays with the fast beats for one window, and then goes.
+// When the network becomes slower, the bound from the fast heartbeats lasts one more window and then expires.
 func TestPeerClockForgets(t *testing.T) {
 	var p peerClock
 	now := int64(0)
@@ -52,15 +52,15 @@ func TestPeerClockForgets(t *testing.T) {
 	if p.ahead.Load() != 0 {
 		t.Errorf("the bound of the handshake was lowered to %d", p.ahead.Load())
 	}
-	for range beatsPerWindow {
+	for range heartbeatsPerWindow {
 		beat(10)
 	}
-	for i := range 3 * beatsPerWindow {
+	for i := range 3 * heartbeatsPerWindow {
 		beat(500)
 		switch got := p.ahead.Load(); {
-		case i < beatsPerWindow && got != -10:
+		case i < heartbeatsPerWindow && got != -10:
 			t.Fatalf("%d slow beats: %d", i+1, got)
-		case i >= 2*beatsPerWindow && got != -500:
+		case i >= 2*heartbeatsPerWindow && got != -500:
 			t.Fatalf("%d slow beats: %d", i+1, got)
 		}
 	}

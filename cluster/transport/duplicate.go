@@ -10,19 +10,20 @@ import (
 	"time"
 )
 
-// Two processes may have one node id: a directory was copied, or an id given twice. The connections of each would take the place of the
-// other's, for ever. So each process draws a number at its start, and while the process that a peer has a connection with still answers the
-// peer takes none of another. A process that has died or moved does not answer, so a node that restarts, at another address even, is taken at once.
+// Two processes may have the same node id, because a directory was copied or an id was assigned twice. Their
+// connections would replace each other forever. Each process therefore draws a random number at startup, and a peer
+// accepts no other process under an id while the one it is connected to still responds. A process that has died or
+// moved does not respond, so a restarted node is accepted at once, even at a new address.
 
-// caller is the end that has dialed.
-type caller struct {
+// dialerInfo is what an acceptor learns about the process that dialed.
+type dialerInfo struct {
 	id      string
 	process uint64
 	address string // where it accepts peers
-	version uint8  // of the protocol that both speak
+	version uint8  // the negotiated protocol version
 }
 
-// addressOf is where the node at the other end of an accepted connection accepts peers itself.
+// addressOf returns the address at which the dialer of an accepted connection accepts peers.
 func addressOf(conn net.Conn, port uint16) string {
 	host, _, err := net.SplitHostPort(conn.RemoteAddr().String())
 	if err != nil {
@@ -31,43 +32,43 @@ func addressOf(conn net.Conn, port uint16) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
-// portOf is the port of an address; 0 when it has none.
+// portOf returns the port of an address, or 0 if it has none.
 func portOf(address net.Addr) uint16 {
 	_, text, _ := net.SplitHostPort(address.String())
 	port, _ := strconv.ParseUint(text, 10, 16)
 	return uint16(port)
 }
 
-// duplicate is handshaker's. It may take as long as a silent connection is kept.
+// duplicate implements handshaker.duplicate. It may block for up to the heartbeat timeout.
 func (t *Transport) duplicate(id string, process uint64, at string) string {
 	t.mu.Lock()
 	in := t.incoming[id]
 	t.mu.Unlock()
-	var conn *wire
+	var conn *endpoint
 	first := ""
 	if in != nil && in.process != process {
-		conn, first = &in.wire, in.address
+		conn, first = &in.endpoint, in.address
 	}
 	if p := (*t.peers.Load())[id]; p != nil {
 		if out := p.conn.Load(); out != nil && out.process != process {
-			conn, first = &out.wire, out.conn.RemoteAddr().String()
+			conn, first = &out.endpoint, out.conn.RemoteAddr().String()
 		}
 	}
-	if conn == nil || !conn.answersStill() {
+	if conn == nil || !conn.isAlive() {
 		return ""
 	}
 	return fmt.Sprintf("two processes use node id %s, at %s and %s", id, first, at)
 }
 
-// answersStill reports whether the other end of a connection is there. It waits for a sign of life: beats come all the time.
-func (w *wire) answersStill() bool {
-	if w.endsWithin(w.period / 2) { // the end of a process that has died is seen by then, and what it had sent before
+// isAlive reports whether the other end of a connection is alive, by waiting for a heartbeat or any other bytes.
+func (w *endpoint) isAlive() bool {
+	if w.endsWithin(w.period / 2) { // long enough to see a dead process's last bytes and its EOF
 		return false
 	}
-	const looks = 4 // a period
+	const checks = 4 // per period
 	before := w.bytesIn.Load()
-	for range looks * (missedBeats - 1) {
-		if w.endsWithin(w.period / looks) {
+	for range checks * (missedHeartbeats - 1) {
+		if w.endsWithin(w.period / checks) {
 			return false
 		}
 		if w.bytesIn.Load() > before {
@@ -77,7 +78,7 @@ func (w *wire) answersStill() bool {
 	return false
 }
 
-func (w *wire) endsWithin(d time.Duration) bool {
+func (w *endpoint) endsWithin(d time.Duration) bool {
 	select {
 	case <-w.ended:
 		return true
@@ -86,8 +87,8 @@ func (w *wire) endsWithin(d time.Duration) bool {
 	}
 }
 
-// duplicateLabel begins what a process proves that refuses a duplicate. The refused process may stop for it, so a stranger must not be able to
-// say it.
+// duplicateLabel prefixes the proof in a duplicate refusal. The refused process may stop because of the refusal, so it
+// must be authenticated.
 const duplicateLabel = "kindred peer handshake: duplicate: "
 
 func (h handshaker) duplicates(id string, process uint64, at string) string {
@@ -97,14 +98,14 @@ func (h handshaker) duplicates(id string, process uint64, at string) string {
 	return h.duplicate(id, process, at)
 }
 
-// refuseDuplicate tells the dialer which two processes there are, with a proof, and returns the error.
-func (h handshaker) refuseDuplicate(conn net.Conn, two string, hello, challenge []byte) error {
-	body := append([]byte{byte(reasonDuplicate)}, h.proof(duplicateLabel+two, hello, challenge)...)
-	writeMessage(conn, messageRefusal, append(body, two...))
-	return refusal{reason: reasonDuplicate, detail: two}
+// refuseDuplicate sends the dialer a description of the two processes, with a proof, and returns the error.
+func (h handshaker) refuseDuplicate(conn net.Conn, detail string, hello, challenge []byte) error {
+	body := append([]byte{byte(reasonDuplicate)}, h.proof(duplicateLabel+detail, hello, challenge)...)
+	writeMessage(conn, messageRefusal, append(body, detail...))
+	return refusal{reason: reasonDuplicate, detail: detail}
 }
 
-// verifyDuplicate checks the proof of such a refusal. Other errors stay as they are.
+// verifyDuplicate checks the proof of a duplicate refusal. It returns other errors unchanged.
 func (h handshaker) verifyDuplicate(err error, hello, challenge []byte) error {
 	var r refusal
 	if !errors.As(err, &r) || r.reason != reasonDuplicate {
@@ -113,15 +114,16 @@ func (h handshaker) verifyDuplicate(err error, hello, challenge []byte) error {
 	if len(r.detail) < sha256.Size {
 		return errHandshake
 	}
-	proof, two := r.detail[:sha256.Size], r.detail[sha256.Size:]
-	if !hmac.Equal([]byte(proof), h.proof(duplicateLabel+two, hello, challenge)) {
+	proof, detail := r.detail[:sha256.Size], r.detail[sha256.Size:]
+	if !hmac.Equal([]byte(proof), h.proof(duplicateLabel+detail, hello, challenge)) {
 		return refusal{reason: reasonSecret}
 	}
-	r.detail = two
+	r.detail = detail
 	return r
 }
 
-// duplicateOf is which two processes an error tells of, when the peer has refused one (remote) or this node has; else empty.
+// duplicateOf returns the description of the two processes if err is a duplicate refusal by the peer (remote) or by
+// this node, and "" otherwise.
 func duplicateOf(err error, remote bool) string {
 	var r refusal
 	if errors.As(err, &r) && r.reason == reasonDuplicate && r.remote == remote {

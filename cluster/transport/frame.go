@@ -7,26 +7,26 @@ import (
 	"time"
 )
 
-// Frames, after the four bytes that give the length of the rest. Integers are little-endian.
+// Frame layouts, after a four-byte length. Integers are little-endian.
 //
-//	request  type kind id:8 ring:8 stamp:8 timeout:4 payload
-//	reply    type status id:8 payload
-//	failed   type id:8                 the reply was too large
-//	beat     type clock:8              clock: microseconds of the sender since the handshake
-//	wall     type clock:8              clock: Unix milliseconds of the sender
+//	request    type kind id:8 ring:8 stamp:8 timeout:4 payload
+//	reply      type status id:8 payload
+//	failed     type id:8                  the reply was too large
+//	heartbeat  type clock:8               the sender's microseconds since the handshake
+//	wall       type clock:8               the sender's Unix milliseconds
 //
-// A request or a reply that is longer than a frame may be comes in parts. Its id is the call's.
+// A request or reply that does not fit in one frame is sent in parts, under the id of its call.
 //
-//	begin    type id:8 length:4        a message of so many bytes, type included, follows in parts
-//	part     type id:8 stamp:8 bytes   stamp: as in requests, of this part; of no meaning in replies
-//	cancel   type id:8                 the sender gives the message up
-//	grant    type id:8                 from the receiver: there is room for it, go on
-//	stop     type id:8                 from the receiver: it is not wanted any more
+//	begin      type id:8 length:4         a message of this length, including its type, follows in parts
+//	part       type id:8 stamp:8 bytes    stamp is as in a request, for this part; unused in replies
+//	cancel     type id:8                  the sender abandons the message
+//	grant      type id:8                  from the receiver: memory is reserved, continue
+//	stop       type id:8                  from the receiver: the message is no longer wanted
 const (
 	frameRequest uint8 = 1 + iota
 	frameReply
 	frameFailed
-	frameBeat
+	frameHeartbeat
 	frameWall
 	frameBegin
 	framePart
@@ -40,7 +40,7 @@ const (
 	requestHead = 1 + 1 + 8 + 8 + 8 + 4
 	replyHead   = 1 + 1 + 8
 	partHead    = 1 + 8 + 8
-	numberSize  = 1 + 8 // of frames that are a number
+	numberSize  = 1 + 8 // of frames whose body is one number
 )
 
 var (
@@ -48,12 +48,13 @@ var (
 	errFrameBody   = errors.New("malformed frame")
 )
 
-// requestHeader is what a request frame says besides its payload.
+// requestHeader is the fixed part of a request frame.
 type requestHeader struct {
 	kind uint8
 	id   uint64 // of the call, chosen by the caller
-	ring uint64 // the version that the request goes by; 0 for none
-	// stamp is at most the receiver's clock, in microseconds since the handshake, at the time of the call: see peerClock.
+	ring uint64 // the ring version that the request assumes; 0 for none
+	// stamp is at most the receiver's clock, in microseconds since the handshake, at the time of the call: see
+	// peerClock.
 	stamp int64
 	// timeout is the caller's, in microseconds, saturated.
 	timeout uint32
@@ -83,7 +84,7 @@ func appendRequestHead(buf []byte, h requestHeader) []byte {
 	return binary.LittleEndian.AppendUint32(buf, h.timeout)
 }
 
-// parseRequest takes the body of a request frame apart. The payload aliases it.
+// parseRequest parses the body of a request frame. The payload aliases body.
 func parseRequest(body []byte) (h requestHeader, payload []byte, err error) {
 	if len(body) < requestHead || body[0] != frameRequest {
 		return h, nil, errFrameBody
@@ -109,7 +110,7 @@ func appendReplyHead(buf []byte, id uint64, status uint8) []byte {
 	return binary.LittleEndian.AppendUint64(append(buf, frameReply, status), id)
 }
 
-// parseReply takes the body of a reply frame apart. The payload aliases it.
+// parseReply parses the body of a reply frame. The payload aliases body.
 func parseReply(body []byte) (id uint64, status uint8, payload []byte, err error) {
 	if len(body) < replyHead || body[0] != frameReply {
 		return 0, 0, nil, errFrameBody
@@ -128,7 +129,7 @@ func appendBegin(buf []byte, id uint64, length int) []byte {
 	return binary.LittleEndian.AppendUint32(buf, uint32(length))
 }
 
-// parseNumber returns the number that the body of a failed, beat or wall frame holds.
+// parseNumber parses the body of a failed, heartbeat or wall frame.
 func parseNumber(body []byte) (uint64, error) {
 	if len(body) != numberSize {
 		return 0, errFrameBody

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// readBuffer is what one read takes at most, and the largest frame with its length.
+// readBuffer is the size of the read buffer, and of the largest frame including its length.
 const readBuffer = 64 << 10
 
 // frameReader cuts a byte stream into frames. One goroutine uses it:
@@ -16,16 +16,16 @@ type frameReader struct {
 	src  io.Reader
 	buf  []byte
 	r, w int // buf[r:w] is unread
-	// heard is set whenever bytes come. bytes counts them.
-	heard *atomic.Bool
-	bytes *atomic.Uint64
+	// received is set whenever bytes arrive. bytes counts them.
+	received *atomic.Bool
+	bytes    *atomic.Uint64
 }
 
-func newFrameReader(src io.Reader, heard *atomic.Bool, bytes *atomic.Uint64) *frameReader {
-	return &frameReader{src: src, buf: make([]byte, readBuffer), heard: heard, bytes: bytes}
+func newFrameReader(src io.Reader, received *atomic.Bool, bytes *atomic.Uint64) *frameReader {
+	return &frameReader{src: src, buf: make([]byte, readBuffer), received: received, bytes: bytes}
 }
 
-// next returns the body of the next frame that is whole in the buffer, valid until fill, or nil when there is none.
+// next returns the body of the next complete frame in the buffer, or nil. The body is valid until the next fill.
 func (f *frameReader) next() ([]byte, error) {
 	have := f.w - f.r
 	if have < lengthSize {
@@ -46,14 +46,14 @@ func (f *frameReader) next() ([]byte, error) {
 // fill reads once. It is called when next has returned nil.
 func (f *frameReader) fill() error {
 	if f.r > 0 {
-		// What is left is a part of one frame, and mostly nothing.
+		// At most a partial frame remains, and usually nothing.
 		f.w = copy(f.buf, f.buf[f.r:f.w])
 		f.r = 0
 	}
 	n, err := f.read(f.buf[f.w:])
 	f.w += n
 	if n > 0 {
-		return nil // the error, if any, comes again
+		return nil // the next read repeats the error, if any
 	}
 	return err
 }
@@ -61,7 +61,7 @@ func (f *frameReader) fill() error {
 func (f *frameReader) read(p []byte) (int, error) {
 	n, err := f.src.Read(p)
 	if n > 0 {
-		f.heard.Store(true)
+		f.received.Store(true)
 		f.bytes.Add(uint64(n))
 	} else if err == nil {
 		return 0, io.ErrNoProgress
@@ -70,7 +70,7 @@ func (f *frameReader) read(p []byte) (int, error) {
 }
 
 const (
-	// slabSize is the size of the pieces that small payloads are copied into; a payload that is kept keeps its slab.
+	// slabSize is the size of the slabs that small payloads are copied into. A retained payload retains its slab.
 	slabSize = 4 << 10
 	// slabbed is the largest payload that shares a slab.
 	slabbed = slabSize / 4

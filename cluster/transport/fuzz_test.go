@@ -47,13 +47,14 @@ func (p *pieces) Read(b []byte) (int, error) {
 // FuzzFrames feeds bytes to both ends of a connection. However the reads are cut the same frames come out, nothing is
 // served that is not whole, and no more memory is taken than bytes come, within a factor.
 func FuzzFrames(f *testing.F) {
-	two := appendRequest(appendRequest(nil, requestHeader{kind: 1, id: 7, stamp: -1}, []byte("one")), requestHeader{}, nil)
-	f.Add(two, []byte{3})
-	f.Add(appendNumber(two, frameBeat, 1<<62), []byte{255})
+	detail := appendRequest(appendRequest(nil, requestHeader{kind: 1, id: 7, stamp: -1}, []byte("one")),
+		requestHeader{}, nil)
+	f.Add(detail, []byte{3})
+	f.Add(appendNumber(detail, frameHeartbeat, 1<<62), []byte{255})
 	f.Add(appendNumber(appendReply(nil, 1<<32, 1, 2, [][]byte{{1}, {2}}), frameFailed, 3), []byte{})
 	f.Add([]byte{0xff, 0xff, 0xff, 0x1f, 1, 1, 1}, []byte{1, 2})
 	inParts := newLong(appendRequestHead(nil, requestHeader{kind: 1, id: 9}), Short+1)
-	f.Add(append(inParts, two...), []byte{255, 1})
+	f.Add(append(inParts, detail...), []byte{255, 1})
 	f.Add(appendNumber(inParts[:40<<10], frameCancel, 9), []byte{200})
 	f.Add(newLong(appendReplyHead(nil, 0, 1), Short+1), []byte{255})
 	f.Add(appendNumber(appendBegin(appendBegin(nil, 1, 1<<29), 2, 1<<29), frameStop, 1), []byte{3})
@@ -75,9 +76,12 @@ func FuzzFrames(f *testing.F) {
 // serveBytes runs the accepting end over bytes and returns the payloads it served.
 func serveBytes(t *testing.T, src io.Reader, size int) [][]byte {
 	handler := new(countingHandler)
-	tr := &Transport{options: Options{ID: "b", Cluster: "c", Handler: handler}.withDefaults(), room: &room{limit: 1 << 30, each: 1 << 29}}
-	in := newIncoming(tr, nullConn{}, caller{id: "a"}, stopwatch{time.Now()})
-	frames := newFrameReader(src, &in.heard, &in.bytesIn)
+	tr := &Transport{
+		options: Options{ID: "b", Cluster: "c", Handler: handler}.withDefaults(),
+		budget:  &budget{limit: 1 << 30, perConn: 1 << 29},
+	}
+	in := newIncoming(tr, nullConn{}, dialerInfo{id: "a"}, stopwatch{time.Now()})
+	frames := newFrameReader(src, &in.received, &in.bytesIn)
 	for in.serveRead(frames) == nil {
 	}
 	sum := 0
@@ -92,14 +96,16 @@ func serveBytes(t *testing.T, src io.Reader, size int) [][]byte {
 
 // endBytes runs the dialing end over bytes, with one call in flight.
 func endBytes(t *testing.T, src io.Reader) {
-	tr := &Transport{options: Options{ID: "a", Cluster: "c"}.withDefaults(), room: &room{limit: 1 << 30, each: 1 << 29}}
+	tr := &Transport{
+		options: Options{ID: "a", Cluster: "c"}.withDefaults(), budget: &budget{limit: 1 << 30, perConn: 1 << 29},
+	}
 	p := &peer{transport: tr, id: "b"}
-	o := newOutgoing(p, nullConn{}, answerer{}, stopwatch{time.Now()})
+	o := newOutgoing(p, nullConn{}, acceptorInfo{}, stopwatch{time.Now()})
 	ends := 0
 	if err := o.send(1, 0, []byte("x"), nil, time.Hour, func(Reply) { ends++ }); err != nil {
 		t.Fatal(err)
 	}
-	frames := newFrameReader(src, &o.heard, &o.bytesIn)
+	frames := newFrameReader(src, &o.received, &o.bytesIn)
 	for o.serveRead(frames) == nil {
 	}
 	o.close(io.EOF)
@@ -109,7 +115,8 @@ func endBytes(t *testing.T, src io.Reader) {
 	}
 }
 
-// newLong is a message of a head and n bytes as it goes out in parts, with the leave that it may need behind its begin.
+// newLong encodes a long message of a header and n bytes as it is sent, in parts, assuming that any grant it needs has
+// arrived.
 func newLong(head []byte, n int) (b []byte) {
 	s := newStream(9, head, [][]byte{make([]byte, n)})
 	for s.left > 0 {
@@ -119,13 +126,13 @@ func newLong(head []byte, n int) (b []byte) {
 	return b
 }
 
-// TestMemoryFollowsBytes announces the longest message, sends some of it, and looks at what was set aside.
+// TestMemoryFollowsBytes announces a message of the maximum size, sends some of it, and checks how much was allocated.
 func TestMemoryFollowsBytes(t *testing.T) {
 	const length, come = 512 << 20, 300 << 10
 	allocated := testing.Benchmark(func(b *testing.B) {
 		b.ReportAllocs()
 		for range b.N {
-			a := assemblies{room: &room{limit: 1 << 30, each: 1 << 30}}
+			a := assemblies{budget: &budget{limit: 1 << 30, perConn: 1 << 30}}
 			left := false
 			if err := a.begin(1, length, length, func() { left = true }); err != nil || !left {
 				b.Fatal(err, left)
@@ -141,14 +148,14 @@ func TestMemoryFollowsBytes(t *testing.T) {
 	if allocated > 6*come {
 		t.Errorf("%d bytes were allocated for %d of a message of %d", allocated, come, length)
 	}
-	a := assemblies{room: &room{limit: 1 << 30, each: 1 << 30}}
+	a := assemblies{budget: &budget{limit: 1 << 30, perConn: 1 << 30}}
 	if err := a.begin(1, 100<<20, length, func() {}); err != nil {
 		t.Fatal(err)
 	}
 	for n := 0; n < 100<<20; n += partBytes {
 		m := a.find(1)
 		a.add(1, make([]byte, partBytes))
-		if cap(m.body) > max(headRoom*len(m.body), 2*partBytes) {
+		if cap(m.body) > max(maxGrowth*len(m.body), 2*partBytes) {
 			t.Fatalf("%d bytes were set aside when %d had come", cap(m.body), len(m.body))
 		}
 	}
@@ -171,9 +178,11 @@ func (s script) RemoteAddr() net.Addr             { return &net.UnixAddr{} }
 // encoded the same way again.
 func FuzzHandshake(f *testing.F) {
 	var greeting, answer bytes.Buffer
-	writeMessage(&greeting, messageHello, hello{min: minVersion, max: maxVersion, cluster: "c", from: "a", to: "b"}.encode())
+	writeMessage(&greeting, messageHello,
+		hello{min: minVersion, max: maxVersion, cluster: "c", from: "a", to: "b"}.encode())
 	writeMessage(&greeting, messageProof, make([]byte, 32))
-	writeMessage(&answer, messageChallenge, challenge{version: maxVersion, min: minVersion, max: maxVersion, id: "b"}.encode())
+	writeMessage(&answer, messageChallenge,
+		challenge{version: maxVersion, min: minVersion, max: maxVersion, id: "b"}.encode())
 	writeMessage(&answer, messageProof, make([]byte, 32))
 	f.Add(greeting.Bytes())
 	f.Add(answer.Bytes())

@@ -12,22 +12,22 @@ import (
 
 // The handshake. Each message has a type, a length and a body of at most maxMessage bytes; see hello.go.
 //
-//	dialer → acceptor   hello      versions, cluster and its id, own id, id of the node it means to reach, own clock, nonce
-//	acceptor → dialer   challenge  version chosen, versions, own id, own clock, nonce
-//	dialer → acceptor   proof      HMAC-SHA256(secret, "…dialer…", hello, challenge)
-//	acceptor → dialer   proof      HMAC-SHA256(secret, "…acceptor…", hello, challenge)
+//	dialer → acceptor  hello      versions, cluster name and id, own id, expected peer id, own clock, nonce
+//	acceptor → dialer  challenge  chosen version, versions, own id, own clock, nonce
+//	dialer → acceptor  proof      HMAC-SHA256(secret, "…dialer…", hello, challenge)
+//	acceptor → dialer  proof      HMAC-SHA256(secret, "…acceptor…", hello, challenge)
 //
-// or, instead of its message, either end's refusal with a reason; duplicate.go has a refusal that proves its sender. Both proofs
-// cover both nonces, so neither can be replayed, and all that was agreed on, so none of it can be changed on the way. They differ in their label, so an
-// acceptor that sends a dialer's proof back proves nothing; and the names of both nodes are in them, so a proof meant for
-// one node is worth nothing at another. The dialer proves first: a stranger that knows no secret gets nothing that it
-// could test guesses on.
+// Either end may send a refusal with a reason in place of its message; duplicate.go has an authenticated refusal. Both
+// proofs cover both nonces, so neither can be replayed, and everything negotiated, so nothing can be altered in
+// transit. Their labels differ, so reflecting the dialer's proof proves nothing. They cover both node ids, so a proof
+// for one node is useless at another. The dialer proves first, so a dialer without the secret gets nothing to test
+// guesses against.
 const (
 	dialerLabel   = "kindred peer handshake: dialer"
 	acceptorLabel = "kindred peer handshake: acceptor"
 )
 
-// Protocol versions that this build speaks. Whatever changes what either end sends makes another one.
+// The protocol versions that this build speaks. Any change to what either end sends needs a new version.
 const (
 	minVersion uint8 = 4
 	maxVersion       = VersionClusterAdmin
@@ -44,19 +44,19 @@ const (
 // unreleased reports whether a version is one of 5 to 19, which only development builds spoke.
 func unreleased(version uint8) bool { return version > minVersion && version < Version20 }
 
-// handshaker authenticates connections in the name of a node.
+// handshaker authenticates connections on behalf of a node.
 type handshaker struct {
-	id, cluster string
-	secret      []byte
-	timeout     time.Duration
-	walls       *wallClocks
-	clusterID   func() uint64
-	fits        func(uint64) bool
-	process     uint64
-	port        uint16 // where this node accepts peers
-	least       uint8  // the earliest protocol version that peers may speak
-	// duplicate says of another process than that to which a peer's connections lead, and that still answers, which the two are; empty
-	// when there is none. nil: there is none.
+	id, cluster   string
+	secret        []byte
+	timeout       time.Duration
+	walls         *wallClocks
+	clusterID     func() uint64
+	isCompatible  func(uint64) bool
+	process       uint64
+	port          uint16 // where this node accepts peers
+	lowestVersion uint8  // the lowest protocol version accepted from peers
+	// duplicate, if not nil, checks whether this node is connected to a different live process with the same id. It
+	// returns a description of the two, or "".
 	duplicate func(id string, process uint64, at string) string
 }
 
@@ -64,26 +64,28 @@ func (t *Transport) handshaker() handshaker {
 	o := &t.options
 	return handshaker{
 		id: o.ID, cluster: o.Cluster, secret: o.Secret, timeout: o.HandshakeTimeout, walls: t.walls,
-		clusterID: o.ClusterID, fits: o.Fits, process: t.process, port: portOf(t.listener.Addr()), duplicate: t.duplicate, least: t.least(),
+		clusterID: o.ClusterID, isCompatible: o.Fits, process: t.process, port: portOf(t.listener.Addr()),
+		duplicate: t.duplicate, lowestVersion: t.lowestVersion(),
 	}
 }
 
-// least is the earliest version that peers may speak: those whose certificates are checked have to show one.
-func (t *Transport) least() uint8 {
+// lowestVersion returns the lowest version accepted from peers. Checking certificates requires a version with TLS.
+func (t *Transport) lowestVersion() uint8 {
 	if _, trusted := t.certificate(); trusted != nil {
 		return Version20
 	}
 	return minVersion
 }
 
-// dial authenticates a connection to the node with this id. The stopwatch starts when the challenge has come.
-func (h handshaker) dial(conn net.Conn, id string) (to answerer, clock stopwatch, err error) {
+// dial authenticates a connection to the node with this id. The stopwatch starts when the challenge arrives.
+func (h handshaker) dial(conn net.Conn, id string) (to acceptorInfo, clock stopwatch, err error) {
 	if len(h.secret) == 0 && !onLoopback(conn) {
 		return to, clock, refusal{reason: reasonLoopback}
 	}
 	conn.SetDeadline(time.Now().Add(h.timeout))
 	hello := hello{
-		min: h.least, max: maxVersion, cluster: h.cluster, from: h.id, to: id, clusterID: h.clusterID(), process: h.process, port: h.port,
+		min: h.lowestVersion, max: maxVersion, cluster: h.cluster, from: h.id, to: id, clusterID: h.clusterID(),
+		process: h.process, port: h.port,
 		wall: h.walls.millis(), nonce: newNonce(),
 	}
 	sent := hello.encode()
@@ -119,16 +121,16 @@ func (h handshaker) dial(conn net.Conn, id string) (to answerer, clock stopwatch
 	if !hmac.Equal(proof, h.proof(acceptorLabel, sent, received)) {
 		return to, clock, refusal{reason: reasonSecret}
 	}
-	if two := h.duplicates(id, challenge.process, conn.RemoteAddr().String()); two != "" {
-		return to, clock, refusal{reason: reasonDuplicate, detail: two}
+	if detail := h.duplicates(id, challenge.process, conn.RemoteAddr().String()); detail != "" {
+		return to, clock, refusal{reason: reasonDuplicate, detail: detail}
 	}
-	return answerer{process: challenge.process, version: challenge.version}, clock, conn.SetDeadline(time.Time{})
+	return acceptorInfo{process: challenge.process, version: challenge.version}, clock, conn.SetDeadline(time.Time{})
 }
 
-// answerer is what a dialer learns of the process that it has reached.
-type answerer struct {
+// acceptorInfo is what a dialer learns about the process it has reached.
+type acceptorInfo struct {
 	process uint64
-	version uint8 // of the protocol that both speak
+	version uint8 // the negotiated protocol version
 }
 
 func (h handshaker) checkChallenge(sent hello, c challenge) reason {
@@ -141,9 +143,9 @@ func (h handshaker) checkChallenge(sent hello, c challenge) reason {
 	return 0
 }
 
-// accept authenticates an accepted connection and returns the peer that dialed, as far as it came to be known when there is an error. The
-// stopwatch starts before the challenge is sent.
-func (h handshaker) accept(conn net.Conn) (from caller, clock stopwatch, err error) {
+// accept authenticates an accepted connection and returns the dialer's identity, or on an error as much of it as is
+// known. The stopwatch starts before the challenge is sent.
+func (h handshaker) accept(conn net.Conn) (from dialerInfo, clock stopwatch, err error) {
 	if len(h.secret) == 0 && !onLoopback(conn) {
 		return from, clock, refusal{reason: reasonLoopback}
 	}
@@ -153,7 +155,10 @@ func (h handshaker) accept(conn net.Conn) (from caller, clock stopwatch, err err
 		return from, clock, err
 	}
 	hello, err := parseHello(received)
-	from = caller{id: hello.from, process: hello.process, address: addressOf(conn, hello.port), version: min(maxVersion, hello.max)}
+	from = dialerInfo{
+		id: hello.from, process: hello.process, address: addressOf(conn, hello.port),
+		version: min(maxVersion, hello.max),
+	}
 	var r refusal
 	if errors.As(err, &r) {
 		return from, clock, refuse(conn, r.reason)
@@ -171,7 +176,10 @@ func (h handshaker) accept(conn net.Conn) (from caller, clock stopwatch, err err
 		refuse(conn, reasonClock)
 		return from, clock, err
 	}
-	challenge := challenge{version: min(maxVersion, hello.max), min: h.least, max: maxVersion, id: h.id, process: h.process, wall: h.walls.millis(), nonce: newNonce()}
+	challenge := challenge{
+		version: min(maxVersion, hello.max), min: h.lowestVersion, max: maxVersion, id: h.id, process: h.process,
+		wall: h.walls.millis(), nonce: newNonce(),
+	}
 	sent := challenge.encode()
 	clock = stopwatch{start: time.Now()}
 	if err := writeMessage(conn, messageChallenge, sent); err != nil {
@@ -184,8 +192,8 @@ func (h handshaker) accept(conn net.Conn) (from caller, clock stopwatch, err err
 	if !hmac.Equal(proof, h.proof(dialerLabel, received, sent)) {
 		return from, clock, refuse(conn, reasonSecret)
 	}
-	if two := h.duplicates(from.id, from.process, from.address); two != "" {
-		return from, clock, h.refuseDuplicate(conn, two, received, sent)
+	if detail := h.duplicates(from.id, from.process, from.address); detail != "" {
+		return from, clock, h.refuseDuplicate(conn, detail, received, sent)
 	}
 	if err := writeMessage(conn, messageProof, h.proof(acceptorLabel, received, sent)); err != nil {
 		return from, clock, err
@@ -195,7 +203,7 @@ func (h handshaker) accept(conn net.Conn) (from caller, clock stopwatch, err err
 
 func (h handshaker) checkHello(m hello) reason {
 	switch {
-	case m.max < h.least:
+	case m.max < h.lowestVersion:
 		return reasonVersion
 	case m.cluster != h.cluster:
 		return reasonCluster
@@ -203,14 +211,14 @@ func (h handshaker) checkHello(m hello) reason {
 		return reasonNode
 	case m.from == h.id:
 		return reasonSelf
-	case !h.fits(m.clusterID):
+	case !h.isCompatible(m.clusterID):
 		return reasonClusterID
 	}
 	return 0
 }
 
-// proof is what only a node that knows the secret can compute from the two messages of a handshake. Each part goes in
-// with its length, so that no two handshakes have the same input.
+// proof computes the HMAC of the two handshake messages. Each part is length-prefixed, so that no two handshakes have
+// the same input.
 func (h handshaker) proof(label string, hello, challenge []byte) []byte {
 	mac := hmac.New(sha256.New, h.secret)
 	for _, part := range [][]byte{[]byte(label), hello, challenge} {

@@ -46,7 +46,8 @@ func (h silentHandler) ServeBatch(from string, batch []*Request) {
 func startLogged(t *testing.T, n *memnet.Network, host string, o Options) (*Transport, *syncBuffer) {
 	t.Helper()
 	log := new(syncBuffer)
-	o.Network, o.Listen, o.Handler, o.Logger = n.Host(host), host+":1", silentHandler{t}, slog.New(slog.NewTextHandler(log, nil))
+	o.Network, o.Listen, o.Handler, o.Logger = n.Host(host), host+":1", silentHandler{t},
+		slog.New(slog.NewTextHandler(log, nil))
 	tr, err := New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -119,9 +120,15 @@ func handshakePair(dial func(conn net.Conn) error, accept func(conn net.Conn) er
 }
 
 var (
-	anyCluster   = Options{}.withDefaults()
-	testDialer   = handshaker{id: "a", cluster: "c", secret: []byte("s"), timeout: time.Second, clusterID: anyCluster.ClusterID, least: minVersion}
-	testAcceptor = handshaker{id: "b", cluster: "c", secret: []byte("s"), timeout: time.Second, fits: anyCluster.Fits, least: minVersion}
+	anyCluster = Options{}.withDefaults()
+	testDialer = handshaker{
+		id: "a", cluster: "c", secret: []byte("s"), timeout: time.Second, clusterID: anyCluster.ClusterID,
+		lowestVersion: minVersion,
+	}
+	testAcceptor = handshaker{
+		id: "b", cluster: "c", secret: []byte("s"), timeout: time.Second, isCompatible: anyCluster.Fits,
+		lowestVersion: minVersion,
+	}
 )
 
 func dialB(conn net.Conn) error { _, _, err := testDialer.dial(conn, "b"); return err }
@@ -178,8 +185,8 @@ func TestImpostors(t *testing.T) {
 	})
 }
 
-// TestReflectionAcrossConnections: a man in the middle that is dialed by a dials a himself, in the name of b, to have the proof he needs
-// computed for him. The proof that a gives as a dialer is not one of b as a dialer.
+// TestReflectionAcrossConnections: a man in the middle that is dialed by a dials a himself, in the name of b, to have
+// the proof he needs computed for him. The proof that a gives as a dialer is not one of b as a dialer.
 func TestReflectionAcrossConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
@@ -200,7 +207,8 @@ func TestReflectionAcrossConnections(t *testing.T) {
 
 		greeting, _ := readMessage(victim, messageHello)
 		m, _ := parseHello(greeting)
-		writeMessage(back, messageHello, hello{min: minVersion, max: maxVersion, cluster: "c", from: "b", to: "a", nonce: m.nonce}.encode())
+		writeMessage(back, messageHello,
+			hello{min: minVersion, max: maxVersion, cluster: "c", from: "b", to: "a", nonce: m.nonce}.encode())
 		received, _ := readMessage(back, messageChallenge)
 		ch, _ := parseChallenge(received)
 		ch.id = "b"
@@ -213,14 +221,15 @@ func TestReflectionAcrossConnections(t *testing.T) {
 	})
 }
 
-// TestVersions: a dialer from the future that speaks this version too is welcome; another is refused, whatever its hello has behind
-// the names.
+// A newer dialer that also speaks this version is accepted. Any other is refused, whatever follows the names in its
+// hello.
 func TestVersions(t *testing.T) {
 	for _, c := range []struct {
 		min, max uint8
 		want     error
 	}{
-		{maxVersion, maxVersion, nil}, {0, 99, nil}, {maxVersion + 1, 99, refusal{reason: reasonVersion, remote: true}}, {0, minVersion - 1, refusal{reason: reasonVersion, remote: true}},
+		{maxVersion, maxVersion, nil}, {0, 99, nil}, {maxVersion + 1, 99, refusal{reason: reasonVersion, remote: true}},
+		{0, minVersion - 1, refusal{reason: reasonVersion, remote: true}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			err, _ := handshakePair(func(conn net.Conn) error {
@@ -279,13 +288,15 @@ func TestUnreleasedVersionsAreRefused(t *testing.T) {
 	}
 }
 
-// TestEarlierVersionsShowNoCertificate: a node that checks certificates takes no peer that speaks in the clear, whichever dials.
+// TestEarlierVersionsShowNoCertificate: a node that checks certificates takes no peer that speaks in the clear,
+// whichever dials.
 func TestEarlierVersionsShowNoCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		checking := testAcceptor
-		checking.least = Version20
+		checking.lowestVersion = Version20
 		err, own := handshakePair(func(conn net.Conn) error {
-			writeMessage(conn, messageHello, hello{min: minVersion, max: minVersion, cluster: "c", from: "a", to: "b", nonce: newNonce()}.encode())
+			writeMessage(conn, messageHello,
+				hello{min: minVersion, max: minVersion, cluster: "c", from: "a", to: "b", nonce: newNonce()}.encode())
 			_, err := readMessage(conn, messageChallenge)
 			return err
 		}, func(conn net.Conn) error { _, _, err := checking.accept(conn); return err })
@@ -294,23 +305,27 @@ func TestEarlierVersionsShowNoCertificate(t *testing.T) {
 		}
 
 		checking = testDialer
-		checking.least = Version20
-		own, _ = handshakePair(func(conn net.Conn) error { _, _, err := checking.dial(conn, "b"); return err }, func(conn net.Conn) error {
-			if _, err := readMessage(conn, messageHello); err != nil {
+		checking.lowestVersion = Version20
+		own, _ = handshakePair(func(conn net.Conn) error { _, _, err := checking.dial(conn, "b"); return err },
+			func(conn net.Conn) error {
+				if _, err := readMessage(conn, messageHello); err != nil {
+					return err
+				}
+				writeMessage(conn, messageChallenge,
+					challenge{
+						version: minVersion, min: minVersion, max: minVersion, id: "b", nonce: newNonce(),
+					}.encode())
+				_, err := readMessage(conn, messageProof)
 				return err
-			}
-			writeMessage(conn, messageChallenge, challenge{version: minVersion, min: minVersion, max: minVersion, id: "b", nonce: newNonce()}.encode())
-			_, err := readMessage(conn, messageProof)
-			return err
-		})
+			})
 		if own != (refusal{reason: reasonVersion}) {
 			t.Errorf("an earlier version answers: %v", own)
 		}
 	})
 }
 
-// TestStrangers: connections that say nothing, or nonsense, are closed in time, and however many they are a peer gets in.
-func TestStrangers(t *testing.T) {
+// Connections that send nothing, or garbage, are closed in time, and no number of them locks a peer out.
+func TestUnauthenticatedClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
 		a, _ := startLogged(t, n, "a", Options{ID: "a", Cluster: "c", Secret: []byte("s")})
@@ -363,7 +378,9 @@ func (c tcpConn) RemoteAddr() net.Addr { return c.remote }
 func TestNoSecretMeansLoopback(t *testing.T) {
 	open := testDialer
 	open.secret = nil
-	for address, want := range map[string]bool{"127.0.0.1:1": true, "127.8.8.8:1": true, "[::1]:1": true, "10.0.0.1:1": false, "[fe80::1]:1": false} {
+	for address, want := range map[string]bool{
+		"127.0.0.1:1": true, "127.8.8.8:1": true, "[::1]:1": true, "10.0.0.1:1": false, "[fe80::1]:1": false,
+	} {
 		addr, err := net.ResolveTCPAddr("tcp", address)
 		if err != nil {
 			t.Fatal(err)
@@ -392,7 +409,7 @@ func TestGarbageFrames(t *testing.T) {
 		"short":       {2, 0, 0, 0, frameRequest, 1},
 		"reply":       appendReply(nil, 1, 0, 0, nil),
 		"type":        {1, 0, 0, 0, 77},
-		"beat":        {2, 0, 0, 0, frameBeat, 1},
+		"beat":        {2, 0, 0, 0, frameHeartbeat, 1},
 		"noise":       []byte("*1\r\n$4\r\nPING\r\n"),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -407,18 +424,18 @@ func TestGarbageFrames(t *testing.T) {
 				if _, _, err := testDialer.dial(plain, "b"); err != nil {
 					t.Fatal(err)
 				}
-				conn, err := sealing(t, "s").seal(plain, true)
+				conn, err := tlsTransport(t, "s").startTLS(plain, true)
 				if err != nil {
 					t.Fatal(err)
 				}
 				begun := time.Now()
 				conn.Write(garbage)
 				io.Copy(io.Discard, conn)
-				most := time.Duration(0)
+				limit := time.Duration(0)
 				if name == "noise" {
-					most = 2 * time.Second // a length that may be: the rest does not come
+					limit = 2 * time.Second // a valid length, but the body never arrives
 				}
-				if took := time.Since(begun); took > most {
+				if took := time.Since(begun); took > limit {
 					t.Errorf("closed after %v\n%s", took, log)
 				}
 			})

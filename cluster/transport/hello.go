@@ -7,7 +7,7 @@ import (
 	"io"
 )
 
-// Messages of the handshake: a type, two bytes of length, a body. Names go with a byte of length.
+// A handshake message is a type, a two-byte length and a body. Names have a one-byte length prefix.
 const (
 	messageHello uint8 = 1 + iota
 	messageChallenge
@@ -16,7 +16,7 @@ const (
 )
 
 const (
-	magic       = "KINDRED\n" // begins the first message, so that a stray client of another protocol is told apart
+	magic       = "KINDRED\n" // starts the first message, to detect stray clients of other protocols
 	nonceSize   = 32
 	idSize      = 8
 	wallSize    = 8
@@ -33,9 +33,9 @@ type hello struct {
 	cluster   string
 	from, to  string // node ids
 	clusterID uint64 // 0 when the sender does not know it
-	process   uint64 // drawn by the sender when it started
+	process   uint64 // a random number drawn by the sender at startup
 	port      uint16 // where the sender accepts peers
-	wall      int64  // what the sender's clock reads, in Unix milliseconds
+	wall      int64  // the sender's clock, in Unix milliseconds
 	nonce     [nonceSize]byte
 }
 
@@ -51,15 +51,16 @@ func (m hello) encode() []byte {
 	return append(b, m.nonce[:]...)
 }
 
-// parseHello reads a hello. What follows the names is another in each version: of a version that this node does not speak it is not looked at, and
-// the error is the refusal that says so.
+// parseHello parses a hello. The fields after the names depend on the version, so for an unsupported version they are
+// not parsed and the error is a version refusal.
 func parseHello(b []byte) (m hello, err error) {
 	if len(b) < len(magic)+2 || string(b[:len(magic)]) != magic {
 		return m, errHandshake
 	}
 	m.min, m.max, b = b[len(magic)], b[len(magic)+1], b[len(magic)+2:]
 	for _, name := range []*string{&m.cluster, &m.from, &m.to} {
-		if b, err = cutName(b, name); err != nil {
+		b, err = cutName(b, name)
+		if err != nil {
 			return m, err
 		}
 	}
@@ -76,12 +77,12 @@ func parseHello(b []byte) (m hello, err error) {
 	return m, nil
 }
 
-// challenge is the acceptor's answer.
+// challenge is the acceptor's response.
 type challenge struct {
 	version  uint8 // the one to use
 	min, max uint8
 	id       string
-	process  uint64 // as in hello, and so is wall
+	process  uint64 // process and wall are as in hello
 	wall     int64
 	nonce    [nonceSize]byte
 }
@@ -98,7 +99,8 @@ func parseChallenge(b []byte) (m challenge, err error) {
 		return m, errHandshake
 	}
 	m.version, m.min, m.max = b[0], b[1], b[2]
-	if b, err = cutName(b[3:], &m.id); err != nil {
+	b, err = cutName(b[3:], &m.id)
+	if err != nil {
 		return m, err
 	}
 	if len(b) != processSize+wallSize+nonceSize {
@@ -113,7 +115,7 @@ func appendName(b []byte, name string) []byte {
 	return append(append(b, byte(len(name))), name...)
 }
 
-// cutName takes a name off the front of b.
+// cutName decodes a name from the start of b and returns the remainder.
 func cutName(b []byte, name *string) ([]byte, error) {
 	if len(b) < 1 || b[0] == 0 || b[0] > maxName || len(b) < 1+int(b[0]) {
 		return nil, errHandshake
@@ -130,22 +132,22 @@ func writeMessage(w io.Writer, kind uint8, body []byte) error {
 	return err
 }
 
-// readMessage reads one message and no byte more. A refusal instead of the wanted message is returned as an error.
+// readMessage reads exactly one message. A refusal in place of the expected message is returned as an error.
 func readMessage(r io.Reader, want uint8) ([]byte, error) {
 	var head [3]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return nil, fmt.Errorf("handshake broken off: %w", err)
+		return nil, fmt.Errorf("handshake interrupted: %w", err)
 	}
 	n := int(binary.LittleEndian.Uint16(head[1:]))
-	if n > maxMessage || head[0] != want && head[0] != messageRefusal {
+	if n > maxMessage || (head[0] != want && head[0] != messageRefusal) {
 		return nil, errHandshake
 	}
 	body := make([]byte, n)
 	if _, err := io.ReadFull(r, body); err != nil {
-		return nil, fmt.Errorf("handshake broken off: %w", err)
+		return nil, fmt.Errorf("handshake interrupted: %w", err)
 	}
 	if head[0] == messageRefusal {
-		if n < 1 || n > 1 != (reason(body[0]) == reasonDuplicate && want == messageProof) {
+		if n < 1 || (n > 1) != (reason(body[0]) == reasonDuplicate && want == messageProof) {
 			return nil, errHandshake
 		}
 		return nil, refusal{reason: reason(body[0]), remote: true, detail: string(body[1:])}

@@ -96,8 +96,8 @@ func connected(t *testing.T, n *memnet.Network, changeA, changeB func(*transport
 	return a, b
 }
 
-// ask makes a call and waits for its end.
-func (n *node) ask(id string, payload []byte, timeout time.Duration) transport.Reply {
+// request makes a call and waits for its result.
+func (n *node) request(id string, payload []byte, timeout time.Duration) transport.Reply {
 	replies := make(chan transport.Reply, 1)
 	n.CallBy(id, 7, 42, payload, timeout, func(r transport.Reply) { replies <- r })
 	return <-replies

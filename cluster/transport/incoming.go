@@ -10,13 +10,13 @@ const requestChunk = 16
 
 // incoming is the accepting end of a connection: requests in, replies out.
 type incoming struct {
-	wire
+	endpoint
 	transport *Transport
 	from      string
 	process   uint64 // of the peer
 	address   string // where it accepts peers
 
-	// Of the reader goroutine.
+	// Owned by the reader goroutine.
 	batch []*Request
 	chunk []Request // free requests
 	slab  slab
@@ -24,11 +24,11 @@ type incoming struct {
 
 // serve reads requests until the connection breaks, and closes it.
 func (in *incoming) serve() {
-	defer in.forgetStreams()
-	defer in.coming.close()
-	frames := newFrameReader(receiverOf(in.conn), &in.heard, &in.bytesIn)
+	defer in.discardStreams()
+	defer in.assemblies.close()
+	frames := newFrameReader(receiverOf(in.conn), &in.received, &in.bytesIn)
 	for {
-		// A peer that sends requests and does not read the replies is not read from either.
+		// Backpressure: stop reading from a peer that does not read its replies.
 		in.await(in.limit / 4)
 		if err := in.serveRead(frames); err != nil {
 			in.close(err)
@@ -37,55 +37,56 @@ func (in *incoming) serve() {
 	}
 }
 
-// serveRead hands what one read brings to the handler.
+// serveRead reads once and passes the requests to the handler.
 func (in *incoming) serveRead(frames *frameReader) error {
 	err := frames.fill()
 	now := in.clock.micros()
 	for err == nil {
 		var body []byte
-		if body, err = frames.next(); body == nil {
+		body, err = frames.next()
+		if body == nil {
 			break
 		}
-		err = in.take(body, now)
+		err = in.handleFrame(body, now)
 	}
 	if len(in.batch) > 0 {
 		in.serving.Store(true)
 		in.transport.options.Handler.ServeBatch(in.from, in.batch)
 		in.serving.Store(false)
-		in.push() // what was answered at once
+		in.push() // the replies that the handler sent synchronously
 		clear(in.batch)
 		in.batch = in.batch[:0]
 	}
 	return err
 }
 
-// take takes one frame. Requests join the batch.
-func (in *incoming) take(body []byte, now int64) error {
+// handleFrame handles one frame. Requests are added to the batch.
+func (in *incoming) handleFrame(body []byte, now int64) error {
 	switch body[0] {
 	case frameRequest:
 		h, payload, err := parseRequest(body)
 		if err == nil {
-			in.join(in.newRequest(), h, in.slab.copy(payload), now)
+			in.addToBatch(in.newRequest(), h, in.slab.copy(payload), now)
 		}
 		return err
-	case frameBeat:
+	case frameHeartbeat:
 		_, err := parseNumber(body)
 		return err
 	case frameWall:
-		told, err := parseNumber(body)
+		reported, err := parseNumber(body)
 		if err != nil {
 			return err
 		}
-		return in.walls.check(in.from, int64(told))
+		return in.walls.check(in.from, int64(reported))
 	case frameBegin, framePart, frameCancel, frameGrant, frameStop:
-		whole, stamp, err := in.takeLong(body, nil)
+		whole, stamp, err := in.handleLong(body, nil)
 		if whole == nil || err != nil {
 			return err
 		}
 		h, payload, err := parseRequest(whole)
 		h.stamp = stamp
 		if err == nil {
-			in.join(new(Request), h, payload, now) // alone, so that no small neighbor keeps a large payload
+			in.addToBatch(new(Request), h, payload, now) // not from a chunk, which would retain the large payload
 		}
 		return err
 	default:
@@ -93,8 +94,8 @@ func (in *incoming) take(body []byte, now int64) error {
 	}
 }
 
-// join adds a request to the batch.
-func (in *incoming) join(r *Request, h requestHeader, payload []byte, now int64) {
+// addToBatch initializes r and adds it to the batch.
+func (in *incoming) addToBatch(r *Request, h requestHeader, payload []byte, now int64) {
 	*r = Request{
 		Kind: h.kind, Payload: payload, RingVersion: h.ring, From: in.from,
 		Timeout: time.Duration(h.timeout) * time.Microsecond,
@@ -113,14 +114,14 @@ func (in *incoming) newRequest() *Request {
 	return r
 }
 
-// notePart notes that a part of a long reply is sent. mu is held.
+// notePart is called before a part of a long reply is sent. mu must be held.
 func (in *incoming) notePart(s *stream) {
-	if s.lingers(in.clock.micros()) {
-		in.transport.noteLingering()
+	if s.isSlow(in.clock.micros()) {
+		in.transport.noteSlowTransfer()
 	}
 }
 
-func newIncoming(t *Transport, conn net.Conn, from caller, clock stopwatch) *incoming {
+func newIncoming(t *Transport, conn net.Conn, from dialerInfo, clock stopwatch) *incoming {
 	in := &incoming{transport: t, from: from.id, process: from.process, address: from.address}
 	in.open(conn, clock, t)
 	in.sending = in.notePart

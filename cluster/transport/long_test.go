@@ -12,15 +12,14 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// slowly has the network carry about so many bytes a second in one direction, until the end of the test: what a connection has
-// under way at a time, of 256 KB, takes so long.
+// slowly limits one direction of the network to about this many bytes per second, by delaying the 256 KB that a
+// connection has in flight.
 func slowly(n *memnet.Network, from, to string, bytes int) {
 	n.SetDelay(from, to, time.Duration(256<<10)*time.Second/time.Duration(bytes))
 }
 
-// TestShortOvertakesLong makes short calls while a request and a reply of 20 MB are under way on a slow network, and looks at
-// how long they take.
-func TestShortOvertakesLong(t *testing.T) {
+// TestShortPassesLong measures short calls while a 20 MB request and reply are in flight on a slow network.
+func TestShortPassesLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
 		a, _ := connected(t, n, nil, nil)
@@ -33,7 +32,7 @@ func TestShortOvertakesLong(t *testing.T) {
 		shorts, worst := 0, time.Duration(0)
 		for len(ended) == 0 {
 			began := time.Now()
-			if r := a.ask("b", []byte("x"), 2*time.Second); r.Err != nil {
+			if r := a.request("b", []byte("x"), 2*time.Second); r.Err != nil {
 				t.Fatalf("a short call after %v: %v", time.Since(begun), r.Err)
 			}
 			worst = max(worst, time.Since(began))
@@ -43,7 +42,7 @@ func TestShortOvertakesLong(t *testing.T) {
 		if took := time.Since(begun); r.Err != nil || !bytes.Equal(r.Payload, sent) || took < 10*time.Second {
 			t.Errorf("the long call: %v after %v, %d bytes", r.Err, took, len(r.Payload))
 		}
-		// There and back, each behind what the network holds.
+		// Each direction waits for the data that the network has buffered.
 		if worst > 600*time.Millisecond || shorts < 20 {
 			t.Errorf("%d short calls, of which one took %v", shorts, worst)
 		}
@@ -53,9 +52,8 @@ func TestShortOvertakesLong(t *testing.T) {
 	})
 }
 
-// TestFairTurns: one of two long messages that are under way together is a tenth as long as the other, and done in about a fifth
-// of the time.
-func TestFairTurns(t *testing.T) {
+// Of two concurrent long messages, one a tenth as long as the other finishes in about a fifth of the time.
+func TestFairInterleaving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
 		a, _ := connected(t, n, nil, func(o *transport.Options) {
@@ -84,14 +82,14 @@ func TestFairTurns(t *testing.T) {
 	})
 }
 
-// TestStalledRequest cuts the network in the midst of a long request: it ends a timeout after its last byte, as provably not
-// sent, and the receiver, once it hears that, has room for others again.
+// TestStalledRequest cuts the network during a long request. The call ends with ErrNotSent one timeout after its last
+// byte, and the receiver releases the memory once it learns of that.
 func TestStalledRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var served atomic.Int32
 		n := memnet.New()
-		a, _ := connected(t, n, func(o *transport.Options) { o.Beat = time.Hour }, func(o *transport.Options) {
-			o.Beat, o.MaxAssembly = time.Hour, 10<<20
+		a, _ := connected(t, n, func(o *transport.Options) { o.Heartbeat = time.Hour }, func(o *transport.Options) {
+			o.Heartbeat, o.MaxAssembly = time.Hour, 10<<20
 			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
 				for _, r := range batch {
 					served.Add(int32(len(r.Payload)))
@@ -108,7 +106,8 @@ func TestStalledRequest(t *testing.T) {
 			t.Fatalf("after 5 s: %d ends, lingering %v", len(ends), a.Lingering(time.Second))
 		}
 		n.Cut("a", "b", memnet.Silent)
-		if err := <-ends; !errors.Is(err, transport.ErrNotSent) || time.Since(begun) > 7*time.Second+10*time.Millisecond {
+		if err := <-ends; !errors.Is(err, transport.ErrNotSent) ||
+			time.Since(begun) > 7*time.Second+10*time.Millisecond {
 			t.Errorf("%v after %v", err, time.Since(begun))
 		}
 		n.HealAll()
@@ -127,15 +126,15 @@ func TestStalledRequest(t *testing.T) {
 func TestUnwantedReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
-		a, _ := connected(t, n, func(o *transport.Options) { o.Beat = time.Hour }, func(o *transport.Options) {
-			o.Beat = time.Hour
+		a, _ := connected(t, n, func(o *transport.Options) { o.Heartbeat = time.Hour }, func(o *transport.Options) {
+			o.Heartbeat = time.Hour
 			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
 				for _, r := range batch {
 					time.AfterFunc(time.Second, func() { r.Respond(0, make([]byte, 900_000)) })
 				}
 			})
 		})
-		if r := a.ask("b", nil, 100*time.Millisecond); r.Err != transport.ErrTimeout {
+		if r := a.request("b", nil, 100*time.Millisecond); r.Err != transport.ErrTimeout {
 			t.Fatal(r.Err)
 		}
 		slowly(n, "b", "a", 100_000)
@@ -145,14 +144,14 @@ func TestUnwantedReply(t *testing.T) {
 			t.Errorf("%d bytes came that nobody wanted", got)
 		}
 		n.SetDelay("b", "a", 0)
-		if r := a.ask("b", nil, 2*time.Second); r.Err != nil || len(r.Payload) != 900_000 {
+		if r := a.request("b", nil, 2*time.Second); r.Err != nil || len(r.Payload) != 900_000 {
 			t.Errorf("the next: %v", r.Err)
 		}
 	})
 }
 
-// TestRoom: long messages that need more memory than there may be wait for each other, and all arrive.
-func TestRoom(t *testing.T) {
+// Long messages that together exceed the memory budget wait for each other, and all arrive.
+func TestBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
 		a, _ := connected(t, n, nil, func(o *transport.Options) { o.MaxAssembly = 4 << 20 })

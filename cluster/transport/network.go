@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Network is the seam to the outside: TCP in production, in memory in tests. Connections must be reliable ordered byte
-// streams, and Write must report exactly how many bytes it accepted: ErrNotSent rests on that.
+// Network abstracts the network: TCP in production, in memory in tests. Connections must be reliable ordered byte
+// streams, and Write must report exactly how many bytes it accepted, because ErrNotSent depends on it.
 type Network interface {
 	Listen(address string) (net.Listener, error)
 	Dial(ctx context.Context, address string) (net.Conn, error)
@@ -17,11 +17,11 @@ type Network interface {
 // TCP is the Network of the operating system, with Nagle's algorithm off and keepalive on.
 type TCP struct{}
 
-// keepAlive makes the kernel notice, in about 15 s, a peer whose machine vanished. Beats notice sooner; this is for
+// keepAlive makes the kernel detect a vanished machine in about 15 s. Heartbeats detect it sooner; this covers
 // connections that are still in their handshake.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 5 * time.Second, Count: 2}
 
-// Listen listens on host:port, on an address of IPv4 by that alone and on one of IPv6 by that alone, wildcards too.
+// Listen listens on host:port. An IPv4 or IPv6 address, including a wildcard, listens on that address family only.
 func (TCP) Listen(address string) (net.Listener, error) {
 	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
 	network := "tcp"
@@ -43,8 +43,8 @@ func (TCP) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", address)
 }
 
-// onLoopback reports whether the far end of a connection is this machine. Only TCP leaves the machine: any other type of
-// address belongs to an in-memory network or a local socket.
+// onLoopback reports whether the far end of a connection is this machine. Only TCP leaves the machine: any other type
+// of address belongs to an in-memory network or a local socket.
 func onLoopback(conn net.Conn) bool {
 	tcp, ok := conn.RemoteAddr().(*net.TCPAddr)
 	return !ok || tcp.IP.IsLoopback()

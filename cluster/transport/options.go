@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// maxName is the longest node id and cluster name, in bytes: a handshake message stays small.
+	// maxName is the maximum length of a node id or cluster name in bytes. It keeps handshake messages small.
 	maxName = 128
-	// minMessage keeps room for the heads of all messages.
+	// minMessage is large enough for the header of any message.
 	minMessage = 64
 )
 
-// Events are notices about outgoing connections. For one peer they come one at a time and alternate, Up first. They must
-// not block and must not call Close.
+// Events holds callbacks for connection events. For one peer, Up and Down are called one at a time and alternate,
+// starting with Up. Callbacks must not block or call Close.
 type Events struct {
-	// Up is called when a connection to the peer has been authenticated and takes calls.
+	// Up is called when the outgoing connection to the peer is authenticated and accepts calls.
 	Up func(id string)
-	// Down is called when it is gone, before the calls in flight on it end.
+	// Down is called when that connection ends, before its calls in flight do.
 	Down func(id string)
-	// Second is called when another process than that to which a peer's connections lead was refused under its id, at most as often as the log
-	// says so. two names both.
-	Second func(id, two string)
-	// Duplicate is called when a peer has refused this process, for another one with this node's id answers it.
-	Duplicate func(id, two string)
+	// DuplicateRefused is called when this node refuses a second process with a connected peer's id. It is rate-limited
+	// like the log. detail describes both processes.
+	Second func(id, detail string)
+	// Duplicate is called when a peer refuses this process because another live one has this node's id.
+	Duplicate func(id, detail string)
 }
 
 // Options configures a Transport. Zero values take the defaults named with each field.
@@ -38,8 +38,8 @@ type Options struct {
 	ID, Cluster string
 	// Secret is shared by the nodes of a cluster. Empty: peers are accepted and dialed on loopback addresses only.
 	Secret []byte
-	// Certificate returns the certificate that this node shows to peers, and those by which theirs are trusted, which are nil when any will do: the secret is proven in
-	// any case. Default: a certificate that says nothing, and any.
+	// Certificate returns this node's certificate and the roots that peers' certificates must chain to. Nil roots
+	// accept any certificate; the secret is proven in either case. Default: an anonymous certificate, and nil roots.
 	Certificate func() (own tls.Certificate, trusted *x509.CertPool)
 	// Listen is the host:port to accept peers at.
 	Listen string
@@ -50,45 +50,49 @@ type Options struct {
 	Events  Events
 	// Logger gets refusals, losses and recoveries. Default: discarded.
 	Logger *slog.Logger
-	// Refuses says of an authenticated node that nothing is to be taken from it, and SetPeers closes what it has open. It must
-	// not block. Default: of none.
+	// Refuses reports whether to refuse an authenticated node. SetPeers closes such a node's incoming connection. It
+	// must not block. Default: refuse none.
 	Refuses func(id string) bool
 
-	// ClusterID tells this node's cluster from others of its name, 0 while that is not known, and Fits says whether a node with another can be a
-	// peer. Both are asked in handshakes, which they may hold up. Default: any can.
+	// ClusterID distinguishes this cluster from others of the same name, or returns 0 while unknown. IsCompatible
+	// reports whether a node with the given cluster id can be a peer. Both are called during handshakes, and may delay
+	// them. Default: any node is compatible.
 	ClusterID func() uint64
 	Fits      func(clusterID uint64) bool
 
-	// MaxMessage is the longest message in bytes, its head included. Default 1 GiB: two concurrent values of 500 MB.
+	// MaxMessage is the maximum message size in bytes, including the header. Default 1 GiB: two concurrent 500 MB
+	// values.
 	MaxMessage int
-	// MaxInFlightBytes bounds what waits to be written to one peer of messages that are Short, requests and replies apart.
-	// Default 64 MiB.
+	// MaxInFlightBytes bounds the short messages queued for one peer, separately for requests and replies. Default 64
+	// MiB.
 	MaxInFlightBytes int
-	// MaxLongBytes is the same for longer messages. They are not copied, so it bounds no memory of the transport but what
-	// the callers keep for it. A message that finds none waiting always fits. Default 1 GiB.
+	// MaxLongBytes is the same for long messages. They are not copied, so it bounds the memory that callers retain
+	// rather than the transport's own. A message always fits in an empty queue. Default 1 GiB.
 	MaxLongBytes int
-	// MaxAssembly bounds the memory of long messages that are coming in, over all peers; one connection may have half of it.
-	// What needs more waits for its turn, and a longer message has it alone. Messages up to 1 MiB are not counted: of them a
-	// connection may have eight at a time. Default 1 GiB.
+	// MaxAssembly bounds the memory for incoming long messages over all peers; one connection may use half. Messages
+	// that do not fit wait, and one larger than the bound is received alone. Messages up to 1 MiB do not count; a
+	// connection may have eight of those at a time. Default 1 GiB.
 	MaxAssembly int
 	// MaxCalls bounds the calls to one peer that wait for their reply. Default 131,072.
 	MaxCalls int
-	// MaxHandshakes bounds the accepted connections that are not authenticated yet; one more closes the oldest. Default 64.
+	// MaxHandshakes bounds the accepted connections that are not authenticated yet; one more closes the oldest. Default
+	// 64.
 	MaxHandshakes int
 
-	// RequestTimeout is the timeout of a call that names none. Default 2 s.
+	// RequestTimeout is the timeout of calls that specify none. Default 2 s.
 	RequestTimeout time.Duration
 	// DialTimeout bounds connecting, HandshakeTimeout the authentication that follows. Defaults 1 s and 2 s.
 	DialTimeout, HandshakeTimeout time.Duration
-	// Beat is how often each side of a connection says that it is there. A connection on which nothing was heard for three
-	// beats is closed, so a silent peer is noticed after 3 to 4 beats. Default 450 ms.
-	Beat time.Duration
-	// RetryMin and RetryMax are the first and the longest pause between attempts to connect; it doubles in between and
-	// varies by half either way. Defaults 20 ms and 1 s.
+	// Heartbeat is the interval between heartbeats. A connection that receives nothing for three intervals is closed,
+	// so an unresponsive peer is detected after 3 to 4. Default 450 ms.
+	Heartbeat time.Duration
+	// RetryMin and RetryMax are the initial and maximum backoff between attempts to connect. The backoff doubles, with
+	// a jitter of ±50%. Defaults 20 ms and 1 s.
 	RetryMin, RetryMax time.Duration
 	// Now is the wall clock. Default: time.Now.
 	Now func() time.Time
-	// MaxClockDrift is how far ahead of it a peer's may be: a peer that is further ahead is refused, and cut off. Default 10 s.
+	// MaxClockDrift is how far ahead a peer's wall clock may be. A peer that is further ahead is refused and
+	// disconnected. Default 10 s.
 	MaxClockDrift time.Duration
 	// Jitter returns a number in [0,1). Default: math/rand.
 	Jitter func() float64
@@ -138,7 +142,7 @@ func (o Options) withDefaults() Options {
 	setDefault(&o.RequestTimeout, 2*time.Second)
 	setDefault(&o.DialTimeout, time.Second)
 	setDefault(&o.HandshakeTimeout, 2*time.Second)
-	setDefault(&o.Beat, 450*time.Millisecond)
+	setDefault(&o.Heartbeat, 450*time.Millisecond)
 	setDefault(&o.RetryMin, 20*time.Millisecond)
 	setDefault(&o.RetryMax, time.Second)
 	setDefault(&o.MaxClockDrift, 10*time.Second)
@@ -151,27 +155,28 @@ func setDefault[T int | time.Duration](field *T, value T) {
 	}
 }
 
-// validate reports all that is wrong with completed options at once.
+// validate reports all errors in options that have their defaults applied.
 func (o Options) validate() error {
-	var faults []error
+	var errs []error
 	for _, name := range []struct{ what, value string }{{"ID", o.ID}, {"Cluster", o.Cluster}} {
 		if len(name.value) == 0 || len(name.value) > maxName {
-			faults = append(faults, fmt.Errorf("%s has %d bytes, want 1 to %d", name.what, len(name.value), maxName))
+			errs = append(errs, fmt.Errorf("%s has %d bytes, want 1 to %d", name.what, len(name.value), maxName))
 		}
 	}
 	if o.Handler == nil {
-		faults = append(faults, errors.New("no Handler"))
+		errs = append(errs, errors.New("no Handler"))
 	}
 	if o.MaxMessage < minMessage || int64(o.MaxMessage) > 1<<31-1 {
-		faults = append(faults, fmt.Errorf("MaxMessage is %d, want %d to 2 GiB", o.MaxMessage, minMessage))
+		errs = append(errs, fmt.Errorf("MaxMessage is %d, want %d to 2 GiB", o.MaxMessage, minMessage))
 	}
 	if o.MaxInFlightBytes < 0 || o.MaxLongBytes < 0 || o.MaxAssembly < 0 || o.MaxCalls < 0 || o.MaxHandshakes < 0 {
-		faults = append(faults, errors.New("a limit is negative"))
+		errs = append(errs, errors.New("a limit is negative"))
 	}
-	if min(o.RequestTimeout, o.DialTimeout, o.HandshakeTimeout, o.Beat, o.RetryMin, o.RetryMax, o.MaxClockDrift) < 0 {
-		faults = append(faults, errors.New("a duration is negative"))
+	if min(o.RequestTimeout, o.DialTimeout, o.HandshakeTimeout, o.Heartbeat, o.RetryMin, o.RetryMax,
+		o.MaxClockDrift) < 0 {
+		errs = append(errs, errors.New("a duration is negative"))
 	}
-	if err := errors.Join(faults...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("transport options: %w", err)
 	}
 	return nil

@@ -8,41 +8,43 @@ import (
 	"time"
 )
 
-// sweepPause is the least time between two looks at the deadlines of the calls of a connection.
+// sweepPause is the minimum time between two checks of a connection's call deadlines.
 const sweepPause = 5 * time.Millisecond
 
-// outgoing is the dialing end of a connection: requests out, replies in. Three things run: serve, which reads; write; and
-// the timers of beats and of deadlines.
+// outgoing is the dialing end of a connection: requests out, replies in. It runs a reader (serve), a writer (write),
+// and timers for heartbeats and deadlines.
 type outgoing struct {
-	wire
+	endpoint
 	peer     *peer
 	process  uint64 // of the peer
 	version  uint8  // of the protocol
 	acceptor peerClock
 
-	// Under mu.
-	calls    callTable
-	sweepAt  int64 // when the sweep timer fires, by clock; math.MaxInt64 when it is stopped
-	answered int64 // when replies came last, by clock
-	sweep    *time.Timer
+	// Guarded by mu.
+	calls     callTable
+	sweepAt   int64 // when the sweep timer fires, by clock; math.MaxInt64 when it is stopped
+	lastReply int64 // when a reply last arrived, by clock
+	sweep     *time.Timer
 
-	silence atomic.Int64 // microseconds, as Suspect found; 0 after anything came
+	silence atomic.Int64 // microseconds, as measured by Suspect; reset by a reply or heartbeat
 
-	ended []ending // of the reader goroutine: what the present read brought
-	slab  slab
+	completions []completion // the replies from the current read; owned by the reader goroutine
+	slab        slab
 }
 
-// ending is a reply on its way to the call it ends.
-type ending struct {
+// completion is a reply that has yet to be delivered to its call.
+type completion struct {
 	id    uint64
 	done  func(Reply)
 	reply Reply
 }
 
-// send queues a request, whose payload is head and what follows it. It reports why not, as a kind of ErrNotSent; then done is
-// the caller's to call.
-func (o *outgoing) send(kind uint8, ring uint64, head []byte, rest [][]byte, timeout time.Duration, done func(Reply)) error {
-	size := requestHead + len(head) + sizeOf(rest)
+// send queues a request whose payload is head followed by tail. An error wraps ErrNotSent, and the caller must then
+// call done.
+func (o *outgoing) send(
+	kind uint8, ring uint64, head []byte, tail [][]byte, timeout time.Duration, done func(Reply),
+) error {
+	size := requestHead + len(head) + sizeOf(tail)
 	options := &o.peer.transport.options
 	if size > options.MaxMessage {
 		return errTooLong
@@ -58,52 +60,54 @@ func (o *outgoing) send(kind uint8, ring uint64, head []byte, rest [][]byte, tim
 		o.mu.Unlock()
 		return errNoConnection
 	}
-	if o.calls.inFlight >= options.MaxCalls || !long && o.full(lengthSize+size) || long && !o.long.fits(size, options.MaxLongBytes) {
+	if o.calls.inFlight >= options.MaxCalls || (!long && o.full(lengthSize+size)) ||
+		(long && !o.long.fits(size, options.MaxLongBytes)) {
 		o.mu.Unlock()
 		return errQueueFull
 	}
-	rouse := false
+	mustWake := false
 	if long {
 		c.long, c.end = true, math.MaxUint64
 		h.id = o.calls.add(c)
-		s := newStream(h.id, appendRequestHead(nil, h), append([][]byte{head}, rest...))
+		s := newStream(h.id, appendRequestHead(nil, h), append([][]byte{head}, tail...))
 		s.called, s.stamp, s.limit = now, h.stamp, min(timeout, options.RequestTimeout).Microseconds()
-		rouse = o.addStream(s)
+		mustWake = o.addStream(s)
 	} else {
 		c.end = o.queued + uint64(lengthSize+size)
 		h.id = o.calls.add(c)
-		if len(rest) == 0 {
+		if len(tail) == 0 {
 			o.buf = appendRequest(o.buf, h, head)
 		} else {
-			o.buf = appendRequest(o.buf, h, append([][]byte{head}, rest...)...)
+			o.buf = appendRequest(o.buf, h, append([][]byte{head}, tail...)...)
 		}
-		rouse = o.appended(lengthSize+size, o.peer.transport.held.Load() > 0 || o.peer.transport.relay.takes(&o.wire))
+		mustWake = o.appended(lengthSize+size, o.peer.transport.held.Load() > 0 ||
+			o.peer.transport.relay.defers(&o.endpoint))
 	}
 	if c.deadline < o.sweepAt {
 		o.sweepIn(now, c.deadline)
 	}
 	o.mu.Unlock()
-	if rouse {
-		o.rouse()
+	if mustWake {
+		o.wakeWriter()
 	}
 	return nil
 }
 
-// stampPart stamps the next part of a long request. mu is held.
+// stampPart stamps the next part of a long request. mu must be held.
 //
-// Objects in a message may be older than a timeout when it has taken long to send, so the receiver goes by the last part: when that
-// was sent the caller still wanted it. What relies on the age of messages has to ask for Lingering, too. A message that takes
-// no longer than half of its timeout is as old as its call, like a short one.
+// A message that was slow to send may be older than a timeout, so the receiver uses the stamp of its last part: the
+// caller still wanted the request when that was sent. Code that relies on the age of messages must also check
+// HasSlowTransfer. A message sent within half its timeout keeps the stamp of its call, like a short one.
 func (o *outgoing) stampPart(s *stream) {
-	if now := o.clock.micros(); s.lingers(now) {
+	if now := o.clock.micros(); s.isSlow(now) {
 		s.stamp = now + o.acceptor.ahead.Load()
-		o.peer.transport.noteLingering()
+		o.peer.transport.noteSlowTransfer()
 	}
 }
 
-func (t *Transport) noteLingering() { t.lingered.Store(time.Since(t.begun).Microseconds()) }
+func (t *Transport) noteSlowTransfer() { t.lastSlowTransfer.Store(time.Since(t.begun).Microseconds()) }
 
-// sentPart notes that a part of a long request was sent: a request whose bytes flow is not late. mu is held.
+// sentPart restarts the timeout of a long request after a part is sent. mu must be held.
 func (o *outgoing) sentPart(s *stream) {
 	c := o.calls.find(s.id)
 	if c == nil {
@@ -117,7 +121,8 @@ func (o *outgoing) sentPart(s *stream) {
 	}
 }
 
-// receivedPart notes that a part of a long reply has come, and reports whether anybody waits for it.
+// receivedPart restarts the timeout after a part of a long reply arrives. It reports whether the call is still in
+// flight.
 func (o *outgoing) receivedPart(id uint64) bool {
 	now := o.clock.micros()
 	o.mu.Lock()
@@ -142,28 +147,28 @@ func (o *outgoing) sweepIn(now, at int64) {
 	}
 }
 
-// onSweep ends the calls that are past their deadline. The timer is set for the earliest deadline known when it was set
-// and not moved when that call ends, so a busy connection sweeps about once per timeout, an idle one never.
+// onSweep ends the calls that are past their deadline. The timer is set for the earliest known deadline and is not
+// moved when that call ends, so a busy connection sweeps about once per timeout, and an idle one never.
 func (o *outgoing) onSweep() {
 	now := o.clock.micros()
 	o.mu.Lock()
-	late, earliest := o.calls.expire(now)
+	expired, earliest := o.calls.expire(now)
 	o.sweepAt = math.MaxInt64
 	if earliest != math.MaxInt64 && !o.closed {
 		o.sweepIn(now, max(earliest, now+sweepPause.Microseconds()))
 	}
-	rouse := false
-	for _, l := range late {
+	mustWake := false
+	for _, l := range expired {
 		if l.end == math.MaxUint64 {
-			o.peer.transport.noteLingering()
-			rouse = o.dropStream(l.id) || rouse
+			o.peer.transport.noteSlowTransfer()
+			mustWake = o.dropStream(l.id) || mustWake
 		}
 	}
 	o.mu.Unlock()
-	if rouse {
-		o.rouse()
+	if mustWake {
+		o.wakeWriter()
 	}
-	for _, l := range late {
+	for _, l := range expired {
 		if l.end == math.MaxUint64 {
 			o.peer.counters.notSent.Add(1)
 			l.done(Reply{Err: errStalled})
@@ -176,8 +181,8 @@ func (o *outgoing) onSweep() {
 
 // serve reads replies until the connection breaks, and closes it.
 func (o *outgoing) serve() {
-	defer o.coming.close()
-	frames := newFrameReader(receiverOf(o.conn), &o.heard, &o.bytesIn)
+	defer o.assemblies.close()
+	frames := newFrameReader(receiverOf(o.conn), &o.received, &o.bytesIn)
 	for {
 		err := o.serveRead(frames)
 		if err != nil {
@@ -187,38 +192,40 @@ func (o *outgoing) serve() {
 	}
 }
 
-// serveRead takes what one read brings and ends the calls whose replies are in it.
+// serveRead reads once and completes the calls whose replies arrived.
 func (o *outgoing) serveRead(frames *frameReader) error {
 	err := frames.fill()
 	for err == nil {
 		var body []byte
-		if body, err = frames.next(); body == nil {
+		body, err = frames.next()
+		if body == nil {
 			break
 		}
-		err = o.take(body)
+		err = o.handleFrame(body)
 	}
 	o.finish()
 	return err
 }
 
-// take takes one frame. Replies are kept until the end of the present read.
-func (o *outgoing) take(body []byte) error {
+// handleFrame handles one frame. Replies are collected until the end of the current read.
+func (o *outgoing) handleFrame(body []byte) error {
 	switch body[0] {
 	case frameReply:
 		id, status, payload, err := parseReply(body)
 		if err != nil {
 			return err
 		}
-		o.ended = append(o.ended, ending{id: id, reply: Reply{Status: status, Payload: o.slab.copy(payload)}})
+		o.completions = append(o.completions,
+			completion{id: id, reply: Reply{Status: status, Payload: o.slab.copy(payload)}})
 	case frameBegin, framePart, frameCancel, frameGrant, frameStop:
-		return o.takeReplyPart(body)
+		return o.handleReplyPart(body)
 	case frameFailed:
 		id, err := parseNumber(body)
 		if err != nil {
 			return err
 		}
-		o.ended = append(o.ended, ending{id: id, reply: Reply{Err: ErrReplyTooLarge}})
-	case frameBeat:
+		o.completions = append(o.completions, completion{id: id, reply: Reply{Err: ErrReplyTooLarge}})
+	case frameHeartbeat:
 		clock, err := parseNumber(body)
 		if err != nil {
 			return err
@@ -226,77 +233,79 @@ func (o *outgoing) take(body []byte) error {
 		o.acceptor.observe(int64(clock), o.clock.micros())
 		o.silence.Store(0)
 	case frameWall:
-		told, err := parseNumber(body)
+		reported, err := parseNumber(body)
 		if err != nil {
 			return err
 		}
-		return o.walls.check(o.peer.id, int64(told))
+		return o.walls.check(o.peer.id, int64(reported))
 	default:
 		return unexpectedFrame(body)
 	}
 	return nil
 }
 
-// takeReplyPart takes a frame about long messages.
-func (o *outgoing) takeReplyPart(body []byte) error {
+// handleReplyPart handles a frame about a long message.
+func (o *outgoing) handleReplyPart(body []byte) error {
 	if len(body) >= numberSize && body[0] == framePart {
-		if id := binary.LittleEndian.Uint64(body[1:]); !o.receivedPart(id) && o.coming.find(id) != nil {
-			o.coming.end(id)
-			o.tell(frameStop, id)
+		id := binary.LittleEndian.Uint64(body[1:])
+		wanted := o.receivedPart(id)
+		if !wanted && o.assemblies.find(id) != nil {
+			o.assemblies.end(id)
+			o.sendFrame(frameStop, id)
 		}
 	}
-	whole, _, err := o.takeLong(body, o.receivedPart)
+	whole, _, err := o.handleLong(body, o.receivedPart)
 	if whole == nil || err != nil {
 		return err
 	}
 	id, status, payload, err := parseReply(whole)
 	if err == nil {
-		o.ended = append(o.ended, ending{id: id, reply: Reply{Status: status, Payload: payload}})
+		o.completions = append(o.completions, completion{id: id, reply: Reply{Status: status, Payload: payload}})
 	}
 	return err
 }
 
-// finish ends the calls whose replies the present read brought, with one look at the clock and one lock for all.
+// finish completes the calls whose replies the current read returned, reading the clock and taking the lock only once.
 func (o *outgoing) finish() {
-	if len(o.ended) == 0 {
+	if len(o.completions) == 0 {
 		return
 	}
 	now := o.clock.micros()
 	latency, deviation := o.peer.latency(), time.Duration(o.peer.deviation.Load())
 	o.mu.Lock()
-	o.answered = now
+	o.lastReply = now
 	if o.silence.Load() != 0 {
 		o.silence.Store(0)
 	}
-	for i := range o.ended {
-		e := &o.ended[i]
+	for i := range o.completions {
+		e := &o.completions[i]
 		if c, ok := o.calls.take(e.id); ok {
 			e.done = c.done
 			if c.long {
-				continue // how long that took says nothing about others
+				continue // its latency is not representative
 			}
-			latency, deviation = moveLatency(latency, deviation, time.Duration(max(1, now-c.start))*time.Microsecond)
+			latency, deviation = updateLatency(latency, deviation, time.Duration(max(1, now-c.start))*time.Microsecond)
 		}
 	}
 	o.mu.Unlock()
 	o.peer.roundTrip.Store(int64(latency))
 	o.peer.deviation.Store(int64(deviation))
-	o.peer.counters.replies.Add(uint64(len(o.ended)))
+	o.peer.counters.replies.Add(uint64(len(o.completions)))
 	o.serving.Store(true)
 	o.peer.transport.relay.begin()
-	for i := range o.ended {
-		if e := &o.ended[i]; e.done != nil {
+	for i := range o.completions {
+		if e := &o.completions[i]; e.done != nil {
 			e.done(e.reply)
 		}
 	}
 	o.peer.transport.relay.end()
 	o.serving.Store(false)
-	clear(o.ended)
-	o.ended = o.ended[:0]
+	clear(o.completions)
+	o.completions = o.completions[:0]
 }
 
-// fail ends the calls that are left. The connection is closed and its writer has returned, so how much was written is
-// final: a request whose last byte was never accepted by Write cannot have been received whole.
+// fail ends the remaining calls. The connection is closed and its writer has returned, so the count of bytes written is
+// final: a request whose last byte Write never accepted cannot have been received whole.
 func (o *outgoing) fail() {
 	o.mu.Lock()
 	if o.sweep != nil {
@@ -304,12 +313,12 @@ func (o *outgoing) fail() {
 	}
 	left := o.calls.drain()
 	written := o.written
-	if s, ok := o.conn.(*sealed); ok {
+	if s, ok := o.conn.(*tlsConn); ok {
 		written += uint64(s.stream.Owed())
 	}
 	o.mu.Unlock()
-	if o.forgetStreams() > 0 {
-		o.peer.transport.noteLingering()
+	if o.discardStreams() > 0 {
+		o.peer.transport.noteSlowTransfer()
 	}
 	for _, c := range left {
 		if c.end > written {
@@ -322,7 +331,7 @@ func (o *outgoing) fail() {
 	}
 }
 
-func newOutgoing(p *peer, conn net.Conn, to answerer, clock stopwatch) *outgoing {
+func newOutgoing(p *peer, conn net.Conn, to acceptorInfo, clock stopwatch) *outgoing {
 	o := &outgoing{peer: p, process: to.process, version: to.version, sweepAt: math.MaxInt64}
 	o.open(conn, clock, p.transport)
 	o.sending, o.sent = o.stampPart, o.sentPart

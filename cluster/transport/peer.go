@@ -16,23 +16,23 @@ type peer struct {
 	address   atomic.Pointer[string]
 	conn      atomic.Pointer[outgoing] // nil while down
 	roundTrip atomic.Int64             // the moving average as a time.Duration, 0 before the first reply
-	deviation atomic.Int64             // that of the distance from it
+	deviation atomic.Int64             // the moving average of its deviation
 	counters  counters
-	probing   atomic.Bool  // a Probe has not been answered
-	ahead     atomic.Int64 // by how much its clock was too far ahead when it was refused last, a time.Duration; 0 when it was not
+	probing   atomic.Bool  // a Probe is in flight
+	ahead     atomic.Int64 // its clock offset when last refused for that, as a time.Duration; else 0
 
-	ctx    context.Context // ends when the node is no longer a peer
+	ctx    context.Context // canceled when the node is no longer a peer
 	cancel context.CancelFunc
-	kick   chan struct{} // has room for one: dial now
+	kick   chan struct{} // capacity 1: dial now
 	ended  chan struct{} // closed when run has returned
 }
 
-// stableAfter is how long a connection must have lasted for the next attempt to begin with the shortest pause again.
+// stableAfter is how long a connection must last for the backoff to be reset.
 const stableAfter = time.Second
 
 func (p *peer) latency() time.Duration { return time.Duration(p.roundTrip.Load()) }
 
-// run keeps the peer connected. It begins when the peer that had this id before, if any, is done with its events.
+// run keeps the peer connected. It first waits for the previous peer with this id, if any, to deliver its last event.
 func (p *peer) run(before <-chan struct{}) {
 	defer close(p.ended)
 	if before != nil {
@@ -51,8 +51,8 @@ func (p *peer) run(before <-chan struct{}) {
 		} else if p.ctx.Err() == nil {
 			p.noteClock(err)
 			p.transport.refusals.log("dial", p.id, err, "address", *p.address.Load())
-			if two := duplicateOf(err, true); two != "" {
-				options.Events.Duplicate(p.id, two)
+			if detail := duplicateOf(err, true); detail != "" {
+				options.Events.Duplicate(p.id, detail)
 			}
 		}
 		if p.waitRetry(time.Duration(float64(pause) * (0.5 + options.Jitter()))) {
@@ -63,7 +63,7 @@ func (p *peer) run(before <-chan struct{}) {
 	}
 }
 
-// waitRetry waits for the pause to end, or less when kicked, which it reports.
+// waitRetry waits for the backoff to end, and reports whether a kick cut it short.
 func (p *peer) waitRetry(pause time.Duration) (kicked bool) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
@@ -89,18 +89,18 @@ func (p *peer) connect() (*outgoing, error) {
 	stop := context.AfterFunc(p.ctx, func() { conn.Close() })
 	defer stop()
 	to, clock, err := p.transport.handshaker().dial(conn, p.id)
-	speaking := conn
-	if err == nil && p.transport.seals(to.version) {
-		speaking, err = p.transport.seal(conn, true)
+	secured := conn
+	if err == nil && p.transport.usesTLS(to.version) {
+		secured, err = p.transport.startTLS(conn, true)
 	}
 	if err != nil {
 		conn.Close()
 		return nil, err
 	}
-	return newOutgoing(p, speaking, to, clock), nil
+	return newOutgoing(p, secured, to, clock), nil
 }
 
-// use serves a connection until it breaks, and tells.
+// use serves a connection until it breaks, and fires the Up and Down events.
 func (p *peer) use(conn *outgoing) {
 	stop := context.AfterFunc(p.ctx, func() { conn.close(errClosed) })
 	defer stop()
@@ -109,7 +109,7 @@ func (p *peer) use(conn *outgoing) {
 		conn.write()
 		close(written)
 	}()
-	conn.startBeats()
+	conn.startHeartbeats()
 	logger := p.transport.options.Logger.With("peer", p.id, "address", conn.conn.RemoteAddr().String())
 	logger.Info("peer is up")
 	p.ahead.Store(0)
@@ -126,7 +126,7 @@ func (p *peer) use(conn *outgoing) {
 	conn.fail()
 }
 
-// noteClock notes whether there is no connection since the peer's clock is too far ahead.
+// noteClock records the peer's clock offset if err refused it for being too far ahead.
 func (p *peer) noteClock(err error) {
 	var r refusal
 	if errors.As(err, &r) && r.reason == reasonClock && !r.remote {
@@ -134,7 +134,7 @@ func (p *peer) noteClock(err error) {
 	}
 }
 
-// redial makes the peer dial its address of now, at once, unless the process that it has a connection with still answers.
+// redial changes the peer's address and dials it at once, unless the connected process still responds.
 func (p *peer) redial(address string) {
 	p.address.Store(&address)
 	conn := p.conn.Load()
@@ -143,14 +143,14 @@ func (p *peer) redial(address string) {
 		return
 	}
 	p.transport.work.Go(func() {
-		if !conn.answersStill() {
+		if !conn.isAlive() {
 			conn.close(fmt.Errorf("the peer's address is now %s", address))
 			p.dialNow()
 		}
 	})
 }
 
-// dialNow cuts the present or the next pause short.
+// dialNow cuts the current or next backoff short.
 func (p *peer) dialNow() {
 	select {
 	case p.kick <- struct{}{}:

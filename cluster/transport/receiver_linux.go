@@ -8,18 +8,19 @@ import (
 	"unsafe"
 )
 
-// receiver reads a socket as net.Conn does, but without telling the scheduler of the call. In a process that was idle a call that tells wakes the runtime's
-// monitor, which then wakes itself fifty times in the next milliseconds.
+// receiver reads a socket as net.Conn does, but with raw system calls that bypass the scheduler. In an idle process an
+// ordinary system call wakes the runtime's sysmon thread, which then wakes fifty more times in the next few
+// milliseconds.
 type receiver struct {
 	raw  syscall.RawConn
-	call func(fd uintptr) bool // r.read, made once
+	call func(fd uintptr) bool // r.read, allocated once
 
 	b   []byte // in
 	n   int    // out
 	err error
 }
 
-// receiverOf is the connection itself when it is no socket.
+// receiverOf returns a receiver for conn, or conn itself if it is not a socket.
 func receiverOf(conn net.Conn) io.Reader {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -34,7 +35,7 @@ func receiverOf(conn net.Conn) io.Reader {
 	return r
 }
 
-// Read waits until there are bytes, or the deadline of the connection is over. One goroutine at a time may call it.
+// Read waits for bytes or the connection's deadline. Only one goroutine may call it at a time.
 func (r *receiver) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
@@ -48,7 +49,7 @@ func (r *receiver) Read(b []byte) (int, error) {
 	return r.n, r.err
 }
 
-// read reports false when there is nothing yet.
+// read returns false if no bytes are available yet.
 func (r *receiver) read(fd uintptr) bool {
 	for {
 		n, _, err := syscall.RawSyscall(syscall.SYS_READ, fd, uintptr(unsafe.Pointer(&r.b[0])), uintptr(len(r.b)))

@@ -10,16 +10,18 @@ import (
 	"time"
 )
 
-// A receiver tells what net.Conn would: bytes, the end, a reset, the deadline and that it was closed.
+// A receiver reports what net.Conn would: bytes, EOF, a reset, the deadline and a local close.
 func TestReceiver(t *testing.T) {
 	for name, c := range map[string]struct {
 		then func(own, other *net.TCPConn) error
 		want error
 	}{
-		"the end":      {func(_, other *net.TCPConn) error { return other.Close() }, io.EOF},
-		"a reset":      {func(_, other *net.TCPConn) error { return errors.Join(other.SetLinger(0), other.Close()) }, syscall.ECONNRESET},
-		"the deadline": {func(own, _ *net.TCPConn) error { return own.SetDeadline(time.Now()) }, os.ErrDeadlineExceeded},
-		"closed":       {func(own, _ *net.TCPConn) error { return own.Close() }, net.ErrClosed},
+		"the end": {func(_, other *net.TCPConn) error { return other.Close() }, io.EOF},
+		"a reset": {func(_, other *net.TCPConn) error { return errors.Join(other.SetLinger(0), other.Close()) },
+			syscall.ECONNRESET},
+		"the deadline": {func(own, _ *net.TCPConn) error { return own.SetDeadline(time.Now()) },
+			os.ErrDeadlineExceeded},
+		"closed": {func(own, _ *net.TCPConn) error { return own.Close() }, net.ErrClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			own, other := connected(t)

@@ -7,5 +7,5 @@ import (
 	"net"
 )
 
-// receiverOf is the connection itself, but on Linux.
+// receiverOf returns conn itself. Only Linux has a raw receiver.
 func receiverOf(conn net.Conn) io.Reader { return conn }

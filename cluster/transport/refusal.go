@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// reason is why a handshake was refused. Numbers go over the wire.
+// reason is why a handshake was refused. The values are part of the peer protocol.
 type reason uint8
 
 const (
@@ -30,13 +30,14 @@ const (
 func (r reason) String() string {
 	switch r {
 	case reasonVersion:
-		return "the nodes run versions that do not go together: stop all, and start them with one, or upgrade all before tls-cluster is set"
+		return "the nodes run incompatible versions: restart all with one version, or upgrade all before setting " +
+			"tls-cluster"
 	case reasonCluster:
 		return "the cluster names differ"
 	case reasonClusterID:
-		return "the clusters were begun apart"
+		return "the clusters were created separately"
 	case reasonNode:
-		return "another node id lives at that address"
+		return "the node at that address has another id"
 	case reasonSecret:
 		return "the secrets differ"
 	case reasonSelf:
@@ -56,7 +57,7 @@ func (r reason) String() string {
 // refusal is the error of a handshake that one end refused.
 type refusal struct {
 	reason reason
-	remote bool // the other end did
+	remote bool // the other end refused
 	ahead  time.Duration
 	detail string // replaces the text of the reason, when set
 }
@@ -72,7 +73,7 @@ func (r refusal) Error() string {
 	return "refused: " + text
 }
 
-// refuse tells the other end why, as far as that can be done, and returns the error.
+// refuse sends the reason to the other end, best effort, and returns the error.
 func refuse(conn net.Conn, why reason) error {
 	writeMessage(conn, messageRefusal, []byte{byte(why)})
 	return refusal{reason: why}
@@ -86,16 +87,16 @@ func refuseUnreleased(conn net.Conn, version uint8) error {
 }
 
 const (
-	// refusalPause is the least time between two lines of the log about the same thing, and lastingPause that from the sixth on: a peer may be
-	// away for weeks.
-	refusalPause = 10 * time.Second
-	lastingPause = time.Minute
-	fewRefusals  = 6
-	// maxRefusals bounds how many things are told apart.
+	// refusalPause is the minimum time between two log lines of the same kind. After fewRefusals lines it is
+	// longRefusalPause, since a peer may be down for weeks.
+	refusalPause     = 10 * time.Second
+	longRefusalPause = time.Minute
+	fewRefusals      = 6
+	// maxRefusals bounds the number of kinds tracked.
 	maxRefusals = 256
 )
 
-// refusalLog writes failed attempts to connect to the log, the first of a kind at once and others after a pause.
+// refusalLog logs failed connection attempts, rate-limited per kind.
 type refusalLog struct {
 	logger *slog.Logger
 
@@ -103,8 +104,8 @@ type refusalLog struct {
 	seen map[refusalKind]*refusalCount
 }
 
-// refusalKind is what counts as the same thing again. The peer is named only in what this node dialed: the ids that
-// strangers give are without number.
+// refusalKind is the rate-limiting key. It includes the peer only for outgoing connections, because unauthenticated
+// clients can claim any number of ids.
 type refusalKind struct {
 	side, peer string
 	reason     reason // 0 for a failure that is not a refusal
@@ -112,7 +113,7 @@ type refusalKind struct {
 
 type refusalCount struct {
 	last       time.Time
-	lines      int // without a longer silence between them
+	lines      int // logged since the last long gap
 	suppressed int
 }
 
@@ -120,7 +121,7 @@ func newRefusalLog(logger *slog.Logger) *refusalLog {
 	return &refusalLog{logger: logger, seen: make(map[refusalKind]*refusalCount)}
 }
 
-// log notes that connecting to or from a peer failed, and reports whether there is a line of it. Side is dial or accept.
+// log records a failed connection to or from a peer, and reports whether it logged a line. side is "dial" or "accept".
 func (l *refusalLog) log(side, peer string, err error, attrs ...any) bool {
 	kind := refusalKind{side: side}
 	var r refusal
@@ -131,7 +132,7 @@ func (l *refusalLog) log(side, peer string, err error, attrs ...any) bool {
 	if side == "dial" {
 		kind.peer = peer
 	}
-	suppressed, ok := l.due(kind)
+	suppressed, ok := l.allow(kind)
 	if !ok {
 		return false
 	}
@@ -143,8 +144,8 @@ func (l *refusalLog) log(side, peer string, err error, attrs ...any) bool {
 	return true
 }
 
-// due reports whether a line about this kind may be written now, and how many were not since the last.
-func (l *refusalLog) due(kind refusalKind) (suppressed int, ok bool) {
+// allow reports whether a line of this kind may be logged now, and how many were suppressed since the last.
+func (l *refusalLog) allow(kind refusalKind) (suppressed int, ok bool) {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,13 +159,13 @@ func (l *refusalLog) due(kind refusalKind) (suppressed int, ok bool) {
 	}
 	pause, since := refusalPause, now.Sub(c.last)
 	if c.lines >= fewRefusals {
-		pause = lastingPause
+		pause = longRefusalPause
 	}
 	if since < pause {
 		c.suppressed++
 		return 0, false
 	}
-	if since > 2*lastingPause {
+	if since > 2*longRefusalPause {
 		c.lines = 0
 	}
 	suppressed = c.suppressed

@@ -5,23 +5,24 @@ import (
 	"sync"
 )
 
-// relay has the reader of replies write the messages that they bring about. A coordinator answers a forwarded command when its replicas have answered.
-// Waking a writer for that would take a second thread, and the first reply of a group would leave without the others.
+// relay makes the goroutine that reads replies write the messages they trigger, such as a coordinator's reply to a
+// forwarded command once its replicas have responded. Waking the writer instead would take a second thread, and the
+// first reply of a group would be written without the others.
 type relay struct {
-	mu      sync.Mutex // guards both; it is taken under that of a wire
+	mu      sync.Mutex // guards the fields below; acquired after an endpoint's mu
 	readers int        // between begin and end
-	waiting []*wire
+	waiting []*endpoint
 }
 
-// begin lets short messages from now on wait, until the next end. Every begin is followed by one.
+// begin defers the writing of short messages until the next end. Every begin must be followed by an end.
 func (r *relay) begin() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.readers++
 }
 
-// takes reports whether a reader will write what a connection has.
-func (r *relay) takes(w *wire) bool {
+// defers reports whether a reader will flush w, and registers w if so.
+func (r *relay) defers(w *endpoint) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.readers > 0 && !slices.Contains(r.waiting, w) {
@@ -30,11 +31,11 @@ func (r *relay) takes(w *wire) bool {
 	return r.readers > 0
 }
 
-// end writes the messages that wait, as far as that goes without waiting for a peer.
+// end writes the deferred messages, as far as it can without blocking.
 func (r *relay) end() {
-	var room [8]*wire
+	var buf [8]*endpoint
 	r.mu.Lock()
-	waiting := append(room[:0], r.waiting...)
+	waiting := append(buf[:0], r.waiting...)
 	clear(r.waiting)
 	r.readers, r.waiting = r.readers-1, r.waiting[:0]
 	r.mu.Unlock()

@@ -13,14 +13,14 @@ func (w *writes) send(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// What is sent while readers are at work leaves in one write when the first of them ends.
+// Messages sent while readers are active are written together when the first reader finishes.
 func TestRelay(t *testing.T) {
 	var r relay
 	var written writes
-	w := &wire{send: &written, idle: true}
+	w := &endpoint{send: &written, idle: true}
 	add := func(text string) {
 		t.Helper()
-		if w.buf = append(w.buf, text...); !r.takes(w) {
+		if w.buf = append(w.buf, text...); !r.defers(w) {
 			t.Fatalf("nobody is to write %q", text)
 		}
 	}
@@ -34,7 +34,7 @@ func TestRelay(t *testing.T) {
 	if want := (writes{"ab", "c"}); !slices.Equal(written, want) {
 		t.Errorf("the writes are %q, want %q", written, want)
 	}
-	if r.takes(w) {
+	if r.defers(w) {
 		t.Error("a message is left to readers that have ended")
 	}
 }

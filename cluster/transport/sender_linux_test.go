@@ -22,7 +22,8 @@ func TestUnreadBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	// look tells the buffer of a new connection after a change, and whether the connection is near. A busy machine may make it far.
+	// The helper returns a new connection's buffer size after a change, and whether the peer counts as near. A busy
+	// machine may make it far.
 	look := func(change func(net.Conn)) (buffer int, near bool) {
 		conn, err := TCP{}.Dial(t.Context(), listener.Addr().String())
 		if err != nil {

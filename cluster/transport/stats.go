@@ -10,17 +10,17 @@ type counters struct {
 	calls, replies, timeouts, notSent, lost atomic.Uint64
 }
 
-// PeerStats is what is known about the connection to one peer.
+// PeerStats describes the outgoing connection to one peer.
 type PeerStats struct {
 	ID, Address string
 	Up          bool
 	Latency     time.Duration // as Transport.Latency
 	InFlight    int           // calls that wait for their reply
 	Queued      int           // bytes that wait to be written
-	BytesOut    uint64        // of requests, on the present connection
-	BytesIn     uint64        // of replies, on the present connection
-	// Calls counts those made, and the rest how they ended: with a frame of the peer, in time or late, with ErrTimeout, with
-	// ErrNotSent, with ErrLost.
+	BytesOut    uint64        // of requests, on the current connection
+	BytesIn     uint64        // of replies, on the current connection
+	// Calls counts the calls made. The others count outcomes: a reply (even after the timeout), ErrTimeout, ErrNotSent
+	// and ErrLost.
 	Calls, Replies, Timeouts, NotSent, Lost uint64
 }
 

@@ -5,44 +5,45 @@ import (
 	"slices"
 )
 
-// A message that is longer than a frame travels in parts, in turn with the parts of others and behind whatever short frames
-// have gathered: a message of 100 MB holds up the next one by what one write takes. HTTP/2 and QUIC do the same with streams.
+// A message that does not fit in one frame is sent in parts, round-robin with other long messages and after any queued
+// short frames, so a 100 MB message delays the next one by a single write. HTTP/2 and QUIC streams work the same way.
 //
-// A part is cut from the message when its turn comes, under the lock, so a long payload is not copied as a whole, and is not
-// looked at any more when its call has ended.
+// Each part is copied from the message just before it is sent, under the lock. A long payload is therefore never copied
+// whole, and is not accessed after its call has ended.
 
-// Short is the longest payload, in bytes, that travels in one frame: Call copies it, and such requests keep their order.
+// MaxShort is the largest payload, in bytes, that is sent in one frame. Call copies such short payloads, and short
+// requests keep their order.
 const Short = 60 << 10
 
 const (
-	// partBytes is what a part brings at most.
+	// partBytes is the maximum size of a part.
 	partBytes = 32 << 10
-	// partsBytes is how much of long messages is written with one call. It bounds what a short frame waits for.
+	// partsBytes bounds the long-message data in one write, and so the delay of a short frame.
 	partsBytes = 4 * partBytes
-	// maxOpen is how many long messages take turns in one direction of a connection. The others wait behind them.
+	// maxOpen is how many long messages are interleaved in one direction of a connection. The others wait.
 	maxOpen = 8
-	// unasked is the longest message that is sent before the receiver has said that it has room.
-	unasked = 1 << 20
+	// maxUngranted is the largest message that is sent without a grant from the receiver.
+	maxUngranted = 1 << 20
 )
 
-// stream is a long message on its way out. Its id is that of the call, of which it is the request or the reply.
+// stream is an outgoing long request or reply. Its id is that of the call.
 type stream struct {
 	id     uint64
-	parts  [][]byte // what is left of it, the head of the frame included
+	parts  [][]byte // the unsent data, including the frame header
 	left   int      // bytes in parts
-	begun  bool     // its begin was sent
-	waits  bool     // until the receiver has room
-	called int64    // when it was made, in microseconds of the connection's stopwatch
-	limit  int64    // how long short messages may be under way, in microseconds
-	stamp  int64    // for parts, as in requestHeader; of requests
+	begun  bool     // its begin frame was sent
+	waits  bool     // for the receiver's grant
+	called int64    // when it was queued, in microseconds of the connection's stopwatch
+	limit  int64    // the timeout of a short message, in microseconds
+	stamp  int64    // of a request's parts, as in requestHeader
 }
 
-// streams are the long messages that go out on a connection, in the order of their calls.
+// streams holds a connection's outgoing long messages, in call order.
 type streams struct {
-	all   []*stream
-	turn  int   // of the first maxOpen, whose it is
-	bytes int   // left in all
-	last  int64 // when a part was sent, in microseconds of the connection's stopwatch
+	all    []*stream
+	cursor int   // the round-robin index among the first maxOpen
+	bytes  int   // unsent bytes in all
+	last   int64 // when a part was last sent, in microseconds of the connection's stopwatch
 }
 
 func newStream(id uint64, head []byte, payload [][]byte) *stream {
@@ -53,7 +54,7 @@ func newStream(id uint64, head []byte, payload [][]byte) *stream {
 	return s
 }
 
-// fits reports whether a message of n bytes may wait with the others: a message that finds none always does.
+// fits reports whether a message of n bytes may be queued. It always may if the queue is empty.
 func (l *streams) fits(n, limit int) bool { return l.bytes == 0 || l.bytes+n <= limit }
 
 func (l *streams) add(s *stream) {
@@ -70,14 +71,14 @@ func (l *streams) find(id uint64) *stream {
 	return nil
 }
 
-// remove takes a stream out. It returns nil when there is none.
+// remove removes and returns a stream, or nil if there is none.
 func (l *streams) remove(id uint64) *stream {
 	for i, s := range l.all {
 		if s.id == id {
 			l.all = append(l.all[:i:i], l.all[i+1:]...)
 			l.bytes -= s.left
-			if i < l.turn {
-				l.turn--
+			if i < l.cursor {
+				l.cursor--
 			}
 			return s
 		}
@@ -85,15 +86,15 @@ func (l *streams) remove(id uint64) *stream {
 	return nil
 }
 
-// next is the stream whose turn it is, nil when none can go on.
+// next returns the next stream in round-robin order that can send, or nil.
 func (l *streams) next() *stream {
 	n := min(len(l.all), maxOpen)
 	for range n {
-		if l.turn >= n {
-			l.turn = 0
+		if l.cursor >= n {
+			l.cursor = 0
 		}
-		s := l.all[l.turn]
-		l.turn++
+		s := l.all[l.cursor]
+		l.cursor++
 		if !s.begun || !s.waits {
 			return s
 		}
@@ -101,7 +102,7 @@ func (l *streams) next() *stream {
 	return nil
 }
 
-// ready reports whether any stream can go on.
+// ready reports whether any stream can send.
 func (l *streams) ready() bool {
 	for _, s := range l.all[:min(len(l.all), maxOpen)] {
 		if !s.begun || !s.waits {
@@ -111,10 +112,10 @@ func (l *streams) ready() bool {
 	return false
 }
 
-// appendPart appends the next part of the stream, behind its begin if that was not sent yet.
+// appendPart appends the stream's next part, after its begin frame if that has not been sent.
 func (s *stream) appendPart(buf []byte) []byte {
 	if !s.begun {
-		s.begun, s.waits = true, s.left > unasked
+		s.begun, s.waits = true, s.left > maxUngranted
 		buf = appendBegin(buf, s.id, s.left)
 		if s.waits {
 			return buf
@@ -131,15 +132,16 @@ func (s *stream) appendPart(buf []byte) []byte {
 		m := min(n, len(p))
 		buf = append(buf, p[:m]...)
 		n -= m
-		if s.parts[0] = p[m:]; m == len(p) {
+		s.parts[0] = p[m:]
+		if m == len(p) {
 			s.parts = s.parts[1:]
 		}
 	}
 	return buf
 }
 
-// addParts appends parts of long messages to buf, up to what one write takes of them. mu is held.
-func (w *wire) addParts() {
+// addParts appends about partsBytes of long-message parts to buf. mu must be held.
+func (w *endpoint) addParts() {
 	for added := 0; len(w.long.all) > 0 && added < partsBytes; {
 		s := w.long.next()
 		if s == nil {
@@ -163,43 +165,49 @@ func (w *wire) addParts() {
 	}
 }
 
-// addStream has a long message sent. mu is held; the caller must call rouse after it has unlocked when that is reported.
-func (w *wire) addStream(s *stream) (rouse bool) {
+// addStream queues a long message. mu must be held. If it returns true, the caller must call wakeWriter after
+// unlocking.
+func (w *endpoint) addStream(s *stream) (mustWake bool) {
 	w.longs.Add(1)
 	w.long.add(s)
-	rouse = w.idle
+	mustWake = w.idle
 	w.idle = false
-	return rouse
+	return mustWake
 }
 
-// dropStream takes a long message back that nobody wants any more. mu is held; the caller must call rouse after it has
-// unlocked when that is reported.
-func (w *wire) dropStream(id uint64) (rouse bool) {
-	if !w.removeStream(id) || w.closed {
+// dropStream cancels a long message. mu must be held. If it returns true, the caller must call wakeWriter after
+// unlocking.
+func (w *endpoint) dropStream(id uint64) (mustWake bool) {
+	begun := w.removeStream(id)
+	if !begun || w.closed {
 		return false
 	}
 	return w.addFrame(frameCancel, id)
 }
 
-// addFrame appends a frame that is a number. mu is held; the caller must call rouse when that is reported.
-func (w *wire) addFrame(kind uint8, number uint64) (rouse bool) {
+// addFrame appends a frame whose body is one number. mu must be held. If it returns true, the caller must call
+// wakeWriter after unlocking.
+func (w *endpoint) addFrame(kind uint8, number uint64) (mustWake bool) {
 	before := len(w.buf)
 	w.buf = appendNumber(w.buf, kind, number)
 	return w.appended(len(w.buf)-before, false)
 }
 
-// tell sends a frame that is a number.
-func (w *wire) tell(kind uint8, number uint64) {
+// sendFrame sends a frame whose body is one number.
+func (w *endpoint) sendFrame(kind uint8, number uint64) {
 	w.mu.Lock()
-	rouse := !w.closed && w.addFrame(kind, number)
+	mustWake := false
+	if !w.closed {
+		mustWake = w.addFrame(kind, number)
+	}
 	w.mu.Unlock()
-	if rouse {
-		w.rouse()
+	if mustWake {
+		w.wakeWriter()
 	}
 }
 
-// removeStream takes a stream out, and reports whether the receiver knows of it. mu is held.
-func (w *wire) removeStream(id uint64) (known bool) {
+// removeStream removes a stream and reports whether its begin frame was sent. mu must be held.
+func (w *endpoint) removeStream(id uint64) (known bool) {
 	s := w.long.remove(id)
 	if s == nil {
 		return false
@@ -208,41 +216,41 @@ func (w *wire) removeStream(id uint64) (known bool) {
 	return s.begun
 }
 
-// goOn is the receiver's word that it has room for a message.
-func (w *wire) goOn(id uint64) {
+// handleGrant resumes a message for which the receiver has reserved memory.
+func (w *endpoint) handleGrant(id uint64) {
 	w.mu.Lock()
-	rouse := false
+	mustWake := false
 	if s := w.long.find(id); s != nil && s.waits && !w.closed {
 		s.waits = false
-		rouse = w.idle
+		mustWake = w.idle
 		w.idle = false
 	}
 	w.mu.Unlock()
-	if rouse {
-		w.rouse()
+	if mustWake {
+		w.wakeWriter()
 	}
 }
 
-// stop is the receiver's word that it does not want the rest of a message.
-func (w *wire) stop(id uint64) {
+// handleStop drops a message that the receiver no longer wants.
+func (w *endpoint) handleStop(id uint64) {
 	w.mu.Lock()
 	w.removeStream(id)
 	w.mu.Unlock()
 }
 
-// lingering reports whether a message has been there for longer than half of what short ones may take, and is not sent yet.
-func (w *wire) lingering() bool {
+// hasSlowStream reports whether any queued long message is slow.
+func (w *endpoint) hasSlowStream() bool {
 	now := w.clock.micros()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.long.all, func(s *stream) bool { return s.lingers(now) })
+	return slices.ContainsFunc(w.long.all, func(s *stream) bool { return s.isSlow(now) })
 }
 
-// lingers reports whether the message has been there for longer than half of what short ones may take.
-func (s *stream) lingers(now int64) bool { return now-s.called > s.limit/2 }
+// isSlow reports whether the message has been queued for more than half the timeout of a short one.
+func (s *stream) isSlow(now int64) bool { return now-s.called > s.limit/2 }
 
-// forgetStreams gives up what is not sent: the connection is gone.
-func (w *wire) forgetStreams() (n int) {
+// discardStreams drops the unsent long messages when the connection ends, and returns their number.
+func (w *endpoint) discardStreams() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n = len(w.long.all)

@@ -17,27 +17,27 @@ type Peer struct {
 	Address string // host:port
 }
 
-// Transport is the peer connections of one node. All methods may be called by any goroutine.
+// Transport manages the peer connections of one node. It is safe for concurrent use.
 type Transport struct {
-	options  Options
-	listener net.Listener
-	refusals *refusalLog
-	walls    *wallClocks
-	peers    atomic.Pointer[map[string]*peer] // replaced, never changed
-	held     atomic.Int32                     // Hold without Release
-	relay    relay
-	room     *room
-	begun    time.Time
-	identity tls.Certificate
-	process  uint64       // drawn at the start: tells this process from others with its id
-	longs    atomic.Int64 // long messages that are not sent yet
-	lingered atomic.Int64 // when a message was last seen to linger, in microseconds since begun; 0 for never
+	options          Options
+	listener         net.Listener
+	refusals         *refusalLog
+	walls            *wallClocks
+	peers            atomic.Pointer[map[string]*peer] // copy-on-write
+	held             atomic.Int32                     // calls to Hold not yet released
+	relay            relay
+	budget           *budget
+	begun            time.Time
+	identity         tls.Certificate
+	process          uint64       // random; distinguishes this process from others with its id
+	longs            atomic.Int64 // long messages not yet fully sent
+	lastSlowTransfer atomic.Int64 // when a slow transfer was last seen, in microseconds since begun; 0 for never
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
 	work   sync.WaitGroup // of all goroutines
 
-	// mu guards what follows and the replacing of peers.
+	// mu guards the fields below, and writes to peers.
 	mu       sync.Mutex
 	closed   bool
 	leaving  map[string]*peer // removed peers whose goroutine may not have returned
@@ -45,7 +45,7 @@ type Transport struct {
 	incoming map[string]*incoming
 }
 
-// New listens at the address of the options and begins to accept peers.
+// New listens on options.Listen and starts accepting peers.
 func New(options Options) (*Transport, error) {
 	options = options.withDefaults()
 	if err := options.validate(); err != nil {
@@ -64,7 +64,7 @@ func New(options Options) (*Transport, error) {
 		listener: listener,
 		refusals: newRefusalLog(options.Logger),
 		walls:    &wallClocks{now: options.Now, limit: options.MaxClockDrift, ahead: map[string]int64{}},
-		room:     &room{limit: int64(options.MaxAssembly), each: int64(options.MaxAssembly / 2)},
+		budget:   &budget{limit: int64(options.MaxAssembly), perConn: int64(options.MaxAssembly / 2)},
 		begun:    time.Now(),
 		process:  rand.Uint64(),
 		identity: own,
@@ -80,9 +80,9 @@ func New(options Options) (*Transport, error) {
 // Addr is the address that peers are accepted at.
 func (t *Transport) Addr() net.Addr { return t.listener.Addr() }
 
-// SetPeers replaces the set of peers. An outgoing connection is kept to each, and dialed again for ever when it breaks;
-// one to a node that is a peer no longer is closed, and one whose address changed is dialed anew when it answers no longer. This node itself is
-// left out.
+// SetPeers replaces the set of peers, ignoring this node itself. The transport keeps an outgoing connection to each,
+// and redials it whenever it breaks. Connections to former peers are closed. A peer whose address changed is dialed at
+// the new one unless the old connection still responds.
 func (t *Transport) SetPeers(peers []Peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -140,7 +140,7 @@ func (t *Transport) newPeer(want Peer) *peer {
 	return p
 }
 
-// Kick ends the pause before the next attempt to connect to a peer that is down.
+// Kick ends the backoff before the next attempt to connect to a peer that is down.
 func (t *Transport) Kick(id string) {
 	if p := (*t.peers.Load())[id]; p != nil && p.conn.Load() == nil {
 		p.dialNow()
@@ -153,7 +153,7 @@ func (t *Transport) Up(id string) bool {
 	return p != nil && p.conn.Load() != nil
 }
 
-// Speaks reports whether there is a connection to the peer, over which both speak at least a version of the protocol.
+// Speaks reports whether the peer is connected with at least this protocol version.
 func (t *Transport) Speaks(id string, version uint8) bool {
 	p := (*t.peers.Load())[id]
 	if p == nil {
@@ -166,7 +166,7 @@ func (t *Transport) Speaks(id string, version uint8) bool {
 // SpeaksV20 reports whether the peer is connected and speaks protocol version 20 or later.
 func (t *Transport) SpeaksV20(id string) bool { return t.Speaks(id, Version20) }
 
-// AllSpeak reports whether all peers that there is a connection to speak at least a version of the protocol.
+// AllSpeak reports whether all connected peers speak at least this protocol version.
 func (t *Transport) AllSpeak(version uint8) bool {
 	for _, p := range *t.peers.Load() {
 		if conn := p.conn.Load(); conn != nil && conn.version < version {
@@ -176,8 +176,8 @@ func (t *Transport) AllSpeak(version uint8) bool {
 	return true
 }
 
-// Latency is the moving average of the round trips of calls to the peer, the time its handler took included. It is 0 when
-// nothing is known.
+// Latency returns the moving average of the round-trip time of calls to the peer, including its handler's time, or 0 if
+// it is unknown.
 func (t *Transport) Latency(id string) time.Duration {
 	if p := (*t.peers.Load())[id]; p != nil {
 		return p.latency()
@@ -185,25 +185,32 @@ func (t *Transport) Latency(id string) time.Duration {
 	return 0
 }
 
-// Call sends a request. A payload that is Short is copied before it returns; a longer one must not be changed before done is
-// called. done is called exactly once: before Call returns, when the request is not sent, or by another goroutine. It must not
-// block; the replies behind it wait. A timeout of 0 or less stands for Options.RequestTimeout; a late call ends up to 5 ms after
-// its timeout.
-// The timeout of a call begins anew whenever a part of a long request is sent, or one of a long reply comes.
+// Call sends a request. A payload of up to MaxShort bytes is copied; a longer one must not be modified until done is
+// called.
 //
-// Short requests arrive at one peer in the order of their calls as long as the connection lasts. A longer one, of which
-// parts are sent in turn with others, may be overtaken.
+// done is called exactly once: before Call returns if the request cannot be queued, and otherwise on another goroutine.
+// It must not block, because later replies wait for it.
+//
+// A timeout of 0 or less means Options.RequestTimeout. A call ends up to 5 ms after its timeout, which restarts
+// whenever a part of a long request is sent or a part of a long reply arrives.
+//
+// Short requests reach a peer in call order for as long as the connection lasts. A long request may be passed by later
+// ones.
 func (t *Transport) Call(id string, kind uint8, payload []byte, timeout time.Duration, done func(Reply)) {
 	t.call(id, kind, 0, payload, nil, timeout, done)
 }
 
-// CallBy is Call with a request that goes by the ring of a version, which the peer is told.
-func (t *Transport) CallBy(id string, kind uint8, ring uint64, payload []byte, timeout time.Duration, done func(Reply)) {
+// CallBy is like Call, and also sends the ring version that the request assumes.
+func (t *Transport) CallBy(
+	id string, kind uint8, ring uint64, payload []byte, timeout time.Duration, done func(Reply),
+) {
 	t.call(id, kind, ring, payload, nil, timeout, done)
 }
 
-// CallParts is CallBy with a payload in parts, which the peer gets as one.
-func (t *Transport) CallParts(id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(Reply)) {
+// CallParts is like CallBy, with a payload in parts that the peer receives concatenated.
+func (t *Transport) CallParts(
+	id string, kind uint8, ring uint64, parts [][]byte, timeout time.Duration, done func(Reply),
+) {
 	if len(parts) == 0 {
 		t.call(id, kind, ring, nil, nil, timeout, done)
 		return
@@ -211,48 +218,50 @@ func (t *Transport) CallParts(id string, kind uint8, ring uint64, parts [][]byte
 	t.call(id, kind, ring, parts[0], parts[1:], timeout, done)
 }
 
-// call is CallParts, with the first part by itself so that a payload of one part takes no slice.
-func (t *Transport) call(id string, kind uint8, ring uint64, head []byte, rest [][]byte, timeout time.Duration, done func(Reply)) {
+// call implements CallParts. The first part is separate, so that a one-part payload needs no slice.
+func (t *Transport) call(
+	id string, kind uint8, ring uint64, head []byte, tail [][]byte, timeout time.Duration, done func(Reply),
+) {
 	p := (*t.peers.Load())[id]
 	if p == nil {
 		done(Reply{Err: errNoPeer})
 		return
 	}
-	p.call(kind, ring, head, rest, timeout, done)
+	p.call(kind, ring, head, tail, timeout, done)
 }
 
-// Lingering reports whether a message is being sent, or was lately, for longer than half of what short ones may take: the
-// objects in it may be older when they arrive than those in other messages.
-func (t *Transport) Lingering(lately time.Duration) bool {
-	if at := t.lingered.Load(); at > 0 && time.Since(t.begun)-time.Duration(at)*time.Microsecond < lately {
+// HasSlowTransfer reports whether a long message has been sending for more than half the timeout of a short one, now or
+// within the given window. The objects in such a message may be older on arrival than those in other messages.
+func (t *Transport) Lingering(window time.Duration) bool {
+	if at := t.lastSlowTransfer.Load(); at > 0 && time.Since(t.begun)-time.Duration(at)*time.Microsecond < window {
 		return true
 	}
 	if t.longs.Load() == 0 {
 		return false
 	}
 	for _, p := range *t.peers.Load() {
-		if conn := p.conn.Load(); conn != nil && conn.lingering() {
+		if conn := p.conn.Load(); conn != nil && conn.hasSlowStream() {
 			return true
 		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, in := range t.incoming {
-		if in.lingering() {
+		if in.hasSlowStream() {
 			return true
 		}
 	}
 	return false
 }
 
-// Hold lets the calls from now on wait until Release, which writes them: a caller that makes many has those to one peer
-// written together, by itself. The time between must be short, for the calls of others wait too.
+// Hold defers the writing of calls until Release, so that a caller with many calls writes those to each peer together,
+// on its own goroutine. The hold must be brief, because it delays other goroutines' calls too.
 func (t *Transport) Hold() { t.held.Add(1) }
 
-// Release writes what waits, as far as that goes without waiting for a peer. Every Hold is followed by one Release.
+// Release writes the deferred calls, as far as it can without blocking. Every Hold must be followed by one Release.
 //
-// A call looks at held under the lock of its connection's buffer. So a call that saw the hold is in the buffer before Release
-// looks there.
+// A call reads held under its connection's lock, so a call that saw the hold is in the buffer before Release flushes
+// it.
 func (t *Transport) Release() {
 	t.held.Add(-1)
 	for _, p := range *t.peers.Load() {
@@ -263,14 +272,14 @@ func (t *Transport) Release() {
 }
 
 // call is CallParts for one peer.
-func (p *peer) call(kind uint8, ring uint64, head []byte, rest [][]byte, timeout time.Duration, done func(Reply)) {
+func (p *peer) call(kind uint8, ring uint64, head []byte, tail [][]byte, timeout time.Duration, done func(Reply)) {
 	if timeout <= 0 {
 		timeout = p.transport.options.RequestTimeout
 	}
 	p.counters.calls.Add(1)
 	err := error(errNoConnection)
 	if conn := p.conn.Load(); conn != nil {
-		err = conn.send(kind, ring, head, rest, timeout, done)
+		err = conn.send(kind, ring, head, tail, timeout, done)
 	}
 	if err != nil {
 		p.counters.notSent.Add(1)
@@ -278,8 +287,8 @@ func (p *peer) call(kind uint8, ring uint64, head []byte, rest [][]byte, timeout
 	}
 }
 
-// Close closes all connections, ends the calls in flight and returns when no goroutine is left. It must not be called by
-// a handler, an event or a done function.
+// Close closes all connections, ends the calls in flight, and waits for all goroutines. It must not be called from a
+// handler, an event or a done function.
 func (t *Transport) Close() {
 	t.mu.Lock()
 	t.closed = true

@@ -27,7 +27,7 @@ func TestEcho(t *testing.T) {
 					r.Respond(10, []byte("a second answer"))
 				})
 			})
-		r := a.ask("b", []byte("world"), time.Second)
+		r := a.request("b", []byte("world"), time.Second)
 		if r.Err != nil || r.Status != 9 || string(r.Payload) != "hello world" {
 			t.Fatalf("reply %d %q %v", r.Status, r.Payload, r.Err)
 		}
@@ -38,19 +38,20 @@ func TestEcho(t *testing.T) {
 			t.Error("no latency is known after a reply")
 		}
 		// The other direction is a connection of its own.
-		if r := b.ask("a", nil, 0); !errors.Is(r.Err, transport.ErrNotSent) {
+		if r := b.request("a", nil, 0); !errors.Is(r.Err, transport.ErrNotSent) {
 			t.Errorf("a call to a node that is not a peer: %v", r.Err)
 		}
 		b.SetPeers([]transport.Peer{peerOf("a"), peerOf("b")})
 		synctest.Wait()
-		if r := b.ask("a", nil, 0); r.Err != nil || r.Payload != nil {
+		if r := b.request("a", nil, 0); r.Err != nil || r.Payload != nil {
 			t.Errorf("empty call: %q %v", r.Payload, r.Err)
 		}
 	})
 }
 
-// TestOrder makes 10,000 calls from 10 goroutines, with payloads from 8 bytes to many times the read buffer, all in flight
-// together and answered in random order by other goroutines. Those that are short come in order, the others come whole.
+// TestOrder makes 10,000 calls from 10 goroutines, with payloads from 8 bytes to many times the read buffer, all in
+// flight together and answered in random order by other goroutines. Those that are short come in order, the others come
+// whole.
 func TestOrder(t *testing.T) {
 	const callers, calls = 10, 1000
 	synctest.Test(t, func(t *testing.T) {
@@ -92,7 +93,8 @@ func TestOrder(t *testing.T) {
 					sent := numbered(i+1, size)
 					a.Call("b", uint8(c), sent, 0, func(r transport.Reply) {
 						if r.Err != nil || r.Status != uint8(c) || !bytes.Equal(r.Payload, numbered(i+1, size)) {
-							t.Errorf("caller %d call %d: status %d, %d bytes, %v", c, i, r.Status, len(r.Payload), r.Err)
+							t.Errorf("caller %d call %d: status %d, %d bytes, %v",
+								c, i, r.Status, len(r.Payload), r.Err)
 						}
 						left.Done()
 					})
@@ -118,7 +120,9 @@ func TestTimeout(t *testing.T) {
 		var ends atomic.Int32
 		begun := time.Now()
 		var left sync.WaitGroup
-		for _, timeout := range []time.Duration{time.Second, 30 * time.Millisecond, 200 * time.Millisecond, 31 * time.Millisecond} {
+		for _, timeout := range []time.Duration{
+			time.Second, 30 * time.Millisecond, 200 * time.Millisecond, 31 * time.Millisecond,
+		} {
 			left.Add(1)
 			a.Call("b", 1, nil, timeout, func(r transport.Reply) {
 				took := time.Since(begun)
@@ -174,20 +178,20 @@ func TestSilentCut(t *testing.T) {
 				}
 				cut(n)
 				begun := time.Now()
-				r := a.ask("b", nil, time.Hour)
+				r := a.request("b", nil, time.Hour)
 				if took := time.Since(begun); r.Err != transport.ErrLost || took > 2*time.Second {
 					t.Errorf("call in flight: %v after %v", r.Err, took)
 				}
 				if a.Up("b") || a.eventList() != "[+b -b]" {
 					t.Errorf("after the cut: %s", a.eventList())
 				}
-				if r := a.ask("b", nil, time.Hour); !errors.Is(r.Err, transport.ErrNotSent) {
+				if r := a.request("b", nil, time.Hour); !errors.Is(r.Err, transport.ErrNotSent) {
 					t.Errorf("call while down: %v", r.Err)
 				}
 				time.Sleep(time.Minute)
 				n.HealAll()
 				time.Sleep(2500 * time.Millisecond)
-				if r := a.ask("b", nil, time.Second); r.Err != nil || a.eventList() != "[+b -b +b]" {
+				if r := a.request("b", nil, time.Second); r.Err != nil || a.eventList() != "[+b -b +b]" {
 					t.Errorf("after the heal: %v %s\n%s", r.Err, a.eventList(), &a.log)
 				}
 			})
@@ -202,7 +206,7 @@ func TestNotSentOrLost(t *testing.T) {
 		var served sync.Map
 		n := memnet.New()
 		a, _ := connected(t, n, nil, func(o *transport.Options) {
-			o.Beat = time.Hour // so that b still listens when the link is healed
+			o.Heartbeat = time.Hour // so that b still listens when the link is healed
 			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
 				for _, r := range batch {
 					served.Store(number(r.Payload), true)
@@ -240,7 +244,8 @@ func TestNotSentOrLost(t *testing.T) {
 func TestQueueLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
-		a, _ := connected(t, n, func(o *transport.Options) { o.MaxInFlightBytes, o.MaxLongBytes, o.MaxCalls = 400_000, 6_000_000, 20 }, nil)
+		a, _ := connected(t, n,
+			func(o *transport.Options) { o.MaxInFlightBytes, o.MaxLongBytes, o.MaxCalls = 400_000, 6_000_000, 20 }, nil)
 		n.Cut("a", "b", memnet.Silent)
 		ends := make(chan error, 20)
 		call := func(size int) {
@@ -281,18 +286,21 @@ func TestFrameLimit(t *testing.T) {
 		limit := func(o *transport.Options) { o.MaxMessage = 1000 }
 		a, _ := connected(t, memnet.New(), limit, func(o *transport.Options) {
 			limit(o)
-			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) { batch[0].Respond(0, make([]byte, 1000)) })
+			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
+				batch[0].Respond(0, make([]byte, 1000))
+			})
 		})
-		if r := a.ask("b", make([]byte, 1000), 0); !errors.Is(r.Err, transport.ErrNotSent) {
+		if r := a.request("b", make([]byte, 1000), 0); !errors.Is(r.Err, transport.ErrNotSent) {
 			t.Errorf("a large request: %v", r.Err)
 		}
-		if r := a.ask("b", make([]byte, 900), 0); r.Err != transport.ErrReplyTooLarge || !a.Up("b") {
+		if r := a.request("b", make([]byte, 900), 0); r.Err != transport.ErrReplyTooLarge || !a.Up("b") {
 			t.Errorf("a large reply: %v", r.Err)
 		}
 	})
 }
 
-// TestSlowReader: a peer that does not read its replies stops being read from, and what it sends is refused at its side.
+// TestSlowReader: a peer that does not read its replies stops being read from, and what it sends is refused at its
+// side.
 func TestSlowReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		block := make(chan struct{})
@@ -351,10 +359,10 @@ func TestDelay(t *testing.T) {
 		if !a.Up("b") {
 			t.Fatalf("b is not up:\n%s", &a.log)
 		}
-		check := func(what string, least, most time.Duration) {
+		check := func(what string, needed, limit time.Duration) {
 			t.Helper()
-			if d := <-delays; d < least || d > most {
-				t.Errorf("%s: delay %v, want %v to %v", what, d, least, most)
+			if d := <-delays; d < needed || d > limit {
+				t.Errorf("%s: delay %v, want %v to %v", what, d, needed, limit)
 			}
 		}
 		send := func() { a.Call("b", 1, nil, time.Hour, func(transport.Reply) {}) }
@@ -398,7 +406,7 @@ func TestClose(t *testing.T) {
 				}
 			}
 			a.Close()
-			if r := a.ask("b", nil, 0); !errors.Is(r.Err, transport.ErrNotSent) {
+			if r := a.request("b", nil, 0); !errors.Is(r.Err, transport.ErrNotSent) {
 				t.Errorf("call after Close: %v", r.Err)
 			}
 			a.SetPeers([]transport.Peer{peerOf("b")}) // nothing starts
@@ -422,11 +430,13 @@ func TestSetPeers(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.SetPeers([]transport.Peer{{ID: "b", Address: "c:1"}})
 		synctest.Wait()
-		if r := a.ask("b", []byte("moved"), 0); r.Err != nil {
+		if r := a.request("b", []byte("moved"), 0); r.Err != nil {
 			t.Errorf("after the move: %v\n%s", r.Err, &a.log)
 		}
 		synctest.Wait() // the reply may come before the writer has counted the request
-		if s := a.Stats(); len(s) != 1 || s[0].Address != "c:1" || s[0].Calls != 1 || s[0].Replies != 1 || !s[0].Up || s[0].BytesOut == 0 {
+		s := a.Stats()
+		if len(s) != 1 || s[0].Address != "c:1" || s[0].Calls != 1 || s[0].Replies != 1 ||
+			!s[0].Up || s[0].BytesOut == 0 {
 			t.Errorf("stats %+v", s)
 		}
 	})

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// TestWallClocks tells a node what its peers' clocks read and lists the peers that it refuses.
+// TestWallClocks reports peers' clocks to a node and checks which peers it refuses.
 func TestWallClocks(t *testing.T) {
 	seconds := func(n int64) int64 { return n * 1000 }
 	now := time.UnixMilli(1_000_000_000)
 	for name, c := range map[string]struct {
-		told    []int64 // by how many seconds each peer is ahead
-		refused string
-		behind  time.Duration
+		reported []int64 // by how many seconds each peer is ahead
+		refused  string
+		behind   time.Duration
 	}{
 		"all agree":                       {[]int64{0, 3, -4}, "", 0},
 		"one is far ahead":                {[]int64{0, 60, 1}, "1", 0},
@@ -29,15 +29,17 @@ func TestWallClocks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			peers := map[string]*peer{}
-			clocks := &wallClocks{now: func() time.Time { return now }, limit: 10 * time.Second, ahead: map[string]int64{}}
-			for i := range c.told {
+			clocks := &wallClocks{
+				now: func() time.Time { return now }, limit: 10 * time.Second, ahead: map[string]int64{},
+			}
+			for i := range c.reported {
 				peers[fmt.Sprint(i)] = &peer{}
 			}
 			clocks.follow(peers)
 			var refused []string
-			for range 2 { // when all have told once, each is judged by all
+			for range 2 { // in the second round every peer has reported
 				refused = nil
-				for i, ahead := range c.told {
+				for i, ahead := range c.reported {
 					if clocks.check(fmt.Sprint(i), now.UnixMilli()+seconds(ahead)) != nil {
 						refused = append(refused, fmt.Sprint(i))
 					}
@@ -49,7 +51,7 @@ func TestWallClocks(t *testing.T) {
 			if got := time.Duration(clocks.reference()) * time.Millisecond; got != c.behind {
 				t.Errorf("this node is %s behind, want %s", got, c.behind)
 			}
-			// A stranger's clock is judged, and does not count.
+			// An unknown node's clock is checked, but does not count towards the median.
 			before := clocks.reference()
 			if clocks.check("stranger", now.UnixMilli()+seconds(1000)) == nil {
 				t.Error("a stranger is not refused")

@@ -10,23 +10,23 @@ import (
 type pair struct {
 	network          *Network
 	dialer, acceptor string // hosts
-	there, back      *pipe  // from the dialer to the acceptor, and back
+	forward, reverse *pipe  // from the dialer to the acceptor, and back
 	dialed, accepted *conn
 	open             atomic.Int32 // ends that are not closed
 }
 
 func newPair(n *Network, from, to address) *pair {
-	p := &pair{network: n, dialer: from.host, acceptor: to.host, there: newPipe(), back: newPipe()}
-	p.dialed = &conn{pair: p, in: p.back, out: p.there, local: from, remote: to}
-	p.accepted = &conn{pair: p, in: p.there, out: p.back, local: to, remote: from}
+	p := &pair{network: n, dialer: from.host, acceptor: to.host, forward: newPipe(), reverse: newPipe()}
+	p.dialed = &conn{pair: p, in: p.reverse, out: p.forward, local: from, remote: to}
+	p.accepted = &conn{pair: p, in: p.forward, out: p.reverse, local: to, remote: from}
 	p.open.Store(2)
 	return p
 }
 
 // reset breaks the connection at both ends at once.
 func (p *pair) reset() {
-	p.there.reset()
-	p.back.reset()
+	p.forward.reset()
+	p.reverse.reset()
 }
 
 // conn is one end of a connection.

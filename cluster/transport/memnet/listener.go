@@ -44,8 +44,8 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// dropIfClosed closes what waits at a listener that is closed. A dial calls it too, since its connection may have come to
-// wait just after Close looked.
+// dropIfClosed closes the queued connections of a closed listener. Dial calls it too, since its connection may have
+// been queued just after Close drained the queue.
 func (l *listener) dropIfClosed() {
 	select {
 	case <-l.closed:

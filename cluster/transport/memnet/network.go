@@ -1,8 +1,8 @@
-// Package memnet is a network in memory for tests: named hosts, reliable ordered connections with bounded buffers, and
-// faults on command. It starts no goroutine and uses only the time package for waiting, so it runs under
+// Package memnet is an in-memory network for tests, with named hosts, reliable ordered connections with bounded
+// buffers, and fault injection. It starts no goroutines and waits only through package time, so it runs under
 // testing/synctest.
 //
-// A link is the way from one host to another; the way back is a link of its own. Cut breaks a link and Heal mends it.
+// A link is one direction between two hosts. [Network.Cut] breaks a link and [Network.Heal] restores it.
 package memnet
 
 import (
@@ -22,10 +22,10 @@ import (
 type Mode uint8
 
 const (
-	// Silent holds back all that travels on the link, ends of connections included, until it is healed; dials from either
-	// side hang. Nobody is told, as when a cable is pulled.
+	// Silent holds back all traffic on the link, including closes, until it is healed, and dials from either side hang.
+	// Neither end is notified, as when a cable is pulled.
 	Silent Mode = iota
-	// Reset breaks the connections that were dialed over the link, dropping what is in them, and refuses new ones.
+	// Reset breaks the connections that were dialed over the link, drops their buffered data, and refuses new ones.
 	Reset
 )
 
@@ -64,7 +64,7 @@ func New() *Network {
 	}
 }
 
-// Sent is how many bytes have been written to all connections so far.
+// Sent returns the number of bytes written to all connections so far.
 func (n *Network) Sent() uint64 { return n.sent.Load() }
 
 // Cut breaks the link between two hosts, one way.
@@ -99,7 +99,7 @@ func (n *Network) Partition(mode Mode, one, other []string) {
 	}
 }
 
-// Heal mends a link, one way. What was held back arrives.
+// Heal restores a link, one way. Data that was held back is delivered.
 func (n *Network) Heal(from, to string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -108,13 +108,13 @@ func (n *Network) Heal(from, to string) {
 	n.set(route{from, to}, l)
 }
 
-// HealBoth mends the links between two hosts both ways.
+// HealBoth restores the links between two hosts both ways.
 func (n *Network) HealBoth(a, b string) {
 	n.Heal(a, b)
 	n.Heal(b, a)
 }
 
-// HealAll mends all links. Delays stay.
+// HealAll restores all links. Delays are unchanged.
 func (n *Network) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -124,7 +124,7 @@ func (n *Network) HealAll() {
 	}
 }
 
-// SetDelay sets how long bytes that are written from now on travel on a link, one way.
+// SetDelay sets the one-way latency of a link for subsequent writes.
 func (n *Network) SetDelay(from, to string, delay time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -133,7 +133,7 @@ func (n *Network) SetDelay(from, to string, delay time.Duration) {
 	n.set(route{from, to}, l)
 }
 
-// set puts a link in its state, and the connections on it. mu is held.
+// set sets the state of a link and applies it to the link's connections. mu must be held.
 func (n *Network) set(r route, l link) {
 	n.links[r] = l
 	for p := range n.pairs {
@@ -145,15 +145,15 @@ func (n *Network) set(r route, l link) {
 	n.changed = make(chan struct{})
 }
 
-// apply tells a connection the state of its links. mu is held.
+// apply copies the state of a connection's links to its pipes. mu must be held.
 func (n *Network) apply(p *pair) {
-	there, back := n.links[route{p.dialer, p.acceptor}], n.links[route{p.acceptor, p.dialer}]
-	p.there.setLink(there, back)
-	p.back.setLink(back, there)
+	forward, reverse := n.links[route{p.dialer, p.acceptor}], n.links[route{p.acceptor, p.dialer}]
+	p.forward.setLink(forward, reverse)
+	p.reverse.setLink(reverse, forward)
 }
 
-// Crash closes all connections and listeners of a host, as the end of its process does: the others see the connections
-// end, when the links let them.
+// Crash closes all connections and listeners of a host, as if its process had exited. Other hosts see the connections
+// end, if the links allow.
 func (n *Network) Crash(host string) {
 	n.mu.Lock()
 	var ends []interface{ Close() error }
@@ -245,20 +245,20 @@ func (h *Host) reach(ctx context.Context, to address) (*listener, time.Duration,
 	n := h.network
 	for {
 		n.mu.Lock()
-		there, back := n.links[route{h.name, to.host}], n.links[route{to.host, h.name}]
+		forward, reverse := n.links[route{h.name, to.host}], n.links[route{to.host, h.name}]
 		l, changed := n.listeners[to], n.changed
 		n.mu.Unlock()
 		switch {
-		case there.silent() || back.silent():
+		case forward.silent() || reverse.silent():
 			select {
 			case <-changed:
 			case <-ctx.Done():
 				return nil, 0, ctx.Err()
 			}
-		case there.cut || l == nil:
+		case forward.cut || l == nil:
 			return nil, 0, syscall.ECONNREFUSED
 		default:
-			return l, there.delay + back.delay, ctx.Err()
+			return l, forward.delay + reverse.delay, ctx.Err()
 		}
 	}
 }

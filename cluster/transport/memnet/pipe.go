@@ -15,24 +15,24 @@ const capacity = 256 << 10
 // pipe is one direction of a connection. One end writes, the other reads.
 type pipe struct {
 	mu      sync.Mutex // guards all below
-	changed sync.Cond  // broadcast at every change and when a deadline or an arrival is due
+	changed sync.Cond  // broadcast on every change, deadline and arrival
 
-	segments []segment
-	size     int  // bytes in segments
-	ended    bool // the writer has closed; reads end behind the segments
-	endAt    time.Time
-	unread   bool  // the reader has closed
-	broken   error // reset
+	segments   []segment
+	size       int  // bytes in segments
+	ended      bool // the writer has closed; reads return EOF after the segments
+	endAt      time.Time
+	readClosed bool  // the reader has closed
+	broken     error // reset
 
-	held     bool // this link is cut silently
-	deaf     bool // the link back is, so that the writer does not learn of a closed reader
-	delay    time.Duration
-	reading  deadline
-	writing  deadline
-	arrivals *time.Timer // wakes the reader for the first segment
+	held        bool // this link is cut silently
+	reverseHeld bool // the reverse link is too, so the writer does not learn of a closed reader
+	delay       time.Duration
+	reading     deadline
+	writing     deadline
+	arrivals    *time.Timer // wakes the reader for the first segment
 }
 
-// segment is what one write brought, and when it arrives.
+// segment is the data of one write, and its arrival time.
 type segment struct {
 	data []byte
 	at   time.Time
@@ -52,7 +52,7 @@ func newPipe() *pipe {
 	return p
 }
 
-// wake lets all waiting ends look again. It takes the lock, so that nobody is between looking and waiting.
+// wake wakes all waiters. It takes the lock, so that none is between checking and waiting.
 func (p *pipe) wake() {
 	p.mu.Lock()
 	p.changed.Broadcast()
@@ -65,7 +65,7 @@ func (p *pipe) read(b []byte) (int, error) {
 	defer p.mu.Unlock()
 	for {
 		switch {
-		case p.unread:
+		case p.readClosed:
 			return 0, net.ErrClosed
 		case p.broken != nil:
 			return 0, p.broken
@@ -90,7 +90,8 @@ func (p *pipe) takeArrived(b []byte) (n int) {
 		first := &p.segments[0]
 		m := copy(b[n:], first.data)
 		n += m
-		if first.data = first.data[m:]; len(first.data) == 0 {
+		first.data = first.data[m:]
+		if len(first.data) == 0 {
 			p.segments = p.segments[1:]
 		}
 	}
@@ -101,7 +102,7 @@ func (p *pipe) takeArrived(b []byte) (n int) {
 	return n
 }
 
-// arrived says whether it is that time, and otherwise has the reader woken then. mu is held.
+// arrived reports whether at has passed, and otherwise schedules a wake-up for then. mu must be held.
 func (p *pipe) arrived(at time.Time) bool {
 	left := time.Until(at)
 	if left <= 0 {
@@ -127,13 +128,13 @@ func (p *pipe) write(b []byte) (n int, err error) {
 			return n, p.broken
 		case p.writing.passed():
 			return n, os.ErrDeadlineExceeded
-		case p.unread && !p.held && !p.deaf:
+		case p.readClosed && !p.held && !p.reverseHeld:
 			return n, syscall.EPIPE
 		case n == len(b):
 			return n, nil
 		}
-		if room := capacity - p.size; room > 0 {
-			m := min(room, len(b)-n)
+		if free := capacity - p.size; free > 0 {
+			m := min(free, len(b)-n)
 			p.segments = append(p.segments, segment{data: append([]byte(nil), b[n:n+m]...), at: p.arrival()})
 			p.size += m
 			n += m
@@ -144,7 +145,7 @@ func (p *pipe) write(b []byte) (n int, err error) {
 	}
 }
 
-// arrival is when what is sent now arrives: never before what was sent earlier. mu is held.
+// arrival returns the arrival time of data sent now, which is never before that of earlier data. mu must be held.
 func (p *pipe) arrival() time.Time {
 	at := time.Now().Add(p.delay)
 	if n := len(p.segments); n > 0 && p.segments[n-1].at.After(at) {
@@ -169,7 +170,7 @@ func (p *pipe) closeWrite() {
 func (p *pipe) closeRead() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.unread = true
+	p.readClosed = true
 	p.reading.stop()
 	p.changed.Broadcast()
 }
@@ -185,11 +186,11 @@ func (p *pipe) reset() {
 	p.changed.Broadcast()
 }
 
-// setLink takes over the state of this link and of the link back.
-func (p *pipe) setLink(this, back link) {
+// setLink applies the state of this link and of the reverse link.
+func (p *pipe) setLink(this, reverse link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.held, p.deaf, p.delay = this.silent(), back.silent(), this.delay
+	p.held, p.reverseHeld, p.delay = this.silent(), reverse.silent(), this.delay
 	p.changed.Broadcast()
 }
 

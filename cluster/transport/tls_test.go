@@ -15,8 +15,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// sealing is as much of a transport as it takes to seal connections.
-func sealing(t *testing.T, secret string) *Transport {
+// tlsTransport returns just enough of a transport for startTLS.
+func tlsTransport(t *testing.T, secret string) *Transport {
 	t.Helper()
 	own, err := identity()
 	if err != nil {
@@ -25,17 +25,17 @@ func sealing(t *testing.T, secret string) *Transport {
 	return &Transport{options: Options{Secret: []byte(secret), HandshakeTimeout: time.Second}, identity: own}
 }
 
-// join seals both ends of a connection, and passes on what the errors were.
+// join starts TLS on both ends of a connection and returns their errors.
 func join(t *testing.T, dialer, acceptor *Transport, there, here net.Conn) (dialed, accepted net.Conn, errs [2]error) {
 	t.Helper()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if accepted, errs[1] = acceptor.seal(here, false); errs[1] != nil {
+		if accepted, errs[1] = acceptor.startTLS(here, false); errs[1] != nil {
 			here.Close()
 		}
 	}()
-	if dialed, errs[0] = dialer.seal(there, true); errs[0] != nil {
+	if dialed, errs[0] = dialer.startTLS(there, true); errs[0] != nil {
 		there.Close()
 	}
 	<-done
@@ -61,21 +61,22 @@ func pipeOf(t *testing.T, n *memnet.Network, from, to string) (there, here net.C
 // tapped is a connection that somebody listens to.
 type tapped struct {
 	net.Conn
-	heard *bytes.Buffer
+	received *bytes.Buffer
 }
 
 func (c tapped) Write(b []byte) (int, error) {
-	c.heard.Write(b)
+	c.received.Write(b)
 	return c.Conn.Write(b)
 }
 
-// TestSealed: a listener on the wire learns nothing, and a peer without the secret cannot speak.
-func TestSealed(t *testing.T) {
+// An eavesdropper learns nothing, and a peer without the secret cannot connect.
+func TestTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
 		there, here := pipeOf(t, n, "a", "b")
-		var heard bytes.Buffer
-		dialed, accepted, errs := join(t, sealing(t, "secret"), sealing(t, "secret"), tapped{there, &heard}, here)
+		var received bytes.Buffer
+		dialed, accepted, errs := join(t, tlsTransport(t, "secret"), tlsTransport(t, "secret"),
+			tapped{there, &received}, here)
 		if errs != [2]error{} {
 			t.Fatal(errs)
 		}
@@ -85,14 +86,14 @@ func TestSealed(t *testing.T) {
 		if _, err := io.ReadFull(accepted, got); err != nil || !bytes.Equal(got, said) {
 			t.Errorf("what arrives is other than what was said: %v", err)
 		}
-		if heard.Len() < len(said) || bytes.Contains(heard.Bytes(), said[:20]) {
+		if received.Len() < len(said) || bytes.Contains(received.Bytes(), said[:20]) {
 			t.Error("it was said in the clear")
 		}
 		dialed.Close()
 		accepted.Close()
 
 		there, here = pipeOf(t, n, "a", "b")
-		_, _, errs = join(t, sealing(t, "secret"), sealing(t, "other"), there, here)
+		_, _, errs = join(t, tlsTransport(t, "secret"), tlsTransport(t, "other"), there, here)
 		if !errors.Is(errs[1], refusal{reason: reasonSecret}) || errs[0] == nil {
 			t.Errorf("another secret: %v", errs)
 		}
@@ -103,12 +104,12 @@ func TestSealed(t *testing.T) {
 func TestManInTheMiddle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New()
-		a, b, middle := sealing(t, "secret"), sealing(t, "secret"), sealing(t, "")
+		a, b, middle := tlsTransport(t, "secret"), tlsTransport(t, "secret"), tlsTransport(t, "")
 		there, toMiddle := pipeOf(t, n, "a", "m")
 		fromMiddle, here := pipeOf(t, n, "m", "b")
 		go func() {
-			left, errLeft := middle.open(toMiddle, false)
-			right, errRight := middle.open(fromMiddle, true)
+			left, errLeft := middle.tlsHandshake(toMiddle, false)
+			right, errRight := middle.tlsHandshake(fromMiddle, true)
 			if errLeft == nil && errRight == nil {
 				go func() { _, _ = io.Copy(right, left) }()
 				_, _ = io.Copy(left, right)
@@ -129,7 +130,7 @@ func TestCertificatesOfTheOperator(t *testing.T) {
 		right, trusted := testkit.Certificate(t, "right")
 		wrong, _ := testkit.Certificate(t, "wrong")
 		showing := func(own tls.Certificate) *Transport {
-			out := sealing(t, "secret")
+			out := tlsTransport(t, "secret")
 			out.options.Certificate = func() (tls.Certificate, *x509.CertPool) { return own, trusted }
 			return out
 		}
@@ -141,7 +142,7 @@ func TestCertificatesOfTheOperator(t *testing.T) {
 			{"both have one that is trusted", showing(right), showing(right), true},
 			{"the dialer has another", showing(wrong), showing(right), false},
 			{"the acceptor has another", showing(right), showing(wrong), false},
-			{"the dialer has none of the operator", sealing(t, "secret"), showing(right), false},
+			{"the dialer has none of the operator", tlsTransport(t, "secret"), showing(right), false},
 		} {
 			n := memnet.New()
 			there, here := pipeOf(t, n, "a", "b")

@@ -10,13 +10,13 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// TestSilenceIsWhatNobodyIsAnswered suspects a peer whose handler holds requests back, in each state in which it may be.
-func TestSilenceIsWhatNobodyIsAnswered(t *testing.T) {
+// TestSuspect suspects a peer whose handler holds requests back, in each of its possible states.
+func TestSuspect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		var holds atomic.Bool
 		a, _ := connected(t, net, nil, func(o *transport.Options) {
-			o.Beat = time.Hour // which would end a silence
+			o.Heartbeat = time.Hour // a heartbeat would clear the suspicion
 			o.Handler = handlerFunc(func(_ string, batch []*transport.Request) {
 				for _, r := range batch {
 					if !holds.Load() || len(r.Payload) > 0 {
@@ -46,8 +46,8 @@ func TestSilenceIsWhatNobodyIsAnswered(t *testing.T) {
 		if got := silence(40 * time.Millisecond); got != 50*time.Millisecond {
 			t.Errorf("a call waits for 50 ms, and b is silent for %v", got)
 		}
-		// It answers something else: it is slow with one call, and not silent.
-		if r := a.ask("b", []byte("other"), time.Second); r.Err != nil {
+		// It replies to another call, so it is slow rather than unresponsive.
+		if r := a.request("b", []byte("other"), time.Second); r.Err != nil {
 			t.Fatal(r.Err)
 		}
 		if _, got := a.Reach("b"); got != 0 {
@@ -57,7 +57,7 @@ func TestSilenceIsWhatNobodyIsAnswered(t *testing.T) {
 		if got := silence(20 * time.Millisecond); got != 0 {
 			t.Errorf("b answered 10 ms ago, and is silent for %v", got)
 		}
-		// A sign of life ends a silence too. While one is waited for no other is asked for.
+		// A probe's reply clears the suspicion too. Only one probe is in flight at a time.
 		holds.Store(false)
 		a.Probe("b", 7)
 		time.Sleep(15 * time.Millisecond)
@@ -79,8 +79,8 @@ func TestSilenceIsWhatNobodyIsAnswered(t *testing.T) {
 	})
 }
 
-// TestLateIsBeyondNearlyAllAnswers gives a peer answers of two kinds, quick ones and slower ones.
-func TestLateIsBeyondNearlyAllAnswers(t *testing.T) {
+// The peer responds with a mix of fast and slower replies.
+func TestLateExceedsNearlyAllLatencies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
 		a, _ := connected(t, memnet.New(), nil, func(o *transport.Options) {
@@ -96,9 +96,9 @@ func TestLateIsBeyondNearlyAllAnswers(t *testing.T) {
 			})
 		})
 		for range 100 {
-			a.ask("b", nil, time.Second)
-			if late := a.Late("b"); calls > 20 && (late < 3*time.Millisecond || late > 10*time.Millisecond) {
-				t.Fatalf("after %d answers of 1 ms and 3 ms, late is %v", calls, late)
+			a.request("b", nil, time.Second)
+			if expired := a.Late("b"); calls > 20 && (expired < 3*time.Millisecond || expired > 10*time.Millisecond) {
+				t.Fatalf("after %d answers of 1 ms and 3 ms, late is %v", calls, expired)
 			}
 		}
 	})
