@@ -44,7 +44,14 @@ const longBulk = 256 << 10
 func (w *Writer) BulkHead(n int) { w.prefix('$', n) }
 
 // BulkString is Bulk for a string.
-func (w *Writer) BulkString(s string) { w.Buf = redcon.AppendBulkString(w.Buf, s) }
+func (w *Writer) BulkString(s string) {
+	if len(s) < longBulk {
+		w.Buf = redcon.AppendBulkString(w.Buf, s)
+		return
+	}
+	w.BulkHead(len(s))
+	w.Buf = append(mem.AppendString(w.Buf, s), "\r\n"...)
+}
 
 // Null appends what stands for a value that does not exist.
 func (w *Writer) Null() {
@@ -140,7 +147,7 @@ func (w *Writer) Verbatim(format, text string) {
 }
 
 // Raw appends replies that are encoded already.
-func (w *Writer) Raw(b []byte) { w.Buf = append(w.Buf, b...) }
+func (w *Writer) Raw(b []byte) { w.Buf = mem.Append(w.Buf, b) }
 
 // header begins an aggregate: of RESP3's kind with n as its length, or in RESP2 an array of flat elements.
 func (w *Writer) header(kind byte, n, flat int) {

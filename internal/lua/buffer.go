@@ -1,12 +1,14 @@
 package lua
 
 import (
-	"strings"
 	"unsafe"
+
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // A native function makes a string of unknown length in a buffer that it extends by Grow or Append, and ends by Finish.
-// So the string counts against the limit before its memory is allocated.
+// So the string counts against the limit before its memory is allocated. Long strings are copied by package mem: the
+// runtime cannot interrupt a plain copy, and all goroutines stand still while the collector waits for one.
 
 // maxString bounds the length of a string.
 const maxString = 512 << 20
@@ -31,22 +33,28 @@ func (t *Thread) Grow(b []byte, n int) []byte {
 	}
 	size = max(size, len(b)+n, 32)
 	t.frame.buffer = 0
-	t.CheckLength(size)
+	t.State.Reserve(size)
+	if size > maxString {
+		t.fault("string length overflow")
+	}
 	t.frame.buffer = size
-	return append(make([]byte, 0, size), b...)
+	return mem.Grow(b, size)
 }
 
 // Append appends to the native function's buffer.
-func (t *Thread) Append(b []byte, s string) []byte { return append(t.Grow(b, len(s)), s...) }
+func (t *Thread) Append(b []byte, s string) []byte { return mem.AppendString(t.Grow(b, len(s)), s) }
 
 // Finish makes a string of the buffer, which must not be used afterwards.
 func (t *Thread) Finish(b []byte) Value {
 	t.frame.buffer = 0
 	if len(b) < cap(b)/2 || len(b) == 0 {
-		return String(string(b))
+		return String(mem.String(b))
 	}
-	return String(unsafe.String(&b[0], len(b)))
+	return stringOf(b)
 }
+
+// stringOf makes a string of bytes that nobody changes any more.
+func stringOf(b []byte) Value { return String(unsafe.String(unsafe.SliceData(b), len(b))) }
 
 // Build counts all that is allocated until the native function returns as held. It is for functions that make tables
 // which no script can reach yet.
@@ -64,5 +72,13 @@ func (t *Thread) Substring(s string, start, end int) Value {
 		return String(s[start:end])
 	}
 	t.State.Reserve(end - start)
-	return String(strings.Clone(s[start:end]))
+	return String(mem.Clone(s[start:end]))
+}
+
+// StringBytes is the length of a string, and 0 for any other value.
+func (v Value) StringBytes() int {
+	if !v.isString() {
+		return 0
+	}
+	return len(v.str())
 }

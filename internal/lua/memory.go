@@ -16,8 +16,9 @@ type memory struct {
 	limit        int
 	total        int // bytes allocated since the state was made
 	due          int // the total at which the next walk is due
+	check        int // the lower of due and quota
 	outside      int
-	soft         int  // a lower limit for this run; 0 for none
+	quota        int  // the total at which this run ends; 0 for none
 	outgrown     bool // the run has been ended at that
 	share        *share
 	keptBytes    int // held between runs, as of the last walk
@@ -58,10 +59,24 @@ func (s *State) Share(b *Budget) {
 	runtime.AddCleanup(s, func(own *share) { own.set(0) }, s.share)
 }
 
-// SoftLimit ends the next run as soon as it is found to hold more than so many bytes.
-func (s *State) SoftLimit(bytes int) { s.soft = bytes }
+// Quota ends the next run before it has allocated more than so many bytes, whether it still holds them or not. What the
+// embedder holds for it counts too. 0 is no quota.
+func (s *State) Quota(bytes int) {
+	if bytes > 0 {
+		s.quota = s.total + bytes
+		s.schedule(s.due)
+	}
+}
 
-// Outgrown reports whether the soft limit has ended the run.
+// schedule sets when the next walk is due.
+func (s *State) schedule(due int) {
+	s.due, s.check = due, due
+	if s.quota > 0 {
+		s.check = min(due, s.quota)
+	}
+}
+
+// Outgrown reports whether the quota has ended the run.
 func (s *State) Outgrown() bool { return s.outgrown }
 
 // Allocated is how many bytes scripts have allocated in the state so far.
@@ -70,14 +85,14 @@ func (s *State) Allocated() int { return s.total }
 // charge counts n bytes that were allocated, or are about to be and are few.
 func (s *State) charge(n int) {
 	s.total += n
-	if s.total > s.due {
+	if s.total > s.check {
 		s.measure(0)
 	}
 }
 
 // Reserve is called before n bytes are allocated at once. When there is no room for them it ends the script.
 func (s *State) Reserve(n int) {
-	if s.total+n > s.due {
+	if s.total+n > s.check {
 		s.measure(n)
 	}
 	s.total += n
@@ -93,22 +108,23 @@ func (s *State) HoldOutside(bytes int) {
 // measure finds how much memory is in use, and ends the script when that and wanted are more than it may have.
 func (s *State) measure(wanted int) {
 	held := wanted + s.outside
-	if held <= s.limit {
-		held += s.held()
-	}
-	switch {
-	case held > s.limit, s.share != nil && !s.share.set(held):
+	if held > s.limit {
 		s.running.End(NoMemory)
-	case s.soft > 0 && held-s.keptBytes > s.soft:
+	}
+	if s.quota > 0 && s.total+wanted > s.quota {
 		s.outgrown = true
 		s.running.End(NoMemory)
 	}
-	s.due = s.total + wanted + max(firstWalk, min(held, (s.limit-held)/2))
+	held += s.held()
+	if held > s.limit || s.share != nil && !s.share.set(held) {
+		s.running.End(NoMemory)
+	}
+	s.schedule(s.total + wanted + max(firstWalk, min(held, (s.limit-held)/2)))
 }
 
 // renewMemory begins the count of a run. What runs leave in kept values adds up, so there the count goes on.
 func (s *State) renewMemory() {
-	s.outside, s.soft, s.outgrown = 0, 0, false
+	s.outside, s.quota, s.outgrown = 0, 0, false
 	switch {
 	case s.roots == nil:
 		s.due = s.total + firstWalk
@@ -116,7 +132,7 @@ func (s *State) renewMemory() {
 		s.keptBytes = s.held()
 		s.due = s.total + max(firstWalk, min(s.keptBytes, (s.limit-s.keptBytes)/2))
 	}
-	s.dueAtRenewal = s.due
+	s.dueAtRenewal, s.check = s.due, s.due
 	if s.share != nil && s.share.bytes != s.keptBytes {
 		s.share.set(s.keptBytes)
 	}

@@ -1,6 +1,6 @@
 package lua
 
-import "strings"
+import "github.com/kindredkv/kindred/internal/mem"
 
 // event is the name of a metamethod.
 type event struct {
@@ -216,12 +216,11 @@ func (t *Thread) join(parts []Value) Value {
 		total += len(parts[i].str())
 	}
 	t.CheckLength(total)
-	var b strings.Builder
-	b.Grow(total)
+	b := mem.Grow(nil, total)
 	for _, v := range parts {
-		b.WriteString(v.str())
+		b = mem.AppendString(b, v.str())
 	}
-	return String(b.String())
+	return stringOf(b)
 }
 
 // equal compares two tables that are not the same one.

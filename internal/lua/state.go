@@ -103,7 +103,8 @@ const (
 // NewState returns a state with empty globals. What scripts hold in it may take that many bytes.
 func NewState(limit int) *State {
 	s := &State{}
-	s.limit, s.due = limit, firstWalk
+	s.limit = limit
+	s.schedule(firstWalk)
 	s.Globals = s.NewTable(0, 0)
 	s.main = s.newThread(4 * window)
 	s.running = s.main

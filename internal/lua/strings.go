@@ -3,6 +3,8 @@ package lua
 import (
 	"slices"
 	"strings"
+
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 var stringFunctions = Functions{
@@ -69,14 +71,18 @@ var stringFunctions = Functions{
 			t.Errorf("string length overflow")
 		}
 		t.CheckLength(n * len(s))
-		return t.Return(String(strings.Repeat(s, n)))
+		b := mem.AppendString(mem.Grow(nil, n*len(s)), s)
+		for len(b) < cap(b) {
+			t.Tick()
+			b = mem.Append(b, b[:min(len(b), cap(b)-len(b))])
+		}
+		return t.Return(stringOf(b))
 	},
 	"reverse": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
-		t.State.Reserve(len(s))
-		b := []byte(s)
+		b := t.bytesOf(s)
 		slices.Reverse(b)
-		return t.Return(t.Finish(b))
+		return t.Return(stringOf(b))
 	},
 	"sub": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
@@ -99,12 +105,17 @@ func upperBit(c byte) byte {
 
 func (t *Thread) mapped(args []Value, f func(byte) byte) []Value {
 	s := t.CheckString(args, 0)
-	t.State.Reserve(len(s))
-	b := []byte(s)
+	b := t.bytesOf(s)
 	for i, c := range b {
 		b[i] = f(c)
 	}
-	return t.Return(t.Finish(b))
+	return t.Return(stringOf(b))
+}
+
+// bytesOf returns a counted copy of a string.
+func (t *Thread) bytesOf(s string) []byte {
+	t.State.Reserve(len(s))
+	return mem.AppendString(mem.Grow(nil, len(s)), s)
 }
 
 // place1 is a place in a string, from 1 on: a negative one counts from the end.
@@ -238,6 +249,9 @@ func (m *matcher) replace(b []byte, with Value, start, end int) []byte {
 		v = t.index(with, m.capture(0, start, end), -1)
 	default:
 		text, _ := with.AsString()
+		if len(text)*(end-start) > longExpansion {
+			b = t.Grow(b, len(text)+1+m.expansion(text, end-start))
+		}
 		return m.expand(b, text, start, end)
 	}
 	if !v.Truth() {
@@ -248,6 +262,26 @@ func (m *matcher) replace(b []byte, with Value, start, end int) []byte {
 		t.Errorf("invalid replacement value (a %s)", v.Kind())
 	}
 	return t.Append(b, s)
+}
+
+// longExpansion is the possible length of a replacement from which on it is measured before it is made.
+const longExpansion = 64 << 10
+
+// expansion is how many bytes the match, of that length, and its captures add to what expand appends.
+func (m *matcher) expansion(text string, length int) (size int) {
+	for i := 0; i+1 < len(text); i++ {
+		if text[i] != '%' {
+			continue
+		}
+		i++
+		switch capture := int(text[i]) - '1'; {
+		case capture == -1, capture == 0 && m.level == 0:
+			size += length
+		case capture >= 0 && capture < min(m.level, 9):
+			size += max(0, m.captures[capture].length)
+		}
+	}
+	return size
 }
 
 // expand appends a text in which %0 to %9 stand for the match and its captures.

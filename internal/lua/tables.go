@@ -13,7 +13,7 @@ var tableFunctions = Functions{
 		} else {
 			to = t.CheckInt(args, 3)
 		}
-		var b []byte
+		b := t.Grow(nil, joinedLength(table, from, to, separator))
 		for i := from; i <= to; i++ {
 			v := table.GetInt(i)
 			s, ok := v.AsString()
@@ -182,4 +182,16 @@ func (s *sorter) partition(low, high, middle int) int {
 		}
 		s.swap(i, j)
 	}
+}
+
+// joinedLength is the least length of what table.concat makes. It counts up to the first value that is invalid there.
+func joinedLength(table *Table, from, to int, separator string) (size int) {
+	for i := from; i <= to; i++ {
+		v := table.GetInt(i)
+		if !v.isString() && !v.isNumber() {
+			break
+		}
+		size += v.StringBytes() + len(separator)
+	}
+	return max(0, size-len(separator))
 }

@@ -36,7 +36,7 @@ type Call struct {
 	Host  Host
 	// Room is where the arguments of the script's commands are put; nil for memory of their own.
 	Room *Room
-	// Quick, unless it is 0, ends the run early when it needs more than so many bytes: see Run.Outgrown.
+	// Quick, unless it is 0, ends the run early before it allocates more than so many bytes in all: see Run.Outgrown.
 	Quick int
 }
 
@@ -135,7 +135,7 @@ func (r *Run) Close() {
 func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 	w := r.world
 	w.begin(c)
-	w.state.SoftLimit(c.Quick)
+	w.state.Quota(c.Quick)
 	if err := w.state.Guard(func() {
 		w.state.Globals.SetString(w.state, "KEYS", w.list(c.Keys))
 		w.state.Globals.SetString(w.state, "ARGV", w.list(c.Args))
@@ -153,7 +153,7 @@ func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 	var keys, args lua.Value
 	f, err := w.callback(l, name)
 	if err == nil {
-		w.state.SoftLimit(c.Quick)
+		w.state.Quota(c.Quick)
 		err = w.state.Guard(func() { keys, args = w.list(c.Keys), w.list(c.Args) })
 	}
 	if err != nil {

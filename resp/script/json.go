@@ -196,14 +196,16 @@ func (e *encoder) number(v lua.Value) {
 }
 
 // arrayLength is the greatest index of a table that has only positive integers as keys, and not too few of them for that; else it is 0.
+// It makes room for the strings of an array.
 func (e *encoder) arrayLength(v lua.Value) int {
-	most, items := 0.0, 0
-	for k := range v.AsTable().All {
+	most, items, size := 0.0, 0, 0
+	for k, item := range v.AsTable().All {
 		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != math.Floor(k.Float()) {
 			return 0
 		}
 		most = max(most, k.Float())
 		items++
+		size += item.StringBytes()
 	}
 	if e.c.sparseRatio > 0 && most > float64(items*e.c.sparseRatio) && most > float64(e.c.sparseSafe) {
 		if !e.c.sparseConvert {
@@ -211,6 +213,7 @@ func (e *encoder) arrayLength(v lua.Value) int {
 		}
 		return 0
 	}
+	e.b = e.t.Grow(e.b, size+shortItem)
 	return int(min(most, math.MaxInt32))
 }
 

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"fmt"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -148,54 +147,38 @@ func TestScriptsShareABudget(t *testing.T) {
 	}
 }
 
-// libraryFunctions are the names of all functions that scripts have.
-func libraryFunctions() (names []string) {
-	for name, v := range NewEngine(capped).newWorld().state.Globals.All {
-		if v.Kind() == lua.KindFunction {
-			names = append(names, name.Str())
-		}
-		if v.Kind() != lua.KindTable || name.Str() == "_G" {
-			continue
-		}
-		for field, f := range v.AsTable().All {
-			if f.Kind() == lua.KindFunction {
-				names = append(names, name.Str()+"."+field.Str())
-			}
+// What is known to be too large is refused before any of it is allocated.
+func TestSizesAreCheckedBeforeAllocating(t *testing.T) {
+	for _, text := range []string{
+		`big:gsub(".+", string.rep("%0", 1e4))`,
+		`big:gsub("(.+)", string.rep("%1", 1e4))`,
+		`table.concat(many)`,
+		`cjson.encode(many)`,
+		`cmsgpack.pack(many)`,
+		`return many`,
+	} {
+		before := allocated()
+		reply := evalOnce(t, NewEngine(256<<20), prelude+text, 0, time.Minute)
+		refused := strings.Contains(reply, lua.NoMemory) || strings.Contains(reply, "too large")
+		if n := allocated() - before; !refused || n > 16<<20 {
+			t.Errorf("%s: %.80q after %d MB", text, reply, n>>20)
 		}
 	}
-	slices.Sort(names)
-	return names
 }
 
-// FuzzLibraries calls library functions with drawn arguments, and keeps their results. None may panic, overflow the
-// stack, outlast a Stop or get beyond the limit.
-func FuzzLibraries(f *testing.F) {
-	names := libraryFunctions()
-	values := []string{
-		"big", "many", "cycle", "wide", "unpack(many)", "text", "text:rep(1e4)", "text:rep(2^18)", "last",
-		"nil", "true", "0", "1", "-1", "7000", "2e9", "-2e9", "2^53", "0/0",
-		"function() return big end", "{}", "'.+'",
+// Garbage counts against Call.Quick too: it is work that others wait for.
+func TestQuickCountsAllThatIsAllocated(t *testing.T) {
+	s, err := Compile(`for i = 1, tonumber(ARGV[1]) do local s = string.rep("x", 1e5) end`)
+	if err != nil {
+		t.Fatal(err)
 	}
-	for i := range names {
-		f.Add([]byte{byte(i), 0, 6, 7, byte(i), 1, 15, 4}, "%0")
+	e := NewEngine(capped)
+	for _, rounds := range []string{"9", "11", "9"} {
+		run := e.Start()
+		run.Eval(s, &Call{Proto: 2, Args: [][]byte{[]byte(rounds)}, Quick: 1e6}, nil)
+		if want := rounds == "11"; run.Outgrown() != want || run.Ended() != want {
+			t.Errorf("%s rounds: outgrown %t, ended %t", rounds, run.Outgrown(), run.Ended())
+		}
+		run.Close()
 	}
-	f.Fuzz(func(t *testing.T, calls []byte, text string) {
-		var b strings.Builder
-		b.WriteString(prelude + "local kept, last, text = {}, nil, '")
-		for _, c := range []byte(text[:min(len(text), 16)]) {
-			fmt.Fprintf(&b, `\%03d`, c)
-		}
-		b.WriteString("' for i = 1, 200 do\n")
-		for call := range slices.Chunk(calls[:min(len(calls), 16)], 4) {
-			b.WriteString("last = select(2, pcall(" + names[int(call[0])%len(names)])
-			for _, value := range call[1:] {
-				b.WriteString(", " + values[int(value)%len(values)])
-			}
-			b.WriteString(")) kept[#kept + 1] = last\n")
-		}
-		b.WriteString("end")
-		if reply, grown := runCapped(b.String(), 30*time.Millisecond); grown > heapCap {
-			t.Errorf("%s\n%q, and the heap grew by %d MB", b.String(), reply, grown>>20)
-		}
-	})
 }

@@ -10,6 +10,9 @@ import (
 // maxPackDepth bounds tables in each other: deeper ones become nil.
 const maxPackDepth = 16
 
+// longestHeader is the most bytes that stand before a string.
+const longestHeader = 5
+
 // openMessagePack makes the table cmsgpack.
 func openMessagePack(s *lua.State) {
 	t := s.Library("cmsgpack", lua.Functions{
@@ -123,15 +126,17 @@ func (p *packer) integer(n int64) {
 
 // table packs a table as an array when its keys are the integers from 1 to their number.
 func (p *packer) table(t *lua.Table, depth int) {
-	n, most, array := 0, 0.0, true
-	for k := range t.All {
+	n, size, most, array := 0, 0, 0.0, true
+	for k, v := range t.All {
 		n++
+		size += k.StringBytes() + v.StringBytes()
 		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != math.Floor(k.Float()) || k.Float() > math.MaxInt32 {
 			array = false
 			continue
 		}
 		most = max(most, k.Float())
 	}
+	p.b = p.t.Grow(p.b, size+longestHeader*n+shortItem)
 	if array && most == float64(n) {
 		p.header(n, 16, 0x90, 0, 0xdc, 0xdd)
 		for i := 1; i <= n; i++ {

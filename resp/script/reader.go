@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/internal/lua"
+	"github.com/kindredkv/kindred/internal/mem"
 )
 
 // reader makes values of Lua of a reply. The store made it, so it is well formed.
@@ -29,7 +30,7 @@ func (r *reader) length() int {
 
 func (r *reader) bytes(n int) string {
 	r.t.State.Reserve(n)
-	s := string(r.b[:n])
+	s := mem.String(r.b[:n])
 	r.b = r.b[n+2:]
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/internal/lua"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp"
 )
 
@@ -127,7 +128,7 @@ func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 		if v.Kind() == lua.KindNumber {
 			room = appendNumber(room, v.Float())
 		} else {
-			room = append(room, v.Str()...)
+			room = mem.AppendString(room, v.Str())
 		}
 		command[i] = room[start:len(room):len(room)]
 	}

@@ -2,10 +2,10 @@ package script
 
 import (
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/kindredkv/kindred/internal/lua"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp"
 )
 
@@ -26,20 +26,8 @@ func (r *results) write(v lua.Value) (fault string) {
 		r.out.Error("ERR reached lua stack limit")
 		return ""
 	}
-	size := len(r.out.Buf) - r.start
-	if v.Kind() == lua.KindString {
-		size += len(v.Str())
-	}
-	switch {
-	case r.w.state.Stopping():
-		return "the script was ended while its result was written"
-	case size > r.w.memory:
-		return "the result of the script is too large"
-	case r.w.call.Quick > 0 && size > r.w.call.Quick:
-		r.w.outgrown = true
-		return lua.NoMemory
-	case size+shortItem > cap(r.out.Buf)-r.start: // append would copy a long reply much more often
-		r.out.Buf = slices.Grow(r.out.Buf, min(2*size, r.w.memory)+shortItem+r.start-len(r.out.Buf))
+	if fault := r.reserve(v.StringBytes()); fault != "" {
+		return fault
 	}
 	switch v.Kind() {
 	case lua.KindString:
@@ -63,6 +51,23 @@ func (r *results) write(v lua.Value) (fault string) {
 		r.out.Null()
 	}
 	return fault
+}
+
+// reserve makes room for n more bytes and a short item, or returns why the script has to be ended.
+func (r *results) reserve(n int) (fault string) {
+	written := len(r.out.Buf) - r.start
+	switch size := written + n; {
+	case r.w.state.Stopping():
+		return "the script was ended while its result was written"
+	case size > r.w.memory:
+		return "the result of the script is too large"
+	case r.w.call.Quick > 0 && size > r.w.call.Quick:
+		r.w.outgrown = true
+		return lua.NoMemory
+	case size+shortItem > cap(r.out.Buf)-r.start: // append would copy a long reply much more often
+		r.out.Buf = mem.Grow(r.out.Buf, 2*r.start+min(2*size, r.w.memory)+2*shortItem)
+	}
+	return ""
 }
 
 // toInteger drops the fraction, as C does: what does not fit is the smallest integer.
@@ -109,9 +114,13 @@ func (r *results) table(t *lua.Table) (fault string) {
 		r.out.Set(count(m))
 		return r.members(m, false)
 	}
-	n := 0
-	for !t.GetInt(n + 1).IsNil() {
+	n, size := 0, 0
+	for v := t.GetInt(1); !v.IsNil(); v = t.GetInt(n + 1) {
 		n++
+		size += v.StringBytes()
+	}
+	if fault := r.reserve(size); fault != "" {
+		return fault
 	}
 	r.out.Array(n)
 	for i := 1; i <= n; i++ {

@@ -152,7 +152,7 @@ func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 			if len(s) < size {
 				t.ArgError(arg, "string too short")
 			}
-			b = append(t.Grow(b, size+1), s[:size]...)
+			b = t.Append(t.Grow(b, size+1), s[:size])
 			if option == 's' {
 				b = append(b, 0)
 				size++

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kindredkv/kindred/internal/lua"
+	"github.com/kindredkv/kindred/internal/mem"
 	"github.com/kindredkv/kindred/resp"
 )
 
@@ -111,7 +112,7 @@ func (w *world) list(items [][]byte) lua.Value {
 	w.state.Reserve(total)
 	if total > sharedList {
 		for i, b := range items {
-			t.SetInt(w.state, i+1, lua.String(string(b)))
+			t.SetInt(w.state, i+1, lua.String(mem.String(b)))
 		}
 		return lua.TableValue(t)
 	}

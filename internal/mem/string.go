@@ -1,0 +1,34 @@
+package mem
+
+import "unsafe"
+
+// AppendString is Append for a string.
+func AppendString(b []byte, s string) []byte {
+	if len(s) <= piece {
+		return append(b, s...)
+	}
+	return appendLong(b, s)
+}
+
+func appendLong(b []byte, s string) []byte {
+	return Append(b, unsafe.Slice(unsafe.StringData(s), len(s)))
+}
+
+// String returns a copy of b as a string.
+func String(b []byte) string {
+	if len(b) <= piece {
+		return string(b)
+	}
+	return unsafe.String(unsafe.SliceData(Append(Room(len(b)), b)), len(b))
+}
+
+// Clone is strings.Clone.
+func Clone(s string) string { return String(unsafe.Slice(unsafe.StringData(s), len(s))) }
+
+// Grow returns a copy of b with a capacity of exactly size. As with Room, what is beyond its length is not cleared.
+func Grow(b []byte, size int) []byte {
+	if size <= piece {
+		return append(make([]byte, 0, size), b...)
+	}
+	return Append(Room(size)[:0:size], b)
+}
