@@ -33,7 +33,7 @@ func (all *Appliers) join(steps ...*Step) *joint {
 	j := all.joints.Get().(*joint)
 	j.steps = append(j.steps, steps...)
 	for _, step := range steps {
-		step.with, step.err, step.long = j, nil, false
+		step.with, step.err, step.long, step.leaves = j, nil, false, false
 		for _, t := range step.Tasks {
 			if sh := all.shard(t.Slot); !slices.Contains(j.shards, sh) {
 				j.shards = append(j.shards, sh)
@@ -49,7 +49,7 @@ func (j *joint) giveBack() {
 	j.body.Begin(nil, nil, txn.Terms{})
 	j.part = txn.Outcome{}
 	for _, step := range j.steps {
-		step.with = nil
+		step.with, step.ahead = nil, nil
 	}
 	clear(j.steps)
 	clear(j.batches)
@@ -76,14 +76,7 @@ func (j *joint) run(patience int) {
 	j.refuse(disk.ErrFailed) // should storage end the goroutine: it may have been committed
 	j.expect()
 	for _, step := range j.steps {
-		record, err := j.runBody(step, patience)
-		if err == nil {
-			err = j.distribute(step)
-		}
-		if err == nil {
-			j.writes.add(record)
-		}
-		step.refuse(err)
+		step.refuse(j.runStep(step, patience))
 	}
 	err := j.commitAll()
 	j.all.logCommit(&j.writes, err, j.shards...)
@@ -115,6 +108,23 @@ func (j *joint) refuse(err error) {
 	}
 }
 
+// runStep makes what the body of a step does part of the batches.
+func (j *joint) runStep(step *Step, patience int) (err error) {
+	body, record := &j.body, (*changelog.Record)(nil)
+	if step.ahead != nil && step.ahead.validate() {
+		body, record = &step.ahead.run, step.ahead.record
+	} else {
+		record, err = j.runBody(step, patience)
+	}
+	if err == nil {
+		err = j.distribute(step, body)
+	}
+	if err == nil {
+		j.writes.add(record)
+	}
+	return err
+}
+
 func (j *joint) runBody(step *Step, patience int) (*changelog.Record, error) {
 	j.body.Begin(j.all.base, (*joined)(step), txn.Terms{
 		Now: j.all.base.Now().UnixMilli(), Several: true, Patience: patience,
@@ -125,13 +135,14 @@ func (j *joint) runBody(step *Step, patience int) (*changelog.Record, error) {
 		j.all.base.Logger.Error("a step failed", "error", err)
 		return nil, err
 	}
-	step.long = j.body.Refused() == lookup.ErrAgain
+	step.leaves = j.body.Refused() == errLeave
+	step.long = step.leaves || j.body.Refused() == lookup.ErrAgain
 	return record, j.body.Refused()
 }
 
 // distribute makes what a body has done part of the batches of the shards, or nothing of it. Those of the hints that it has changed are of tasks that stand in.
-func (j *joint) distribute(step *Step) error {
-	out := j.body.Outcome()
+func (j *joint) distribute(step *Step, body *txn.Run) error {
+	out := body.Outcome()
 	defer j.edits.clear()
 	defer j.merges.clear()
 	edits := j.edits.divide(len(step.Tasks), out.Edits, func(e *txn.Edited) int { return step.Part(e.Key) })
@@ -148,7 +159,7 @@ func (j *joint) distribute(step *Step) error {
 		}
 	}
 	if len(step.Tasks) > 0 {
-		j.body.ForgetRemoved(step.Tasks[0].By)
+		body.ForgetRemoved(step.Tasks[0].By)
 	}
 	for i, t := range step.Tasks {
 		j.all.shard(t.Slot).take(t, part(i))

@@ -24,12 +24,15 @@ type Step struct {
 	done func()
 	with *joint // while it runs
 	err  error  // why it has changed nothing
-	long bool   // the body was stopped, for it walks over many rows
+	long bool   // the body was stopped, for it walks over many rows or has asked to leave
+
+	leaves, left bool        // the body is to run optimistically, and has done so: see optimistic.go
+	ahead        *optimistic // that run, until it is validated
 }
 
 // Together runs a step. It returns true when that is done; otherwise done is called once, later, from another goroutine.
 func (all *Appliers) Together(step *Step, done func()) bool {
-	step.done = done
+	step.done, step.left = done, false
 	if all.base.Disk.Failed() {
 		step.refuse(disk.ErrClosed)
 		return true
@@ -73,6 +76,10 @@ func (all *Appliers) tell(steps []*Step) {
 
 // runLongStep runs a step that was stopped, by itself.
 func (all *Appliers) runLongStep(step *Step) {
+	if step.leaves {
+		go all.runOptimistically(step)
+		return
+	}
 	j := all.join(step)
 	go j.runPatiently(j.shards)
 }

@@ -136,5 +136,6 @@ func (access *Access) Absence(key object.Key) uint32 {
 	if access.terms.StandsIn || !access.base.Sole() {
 		return 0
 	}
+	access.Stay() // the count is not validated with the keys
 	return access.base.removed.of(key).Load()
 }

@@ -1,0 +1,148 @@
+package apply
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/kindredkv/kindred/engine/batch"
+	"github.com/kindredkv/kindred/engine/changelog"
+	"github.com/kindredkv/kindred/engine/lookup"
+	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/engine/row"
+	"github.com/kindredkv/kindred/engine/txn"
+)
+
+// A step whose body takes long (see txn.Access.Leave) runs optimistically, so that others wait only for its commit:
+//
+//  1. The body runs without any applier, on what is committed. The record of each key that it reads is kept.
+//  2. The step takes over the appliers. If each key still has that record, the body's outcome is committed.
+//  3. Otherwise the body runs again, in the appliers. So does one that edits a key with rows or pieces of its own,
+//     which only an applier can change.
+
+// errLeave stops the body of a step that is to run optimistically.
+var errLeave = errors.New("the step begins again beside the appliers")
+
+// Leave stops the body, unless the step has left before or stands in for others.
+func (st *joined) Leave() error {
+	if st.left || len(st.Tasks) == 0 || slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
+		return nil
+	}
+	return errLeave
+}
+
+// Stay lets the body go on.
+func (st *joined) Stay() error { return nil }
+
+// optimistic is such a run of a step's body, and the body's source.
+type optimistic struct {
+	all    *Appliers
+	step   *Step
+	run    txn.Run
+	record *changelog.Record
+	read   []besideKey
+	index  map[object.Key]int // into read
+}
+
+// runOptimistically runs a step that was stopped with errLeave, and tells its submitter.
+func (all *Appliers) runOptimistically(step *Step) {
+	o := &optimistic{all: all, step: step, index: map[object.Key]int{}}
+	step.left = true
+	switch err := o.runBody(); err {
+	case nil:
+		step.ahead = o
+	case errWithin, lookup.ErrAgain:
+	default:
+		step.refuse(err)
+		step.done()
+		return
+	}
+	j := all.join(step)
+	j.runPatiently(j.shards)
+}
+
+func (o *optimistic) runBody() (err error) {
+	base := o.all.base
+	o.run.Begin(base, o, txn.Terms{Now: base.Now().UnixMilli(), Several: true, Patience: txn.Boundless})
+	o.record, err = o.run.DoLogged(o.step.Body, &o.all.changeLog)
+	out := o.run.Outcome()
+	switch {
+	case o.run.Refused() != nil:
+		return o.run.Refused()
+	case err != nil: // a panic may come of rows that changed under the body
+		return errWithin
+	case len(out.Merged)+len(out.Hints) > 0:
+		return errWithin
+	}
+	for i := range out.Edits {
+		out.Edits[i].Result(base, nil)
+	}
+	return nil
+}
+
+// validate reports whether the keys are as the body found them, and gives them to the batches. The appliers are held.
+func (o *optimistic) validate() bool {
+	for i := range o.read {
+		r := &o.read[i]
+		if o.step.Part(r.key) < 0 {
+			continue
+		}
+		b := o.all.shard(r.key.Slot()).batch
+		if !b.IsStill(r.key, r.record) {
+			return false
+		}
+		if r.inOneRow() {
+			b.Found(r.key, r.record, r.object)
+		}
+	}
+	return true
+}
+
+// inOneRow reports whether the record is all that is stored of the key.
+func (r *besideKey) inOneRow() bool {
+	_, long := row.PiecesOf(r.record.Row())
+	return !long && !inRows(r.object)
+}
+
+// Load returns a key as the body first found it.
+func (o *optimistic) Load(key object.Key) (*object.Object, error) {
+	if i, ok := o.index[key]; ok {
+		return o.read[i].object, nil
+	}
+	keys := o.all.base.Keys
+	r, err := keys.Load(key)
+	if err != nil {
+		return nil, err
+	}
+	found, err := keys.Decode(r)
+	if err != nil {
+		return nil, err
+	}
+	o.index[key] = len(o.read)
+	o.read = append(o.read, besideKey{key, r, keys.Attach(key, found, r, o.run.Reader())})
+	return found, nil
+}
+
+// Whole is Load with all cells.
+func (o *optimistic) Whole(key object.Key) (*object.Object, error) {
+	if found, err := o.Load(key); err != nil || !inRows(found) {
+		return found, err
+	}
+	return o.all.base.Keys.Whole(key, o.all.base.MaxTaken)
+}
+
+// Hint is for the applier.
+func (o *optimistic) Hint(object.Key) (*row.Hint, error) { return nil, errWithin }
+
+// Batch is none. A body asks for it when it begins to edit a key, so this stops one that needs the applier.
+func (o *optimistic) Batch(key object.Key) *batch.Batch {
+	if i, ok := o.index[key]; ok && !o.read[i].inOneRow() {
+		o.run.Fail(errWithin)
+	}
+	return nil
+}
+
+// Leave lets the body go on.
+func (o *optimistic) Leave() error { return nil }
+
+// Stay stops the body.
+func (o *optimistic) Stay() error { return errWithin }

@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/kindredkv/kindred/engine/disk/disktest"
+	"github.com/kindredkv/kindred/engine/object"
+)
+
+// A step that leaves lets tasks of its shard run during its body, and loses none of their changes.
+func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
+	own, other := object.Key{Name: "own"}, object.Key{Name: "other"}
+	refusal := errors.New("refused")
+	add := func(access *Access, key object.Key, n int) {
+		value := fmt.Append(nil, amount(access, key)+n)
+		access.Edit(key).Put(cell, value)
+	}
+	for name, c := range map[string]struct {
+		meanwhile    object.Key
+		last         func(*Access)
+		runs, amount int
+		err          error
+	}{
+		"another key changes": {other, func(*Access) {}, 1, 101, nil},
+		"its key changes":     {own, func(*Access) {}, 2, 111, nil},
+		"it has to stay":      {other, func(access *Access) { access.Stay() }, 2, 101, nil},
+		"it refuses":          {other, func(access *Access) { access.Refuse(refusal) }, 1, 1, refusal},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := testOptions(t, disktest.NewCrashable())
+			o.Shards = 1
+			s := open(t, o)
+			do(t, s, own, func(access *Access) { add(access, own, 1) })
+			runs := 0
+			step := together(t, s, []object.Key{own}, func(access *Access) {
+				if !access.Leave() {
+					return
+				}
+				add(access, own, 100)
+				if runs++; runs == 1 { // this never returns while the applier is held
+					do(t, s, c.meanwhile, func(access *Access) { add(access, c.meanwhile, 10) })
+				}
+				c.last(access)
+			})
+			got := 0
+			do(t, s, own, func(access *Access) { got = amount(access, own) })
+			if err := step.Tasks[0].Err; err != c.err || runs != c.runs || got != c.amount {
+				t.Errorf("error %v, %d runs, amount %d; want %v, %d, %d", err, runs, got, c.err, c.runs, c.amount)
+			}
+		})
+	}
+}
