@@ -12,9 +12,8 @@
 //
 // Time is linear in len(pattern) + len(name), and ordinary matches allocate nothing. A star is retried only while no
 // later star has been reached, as a match of what lies between two stars is never improved by starting it later.
-// The price of that bound: a stretch between two stars that has ? or brackets does not match when finding it would take
-// more than about 30 million steps. That takes a stretch of more than 1000 bytes on a name of more than 64 KB, or more
-// than 100 KB of such stretches. See long.go.
+// The exception is a stretch between two stars that has ? or brackets: for each byte of the name it takes a step per 64
+// of its elements. The answer is exact in any case, and Check refuses the patterns for which it may take long.
 package glob
 
 import "strings"

@@ -1,6 +1,10 @@
 package glob
 
-import "math/bits"
+import (
+	"errors"
+	"math/bits"
+	"strings"
+)
 
 // Backtracking takes len(pattern) × len(name) steps at worst. A match that has used up its linear share goes on here.
 //
@@ -11,10 +15,31 @@ import "math/bits"
 const (
 	// shortSegment is the length up to which a segment is tried at every position.
 	shortSegment = 16
-	// baseBudget and budgetPerByte of the name bound the steps of Shift-And in one match.
-	baseBudget    = 1 << 25
-	budgetPerByte = 16
+	// maxWild bounds the bytes of all segments of a pattern that Shift-And finds, and so its steps per byte of a name.
+	maxWild = 4096
 )
+
+// ErrTooComplex is what Check returns.
+var ErrTooComplex = errors.New("pattern too complex: the parts between two * that have ? or [ exceed 4096 bytes")
+
+// Check returns ErrTooComplex for a pattern that cannot be matched in linear time. Patterns of clients pass it first.
+func Check(pattern string) error {
+	if len(pattern) <= maxWild || !strings.ContainsAny(pattern, "?[") {
+		return nil
+	}
+	wild := 0
+	for _, rest := cutSegment(pattern, false); rest != "" && wild <= maxWild; {
+		var s segment
+		s, rest = cutSegment(rest[1:], false)
+		if rest != "" && !s.literal && len(s.text) > shortSegment {
+			wild += len(s.text)
+		}
+	}
+	if wild > maxWild {
+		return ErrTooComplex
+	}
+	return nil
+}
 
 // segment is a part of a pattern without stars.
 type segment struct {
@@ -39,7 +64,6 @@ func cutSegment(pattern string, fold bool) (s segment, rest string) {
 
 // matchSegments matches a name against a star followed by pattern.
 func matchSegments(pattern, name string, fold bool) bool {
-	budget := baseBudget + budgetPerByte*len(name)
 	for {
 		s, rest := cutSegment(pattern, fold)
 		if s.size > len(name) {
@@ -55,7 +79,7 @@ func matchSegments(pattern, name string, fold bool) bool {
 		case s.literal:
 			end = s.findLiteral(name)
 		default:
-			end = s.findWild(name, &budget)
+			end = s.findWild(name)
 		}
 		if end < 0 {
 			return false
@@ -115,22 +139,13 @@ func (s segment) findLiteral(name string) int {
 	return -1
 }
 
-// findWild takes its steps from a budget, and finds nothing once that is used up.
-func (s segment) findWild(name string, budget *int) int {
+func (s segment) findWild(name string) int {
 	words := (s.size + 63) / 64
-	*budget -= 256 * len(s.text) // for the masks
-	if *budget < 0 {
-		return -1
-	}
 	masks := s.masks(words)
 	state := make([]uint64, words) // bit i: the first i+1 elements match up to here
 	for n := range len(name) {
 		// Only prefixes that fit into name[:n+1], and leave room for the other elements, can matter.
 		low, high := max(0, s.size-(len(name)-n)-1)/64, min(n/64, words-1)+1
-		*budget -= high - low
-		if *budget < 0 {
-			return -1
-		}
 		carry := uint64(1)
 		if low > 0 {
 			carry = 0

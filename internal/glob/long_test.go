@@ -81,8 +81,30 @@ func TestLongPatterns(t *testing.T) {
 	}
 }
 
-func TestWildSegmentsHaveABudget(t *testing.T) {
-	if Match("*"+strings.Repeat("?", 1<<20)+"b*", strings.Repeat("a", 1<<22)+"b") {
-		t.Error("a match far beyond the budget was carried out")
+// Other nodes and ACL files may bring patterns that Check has not seen.
+func TestComplexPatternsGetTheRightAnswer(t *testing.T) {
+	pattern, name := "*"+strings.Repeat("a?", 15000)+"b*", strings.Repeat("a", 200_000)
+	if Match(pattern, name) || !Match(pattern, name+"b") {
+		t.Error("wrong answer")
+	}
+}
+
+func TestCheck(t *testing.T) {
+	most := strings.Repeat("?", maxWild)
+	for name, c := range map[string]struct {
+		pattern string
+		want    error
+	}{
+		"at the limit":   {"*" + most + "*", nil},
+		"beyond it":      {"*" + most + "a*", ErrTooComplex},
+		"in many parts":  {strings.Repeat("*[a-z]0123456789abcdef", 200) + "*", ErrTooComplex},
+		"short parts":    {strings.Repeat("*a?", 10_000), nil},
+		"at both ends":   {most + most + "*" + most + most, nil},
+		"literal":        {"*" + strings.Repeat(`a\?`, 10_000) + "*", nil},
+		"escaped a star": {"*" + most + `\*` + most, nil},
+	} {
+		if got := Check(c.pattern); got != c.want {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
 	}
 }

@@ -29,6 +29,7 @@ type Call struct {
 	Pieces    [][]byte // of the reply, before Reply: see value
 
 	longestReply int
+	measured     bool // by WillBeTooLong
 }
 
 // Spec is the command's row.
@@ -71,8 +72,29 @@ func (c *Call) Int(i int) (n int64, ok bool) {
 }
 
 // TooLong reports that the reply, which began at start, has become too long to be made in memory. The error is the reply then.
-func (c *Call) TooLong(start int) bool {
-	if len(c.Reply.Buf)-start <= cmp.Or(c.longestReply, c.Handler.LongestReply) {
+func (c *Call) TooLong(start int) bool { return c.tooLong(start, len(c.Reply.Buf)-start) }
+
+// LongestReply bounds a reply that is made in memory, in bytes. It is lower in scripts.
+func (c *Call) LongestReply() int { return cmp.Or(c.longestReply, c.Handler.LongestReply) }
+
+// WillBeTooLong is TooLong for a reply of which done values out of all are written. When those suggest that it will be
+// too long, the others are measured by length(i), so that it is refused before it is built.
+func (c *Call) WillBeTooLong(start, done, all int, length func(i int) int) bool {
+	size := len(c.Reply.Buf) - start
+	if size > worthMeasuring && !c.measured && size/done*all > c.LongestReply() {
+		c.measured = true
+		for i := done; i < all && size <= c.LongestReply(); i++ {
+			size += length(i)
+		}
+	}
+	return c.tooLong(start, size)
+}
+
+// worthMeasuring is the length of a reply from which on its rest may be measured.
+const worthMeasuring = 64 << 10
+
+func (c *Call) tooLong(start, size int) bool {
+	if size <= c.LongestReply() {
 		return false
 	}
 	c.Reply.Buf = c.Reply.Buf[:start]

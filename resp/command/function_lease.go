@@ -34,6 +34,9 @@ func (s *Step) startRun(library *script.Library) *script.Run {
 	if library == nil || !library.Stateful() {
 		return engine.Start()
 	}
+	if !s.Access.Stay() { // the library's variables are committed when the run ends
+		return nil
+	}
 	for _, lease := range s.leases {
 		if lease.Library == library {
 			return lease.Start()

@@ -3,6 +3,7 @@ package command
 import (
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/subscription"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -97,6 +98,10 @@ func (r *Request) confirmTopic(topic []byte, count int64) {
 // subscribeNow is SUBSCRIBE channel [channel ...], PSUBSCRIBE pattern [pattern ...] and SSUBSCRIBE channel [channel ...]. It has to wait when nodes publish
 // that do not know of the subscriptions yet: they might not send what is published next.
 func subscribeNow(r *Request) bool {
+	if err := r.checkPatterns(); err != nil {
+		r.FailErr(err)
+		return true
+	}
 	service, k, c := r.Handler.Cluster.Channels(), r.topicKind(), subscriber(r.Session)
 	r.Session.TakePushes() // what comes from here on goes behind the replies
 	counts := make([]int64, 0, len(r.Args)-1)
@@ -109,6 +114,19 @@ func subscribeNow(r *Request) bool {
 	}
 	confirmSubscriptions(r)
 	return true
+}
+
+// checkPatterns refuses a PSUBSCRIBE with a pattern that would slow publishers down.
+func (r *Request) checkPatterns() error {
+	if r.topicKind() != subscription.Pattern {
+		return nil
+	}
+	for _, pattern := range r.Args[1:] {
+		if err := glob.Check(string(pattern)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // subscribe waits for what subscribeNow has found to wait for.

@@ -4,6 +4,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/subscription"
+	"github.com/kindredkv/kindred/internal/glob"
 )
 
 // pubsubSpec is PUBSUB. On port it tells of the clients of all nodes, on cluster-port of those of this node: clients of a Redis Cluster put together what
@@ -58,6 +59,10 @@ func listChannels(r *Request) {
 		pattern = string(r.Args[2])
 	default:
 		r.FailSubcommand()
+		return
+	}
+	if err := glob.Check(pattern); err != nil {
+		r.FailErr(err)
 		return
 	}
 	topics := r.topics(pubsub.Question{Kind: r.askedKind(), Pattern: pattern})

@@ -17,6 +17,9 @@ import (
 // store has, holds nothing, and what it does is dropped. Only its commands are noted, with their replies. When it is over they are run once
 // more, as a step. If each gets the same reply, the script would have done the same there, so what they do counts, and the result is that of the
 // script. If not, somebody has changed something, and the script begins again; after some times in the step, where it keeps others waiting.
+//
+// The replay does not hold the store either (see txn.Access.Leave): only its commit does. The same goes for the second
+// run of a script that has too many commands to note.
 
 var (
 	// errSlowScript ends a script that keeps others waiting.
@@ -40,6 +43,9 @@ type recording struct {
 	after    []func() // of the step, as last
 	last     deferred
 	calls    scriptCalls
+
+	longestReply int  // of the step, for the next command
+	hasEffects   bool // some command is an effect
 }
 
 // recorded is a command with its database and the digest of its reply.
@@ -50,6 +56,7 @@ type recorded struct {
 	proto     uint8
 	admission admission // before the command
 	digest    uint64
+	longest   int         // the bound on its reply
 	effect    func(*Step) // in place of a command: see step_databases.go
 }
 
@@ -63,7 +70,7 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 	if r.spec.Flags&WriteFlag != 0 {
 		size -= sizeOf(r.args)
 	}
-	r.args, r.digest = copyOf(r.args), xxh3.Hash(reply)
+	r.args, r.digest, r.longest = copyOf(r.args), xxh3.Hash(reply), c.longestReply
 	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
 		if id, _, ok := BulkOf(reply); ok {
 			r.args[at] = bytes.Clone(id)
@@ -75,6 +82,7 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 
 // addEffect notes a change that is no command on keys.
 func (c *recording) addEffect(effect func(*Step)) {
+	c.hasEffects = true
 	if len(c.commands) <= maxRecorded {
 		c.commands = append(c.commands, recorded{effect: effect})
 	}
@@ -108,6 +116,7 @@ func (c *recording) again(s *Step) bool {
 	if len(c.commands) > maxRecorded {
 		return false
 	}
+	defer s.boundReplies(0)
 	var out resp.Writer
 	for _, r := range c.commands {
 		if r.effect != nil {
@@ -115,12 +124,18 @@ func (c *recording) again(s *Step) bool {
 			continue
 		}
 		out.Buf, out.Proto, s.session.DB, s.admission = out.Buf[:0], r.proto, r.db, r.admission
-		if s.Do(&out, r.spec, r.args); xxh3.Hash(out.Buf) != r.digest {
+		s.boundReplies(r.longest)
+		s.Do(&out, r.spec, r.args)
+		if s.Access.Refused() != nil || xxh3.Hash(out.Buf) != r.digest {
 			return false
 		}
 	}
 	return true
 }
+
+// leave has the step that counts run without holding the store, and reports false when the run has to end for that.
+// A flush stays: only in the store does it remove keys without leaving tombstones.
+func (c *recording) leave(s *Step) bool { return c.hasEffects || s.Access.Leave() }
 
 // trialBody is a body whose effects are dropped.
 type trialBody struct {
@@ -164,16 +179,22 @@ func (r *Request) apart(out *resp.Writer, last *deferred) (err error) {
 func (r *Request) bodyApart(
 	keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
 ) (last deferred, err error) {
+	record := &recording{}
 	for range triesApart {
-		last, err = r.onceApart(keys, readOnly, may, body)
+		last, err = r.onceApart(record, keys, readOnly, may, body)
 		if errors.Is(err, errUnrecorded) {
+			keys, record.commands = record.keys, nil
 			break
 		}
 		if !errors.Is(err, errOvertaken) && !errors.Is(err, errLeaseFirst) {
 			return last, err
 		}
 	}
+	contended := !errors.Is(err, errUnrecorded)
 	err = r.Atomically(keys, readOnly, func(s *Step) {
+		if !contended && !record.leave(s) {
+			return
+		}
 		if may(s) {
 			body(s)
 		}
@@ -184,9 +205,9 @@ func (r *Request) bodyApart(
 
 // onceApart runs a body without effect, and then its commands as a step.
 func (r *Request) onceApart(
-	keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
+	record *recording, keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
 ) (last deferred, err error) {
-	record, counts := &recording{}, false
+	counts := false
 	held, err := r.try(func(s *Step) {
 		*record = recording{} // a body that walks far begins again
 		s.record = record
@@ -202,7 +223,7 @@ func (r *Request) onceApart(
 		return last, errUnrecorded
 	}
 	err = r.Atomically(record.keys, readOnly, func(s *Step) {
-		counts = may(s)
+		counts = record.leave(s) && may(s)
 		if !counts {
 			return
 		}

@@ -12,8 +12,8 @@ import (
 const (
 	// scriptMemory is what a script may hold.
 	scriptMemory = 256 << 20
-	// quickMemory is what it may hold while others wait for it. Beyond that it runs apart.
-	quickMemory = 16 << 20
+	// quickMemory is what it may allocate in all while others wait for it. Beyond that it runs apart.
+	quickMemory = 8 << 20
 
 	// About what a key of a step, a copied command or argument, and an event take besides their texts.
 	keyOverhead     = 256
@@ -33,6 +33,14 @@ type footprint struct {
 func sizeOfCopy(args [][]byte) int { return commandOverhead + len(args)*argOverhead + sizeOf(args) }
 
 var errReadsMuch = errors.New("what a command of the script reads is too long, so nothing was changed")
+
+// boundReplies sets the longest reply to the commands that follow, also for their replay. 0 is that of the node.
+func (s *Step) boundReplies(bytes int) {
+	s.longestReply = bytes
+	if s.record != nil {
+		s.record.longestReply = bytes
+	}
+}
 
 // runInner runs a part of a command, as SORT has them. bytes adds up the replies, which that command holds.
 func (s *Step) runInner(c *cluster.Command, bytes *int) {

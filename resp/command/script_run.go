@@ -60,15 +60,16 @@ func (r *Request) runScript(
 	readOnly := r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0
 	running.host = scriptHost{r: r, readOnly: readOnly, out: &memory.reply, slots: r.slotsOf(flags)}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host, Room: &memory.args}
-	r.Step.longestReply = min(scriptMemory/2, h.LongestReply) // it exists twice while the script takes it
+	memoryLimit := scriptMemory
 	if running.impatient {
-		running.call.Quick, r.Step.longestReply = quickMemory, min(quickMemory, h.LongestReply)
+		running.call.Quick, memoryLimit = quickMemory, quickMemory
 	}
-	r.Step.Access.Written() // begins the count
+	r.Step.boundReplies(min(memoryLimit/2, h.LongestReply)) // a reply exists twice while the script takes it
+	r.Step.Access.Written()                                 // begins the count
 	mark, db := len(r.Reply.Buf), r.Session.DB
 	h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
 	r.Session.DB = db // what a script selects is for itself
-	r.Step.longestReply = 0
+	r.Step.boundReplies(0)
 	switch {
 	case running.host.dropped:
 	case started.Ended() && (running.slow || started.Outgrown()):
@@ -165,7 +166,7 @@ func (s *runningScripts) remove(r *runningScript) {
 
 const (
 	// longestHeld is about how long a script may keep the keys that it works on from others.
-	longestHeld = 15 * time.Millisecond
+	longestHeld = 10 * time.Millisecond
 	// lookInterval is the time between two looks of watch.
 	lookInterval = 5 * time.Millisecond
 	// idleLooks is how often watch finds no script before it ends.

@@ -222,7 +222,7 @@ func gather(c *command.Call, body func(add func())) (n int, found []byte) {
 // gatherDrawn is gather for elements that may be drawn again and again; body ends when add reports false. Without ok they have become too
 // long a reply, and the error is the reply.
 func gatherDrawn(c *command.Call, body func(add func() (more bool))) (n int, found []byte, ok bool) {
-	most := c.Handler.LongestReply / 8 // nobody needs that much at random
+	most := min(c.LongestReply(), c.Handler.LongestReply/8) // nobody needs that much at random
 	n, found = gather(c, func(add func()) {
 		body(func() bool {
 			add()
@@ -263,6 +263,10 @@ func parseFieldScan(c *command.Call, k object.Kind) (s fieldScan, ok bool) {
 		case more && c.Is(i, "match"):
 			i++
 			s.pattern = string(c.Args[i])
+			if err := glob.Check(s.pattern); err != nil {
+				c.Fail("ERR " + err.Error())
+				return s, false
+			}
 		case c.Is(i, "novalues") && k != object.Hash:
 			c.Fail("ERR NOVALUES option can only be used in HSCAN")
 			return s, false

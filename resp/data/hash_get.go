@@ -53,9 +53,15 @@ func hMGet(c *command.Call) {
 		return
 	}
 	start := len(c.Reply.Buf)
-	c.Reply.Array(len(c.Args) - 2)
-	for _, field := range c.Args[2:] {
-		if fieldOrNull(c, o, field); c.TooLong(start) {
+	fields := c.Args[2:]
+	length := func(i int) int {
+		value, _ := kind.Field(o, fields[i])
+		return len(value)
+	}
+	c.Reply.Array(len(fields))
+	for i, field := range fields {
+		fieldOrNull(c, o, field)
+		if c.WillBeTooLong(start, i+1, len(fields), length) {
 			return
 		}
 	}

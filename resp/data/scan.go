@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp/command"
 )
 
@@ -38,6 +39,9 @@ func keys(r *command.Request) {
 // ScanFor is a step of a scan for a pattern. To Scan an empty pattern means all names, but to a client the empty name.
 func ScanFor(r *command.Request, request keyspace.ScanRequest, pattern []byte) (keyspace.ScanResult, error) {
 	request.Match = string(pattern)
+	if err := glob.Check(request.Match); err != nil {
+		return keyspace.ScanResult{}, err
+	}
 	result, err := r.Handler.Cluster.Scan(r.Ctx, request)
 	if pattern != nil && len(pattern) == 0 {
 		result.Keys = slices.DeleteFunc(result.Keys, func(name string) bool { return name != "" })

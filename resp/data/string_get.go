@@ -18,6 +18,12 @@ func get(c *command.Call) {
 func mGet(c *command.Call) {
 	start := len(c.Reply.Buf)
 	c.Reply.Array(len(c.Args) - 1)
+	length := func(i int) int {
+		if o := c.Access.Object(c.Key(1 + i)); o != nil && o.Kind() == object.String {
+			return kind.Length(o)
+		}
+		return 0
+	}
 	for i := 1; i < len(c.Args); i++ {
 		o := c.Lookup(c.Key(i))
 		if o != nil && o.Kind() != object.String {
@@ -32,7 +38,8 @@ func mGet(c *command.Call) {
 			c.Reply.Null()
 			continue
 		}
-		if c.Reply.Bulk(kind.Value(o)); c.TooLong(start) {
+		c.Reply.Bulk(kind.Value(o))
+		if c.WillBeTooLong(start, i, len(c.Args)-1, length) {
 			return
 		}
 	}
