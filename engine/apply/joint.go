@@ -26,6 +26,8 @@ type joint struct {
 	merges  groups[txn.Merged]
 	writes  writes        // of the steps
 	batches []*disk.Batch // of the shards that have something to write
+
+	expected bool // the keys of the steps have been looked up
 }
 
 // join returns a joint of steps.
@@ -74,7 +76,7 @@ func (j *joint) run(patience int) {
 		return
 	}
 	j.refuse(disk.ErrFailed) // should storage end the goroutine: it may have been committed
-	j.expect()
+	j.expected = false
 	for _, step := range j.steps {
 		step.refuse(j.runStep(step, patience))
 	}
@@ -111,6 +113,9 @@ func (j *joint) refuse(err error) {
 // runStep makes what the body of a step does part of the batches.
 func (j *joint) runStep(step *Step, patience int) (err error) {
 	body, record := &j.body, (*changelog.Record)(nil)
+	if step.ahead != nil {
+		j.expect()
+	}
 	if step.ahead != nil && step.ahead.validate() {
 		body, record = &step.ahead.run, step.ahead.record
 	} else {
@@ -235,6 +240,7 @@ func (st *joined) source(part int) txn.Source {
 
 // Load is what is known of a key.
 func (st *joined) Load(key object.Key) (*object.Object, error) {
+	st.with.expect()
 	if part := st.Part(key); part >= 0 {
 		return st.source(part).Load(key)
 	}
@@ -279,8 +285,12 @@ func (st *joined) Batch(key object.Key) *batch.Batch {
 	return nil
 }
 
-// expect is that of shards, for the keys of steps.
+// expect is that of shards, for the keys of steps. It is put off until a key is read, as a body may leave before.
 func (j *joint) expect() {
+	if j.expected {
+		return
+	}
+	j.expected = true
 	for _, step := range j.steps {
 		for _, t := range step.Tasks {
 			j.all.shard(t.Slot).expectOf(t)
