@@ -145,7 +145,7 @@ func (e exporter) Collect(out chan<- prometheus.Metric) {
 	x := exporting{out: out}
 	x.gauge("up", 1)
 	x.gauge("exporter_last_scrape_error", 0, "err", "")
-	x.info(admin.Facts(ctx, e.n.handler), time.Now())
+	x.info(admin.Facts(ctx, e.n.handler.Handler), time.Now())
 	c := e.n.live.Config()
 	x.gauge("config_maxclients", float64(e.n.clients.Limits().MaxClients))
 	x.gauge("config_maxmemory", float64(c.MaxMemory))
@@ -153,7 +153,7 @@ func (e exporter) Collect(out chan<- prometheus.Metric) {
 	x.gauge("slowlog_length", float64(slow.Length))
 	x.gauge("slowlog_last_id", float64(slow.LastID))
 	x.gauge("last_slow_execution_duration_seconds", slow.Last.Seconds())
-	for _, l := range admin.Latencies(e.n.handler) {
+	for _, l := range admin.Latencies(e.n.handler.Handler) {
 		out <- prometheus.MustNewConstHistogram(x.describe("commands_latencies_usec", "cmd"), l.Calls,
 			l.Micros, l.Within, l.Command)
 	}

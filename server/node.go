@@ -31,6 +31,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/pipeline"
 	"github.com/kindredkv/kindred/resp/redis"
 	"github.com/kindredkv/kindred/server/config"
 )
@@ -51,7 +52,7 @@ type Node struct {
 	store     *engine.Store
 	snapshots *backup.Moments
 	cluster   *cluster.Node
-	handler   *command.Handler
+	handler   *pipeline.Handler
 	clients   *frontend.Server
 	web       *http.Server
 	file      *socketFile // nil without unixsocket
@@ -125,7 +126,7 @@ func Start(stop context.Context, loaded *config.Loaded, seams Seams, log *slog.L
 	undo = append(undo, func() { _ = n.store.Close() })
 	n.snapshots = backup.NewMoments(n.store)
 	undo = append(undo, func() { _ = n.snapshots.Close() })
-	n.handler = command.New(command.Options{
+	n.handler = pipeline.New(command.Options{
 		Table: redis.Table(),
 		Dumps: n.newDumps(c), Moments: n.snapshots,
 		Config: sharedConfig{n.live, n}, Settings: n.settings.Load, Stopper: &n.stopper,

@@ -62,7 +62,7 @@ func (n *Node) replicationTLS(host string) (out *tls.Config, err error) {
 
 // startReplication starts replication from a Redis and to Redis replicas.
 func (n *Node) startReplication(c *config.Config) {
-	follower, replicas := n.newFollower(c), replication.NewMaster(n.handler, c.Dir, n.log)
+	follower, replicas := n.newFollower(c), replication.NewMaster(n.handler.Handler, c.Dir, n.log)
 	n.handler.Follower, n.handler.Replicas = follower, replicas
 	n.running.Go(func() { follower.Run(n.life) })
 	n.running.Go(func() { replicas.Run(n.life) })

@@ -11,20 +11,21 @@ import (
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/pipeline"
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
 // clients is a cluster whose nodes run the real commands, with a client of each.
 type clients struct {
 	*Cluster
-	handlers sync.Map // *Node → *command.Handler; nodes start while clients of others work
+	handlers sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
 }
 
 func newClients(t testing.TB, config Config) *clients {
 	t.Helper()
 	c := &clients{}
 	config.Runner = func(n *Node) cluster.Runner {
-		h := command.New(command.Options{
+		h := pipeline.New(command.Options{
 			Table:   redis.Table(),
 			Cluster: n,
 			Settings: func() *command.Settings {
@@ -70,14 +71,14 @@ func (c *clients) pipeline(node int, commands [][]string) []string {
 // client is a connection to a node that stays open.
 type client struct {
 	*frontend.Session
-	handler *command.Handler
+	handler *pipeline.Handler
 }
 
 func (c *clients) session(node int) *client { return c.sessionOf(c.Nodes[node]) }
 
 func (c *clients) sessionOf(n *Node) *client {
 	handler, _ := c.handlers.Load(n)
-	s := &client{&frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}, handler.(*command.Handler)}
+	s := &client{&frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}, handler.(*pipeline.Handler)}
 	s.handler.Opened(s.Session)
 	return s
 }

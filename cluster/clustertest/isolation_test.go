@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/internal/testkit"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // isolation is a writer that changes many things at once, again and again, and a reader that has to find them all alike.
@@ -168,7 +169,7 @@ func (c *clients) rounds(node int, args ...string) int {
 	s := c.session(node)
 	defer s.handler.Closed(s.Session)
 	counted := &countedCluster{Cluster: s.handler.Cluster}
-	h := command.New(command.Options{
+	h := pipeline.New(command.Options{
 		Table: s.handler.Table(), Cluster: counted, Settings: s.handler.Settings, Clients: s.handler.Clients, Now: s.handler.Now, Logger: s.handler.Logger,
 	})
 	(&client{s.Session, h}).do(c.t, args...)

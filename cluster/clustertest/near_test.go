@@ -12,7 +12,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
-	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // primariesOf are the primaries of a key by their places among the nodes. The first is its coordinator.
@@ -102,7 +102,7 @@ func TestNearReadsCountAtTheCoordinator(t *testing.T) {
 		primaries := c.primariesOf("k")
 		handler, _ := c.handlers.Load(c.Nodes[primaries[0]])
 		table := usage.New(usage.Recency, 100, time.Now().UnixMilli())
-		handler.(*command.Handler).Usage.Use(table)
+		handler.(*pipeline.Handler).Usage.Use(table)
 		c.do(primaries[0], []string{"SET", "k", "v"})
 		time.Sleep(time.Minute) // of the bubble's fake clock
 		c.do(primaries[1], []string{"GET", "k"})

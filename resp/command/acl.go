@@ -159,7 +159,7 @@ func aclDryRun(r *Request) {
 	case spec == nil:
 		r.Fail("ERR Command '" + Quoted(args[0]) + "' not found")
 		return
-	case !spec.fits(len(args)):
+	case !spec.Fits(len(args)):
 		r.Fail(WrongArity(spec))
 		return
 	}

@@ -18,7 +18,7 @@ func (t *Table) Permissions() *acl.Commands {
 			ID: i, Name: s.fullName, Categories: uint32(s.Category), Anyone: s.Flags&NoAuth != 0,
 			Closed: strings.HasPrefix(s.Name, stepPrefix) && s.Flags&NoAuth == 0,
 		}
-		if s.onKeys() {
+		if s.OnKeys() {
 			c.Keys = s.keysAsked
 		}
 		if s.fullName == "ring|where" { // it tells of a key, and has none to be routed by

@@ -40,12 +40,12 @@ func (a *admission) admit(h *Handler, spec *Spec) bool {
 func (h *Handler) deniesOOM(args [][]byte) bool {
 	spec := h.table.Find(args)
 	switch {
-	case spec == nil || !spec.fits(len(args)):
+	case spec == nil || !spec.Fits(len(args)):
 		return false
 	case spec.Inner != nil:
 		at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
 		return at > 0 && at+1 < len(args) && h.deniesOOM(args[at+1:])
-	case spec.Steps && !spec.changesNothing():
+	case spec.Steps && !spec.ChangesNothing():
 		return needsMemory(h.scriptFlags(spec, args[1]))
 	}
 	return spec.Flags&DenyOOM != 0
@@ -92,8 +92,8 @@ func (h *Handler) lacksDisk(commands [][][]byte) bool {
 	var split, grows bool
 	for _, args := range commands {
 		spec := h.table.Find(args)
-		split = split || !spec.joinsStep() && !spec.publishes() && !spec.mayRunAhead()
-		grows = grows || h.deniesOOM(args) || spec.Steps && !spec.changesNothing()
+		split = split || !spec.joinsStep() && !spec.Publishes() && !spec.mayRunAhead()
+		grows = grows || h.deniesOOM(args) || spec.Steps && !spec.ChangesNothing()
 	}
 	return split && grows
 }

@@ -43,7 +43,7 @@ func (h *Handler) Assume(s *frontend.Session, user string) bool {
 func (h *Handler) May(user string, args [][]byte) bool {
 	_, u := h.account(user)
 	spec := h.public.Find(args)
-	if u == nil || spec == nil || !spec.arityOK(len(args)) {
+	if u == nil || spec == nil || !spec.ArityOK(len(args)) {
 		return false
 	}
 	if u.Unlimited() {

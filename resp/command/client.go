@@ -163,9 +163,9 @@ func clientUnblock(r *Request) {
 	if !ok {
 		return
 	}
-	why := byTimeout
+	why := EndedByTimeout
 	if len(r.Args) == 4 && r.Is(3, "error") {
-		why = byError
+		why = EndedByUnblock
 	}
 	if r.Handler.Waiting.End(uint64(id), why) {
 		r.Reply.Int(1)

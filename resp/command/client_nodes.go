@@ -51,7 +51,7 @@ func (h *Handler) ServeNode(request []byte) ([]byte, error) {
 		switch {
 		case string(args[0]) == relayed && len(args) >= 2:
 			deliverRelayed(r)
-		case r.spec != nil && r.spec.administersClients() && r.spec.arityOK(len(args)):
+		case r.spec != nil && r.spec.administersClients() && r.spec.ArityOK(len(args)):
 			r.runHere()
 		default:
 			return nil, errNodeRequest

@@ -256,10 +256,10 @@ func keyedBy(r *Request) (s *Spec, places []int) {
 	case s == nil:
 		r.Fail("ERR Invalid command specified")
 		return nil, nil
-	case !s.onKeys():
+	case !s.OnKeys():
 		r.Fail("ERR The command has no key arguments")
 		return nil, nil
-	case !s.arityOK(len(args)):
+	case !s.ArityOK(len(args)):
 		r.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}

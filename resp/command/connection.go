@@ -247,7 +247,7 @@ func reset(r *Request) {
 		s.DB, s.User, s.Account, s.Name = 0, acl.Default, r.Handler.Accounts.base, ""
 		s.NoEvict, s.NoTouch = false, false
 	})
-	endMulti(s)
+	EndMulti(s)
 	s.Quorum = quorum.Choice{}
 	s.Authenticated = r.Handler.Open()
 	s.SetProto(2)

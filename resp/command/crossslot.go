@@ -39,19 +39,17 @@ func (o *sameSlot) admits(spec *Spec, args [][]byte) bool {
 	return true
 }
 
-// crosses reports whether a command names keys of several slots.
-func (s *Spec) crosses(args [][]byte) bool { return !new(sameSlot).admits(s, args) }
+// CrossesSlots reports whether a command names keys of several slots.
+func (s *Spec) CrossesSlots(args [][]byte) bool { return !new(sameSlot).admits(s, args) }
 
-// discardAcross ends a transaction whose keys are of more slots than they may be, and reports whether it did.
-func (p *pipeline) discardAcross(exec *Spec) bool {
-	if !p.h.keepsToSlots(p.s) || p.s.Transaction.Faulty {
+// RefusesExecSlots reports whether the session's transaction has keys of more slots than it may.
+func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
+	if !h.keepsToSlots(s) || s.Transaction.Faulty {
 		return false
 	}
 	var slot sameSlot
-	for _, args := range p.s.Transaction.Commands {
-		if !slot.admits(p.h.table.Find(args), args) {
-			endMulti(p.s)
-			p.reject(exec, errCrossSlot)
+	for _, args := range s.Transaction.Commands {
+		if !slot.admits(h.table.Find(args), args) {
 			return true
 		}
 	}

@@ -15,9 +15,7 @@
 //   - Block: a command that waits for other clients, such as BLPOP.
 //   - Inner: a prefix of another command, such as QUORUM.
 //
-// A Handler runs batches, the commands that one read of a connection brought. Runs of keyed commands go to the cluster
-// in one call, so that a pipeline costs one round trip to the replicas; commands that only concern the connection are run
-// as they come and their replies kept in place. Replies leave in the order of the commands.
+// Package pipeline decides by these functions how a command runs, and lists the ways.
 //
 // The texts of errors are those of Redis 7.2, for clients decide by them.
 package command

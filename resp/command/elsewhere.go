@@ -23,15 +23,15 @@ const errNotBehalf = "CLUSTERDOWN this node does not run commands for such a cli
 
 // declined are replies of a node that has done nothing, where another may do it. They are whole texts: a script may have errors with codes like these, after it has
 // written.
-var declined = []string{errNoRoom, errNotBehalf, errorText(cluster.ErrClusterDown), errorText(cluster.ErrClosed)}
+var declined = []string{errNoRoom, errNotBehalf, ErrorText(cluster.ErrClusterDown), ErrorText(cluster.ErrClosed)}
 
 func isDeclined(reply []byte) bool {
 	text, isError := bytes.CutPrefix(bytes.TrimSuffix(reply, []byte("\r\n")), []byte("-"))
 	return isError && slices.Contains(declined, string(text))
 }
 
-// sendsSteps reports whether other nodes are to run the steps of a client.
-func (h *Handler) sendsSteps(s *frontend.Session) bool {
+// ForwardsTransactions reports whether other nodes are to run the steps of a client.
+func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
 	return h.Short() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
 }
 
@@ -85,51 +85,46 @@ func lastReply(replies []byte) (last []byte) {
 	return last
 }
 
-// errandOf is the command that ended the stretch as another node can run it, nil for one that has to run here.
-func (p *pipeline) errandOf() [][][]byte {
+// Forwardable is the request as commands that another node can run, nil when it has to run here.
+func (r *Request) Forwardable() [][][]byte {
 	switch {
-	case p.slow.fullName == "exec":
-		return p.transactionErrand()
-	case p.slow.Steps, p.slow.inStep():
-		return [][][]byte{p.request.Args}
+	case r.spec.fullName == "exec":
+		return r.transactionErrand()
+	case r.spec.NeedsTransaction():
+		return [][][]byte{r.Args}
 	default:
 		return nil
 	}
 }
 
 // transactionErrand is the client's transaction, when another node can run it.
-func (p *pipeline) transactionErrand() [][][]byte {
-	t := &p.s.Transaction
-	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 {
+func (r *Request) transactionErrand() [][][]byte {
+	t := &r.Session.Transaction
+	if !r.Session.Multi || t.Faulty || len(t.Commands) == 0 {
 		return nil
 	}
 	for _, args := range t.Commands {
-		if spec := p.h.table.Find(args); !spec.joinsStep() && !spec.publishes() && !spec.flushes() {
+		if spec := r.Handler.table.Find(args); !spec.joinsStep() && !spec.Publishes() && !spec.flushes() {
 			return nil
 		}
 	}
-	return slices.Concat([][][]byte{{[]byte("MULTI")}}, t.Commands, [][][]byte{p.request.Args})
+	return slices.Concat([][][]byte{{[]byte("MULTI")}}, t.Commands, [][][]byte{r.Args})
 }
 
-// sendStep has another node run the command that ended the stretch, and goes on.
-func (p *pipeline) sendStep(errand [][][]byte) {
-	r := p.request
-	r.Ctx = p.s.Context()
-	reply, ran, err := r.elsewhere(errand, r.spec.changesNothing())
+// Forward has another node run what Forwardable has returned, waits for that, and replies. It reports false, without a
+// reply, when no node has run anything.
+func (r *Request) Forward(commands [][][]byte) bool {
+	reply, ran, err := r.elsewhere(commands, r.spec.ChangesNothing())
 	if !ran {
-		if p.endHere() {
-			p.goOn()
-		}
-		return
+		return false
 	}
-	p.slow = nil
-	if r.spec.fullName == "exec" {
-		db := selected(p.s.Transaction.Commands, reply, p.s.DB)
-		endMulti(p.s)
-		p.s.Update(func() { p.s.DB = db })
+	if s := r.Session; r.spec.fullName == "exec" {
+		db := selected(s.Transaction.Commands, reply, s.DB)
+		EndMulti(s)
+		s.Update(func() { s.DB = db })
 	}
-	p.ended(&r, reply, err)
-	p.goOn()
+	r.answer(reply, err)
+	return true
 }
 
 // selected is the database that a transaction has left its client in.

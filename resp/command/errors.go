@@ -18,7 +18,7 @@ const (
 	errLoading      = "LOADING Redis is loading the dataset in memory"
 	errOutOfMemory  = "OOM command not allowed when used memory > 'maxmemory'."
 	errNoRoom       = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove keys are taken."
-	errCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
+	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
 	// ErrWrongType is the reply to a command on a key of another type.
 	ErrWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
@@ -29,8 +29,8 @@ type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// errorText is the reply for an error of the cluster.
-func errorText(err error) string {
+// ErrorText is the reply for an error of the cluster.
+func ErrorText(err error) string {
 	switch {
 	case errors.Is(err, errExecOOM):
 		return err.Error()

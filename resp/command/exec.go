@@ -23,7 +23,7 @@ func execMulti(r *Request) {
 		return
 	}
 	t, watched := s.Transaction, s.Watched
-	endMulti(s)
+	EndMulti(s)
 	if t.Faulty {
 		r.Fail(ErrExecAbort)
 		return
@@ -39,7 +39,7 @@ func execMulti(r *Request) {
 	e := execution{r: r, watched: watched, admission: admitted}
 	last := -1 // of the commands on keys
 	for i, args := range t.Commands {
-		if spec := r.Handler.table.Find(args); spec.onKeys() || spec.Inner != nil {
+		if spec := r.Handler.table.Find(args); spec.OnKeys() || spec.Inner != nil {
 			last = i
 		}
 	}
@@ -74,8 +74,8 @@ type queued struct {
 	reply []byte // when it has one already; spec is nil for a command that the user may not run
 }
 
-// onKeys reports whether a command works on keys that it names. Names of sharded channels only stand in their place.
-func (s *Spec) onKeys() bool {
+// OnKeys reports whether a command works on keys that it names. Names of sharded channels only stand in their place.
+func (s *Spec) OnKeys() bool {
 	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") && (len(s.KeyFlags) == 0 || s.KeyFlags[0]&KeyNotKey == 0)
 }
 
@@ -91,7 +91,7 @@ func (e *execution) add(args [][]byte, amid bool) {
 		return
 	}
 	h.Stats.addCalls(callCount{spec: spec, calls: 1})
-	if spec.joinsStep() || amid && spec.publishes() || e.keyed && (spec.readsKeyspace() || spec.looksUpScripts()) ||
+	if spec.joinsStep() || amid && spec.Publishes() || e.keyed && (spec.readsKeyspace() || spec.looksUpScripts()) ||
 		e.includes(spec) {
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
 		return
@@ -132,9 +132,9 @@ func (h *Handler) admitInner(args [][]byte) (fault string) {
 	switch {
 	case spec == nil:
 		return h.public.unknown(args)
-	case !spec.arityOK(len(args)):
+	case !spec.ArityOK(len(args)):
 		return WrongArity(spec)
-	case spec.Flags&NoMulti != 0 || spec.runsInMulti():
+	case spec.Flags&NoMulti != 0 || spec.RunsInMulti():
 		return errNotInMulti
 	}
 	h.ownName(spec, args)
@@ -169,11 +169,11 @@ func (r *Request) runHere() {
 	}
 }
 
-// publishes reports whether a command sends a message.
-func (s *Spec) publishes() bool { return s.fullName == "publish" || s.fullName == "spublish" }
+// Publishes reports whether a command sends a message.
+func (s *Spec) Publishes() bool { return s.fullName == "publish" || s.fullName == "spublish" }
 
 // joinsStep reports whether a command of a transaction is always part of a step.
-func (s *Spec) joinsStep() bool { return s.onKeys() || s.harmless() }
+func (s *Spec) joinsStep() bool { return s.OnKeys() || s.harmless() }
 
 // mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that fails.
 func (s *Spec) mayRunAhead() bool {
@@ -248,10 +248,10 @@ func (t *stretchStep) nameKeys(stretch []queued, r *Request) {
 		if ok && q.spec.fullName == "select" && n >= 0 && n <= math.MaxUint8 {
 			db = uint8(n)
 		}
-		if q.spec.onKeys() {
+		if q.spec.OnKeys() {
 			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
 		}
-		t.readOnly = t.readOnly && q.spec.changesNothing()
+		t.readOnly = t.readOnly && q.spec.ChangesNothing()
 	}
 }
 
@@ -350,41 +350,41 @@ func (e *execution) reply() {
 	}
 }
 
-// exec runs EXEC, which ended the stretch. A transaction that is one step needs no goroutine. It reports true when that is done; otherwise the pipeline goes on later.
-func (p *pipeline) exec() bool {
-	t := &p.s.Transaction
-	for _, args := range t.Commands {
-		if spec := p.h.table.Find(args); !spec.joinsStep() {
-			go p.wait()
+// mayExec reports whether the session has a transaction of which nothing is refused.
+func (h *Handler) mayExec(s *frontend.Session) bool {
+	t := &s.Transaction
+	return s.Multi && !t.Faulty && len(t.Commands) > 0 && !h.Full() && h.allowAll(s, t.Commands)
+}
+
+// MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait has to.
+func (h *Handler) MayStartExec(s *frontend.Session) bool {
+	for _, args := range s.Transaction.Commands {
+		if !h.table.Find(args).joinsStep() {
 			return false
 		}
 	}
-	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || p.h.Full() || !p.h.allowAll(p.s, t.Commands) {
-		go p.wait()
-		return false
-	}
-	p.slow = nil
-	r := p.request
-	r.Ctx = p.s.Context()
-	e := &execution{r: &r, watched: p.s.Watched, stretch: make([]queued, 0, len(t.Commands))}
+	return h.mayExec(s)
+}
+
+// StartExec runs EXEC without a goroutine of its own, and replies. It completes as Cluster.Execute does.
+func (r *Request) StartExec(rec *Recorder, done func()) bool {
+	t := &r.Session.Transaction
+	e := &execution{r: r, watched: r.Session.Watched, stretch: make([]queued, 0, len(t.Commands))}
 	e.admission.granted = true
 	for _, args := range t.Commands {
-		spec := p.h.table.Find(args)
+		spec := r.Handler.table.Find(args)
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
-		p.counts.add(spec)
+		rec.counts.add(spec)
 	}
-	endMulti(p.s)
+	EndMulti(r.Session)
 	s := e.step()
 	ended := func(err error) {
-		mark := len(p.s.Out.Buf)
-		s.finish(&r, err)
+		s.finish(r, err)
 		e.reply()
-		p.replied(r.spec, mark)
-		p.count()
 	}
 	later := func(err error) {
 		ended(err)
-		p.goOn()
+		done()
 	}
 	over, err := r.begin(s.keys, s.readOnly, s.body, func(err error) {
 		if s.waits(err) {

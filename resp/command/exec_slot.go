@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/kindredkv/kindred/cluster"
-	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
 	"github.com/kindredkv/kindred/resp/frontend"
@@ -24,24 +23,33 @@ import (
 
 var execInSlot = []byte("kindred.exec")
 
-// inSlot gathers EXEC as such a command. It reports false, and does nothing, for a transaction that is another.
-func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool {
-	t, watched := p.s.Transaction, p.s.Watched
-	if !p.s.Multi || t.Faulty || len(t.Commands) == 0 || p.h.Full() || !p.h.allowAll(p.s, t.Commands) {
-		return false
+// SlotExec is a transaction in the form of that command.
+type SlotExec struct {
+	Args  [][]byte
+	Slot  object.Slot
+	Mode  cluster.Mode
+	Known []object.Key // as cluster.Command has it
+}
+
+// PackExec ends the session's transaction and returns it as one command. It reports false, and does nothing, for a
+// transaction that cannot run that way.
+func (h *Handler) PackExec(s *frontend.Session, scratch *Scratch, rec *Recorder) (SlotExec, bool) {
+	if !h.mayExec(s) {
+		return SlotExec{}, false
 	}
+	t, watched := s.Transaction, s.Watched
 	var names [usualKeys][]byte
 	keys := names[:0]
-	plan := p.scratch.bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
+	plan := scratch.Bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
 	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
 	args, mode := 0, cluster.Read|cluster.AtOnce
 	var room [usuallyQueued]*Spec
 	specs := room[:0]
 	for _, queued := range t.Commands {
-		spec := p.h.table.Find(queued)
+		spec := h.table.Find(queued)
 		specs = append(specs, spec)
-		if spec.Run == nil || !spec.arityOK(len(queued)) || spec.WaitsOf != nil && spec.WaitsOf(queued) {
-			return false
+		if spec.Run == nil || !spec.ArityOK(len(queued)) || spec.WaitsOf != nil && spec.WaitsOf(queued) {
+			return SlotExec{}, false
 		}
 		keys = spec.appendNames(keys, queued)
 		mode |= spec.ModeFor(queued) & cluster.Write
@@ -49,42 +57,39 @@ func (p *pipeline) inSlot(exec *Spec, sent [][]byte, choice quorum.Choice) bool 
 		args += len(queued)
 	}
 	if keys = slices.CompactFunc(keys, bytes.Equal); len(keys) == 0 {
-		return false
+		return SlotExec{}, false
 	}
 	slot := object.SlotOf(keys[0])
-	db := p.h.Cluster.Databases().Stored(p.s.DB)
+	db := h.Cluster.Databases().Stored(s.DB)
 	for _, w := range watched {
-		if w.DB != db || w.Shown != p.s.DB {
-			return false
+		if w.DB != db || w.Shown != s.DB {
+			return SlotExec{}, false
 		}
 		keys = append(keys, []byte(w.Name))
 		plan = append(plan, w.Version...)
 	}
-	if slices.ContainsFunc(keys[1:], func(key []byte) bool { return object.SlotOf(key) != slot }) || !p.h.Cluster.Steps(slot) {
-		return false
+	if slices.ContainsFunc(keys[1:], func(key []byte) bool { return object.SlotOf(key) != slot }) || !h.Cluster.Steps(slot) {
+		return SlotExec{}, false
 	}
-	if len(watched) > 0 && p.h.Cluster.Monitor().Wanted() {
-		return false // only a step knows here whether its commands were run
+	if len(watched) > 0 && h.Cluster.Monitor().Wanted() {
+		return SlotExec{}, false // only a step knows here whether its commands were run
 	}
 	for i, queued := range t.Commands {
-		p.counts.add(specs[i])
-		p.h.show(p.s, specs[i], queued)
+		rec.counts.add(specs[i])
+		h.show(s, specs[i], queued)
 	}
-	endMulti(p.s)
-	all := p.scratch.args.Take(2 + len(keys) + 1 + args)[:0]
-	all = append(append(all, execInSlot, strconv.AppendInt(p.scratch.bytes.Take(2)[:0], int64(len(keys)), 10)), keys...)
+	EndMulti(s)
+	all := scratch.Args.Take(2 + len(keys) + 1 + args)[:0]
+	all = append(append(all, execInSlot, strconv.AppendInt(scratch.Bytes.Take(2)[:0], int64(len(keys)), 10)), keys...)
 	all = append(all, plan)
 	for _, queued := range t.Commands {
 		all = append(all, queued...)
 	}
-	c := p.add(p.h.table.Find(all), all, slot, choice)
-	c.Mode = mode | c.Mode&(cluster.Untouched|cluster.Replay)
+	packed := SlotExec{Args: all, Slot: slot, Mode: mode}
 	if len(keys) <= usualKeys {
-		c.Known = appendKeys(p.scratch.keys.Take(len(keys))[:0], db, keys)
+		packed.Known = appendKeys(scratch.Keys.Take(len(keys))[:0], db, keys)
 	}
-	p.items = append(p.items, item{spec: exec, command: c, silent: p.muted})
-	p.ran(exec, sent)
-	return true
+	return packed, true
 }
 
 // kindred.exec numkeys key [key ...] plan arg [arg ...]
@@ -128,7 +133,7 @@ func ExecInSlot(c *Call) {
 	c.Reply.Array(len(commands))
 	for _, args := range commands {
 		spec := c.Handler.table.Find(args)
-		if spec == nil || spec.Run == nil || !spec.arityOK(len(args)) {
+		if spec == nil || spec.Run == nil || !spec.ArityOK(len(args)) {
 			c.Access.Refuse(errors.New("the coordinator does not know a command of the transaction"))
 			return
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Handler runs the commands of connections, and, at the coordinator, those that arrive from other nodes too. Its methods
-// may be called from any goroutine.
+// Handler is the state that the commands of a node share. It runs keyed commands at their coordinator; package pipeline
+// serves connections with it. Its methods may be called from any goroutine.
 type Handler struct {
 	Options
 	table    *Table // every command by its own name, as nodes use them among themselves
@@ -24,7 +24,6 @@ type Handler struct {
 	slowlog  slowlog
 	Waiting  waiting
 	scripts  scripts
-	budget   *budget // of large batches
 	Accounts accounts
 	Caches   caches
 	monitors monitors
@@ -33,22 +32,17 @@ type Handler struct {
 	changing atomic.Pointer[frontend.Session] // that which changes users
 	loading  atomic.Bool                      // the keys are not all here yet
 	wrote    atomic.Bool                      // clients have sent commands that may change keys
-	unread   atomic.Int64                     // bytes of replies that pipelines wait for clients to take
 
 	calls     sync.Pool // of *Call
-	pipelines sync.Pool // of *pipeline
 	steppings sync.Pool // of *stepping
 }
 
-var (
-	_ frontend.Handler = (*Handler)(nil)
-	_ cluster.Runner   = (*Handler)(nil)
-)
+var _ cluster.Runner = (*Handler)(nil)
 
 // New returns a handler of its parts. Since cluster and handler need each other, Cluster and Clients may be set later,
 // before the first command.
 func New(o Options) *Handler {
-	h := &Handler{Options: o, table: o.Table, budget: newBudget(largeAtOnce), Caches: caches{own: newAuthors()}}
+	h := &Handler{Options: o, table: o.Table, Caches: caches{own: newAuthors()}}
 	h.public = h.table.public(o.Renames)
 	h.Accounts.init(h.table)
 	h.Share(metadata.Alone())
@@ -71,13 +65,15 @@ func New(o Options) *Handler {
 	h.scripts.init(h)
 	h.Stats.init(len(h.table.All), h.Now())
 	h.calls.New = func() any { return new(Call) }
-	h.pipelines.New = func() any { return newPipeline(h) }
 	h.steppings.New = func() any { return newStepping() }
 	return h
 }
 
 // Table is the handler's command table.
 func (h *Handler) Table() *Table { return h.table }
+
+// PublicTable is the table as clients see it, after renames.
+func (h *Handler) PublicTable() *Table { return h.public }
 
 // Opened prepares a session: it is the default user's, which may need a password.
 func (h *Handler) Opened(s *frontend.Session) {
@@ -96,31 +92,8 @@ func (h *Handler) Closed(s *frontend.Session) {
 	}
 }
 
-// largeBatch is from how many bytes on a batch is served on a goroutine of its own: they are copied, to the store and to other
-// nodes, and the client's loop has others to serve meanwhile.
-const largeBatch = 1 << 20
-
-// largeAtOnce bounds the bytes of large batches that are run at once.
-const largeAtOnce = 256 << 20
-
 // longestReply bounds the replies to MGET and HMGET, which are made in memory: a command may name one large value a million times.
 const longestReply = 512 << 20
-
-// Serve runs a batch of commands, as resp.Handler says.
-func (h *Handler) Serve(s *frontend.Session, batch [][][]byte, done func()) bool {
-	p := h.pipelines.Get().(*pipeline)
-	p.begin(s, batch, done)
-	if bytes := s.QueryBytes(); bytes >= largeBatch {
-		p.large = bytes
-		p.goOn()
-		return false
-	}
-	if !p.run() {
-		return false
-	}
-	p.release()
-	return true
-}
 
 // Run runs a keyed command at its coordinator, as cluster.Runner says.
 func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
@@ -130,7 +103,7 @@ func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
 // run is Run for a command that may be one of several with the same admission.
 func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admission, longestReply int) {
 	spec := h.table.Find(c.Args)
-	if spec == nil || spec.Run == nil || !spec.arityOK(len(c.Args)) {
+	if spec == nil || spec.Run == nil || !spec.ArityOK(len(c.Args)) {
 		// A node of another version sent what this one does not know.
 		w := resp.Writer{Buf: c.Reply, Proto: c.Proto}
 		w.Error("ERR the coordinator does not know the command '" + Quoted(c.Args[0]) + "'")

@@ -55,7 +55,7 @@ func mark(c *Call) {
 
 // Places are the positions of all keys in a command; nil when it has none, or a wrong number of them.
 func (s *Spec) Places(args [][]byte) []int {
-	if !s.arityOK(len(args)) {
+	if !s.ArityOK(len(args)) {
 		return nil
 	}
 	return s.places(args)

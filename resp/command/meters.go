@@ -36,18 +36,18 @@ type metered struct {
 	cost usage.Cost
 }
 
-// meter records a command whose reply has so many bytes.
-func (p *pipeline) meter(spec *Spec, args [][]byte, reply int) {
-	settings, m := &p.h.Settings().Meters, &p.h.Stats.Meters
-	if least := settings.RequestLargerThan; least >= 0 && p.s.QueryBytes() >= least {
+// Meter records a command whose reply has so many bytes.
+func (rec *Recorder) Meter(spec *Spec, args [][]byte, reply int) {
+	settings, m := &rec.h.Settings().Meters, &rec.h.Stats.Meters
+	if least := settings.RequestLargerThan; least >= 0 && rec.s.QueryBytes() >= least {
 		if size := requestSize(args); size >= least {
-			p.logLarge(&m.requests, spec, args, size, settings.RequestMaxLen)
+			rec.logLarge(&m.requests, spec, args, size, settings.RequestMaxLen)
 		}
 	}
 	if least := settings.ReplyLargerThan; least >= 0 && int64(reply) >= least {
-		p.logLarge(&m.replies, spec, args, int64(reply), settings.ReplyMaxLen)
+		rec.logLarge(&m.replies, spec, args, int64(reply), settings.ReplyMaxLen)
 	}
-	if !settings.SlotStats && !m.profiling.Load() || !spec.onKeys() {
+	if !settings.SlotStats && !m.profiling.Load() || !spec.OnKeys() {
 		return
 	}
 	var keys []object.Key
@@ -55,17 +55,17 @@ func (p *pipeline) meter(spec *Spec, args [][]byte, reply int) {
 		keys = append(keys, object.Key{Name: string(args[i])})
 	}
 	if len(keys) > 0 {
-		p.metered = append(p.metered, metered{keys, usage.Cost{In: requestSize(args), Out: int64(reply)}})
+		rec.metered = append(rec.metered, metered{keys, usage.Cost{In: requestSize(args), Out: int64(reply)}})
 	}
 }
 
-func (p *pipeline) logLarge(l *slowlog, spec *Spec, args [][]byte, bytes int64, limit int) {
+func (rec *Recorder) logLarge(l *slowlog, spec *Spec, args [][]byte, bytes int64, limit int) {
 	if limit == 0 || spec.Flags&SkipSlowlog != 0 || spec.Inner != nil || len(args) == 0 {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.keep(p, args, bytes, p.h.Now())
+	l.keep(rec, args, bytes, rec.h.Now())
 	l.trim(limit)
 }
 
@@ -85,25 +85,25 @@ func requestSize(args [][]byte) int64 {
 	return size
 }
 
-// countMetered shares the time since p.clock among the commands that were metered meanwhile, and counts them.
-func (p *pipeline) countMetered(now time.Time) {
-	if len(p.metered) == 0 {
+// countMetered shares a time among the commands that were metered meanwhile, and counts them.
+func (rec *Recorder) countMetered(elapsed time.Duration) {
+	if len(rec.metered) == 0 {
 		return
 	}
-	share, bySlot := max(0, now.Sub(p.clock))/time.Duration(len(p.metered)), p.h.Settings().Meters.SlotStats
-	p.h.WithProfile(func(profile *usage.Profile) *usage.Profile {
-		for _, c := range p.metered {
+	share, bySlot := max(0, elapsed)/time.Duration(len(rec.metered)), rec.h.Settings().Meters.SlotStats
+	rec.h.WithProfile(func(profile *usage.Profile) *usage.Profile {
+		for _, c := range rec.metered {
 			c.cost.Time = share
 			if profile != nil {
 				profile.Note(c.keys, c.cost)
 			}
 			if bySlot {
-				p.h.Stats.Meters.noteSlot(c.keys[0].Slot(), c.cost)
+				rec.h.Stats.Meters.noteSlot(c.keys[0].Slot(), c.cost)
 			}
 		}
 		return profile
 	})
-	p.metered = p.metered[:0]
+	rec.metered = rec.metered[:0]
 }
 
 // WithProfile runs f with exclusive access to the profile of HOTKEYS, nil for none, and keeps the one that f returns.

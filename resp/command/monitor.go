@@ -124,12 +124,6 @@ func (s *Step) showSent(spec *Spec, args [][]byte) {
 	}
 }
 
-// waits shows the request's command when it begins to wait for other clients.
-func (r *Request) waits() {
-	r.Handler.show(r.Session, r.spec, r.Args)
-	r.shown = true
-}
-
 // shownAddress is a client's address as MONITOR shows it.
 func shownAddress(s *frontend.Session) string {
 	if strings.HasPrefix(s.RemoteAddr, "/") {

@@ -31,15 +31,31 @@ type Request struct {
 	spec       *Spec
 	Databases  *metadata.Databases
 	waited     bool  // by Await
-	tried      bool  // by Quick
 	rest       any   // what Quick has left to MayWait
 	copied     int   // bytes of the copy of the batch, for Await
 	innerBytes int   // of the replies that Execute has got in a step
 	Step       *Step // what the command is part of; nil in most
 	queued     bool  // between MULTI and EXEC
 	shown      bool  // by MONITOR
-	debugged   bool  // it is for the debugger of scripts
 }
+
+// NewRequest returns the request for a command of a session, which replies to the session.
+func (h *Handler) NewRequest(s *frontend.Session, spec *Spec, args [][]byte, choice quorum.Choice) Request {
+	return Request{
+		Handler: h, Session: s, Args: args, Quorum: choice, Reply: &s.Out, spec: spec, Databases: h.Cluster.Databases(),
+	}
+}
+
+// RunMayWait runs the command's MayWait. copied is the size of the batch if that was copied for a long wait. It reports
+// whether the client has waited, so that the session's earlier replies were sent.
+func (r *Request) RunMayWait(copied int) (waited bool) {
+	r.copied = copied
+	r.spec.MayWait(r)
+	return r.waited
+}
+
+// Shown reports whether MONITOR has shown the command already.
+func (r *Request) Shown() bool { return r.shown }
 
 // Spec is the command's row.
 func (r *Request) Spec() *Spec { return r.spec }
@@ -69,7 +85,7 @@ func (r *Request) Int(i int) (n int64, ok bool) {
 func (r *Request) Fail(text string) { r.Reply.Error(text) }
 
 // FailErr makes the reply of an error of the cluster.
-func (r *Request) FailErr(err error) { r.Reply.Error(errorText(err)) }
+func (r *Request) FailErr(err error) { r.Reply.Error(ErrorText(err)) }
 
 // OK is the reply of a command that did what it was asked to.
 func (r *Request) OK() { r.Reply.SimpleString("OK") }
@@ -81,12 +97,12 @@ func (r *Request) FailSubcommand() { r.Fail(SubcommandFault(r.spec.Parent, r.Arg
 // be in one slot.
 func (r *Request) Command(args ...[]byte) *cluster.Command {
 	spec := r.Handler.table.Find(args)
-	if spec == nil || spec.Run == nil || !spec.arityOK(len(args)) {
+	if spec == nil || spec.Run == nil || !spec.ArityOK(len(args)) {
 		panic("command: a request made of what is no keyed command")
 	}
 	c := &cluster.Command{}
 	first, _, _ := spec.Keys(args)
-	prepare(c, spec, args, object.SlotOf(args[first]))
+	Prepare(c, spec, args, object.SlotOf(args[first]))
 	c.DB, c.Proto, c.Quorum = r.StoredDB(), 2, r.Quorum
 	if r.Session.Replay {
 		c.Mode |= cluster.Replay
@@ -172,7 +188,7 @@ func (r *Request) ExecuteAll(commands []*cluster.Command) bool {
 // FaultOf is the text of a command that failed.
 func FaultOf(c *cluster.Command) string {
 	if c.Err != nil {
-		return errorText(c.Err)
+		return ErrorText(c.Err)
 	}
 	return strings.TrimSuffix(string(c.Reply[1:]), "\r\n")
 }
@@ -184,4 +200,23 @@ func Failed(c *cluster.Command) bool { return c.Err != nil || len(c.Reply) > 0 &
 func SlotOfAll(key []byte, others [][]byte) bool {
 	slot := object.SlotOf(key)
 	return !slices.ContainsFunc(others, func(other []byte) bool { return object.SlotOf(other) != slot })
+}
+
+// SendReply appends the reply of a command that the cluster has run.
+func SendReply(w *resp.Writer, c *cluster.Command) {
+	c.Drop() // nobody wants it
+	if c.Err != nil {
+		w.Error(ErrorText(c.Err))
+		return
+	}
+	w.Raw(c.Reply)
+}
+
+// answer replies with what a transaction or another node has made of the command.
+func (r *Request) answer(reply []byte, err error) {
+	if err != nil {
+		r.FailErr(err)
+		return
+	}
+	r.Reply.Raw(reply)
 }

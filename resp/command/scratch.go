@@ -7,24 +7,27 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// scratch is memory for what a pipeline makes of the commands of its batch. It is valid as long as the batch.
-type scratch struct {
-	bytes    mem.Arena[byte]
-	args     mem.Arena[[]byte]
-	commands mem.Arena[[][]byte]
-	keys     mem.Arena[object.Key]
+// Scratch is memory for what a pipeline makes of the commands of its batch. It is valid as long as the batch.
+type Scratch struct {
+	Bytes    mem.Arena[byte]
+	Args     mem.Arena[[]byte]
+	Commands mem.Arena[[][]byte]
+	Keys     mem.Arena[object.Key]
 }
 
-func (s *scratch) clear() {
-	s.bytes.Clear()
-	s.args.Clear()
-	s.commands.Clear()
-	s.keys.Clear()
+func (s *Scratch) Clear() {
+	s.Bytes.Clear()
+	s.Args.Clear()
+	s.Commands.Clear()
+	s.Keys.Clear()
 }
 
-// copyOf is a command in memory of its own.
-func copyOf(args [][]byte) [][]byte {
-	own, room := make([][]byte, len(args)), make([]byte, 0, sizeOf(args))
+// keepReply bounds the bytes of a reply buffer that is kept for reuse.
+const keepReply = 4 << 10
+
+// CopyOf is a command in memory of its own.
+func CopyOf(args [][]byte) [][]byte {
+	own, room := make([][]byte, len(args)), make([]byte, 0, SizeOf(args))
 	for i, arg := range args {
 		start := len(room)
 		room = append(room, arg...)
@@ -33,7 +36,7 @@ func copyOf(args [][]byte) [][]byte {
 	return own
 }
 
-func sizeOf(args [][]byte) (bytes int) {
+func SizeOf(args [][]byte) (bytes int) {
 	for _, arg := range args {
 		bytes += len(arg)
 	}
@@ -46,7 +49,7 @@ const sharedNames = 512
 // appendKeys appends the keys of some names in a database.
 func appendKeys(keys []object.Key, db uint8, names [][]byte) []object.Key {
 	var room strings.Builder
-	left := sizeOf(names)
+	left := SizeOf(names)
 	for _, name := range names {
 		if len(name) > room.Cap()-room.Len() {
 			room.Reset()

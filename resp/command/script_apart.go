@@ -68,9 +68,9 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 	}
 	size = sizeOfCopy(r.args)
 	if r.spec.Flags&WriteFlag != 0 {
-		size -= sizeOf(r.args)
+		size -= SizeOf(r.args)
 	}
-	r.args, r.digest, r.longest = copyOf(r.args), xxh3.Hash(reply), c.longestReply
+	r.args, r.digest, r.longest = CopyOf(r.args), xxh3.Hash(reply), c.longestReply
 	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
 		if id, _, ok := BulkOf(reply); ok {
 			r.args[at] = bytes.Clone(id)
@@ -168,7 +168,7 @@ func (r *Request) try(body func(*Step)) (leases, error) {
 
 // apart runs a script that takes long.
 func (r *Request) apart(out *resp.Writer, last *deferred) (err error) {
-	*last, err = r.bodyApart(r.keys(), r.spec.changesNothing(), func(*Step) bool { return true }, func(s *Step) {
+	*last, err = r.bodyApart(r.keys(), r.spec.ChangesNothing(), func(*Step) bool { return true }, func(s *Step) {
 		out.Buf = out.Buf[:0]
 		s.Do(out, r.spec, r.Args)
 	})

@@ -14,7 +14,7 @@ import (
 // effect. The answers that it gets are kept for the runs that follow.
 
 // asksOthers reports whether a command may wait for other nodes, also within a step.
-func (s *Spec) asksOthers() bool { return s.MayWait != nil && !s.onKeys() }
+func (s *Spec) asksOthers() bool { return s.MayWait != nil && !s.OnKeys() }
 
 // answers are what a step has been answered by other nodes.
 type answers struct {
@@ -65,7 +65,7 @@ func (s *Step) fetch(spec *Spec, args [][]byte, proto uint8) (reply []byte, ok b
 		s.Access.Refuse(errSingly) // the command would not see what the client's last script has done
 		return nil, false
 	}
-	args = copyOf(args)
+	args = CopyOf(args)
 	db, mapping := s.session.DB, s.databases()
 	get := func(s *Step) answer {
 		w := resp.Writer{Proto: proto}

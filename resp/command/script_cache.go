@@ -258,3 +258,23 @@ func (h *Handler) ScriptStats() (out ScriptStats) {
 	out.FunctionBytes += scriptOverhead * int64(out.Functions+out.Libraries)
 	return out
 }
+
+// DeclaresNoWrites reports whether the script or function that a command names has the flag no-writes.
+func (h *Handler) DeclaresNoWrites(spec *Spec, name []byte) bool {
+	var flags script.Flags
+	switch scripts := &h.scripts; spec.Name {
+	case "eval":
+		if s, err := script.Compile(string(name)); err == nil {
+			flags = s.Flags
+		}
+	case "evalsha":
+		if s := scripts.find(name); s != nil {
+			flags = s.Flags
+		}
+	case "fcall":
+		if f, ok := h.libraries().functions[string(name)]; ok {
+			flags = f.Flags
+		}
+	}
+	return flags&script.NoWrites != 0
+}

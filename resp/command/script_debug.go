@@ -73,43 +73,38 @@ func endDebugging(s *frontend.Session) {
 	s.Debugger = nil
 }
 
-// debugs takes a command of a client that has sent SCRIPT DEBUG. It reports false for a command that is served as ever.
-func (p *pipeline) debugs(spec *Spec, args [][]byte) bool {
+// ForDebugger decides about a command of a client that has sent SCRIPT DEBUG. It returns the row that the command
+// counts as, nil when it is served as usual. Unless there is a refusal, Debug is to run it.
+func ForDebugger(h *Handler, s *frontend.Session, spec *Spec, args [][]byte) (as *Spec, refusal string) {
 	switch {
-	case p.s.Debugger.(*debugging).run != nil:
-		spec = p.h.table.ByName["eval"]
-	case spec == nil || !spec.Steps || spec.Name[0] != 'e' || p.refuse(spec, args) != "":
-		return false
-	case p.s.Multi:
-		p.reject(spec, errDebugInMulti)
-		return true
+	case s.Debugger.(*debugging).run != nil:
+		return h.table.ByName["eval"], ""
+	case spec == nil || !spec.Steps || spec.Name[0] != 'e' || h.Refusal(s, spec, args) != "":
+		return nil, ""
+	case s.Multi:
+		return spec, errDebugInMulti
 	case spec.Name != "eval" && spec.Name != "eval_ro":
-		p.reject(spec, errDebugBySHA)
-		return true
+		return spec, errDebugBySHA
 	}
-	p.set(spec, copyOf(args), p.s.Quorum)
-	p.request.shown, p.request.debugged, p.slow = true, true, spec
-	return true
+	return spec, ""
 }
 
-// debug runs the command that ended the stretch, and goes on. The connection ends with the script, as that of Redis does.
-func (p *pipeline) debug() {
-	r, d := &p.request, p.s.Debugger.(*debugging)
-	p.slow, r.Ctx = nil, p.s.Context()
-	mark := len(p.s.Out.Buf)
-	if d.command = r.Args; d.run == nil {
+// Debug gives a command to the debugger, and waits until the script stops. The connection ends with the script, as that
+// of Redis does.
+func Debug(r *Request) {
+	d := r.Session.Debugger.(*debugging)
+	d.command = r.Args
+	if d.run == nil {
 		d.begin(r)
 	}
-	if lines, stopped := d.resume(); stopped {
+	lines, stopped := d.resume()
+	if stopped {
 		writeLines(r.Reply, lines)
-	} else {
-		d.end(r)
-		endDebugging(p.s)
-		p.s.Close = true
+		return
 	}
-	p.replied(r.spec, mark)
-	p.count()
-	p.goOn()
+	d.end(r)
+	endDebugging(r.Session)
+	r.Session.Close = true
 }
 
 func writeLines(w *resp.Writer, lines []string) {
@@ -154,7 +149,7 @@ func (d *debugging) begin(r *Request) {
 func (d *debugging) survive() {
 	if fault := recover(); fault != nil {
 		d.client.Handler.Logger.Error("the debugger of scripts failed", "error", fault, "stack", string(debug.Stack()))
-		d.keeps, d.result = false, d.refusal(errorText(engine.ErrPanic))
+		d.keeps, d.result = false, d.refusal(ErrorText(engine.ErrPanic))
 	}
 }
 
@@ -209,10 +204,10 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 		s.Access.Refuse(errRehearsed)
 	})
 	d.r = &d.client
-	writes := slices.DeleteFunc(slices.Clone(one.commands), func(c recorded) bool { return c.spec.changesNothing() })
+	writes := slices.DeleteFunc(slices.Clone(one.commands), func(c recorded) bool { return c.spec.ChangesNothing() })
 	switch {
 	case !errors.Is(err, errRehearsed):
-		return d.refusal(errorText(err))
+		return d.refusal(ErrorText(err))
 	case len(d.writes)+len(writes) > mostDebugWrites:
 		return d.refusal(errDebugWrites)
 	}

@@ -53,7 +53,7 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	}
 	// A refused command has no reply, and the script none of its effects.
 	if why := s.Access.Refused(); why != nil && len(h.out.Buf) == 0 {
-		h.out.Error(errorText(why))
+		h.out.Error(ErrorText(why))
 	}
 	count := s.scripting.calls.of(spec)
 	count.calls++
@@ -71,7 +71,7 @@ func (h *scriptHost) refuse(spec *Spec, args [][]byte) string {
 	switch {
 	case spec == nil:
 		return errUnknownInScript
-	case !spec.fits(len(args)):
+	case !spec.Fits(len(args)):
 		return errArityInScript
 	case !spec.inScripts():
 		return errNotInScript
@@ -79,7 +79,7 @@ func (h *scriptHost) refuse(spec *Spec, args [][]byte) string {
 		return errNotDebugged
 	case h.readOnly && spec.Flags&WriteFlag != 0:
 		return ErrWriteInRO
-	case h.slots.each && spec.crosses(args):
+	case h.slots.each && spec.CrossesSlots(args):
 		return errCallCrossSlot
 	case h.slots.all && !h.slots.slot.admits(spec, args):
 		return errScriptCrossSlot
@@ -96,7 +96,7 @@ func (s *Spec) inScripts() bool {
 	case len(s.Subcommands) > 0, s.Waits, s.Flags&NoScript != 0 && s.Block == nil:
 		return false
 	}
-	return s.Since != Kindred || s.onKeys()
+	return s.Since != Kindred || s.OnKeys()
 }
 
 // MayCall reports whether the user may run a command.

@@ -30,7 +30,7 @@ type footprint struct {
 }
 
 // sizeOfCopy is what a copy of a command takes.
-func sizeOfCopy(args [][]byte) int { return commandOverhead + len(args)*argOverhead + sizeOf(args) }
+func sizeOfCopy(args [][]byte) int { return commandOverhead + len(args)*argOverhead + SizeOf(args) }
 
 var errReadsMuch = errors.New("what a command of the script reads is too long, so nothing was changed")
 

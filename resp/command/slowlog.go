@@ -34,23 +34,23 @@ const (
 )
 
 // add keeps the commands that a pipeline ran in its latest stretch, at most limit entries in all.
-func (l *slowlog) add(p *pipeline, duration time.Duration, now time.Time, limit int) {
+func (l *slowlog) add(rec *Recorder, sent [][][]byte, duration time.Duration, now time.Time, limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	from := max(p.settled, p.next-limit)
-	l.nextID += int64(from - p.settled)
-	for _, args := range p.batch[from:p.next] {
-		if spec := p.h.table.Find(args); spec != nil && spec.Flags&SkipSlowlog == 0 {
-			l.keep(p, args, duration.Microseconds(), now)
+	from := max(0, len(sent)-limit)
+	l.nextID += int64(from)
+	for _, args := range sent[from:] {
+		if spec := rec.h.table.Find(args); spec != nil && spec.Flags&SkipSlowlog == 0 {
+			l.keep(rec, args, duration.Microseconds(), now)
 		}
 	}
 	l.trim(limit)
 }
 
 // keep adds an entry. mu is held.
-func (l *slowlog) keep(p *pipeline, args [][]byte, amount int64, now time.Time) {
+func (l *slowlog) keep(rec *Recorder, args [][]byte, amount int64, now time.Time) {
 	l.entries = append(l.entries, slowEntry{
-		ID: l.nextID, at: now, amount: amount, args: p.h.slowArgs(args), address: p.s.RemoteAddr, name: p.s.Name,
+		ID: l.nextID, at: now, amount: amount, args: rec.h.slowArgs(args), address: rec.s.RemoteAddr, name: rec.s.Name,
 	})
 	l.nextID++
 }

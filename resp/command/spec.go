@@ -137,14 +137,14 @@ func (s *Spec) FullName() string { return s.fullName }
 // Keyed reports whether the command runs at the coordinator of its keys.
 func (s *Spec) Keyed() bool { return s.Run != nil }
 
-// arityOK reports whether a command may have n arguments, its name included. Where a value stands behind each key up to
+// ArityOK reports whether a command may have n arguments, its name included. Where a value stands behind each key up to
 // the end, none may be missing.
-func (s *Spec) arityOK(n int) bool {
-	return s.fits(n) && (s.Step <= 1 || s.LastKey != -1 || n < s.FirstKey || (n-s.FirstKey)%s.Step == 0)
+func (s *Spec) ArityOK(n int) bool {
+	return s.Fits(n) && (s.Step <= 1 || s.LastKey != -1 || n < s.FirstKey || (n-s.FirstKey)%s.Step == 0)
 }
 
-// fits reports whether the row's Arity allows n arguments.
-func (s *Spec) fits(n int) bool {
+// Fits reports whether the row's Arity allows n arguments.
+func (s *Spec) Fits(n int) bool {
 	if s.Arity >= 0 {
 		return n == s.Arity
 	}

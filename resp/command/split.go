@@ -16,16 +16,16 @@ type Part struct {
 	// Keys are the places that the part's keys have among the keys of the whole command, ascending.
 	Keys []int
 
-	args [][]byte
-	slot object.Slot
+	Args [][]byte
+	Slot object.Slot
 }
 
 // Merge puts together the replies to the parts of a command, which together have all its keys.
 type Merge func(w *resp.Writer, parts []Part)
 
-// cut divides a command whose keys are in several slots. Each part has the name and, in their order, the keys of one slot
+// Split divides a command whose keys are in several slots. Each part has the name and, in their order, the keys of one slot
 // with the arguments that follow them.
-func cut(spec *Spec, args [][]byte) []Part {
+func Split(spec *Spec, args [][]byte) []Part {
 	first, last, step := spec.Keys(args)
 	type place struct {
 		slot object.Slot
@@ -53,13 +53,13 @@ func cut(spec *Spec, args [][]byte) []Part {
 		if i == 0 || p.slot != places[i-1].slot {
 			fromWord, fromKey = len(words), len(keys)
 			words = append(words, args[:first]...)
-			parts = append(parts, Part{slot: p.slot})
+			parts = append(parts, Part{Slot: p.slot})
 		}
 		at := first + p.key*step
 		words = append(words, args[at:min(at+step, len(args))]...)
 		keys = append(keys, p.key)
 		part := &parts[len(parts)-1]
-		part.args, part.Keys = words[fromWord:len(words):len(words)], keys[fromKey:len(keys):len(keys)]
+		part.Args, part.Keys = words[fromWord:len(words):len(words)], keys[fromKey:len(keys):len(keys)]
 	}
 	return parts
 }
@@ -67,8 +67,8 @@ func cut(spec *Spec, args [][]byte) []Part {
 // ErrBadPart is the reply when a part's reply is not of the form that its command has on every node of this version.
 const ErrBadPart = "ERR a node gave a reply of another form"
 
-// merged is the reply of a command by those of its parts. An error of any part is the reply.
-func merged(spec *Spec, parts []Part, proto uint8) []byte {
+// MergeParts is the reply of a command by those of its parts. An error of any part is the reply.
+func MergeParts(spec *Spec, parts []Part, proto uint8) []byte {
 	for _, part := range parts {
 		if part.Reply[0] == '-' || len(parts) == 1 {
 			return part.Reply

@@ -56,47 +56,6 @@ func (s *stats) init(commands int, now time.Time) {
 	s.lookedAt = now
 }
 
-// counts are how often commands were run, those of a pipeline of equals in one entry.
-type counts []specCount
-
-type specCount struct {
-	spec *Spec
-	n    int64
-}
-
-func (c *counts) add(spec *Spec) {
-	if last := len(*c) - 1; last >= 0 && (*c)[last].spec == spec {
-		(*c)[last].n++
-		return
-	}
-	*c = append(*c, specCount{spec, 1})
-}
-
-// observe records what a pipeline ran in a stretch that ended now.
-func (h *Handler) observe(p *pipeline, elapsed time.Duration, now time.Time) {
-	var total int64
-	for _, c := range p.counts {
-		total += c.n
-	}
-	if total == 0 {
-		return
-	}
-	settings := h.Settings()
-	share := max(0, elapsed/time.Duration(total))
-	h.Stats.Processed.Add(total)
-	for _, c := range p.counts {
-		s := &h.Stats.Commands[c.spec.ID]
-		s.Calls.Add(c.n)
-		s.Nanos.Add(int64(share) * c.n)
-		if settings.LatencyTracking {
-			s.Record(share, c.n)
-		}
-	}
-	if settings.SlowlogSlowerThan >= 0 && share >= settings.SlowlogSlowerThan {
-		h.slowlog.add(p, share, now, settings.SlowlogMaxLen)
-	}
-}
-
 func (s *CommandStats) Record(d time.Duration, n int64) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
@@ -114,8 +73,8 @@ func (s *stats) reject(spec *Spec) {
 	}
 }
 
-// fail counts an error reply by its code. spec is nil when the command was refused.
-func (s *stats) fail(spec *Spec, reply []byte) {
+// CountError counts an error reply by its code. spec is nil when the command was refused.
+func (s *stats) CountError(spec *Spec, reply []byte) {
 	if spec != nil {
 		s.Commands[spec.ID].Failed.Add(1)
 	}

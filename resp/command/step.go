@@ -59,7 +59,7 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 		s.h.readsWithin(s.session, spec, args)
 	}
 	switch {
-	case !spec.arityOK(len(args)):
+	case !spec.ArityOK(len(args)):
 		w.Error(WrongArity(spec))
 	case !s.admission.admit(s.h, spec):
 		w.Error(errOutOfMemory)
@@ -68,7 +68,7 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
 		c := &s.command
 		reply := c.Reply
-		prepare(c, spec, args, 0)
+		Prepare(c, spec, args, 0)
 		c.DB, c.Proto, c.Reply, c.Known = s.StoredDB(), w.Proto, w.Buf, s.known
 		s.run(c)
 		w.Buf, c.Reply = c.Reply, reply
@@ -86,14 +86,14 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 
 // call runs a command of a script or transaction. It reports false, without a reply, when the run has to end instead.
 func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
-	if len(s.last.flushes) > 0 && spec.onKeys() && !spec.Steps && !s.applyFlushes() {
+	if len(s.last.flushes) > 0 && spec.OnKeys() && !spec.Steps && !s.applyFlushes() {
 		return false
 	}
 	if spec.Flags&WriteFlag != 0 {
-		s.footprint.written += sizeOf(args)
+		s.footprint.written += SizeOf(args)
 	}
 	switch {
-	case spec.publishes():
+	case spec.Publishes():
 		s.publish(w, spec, args)
 	case spec.changesDatabases(), spec.Steps, spec.looksUpScripts():
 		s.Do(w, spec, args)
@@ -113,7 +113,7 @@ func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
 // publish has a message published when the step has taken effect. The reply is about how many clients will get it.
 func (s *Step) publish(w *resp.Writer, spec *Spec, args [][]byte) {
 	channels := s.h.Cluster.Channels()
-	m := (&Request{Args: copyOf(args), spec: spec}).message()
+	m := (&Request{Args: CopyOf(args), spec: spec}).message()
 	w.Int(channels.Receivers(m))
 	s.footprint.other += sizeOfCopy(args)
 	s.after = append(s.after, func() { channels.Publish(m, nil) })
@@ -193,15 +193,15 @@ func (s *Step) attempt(w *resp.Writer, spec *Spec, args [][]byte) {
 	w.NullArray()
 }
 
-// inStep reports whether a command that MayWait runs is to run as a step, so that what it does takes effect at once. MOVE sees to that itself.
-func (s *Spec) inStep() bool {
-	return s.Steps || s.onKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.Waits && s.fullName != "move"
+// NeedsTransaction reports whether a command that MayWait runs is to run as a step, so that what it does takes effect at once. MOVE sees to that itself.
+func (s *Spec) NeedsTransaction() bool {
+	return s.Steps || s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.Waits && s.fullName != "move"
 }
 
 // AtOnce runs the request's command as a step.
 func (r *Request) AtOnce() {
 	out := resp.Writer{Proto: r.Reply.Proto}
-	if err := r.alone(&out); err != nil {
+	if err := r.RunAsTransaction(&out); err != nil {
 		r.FailErr(err)
 		return
 	}
@@ -224,17 +224,17 @@ func (r *Request) appendKeys(keys []object.Key) []object.Key {
 
 // beginAlone runs the request's command as a step of its own, with its reply in out: see begin.
 func (r *Request) beginAlone(out *resp.Writer, done func(error)) (over bool, err error) {
-	return r.begin(r.keys(), r.spec.changesNothing(), func(s *Step) {
+	return r.begin(r.keys(), r.spec.ChangesNothing(), func(s *Step) {
 		out.Buf = out.Buf[:0]
 		s.named = r.spec.Merge != nil
 		s.Do(out, r.spec, r.Args)
 	}, done)
 }
 
-// alone is beginAlone for a request that may wait.
-func (r *Request) alone(out *resp.Writer) error {
-	if r.Handler.sendsSteps(r.Session) {
-		if reply, ran, err := r.elsewhere([][][]byte{r.Args}, r.spec.changesNothing()); ran {
+// RunAsTransaction is beginAlone for a request that may wait.
+func (r *Request) RunAsTransaction(out *resp.Writer) error {
+	if r.Handler.ForwardsTransactions(r.Session) {
+		if reply, ran, err := r.elsewhere([][][]byte{r.Args}, r.spec.ChangesNothing()); ran {
 			out.Raw(reply)
 			return err
 		}
@@ -246,24 +246,7 @@ func (r *Request) alone(out *resp.Writer) error {
 	return <-result
 }
 
-// ended replies to the command that ended the stretch, when its step is over.
-func (p *pipeline) ended(r *Request, reply []byte, err error) {
-	p.reply(r, reply, err)
-	p.count()
-}
-
-// reply replies to a command that was run elsewhere.
-func (p *pipeline) reply(r *Request, reply []byte, err error) {
-	mark := len(p.s.Out.Buf)
-	if err != nil {
-		r.FailErr(err)
-	} else {
-		p.s.Out.Raw(reply)
-	}
-	p.replied(r.spec, mark)
-}
-
-// changesNothing reports whether a command has no effect on keys.
-func (s *Spec) changesNothing() bool {
+// ChangesNothing reports whether a command has no effect on keys.
+func (s *Spec) ChangesNothing() bool {
 	return s.Flags&WriteFlag == 0 && (!s.Steps || s.Flags&ReadOnly != 0)
 }

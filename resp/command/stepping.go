@@ -110,7 +110,7 @@ func (r *Request) stepping(body func(*Step)) *stepping {
 	b := &a.body
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
 	b.body, b.db, b.proto = body, from.DB, from.Out.Proto
-	a.step.Quorum, a.step.Body, a.step.By = r.Quorum, b, r.Handler.author(from)
+	a.step.Quorum, a.step.Body, a.step.By = r.Quorum, b, r.Handler.Author(from)
 	a.step.Keys, a.step.Happened, b.scripting = a.room[:0], a.tell, &a.scripting
 	return a
 }

@@ -46,18 +46,18 @@ func (h *Handler) endTracking(s *frontend.Session) {
 	h.Cluster.Changes().Follow(t.table.Clients() > 0)
 }
 
-// author is what changes are marked with that a client makes; 0 when nobody needs to know.
-func (h *Handler) author(s *frontend.Session) uint64 {
+// Author is what changes are marked with that a client makes; 0 when nobody needs to know.
+func (h *Handler) Author(s *frontend.Session) uint64 {
 	if c := tracked(s); c != nil && c.NoLoop {
 		return h.Caches.own.mark(c.ID)
 	}
 	return 0
 }
 
-// reads notes what a command is about to read for a client that is told of changes.
-func (h *Handler) reads(s *frontend.Session, spec *Spec, args [][]byte) {
+// TrackReads notes what a command is about to read for a client that is told of changes.
+func (h *Handler) TrackReads(s *frontend.Session, spec *Spec, args [][]byte) {
 	c := tracked(s)
-	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.runsInMulti() || spec.Parent != nil && spec.Parent.Name == "client" {
+	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.RunsInMulti() || spec.Parent != nil && spec.Parent.Name == "client" {
 		return // another command speaks for it, or CLIENT CACHING for the next
 	}
 	t := &h.Caches
@@ -124,7 +124,7 @@ func (h *Handler) surplus(c *tracking.Client, unheard []string) (out pushes) {
 
 // note notes the keys of a command; those of a script are noted when its commands run. Those whose changes may not be heard of are added to unheard: the client cannot keep them. mu is held.
 func (h *Handler) note(c *tracking.Client, spec *Spec, args [][]byte, unheard []string) []string {
-	if spec.Flags&ReadOnly == 0 || spec.Category&CatScripting != 0 || !spec.onKeys() {
+	if spec.Flags&ReadOnly == 0 || spec.Category&CatScripting != 0 || !spec.OnKeys() {
 		return unheard
 	}
 	for _, i := range spec.places(args) {

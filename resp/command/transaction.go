@@ -76,75 +76,22 @@ func discardMulti(r *Request) {
 		r.Fail("ERR DISCARD without MULTI")
 		return
 	}
-	endMulti(r.Session)
+	EndMulti(r.Session)
 	r.OK()
 }
 
-// endMulti ends what MULTI and WATCH have begun.
-func endMulti(s *frontend.Session) {
+// EndMulti ends what MULTI and WATCH have begun.
+func EndMulti(s *frontend.Session) {
 	s.Update(func() { s.Multi, s.Transaction, s.Watched = false, frontend.Transaction{}, nil })
 }
 
-// runsInMulti reports whether a command is run between MULTI and EXEC instead of queued.
-func (s *Spec) runsInMulti() bool {
+// RunsInMulti reports whether a command is run between MULTI and EXEC instead of queued.
+func (s *Spec) RunsInMulti() bool {
 	switch s.Name {
 	case "multi", "exec", "discard", "watch", "quit", "reset":
 		return s.Parent == nil
 	default:
 		return false
-	}
-}
-
-// queue queues a command for EXEC.
-func (p *pipeline) queue(spec *Spec, args [][]byte) {
-	mark := p.open()
-	t := &p.s.Transaction
-	size := sizeOf(args) + len(args)*queuedSize
-	switch {
-	case spec.Flags&NoMulti != 0:
-		p.fault()
-		p.s.Out.Error(errNotInMulti)
-	case t.Bytes+size > maxQueued:
-		p.fault()
-		p.s.Out.Error(errLongMulti)
-	case p.h.Full() && p.h.deniesOOM(args):
-		p.fault()
-		p.h.Stats.reject(spec)
-		p.s.Out.Error(errOutOfMemory)
-	default:
-		p.s.Update(func() {
-			if t.Commands == nil {
-				t.Commands = p.scratch.commands.Take(usuallyQueued)[:0]
-			}
-			t.Commands = append(t.Commands, args)
-			t.Bytes += size
-		})
-		p.s.Out.SimpleString("QUEUED")
-	}
-	p.close(nil, mark)
-}
-
-// keepQueued copies the commands that this batch has queued: its memory is about to be given back. Most clients send a transaction in one piece, and
-// then nothing is copied.
-func (p *pipeline) keepQueued() {
-	t := &p.s.Transaction
-	if t.Kept == len(t.Commands) {
-		return
-	}
-	commands := t.Commands
-	if t.Kept == 0 {
-		commands = slices.Clone(commands)
-	}
-	for i := t.Kept; i < len(commands); i++ {
-		commands[i] = copyOf(commands[i])
-	}
-	p.s.Update(func() { t.Commands, t.Kept = commands, len(commands) })
-}
-
-// fault has EXEC do nothing: a command since MULTI was refused.
-func (p *pipeline) fault() {
-	if p.s.Multi {
-		p.s.Update(func() { p.s.Transaction = frontend.Transaction{Faulty: true} })
 	}
 }
 
@@ -214,4 +161,55 @@ func changedSince(access *engine.Access, key object.Key, version []byte) bool {
 	now, nothing := versionOf(access, key), make([]byte, versionSize)
 	gone := version[0] == 0 && (bytes.Equal(now, nothing) || now[0] == forgotten && !bytes.Equal(version, nothing))
 	return !gone && !bytes.Equal(now, version)
+}
+
+// Queue queues a command for EXEC, and replies.
+func (h *Handler) Queue(s *frontend.Session, spec *Spec, args [][]byte, scratch *Scratch) {
+	t := &s.Transaction
+	size := SizeOf(args) + len(args)*queuedSize
+	switch {
+	case spec.Flags&NoMulti != 0:
+		failMulti(s)
+		s.Out.Error(errNotInMulti)
+	case t.Bytes+size > maxQueued:
+		failMulti(s)
+		s.Out.Error(errLongMulti)
+	case h.Full() && h.deniesOOM(args):
+		failMulti(s)
+		h.Stats.reject(spec)
+		s.Out.Error(errOutOfMemory)
+	default:
+		s.Update(func() {
+			if t.Commands == nil {
+				t.Commands = scratch.Commands.Take(usuallyQueued)[:0]
+			}
+			t.Commands = append(t.Commands, args)
+			t.Bytes += size
+		})
+		s.Out.SimpleString("QUEUED")
+	}
+}
+
+// KeepQueued copies the commands that this batch has queued: its memory is about to be given back. Most clients send a transaction in one piece, and
+// then nothing is copied.
+func KeepQueued(s *frontend.Session) {
+	t := &s.Transaction
+	if t.Kept == len(t.Commands) {
+		return
+	}
+	commands := t.Commands
+	if t.Kept == 0 {
+		commands = slices.Clone(commands)
+	}
+	for i := t.Kept; i < len(commands); i++ {
+		commands[i] = CopyOf(commands[i])
+	}
+	s.Update(func() { t.Commands, t.Kept = commands, len(commands) })
+}
+
+// failMulti has EXEC do nothing: a command since MULTI was refused.
+func failMulti(s *frontend.Session) {
+	if s.Multi {
+		s.Update(func() { s.Transaction = frontend.Transaction{Faulty: true} })
+	}
 }

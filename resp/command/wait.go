@@ -188,7 +188,7 @@ type confirming struct {
 	holds  bool // it counts as waiting
 
 	mu     sync.Mutex // guards ending
-	ending ending
+	ending WaitEnd
 }
 
 // confirm reads argument i as milliseconds, 0 meaning no end. When it is none the error is the reply.
@@ -216,12 +216,8 @@ func (c *confirming) hold() {
 	if c.holds {
 		return
 	}
-	s := c.r.Session
-	c.holds, c.r.waited = true, true
-	c.r.Handler.Waiting.add(s.ID, c)
-	s.Ran(&c.r.spec.fullName)
-	c.r.waits()
-	s.BeginWait(c.r.copied)
+	c.holds = true
+	c.r.BeginWait(c, c.r.copied)
 }
 
 // soon is when the client is to count as waiting; nil when it does.
@@ -232,21 +228,20 @@ func (c *confirming) soon() <-chan time.Time {
 	return time.After(WaitRetry)
 }
 
-func (c *confirming) End(why ending) {
+func (c *confirming) End(why WaitEnd) {
 	c.mu.Lock()
 	c.ending = why
 	c.mu.Unlock()
 	c.cancel()
 }
 
-func (c *confirming) timed() bool { return c.bound }
+func (c *confirming) Timed() bool { return c.bound }
 
 // leave ends hold.
 func (c *confirming) leave() {
 	c.cancel()
 	if c.holds {
-		c.r.Handler.Waiting.remove(c.r.Session.ID)
-		c.r.Session.EndWait()
+		c.r.EndWait()
 	}
 }
 
@@ -257,7 +252,7 @@ func (c *confirming) ended() bool {
 	switch {
 	case c.holds && c.r.Ctx.Err() != nil:
 		c.r.Session.Close = true
-	case c.ending == byError:
+	case c.ending == EndedByUnblock:
 		c.r.Fail(ErrUnblocked)
 	default:
 		return false

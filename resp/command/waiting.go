@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/blocking"
@@ -12,22 +13,22 @@ import (
 // waiting are the clients of the node that wait, by their numbers.
 type waiting struct {
 	mu      sync.Mutex // guards clients
-	clients map[uint64]waitingClient
+	clients map[uint64]Waiter
 }
 
-// waitingClient is a client that waits.
-type waitingClient interface {
+// Waiter is a client that waits.
+type Waiter interface {
 	// end has it wait no longer.
-	End(why ending)
-	// timed reports whether its time is bounded.
-	timed() bool
+	End(why WaitEnd)
+	// Timed reports whether its time is bounded.
+	Timed() bool
 }
 
-func (w *waiting) add(id uint64, c waitingClient) {
+func (w *waiting) add(id uint64, c Waiter) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.clients == nil {
-		w.clients = map[uint64]waitingClient{}
+		w.clients = map[uint64]Waiter{}
 	}
 	w.clients[id] = c
 }
@@ -39,7 +40,7 @@ func (w *waiting) remove(id uint64) {
 }
 
 // End ends a client's waiting. It reports false when it does not.
-func (w *waiting) End(id uint64, why ending) bool {
+func (w *waiting) End(id uint64, why WaitEnd) bool {
 	w.mu.Lock()
 	c := w.clients[id]
 	w.mu.Unlock()
@@ -55,14 +56,29 @@ func (w *waiting) Timed() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.clients {
-		if c.timed() {
+		if c.Timed() {
 			n++
 		}
 	}
 	return n
 }
 
-func (b *blocked) timed() bool { return b.wanted.Timeout > 0 }
+// BeginWait has the client count as blocked until EndWait: CLIENT UNBLOCK can end w, and MONITOR shows the command.
+// copied is the size of the batch's copy.
+func (r *Request) BeginWait(w Waiter, copied int) {
+	s := r.Session
+	r.waited, r.shown = true, true
+	r.Handler.Waiting.add(s.ID, w)
+	s.Ran(&r.spec.fullName)
+	r.Handler.show(s, r.spec, r.Args)
+	s.BeginWait(copied)
+}
+
+// EndWait ends what BeginWait has begun.
+func (r *Request) EndWait() {
+	r.Handler.Waiting.remove(r.Session.ID)
+	r.Session.EndWait()
+}
 
 // Await is for commands with MayWait and the flag Blocking: it waits until try, which makes an attempt and reports whether that
 // has made the reply, has reported true. It calls try once before it waits, and again whenever one of the keys, which are to
@@ -125,7 +141,7 @@ func (a *awaiting) attempt(try func() bool, first bool) bool {
 	if r.Session.Tracker != nil {
 		r.Handler.readsWithin(r.Session, r.spec, r.Args)
 	}
-	if first || !r.Handler.holdsBack(r.spec) {
+	if first || !r.Handler.IsPaused(r.spec) {
 		a.replied = try()
 	}
 	return a.replied
@@ -149,12 +165,12 @@ type awaiting struct {
 	unctx func() bool
 
 	mu     sync.Mutex // guards ending
-	ending ending
+	ending WaitEnd
 }
 
 // Try is watch.Client's.
 func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
-	t := &trial{attempts: attempts, done: done}
+	t := &trial{done: done}
 	t.open.Store(1)
 	var ordered []*blocking.Attempt
 	for _, attempt := range attempts {
@@ -192,25 +208,21 @@ func (t *trial) inOrder(attempts []*blocking.Attempt) {
 
 // Waiting is watch.Client's.
 func (a *awaiting) Waiting() {
-	h, s := a.r.Handler, a.r.Session
-	a.waits, a.r.waited = true, true
-	h.Waiting.add(s.ID, a)
-	s.Ran(&a.r.spec.fullName)
-	a.r.waits()
-	s.BeginWait(a.r.copied)
+	a.waits = true
+	a.r.BeginWait(a, a.r.copied)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.unctx = context.AfterFunc(a.r.Ctx, func() { a.End(byHangUp) })
+	a.unctx = context.AfterFunc(a.r.Ctx, func() { a.End(EndedByHangUp) })
 	if a.timeout > 0 {
-		a.timer = time.AfterFunc(a.timeout-h.Now().Sub(a.began), func() { a.End(byTimeout) })
+		a.timer = time.AfterFunc(a.timeout-a.h.Now().Sub(a.began), func() { a.End(EndedByTimeout) })
 	}
 }
 
-func (a *awaiting) timed() bool { return a.timeout > 0 }
+func (a *awaiting) Timed() bool { return a.timeout > 0 }
 
-func (a *awaiting) End(why ending) {
+func (a *awaiting) End(why WaitEnd) {
 	a.mu.Lock()
-	if a.ending == waitsOn {
+	if a.ending == NotEnded {
 		a.ending = why
 	}
 	a.mu.Unlock()
@@ -228,8 +240,7 @@ func (a *awaiting) finish(left bool) {
 		if a.timer != nil {
 			a.timer.Stop()
 		}
-		a.r.Handler.Waiting.remove(s.ID)
-		s.EndWait()
+		a.r.EndWait()
 		if s.Tracker != nil {
 			a.h.readBehind(s, a.r.spec, a.r.Args)
 		}
@@ -240,9 +251,21 @@ func (a *awaiting) finish(left bool) {
 	case a.r.Ctx.Err() != nil:
 		s.Close = true
 	case !left:
-	case a.ending == byError:
+	case a.ending == EndedByUnblock:
 		a.r.Fail(ErrUnblocked)
 	default:
 		a.r.Reply.NullArray()
+	}
+}
+
+// trial is attempts that are made together.
+type trial struct {
+	open atomic.Int32
+	done func()
+}
+
+func (t *trial) ended() {
+	if t.open.Add(-1) == 0 {
+		t.done()
 	}
 }

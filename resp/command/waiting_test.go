@@ -12,7 +12,7 @@ func TestBlockedClientGoneWhenServed(t *testing.T) {
 	h := New(Options{Table: NewTable(nil), Cluster: nobodyWaits{}, Now: time.Now})
 	a := &awaiting{h: h, r: &Request{}, tries: make(chan func(bool), 1), done: make(chan bool, 1)}
 	a.waiter.Client = a
-	a.End(byHangUp)
+	a.End(EndedByHangUp)
 }
 
 // nobodyWaits is a cluster that a client leaves.

@@ -58,7 +58,7 @@ func BenchmarkRun(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		c.Reply = c.Reply[:0]
-		if err := n.cluster.store.View(fakeTask{n.Handler, c}); err != nil {
+		if err := n.cluster.store.View(fakeTask{n.Handler.Handler, c}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -17,11 +17,12 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // node is a handler with its fakes.
 type node struct {
-	*command.Handler
+	*pipeline.Handler
 	cluster  *fakeCluster
 	clients  *fakeClients
 	settings *command.Settings
@@ -150,8 +151,8 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 	for _, f := range change {
 		f(&parts)
 	}
-	n.Handler = command.New(parts)
-	n.cluster.handler = n.Handler
+	n.Handler = pipeline.New(parts)
+	n.cluster.handler = n.Handler.Handler
 	n.cluster.channels = pubsub.New(pubsub.Options{Deliver: n.Deliver})
 	n.cluster.monitor = feed.NewMonitor(feed.MonitorOptions{Show: n.Monitored})
 	n.cluster.feed = feed.NewKeys(feed.KeysOptions{Store: store, Changed: n.Changed, Lost: n.Lost})

@@ -16,6 +16,7 @@ import (
 	"github.com/kindredkv/kindred/resp/admin"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // both runs a test with a cluster that finishes at once, and with another that finishes later.
@@ -85,14 +86,14 @@ func TestPipelineEqualsSingleCommands(t *testing.T) {
 
 func TestLongPipelinesAreCut(t *testing.T) {
 	n := newNode(t)
-	lines := make([]string, 3*command.MaxStretch/2)
+	lines := make([]string, 3*pipeline.MaxSegment/2)
 	for i := range lines {
 		lines[i] = "t.get a"
 	}
 	if got, want := n.run(n.session(), lines...), strings.Repeat("$-1\r\n", len(lines)); got != want {
 		t.Errorf("%d bytes, want %d", len(got), len(want))
 	}
-	if len(n.cluster.batches) != 2 || len(n.cluster.batches[0]) != command.MaxStretch {
+	if len(n.cluster.batches) != 2 || len(n.cluster.batches[0]) != pipeline.MaxSegment {
 		t.Errorf("%d batches", len(n.cluster.batches))
 	}
 }
@@ -258,7 +259,7 @@ func TestPersonasDiffer(t *testing.T) {
 // A node that is still starting may run commands for others before it is given its cluster.
 func TestCommandsOfOthersNeedNoCluster(t *testing.T) {
 	n := newNode(t)
-	h := command.New(command.Options{Table: Table(), Settings: func() *command.Settings { return n.settings }, Clients: n.clients, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	h := pipeline.New(command.Options{Table: Table(), Settings: func() *command.Settings { return n.settings }, Clients: n.clients, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
 	for _, test := range []struct {
 		line string
 		key  int
@@ -270,7 +271,7 @@ func TestCommandsOfOthersNeedNoCluster(t *testing.T) {
 			Args: batchOf(test.line)[0], FirstKey: test.key, LastKey: test.key, Step: 1, Proto: 2, Mode: cluster.Write | cluster.Read,
 		}
 		c.Slot = c.Key(test.key).Slot()
-		task := &engine.Task{Slot: c.Slot, Body: fakeTask{h, c}}
+		task := &engine.Task{Slot: c.Slot, Body: fakeTask{h.Handler, c}}
 		done := make(chan struct{})
 		if !n.cluster.store.Do([]*engine.Task{task}, func() { close(done) }) {
 			<-done

@@ -92,7 +92,7 @@ func TestSiblingsAreOfOneMoment(t *testing.T) {
 	c := &cluster.Command{
 		Args: [][]byte{[]byte("SIBLINGS"), []byte("k")}, FirstKey: 1, LastKey: 1, Step: 1, Slot: key.Slot(), Proto: 2,
 	}
-	if err := view.Run(fakeTask{n.Handler, c}); err != nil {
+	if err := view.Run(fakeTask{n.Handler.Handler, c}); err != nil {
 		t.Fatal(err)
 	}
 	lines := strings.Split(string(c.Reply), "\r\n")

@@ -6,16 +6,17 @@ import (
 	"strconv"
 
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // Inner is a Conn to the node that this is.
 type Inner struct {
-	client *command.Inner
+	client *pipeline.Inner
 	db     int
 }
 
 // NewInner returns a connection that MONITOR shows by a name. For its commands nothing has expired.
-func NewInner(h *command.Handler, name string) *Inner {
+func NewInner(h *pipeline.Handler, name string) *Inner {
 	client := h.NewInner(name)
 	client.Replay()
 	return &Inner{client: client}

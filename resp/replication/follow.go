@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
-	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/following"
+	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
 // What nodes have in common about it, in the register.
@@ -33,7 +33,7 @@ type Cluster interface {
 
 // FollowerOptions are what a Service needs.
 type FollowerOptions struct {
-	Handler  *command.Handler
+	Handler  *pipeline.Handler
 	Register *metadata.Register
 	Cluster  Cluster
 	// TLS is the node's own configuration for connecting to a host, for Target.NodeTLS.

@@ -21,6 +21,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/pipeline"
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
@@ -28,7 +29,7 @@ import (
 type pauseWorld struct {
 	plan     *pausePlan
 	c        *clustertest.Cluster
-	handlers map[*clustertest.Node]*command.Handler
+	handlers map[*clustertest.Node]*pipeline.Handler
 	began    time.Time
 
 	mu      sync.Mutex // guards scripts
@@ -43,7 +44,7 @@ type played struct {
 }
 
 func newPauseWorld(t testing.TB, p *pausePlan) *pauseWorld {
-	w := &pauseWorld{plan: p, handlers: map[*clustertest.Node]*command.Handler{}}
+	w := &pauseWorld{plan: p, handlers: map[*clustertest.Node]*pipeline.Handler{}}
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Seed, config.Sync, config.RepairRate = p.nodes, p.seed, engine.SyncAlways, p.repair
 	config.Settings.HedgeDelay = p.hedge
@@ -62,7 +63,7 @@ func (w *pauseWorld) runner(n *clustertest.Node) cluster.Runner {
 	settings := &command.Settings{
 		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1,
 	}
-	h := command.New(command.Options{
+	h := pipeline.New(command.Options{
 		Table:   redis.Table(),
 		Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,
 		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),

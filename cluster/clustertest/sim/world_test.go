@@ -20,6 +20,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/pipeline"
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
@@ -39,8 +40,8 @@ type world struct {
 
 	queues queueTally // at the end
 
-	mu        sync.Mutex                             // guards the rest
-	handlers  map[*clustertest.Node]*command.Handler // of the latest runs
+	mu        sync.Mutex                              // guards the rest
+	handlers  map[*clustertest.Node]*pipeline.Handler // of the latest runs
 	recorded  []*op
 	transfers []*transfer // in the order in which they began
 	looks     []*look
@@ -69,7 +70,7 @@ func (m *member) running() *run { return m.current.Load() }
 type run struct {
 	number  int
 	node    *cluster.Node
-	handler *command.Handler // for those that speak to it as connections do
+	handler *pipeline.Handler // for those that speak to it as connections do
 	store   *engine.Store
 	died    chan struct{}
 	atWork  atomic.Int64 // clients' commands
@@ -103,7 +104,7 @@ func (r *run) lives(start func(done func()) bool) bool {
 
 func newWorld(t testing.TB, p *plan, verbose bool) *world {
 	w := &world{
-		t: t, plan: p, witness: newWitness(), verbose: verbose, began: time.Now(), handlers: map[*clustertest.Node]*command.Handler{},
+		t: t, plan: p, witness: newWitness(), verbose: verbose, began: time.Now(), handlers: map[*clustertest.Node]*pipeline.Handler{},
 	}
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Replicas, config.Seed, config.Sync, config.MaxSiblings = p.nodes, replicas, p.seed, p.sync, 0
@@ -148,7 +149,7 @@ func (w *world) runner(n *clustertest.Node) cluster.Runner {
 		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: w.plan.r, WriteQuorum: w.plan.w,
 		SlowlogSlowerThan: -1,
 	}
-	product := command.New(command.Options{
+	product := pipeline.New(command.Options{
 		Table:   redis.Table(),
 		Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,
 		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),

@@ -1,4 +1,4 @@
-package command
+package pipeline
 
 import (
 	"bytes"
@@ -6,7 +6,7 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -17,10 +17,7 @@ type Inner struct {
 }
 
 // NewInner returns a client that MONITOR shows by a name.
-func (h *Handler) NewInner(name string) *Inner {
-	s := &frontend.Session{Authenticated: true, User: name, Account: h.Accounts.inner, RemoteAddr: name, Out: resp.Writer{Proto: 2}}
-	return &Inner{h, s}
-}
+func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession(name)} }
 
 // Replay has the client's writes treat nothing as expired, as a replica treats those of its master.
 func (i *Inner) Replay() { i.s.Replay = true }
@@ -45,16 +42,16 @@ func (i *Inner) Scan(ctx context.Context, db int, visit func(names [][]byte) err
 	for cursor := "0"; ; {
 		i.Select(uint8(db))
 		reply := i.Run([][][]byte{{[]byte("SCAN"), []byte(cursor), []byte("COUNT"), []byte(scanCount)}})
-		n, rest, ok := Header(reply)
+		n, rest, ok := command.Header(reply)
 		if !ok || reply[0] != '*' || n != 2 {
 			return errors.New("SCAN: " + string(bytes.TrimSpace(reply)))
 		}
-		next, rest, _ := BulkOf(rest)
+		next, rest, _ := command.BulkOf(rest)
 		cursor = string(next)
-		count, rest, _ := Header(rest)
+		count, rest, _ := command.Header(rest)
 		names := make([][]byte, 0, count)
 		for range count {
-			name, behind, ok := BulkOf(rest)
+			name, behind, ok := command.BulkOf(rest)
 			if !ok {
 				return errors.New("SCAN is answered with something else")
 			}
@@ -79,23 +76,4 @@ func (i *Inner) Keys(db int) (int64, error) {
 		return 0, errors.New(reply)
 	}
 	return strconv.ParseInt(reply[1:], 10, 64)
-}
-
-// Load says whether keys are on their way into an empty node. Clients get no commands on keys meanwhile.
-func (h *Handler) Load(on bool) { h.loading.Store(on) }
-
-// Loading reports what Load has said.
-func (h *Handler) Loading() bool { return h.loading.Load() }
-
-// rows is the table as a client sees it.
-func (h *Handler) rows(s *frontend.Session) *Table {
-	if s.Account == h.Accounts.inner {
-		return h.table
-	}
-	return h.public
-}
-
-// hasDatabase reports whether a client may select a database.
-func (r *Request) hasDatabase(n int64) bool {
-	return n >= 0 && n < int64(r.Settings().Databases) || n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner
 }

@@ -1,8 +1,6 @@
-package command
+package pipeline
 
-import (
-	"sync"
-)
+import "sync"
 
 // budget bounds the bytes of large batches that run at once: each is copied some times on its way, to the log, to the cache and to other
 // nodes. Batches are served in the order in which they come. A batch that is larger than the budget runs alone.

@@ -1,0 +1,90 @@
+package command
+
+import (
+	"time"
+
+	"github.com/kindredkv/kindred/resp/frontend"
+)
+
+// Recorder collects the statistics of a session's commands, so that many share one reading of the clock. It is for one
+// goroutine at a time, and is used again for other sessions.
+type Recorder struct {
+	h       *Handler
+	s       *frontend.Session
+	counts  counts    // the commands since the last Flush
+	metered []metered // those of them that meters have yet to count
+}
+
+// keepCounts bounds the entries that an idle recorder holds on to.
+const keepCounts = 1024
+
+// Begin has the recorder be for a session.
+func (rec *Recorder) Begin(h *Handler, s *frontend.Session) { rec.h, rec.s = h, s }
+
+// End lets go of the session.
+func (rec *Recorder) End() {
+	rec.s, rec.metered = nil, nil
+	if cap(rec.counts) > keepCounts {
+		rec.counts = nil
+	}
+}
+
+// Shrink frees the memory that is kept for reuse. It follows a Flush.
+func (rec *Recorder) Shrink() { rec.counts = nil }
+
+// Ran counts a command, and notes it as the connection's last. Clients that monitor are told of it, unless args are nil.
+func (rec *Recorder) Ran(spec *Spec, args [][]byte) {
+	rec.counts.add(spec)
+	rec.s.Ran(&spec.fullName)
+	if args != nil {
+		rec.h.show(rec.s, spec, args)
+	}
+}
+
+// Flush adds what was collected to the statistics. The commands were sent as given, and took elapsed until now.
+func (rec *Recorder) Flush(sent [][][]byte, elapsed time.Duration, now time.Time) {
+	rec.observe(sent, elapsed, now)
+	rec.countMetered(elapsed)
+	rec.counts = rec.counts[:0]
+}
+
+// counts are how often commands were run, those of a pipeline of equals in one entry.
+type counts []specCount
+
+type specCount struct {
+	spec *Spec
+	n    int64
+}
+
+func (c *counts) add(spec *Spec) {
+	if last := len(*c) - 1; last >= 0 && (*c)[last].spec == spec {
+		(*c)[last].n++
+		return
+	}
+	*c = append(*c, specCount{spec, 1})
+}
+
+// observe records what a pipeline ran in a stretch that ended now.
+func (rec *Recorder) observe(sent [][][]byte, elapsed time.Duration, now time.Time) {
+	var total int64
+	for _, c := range rec.counts {
+		total += c.n
+	}
+	if total == 0 {
+		return
+	}
+	settings := rec.h.Settings()
+	share := max(0, elapsed/time.Duration(total))
+	rec.h.Stats.Processed.Add(total)
+	for _, c := range rec.counts {
+		s := &rec.h.Stats.Commands[c.spec.ID]
+		s.Calls.Add(c.n)
+		s.Nanos.Add(int64(share) * c.n)
+		if settings.LatencyTracking {
+			s.Record(share, c.n)
+		}
+	}
+	if settings.SlowlogSlowerThan >= 0 && share >= settings.SlowlogSlowerThan {
+		rec.h.slowlog.add(rec, sent, share, now, settings.SlowlogMaxLen)
+	}
+}

@@ -1,0 +1,105 @@
+package pipeline
+
+import (
+	"errors"
+
+	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
+)
+
+// transact runs the command that ended the segment as a transaction of its own.
+func (p *pipeline) transact() flow {
+	if p.single == nil {
+		p.single = command.NewSingle(p.onTransacted)
+	}
+	p.mark = len(p.s.Out.Buf)
+	return p.started(p.single.Start(&p.request))
+}
+
+// exec runs EXEC, which ended the segment, as one transaction.
+func (p *pipeline) exec() flow {
+	p.request.Ctx, p.mark = p.s.Context(), len(p.s.Out.Buf)
+	return p.started(p.request.StartExec(&p.recorder, p.onTransacted))
+}
+
+// started follows the start of a transaction that calls transacted unless it is over.
+func (p *pipeline) started(over bool) flow {
+	if !over {
+		return suspended
+	}
+	p.finished(p.mark)
+	return proceed
+}
+
+// transacted continues when a transaction has replied.
+func (p *pipeline) transacted() {
+	p.finished(p.mark)
+	p.resume()
+}
+
+// forward has another node run the command that ended the segment, or else runs it here, and resumes.
+func (p *pipeline) forward(commands [][][]byte) {
+	p.request.Ctx, p.mark = p.s.Context(), len(p.s.Out.Buf)
+	ran := p.request.Forward(commands)
+	if ran {
+		p.transacted()
+		return
+	}
+	p.resumeAfter(p.dispatchHere())
+}
+
+// mostAtOnce bounds the scripts of one transaction.
+const mostAtOnce = 32
+
+// runScripts runs the script or function that ended the segment, in one transaction with those that follow it.
+func (p *pipeline) runScripts() flow {
+	all := p.scriptsBehind()
+	if len(all) <= 1 {
+		return p.transact()
+	}
+	outs := make([]resp.Writer, len(all))
+	over, err := command.StartScripts(all, outs, &p.scratch, func(err error) { p.resumeAfter(p.scriptsRan(all, outs, err)) })
+	if !over {
+		return suspended
+	}
+	return p.scriptsRan(all, outs, err)
+}
+
+// scriptsRan replies to scripts that shared a transaction. If that failed without effect they run one by one.
+func (p *pipeline) scriptsRan(all []command.Request, outs []resp.Writer, err error) flow {
+	if err != nil && !errors.Is(err, cluster.ErrNoQuorum) && !errors.Is(err, cluster.ErrIndeterminate) {
+		p.next -= len(all) - 1
+		p.singly, p.request = len(all), all[0]
+		return p.runScripts()
+	}
+	for i := range all {
+		p.request = all[i]
+		p.reply(outs[i].Buf, err)
+	}
+	p.count()
+	return proceed
+}
+
+// scriptsBehind takes the script that ended the stretch, and those that follow it at once under the same quorum. There are none when it runs by itself.
+func (p *pipeline) scriptsBehind() (all []command.Request) {
+	if p.singly > 0 {
+		p.singly--
+		return nil
+	}
+	first := p.request
+	for len(all) < mostAtOnce && p.mayJoin() {
+		args := p.batch[p.next]
+		if spec := p.h.Table().Find(args); spec == nil || !spec.Steps || p.h.Refusal(p.s, spec, args) != "" {
+			break
+		}
+		if all == nil {
+			all = append(make([]command.Request, 0, min(1+len(p.batch)-p.next, mostAtOnce)), first)
+		}
+		p.next++
+		p.set(p.h.Table().Find(args), args, p.s.Quorum)
+		all = append(all, p.request)
+	}
+	p.request = first
+	return all
+}
