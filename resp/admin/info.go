@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -172,7 +173,7 @@ func infoMemory(w *infoWriter) {
 	both("total_system_memory", system)
 	both("used_memory_lua", 0)
 	both("used_memory_vm_total", 0)
-	scripts := w.h.ScriptStats()
+	scripts := eval.Of(w.h).ScriptStats()
 	both("used_memory_scripts", scripts.ScriptBytes+scripts.FunctionBytes)
 	w.field("used_memory_scripts_eval", scripts.ScriptBytes)
 	w.field("used_memory_functions", scripts.FunctionBytes)

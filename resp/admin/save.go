@@ -10,6 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/data"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -90,7 +91,7 @@ func beginSave(r *command.Request, done func(error)) (ok bool) {
 		return false
 	}
 	s.Running, s.Began = true, h.Now()
-	libraries, changes := r.LibraryCodes(), h.Store().Changes
+	libraries, changes := eval.LibraryCodes(r), h.Store().Changes
 	h.Dumps.Go(func(stop context.Context) {
 		err := h.Dumps.Write(func(w io.Writer) error { return dump(h, stop, w, libraries) })
 		if err != nil {

@@ -28,7 +28,7 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 		if s.Multi {
 			from = acl.Multi
 		}
-		if fault := h.permit(s, spec, args, from); fault != "" {
+		if fault := h.Authorize(s, spec, args, from); fault != "" {
 			return "NOPERM " + fault
 		}
 		if h.keepsToSlots(s) && spec.CrossesSlots(args) {

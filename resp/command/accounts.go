@@ -47,14 +47,12 @@ func (a *accounts) init(t *Table) {
 	a.named.Store(&map[string]*acl.Account{})
 }
 
-// Share has users, scripts and functions be those of a register from now on. It is called before the first client is served, and ConfiguredUsers when the register has what
+// Share has users be those of a register from now on. It is called before the first client is served, and ConfiguredUsers when the register has what
 // the cluster knows.
 func (h *Handler) Share(r *metadata.Register) {
 	h.Accounts.Shared = r
 	h.Accounts.known.Store(false)
 	r.Subscribe(userPrefix, h.takeUsers)
-	h.scripts.share(r)
-	h.scripts.repeats.follow(r, h.Now)
 }
 
 // takeUsers puts changes of users in force, and closes the connections of those that were removed.
@@ -217,10 +215,10 @@ func (h *Handler) Permit(s *frontend.Session, args [][]byte, from acl.Context) s
 	if spec == nil {
 		return ""
 	}
-	return h.permit(s, spec, args, from)
+	return h.Authorize(s, spec, args, from)
 }
 
-func (h *Handler) permit(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
+func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from acl.Context) string {
 	u := h.userOf(s)
 	if u == nil {
 		return errUserGone
@@ -250,6 +248,16 @@ func (h *Handler) allowAll(s *frontend.Session, commands [][][]byte) bool {
 		why, _ := u.Check(h.Accounts.Commands.Command(h.table.Find(args).ID), args)
 		return why != acl.Allowed
 	})
+}
+
+// Allows reports whether the session's user may run a command. It notes nothing.
+func (h *Handler) Allows(s *frontend.Session, spec *Spec, args [][]byte) bool {
+	u := h.userOf(s)
+	if u == nil {
+		return false
+	}
+	why, _ := u.Check(h.Accounts.Commands.Command(spec.ID), args)
+	return why == acl.Allowed
 }
 
 // PermitChannel is why the session's user may not publish to a channel or subscribe to it, or to a pattern of channels; empty when it may.

@@ -2,7 +2,6 @@ package command
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -17,7 +16,7 @@ import (
 // A nearly full disk refuses a step as a whole, so only a transaction of several steps has to check it in advance.
 
 // errExecOOM aborts a transaction at EXEC.
-var errExecOOM = replyError("EXECABORT Transaction discarded because of: " + errOutOfMemory)
+var errExecOOM = ReplyError("EXECABORT Transaction discarded because of: " + ErrOutOfMemory)
 
 // admission records what was decided about memory for a command, script or transaction.
 type admission struct {
@@ -46,7 +45,7 @@ func (h *Handler) deniesOOM(args [][]byte) bool {
 		at := slices.IndexFunc(args, func(arg []byte) bool { return string(arg) == "--" })
 		return at > 0 && at+1 < len(args) && h.deniesOOM(args[at+1:])
 	case spec.Steps && !spec.ChangesNothing():
-		return needsMemory(h.scriptFlags(spec, args[1]))
+		return needsMemory(h.ScriptCache.Flags(spec, args[1]))
 	}
 	return spec.Flags&DenyOOM != 0
 }
@@ -54,23 +53,6 @@ func (h *Handler) deniesOOM(args [][]byte) bool {
 // needsMemory reports whether a script with these flags is refused at maxmemory before it starts.
 func needsMemory(flags script.Flags) bool {
 	return flags&(script.Undeclared|script.AllowOOM|script.NoWrites) == 0
-}
-
-// scriptFlags are the flags of what EVAL, EVALSHA or FCALL would run. An unknown script has script.Undeclared.
-func (h *Handler) scriptFlags(spec *Spec, name []byte) script.Flags {
-	switch {
-	case strings.HasPrefix(spec.Name, "fcall"):
-		if f, ok := h.libraries().function(name); ok {
-			return f.Flags
-		}
-	case strings.HasPrefix(spec.Name, "evalsha"):
-		if s := h.scripts.find(name); s != nil {
-			return s.Flags
-		}
-	default:
-		return script.FlagsOf(name)
-	}
-	return script.Undeclared
 }
 
 // admitTransaction decides about a transaction before any of its commands runs. refusal is the reply to EXEC, or empty.

@@ -241,7 +241,7 @@ func reset(r *Request) {
 	r.Handler.unsubscribeAll(s)
 	r.Handler.endTracking(s)
 	r.Handler.endMonitor(s)
-	endDebugging(s)
+	s.EndDebugging()
 	s.TakePushes()
 	s.Update(func() {
 		s.DB, s.User, s.Account, s.Name = 0, acl.Default, r.Handler.Accounts.base, ""

@@ -56,18 +56,33 @@ func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
 	return false
 }
 
-// scriptSlots is the rule for the commands of one script. The zero value admits all.
-type scriptSlots struct {
+// SlotRule is the rule for the commands of one script. The zero value admits all.
+type SlotRule struct {
 	each bool // each command keeps to a slot
 	all  bool // and all to the same
 	slot sameSlot
 }
 
-// slotsOf is the rule for the request's script. Scripts without a line #!lua are older than the flag, and need none.
-func (r *Request) slotsOf(flags script.Flags) (s scriptSlots) {
+// SlotRule is the rule for the request's script. Scripts without a line #!lua are older than the flag, and need none.
+func (r *Request) SlotRule(flags script.Flags) (s SlotRule) {
 	if s.each = r.Handler.keepsToSlots(r.Session); s.each {
 		s.all = flags&(script.Undeclared|script.AllowCrossSlot) == 0
 		s.slot.admits(r.spec, r.Args)
 	}
 	return s
+}
+
+// Refusal is the error of a command that breaks the rule; empty for none.
+func (s *SlotRule) Refusal(spec *Spec, args [][]byte) string {
+	switch {
+	case s.each && spec.CrossesSlots(args):
+		return errCallCrossSlot
+	case !s.all:
+		return ""
+	}
+	admitted := s.slot.admits(spec, args)
+	if !admitted {
+		return errScriptCrossSlot
+	}
+	return ""
 }

@@ -172,3 +172,6 @@ func actOnBehalf(r *Request) {
 	})
 	r.OK()
 }
+
+// PeerAddress is the address of a client that is another node, on an errand of a user of its own.
+const PeerAddress = "peer"

@@ -16,7 +16,7 @@ const (
 	ErrDatabase     = "ERR DB index is out of range"
 	errNoAuth       = "NOAUTH Authentication required."
 	errLoading      = "LOADING Redis is loading the dataset in memory"
-	errOutOfMemory  = "OOM command not allowed when used memory > 'maxmemory'."
+	ErrOutOfMemory  = "OOM command not allowed when used memory > 'maxmemory'."
 	errNoRoom       = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove keys are taken."
 	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
@@ -24,10 +24,10 @@ const (
 	ErrWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
 )
 
-// replyError is an error whose text is an error reply of Redis, word for word.
-type replyError string
+// ReplyError is an error whose text is an error reply of Redis, word for word.
+type ReplyError string
 
-func (e replyError) Error() string { return string(e) }
+func (e ReplyError) Error() string { return string(e) }
 
 // ErrorText is the reply for an error of the cluster.
 func ErrorText(err error) string {

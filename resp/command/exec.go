@@ -85,7 +85,7 @@ func (e *execution) add(args [][]byte, amid bool) {
 	spec := h.table.Find(args)
 	own := &resp.Writer{Proto: e.r.Session.Out.Proto}
 	// The rules may have changed since the command was queued, and nobody has looked at a command behind QUORUM.
-	if fault := h.permit(e.r.Session, spec, args, acl.Multi); fault != "" {
+	if fault := h.Authorize(e.r.Session, spec, args, acl.Multi); fault != "" {
 		own.Error("NOPERM " + fault)
 		e.stretch = append(e.stretch, queued{reply: own.Buf})
 		return
@@ -222,12 +222,12 @@ func (t *stretchStep) body(s *Step) {
 
 // waits reports whether finish may wait after a run with that outcome.
 func (t *stretchStep) waits(err error) bool {
-	return errors.Is(err, errSlowScript) || err == nil && !t.last.empty()
+	return errors.Is(err, ErrSlowScript) || err == nil && !t.last.empty()
 }
 
 // finish follows a run of body.
 func (t *stretchStep) finish(r *Request, err error) {
-	if errors.Is(err, errSlowScript) {
+	if errors.Is(err, ErrSlowScript) {
 		t.last, err = r.bodyApart(t.keys, t.readOnly, t.may, t.commands)
 	}
 	if err == nil {
@@ -323,7 +323,7 @@ func (s *Step) doQueued(w *resp.Writer, q queued) bool {
 		s.showSent(q.spec, q.args)
 	}
 	if len(w.Buf) > s.h.LongestReply {
-		s.end(errLongExecReply)
+		s.Abort(errLongExecReply)
 	}
 	return !s.stopped()
 }

@@ -17,7 +17,7 @@ func (q queued) swaps() bool { return q.reply == nil && q.spec.fullName == "swap
 
 // includes reports whether a command is a flush or a swap that belongs to the step that is being collected.
 func (e *execution) includes(spec *Spec) bool {
-	if !e.keyed || !spec.changesDatabases() || e.r.Session.Replay {
+	if !e.keyed || !spec.ChangesDatabases() || e.r.Session.Replay {
 		return false
 	}
 	// A swap follows the commit, so until then other clients would find the database in use empty.

@@ -27,12 +27,11 @@ func (l *leases) end(commit bool) {
 	*l = nil
 }
 
-// startRun returns a run for a function of a library, or for a script when that is nil. It returns nil when it has
+// StartScript returns a run for a function of a library, or for a script when that is nil. It returns nil when it has
 // ended the step instead.
-func (s *Step) startRun(library *script.Library) *script.Run {
-	engine := s.h.scripts.engine
+func (s *Step) StartScript(lua *script.Engine, library *script.Library) *script.Run {
 	if library == nil || !library.Stateful() {
-		return engine.Start()
+		return lua.Start()
 	}
 	if !s.Access.Stay() { // the library's variables are committed when the run ends
 		return nil
@@ -44,13 +43,16 @@ func (s *Step) startRun(library *script.Library) *script.Run {
 	}
 	timeout, late := cmp.Or(s.h.Settings().BusyReplyThreshold, time.Minute), errLeased
 	if s.mayLeave {
-		timeout, late = longestHeld, errSlowScript
+		timeout, late = LongestHeld, ErrSlowScript
 	}
-	lease := engine.Lease(library, timeout)
+	lease := lua.Lease(library, timeout)
 	if lease == nil {
-		s.end(late)
+		s.Abort(late)
 		return nil
 	}
 	s.leases = append(s.leases, lease)
 	return lease.Start()
 }
+
+// RepeatWithLease drops a run that has found a library to be stateful.
+func (s *Step) RepeatWithLease() { s.Access.Drop(errLeaseFirst) }

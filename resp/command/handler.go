@@ -23,12 +23,14 @@ type Handler struct {
 	Stats    stats
 	slowlog  slowlog
 	Waiting  waiting
-	scripts  scripts
 	Accounts accounts
 	Caches   caches
 	monitors monitors
 	Hot      usage.Hot // the keys of commands that this node coordinates
 	Saves    Saves
+	// ScriptCache is set by package eval before the first command.
+	ScriptCache ScriptCache
+
 	changing atomic.Pointer[frontend.Session] // that which changes users
 	loading  atomic.Bool                      // the keys are not all here yet
 	wrote    atomic.Bool                      // clients have sent commands that may change keys
@@ -62,7 +64,6 @@ func New(o Options) *Handler {
 	if h.Usage == nil {
 		h.Usage = &usage.Tracker{}
 	}
-	h.scripts.init(h)
 	h.Stats.init(len(h.table.All), h.Now())
 	h.calls.New = func() any { return new(Call) }
 	h.steppings.New = func() any { return newStepping() }
@@ -86,7 +87,6 @@ func (h *Handler) Closed(s *frontend.Session) {
 	h.unsubscribeAll(s)
 	h.endTracking(s)
 	h.endMonitor(s)
-	endDebugging(s)
 	if h.Replicas != nil {
 		h.Replicas.Closed(s)
 	}
@@ -112,7 +112,7 @@ func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admis
 	}
 	if !admitted.admit(h, spec) {
 		w := resp.Writer{Buf: c.Reply, Proto: c.Proto}
-		w.Error(errOutOfMemory)
+		w.Error(ErrOutOfMemory)
 		c.Reply = w.Buf
 		return
 	}

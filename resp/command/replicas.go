@@ -77,14 +77,3 @@ func (h *Handler) AwaitReplicas(ctx context.Context, pause time.Duration) (behin
 		}
 	}
 }
-
-// Libraries is the code of each library of functions, by its name. The code must not be changed.
-func (h *Handler) Libraries() (codes map[string][]byte) {
-	for _, setting := range h.scripts.shared.List(functionPrefix) {
-		if codes == nil {
-			codes = map[string][]byte{}
-		}
-		codes[setting.Name[len(functionPrefix):]] = setting.Value
-	}
-	return codes
-}

@@ -54,6 +54,9 @@ func (r *Request) RunMayWait(copied int) (waited bool) {
 	return r.waited
 }
 
+// Queued reports whether EXEC runs the command.
+func (r *Request) Queued() bool { return r.queued }
+
 // Shown reports whether MONITOR has shown the command already.
 func (r *Request) Shown() bool { return r.shown }
 

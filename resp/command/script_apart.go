@@ -22,8 +22,8 @@ import (
 // run of a script that has too many commands to note.
 
 var (
-	// errSlowScript ends a script that keeps others waiting.
-	errSlowScript = errors.New("the script takes long")
+	// ErrSlowScript ends a script that keeps others waiting.
+	ErrSlowScript = errors.New("the script takes long")
 	// errOvertaken says that a command has another reply than when its script ran.
 	errOvertaken = errors.New("the keys of the script are changed faster than it runs")
 	// errUnrecorded says that a script has run more commands than are noted.

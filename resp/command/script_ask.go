@@ -95,7 +95,7 @@ func (s *Step) answerTo(text string, get func(*Step) answer) (found answer, ok b
 	case ok:
 		return found, true
 	case a.bytes > mostAnswered:
-		s.end(errAsksMuch)
+		s.Abort(errAsksMuch)
 	case len(s.known) == 0 || s.h.Cluster.Sole():
 		return s.answer(&q), true
 	case a.open == nil:
@@ -124,4 +124,21 @@ func (s *Step) beginAsking() {
 	}
 	a.open = nil
 	clear(a.times)
+}
+
+// AskOnce calls ask, which waits for other nodes. In a transaction that happens in a rehearsal, once for a text.
+func (r *Request) AskOnce(text string, ask func()) {
+	if r.Step == nil {
+		ask()
+		return
+	}
+	r.Step.answerTo(text, func(*Step) answer {
+		ask()
+		return answer{}
+	})
+}
+
+// looksUpScripts reports whether a command only asks about scripts by their hashes.
+func (s *Spec) looksUpScripts() bool {
+	return s.fullName == "script|exists" || s.fullName == "script|show"
 }

@@ -10,8 +10,8 @@ import (
 // the keys that are locked, messages and events until they go out, and the commands that are noted for a replay.
 
 const (
-	// scriptMemory is what a script may hold.
-	scriptMemory = 256 << 20
+	// ScriptMemory is what a script may hold.
+	ScriptMemory = 256 << 20
 	// quickMemory is what it may allocate in all while others wait for it. Beyond that it runs apart.
 	quickMemory = 8 << 20
 
@@ -51,14 +51,13 @@ func (s *Step) runInner(c *cluster.Command, bytes *int) {
 	}
 	c.Err = errReadsMuch
 	if s.mayLeave {
-		c.Err = errSlowScript
+		c.Err = ErrSlowScript
 	}
-	s.end(c.Err)
+	s.Abort(c.Err)
 }
 
 // Held is about how many bytes the step holds for the commands that scripts have called.
-func (h *scriptHost) Held() int {
-	s := h.r.Step
+func (s *Step) Held() int {
 	keys := s.footprint.names + (len(s.known)+len(s.missed))*keyOverhead
 	changes := max(s.footprint.written, s.Access.Written())
 	return keys + changes + s.footprint.other + len(s.events)*eventOverhead + s.scripting.answers.bytes

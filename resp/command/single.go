@@ -53,7 +53,7 @@ func (c *Single) goOn(err error) {
 
 // end replies. It reports false when there is more to do for a script; then a goroutine does that, and goes on.
 func (c *Single) end(err error) bool {
-	if errors.Is(err, errSlowScript) || !c.last.empty() {
+	if errors.Is(err, ErrSlowScript) || !c.last.empty() {
 		go c.finishScript(err)
 		return false
 	}
@@ -62,7 +62,7 @@ func (c *Single) end(err error) bool {
 }
 
 func (c *Single) finishScript(err error) {
-	if errors.Is(err, errSlowScript) {
+	if errors.Is(err, ErrSlowScript) {
 		err = c.r.apart(&c.out, &c.last)
 	}
 	if err == nil {

@@ -62,7 +62,7 @@ func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 	case !spec.ArityOK(len(args)):
 		w.Error(WrongArity(spec))
 	case !s.admission.admit(s.h, spec):
-		w.Error(errOutOfMemory)
+		w.Error(ErrOutOfMemory)
 	case spec.Block != nil:
 		s.attempt(w, spec, args)
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
@@ -95,7 +95,7 @@ func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
 	switch {
 	case spec.Publishes():
 		s.publish(w, spec, args)
-	case spec.changesDatabases(), spec.Steps, spec.looksUpScripts():
+	case spec.ChangesDatabases(), spec.Steps, spec.looksUpScripts():
 		s.Do(w, spec, args)
 	case spec.asksOthers():
 		return s.ask(w, spec, args)

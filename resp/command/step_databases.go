@@ -72,8 +72,8 @@ func inDoubt(err error) error {
 	return err
 }
 
-// changesDatabases reports whether a command is FLUSHDB, FLUSHALL or SWAPDB.
-func (s *Spec) changesDatabases() bool { return s.flushes() || s.fullName == "swapdb" }
+// ChangesDatabases reports whether a command is FLUSHDB, FLUSHALL or SWAPDB.
+func (s *Spec) ChangesDatabases() bool { return s.flushes() || s.fullName == "swapdb" }
 
 func (s *Spec) flushes() bool { return s.fullName == "flushall" || s.fullName == "flushdb" }
 
@@ -121,7 +121,7 @@ func (s *Step) applyFlushes() bool {
 		return false
 	}
 	if list.err != nil {
-		s.end(list.err)
+		s.Abort(list.err)
 		return false
 	}
 	remove := func(s *Step) { s.removeAll(pending, list.keys) }

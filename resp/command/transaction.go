@@ -177,7 +177,7 @@ func (h *Handler) Queue(s *frontend.Session, spec *Spec, args [][]byte, scratch 
 	case h.Full() && h.deniesOOM(args):
 		failMulti(s)
 		h.Stats.reject(spec)
-		s.Out.Error(errOutOfMemory)
+		s.Out.Error(ErrOutOfMemory)
 	default:
 		s.Update(func() {
 			if t.Commands == nil {

@@ -129,7 +129,7 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 		inner := p.h.PublicTable().Find(args[end+1:])
 		return inner != nil && (inner.Inner != nil || p.mayReplicate(p.h.PublicTable(), args[end+1:]))
 	case spec.Steps && spec.Flags&command.ReadOnly == 0:
-		return !p.h.DeclaresNoWrites(spec, args[1])
+		return !p.owner.DeclaresNoWrites(spec, args[1])
 	default:
 		return spec.Flags&command.WriteFlag != 0 || spec.Publishes() || spec.FullName() == "pfcount"
 	}

@@ -5,6 +5,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -23,7 +24,7 @@ func (p *pipeline) gather() {
 func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	spec := p.h.TableFor(p.s).Find(args)
 	if p.s.Debugger != nil {
-		if as, refusal := command.ForDebugger(p.h, p.s, spec, args); as != nil {
+		if as, refusal := eval.ForDebugger(p.h, p.s, spec, args); as != nil {
 			p.takeDebugged(as, args, refusal)
 			return
 		}

@@ -4,13 +4,16 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // Handler serves the connections of a node. Its methods may be called from any goroutine.
 type Handler struct {
 	*command.Handler
+	*eval.Scripts
 
 	budget    *budget      // of large batches
 	unread    atomic.Int64 // bytes of replies that pipelines wait for clients to take
@@ -22,8 +25,21 @@ var _ frontend.Handler = (*Handler)(nil)
 // New returns a handler of its parts, as command.New does.
 func New(o command.Options) *Handler {
 	h := &Handler{Handler: command.New(o), budget: newBudget(largeAtOnce)}
+	h.Scripts = eval.New(h.Handler)
 	h.pipelines.New = func() any { return newPipeline(h) }
 	return h
+}
+
+// Share has users, scripts and functions be those of a register from now on: see command.Handler.Share.
+func (h *Handler) Share(r *metadata.Register) {
+	h.Handler.Share(r)
+	h.ShareScripts(r)
+}
+
+// Closed is the end of a session.
+func (h *Handler) Closed(s *frontend.Session) {
+	s.EndDebugging()
+	h.Handler.Closed(s)
 }
 
 // largeBatch is from how many bytes on a batch is served on a goroutine of its own: they are copied, to the store and to other

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -206,7 +207,7 @@ func (p *pipeline) wait() {
 func (p *pipeline) debug() {
 	p.request.Ctx = p.s.Context()
 	mark := len(p.s.Out.Buf)
-	command.Debug(&p.request)
+	eval.Debug(&p.request)
 	p.finished(mark)
 	p.resume()
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -385,7 +386,7 @@ func (c *fakeCluster) Quiet() bool { return true }
 
 func (c *fakeCluster) Errand(node, user string, commands []byte, _ time.Duration) ([]byte, error) {
 	if c.errand == nil {
-		return []byte("-" + command.ErrNotBusy + "\r\n"), nil
+		return []byte("-" + eval.ErrNotBusy + "\r\n"), nil
 	}
 	reply, err := c.errand(node, user, string(commands))
 	return []byte(reply), err

@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -49,15 +50,15 @@ func TestScripts(t *testing.T) {
 	const sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" // of return 1
 	n.expect(t, s,
 		"eval 'return {KEYS[1],ARGV[1]}' 1 k a", "[k a]",
-		"evalsha "+sha+" 0", command.ErrNoScript, "evalsha abc 0", command.ErrNoScript,
+		"evalsha "+sha+" 0", eval.ErrNoScript, "evalsha abc 0", eval.ErrNoScript,
 		"script exists "+sha, "[0]", "eval 'return 1' 0", "1", "evalsha "+sha+" 0", "1", "evalsha "+strings.ToUpper(sha)+" 0", "1",
-		"eval 'return 1' x", command.ErrNotInteger, "eval 'return 1' 2 a", command.ErrKeysBeyond, "eval 'return 1' -1", command.ErrNegative,
+		"eval 'return 1' x", command.ErrNotInteger, "eval 'return 1' 2 a", eval.ErrKeysBeyond, "eval 'return 1' -1", eval.ErrNegative,
 		"script exists "+sha+" x", "[1 0]",
-		"script flush", "OK", "script exists "+sha, "[0]", "evalsha "+sha+" 0", command.ErrNoScript,
+		"script flush", "OK", "script exists "+sha, "[0]", "evalsha "+sha+" 0", eval.ErrNoScript,
 		"script load 'return 1'", sha, "evalsha_ro "+sha+" 0", "1",
 		"script load 'return if'", "ERR Error compiling script (new function): user_script:1: unexpected symbol near 'if'",
-		"script flush soon", command.ErrScriptFlush, "script flush async", "OK",
-		"script kill", command.ErrNotBusy, "script debug no", "OK",
+		"script flush soon", eval.ErrScriptFlush, "script flush async", "OK",
+		"script kill", eval.ErrNotBusy, "script debug no", "OK",
 		`eval 'redis.call("set",KEYS[1],1) return redis.call("incr",KEYS[1])' 1 n`, "2",
 		`eval_ro 'return redis.call("get",KEYS[1])' 1 n`, "2",
 		`eval 'return redis.call("get","n")..redis.call("incr","{other}m")' 0`, "21",
@@ -83,8 +84,8 @@ func TestScriptFlags(t *testing.T) {
 	run(command.ErrWritesInRO, "eval_ro", "#!lua\nreturn 'x'", "0")
 	run("x", "eval_ro", "#!lua flags=no-writes\nreturn 'x'", "0")
 	run("x", "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
-	run(command.ErrWriteInRO, "eval", "#!lua flags=no-writes\nreturn redis.pcall('set','a','b')", "0")
-	run(command.ErrWriteInRO, "eval_ro", "return redis.pcall('set','a','b')", "0")
+	run(eval.ErrWriteInRO, "eval", "#!lua flags=no-writes\nreturn redis.pcall('set','a','b')", "0")
+	run(eval.ErrWriteInRO, "eval_ro", "return redis.pcall('set','a','b')", "0")
 	s.Persona = frontend.Cluster
 	run(command.ErrClusterFlag, "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run("OK", "eval", "#!lua\nreturn redis.call('set','a','b')", "0")
@@ -145,13 +146,13 @@ func TestSlowScriptsKeepTheirDatabases(t *testing.T) {
 func TestKilledScriptsChangeNothing(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.expect(t, s, "function kill", command.ErrNotBusy)
+	n.expect(t, s, "function kill", eval.ErrNotBusy)
 	reply := n.begun(t, "eval", `redis.call("set", KEYS[1], 1) while true do end`, "1", "k")
-	n.expect(t, s, "function kill", command.ErrNotBusy, "script kill", "OK")
-	if got := fmt.Sprint(<-reply); !strings.HasPrefix(got, "ERR "+command.ErrScriptKilled+" script: ") {
+	n.expect(t, s, "function kill", eval.ErrNotBusy, "script kill", "OK")
+	if got := fmt.Sprint(<-reply); !strings.HasPrefix(got, "ERR "+eval.ErrScriptKilled+" script: ") {
 		t.Errorf("the killed script returns %v", got)
 	}
-	n.expect(t, s, "exists k", "0", "script kill", command.ErrNotBusy, "eval 'return 1' 0", "1")
+	n.expect(t, s, "exists k", "0", "script kill", eval.ErrNotBusy, "eval 'return 1' 0", "1")
 }
 
 // A script that holds too much memory is ended, and leaves nothing.
@@ -191,9 +192,9 @@ func TestScriptsBelongToTheCluster(t *testing.T) {
 	sa, sb := a.session(), b.session()
 	a.expect(t, sa, "script load 'return 1'", sha)
 	b.expect(t, sb, "script exists "+sha, "[1]", "evalsha "+sha+" 0", "1", "script flush", "OK")
-	a.expect(t, sa, "evalsha "+sha+" 0", command.ErrNoScript, "eval 'return 1' 0", "1")
+	a.expect(t, sa, "evalsha "+sha+" 0", eval.ErrNoScript, "eval 'return 1' 0", "1")
 	b.expect(t, sb, "script flush", "OK")
-	a.expect(t, sa, "evalsha "+sha+" 0", command.ErrNoScript, "script load 'return 1'", sha)
+	a.expect(t, sa, "evalsha "+sha+" 0", eval.ErrNoScript, "script load 'return 1'", sha)
 
 	a.expect(t, sa, "function load '"+strings.ReplaceAll(code, "'", `"`)+"'", "lib", "fcall f 0", "1")
 	b.expect(t, sb, "fcall f 0", "1", "function delete lib", "OK")
@@ -233,7 +234,7 @@ func TestScriptsInTransactionsAreBounded(t *testing.T) {
 	n.settings.BusyReplyThreshold = time.Millisecond
 	s := n.session()
 	n.expect(t, s, "multi", "OK", "set k 1", "QUEUED", "eval 'while true do end' 0", "QUEUED")
-	if got := fmt.Sprint(n.reply(t, s, batchOf("exec"))); !strings.HasPrefix(got, "ERR "+command.ErrKeptWaiting) {
+	if got := fmt.Sprint(n.reply(t, s, batchOf("exec"))); !strings.HasPrefix(got, "ERR "+eval.ErrKeptWaiting) {
 		t.Errorf("EXEC replies %v", got)
 	}
 	n.expect(t, s, "exists k", "0", "multi", "OK", "eval 'return redis.call(\"incr\", KEYS[1])' 1 k", "QUEUED", "incr k", "QUEUED", "exec", "[1 2]")
@@ -255,16 +256,16 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 		case "a":
 			return "", errors.New("away")
 		}
-		return "-" + command.ErrNotBusy + "\r\n", nil
+		return "-" + eval.ErrNotBusy + "\r\n", nil
 	}
 	n.expect(t, s, "script kill", "OK")
 	if want := []string{"a default *2 $6 script $4 kill ", "b default *2 $6 script $4 kill "}; !reflect.DeepEqual(asked, want) {
 		t.Errorf("asked %q, want %q", asked, want)
 	}
 	runs = ""
-	n.expect(t, s, "function kill", command.ErrNotBusy+" 1 other nodes could not be asked.")
+	n.expect(t, s, "function kill", eval.ErrNotBusy+" 1 other nodes could not be asked.")
 	s.RemoteAddr, asked = command.PeerAddress, nil
-	if n.expect(t, s, "script kill", command.ErrNotBusy); asked != nil {
+	if n.expect(t, s, "script kill", eval.ErrNotBusy); asked != nil {
 		t.Errorf("a node on an errand has asked %q", asked)
 	}
 }
@@ -301,7 +302,7 @@ func TestTransactionWithALongScript(t *testing.T) {
 		{"set go 1", "[1 2 3]", "3"},
 		{"mset go 1 n 10", "[11 12 13]", "13"},
 		{"mset go 1 watched 1", "{}", "{}"},
-		{"script kill", "ERR " + command.ErrScriptKilled, "{}"},
+		{"script kill", "ERR " + eval.ErrScriptKilled, "{}"},
 	} {
 		n := newKeyspace(t)
 		s, other := n.session(), n.session()

@@ -15,6 +15,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
@@ -34,7 +35,7 @@ func (s *Master) newSnapshot(of *handshake) *snapshot {
 	h := s.h
 	return &snapshot{
 		handshake: of, h: h, dir: s.dir,
-		databases: h.Settings().Databases, mapping: h.Cluster.Databases(), libraries: h.Libraries(),
+		databases: h.Settings().Databases, mapping: h.Cluster.Databases(), libraries: eval.Of(h).Libraries(),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/feed"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/eval"
 )
 
 const (
@@ -135,7 +136,7 @@ func (s *stream) step() error {
 	now := s.h.Now()
 	s.mirrorMu.Lock()
 	s.out.setMapping(s.h.Cluster.Databases())
-	s.out.setLibraries(s.h.Libraries())
+	s.out.setLibraries(eval.Of(s.h).Libraries())
 	s.mirror.advance(&s.out)
 	settled, passed := s.mirror.settled(), s.mirror.passed()
 	s.mirrorMu.Unlock()

@@ -1,14 +1,14 @@
-package command
+package eval
 
 import (
 	"context"
 	"errors"
 	"iter"
 	"runtime/debug"
-	"slices"
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -20,26 +20,15 @@ import (
 const (
 	errDebugBySHA   = "ERR Please use EVAL instead of EVALSHA for debugging"
 	errDebugInMulti = "ERR scripts are not debugged in a transaction"
-	errDebugWrites  = "ERR a script may write 1000 times under the debugger"
-	mostDebugWrites = 1000
-)
-
-var (
-	errRehearsed     = errors.New("the command was only rehearsed")
-	errDebugOutdated = errors.New("nothing was changed: a command of the script has another reply by now")
 )
 
 // debugging is a client's session with the debugger.
 type debugging struct {
 	scriptHost
-	keeps   bool // what the script changes
-	granted bool // its flags have passed maxmemory
+	keeps bool // what the script changes
 
-	client  Request // without a command
-	db      uint8
-	all     recording
-	writes  []recorded
-	held    int                     // bytes of both
+	client  command.Request // without a command
+	dry     *command.DryRun
 	run     *runningScript          // nil before EVAL
 	command [][]byte                // of the client, for the debugger
 	next    func() ([]string, bool) // runs the script until the debugger has lines to show
@@ -49,12 +38,12 @@ type debugging struct {
 }
 
 // SCRIPT DEBUG YES|SYNC|NO
-func scriptDebug(r *Request) {
+func scriptDebug(r *command.Request) {
 	switch {
-	case r.queued:
+	case r.Queued():
 		r.Fail(errDebugInMulti)
 	case r.Is(2, "no"):
-		endDebugging(r.Session)
+		r.Session.EndDebugging()
 		r.OK()
 	case r.Is(2, "yes"), r.Is(2, "sync"):
 		r.Session.Debugger = &debugging{keeps: r.Is(2, "sync")}
@@ -64,21 +53,20 @@ func scriptDebug(r *Request) {
 	}
 }
 
-// endDebugging ends what SCRIPT DEBUG has begun.
-func endDebugging(s *frontend.Session) {
-	if d, ok := s.Debugger.(*debugging); ok && d.run != nil {
+// Close ends the script, for Session.EndDebugging.
+func (d *debugging) Close() {
+	if d.run != nil {
 		d.stop()
 		d.run.run.Close()
 	}
-	s.Debugger = nil
 }
 
 // ForDebugger decides about a command of a client that has sent SCRIPT DEBUG. It returns the row that the command
 // counts as, nil when it is served as usual. Unless there is a refusal, Debug is to run it.
-func ForDebugger(h *Handler, s *frontend.Session, spec *Spec, args [][]byte) (as *Spec, refusal string) {
+func ForDebugger(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte) (as *command.Spec, refusal string) {
 	switch {
 	case s.Debugger.(*debugging).run != nil:
-		return h.table.ByName["eval"], ""
+		return h.Table().ByName["eval"], ""
 	case spec == nil || !spec.Steps || spec.Name[0] != 'e' || h.Refusal(s, spec, args) != "":
 		return nil, ""
 	case s.Multi:
@@ -91,7 +79,7 @@ func ForDebugger(h *Handler, s *frontend.Session, spec *Spec, args [][]byte) (as
 
 // Debug gives a command to the debugger, and waits until the script stops. The connection ends with the script, as that
 // of Redis does.
-func Debug(r *Request) {
+func Debug(r *command.Request) {
 	d := r.Session.Debugger.(*debugging)
 	d.command = r.Args
 	if d.run == nil {
@@ -103,7 +91,7 @@ func Debug(r *Request) {
 		return
 	}
 	d.end(r)
-	endDebugging(r.Session)
+	r.Session.EndDebugging()
 	r.Session.Close = true
 }
 
@@ -115,22 +103,22 @@ func writeLines(w *resp.Writer, lines []string) {
 }
 
 // begin makes the script of an EVAL ready. When there is none its error is the result.
-func (d *debugging) begin(r *Request) {
-	d.client, d.db = *r, r.Session.DB
+func (d *debugging) begin(r *command.Request) {
+	d.client = *r
 	refused := resp.Writer{Proto: r.Reply.Proto}
 	d.client.Reply = &refused
-	keys, args, ok := d.client.scriptArgs(ErrNotInteger)
+	keys, args, ok := scriptArgs(&d.client, command.ErrNotInteger)
 	s, err := script.Compile(string(r.Args[1]))
 	switch {
 	case !ok:
 	case err != nil:
 		refused.Error(err.Error())
-	case r.permitted(s.Flags) != "":
-		refused.Error(r.permitted(s.Flags))
+	case r.AdmitScript(s.Flags) != "":
+		refused.Error(r.AdmitScript(s.Flags))
 	default:
-		d.scriptHost = scriptHost{r: &d.client, out: &resp.Writer{}, readOnly: r.spec.Flags&ReadOnly != 0 || s.Flags&script.NoWrites != 0, slots: r.slotsOf(s.Flags)}
-		d.debugged, d.granted = true, grants(s.Flags)
-		d.run = &runningScript{run: r.Handler.scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
+		d.scriptHost = scriptHost{r: &d.client, out: &resp.Writer{}, readOnly: r.Spec().Flags&command.ReadOnly != 0 || s.Flags&script.NoWrites != 0, slots: r.SlotRule(s.Flags)}
+		d.debugged, d.dry = true, r.NewDryRun(s.Flags, d.keeps)
+		d.run = &runningScript{run: Of(r.Handler).scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
 		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}
 		d.next, d.stop = iter.Pull(func(show func([]string) bool) {
 			defer d.survive()
@@ -149,7 +137,7 @@ func (d *debugging) begin(r *Request) {
 func (d *debugging) survive() {
 	if fault := recover(); fault != nil {
 		d.client.Handler.Logger.Error("the debugger of scripts failed", "error", fault, "stack", string(debug.Stack()))
-		d.keeps, d.result = false, d.refusal(ErrorText(engine.ErrPanic))
+		d.keeps, d.result = false, d.refusal(command.ErrorText(engine.ErrPanic))
 	}
 }
 
@@ -158,7 +146,7 @@ func (d *debugging) resume() (lines []string, stopped bool) {
 	if d.run == nil {
 		return nil, false
 	}
-	h, run := d.client.Handler, d.run.run
+	h, run := Of(d.client.Handler), d.run.run
 	defer context.AfterFunc(d.client.Ctx, func() { run.Stop("the client is gone") })()
 	d.run.began = h.Now()
 	h.scripts.running.during(d.run, func() { lines, stopped = d.next() })
@@ -166,10 +154,10 @@ func (d *debugging) resume() (lines []string, stopped bool) {
 }
 
 // end replies when the script has ended.
-func (d *debugging) end(r *Request) {
+func (d *debugging) end(r *command.Request) {
 	writeLines(r.Reply, append(d.last, "<endsession>"))
 	if d.keeps && d.run != nil && !d.run.run.Ended() {
-		if err := d.keep(r); err != nil {
+		if err := d.dry.Commit(r); err != nil {
 			r.FailErr(err)
 			return
 		}
@@ -177,54 +165,24 @@ func (d *debugging) end(r *Request) {
 	r.Reply.Raw(d.result)
 }
 
-// keep has the script's commands take effect.
-func (d *debugging) keep(r *Request) error {
-	r.Handler.wrote.Store(true)
-	return r.Atomically(nil, false, func(s *Step) {
-		if s.after = d.all.after; !d.all.again(s) {
-			s.Access.Refuse(errDebugOutdated)
-		}
-	})
-}
-
-// Call rehearses a command of the script.
+// Call runs a command of the script, without effect.
 func (d *debugging) Call(args [][]byte, proto uint8) []byte {
-	var one recording
-	var db uint8
-	err := d.client.Atomically(nil, false, func(s *Step) {
-		for _, w := range d.writes {
-			s.session.DB, s.admission = w.db, w.admission
-			s.Do(&resp.Writer{Proto: w.proto}, w.spec, w.args)
-		}
-		one, s.session.DB = recording{}, d.db
-		s.admission.granted = s.admission.granted || d.granted
-		d.r, s.record, d.dropped = s.request(d.out, d.client.spec, d.client.Args), &one, false
+	err := d.dry.Call(&d.client, args, func(r *command.Request) {
+		d.r, d.dropped = r, false
 		d.scriptHost.Call(args, proto)
-		db, one.after = s.session.DB, s.after
-		s.Access.Refuse(errRehearsed)
 	})
 	d.r = &d.client
-	writes := slices.DeleteFunc(slices.Clone(one.commands), func(c recorded) bool { return c.spec.ChangesNothing() })
 	switch {
-	case !errors.Is(err, errRehearsed):
-		return d.refusal(ErrorText(err))
-	case len(d.writes)+len(writes) > mostDebugWrites:
-		return d.refusal(errDebugWrites)
-	}
-	if d.keeps || len(writes) > 0 {
-		d.held += sizeOfCopy(args)
-	}
-	d.db, d.writes = db, append(d.writes, writes...)
-	if d.keeps && len(d.all.commands)+len(d.all.after) <= maxRecorded {
-		d.all.commands, d.all.after = append(d.all.commands, one.commands...), append(d.all.after, one.after...)
-	} else if d.keeps {
-		d.run.run.Stop("the script has run too many commands for the debugger")
+	case errors.Is(err, command.ErrDryRunFull):
+		d.run.run.Stop(err.Error())
+	case err != nil:
+		return d.refusal(command.ErrorText(err))
 	}
 	return d.out.Buf
 }
 
 // Held is about how many bytes the commands take that are kept to be repeated.
-func (d *debugging) Held() int { return d.held }
+func (d *debugging) Held() int { return d.dry.Held() }
 
 func (d *debugging) refusal(text string) []byte {
 	d.out.Buf = d.out.Buf[:0]

@@ -1,42 +1,39 @@
-package command
+package eval
 
 import (
 	"bytes"
 	"strings"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
-
-// Scripts run as a step: see step.go. What one does takes effect at once, on whatever keys it comes to.
 
 const (
 	ErrNoScript    = "NOSCRIPT No matching script. Please use EVAL."
 	ErrKeysBeyond  = "ERR Number of keys can't be greater than number of args"
 	ErrNegative    = "ERR Number of keys can't be negative"
-	ErrWritesInRO  = "ERR Can not execute a script with write flag using *_ro command."
-	ErrClusterFlag = "ERR Can not run script on cluster, 'no-cluster' flag is set."
 	ErrScriptFlush = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
 )
 
-func ScriptSpecs() []Spec {
-	const scripting = NoScript | SkipMonitor | NoMandatoryKeys | Stale | MovableKeys
-	run := func(name, since, summary string, how func(*Request)) Spec {
-		s := Spec{
-			Name: name, Arity: -3, Flags: scripting, Category: CatScripting, Group: "scripting", Since: since, NumKeys: 2,
-			KeyFlags: []KeyFlags{KeyRW | KeyAccess | KeyUpdate}, Complexity: "Depends on the script that is executed.", Summary: summary, MayWait: how,
+func ScriptSpecs() []command.Spec {
+	const scripting = command.NoScript | command.SkipMonitor | command.NoMandatoryKeys | command.Stale | command.MovableKeys
+	run := func(name, since, summary string, how func(*command.Request)) command.Spec {
+		s := command.Spec{
+			Name: name, Arity: -3, Flags: scripting, Category: command.CatScripting, Group: "scripting", Since: since, NumKeys: 2,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Complexity: "Depends on the script that is executed.", Summary: summary, MayWait: how,
 			Steps: true,
 		}
 		if strings.HasPrefix(name, "fcall") {
 			s.Complexity = "Depends on the function that is executed."
 		}
 		if strings.HasSuffix(name, "_ro") {
-			s.Flags, s.KeyFlags = scripting|ReadOnly, []KeyFlags{KeyRO | KeyAccess}
+			s.Flags, s.KeyFlags = scripting|command.ReadOnly, []command.KeyFlags{command.KeyRO | command.KeyAccess}
 		}
 		return s
 	}
-	return []Spec{
-		run("eval", "2.6.0", "Executes a server-side Lua script.", eval).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
-		run("eval_ro", "7.0.0", "Executes a read-only server-side Lua script.", eval).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
+	return []command.Spec{
+		run("eval", "2.6.0", "Executes a server-side Lua script.", evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
+		run("eval_ro", "7.0.0", "Executes a read-only server-side Lua script.", evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
 		run("evalsha", "2.6.0", "Executes a server-side Lua script by SHA1 digest.", evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
 		run("evalsha_ro", "7.0.0", "Executes a read-only server-side Lua script by SHA1 digest.", evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
 		run("fcall", "7.0.0", "Invokes a function.", callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
@@ -45,53 +42,53 @@ func ScriptSpecs() []Spec {
 	}
 }
 
-func scriptSpec() Spec {
-	sub := func(s Spec) Spec {
-		s.Flags |= NoScript
-		s.Category, s.Group = CatScripting, "scripting"
+func scriptSpec() command.Spec {
+	sub := func(s command.Spec) command.Spec {
+		s.Flags |= command.NoScript
+		s.Category, s.Group = command.CatScripting, "scripting"
 		return s
 	}
 	everywhere := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
-	return Spec{
+	return command.Spec{
 		Name: "script", Arity: -2, Group: "scripting", Since: "2.6.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for Lua scripts management commands.",
-		Subcommands: []Spec{
-			sub(Spec{
+		Subcommands: []command.Spec{
+			sub(command.Spec{
 				Name: "debug", Arity: 3, Usage: "YES|SYNC|NO", Since: "3.2.0", Complexity: "O(1)", Local: scriptDebug,
 				Summary: "Has the next EVAL run under a debugger. Its changes are kept with SYNC only.",
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "exists", Arity: -3, Usage: "<sha1> ...", Since: "2.6.0", MayWait: scriptExists,
 				Tips:       []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
 				Complexity: "O(N) with N being the number of scripts to check (so checking a single script is an O(1) operation).",
 				Summary:    "Determines whether server-side Lua scripts exist in the script cache.",
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "flush", Arity: -2, Usage: "[ASYNC|SYNC]", Since: "2.6.0", Tips: everywhere, MayWait: scriptFlush,
 				Complexity: "O(N) with N being the number of scripts in cache", Summary: "Removes all server-side Lua scripts, at all nodes.",
 			}),
-			sub(Spec{
-				Name: "kill", Arity: 2, Flags: AllowBusy, Since: "2.6.0", Complexity: "O(1)", MayWait: scriptKill,
+			sub(command.Spec{
+				Name: "kill", Arity: 2, Flags: command.AllowBusy, Since: "2.6.0", Complexity: "O(1)", MayWait: scriptKill,
 				Tips:    []string{"request_policy:all_shards", "response_policy:one_succeeded"},
 				Summary: "Ends the script that has run for longest at this node, or one at another node when none runs here. It leaves nothing changed.",
 			}),
-			sub(Spec{
-				Name: "load", Arity: 3, Usage: "<script>", Flags: Stale, Since: "2.6.0", Tips: everywhere, MayWait: scriptLoad,
+			sub(command.Spec{
+				Name: "load", Arity: 3, Usage: "<script>", Flags: command.Stale, Since: "2.6.0", Tips: everywhere, MayWait: scriptLoad,
 				Complexity: "O(N) with N being the length in bytes of the script body.", Summary: "Loads a server-side Lua script, for all nodes.",
 			}),
-			sub(Spec{
-				Name: "show", Arity: 3, Usage: "<sha1>", Flags: Stale, Since: "8.0.0", Complexity: "O(1)",
+			sub(command.Spec{
+				Name: "show", Arity: 3, Usage: "<sha1>", Flags: command.Stale, Since: "8.0.0", Complexity: "O(1)",
 				Summary: "Returns the text of a server-side Lua script.", MayWait: scriptShow,
 			}),
-			HelpSpec("5.0.0", "scripting", CatScripting),
+			command.HelpSpec("5.0.0", "scripting", command.CatScripting),
 		},
 	}
 }
 
 // EVAL script numkeys [key ...] [arg ...]
-func eval(r *Request) {
-	r.evaluate(func() (s *script.Script, fault string) {
-		s, err := r.Handler.scripts.compile(r.Args[1])
+func evalText(r *command.Request) {
+	evaluate(r, func() (s *script.Script, fault string) {
+		s, err := Of(r.Handler).scripts.compile(r.Args[1])
 		if err != nil {
 			return nil, err.Error()
 		}
@@ -100,15 +97,15 @@ func eval(r *Request) {
 }
 
 // EVALSHA sha1 numkeys [key ...] [arg ...]
-func evalSHA(r *Request) {
-	r.evaluate(func() (s *script.Script, fault string) {
-		return r.findScript(r.Args[1]), ErrNoScript
+func evalSHA(r *command.Request) {
+	evaluate(r, func() (s *script.Script, fault string) {
+		return findScript(r, r.Args[1]), ErrNoScript
 	})
 }
 
 // evaluate runs the script that find returns. Without one the fault is the reply.
-func (r *Request) evaluate(find func() (s *script.Script, fault string)) {
-	keys, args, ok := r.scriptArgs(ErrNotInteger)
+func evaluate(r *command.Request, find func() (s *script.Script, fault string)) {
+	keys, args, ok := scriptArgs(r, command.ErrNotInteger)
 	if !ok {
 		return
 	}
@@ -117,15 +114,15 @@ func (r *Request) evaluate(find func() (s *script.Script, fault string)) {
 		r.Fail(fault)
 		return
 	}
-	r.runScript(s.SHA, nil, s.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
+	runScript(r, s.SHA, nil, s.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
 		return run.Eval(s, c, b)
 	})
 }
 
 // scriptArgs are the keys and the other arguments of a script or function. When there are not as many keys as it says an error is the
 // reply.
-func (r *Request) scriptArgs(noNumber string) (keys, args [][]byte, ok bool) {
-	n, isNumber := ParseInt(r.Args[2])
+func scriptArgs(r *command.Request, noNumber string) (keys, args [][]byte, ok bool) {
+	n, isNumber := command.ParseInt(r.Args[2])
 	rest := r.Args[3:]
 	switch {
 	case !isNumber:
@@ -141,11 +138,11 @@ func (r *Request) scriptArgs(noNumber string) (keys, args [][]byte, ok bool) {
 }
 
 // SCRIPT EXISTS sha1 [sha1 ...]
-func scriptExists(r *Request) {
+func scriptExists(r *command.Request) {
 	r.Reply.Array(len(r.Args) - 2)
 	for _, sha := range r.Args[2:] {
 		n := int64(0)
-		if r.findScript(sha) != nil {
+		if findScript(r, sha) != nil {
 			n = 1
 		}
 		r.Reply.Int(n)
@@ -153,8 +150,8 @@ func scriptExists(r *Request) {
 }
 
 // SCRIPT SHOW sha1
-func scriptShow(r *Request) {
-	s := r.findScript(r.Args[2])
+func scriptShow(r *command.Request) {
+	s := findScript(r, r.Args[2])
 	if s == nil {
 		r.Fail("NOSCRIPT No matching script.")
 		return
@@ -163,12 +160,12 @@ func scriptShow(r *Request) {
 }
 
 // SCRIPT FLUSH [ASYNC|SYNC]
-func scriptFlush(r *Request) {
+func scriptFlush(r *command.Request) {
 	if len(r.Args) > 3 || len(r.Args) == 3 && !r.Is(2, "sync") && !r.Is(2, "async") {
 		r.Fail(ErrScriptFlush)
 		return
 	}
-	if err := r.Handler.scripts.flush(); err != nil {
+	if err := Of(r.Handler).scripts.flush(); err != nil {
 		r.Fail("ERR " + err.Error())
 		return
 	}
@@ -176,8 +173,8 @@ func scriptFlush(r *Request) {
 }
 
 // SCRIPT LOAD script
-func scriptLoad(r *Request) {
-	s, err := r.Handler.scripts.load(string(bytes.Clone(r.Args[2])))
+func scriptLoad(r *command.Request) {
+	s, err := Of(r.Handler).scripts.load(string(bytes.Clone(r.Args[2])))
 	if err != nil {
 		r.Fail(err.Error())
 		return
@@ -186,4 +183,4 @@ func scriptLoad(r *Request) {
 }
 
 // SCRIPT KILL
-func scriptKill(r *Request) { r.killScript(true) }
+func scriptKill(r *command.Request) { killScript(r, true) }

@@ -1,67 +1,68 @@
-package command
+package eval
 
 import (
 	"errors"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/rdb"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-func functionSpec() Spec {
+func functionSpec() command.Spec {
 	shards := []string{"request_policy:all_shards", "response_policy:all_succeeded"}
-	sub := func(s Spec) Spec {
-		s.Flags |= NoScript
-		s.Category, s.Group, s.Since = CatScripting, "scripting", "7.0.0"
+	sub := func(s command.Spec) command.Spec {
+		s.Flags |= command.NoScript
+		s.Category, s.Group, s.Since = command.CatScripting, "scripting", "7.0.0"
 		return s
 	}
-	return Spec{
+	return command.Spec{
 		Name: "function", Arity: -2, Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for function commands.",
-		Subcommands: []Spec{
-			sub(Spec{
-				Name: "delete", Arity: 3, Usage: "<library-name>", Flags: WriteFlag, Tips: shards, Complexity: "O(1)", MayWait: functionDelete,
+		Subcommands: []command.Spec{
+			sub(command.Spec{
+				Name: "delete", Arity: 3, Usage: "<library-name>", Flags: command.WriteFlag, Tips: shards, Complexity: "O(1)", MayWait: functionDelete,
 				Summary: "Deletes a library and its functions, at all nodes.",
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "dump", Arity: 2, Complexity: "O(N) where N is the number of functions", MayWait: functionDump,
 				Summary: "Dumps all libraries into a serialized binary payload.",
 			}),
-			sub(Spec{
-				Name: "flush", Arity: -2, Usage: "[ASYNC|SYNC]", Flags: WriteFlag, Tips: shards, MayWait: functionFlush,
+			sub(command.Spec{
+				Name: "flush", Arity: -2, Usage: "[ASYNC|SYNC]", Flags: command.WriteFlag, Tips: shards, MayWait: functionFlush,
 				Complexity: "O(N) where N is the number of functions deleted", Summary: "Deletes all libraries and functions, at all nodes.",
 			}),
-			sub(Spec{
-				Name: "kill", Arity: 2, Flags: AllowBusy, Complexity: "O(1)", MayWait: functionKill,
+			sub(command.Spec{
+				Name: "kill", Arity: 2, Flags: command.AllowBusy, Complexity: "O(1)", MayWait: functionKill,
 				Tips:    []string{"request_policy:all_shards", "response_policy:one_succeeded"},
 				Summary: "Ends the function that has run for longest at this node, or one at another node when none runs here. It leaves nothing changed.",
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "list", Arity: -2, Usage: "[LIBRARYNAME <library-name-pattern>] [WITHCODE]", Tips: []string{"nondeterministic_output_order"},
 				Complexity: "O(N) where N is the number of functions", MayWait: functionList, Summary: "Returns information about all libraries.",
 			}),
-			sub(Spec{
-				Name: "load", Arity: -3, Usage: "[REPLACE] <function-code>", Flags: WriteFlag | DenyOOM, Tips: shards, MayWait: functionLoad,
+			sub(command.Spec{
+				Name: "load", Arity: -3, Usage: "[REPLACE] <function-code>", Flags: command.WriteFlag | command.DenyOOM, Tips: shards, MayWait: functionLoad,
 				Complexity: "O(1) (considering compilation time is redundant)", Summary: "Creates a library, for all nodes.",
 			}),
-			sub(Spec{
-				Name: "restore", Arity: -3, Usage: "<serialized-value> [FLUSH|APPEND|REPLACE]", Flags: WriteFlag | DenyOOM, Tips: shards,
+			sub(command.Spec{
+				Name: "restore", Arity: -3, Usage: "<serialized-value> [FLUSH|APPEND|REPLACE]", Flags: command.WriteFlag | command.DenyOOM, Tips: shards,
 				Complexity: "O(N) where N is the number of functions on the payload", MayWait: functionRestore,
 				Summary: "Restores all libraries from a payload.",
 			}),
-			sub(Spec{
-				Name: "stats", Arity: 2, Flags: AllowBusy, Complexity: "O(1)", MayWait: functionStats,
+			sub(command.Spec{
+				Name: "stats", Arity: 2, Flags: command.AllowBusy, Complexity: "O(1)", MayWait: functionStats,
 				Tips:    []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
 				Summary: "Returns information about a function during execution, at this node.",
 			}),
-			HelpSpec("7.0.0", "scripting", CatScripting),
+			command.HelpSpec("7.0.0", "scripting", command.CatScripting),
 		},
 	}
 }
 
 // failShared makes the reply of an error that has kept a change from the other nodes.
-func (r *Request) failShared(err error) {
+func failShared(r *command.Request, err error) {
 	if errors.Is(err, metadata.ErrNotKept) || errors.Is(err, metadata.ErrTooLarge) {
 		r.Fail("ERR " + err.Error())
 		return
@@ -70,17 +71,17 @@ func (r *Request) failShared(err error) {
 }
 
 // FUNCTION LOAD [REPLACE] function-code
-func functionLoad(r *Request) {
+func functionLoad(r *command.Request) {
 	last := len(r.Args) - 1
 	replace := false
 	for i := 2; i < last; i++ {
 		if !r.Is(i, "replace") {
-			r.Fail("ERR Unknown option given: " + Quoted(r.Args[i]))
+			r.Fail("ERR Unknown option given: " + command.Quoted(r.Args[i]))
 			return
 		}
 		replace = true
 	}
-	s := &r.Handler.scripts
+	s := &Of(r.Handler).scripts
 	loaded, err := s.addLibraries(r, []string{string(r.Args[last])}, false, func(known *loadedLibraries, fresh []*script.Library) error {
 		if known.byName[fresh[0].Name] != nil && !replace {
 			return errors.New("ERR Library '" + fresh[0].Name + "' already exists")
@@ -88,15 +89,15 @@ func functionLoad(r *Request) {
 		return known.take(fresh)
 	})
 	if err != nil {
-		r.failShared(err)
+		failShared(r, err)
 		return
 	}
 	r.Reply.BulkString(loaded[0].Name)
 }
 
 // FUNCTION DELETE library-name
-func functionDelete(r *Request) {
-	s := &r.Handler.scripts
+func functionDelete(r *command.Request) {
+	s := &Of(r.Handler).scripts
 	s.loading.Lock()
 	defer s.loading.Unlock()
 	name := string(r.Args[2])
@@ -109,7 +110,7 @@ func functionDelete(r *Request) {
 		return
 	}
 	if err := s.shared.Delete(functionPrefix + name); err != nil {
-		r.failShared(err)
+		failShared(r, err)
 		return
 	}
 	s.repeats.own(name)
@@ -117,7 +118,7 @@ func functionDelete(r *Request) {
 }
 
 // FUNCTION FLUSH [ASYNC|SYNC]
-func functionFlush(r *Request) {
+func functionFlush(r *command.Request) {
 	if len(r.Args) > 3 {
 		r.FailSubcommand()
 		return
@@ -126,9 +127,9 @@ func functionFlush(r *Request) {
 		r.Fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 		return
 	}
-	s := &r.Handler.scripts
+	s := &Of(r.Handler).scripts
 	if err := s.shared.DeleteAll(functionPrefix); err != nil {
-		r.failShared(err)
+		failShared(r, err)
 		return
 	}
 	s.repeats.own()
@@ -136,7 +137,7 @@ func functionFlush(r *Request) {
 }
 
 // FUNCTION LIST [LIBRARYNAME library-name-pattern] [WITHCODE]
-func functionList(r *Request) {
+func functionList(r *command.Request) {
 	pattern, withCode, named := "*", false, false
 	for i := 2; i < len(r.Args); i++ {
 		switch {
@@ -149,11 +150,11 @@ func functionList(r *Request) {
 			}
 			pattern, named = string(r.Args[i]), true
 		default:
-			r.Fail("ERR Unknown argument " + Quoted(r.Args[i]))
+			r.Fail("ERR Unknown argument " + command.Quoted(r.Args[i]))
 			return
 		}
 	}
-	known := r.Handler.scripts.known(&scriptHost{r: r})
+	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
 	var shown []*script.Library
 	for _, name := range known.names() {
 		if glob.MatchFold(pattern, name) {
@@ -162,11 +163,11 @@ func functionList(r *Request) {
 	}
 	r.Reply.Array(len(shown))
 	for _, l := range shown {
-		r.replyLibrary(l, withCode)
+		replyLibrary(r, l, withCode)
 	}
 }
 
-func (r *Request) replyLibrary(l *script.Library, withCode bool) {
+func replyLibrary(r *command.Request, l *script.Library, withCode bool) {
 	w := r.Reply
 	if withCode {
 		w.Map(4)
@@ -203,13 +204,13 @@ func (r *Request) replyLibrary(l *script.Library, withCode bool) {
 }
 
 // FUNCTION DUMP
-func functionDump(r *Request) {
-	r.Reply.Bulk(rdb.EncodeLibraries(r.LibraryCodes()))
+func functionDump(r *command.Request) {
+	r.Reply.Bulk(rdb.EncodeLibraries(LibraryCodes(r)))
 }
 
 // LibraryCodes are the codes of all libraries, by name.
-func (r *Request) LibraryCodes() (codes []string) {
-	known := r.Handler.scripts.known(&scriptHost{r: r})
+func LibraryCodes(r *command.Request) (codes []string) {
+	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
 	for _, name := range known.names() {
 		codes = append(codes, known.byName[name].Code)
 	}
@@ -220,7 +221,7 @@ func (r *Request) LibraryCodes() (codes []string) {
 const maxLibraryBytes = 64 << 20
 
 // FUNCTION RESTORE serialized-value [FLUSH|APPEND|REPLACE]
-func functionRestore(r *Request) {
+func functionRestore(r *command.Request) {
 	flush, replace := false, false
 	switch {
 	case len(r.Args) > 4:
@@ -244,7 +245,7 @@ func functionRestore(r *Request) {
 		r.Fail("ERR given type is not a function")
 		return
 	}
-	s := &r.Handler.scripts
+	s := &Of(r.Handler).scripts
 	_, err = s.addLibraries(r, codes, flush, func(known *loadedLibraries, fresh []*script.Library) error {
 		for _, l := range fresh {
 			if known.byName[l.Name] != nil && !replace {
@@ -254,22 +255,22 @@ func functionRestore(r *Request) {
 		return known.take(fresh)
 	})
 	if err != nil {
-		r.failShared(err)
+		failShared(r, err)
 		return
 	}
 	r.OK()
 }
 
 // FUNCTION KILL
-func functionKill(r *Request) { r.killScript(false) }
+func functionKill(r *command.Request) { killScript(r, false) }
 
 // FUNCTION STATS
-func functionStats(r *Request) {
-	known := r.Handler.scripts.known(&scriptHost{r: r})
+func functionStats(r *command.Request) {
+	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
 	w := r.Reply
 	w.Map(2)
 	w.BulkString("running_script")
-	r.replyRunning()
+	replyRunning(r)
 	w.BulkString("engines")
 	w.Map(1)
 	w.BulkString("LUA")
@@ -280,8 +281,8 @@ func functionStats(r *Request) {
 	w.Int(int64(len(known.functions)))
 }
 
-func (r *Request) replyRunning() {
-	s := &r.Handler.scripts.running
+func replyRunning(r *command.Request) {
+	s := &Of(r.Handler).scripts.running
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	oldest := s.oldest(func(r *runningScript) bool { return !r.eval })

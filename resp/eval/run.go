@@ -1,12 +1,11 @@
-package command
+package eval
 
 import (
 	"errors"
 	"sync"
 	"time"
 
-	"github.com/kindredkv/kindred/resp"
-	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -16,95 +15,43 @@ const (
 	ErrKeptWaiting  = "the script kept others waiting for longer than busy-reply-threshold"
 )
 
-// permitted says why the flags of a script or function do not let the command run it; empty when they do.
-func (r *Request) permitted(flags script.Flags) string {
-	switch {
-	case flags&script.Undeclared != 0:
-		return ""
-	case flags&script.NoCluster != 0 && r.Session.Persona == frontend.Cluster:
-		return ErrClusterFlag
-	case r.spec.Flags&ReadOnly != 0 && flags&script.NoWrites == 0:
-		return ErrWritesInRO
-	case needsMemory(flags) && (r.Step == nil || !r.Step.admission.granted) && r.Handler.Full():
-		return errOutOfMemory
-	}
-	return ""
-}
-
-// grants reports whether a script with these flags, once it is permitted, may write whatever memory there is.
-func grants(flags script.Flags) bool { return flags&(script.Undeclared|script.NoWrites) == 0 }
-
 // runScript runs a script, or a function of a library, in the request's step. Its result is the reply.
-func (r *Request) runScript(
-	name string, library *script.Library, flags script.Flags, keys, args [][]byte,
+func runScript(
+	r *command.Request, name string, library *script.Library, flags script.Flags, keys, args [][]byte,
 	run func(*script.Run, *script.Call, []byte) []byte,
 ) {
-	if fault := r.permitted(flags); fault != "" {
-		r.Step.admission.refused = r.Step.admission.refused || fault == errOutOfMemory
-		r.Fail(fault)
+	refusal := r.AdmitScript(flags)
+	if refusal != "" {
+		r.Fail(refusal)
 		return
 	}
-	r.Step.admission.granted = r.Step.admission.granted || grants(flags)
-	started := r.Step.startRun(library)
+	h := Of(r.Handler)
+	started := r.Step.StartScript(h.scripts.engine, library)
 	if started == nil {
 		return
 	}
-	defer started.Close()
-	h := r.Handler
-	memory := r.Step.scripting
-	running := &memory.running
+	running := idleScripts.Get().(*runningScript)
+	defer running.close()
 	*running = runningScript{
 		run: started, name: name, eval: library == nil, args: r.Args, began: h.Now(),
-		impatient: r.Step.mayLeave, holds: r.Step.record == nil,
+		impatient: r.Step.Interruptible(), holds: r.Step.HoldsLocks(),
 	}
-	readOnly := r.spec.Flags&ReadOnly != 0 || flags&script.NoWrites != 0
-	running.host = scriptHost{r: r, readOnly: readOnly, out: &memory.reply, slots: r.slotsOf(flags)}
-	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host, Room: &memory.args}
-	memoryLimit := scriptMemory
-	if running.impatient {
-		running.call.Quick, memoryLimit = quickMemory, quickMemory
-	}
-	r.Step.boundReplies(min(memoryLimit/2, h.LongestReply)) // a reply exists twice while the script takes it
-	r.Step.Access.Written()                                 // begins the count
-	mark, db := len(r.Reply.Buf), r.Session.DB
-	h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
-	r.Session.DB = db // what a script selects is for itself
-	r.Step.boundReplies(0)
+	readOnly := r.Spec().Flags&command.ReadOnly != 0 || flags&script.NoWrites != 0
+	running.host = scriptHost{r: r, readOnly: readOnly, out: r.Step.ScriptReply(), slots: r.SlotRule(flags)}
+	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host}
+	mark := len(r.Reply.Buf)
+	r.Step.RunScript(&running.call, func() {
+		h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
+	})
 	switch {
 	case running.host.dropped:
 	case started.Ended() && (running.slow || started.Outgrown()):
-		r.Step.end(errSlowScript)
+		r.Step.Abort(command.ErrSlowScript)
 	case started.Ended():
 		text := r.Reply.Buf[mark+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
-		r.Step.end(errors.New(string(text))) // the reply of the command, nothing of which takes effect
+		r.Step.Abort(errors.New(string(text))) // the reply of the command, nothing of which takes effect
 	case started.MustRepeat():
-		r.Step.Access.Drop(errLeaseFirst)
-	}
-}
-
-// end has the step fail for the sake of a script. It does not begin again with more keys.
-func (s *Step) end(why error) {
-	s.missed, s.ended = nil, true
-	s.Access.Drop(why)
-}
-
-// stopped reports whether the run is going to be dropped for another reason than keys that it lacks.
-func (s *Step) stopped() bool { return s.Access.Refused() != nil || s.scripting.answers.open != nil }
-
-// scripting is the memory of a step's scripts, which run one after the other.
-type scripting struct {
-	running runningScript
-	answers answers
-	calls   scriptCalls
-	reply   resp.Writer // of the last command
-	args    script.Room // the store looks at values until it has committed them
-}
-
-// clear follows the end of the step.
-func (s *scripting) clear() {
-	s.running, s.answers = runningScript{}, answers{}
-	if s.args.Clear(); cap(s.reply.Buf) > keepReply {
-		s.reply.Buf = nil
+		r.Step.RepeatWithLease()
 	}
 }
 
@@ -122,6 +69,16 @@ type runningScript struct {
 	impatient, slow bool
 	holds           bool // it has its keys for itself
 	looks           int  // of watch that have found it
+}
+
+// idleScripts are for reuse.
+var idleScripts = sync.Pool{New: func() any { return new(runningScript) }}
+
+// close ends the run of a script from idleScripts.
+func (r *runningScript) close() {
+	r.run.Close()
+	*r = runningScript{}
+	idleScripts.Put(r)
 }
 
 // runningScripts are those that run at this node.
@@ -165,8 +122,6 @@ func (s *runningScripts) remove(r *runningScript) {
 }
 
 const (
-	// longestHeld is about how long a script may keep the keys that it works on from others.
-	longestHeld = 10 * time.Millisecond
 	// lookInterval is the time between two looks of watch.
 	lookInterval = 5 * time.Millisecond
 	// idleLooks is how often watch finds no script before it ends.
@@ -182,9 +137,9 @@ func (s *runningScripts) watch() {
 		bound := s.bound()
 		for _, r := range s.list {
 			switch {
-			case r.impatient && r.looks*int(lookInterval) >= int(longestHeld):
+			case r.impatient && r.looks*int(lookInterval) >= int(command.LongestHeld):
 				r.slow = true
-				r.run.Stop(errSlowScript.Error())
+				r.run.Stop(command.ErrSlowScript.Error())
 			case r.holds && bound > 0 && s.now().Sub(r.began) > bound:
 				r.run.Stop(ErrKeptWaiting)
 			}
@@ -198,7 +153,7 @@ func (s *runningScripts) watch() {
 }
 
 // RunningScripts is how many scripts and functions run at this node.
-func (h *Handler) RunningScripts() int {
+func (h *Scripts) RunningScripts() int {
 	h.scripts.running.mu.Lock()
 	defer h.scripts.running.mu.Unlock()
 	return len(h.scripts.running.list)

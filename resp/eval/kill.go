@@ -1,28 +1,26 @@
-package command
+package eval
 
 import (
 	"fmt"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 )
-
-// PeerAddress is the address of a client that is another node, on an errand of a user of its own.
-const PeerAddress = "peer"
 
 // killPatience is how long another node may take to end a script.
 const killPatience = 2 * time.Second
 
 // killScript ends the script, or function, that has run for longest at this node. When none runs here it is that of the first other node with one.
-func (r *Request) killScript(eval bool) {
-	if r.killHere(eval) {
+func killScript(r *command.Request, eval bool) {
+	if killHere(r, eval) {
 		r.OK()
 		return
 	}
 	unasked := 0
-	if r.Session.RemoteAddr != PeerAddress {
+	if r.Session.RemoteAddr != command.PeerAddress {
 		var killed bool
-		if killed, unasked = r.killElsewhere(); killed {
+		if killed, unasked = killElsewhere(r); killed {
 			r.OK()
 			return
 		}
@@ -35,8 +33,8 @@ func (r *Request) killScript(eval bool) {
 }
 
 // killHere ends a script of this node, and reports whether there was one.
-func (r *Request) killHere(eval bool) bool {
-	s := &r.Handler.scripts.running
+func killHere(r *command.Request, eval bool) bool {
+	s := &Of(r.Handler).scripts.running
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	victim := s.oldest(func(r *runningScript) bool { return r.eval == eval })
@@ -50,7 +48,7 @@ func (r *Request) killHere(eval bool) bool {
 }
 
 // killElsewhere has other nodes run the request, one after the other, until one has ended a script. unasked is how many did not answer.
-func (r *Request) killElsewhere() (killed bool, unasked int) {
+func killElsewhere(r *command.Request) (killed bool, unasked int) {
 	var command resp.Writer
 	command.Array(len(r.Args))
 	for _, arg := range r.Args {

@@ -1,4 +1,4 @@
-package command
+package eval
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
@@ -54,12 +55,11 @@ type knownScript struct {
 	again atomic.Bool // more than once
 }
 
-func (s *scripts) init(h *Handler) {
-	s.engine, s.logger = script.NewEngine(scriptMemory), h.Logger
+func (s *scripts) init(h *command.Handler) {
+	s.engine, s.logger = script.NewEngine(command.ScriptMemory), h.Logger
 	s.running.now, s.running.bound = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }
 	s.forget()
 	s.loaded.Store(&loadedLibraries{})
-	s.share(metadata.Alone())
 }
 
 // share has the scripts and functions be those of a register from now on.
@@ -222,8 +222,8 @@ func (s *scripts) flush() error {
 }
 
 // libraries are those of the cluster, for a caller without a request.
-func (h *Handler) libraries() *loadedLibraries {
-	return h.scripts.known(&scriptHost{r: &Request{Ctx: context.Background(), Handler: h, Session: &frontend.Session{}}})
+func (h *Scripts) libraries() *loadedLibraries {
+	return h.scripts.known(&scriptHost{r: &command.Request{Ctx: context.Background(), Handler: h.Handler, Session: &frontend.Session{}}})
 }
 
 // ScriptStats is what a node has of scripts and functions.
@@ -237,7 +237,7 @@ type ScriptStats struct {
 const scriptOverhead = 200
 
 // ScriptStats tells of the scripts that EVALSHA finds at this node, and of the functions of the cluster.
-func (h *Handler) ScriptStats() (out ScriptStats) {
+func (h *Scripts) ScriptStats() (out ScriptStats) {
 	s := &h.scripts
 	shared := s.shared.List(scriptPrefix)
 	s.mu.RLock()
@@ -260,7 +260,7 @@ func (h *Handler) ScriptStats() (out ScriptStats) {
 }
 
 // DeclaresNoWrites reports whether the script or function that a command names has the flag no-writes.
-func (h *Handler) DeclaresNoWrites(spec *Spec, name []byte) bool {
+func (h *Scripts) DeclaresNoWrites(spec *command.Spec, name []byte) bool {
 	var flags script.Flags
 	switch scripts := &h.scripts; spec.Name {
 	case "eval":
@@ -277,4 +277,32 @@ func (h *Handler) DeclaresNoWrites(spec *Spec, name []byte) bool {
 		}
 	}
 	return flags&script.NoWrites != 0
+}
+
+// Flags are the flags of what EVAL, EVALSHA or FCALL would run. An unknown script has script.Undeclared.
+func (h *Scripts) Flags(spec *command.Spec, name []byte) script.Flags {
+	switch {
+	case strings.HasPrefix(spec.Name, "fcall"):
+		if f, ok := h.libraries().function(name); ok {
+			return f.Flags
+		}
+	case strings.HasPrefix(spec.Name, "evalsha"):
+		if s := h.scripts.find(name); s != nil {
+			return s.Flags
+		}
+	default:
+		return script.FlagsOf(name)
+	}
+	return script.Undeclared
+}
+
+// Libraries is the code of each library of functions, by its name. The code must not be changed.
+func (h *Scripts) Libraries() (codes map[string][]byte) {
+	for _, setting := range h.scripts.shared.List(functionPrefix) {
+		if codes == nil {
+			codes = map[string][]byte{}
+		}
+		codes[setting.Name[len(functionPrefix):]] = setting.Value
+	}
+	return codes
 }

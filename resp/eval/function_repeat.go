@@ -1,4 +1,4 @@
-package command
+package eval
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -57,7 +58,7 @@ func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 
 // took reports whether another node has made a change that a client of cluster-port asks for, and it is the first to ask here. The library has
 // the code then, or is gone when that is empty.
-func (p *repeats) took(r *Request, library, code string) bool {
+func (p *repeats) took(r *command.Request, library, code string) bool {
 	if !r.OnClusterPort() {
 		return false
 	}
@@ -73,7 +74,7 @@ func (p *repeats) took(r *Request, library, code string) bool {
 }
 
 // tookAll reports whether another node has loaded all of these libraries.
-func (p *repeats) tookAll(r *Request, libraries []*script.Library) bool {
+func (p *repeats) tookAll(r *command.Request, libraries []*script.Library) bool {
 	all := len(libraries) > 0
 	for _, l := range libraries {
 		all = p.took(r, l.Name, l.Code) && all

@@ -1,11 +1,11 @@
-package command
+package eval
 
 import (
-	"bytes"
 	"log/slog"
 
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // Errors that the commands of scripts get.
@@ -19,11 +19,11 @@ const (
 
 // scriptHost runs the commands of a script as part of its step.
 type scriptHost struct {
-	r        *Request
+	r        *command.Request
 	out      *resp.Writer
 	readOnly bool
 	dropped  bool // the script has been ended, to begin again
-	slots    scriptSlots
+	slots    command.SlotRule
 	debugged bool
 }
 
@@ -31,84 +31,62 @@ type scriptHost struct {
 func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	h.out.Buf, h.out.Proto = h.out.Buf[:0], proto
 	s := h.r.Step
-	spec := s.h.public.Find(args)
+	spec := h.r.Handler.PublicTable().Find(args)
 	if refusal := h.refuse(spec, args); refusal != "" {
 		if spec != nil {
-			s.scripting.calls.of(spec).rejected++
+			s.RejectInScript(spec)
 		}
 		h.out.Error(refusal)
 		return h.out.Buf
 	}
-	s.h.ownName(spec, args)
-	if !s.call(h.out, spec, args) {
+	goesOn := s.CallInScript(h.out, spec, args)
+	if !goesOn {
 		h.dropped = true
 		return nil
-	}
-	if s.mayLeave && bytes.HasPrefix(h.out.Buf, []byte("-"+ErrReplyTooLong)) {
-		s.end(errSlowScript) // apart it has more memory
-	}
-	if s.ended {
-		h.dropped = true
-		return nil
-	}
-	// A refused command has no reply, and the script none of its effects.
-	if why := s.Access.Refused(); why != nil && len(h.out.Buf) == 0 {
-		h.out.Error(ErrorText(why))
-	}
-	count := s.scripting.calls.of(spec)
-	count.calls++
-	if bytes.HasPrefix(h.out.Buf, []byte("-")) {
-		count.failed++
-	}
-	if !spec.hidden(args) {
-		s.show("lua", args)
 	}
 	return h.out.Buf
 }
 
 // refuse is the error of a command that the script may not call; empty for none.
-func (h *scriptHost) refuse(spec *Spec, args [][]byte) string {
+func (h *scriptHost) refuse(spec *command.Spec, args [][]byte) string {
 	switch {
 	case spec == nil:
 		return errUnknownInScript
 	case !spec.Fits(len(args)):
 		return errArityInScript
-	case !spec.inScripts():
+	case !inScripts(spec):
 		return errNotInScript
-	case h.debugged && spec.changesDatabases():
+	case h.debugged && spec.ChangesDatabases():
 		return errNotDebugged
-	case h.readOnly && spec.Flags&WriteFlag != 0:
+	case h.readOnly && spec.Flags&command.WriteFlag != 0:
 		return ErrWriteInRO
-	case h.slots.each && spec.CrossesSlots(args):
-		return errCallCrossSlot
-	case h.slots.all && !h.slots.slot.admits(spec, args):
-		return errScriptCrossSlot
 	}
-	if refusal := h.r.Handler.permit(h.r.Session, spec, args, acl.Script); refusal != "" {
+	if refusal := h.slots.Refusal(spec, args); refusal != "" {
+		return refusal
+	}
+	if refusal := h.r.Handler.Authorize(h.r.Session, spec, args, acl.Script); refusal != "" {
 		return "ERR ACL failure in script: " + refusal
 	}
 	return ""
 }
 
 // inScripts reports whether scripts may call a command. Those that wait elsewhere take what there is.
-func (s *Spec) inScripts() bool {
+func inScripts(s *command.Spec) bool {
 	switch {
-	case len(s.Subcommands) > 0, s.Waits, s.Flags&NoScript != 0 && s.Block == nil:
+	case len(s.Subcommands) > 0, s.Waits, s.Flags&command.NoScript != 0 && s.Block == nil:
 		return false
 	}
-	return s.Since != Kindred || s.OnKeys()
+	return s.Since != command.Kindred || s.OnKeys()
 }
 
 // MayCall reports whether the user may run a command.
 func (h *scriptHost) MayCall(args [][]byte) (may, known bool) {
-	spec := h.r.Handler.public.Find(args)
-	u := h.r.Handler.userOf(h.r.Session)
-	if spec == nil || u == nil {
-		return false, spec != nil
-	}
-	why, _ := u.Check(h.r.Handler.Accounts.Commands.Command(spec.ID), args)
-	return why == acl.Allowed, true
+	spec := h.r.Handler.PublicTable().Find(args)
+	return spec != nil && h.r.Handler.Allows(h.r.Session, spec, args), spec != nil
 }
+
+// Held is about how many bytes the transaction holds for the commands that scripts have called.
+func (h *scriptHost) Held() int { return h.r.Step.Held() }
 
 // scriptLevels are those of redis.log.
 var scriptLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}

@@ -1,10 +1,11 @@
-package command
+package eval
 
 import (
 	"bytes"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -19,54 +20,42 @@ const (
 	shaLength         = 40
 )
 
-func peerScriptSpec() Spec {
-	return Spec{
-		Name: peerScript, Arity: 2, Flags: NoScript | Loading | Stale | Fast | NoAuth | SkipMonitor, Since: Kindred,
-		Category: CatScripting, Group: "scripting", Complexity: "O(1)", Local: showToPeer,
+func peerScriptSpec() command.Spec {
+	return command.Spec{
+		Name: peerScript, Arity: 2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.NoAuth | command.SkipMonitor, Since: command.Kindred,
+		Category: command.CatScripting, Group: "scripting", Complexity: "O(1)", Local: showToPeer,
 		Summary: "A step of EVALSHA at another node: returns a script that this node has cached.",
 	}
 }
 
 // kindred.script sha1
-func showToPeer(r *Request) {
-	if r.Session.RemoteAddr != PeerAddress {
+func showToPeer(r *command.Request) {
+	if r.Session.RemoteAddr != command.PeerAddress {
 		r.Fail("ERR only other nodes may send this command")
 		return
 	}
-	if s := r.Handler.scripts.find(r.Args[1]); s != nil {
+	if s := Of(r.Handler).scripts.find(r.Args[1]); s != nil {
 		r.Reply.BulkString(s.Text)
 		return
 	}
 	r.Reply.Null()
 }
 
-// looksUpScripts reports whether a command only asks about scripts by their hashes.
-func (s *Spec) looksUpScripts() bool {
-	return s.fullName == "script|exists" || s.fullName == "script|show"
-}
-
 // findScript returns the script of a hash, nil when no node has it. Only MayWait may call it.
-func (r *Request) findScript(sha []byte) *script.Script {
-	h := r.Handler
+func findScript(r *command.Request, sha []byte) *script.Script {
+	h := Of(r.Handler)
 	if s := h.scripts.find(sha); s != nil || len(sha) != shaLength || h.Cluster.Sole() {
 		return s
 	}
 	name, user := string(bytes.ToLower(sha)), r.Session.User
-	if r.Step == nil {
-		h.pullScript(name, user)
-	} else {
-		r.Step.answerTo("script "+name, func(*Step) answer {
-			h.pullScript(name, user)
-			return answer{}
-		})
-	}
+	r.AskOnce("script "+name, func() { h.pullScript(name, user) })
 	return h.scripts.find(sha)
 }
 
 // pullScript asks all live nodes for a script at once, and caches the first that has the hash.
-func (h *Handler) pullScript(sha, user string) {
+func (h *Scripts) pullScript(sha, user string) {
 	var ask resp.Writer
-	writeNames(&ask, []string{peerScript, sha})
+	command.WriteStrings(&command.Request{Reply: &ask}, []string{peerScript, sha})
 	status, flushes := h.Cluster.Status(), h.scripts.flushes.Load()
 	replies, asked := make(chan []byte, len(status.Nodes)), 0
 	for i, node := range status.Nodes {
@@ -80,7 +69,7 @@ func (h *Handler) pullScript(sha, user string) {
 		}()
 	}
 	for range asked {
-		text, _, _ := BulkOf(<-replies)
+		text, _, _ := command.BulkOf(<-replies)
 		if text == nil || script.SHA(string(text)) != sha {
 			continue
 		}

@@ -1,4 +1,4 @@
-package command
+package eval
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -139,9 +140,9 @@ func (l *loadedLibraries) take(others []*script.Library) error {
 func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.byName)) }
 
 // addLibraries gives libraries to all nodes, when judge has no objection. With flush the others go in the same step.
-func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
-	if !r.queued && r.Handler.Full() {
-		return nil, replyError(errOutOfMemory)
+func (s *scripts) addLibraries(r *command.Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
+	if !r.Queued() && r.Handler.Full() {
+		return nil, command.ReplyError(command.ErrOutOfMemory)
 	}
 	s.loading.Lock()
 	defer s.loading.Unlock()
@@ -176,17 +177,17 @@ func (s *scripts) addLibraries(r *Request, codes []string, flush bool, judge fun
 }
 
 // FCALL function numkeys [key ...] [arg ...]
-func callFunction(r *Request) {
-	f, ok := r.Handler.scripts.known(&scriptHost{r: r}).function(r.Args[1])
+func callFunction(r *command.Request) {
+	f, ok := Of(r.Handler).scripts.known(&scriptHost{r: r}).function(r.Args[1])
 	if !ok {
 		r.Fail("ERR Function not found")
 		return
 	}
-	keys, args, ok := r.scriptArgs("ERR Bad number of keys provided")
+	keys, args, ok := scriptArgs(r, "ERR Bad number of keys provided")
 	if !ok {
 		return
 	}
-	r.runScript(f.Name, f.library, f.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
+	runScript(r, f.Name, f.library, f.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
 		return run.Function(f.library, f.Name, c, b)
 	})
 }
