@@ -13,6 +13,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -141,7 +142,7 @@ func infoClients(w *infoWriter) {
 	w.field("client_recent_max_input_buffer", s.MaxInput)
 	w.field("client_recent_max_output_buffer", s.MaxOutput)
 	w.field("blocked_clients", s.Blocked)
-	tracked := w.h.Caches.Counts()
+	tracked := connection.Of(w.h).Caches.Counts()
 	w.field("tracking_clients", tracked.Clients)
 	w.field("pubsub_clients", s.Subscribers)
 	w.field("watching_clients", s.Watchers)
@@ -257,7 +258,7 @@ func infoStats(w *infoWriter) {
 	w.field("pubsub_channels", w.h.Cluster.Channels().Topics(subscription.Channel))
 	w.field("pubsub_patterns", w.h.Cluster.Channels().Topics(subscription.Pattern))
 	w.field("pubsubshard_channels", w.h.Cluster.Channels().Topics(subscription.Shard))
-	tracked := w.h.Caches.Counts()
+	tracked := connection.Of(w.h).Caches.Counts()
 	w.field("tracking_total_keys", tracked.Keys)
 	w.field("tracking_total_items", tracked.Items)
 	w.field("tracking_total_prefixes", tracked.Prefixes)

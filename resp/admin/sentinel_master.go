@@ -10,6 +10,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -76,7 +77,7 @@ func PublishSwitches(ctx context.Context, h *command.Handler, news func() <-chan
 func publishSwitch(h *command.Handler, from, to *instance) {
 	for _, name := range h.Settings().MasterNames {
 		// An application's PSUBSCRIBE * does not expect such messages where nobody uses the node as a Sentinel.
-		h.PushHere("+switch-master", usedAsSentinel(h), func(client *frontend.Session) string {
+		connection.Of(h).PushHere("+switch-master", usedAsSentinel(h), func(client *frontend.Session) string {
 			oldHost, oldPort := sentinelAddress(from, client)
 			host, port := sentinelAddress(to, client)
 			if host == oldHost && port == oldPort {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/following"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -47,12 +48,12 @@ func ServerSpecs() []command.Spec {
 		{
 			Name: "wait", Usage: "<numreplicas> <timeout>",
 			Arity: 3, Category: command.CatConnection, Tips: waits, Group: "generic", Since: "3.0.0", Complexity: "O(1)",
-			Summary: "Waits until other nodes have what this one sent them.", MayWait: command.Wait, Waits: true,
+			Summary: "Waits until other nodes have what this one sent them.", MayWait: connection.Wait, Waits: true,
 		},
 		{
 			Name: "waitaof", Usage: "<numlocal> <numreplicas> <timeout>",
 			Arity: 4, Flags: command.NoScript, Category: command.CatConnection, Tips: waits, Group: "generic", Since: "7.2.0",
-			Complexity: "O(1)", Summary: "Waits until what this node acknowledged is on its disk.", MayWait: command.WaitAOF, Waits: true,
+			Complexity: "O(1)", Summary: "Waits until what this node acknowledged is on its disk.", MayWait: connection.WaitAOF, Waits: true,
 		},
 		{
 			Name: "debug", Usage: "<subcommand> [<arg> ...]",
@@ -64,7 +65,7 @@ func ServerSpecs() []command.Spec {
 			Arity: -1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy, Group: "server", Since: "1.0.0",
 			Complexity: "O(N) where N is the number of keys not yet on disk", Summary: "Stops the node.", MayWait: shutdown,
 		},
-		lolwutSpec(), infoSpec(), configSpec(), command.SlowlogSpec(), memorySpec(), latencySpec(), command.ACLSpec(), moduleSpec(),
+		lolwutSpec(), infoSpec(), configSpec(), command.SlowlogSpec(), memorySpec(), latencySpec(), connection.ACLSpec(), moduleSpec(),
 	}
 	return slices.Concat(specs, replicationSpecs(), saveSpecs())
 }

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strings"
+
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
@@ -97,7 +99,22 @@ func (h *Handler) TableFor(s *frontend.Session) *Table {
 	return h.public
 }
 
-// hasDatabase reports whether a client may select a database.
-func (r *Request) hasDatabase(n int64) bool {
+// HasDatabase reports whether a client may select a database.
+func (r *Request) HasDatabase(n int64) bool {
 	return n >= 0 && n < int64(r.Settings().Databases) || n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner
+}
+
+// runsSubscribed reports whether a command is run for a subscriber that speaks RESP2. Such a client cannot tell messages
+// from replies, so it gets only replies that have the form of messages, and those that end this.
+func (s *Spec) runsSubscribed() bool {
+	switch s.Name {
+	case "ping", "quit", "reset":
+		return s.Parent == nil
+	default:
+		return s.Pushes
+	}
+}
+
+func errSubscribed(spec *Spec) string {
+	return "ERR Can't execute '" + strings.ToLower(spec.fullName) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 }

@@ -35,11 +35,11 @@ func (t *Table) Permissions() *acl.Commands {
 func (s *Spec) keysAsked(args [][]byte) acl.Keys {
 	if len(s.KeyFlags) == 1 && s.Name != "sort" && (s.NumKeys == 0 || s.FirstKey == 0) {
 		first, last, step := s.Keys(args)
-		return acl.Keys{First: first, Last: last, Step: step, Access: accessOf(s.keyFlagsAt(0, args))}
+		return acl.Keys{First: first, Last: last, Step: step, Access: accessOf(s.KeyFlagsAt(0, args))}
 	}
 	var keys acl.Keys
 	for n, at := range s.places(args) {
-		keys.More = append(keys.More, acl.Key{At: at, Access: accessOf(s.keyFlagsAt(n, args))})
+		keys.More = append(keys.More, acl.Key{At: at, Access: accessOf(s.KeyFlagsAt(n, args))})
 	}
 	return keys
 }

@@ -1,8 +1,6 @@
 package command
 
-import (
-	"github.com/kindredkv/kindred/internal/redisint"
-)
+import "github.com/kindredkv/kindred/internal/redisint"
 
 // EqualFold reports whether an argument is the ASCII word, which is given in lower case.
 func EqualFold(arg []byte, word string) bool {
@@ -19,19 +17,6 @@ func EqualFold(arg []byte, word string) bool {
 
 // ParseInt reads an integer argument.
 func ParseInt(b []byte) (int64, bool) { return redisint.Parse(b) }
-
-// onOff reads ON or OFF. When it is neither the error is the reply.
-func onOff(r *Request, i int) (on, ok bool) {
-	switch {
-	case r.Is(i, "on"):
-		return true, true
-	case r.Is(i, "off"):
-		return false, true
-	default:
-		r.Fail(ErrSyntax)
-		return false, false
-	}
-}
 
 func Texts(args [][]byte) []string {
 	out := make([]string, len(args))

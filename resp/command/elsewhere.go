@@ -155,7 +155,7 @@ func behalfSpec() Spec {
 // kindred.behalf manner [key version ...]
 func actOnBehalf(r *Request) {
 	s, manner, keys := r.Session, r.Args[1], r.Args[2:]
-	if s.RemoteAddr != PeerAddress || len(manner) != 5 || len(keys)%2 != 0 || !r.hasDatabase(int64(manner[1])) {
+	if s.RemoteAddr != PeerAddress || len(manner) != 5 || len(keys)%2 != 0 || !r.HasDatabase(int64(manner[1])) {
 		r.Fail(errNotBehalf)
 		s.Close = true
 		return

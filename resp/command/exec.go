@@ -110,7 +110,7 @@ func (e *execution) add(args [][]byte, amid bool) {
 		}
 		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
 	case amid && spec.mayRunAhead() && !e.failed:
-		r.runHere()
+		r.RunHere()
 		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
 	default:
 		e.between(r)
@@ -149,7 +149,7 @@ func (e *execution) between(r *Request) {
 	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
 	r.Databases = r.Handler.Cluster.Databases() // the step may have swapped them
 	mark := len(e.out.Buf)
-	r.runHere()
+	r.RunHere()
 	e.admission.committed = true
 	e.admission.granted = e.admission.granted || r.spec.Flags&WriteFlag != 0
 	r.Handler.show(r.Session, r.spec, r.Args)
@@ -158,8 +158,8 @@ func (e *execution) between(r *Request) {
 	}
 }
 
-// runHere runs a command on no keys, for a request that may wait.
-func (r *Request) runHere() {
+// RunHere runs a command on no keys, for a request that may wait.
+func (r *Request) RunHere() {
 	switch spec := r.spec; {
 	case spec.Local != nil:
 		spec.Local(r)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"time"
 
 	"github.com/kindredkv/kindred/resp/following"
 )
@@ -21,3 +22,16 @@ type Follower interface {
 
 // Wrote reports whether clients have sent commands that may change keys since it was asked last.
 func (h *Handler) Wrote() bool { return h.wrote.Load() && h.wrote.Swap(false) }
+
+// drainTimeout bounds how long CLIENT PAUSE waits for the writes that began before it.
+const drainTimeout = 200 * time.Millisecond
+
+// DrainWrites waits for the writes that are in flight, so that the data stands still when CLIENT PAUSE has answered.
+func (h *Handler) DrainWrites() {
+	for range drainTimeout / time.Millisecond {
+		if !h.wrote.Load() || h.Cluster.Quiet() {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+}

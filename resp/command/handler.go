@@ -24,12 +24,12 @@ type Handler struct {
 	slowlog  slowlog
 	Waiting  waiting
 	Accounts accounts
-	Caches   caches
-	monitors monitors
 	Hot      usage.Hot // the keys of commands that this node coordinates
 	Saves    Saves
 	// ScriptCache is set by package eval before the first command.
 	ScriptCache ScriptCache
+	// Tracker is set by package connection before the first command.
+	Tracker Tracker
 
 	changing atomic.Pointer[frontend.Session] // that which changes users
 	loading  atomic.Bool                      // the keys are not all here yet
@@ -44,7 +44,7 @@ var _ cluster.Runner = (*Handler)(nil)
 // New returns a handler of its parts. Since cluster and handler need each other, Cluster and Clients may be set later,
 // before the first command.
 func New(o Options) *Handler {
-	h := &Handler{Options: o, table: o.Table, Caches: caches{own: newAuthors()}}
+	h := &Handler{Options: o, table: o.Table}
 	h.public = h.table.public(o.Renames)
 	h.Accounts.init(h.table)
 	h.Share(metadata.Alone())
@@ -82,14 +82,22 @@ func (h *Handler) Opened(s *frontend.Session) {
 	s.Authenticated = h.Open()
 }
 
-// Closed is the end of a session. All that is kept of one between batches is what it is to be told of.
-func (h *Handler) Closed(s *frontend.Session) {
-	h.unsubscribeAll(s)
-	h.endTracking(s)
-	h.endMonitor(s)
-	if h.Replicas != nil {
-		h.Replicas.Closed(s)
+// Tracker is told what clients read that have turned CLIENT TRACKING on. *connection.Sessions implements it.
+type Tracker interface {
+	// ReadsWithin notes the keys of a command that runs as part of another, or again after it has waited.
+	ReadsWithin(s *frontend.Session, spec *Spec, args [][]byte)
+	// ReadAfterWait follows a read that ended a wait.
+	ReadAfterWait(s *frontend.Session, spec *Spec, args [][]byte)
+	// AuthorOf is the id that the client's changes carry; 0 when nobody needs to know.
+	AuthorOf(s *frontend.Session) uint64
+}
+
+// Author is Tracker.AuthorOf for any client.
+func (h *Handler) Author(s *frontend.Session) uint64 {
+	if s.Tracker == nil {
+		return 0
 	}
+	return h.Tracker.AuthorOf(s)
 }
 
 // longestReply bounds the replies to MGET and HMGET, which are made in memory: a command may name one large value a million times.

@@ -52,11 +52,3 @@ func mark(c *Call) {
 	kind.Set(e, append([]byte{}, c.Args[2]...), false)
 	c.Reply.SimpleString("OK")
 }
-
-// Places are the positions of all keys in a command; nil when it has none, or a wrong number of them.
-func (s *Spec) Places(args [][]byte) []int {
-	if !s.ArityOK(len(args)) {
-		return nil
-	}
-	return s.places(args)
-}

@@ -4,90 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-const (
-	errMonitors       = "ERR a client that has sent MONITOR can't use keys, scripts or PUBLISH. RESET ends MONITOR."
-	errMonitorInMulti = "ERR MONITOR isn't allowed for DENY BLOCKING client"
-)
-
-// monitors are the clients of this node that have sent MONITOR. The commands that they are told of come from package monitor, which knows those of all nodes.
-type monitors struct {
-	mu  sync.RWMutex // guards all. It is held while lines are pushed.
-	all []*frontend.Session
-}
-
-func MonitorSpec() Spec {
-	return Spec{
-		Name: "monitor", Arity: 1, Flags: Admin | NoScript | Loading | Stale, Group: "server", Since: "1.0.0",
-		Summary: "Shows the commands that the nodes run, as they run them.", Quick: monitorNow, MayWait: monitorSoon,
-	}
-}
-
-// monitorNow begins MONITOR, and replies unless other nodes have yet to tell of their commands.
-func monitorNow(r *Request) bool {
-	s := r.Session
-	switch {
-	case r.queued:
-		r.Fail(errMonitorInMulti)
-		return true
-	case s.Monitor:
-		return true // which has no reply in Redis either
-	}
-	r.Handler.monitors.change(r.Handler, func(all []*frontend.Session) []*frontend.Session { return append(all, s) })
-	s.Monitors(true)
-	if !r.Handler.Cluster.Monitor().Settled(nil) {
-		return false
-	}
-	r.OK()
-	return true
-}
-
-// monitorSoon waits for that.
-func monitorSoon(r *Request) {
-	settled := make(chan struct{})
-	if !r.Handler.Cluster.Monitor().Settled(func() { close(settled) }) {
-		<-settled
-	}
-	r.OK()
-}
-
-// endMonitor ends what MONITOR has begun.
-func (h *Handler) endMonitor(s *frontend.Session) {
-	if !s.Monitor {
-		return
-	}
-	h.monitors.change(h, func(all []*frontend.Session) []*frontend.Session {
-		return slices.DeleteFunc(all, func(other *frontend.Session) bool { return other == s })
-	})
-	s.Monitors(false)
-}
-
-// change changes which clients monitor. Clients of the port that is one big Redis see the commands of all nodes, those of the other port the commands of this one.
-func (m *monitors) change(h *Handler, how func([]*frontend.Session) []*frontend.Session) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.all = how(m.all)
-	h.Cluster.Monitor().Follow(len(m.all) > 0, slices.ContainsFunc(m.all, seesAll))
-}
-
-func seesAll(s *frontend.Session) bool { return s.Persona == frontend.Single }
-
-// Monitored gives lines to the clients that monitor. here says that they are of commands of this node.
-func (h *Handler) Monitored(lines []byte, here bool) {
-	h.Clients.BeginPushes()
-	defer h.Clients.EndPushes()
-	h.monitors.mu.RLock()
-	defer h.monitors.mu.RUnlock()
-	for _, s := range h.monitors.all {
-		if here || seesAll(s) {
-			s.Push(lines)
-		}
-	}
-}
+const errMonitors = "ERR a client that has sent MONITOR can't use keys, scripts or PUBLISH. RESET ends MONITOR."
 
 // barredFromMonitor reports whether a client that monitors may not use a command.
 func (s *Spec) barredFromMonitor() bool {

@@ -20,6 +20,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/engine/usage"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/script"
 )
 
 // Cluster is what commands ask of the cluster. *cluster.Node implements it.
@@ -278,3 +279,9 @@ type Dumps interface {
 	// Write has write make a file. It takes the place of the earlier one when there is no error.
 	Write(write func(io.Writer) error) error
 }
+
+// RedisVersion is the version of Redis that clients take the server for.
+const RedisVersion = script.Version
+
+// Kindred is the version that the Since of Kindred's own commands names.
+const Kindred = "0.1.0"

@@ -64,7 +64,7 @@ func (h *Handler) AwaitReplicas(ctx context.Context, pause time.Duration) (behin
 		resume = h.Clients.Unpause
 	}
 	h.Clients.Pause(frontend.PauseWrites, pause)
-	h.drainWrites()
+	h.DrainWrites()
 	for progress := h.Replicas.Barrier(); ; {
 		p := progress()
 		if p.Acked == p.Online || ctx.Err() != nil {

@@ -31,7 +31,7 @@ type Request struct {
 	spec       *Spec
 	Databases  *metadata.Databases
 	waited     bool  // by Await
-	rest       any   // what Quick has left to MayWait
+	Pending    any   // what Quick has left to MayWait
 	copied     int   // bytes of the copy of the batch, for Await
 	innerBytes int   // of the replies that Execute has got in a step
 	Step       *Step // what the command is part of; nil in most
@@ -56,6 +56,12 @@ func (r *Request) RunMayWait(copied int) (waited bool) {
 
 // Queued reports whether EXEC runs the command.
 func (r *Request) Queued() bool { return r.queued }
+
+// Copied is what RunMayWait was given.
+func (r *Request) Copied() int { return r.copied }
+
+// NoteRunning has CLIENT LIST show the command as the connection's latest.
+func (r *Request) NoteRunning() { r.Session.Ran(&r.spec.fullName) }
 
 // Shown reports whether MONITOR has shown the command already.
 func (r *Request) Shown() bool { return r.shown }

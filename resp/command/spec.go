@@ -151,8 +151,8 @@ func (s *Spec) Fits(n int) bool {
 	return n >= -s.Arity
 }
 
-// keywordFrom is the first place where Keyword may stand: behind it there are a key and its argument at least.
-func (s *Spec) keywordFrom() int { return -s.Arity - 3 }
+// KeywordFrom is the first place where Keyword may stand: behind it there are a key and its argument at least.
+func (s *Spec) KeywordFrom() int { return -s.Arity - 3 }
 
 // ModeFor is the mode of a keyed command.
 func (s *Spec) ModeFor(args [][]byte) cluster.Mode {
@@ -203,7 +203,7 @@ func (s *Spec) numbered(args [][]byte) (first, last int) {
 
 // behindKeyword are the first and the last of the keys that stand behind a word, before as many other arguments.
 func (s *Spec) behindKeyword(args [][]byte) (first, last int) {
-	for i := s.keywordFrom(); i < len(args); i++ {
+	for i := s.KeywordFrom(); i < len(args); i++ {
 		if EqualFold(args[i], s.Keyword) {
 			if n := (len(args) - i - 1) / 2; n > 0 {
 				return i + 1, i + n
@@ -248,8 +248,8 @@ const (
 	AllowBusy                         // also while a script runs
 )
 
-// flagNames are the names of the flags, by bit.
-var flagNames = [...]string{
+// FlagNames are the names of the flags, by bit.
+var FlagNames = [...]string{
 	"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale", "skip_monitor",
 	"skip_slowlog", "asking", "fast", "no_auth", "no_mandatory_keys", "no_async_loading", "no_multi", "movablekeys",
 	"allow_busy",
@@ -326,7 +326,7 @@ const (
 	KeyVariableFlags                      // depends on the arguments
 )
 
-// keyFlagNames are the names of the key flags, by bit.
-var keyFlagNames = [...]string{
+// KeyFlagNames are the names of the key flags, by bit.
+var KeyFlagNames = [...]string{
 	"RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key", "incomplete", "variable_flags",
 }

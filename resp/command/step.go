@@ -56,7 +56,7 @@ type Step struct {
 // Do runs a command and appends its reply.
 func (s *Step) Do(w *resp.Writer, spec *Spec, args [][]byte) {
 	if s.session.Tracker != nil {
-		s.h.readsWithin(s.session, spec, args)
+		s.h.Tracker.ReadsWithin(s.session, spec, args)
 	}
 	switch {
 	case !spec.ArityOK(len(args)):
@@ -113,7 +113,7 @@ func (s *Step) call(w *resp.Writer, spec *Spec, args [][]byte) bool {
 // publish has a message published when the step has taken effect. The reply is about how many clients will get it.
 func (s *Step) publish(w *resp.Writer, spec *Spec, args [][]byte) {
 	channels := s.h.Cluster.Channels()
-	m := (&Request{Args: CopyOf(args), spec: spec}).message()
+	m := spec.Message(CopyOf(args))
 	w.Int(channels.Receivers(m))
 	s.footprint.other += sizeOfCopy(args)
 	s.after = append(s.after, func() { channels.Publish(m, nil) })

@@ -139,7 +139,7 @@ func (a *awaiting) attempt(try func() bool, first bool) bool {
 	r := a.r
 	r.Databases = r.Handler.Cluster.Databases()
 	if r.Session.Tracker != nil {
-		r.Handler.readsWithin(r.Session, r.spec, r.Args)
+		r.Handler.Tracker.ReadsWithin(r.Session, r.spec, r.Args)
 	}
 	if first || !r.Handler.IsPaused(r.spec) {
 		a.replied = try()
@@ -242,7 +242,7 @@ func (a *awaiting) finish(left bool) {
 		}
 		a.r.EndWait()
 		if s.Tracker != nil {
-			a.h.readBehind(s, a.r.spec, a.r.Args)
+			a.h.Tracker.ReadAfterWait(s, a.r.spec, a.r.Args)
 		}
 	}
 	a.mu.Lock()
@@ -267,5 +267,20 @@ type trial struct {
 func (t *trial) ended() {
 	if t.open.Add(-1) == 0 {
 		t.done()
+	}
+}
+
+// WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as waiting.
+const WaitRetry = 100 * time.Millisecond
+
+// Sleep waits, and reports false when ctx ended first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }

@@ -35,7 +35,7 @@ func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	}
 	p.h.Accept(p.s, spec, args)
 	if p.s.Tracker != nil {
-		p.h.TrackReads(p.s, spec, args)
+		p.owner.TrackReads(p.s, spec, args)
 	}
 	switch {
 	case p.s.Multi && !spec.RunsInMulti():

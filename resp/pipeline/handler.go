@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
@@ -14,6 +15,7 @@ import (
 type Handler struct {
 	*command.Handler
 	*eval.Scripts
+	*connection.Sessions
 
 	budget    *budget      // of large batches
 	unread    atomic.Int64 // bytes of replies that pipelines wait for clients to take
@@ -25,7 +27,7 @@ var _ frontend.Handler = (*Handler)(nil)
 // New returns a handler of its parts, as command.New does.
 func New(o command.Options) *Handler {
 	h := &Handler{Handler: command.New(o), budget: newBudget(largeAtOnce)}
-	h.Scripts = eval.New(h.Handler)
+	h.Scripts, h.Sessions = eval.New(h.Handler), connection.New(h.Handler)
 	h.pipelines.New = func() any { return newPipeline(h) }
 	return h
 }
@@ -38,8 +40,10 @@ func (h *Handler) Share(r *metadata.Register) {
 
 // Closed is the end of a session.
 func (h *Handler) Closed(s *frontend.Session) {
-	s.EndDebugging()
-	h.Handler.Closed(s)
+	h.EndSession(s)
+	if h.Replicas != nil {
+		h.Replicas.Closed(s)
+	}
 }
 
 // largeBatch is from how many bytes on a batch is served on a goroutine of its own: they are copied, to the store and to other

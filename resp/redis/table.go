@@ -5,6 +5,7 @@ import (
 
 	"github.com/kindredkv/kindred/resp/admin"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/data"
 	"github.com/kindredkv/kindred/resp/eval"
 )
@@ -15,9 +16,9 @@ func Table() *command.Table { return command.NewTable(families()) }
 // families are the rows of the table, a family of commands at a time.
 func families() []command.Spec {
 	return data.WithWatchRules(data.WithEvents(slices.Concat(
-		command.ConnectionSpecs(), command.TransactionSpecs(), eval.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
+		connection.ConnectionSpecs(), command.TransactionSpecs(), eval.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
 		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(), data.ZsetSpecs(), data.GeoSpecs(),
-		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), command.PubsubSpecs(), []command.Spec{command.MonitorSpec()}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
+		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), connection.PubsubSpecs(), []command.Spec{connection.MonitorSpec()}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
 		data.Redis8StreamSpecs(),
 	)))
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kindredkv/kindred/internal/testkit"
-	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/connection"
 )
 
 // Each syntax is read to its end, and takes as many words as the command does.
@@ -17,7 +17,7 @@ func TestUsagesFitArity(t *testing.T) {
 		if strings.HasPrefix(s.Name, "kindred.") || len(s.Subcommands) > 0 {
 			continue
 		}
-		n, left := command.LeastArguments(s.Usage)
+		n, left := connection.LeastArguments(s.Usage)
 		if len(left) > 0 {
 			t.Errorf("%s: %s: %q is left over", s.FullName(), s.Usage, left)
 		}

@@ -1,4 +1,4 @@
-package command
+package connection
 
 import (
 	"context"
@@ -7,19 +7,17 @@ import (
 	"time"
 
 	"github.com/kindredkv/kindred/cluster/feed"
+	"github.com/kindredkv/kindred/resp/command"
 )
-
-// WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as waiting.
-const WaitRetry = 100 * time.Millisecond
 
 // Wait numreplicas timeout answers how many other nodes have all that this node sent them before, plus the Redis
 // replicas that have all acknowledged writes. A write that was acknowledged is known to W nodes without it.
-func Wait(r *Request) {
+func Wait(r *command.Request) {
 	want, ok := r.Int(1)
 	if !ok {
 		return
 	}
-	c, ok := r.confirm(2)
+	c, ok := confirm(r, 2)
 	if !ok {
 		return
 	}
@@ -35,7 +33,7 @@ func Wait(r *Request) {
 }
 
 // barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
-func (h *Handler) barrier() func() feed.Progress {
+func barrier(h *command.Handler) func() feed.Progress {
 	if h.Replicas == nil {
 		return func() feed.Progress { return feed.Progress{} }
 	}
@@ -44,7 +42,7 @@ func (h *Handler) barrier() func() feed.Progress {
 
 // replicas waits until so many nodes and Redis replicas have confirmed, or the time is up, and counts them.
 func (c *confirming) replicas(want int) (int, error) {
-	progress := c.r.Handler.barrier()
+	progress := barrier(c.r.Handler)
 	if want <= 0 || c.inTransaction() {
 		return c.census(progress)
 	}
@@ -59,7 +57,7 @@ func (c *confirming) replicas(want int) (int, error) {
 		nodes = max(nodes, got)
 		if err == nil && nodes+p.Acked < want {
 			c.hold()
-			Sleep(ctx, WaitRetry)
+			command.Sleep(ctx, command.WaitRetry)
 		}
 		cancel()
 		if err != nil {
@@ -69,7 +67,7 @@ func (c *confirming) replicas(want int) (int, error) {
 }
 
 // inTransaction reports whether the command is part of a transaction or script, where it waits for no replica.
-func (c *confirming) inTransaction() bool { return c.r.queued || c.r.InStep() }
+func (c *confirming) inTransaction() bool { return c.r.Queued() || c.r.InStep() }
 
 // attempt returns a context that also ends when changed is closed, and when it is time to count the client as waiting.
 func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {
@@ -88,7 +86,7 @@ func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.
 
 // census answers a client that does not wait: it counts those who confirm within WaitRetry.
 func (c *confirming) census(progress func() feed.Progress) (int, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, WaitRetry)
+	ctx, cancel := context.WithTimeout(c.ctx, command.WaitRetry)
 	defer cancel()
 	nodes, err := c.r.Handler.Cluster.WaitReplicas(ctx, math.MaxInt32)
 	p := progress()
@@ -103,12 +101,12 @@ func (c *confirming) census(progress func() feed.Progress) (int, error) {
 
 // WaitAOF numlocal numreplicas timeout answers whether this node's disk has all that it acknowledged, and how many
 // Redis replicas have all acknowledged writes in their append-only files. Other nodes' disks cannot be waited for.
-func WaitAOF(r *Request) {
-	want, ok := r.replicasOfWaitAOF()
+func WaitAOF(r *command.Request) {
+	want, ok := replicasOfWaitAOF(r)
 	if !ok {
 		return
 	}
-	c, ok := r.confirm(3)
+	c, ok := confirm(r, 3)
 	if !ok {
 		return
 	}
@@ -128,7 +126,7 @@ func WaitAOF(r *Request) {
 // disks waits until this node's disk, if it has one, and so many Redis replicas have synced, or the time is up.
 func (c *confirming) disks(want int64) (local, replicas int, err error) {
 	h := c.r.Handler
-	progress := h.barrier()
+	progress := barrier(h)
 	if c.inTransaction() {
 		want = 0
 	}
@@ -155,7 +153,7 @@ func (c *confirming) disks(want int64) (local, replicas int, err error) {
 }
 
 // replicasOfWaitAOF checks the first arguments of WAITAOF. When they are wrong the error is the reply.
-func (r *Request) replicasOfWaitAOF() (replicas int64, ok bool) {
+func replicasOfWaitAOF(r *command.Request) (replicas int64, ok bool) {
 	local, ok := r.Int(1)
 	switch {
 	case !ok:
@@ -168,7 +166,7 @@ func (r *Request) replicasOfWaitAOF() (replicas int64, ok bool) {
 	switch {
 	case !ok:
 	case replicas < 0:
-		r.Fail(ErrPositive)
+		r.Fail(command.ErrPositive)
 	case replicas > 0 && r.Handler.Replicas == nil:
 		r.Fail("ERR WAITAOF is about the disk of this node only, numreplicas must be 0")
 	case local > 0 && r.Handler.Store().InMemory:
@@ -181,20 +179,20 @@ func (r *Request) replicasOfWaitAOF() (replicas int64, ok bool) {
 
 // confirming is a client that waits until something is confirmed, on its goroutine: by WAIT or WAITAOF.
 type confirming struct {
-	r      *Request
+	r      *command.Request
 	ctx    context.Context // ends when the client is to wait no longer
 	cancel context.CancelFunc
 	bound  bool // there is a timeout
 	holds  bool // it counts as waiting
 
 	mu     sync.Mutex // guards ending
-	ending WaitEnd
+	ending command.WaitEnd
 }
 
 // confirm reads argument i as milliseconds, 0 meaning no end. When it is none the error is the reply.
-func (r *Request) confirm(i int) (c *confirming, ok bool) {
+func confirm(r *command.Request, i int) (c *confirming, ok bool) {
 	c = &confirming{r: r}
-	ms, ok := ParseInt(r.Args[i])
+	ms, ok := command.ParseInt(r.Args[i])
 	switch {
 	case !ok:
 		r.Fail("ERR timeout is not an integer or out of range")
@@ -217,7 +215,7 @@ func (c *confirming) hold() {
 		return
 	}
 	c.holds = true
-	c.r.BeginWait(c, c.r.copied)
+	c.r.BeginWait(c, c.r.Copied())
 }
 
 // soon is when the client is to count as waiting; nil when it does.
@@ -225,10 +223,10 @@ func (c *confirming) soon() <-chan time.Time {
 	if c.holds {
 		return nil
 	}
-	return time.After(WaitRetry)
+	return time.After(command.WaitRetry)
 }
 
-func (c *confirming) End(why WaitEnd) {
+func (c *confirming) End(why command.WaitEnd) {
 	c.mu.Lock()
 	c.ending = why
 	c.mu.Unlock()
@@ -252,22 +250,10 @@ func (c *confirming) ended() bool {
 	switch {
 	case c.holds && c.r.Ctx.Err() != nil:
 		c.r.Session.Close = true
-	case c.ending == EndedByUnblock:
-		c.r.Fail(ErrUnblocked)
+	case c.ending == command.EndedByUnblock:
+		c.r.Fail(command.ErrUnblocked)
 	default:
 		return false
 	}
 	return true
-}
-
-// Sleep waits, and reports false when ctx ended first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

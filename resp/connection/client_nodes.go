@@ -1,11 +1,13 @@
-package command
+package connection
 
 import (
 	"context"
 	"errors"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -16,7 +18,7 @@ import (
 var errNodeRequest = errors.New("malformed request about clients")
 
 // askOthers has the other nodes run a command, unless the request is about this node alone.
-func (r *Request) askOthers(args [][]byte) []cluster.Answer {
+func askOthers(r *command.Request, args [][]byte) []cluster.Answer {
 	if r.OnClusterPort() {
 		return nil
 	}
@@ -29,30 +31,31 @@ func (r *Request) askOthers(args [][]byte) []cluster.Answer {
 }
 
 // sumOthers has the other nodes run a command, and adds up their integer replies.
-func (r *Request) sumOthers(args [][]byte) (sum int) {
-	for _, answer := range r.askOthers(args) {
-		n, _, _ := Header(answer.Reply) // 0 for an error
+func sumOthers(r *command.Request, args [][]byte) (sum int) {
+	for _, answer := range askOthers(r, args) {
+		n, _, _ := command.Header(answer.Reply) // 0 for an error
 		sum += n
 	}
 	return sum
 }
 
 // ServeNode runs the commands that another node has sent by cluster.Node.AskNode, and returns their replies.
-func (h *Handler) ServeNode(request []byte) ([]byte, error) {
-	s := &frontend.Session{Persona: frontend.Cluster, RemoteAddr: PeerAddress, Out: resp.Writer{Proto: 2}}
+func (h *Sessions) ServeNode(request []byte) ([]byte, error) {
+	s := &frontend.Session{Persona: frontend.Cluster, RemoteAddr: command.PeerAddress, Out: resp.Writer{Proto: 2}}
 	for len(request) > 0 {
 		args, rest, ok := cutCommand(request)
 		if !ok {
 			return nil, errNodeRequest
 		}
 		request = rest
-		r := &Request{Ctx: context.Background(), Handler: h, Session: s, Args: args, Reply: &s.Out}
-		r.spec = h.table.Find(args)
+		one := h.NewRequest(s, h.Table().Find(args), args, quorum.Choice{})
+		r := &one
+		r.Ctx = context.Background()
 		switch {
 		case string(args[0]) == relayed && len(args) >= 2:
 			deliverRelayed(r)
-		case r.spec != nil && r.spec.administersClients() && r.spec.ArityOK(len(args)):
-			r.runHere()
+		case r.Spec() != nil && administersClients(r.Spec()) && r.Spec().ArityOK(len(args)):
+			r.RunHere()
 		default:
 			return nil, errNodeRequest
 		}
@@ -60,18 +63,18 @@ func (h *Handler) ServeNode(request []byte) ([]byte, error) {
 	return s.Out.Buf, nil
 }
 
-func (s *Spec) administersClients() bool {
-	return s.Parent != nil && s.Parent.Name == "client" && s.Flags&Admin != 0
+func administersClients(s *command.Spec) bool {
+	return s.Parent != nil && s.Parent.Name == "client" && s.Flags&command.Admin != 0
 }
 
 // cutCommand decodes the first of some arrays of bulk strings.
 func cutCommand(b []byte) (args [][]byte, rest []byte, ok bool) {
-	count, rest, ok := Header(b)
+	count, rest, ok := command.Header(b)
 	if !ok || b[0] != '*' || count < 1 {
 		return nil, nil, false
 	}
 	for range count {
-		size, body, ok := Header(rest)
+		size, body, ok := command.Header(rest)
 		if !ok || rest[0] != '$' || size < 0 || size > len(body)-2 {
 			return nil, nil, false
 		}

@@ -1,4 +1,4 @@
-package command
+package connection
 
 import (
 	"math/bits"
@@ -6,74 +6,75 @@ import (
 
 	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // commandSpecs are COMMAND and its subcommands: what the table tells of itself.
-func commandSpecs() []Spec {
-	const flags = Loading | Stale
-	sub := func(s Spec) Spec {
-		s.Flags, s.Category, s.Group = flags, CatConnection, "server"
+func commandSpecs() []command.Spec {
+	const flags = command.Loading | command.Stale
+	sub := func(s command.Spec) command.Spec {
+		s.Flags, s.Category, s.Group = flags, command.CatConnection, "server"
 		return s
 	}
 	unordered := []string{"nondeterministic_output_order"}
-	return []Spec{{
-		Name: "command", Arity: -1, Flags: flags, Category: CatConnection, Tips: unordered, Group: "server", Since: "2.8.13",
+	return []command.Spec{{
+		Name: "command", Arity: -1, Flags: flags, Category: command.CatConnection, Tips: unordered, Group: "server", Since: "2.8.13",
 		Complexity: "O(N) where N is the number of commands", Summary: "Describes all commands.", Local: commandAll,
-		Subcommands: []Spec{
-			sub(Spec{
+		Subcommands: []command.Spec{
+			sub(command.Spec{
 				Name: "count", Arity: 2, Since: "2.8.13", Complexity: "O(1)",
 				Summary: "Returns the number of commands.", Local: commandCount,
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "docs", Arity: -2, Tips: unordered, Since: "7.0.0", Usage: "[<command> ...]",
 				Complexity: "O(N) where N is the number of commands to look up",
 				Summary:    "Returns documentation of some or all commands.", Local: commandDocs,
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "getkeys", Arity: -3, Since: "2.8.13", Usage: "<command> [<arg> ...]",
 				Complexity: "O(N) where N is the number of arguments to the command",
 				Summary:    "Returns the keys among the arguments of a command.", Local: commandGetKeys,
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "getkeysandflags", Arity: -3, Since: "7.0.0", Usage: "<command> [<arg> ...]",
 				Complexity: "O(N) where N is the number of arguments to the command",
 				Summary:    "Returns the keys among the arguments of a command, and what it does to them.", Local: commandGetKeysAndFlags,
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "info", Arity: -2, Tips: unordered, Since: "2.8.13", Usage: "[<command> ...]",
 				Complexity: "O(N) where N is the number of commands to look up",
 				Summary:    "Describes some or all commands.", Local: commandInfo,
 			}),
-			sub(Spec{
+			sub(command.Spec{
 				Name: "list", Arity: -2, Tips: unordered, Since: "7.0.0",
 				Usage:      "[FILTERBY (MODULE <module> | ACLCAT <category> | PATTERN <pattern>)]",
 				Complexity: "O(N) where N is the number of commands",
 				Summary:    "Returns the names of commands.", Local: commandList,
 			}),
-			HelpSpec("5.0.0", "server", CatConnection),
+			command.HelpSpec("5.0.0", "server", command.CatConnection),
 		},
 	}}
 }
 
-func commandAll(r *Request) {
-	t := r.Handler.public
+func commandAll(r *command.Request) {
+	t := r.Handler.PublicTable()
 	r.Reply.Array(len(t.Specs))
 	for i := range t.Specs {
 		writeSpec(r.Reply, &t.Specs[i])
 	}
 }
 
-func commandCount(r *Request) { r.Reply.Int(int64(len(r.Handler.public.Specs))) }
+func commandCount(r *command.Request) { r.Reply.Int(int64(len(r.Handler.PublicTable().Specs))) }
 
 // COMMAND INFO [name ...]
-func commandInfo(r *Request) {
+func commandInfo(r *command.Request) {
 	if len(r.Args) == 2 {
 		commandAll(r)
 		return
 	}
 	r.Reply.Array(len(r.Args) - 2)
 	for _, name := range r.Args[2:] {
-		if s, ok := r.Handler.public.Lookup(string(name)); ok {
+		if s, ok := r.Handler.PublicTable().Lookup(string(name)); ok {
 			writeSpec(r.Reply, s)
 		} else {
 			r.Reply.Null()
@@ -82,15 +83,15 @@ func commandInfo(r *Request) {
 }
 
 // writeSpec describes a row as COMMAND INFO does.
-func writeSpec(w *resp.Writer, s *Spec) {
+func writeSpec(w *resp.Writer, s *command.Spec) {
 	w.Array(10)
-	w.BulkString(s.fullName)
+	w.BulkString(s.FullName())
 	w.Int(int64(s.Arity))
-	writeFlags(w, uint32(s.Flags), flagNames[:], "")
+	writeFlags(w, uint32(s.Flags), command.FlagNames[:], "")
 	w.Int(int64(s.FirstKey))
 	w.Int(int64(s.LastKey))
 	w.Int(int64(min(s.FirstKey, 1) * s.Step)) // 0 without a first key
-	writeFlags(w, uint32(s.Category), CategoryNames[:], "@")
+	writeFlags(w, uint32(s.Category), command.CategoryNames[:], "@")
 	w.Set(len(s.Tips))
 	for _, tip := range s.Tips {
 		w.BulkString(tip)
@@ -113,7 +114,7 @@ func writeFlags(w *resp.Writer, set uint32, names []string, prefix string) {
 
 // writeKeySpecs describes the key positions: one range when all keys are used alike, else each on its own, the last up to
 // the last key.
-func writeKeySpecs(w *resp.Writer, s *Spec) {
+func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 	w.Set(len(s.KeyFlags))
 	for i, flags := range s.KeyFlags {
 		last := 0
@@ -124,7 +125,7 @@ func writeKeySpecs(w *resp.Writer, s *Spec) {
 		}
 		w.Map(3)
 		w.BulkString("flags")
-		writeFlags(w, uint32(flags), keyFlagNames[:], "")
+		writeFlags(w, uint32(flags), command.KeyFlagNames[:], "")
 		w.BulkString("begin_search")
 		w.Map(2)
 		w.BulkString("type")
@@ -137,7 +138,7 @@ func writeKeySpecs(w *resp.Writer, s *Spec) {
 		case stored:
 			writeKeySpec(w, "keyword", "keyword", storeWords[i-1], "startfrom", s.StoreFrom)
 		case s.Keyword != "":
-			writeKeySpec(w, "keyword", "keyword", strings.ToUpper(s.Keyword), "startfrom", s.keywordFrom())
+			writeKeySpec(w, "keyword", "keyword", strings.ToUpper(s.Keyword), "startfrom", s.KeywordFrom())
 		case numbered:
 			writeKeySpec(w, "index", "index", s.NumKeys)
 		default:
@@ -180,9 +181,9 @@ func writeKeySpec(w *resp.Writer, kind string, pairs ...any) {
 }
 
 // COMMAND DOCS [name ...]
-func commandDocs(r *Request) {
-	t := r.Handler.public
-	var found []*Spec
+func commandDocs(r *command.Request) {
+	t := r.Handler.PublicTable()
+	var found []*command.Spec
 	if len(r.Args) == 2 {
 		for i := range t.Specs {
 			found = append(found, &t.Specs[i])
@@ -200,7 +201,7 @@ func commandDocs(r *Request) {
 }
 
 // writeDocs writes the name and the documentation of a row.
-func writeDocs(w *resp.Writer, s *Spec) {
+func writeDocs(w *resp.Writer, s *command.Spec) {
 	fields := [][2]string{
 		{"summary", s.Summary}, {"since", s.Since}, {"group", s.Group}, {"complexity", s.Complexity},
 		{"deprecated_since", s.DeprecatedSince}, {"replaced_by", s.Deprecated},
@@ -221,7 +222,7 @@ func writeDocs(w *resp.Writer, s *Spec) {
 	if len(arguments) > 0 {
 		count++
 	}
-	w.BulkString(s.fullName)
+	w.BulkString(s.FullName())
 	w.Map(count)
 	for _, f := range fields {
 		if f[1] != "" {
@@ -249,9 +250,9 @@ func writeDocs(w *resp.Writer, s *Spec) {
 
 // keyedBy finds the row and the keys' positions of the command that COMMAND GETKEYS is asked about. Where there are none the
 // reply is an error, or no keys if the command may do without.
-func keyedBy(r *Request) (s *Spec, places []int) {
+func keyedBy(r *command.Request) (s *command.Spec, places []int) {
 	args := r.Args[2:]
-	s = r.Handler.public.Find(args)
+	s = r.Handler.PublicTable().Find(args)
 	switch {
 	case s == nil:
 		r.Fail("ERR Invalid command specified")
@@ -263,11 +264,11 @@ func keyedBy(r *Request) (s *Spec, places []int) {
 		r.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}
-	places = s.places(args)
+	places = s.Places(args)
 	switch {
 	case places != nil:
 		return s, places
-	case s.Flags&NoMandatoryKeys != 0:
+	case s.Flags&command.NoMandatoryKeys != 0:
 		r.Reply.Array(0)
 	default:
 		r.Fail("ERR Invalid arguments specified for command")
@@ -275,54 +276,8 @@ func keyedBy(r *Request) (s *Spec, places []int) {
 	return nil, nil
 }
 
-// places are the positions of all keys in a command; nil when it has none, or a wrong number of them.
-func (s *Spec) places(args [][]byte) []int { return s.appendPlaces(nil, args) }
-
-// appendNames appends the names of a command's keys.
-func (s *Spec) appendNames(names, args [][]byte) [][]byte {
-	var room [usualKeys]int
-	for _, i := range s.appendPlaces(room[:0], args) {
-		names = append(names, args[i])
-	}
-	return names
-}
-
-// usualKeys is how many keys most commands, scripts and transactions have at most.
-const usualKeys = 16
-
-func (s *Spec) appendPlaces(places []int, args [][]byte) []int {
-	first, last, step := s.Keys(args)
-	if first == 0 {
-		return places
-	}
-	if s.NumKeys > 0 && s.FirstKey > 0 {
-		places = append(places, s.FirstKey)
-	}
-	for i := first; i <= last; i += step {
-		places = append(places, i)
-	}
-	if s.Target != nil {
-		if stored := s.Target(args); stored > 0 {
-			places = append(places, stored)
-		}
-	}
-	return places
-}
-
-// keyFlagsAt tells what a command does to the key at one of its places, by the number of that.
-func (s *Spec) keyFlagsAt(n int, args [][]byte) KeyFlags {
-	flags := s.KeyFlags[min(n, len(s.KeyFlags)-1)]
-	switch {
-	case flags&KeyVariableFlags != 0:
-		return s.KeyFlagsOf(args)
-	case s.Name == "sort" && n > 0: // what it stores to, which may stand anywhere and has no key spec
-		return KeyOW | KeyUpdate
-	}
-	return flags
-}
-
 // COMMAND GETKEYS command [arg ...]
-func commandGetKeys(r *Request) {
+func commandGetKeys(r *command.Request) {
 	_, places := keyedBy(r)
 	if places == nil {
 		return
@@ -334,7 +289,7 @@ func commandGetKeys(r *Request) {
 }
 
 // COMMAND GETKEYSANDFLAGS command [arg ...]
-func commandGetKeysAndFlags(r *Request) {
+func commandGetKeysAndFlags(r *command.Request) {
 	s, places := keyedBy(r)
 	if places == nil {
 		return
@@ -343,34 +298,34 @@ func commandGetKeysAndFlags(r *Request) {
 	for n, i := range places {
 		r.Reply.Array(2)
 		r.Reply.Bulk(r.Args[2+i])
-		writeFlags(r.Reply, uint32(s.keyFlagsAt(n, r.Args[2:])&^KeyIncomplete), keyFlagNames[:], "")
+		writeFlags(r.Reply, uint32(s.KeyFlagsAt(n, r.Args[2:])&^command.KeyIncomplete), command.KeyFlagNames[:], "")
 	}
 }
 
 // COMMAND LIST [FILTERBY (MODULE module | ACLCAT category | PATTERN pattern)]
-func commandList(r *Request) {
-	keep := func(*Spec) bool { return true }
+func commandList(r *command.Request) {
+	keep := func(*command.Spec) bool { return true }
 	switch {
 	case len(r.Args) == 2:
 	case len(r.Args) != 5 || !r.Is(2, "filterby"):
-		r.Fail(ErrSyntax)
+		r.Fail(command.ErrSyntax)
 		return
 	case r.Is(3, "module"):
-		keep = func(*Spec) bool { return false }
+		keep = func(*command.Spec) bool { return false }
 	case r.Is(3, "aclcat"):
 		set := categoryOf(string(r.Args[4]))
-		keep = func(s *Spec) bool { return s.Category&set != 0 }
+		keep = func(s *command.Spec) bool { return s.Category&set != 0 }
 	case r.Is(3, "pattern"):
 		pattern := string(r.Args[4])
-		keep = func(s *Spec) bool { return glob.MatchFold(pattern, s.fullName) }
+		keep = func(s *command.Spec) bool { return glob.MatchFold(pattern, s.FullName()) }
 	default:
-		r.Fail(ErrSyntax)
+		r.Fail(command.ErrSyntax)
 		return
 	}
 	var names []string
-	for _, s := range r.Handler.public.All {
+	for _, s := range r.Handler.PublicTable().All {
 		if keep(s) {
-			names = append(names, s.fullName)
+			names = append(names, s.FullName())
 		}
 	}
 	r.Reply.Array(len(names))
@@ -380,8 +335,8 @@ func commandList(r *Request) {
 }
 
 // categoryOf is the category of that name, 0 for none.
-func categoryOf(name string) Category {
-	for i, n := range CategoryNames {
+func categoryOf(name string) command.Category {
+	for i, n := range command.CategoryNames {
 		if strings.EqualFold(n, name) {
 			return 1 << i
 		}

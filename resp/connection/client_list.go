@@ -1,26 +1,27 @@
-package command
+package connection
 
 import (
 	"cmp"
 	"slices"
 	"strings"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // CLIENT LIST [filter ...] → a line for each client, oldest first
-func clientList(r *Request) {
+func clientList(r *command.Request) {
 	var filter frontend.Filter
-	if !r.clientFilters(&filter) {
+	if !clientFilters(r, &filter) {
 		return
 	}
-	r.Session.Ran(&r.spec.fullName)
+	r.NoteRunning()
 	var lines []string
 	for _, s := range r.Handler.Clients.Clients(filter) {
 		lines = append(lines, s.Info()+"\n")
 	}
-	for _, answer := range r.askOthers(r.Args) {
-		text, _, _ := BulkOf(answer.Reply)
+	for _, answer := range askOthers(r, r.Args) {
+		text, _, _ := command.BulkOf(answer.Reply)
 		lines = slices.AppendSeq(lines, strings.Lines(string(text)))
 	}
 	slices.SortFunc(lines, compareIDs)
@@ -33,22 +34,22 @@ func compareIDs(a, b string) int {
 }
 
 // CLIENT KILL ip:port → OK, and CLIENT KILL filter ... → how many connections were closed
-func clientKill(r *Request) {
+func clientKill(r *command.Request) {
 	if len(r.Args) == 3 {
 		killAddress(r)
 		return
 	}
 	filter := frontend.Filter{Skip: r.Session}
-	if r.clientFilters(&filter) {
-		r.Reply.Int(int64(r.sumOthers(r.Args) + r.Handler.Clients.Kill(filter, r.Session)))
+	if clientFilters(r, &filter) {
+		r.Reply.Int(int64(sumOthers(r, r.Args) + r.Handler.Clients.Kill(filter, r.Session)))
 	}
 }
 
-func killAddress(r *Request) {
+func killAddress(r *command.Request) {
 	address := r.Args[2]
 	killed := r.Handler.Clients.Kill(frontend.Filter{Addr: string(address), None: len(address) == 0}, r.Session)
 	if killed == 0 {
-		killed = r.sumOthers([][]byte{r.Args[0], r.Args[1], []byte("addr"), address})
+		killed = sumOthers(r, [][]byte{r.Args[0], r.Args[1], []byte("addr"), address})
 	}
 	if killed == 0 {
 		r.Fail("ERR No such client")

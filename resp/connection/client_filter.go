@@ -1,9 +1,10 @@
-package command
+package connection
 
 import (
 	"fmt"
 	"strings"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -29,10 +30,10 @@ type filterOption struct {
 }
 
 // clientFilters reads the arguments behind the subcommand into a filter. When they are wrong the error is the reply.
-func (r *Request) clientFilters(filter *frontend.Filter) bool {
+func clientFilters(r *command.Request, filter *frontend.Filter) bool {
 	for args := r.Args[2:]; len(args) > 0; {
 		if len(args) == 1 {
-			r.Fail(ErrSyntax)
+			r.Fail(command.ErrSyntax)
 			return false
 		}
 		o := filterOption{value: args[1]}
@@ -44,9 +45,9 @@ func (r *Request) clientFilters(filter *frontend.Filter) bool {
 		}
 		var failure string
 		if o.name == "id" {
-			args, failure = r.filterIDs(target, o, args[1:])
+			args, failure = filterIDs(r, target, o, args[1:])
 		} else {
-			args, failure = args[2:], r.filterBy(target, o)
+			args, failure = args[2:], filterBy(r, target, o)
 		}
 		if failure != "" {
 			r.Fail(failure)
@@ -58,14 +59,14 @@ func (r *Request) clientFilters(filter *frontend.Filter) bool {
 
 // filterIDs reads client ids up to the first argument that is no number. Where Redis and Valkey differ in what they
 // refuse, it follows Redis.
-func (r *Request) filterIDs(f *frontend.Filter, o filterOption, args [][]byte) (rest [][]byte, failure string) {
+func filterIDs(r *command.Request, f *frontend.Filter, o filterOption, args [][]byte) (rest [][]byte, failure string) {
 	const errRange = "ERR client-id should be greater than 0"
-	lists := r.spec.Name == "list" && !o.negated
+	lists := r.Spec().Name == "list" && !o.negated
 	for i, arg := range args {
-		id, isNumber := ParseInt(arg)
+		id, isNumber := command.ParseInt(arg)
 		switch {
 		case !isNumber && i == 0 && o.negated:
-			return nil, ErrSyntax
+			return nil, command.ErrSyntax
 		case !isNumber && lists && (i == 0 || i == len(args)-1):
 			return nil, "ERR Invalid client ID"
 		case !isNumber && i > 0:
@@ -79,7 +80,7 @@ func (r *Request) filterIDs(f *frontend.Filter, o filterOption, args [][]byte) (
 }
 
 // filterBy reads a filter with one value. It returns the error reply, empty for none.
-func (r *Request) filterBy(f *frontend.Filter, o filterOption) (failure string) {
+func filterBy(r *command.Request, f *frontend.Filter, o filterOption) (failure string) {
 	text := func(field *string) {
 		*field, f.None = string(o.value), f.None || len(o.value) == 0
 	}
@@ -97,8 +98,8 @@ func (r *Request) filterBy(f *frontend.Filter, o filterOption) (failure string) 
 	case o.name == "lib-ver":
 		text(&f.LibVer)
 	case o.name == "user":
-		if _, u := r.Handler.account(string(o.value)); u == nil {
-			return fmt.Sprintf("ERR No such user '%s'", Quoted(o.value))
+		if u := r.Handler.User(string(o.value)); u == nil {
+			return fmt.Sprintf("ERR No such user '%s'", command.Quoted(o.value))
 		}
 		text(&f.User)
 	case o.name == "type":
@@ -110,17 +111,17 @@ func (r *Request) filterBy(f *frontend.Filter, o filterOption) (failure string) 
 	case o.name == "db":
 		f.DB, failure = o.database(r.Settings().Databases)
 	case o.negated:
-		return ErrSyntax
+		return command.ErrSyntax
 	case o.name == "maxage":
 		f.Age, failure = o.seconds()
 	case o.name == "idle":
 		f.Idle, failure = o.seconds()
-	case o.name == "skipme" && EqualFold(o.value, "yes"):
+	case o.name == "skipme" && command.EqualFold(o.value, "yes"):
 		f.Skip = r.Session
-	case o.name == "skipme" && EqualFold(o.value, "no"):
+	case o.name == "skipme" && command.EqualFold(o.value, "no"):
 		f.Skip = nil
 	default:
-		return ErrSyntax
+		return command.ErrSyntax
 	}
 	return failure
 }
@@ -136,7 +137,7 @@ func (o filterOption) clientType(f *frontend.Filter) (failure string) {
 	case "master", "primary":
 		f.None = true
 	default:
-		return fmt.Sprintf("ERR Unknown client type '%s'", Quoted(o.value))
+		return fmt.Sprintf("ERR Unknown client type '%s'", command.Quoted(o.value))
 	}
 	return ""
 }
@@ -149,11 +150,11 @@ func (o filterOption) letters(known string) (letters, failure string) {
 	if o.negated {
 		filter = o.shown()
 	}
-	return "", fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", o.name, filter, Quoted(o.value))
+	return "", fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", o.name, filter, command.Quoted(o.value))
 }
 
 func (o filterOption) database(databases int) (db *uint8, failure string) {
-	n, ok := ParseInt(o.value)
+	n, ok := command.ParseInt(o.value)
 	switch {
 	case !ok:
 		return nil, "ERR " + o.shown() + " is not an integer or out of range"
@@ -164,7 +165,7 @@ func (o filterOption) database(databases int) (db *uint8, failure string) {
 }
 
 func (o filterOption) seconds() (seconds int64, failure string) {
-	n, ok := ParseInt(o.value)
+	n, ok := command.ParseInt(o.value)
 	switch {
 	case !ok:
 		return 0, "ERR " + o.name + " is not an integer or out of range"

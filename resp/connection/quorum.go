@@ -1,19 +1,17 @@
-package command
+package connection
 
 import (
 	"fmt"
 
 	"github.com/kindredkv/kindred/cluster/quorum"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Kindred is the version that the Since of Kindred's own commands names.
-const Kindred = "0.1.0"
-
-func QuorumSpec() Spec {
-	return Spec{
+func QuorumSpec() command.Spec {
+	return command.Spec{
 		Name: "quorum", Usage: "[RESET] [R <r>] [W <w>] [SLOPPY|STRICT] [-- (<command> [<arg> ...])]",
-		Arity: -1, Flags: NoScript | Loading | Stale | Fast, Category: CatConnection, Group: "connection",
-		Since: Kindred, Complexity: "O(1)",
+		Arity: -1, Flags: command.NoScript | command.Loading | command.Stale | command.Fast, Category: command.CatConnection, Group: "connection",
+		Since: command.Kindred, Complexity: "O(1)",
 		Summary: "Shows or sets how many replicas answer reads and confirm writes, for the connection or for one command.",
 		Inner:   quorumInner,
 	}
@@ -24,7 +22,7 @@ func QuorumSpec() Spec {
 // Without arguments it shows what is in force: {r, w, n, mode, source}. With some it sets them for the connection; what is
 // not given stays, and RESET, given first, returns to the node's configuration. With -- it sets them for the command that
 // follows. A quorum that cannot be met by the N replicas of a key is an error and changes nothing.
-func quorumInner(r *Request) [][]byte {
+func quorumInner(r *command.Request) [][]byte {
 	choice, i, ok := r.Quorum, 1, true
 	for i < len(r.Args) && string(r.Args[i]) != "--" && ok {
 		i, ok = quorumOption(r, &choice, i)
@@ -38,9 +36,9 @@ func quorumInner(r *Request) [][]byte {
 	}
 	switch {
 	case i == len(r.Args)-1: // a -- with nothing behind it
-		r.Fail(ErrSyntax)
+		r.Fail(command.ErrSyntax)
 	case i < len(r.Args):
-		if inner := r.Handler.public.Find(r.Args[i+1:]); inner != nil && inner.Inner != nil {
+		if inner := r.Handler.PublicTable().Find(r.Args[i+1:]); inner != nil && inner.Inner != nil {
 			r.Fail("ERR QUORUM cannot be nested")
 			return nil
 		}
@@ -56,7 +54,7 @@ func quorumInner(r *Request) [][]byte {
 }
 
 // quorumOption reads the option at argument i and returns where the next one is. When it is none, the error is the reply.
-func quorumOption(r *Request, choice *quorum.Choice, i int) (next int, ok bool) {
+func quorumOption(r *command.Request, choice *quorum.Choice, i int) (next int, ok bool) {
 	switch {
 	case r.Is(i, "reset") && i == 1:
 		*choice = quorum.Choice{}
@@ -65,7 +63,7 @@ func quorumOption(r *Request, choice *quorum.Choice, i int) (next int, ok bool) 
 	case r.Is(i, "strict"):
 		choice.Strict = quorum.Strict
 	case (r.Is(i, "r") || r.Is(i, "w")) && i+1 < len(r.Args):
-		n, ok := ParseInt(r.Args[i+1])
+		n, ok := command.ParseInt(r.Args[i+1])
 		if !ok || n < 1 || n > int64(r.Settings().Replicas) {
 			r.FailErr(fmt.Errorf("%w: a key has %d replicas, so R and W are 1 to %d", quorum.ErrImpossible,
 				r.Settings().Replicas, r.Settings().Replicas))
@@ -78,13 +76,13 @@ func quorumOption(r *Request, choice *quorum.Choice, i int) (next int, ok bool) 
 		}
 		i++
 	default:
-		r.Fail(ErrSyntax)
+		r.Fail(command.ErrSyntax)
 		return 0, false
 	}
 	return i + 1, true
 }
 
-func showQuorum(r *Request) {
+func showQuorum(r *command.Request) {
 	settings := r.Settings()
 	choice := r.Quorum.Or(quorum.Choice{R: uint8(settings.ReadQuorum), W: uint8(settings.WriteQuorum), Strict: quorum.Sloppy})
 	mode, source := "sloppy", "configuration"

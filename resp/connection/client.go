@@ -1,17 +1,18 @@
-package command
+package connection
 
 import (
 	"slices"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // clientSpec is CLIENT.
-func clientSpec() Spec {
-	const flags = NoScript | Loading | Stale
-	sub := func(s Spec) Spec {
+func clientSpec() command.Spec {
+	const flags = command.NoScript | command.Loading | command.Stale
+	sub := func(s command.Spec) command.Spec {
 		s.Flags |= flags
-		s.Category, s.Group = CatConnection, "connection"
+		s.Category, s.Group = command.CatConnection, "connection"
 		if s.Complexity == "" {
 			s.Complexity = "O(1)"
 		}
@@ -19,56 +20,56 @@ func clientSpec() Spec {
 	}
 	changing := []string{"nondeterministic_output"}
 	everywhere := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
-	var tracking []Spec
+	var tracking []command.Spec
 	for _, s := range trackingSpecs() {
 		tracking = append(tracking, sub(s))
 	}
-	return Spec{
+	return command.Spec{
 		Name: "client", Arity: -2, Group: "connection", Since: "2.4.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about client connections.",
 		Subcommands: append(tracking,
-			sub(Spec{Name: "capa", Arity: -3, Flags: AllowBusy, Since: "8.0.0", Usage: "<capability> ...",
+			sub(command.Spec{Name: "capa", Arity: -3, Flags: command.AllowBusy, Since: "8.0.0", Usage: "<capability> ...",
 				Summary: "Declares what the client can handle.", Local: clientCapa}),
-			sub(Spec{Name: "getname", Arity: 2, Since: "2.6.9",
+			sub(command.Spec{Name: "getname", Arity: 2, Since: "2.6.9",
 				Summary: "Returns the name of the connection.", Local: clientGetName}),
-			sub(Spec{Name: "id", Arity: 2, Since: "5.0.0",
+			sub(command.Spec{Name: "id", Arity: 2, Since: "5.0.0",
 				Summary: "Returns the number of the connection.", Local: clientID}),
-			sub(Spec{Name: "info", Arity: 2, Tips: changing, Since: "6.2.0",
+			sub(command.Spec{Name: "info", Arity: 2, Tips: changing, Since: "6.2.0",
 				Summary: "Describes the connection.", Local: clientInfo}),
-			sub(Spec{Name: "kill", Arity: -3, Flags: Admin, Since: "2.4.0",
+			sub(command.Spec{Name: "kill", Arity: -3, Flags: command.Admin, Since: "2.4.0",
 				Usage:      "<ip:port>|(" + clientFilterUsage + ") ...",
 				Complexity: "O(N) where N is the number of client connections",
 				Summary:    "Closes connections.", MayWait: clientKill}),
-			sub(Spec{Name: "list", Arity: -2, Flags: Admin, Tips: changing, Since: "2.4.0",
+			sub(command.Spec{Name: "list", Arity: -2, Flags: command.Admin, Tips: changing, Since: "2.4.0",
 				Usage:      "[(" + clientFilterUsage + ") ...]",
 				Complexity: "O(N) where N is the number of client connections",
 				Summary:    "Describes all or some connections, a line each.", MayWait: clientList}),
-			sub(Spec{Name: "no-evict", Arity: 3, Flags: Admin, Since: "7.0.0", Usage: "(ON|OFF)",
+			sub(command.Spec{Name: "no-evict", Arity: 3, Flags: command.Admin, Since: "7.0.0", Usage: "(ON|OFF)",
 				Summary: "Exempts the connection from being cut for want of memory.", Local: clientNoEvict}),
-			sub(Spec{Name: "no-touch", Arity: 3, Since: "7.2.0", Usage: "(ON|OFF)",
+			sub(command.Spec{Name: "no-touch", Arity: 3, Since: "7.2.0", Usage: "(ON|OFF)",
 				Summary: "Says whether the connection's commands count as uses of their keys.", Local: clientNoTouch}),
-			sub(Spec{Name: "pause", Arity: -3, Flags: Admin, Since: "3.0.0", Usage: "<milliseconds> [WRITE|ALL]",
+			sub(command.Spec{Name: "pause", Arity: -3, Flags: command.Admin, Since: "3.0.0", Usage: "<milliseconds> [WRITE|ALL]",
 				Summary: "Holds commands back for a time.", MayWait: clientPause}),
-			sub(Spec{Name: "reply", Arity: 3, Since: "3.2.0", Usage: "(ON|OFF|SKIP)",
+			sub(command.Spec{Name: "reply", Arity: 3, Since: "3.2.0", Usage: "(ON|OFF|SKIP)",
 				Summary: "Says which replies the client wants.", Local: clientReply}),
-			sub(Spec{Name: "setinfo", Arity: 4, Tips: everywhere, Since: "7.2.0", Usage: "(LIB-NAME|LIB-VER) <value>",
+			sub(command.Spec{Name: "setinfo", Arity: 4, Tips: everywhere, Since: "7.2.0", Usage: "(LIB-NAME|LIB-VER) <value>",
 				Summary: "Notes the client's library or its version.", Local: clientSetInfo}),
-			sub(Spec{Name: "setname", Arity: 3, Tips: everywhere, Since: "2.6.9", Usage: "<name>",
+			sub(command.Spec{Name: "setname", Arity: 3, Tips: everywhere, Since: "2.6.9", Usage: "<name>",
 				Summary: "Names the connection.", Local: clientSetName}),
-			sub(Spec{Name: "unblock", Arity: -3, Flags: Admin, Since: "5.0.0", Usage: "<client-id> [TIMEOUT|ERROR]",
+			sub(command.Spec{Name: "unblock", Arity: -3, Flags: command.Admin, Since: "5.0.0", Usage: "<client-id> [TIMEOUT|ERROR]",
 				Complexity: "O(log N) where N is the number of client connections",
 				Summary:    "Unblocks a client, as if it had timed out or with an error.", MayWait: clientUnblock}),
-			sub(Spec{Name: "unpause", Arity: 2, Flags: Admin, Since: "6.2.0",
+			sub(command.Spec{Name: "unpause", Arity: 2, Flags: command.Admin, Since: "6.2.0",
 				Complexity: "O(N) Where N is the number of paused clients",
 				Summary:    "Ends a pause.", MayWait: clientUnpause}),
-			HelpSpec("5.0.0", "connection", CatConnection),
+			command.HelpSpec("5.0.0", "connection", command.CatConnection),
 		),
 	}
 }
 
-func clientID(r *Request) { r.Reply.Int(int64(r.Session.ID)) }
+func clientID(r *command.Request) { r.Reply.Int(int64(r.Session.ID)) }
 
-func clientGetName(r *Request) {
+func clientGetName(r *command.Request) {
 	if r.Session.Name == "" {
 		r.Reply.Null()
 		return
@@ -77,7 +78,7 @@ func clientGetName(r *Request) {
 }
 
 // CLIENT SETNAME name
-func clientSetName(r *Request) {
+func clientSetName(r *command.Request) {
 	if !printable(r.Args[2]) {
 		r.Fail(errClientKey)
 		return
@@ -88,18 +89,18 @@ func clientSetName(r *Request) {
 }
 
 // CLIENT SETINFO LIB-NAME name | LIB-VER version
-func clientSetInfo(r *Request) {
+func clientSetInfo(r *command.Request) {
 	field := &r.Session.LibName
 	switch {
 	case r.Is(2, "lib-name"):
 	case r.Is(2, "lib-ver"):
 		field = &r.Session.LibVer
 	default:
-		r.Fail("ERR Unrecognized option '" + Quoted(r.Args[2]) + "'")
+		r.Fail("ERR Unrecognized option '" + command.Quoted(r.Args[2]) + "'")
 		return
 	}
 	if !printable(r.Args[3]) {
-		r.Fail("ERR " + Quoted(r.Args[2]) + " cannot contain spaces, newlines or special characters.")
+		r.Fail("ERR " + command.Quoted(r.Args[2]) + " cannot contain spaces, newlines or special characters.")
 		return
 	}
 	value := string(r.Args[3])
@@ -107,27 +108,27 @@ func clientSetInfo(r *Request) {
 	r.OK()
 }
 
-func clientInfo(r *Request) {
-	r.Session.Ran(&r.spec.fullName)
+func clientInfo(r *command.Request) {
+	r.NoteRunning()
 	r.Reply.Verbatim("txt", r.Session.Info()+"\n")
 }
 
 // CLIENT CAPA capability ...: unknown ones are ignored. No client is ever redirected, whatever it declares.
-func clientCapa(r *Request) {
-	if slices.ContainsFunc(r.Args[2:], func(arg []byte) bool { return EqualFold(arg, "redirect") }) {
+func clientCapa(r *command.Request) {
+	if slices.ContainsFunc(r.Args[2:], func(arg []byte) bool { return command.EqualFold(arg, "redirect") }) {
 		r.Session.Update(func() { r.Session.Capa = "r" })
 	}
 	r.OK()
 }
 
-func clientNoEvict(r *Request) {
+func clientNoEvict(r *command.Request) {
 	if on, ok := onOff(r, 2); ok {
 		r.Session.Update(func() { r.Session.NoEvict = on })
 		r.OK()
 	}
 }
 
-func clientNoTouch(r *Request) {
+func clientNoTouch(r *command.Request) {
 	if on, ok := onOff(r, 2); ok {
 		r.Session.Update(func() { r.Session.NoTouch = on })
 		r.OK()
@@ -135,7 +136,7 @@ func clientNoTouch(r *Request) {
 }
 
 // CLIENT REPLY ON | OFF | SKIP
-func clientReply(r *Request) {
+func clientReply(r *command.Request) {
 	switch {
 	case r.Is(2, "on"):
 		r.Session.SetReplies(frontend.ReplyOn)
@@ -145,12 +146,12 @@ func clientReply(r *Request) {
 	case r.Is(2, "skip"):
 		r.Session.SetReplies(frontend.ReplySkip)
 	default:
-		r.Fail(ErrSyntax)
+		r.Fail(command.ErrSyntax)
 	}
 }
 
 // CLIENT UNBLOCK id [TIMEOUT | ERROR]: 1, or 0 when no such client is blocked.
-func clientUnblock(r *Request) {
+func clientUnblock(r *command.Request) {
 	if len(r.Args) > 4 {
 		r.FailSubcommand()
 		return
@@ -163,13 +164,26 @@ func clientUnblock(r *Request) {
 	if !ok {
 		return
 	}
-	why := EndedByTimeout
+	why := command.EndedByTimeout
 	if len(r.Args) == 4 && r.Is(3, "error") {
-		why = EndedByUnblock
+		why = command.EndedByUnblock
 	}
 	if r.Handler.Waiting.End(uint64(id), why) {
 		r.Reply.Int(1)
 		return
 	}
-	r.Reply.Int(int64(r.sumOthers(r.Args)))
+	r.Reply.Int(int64(sumOthers(r, r.Args)))
+}
+
+// onOff reads ON or OFF. When it is neither the error is the reply.
+func onOff(r *command.Request, i int) (on, ok bool) {
+	switch {
+	case r.Is(i, "on"):
+		return true, true
+	case r.Is(i, "off"):
+		return false, true
+	default:
+		r.Fail(command.ErrSyntax)
+		return false, false
+	}
 }

@@ -1,15 +1,16 @@
-package command
+package connection
 
 import (
 	"fmt"
 
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
 // trackingSpecs are the subcommands of CLIENT about being told of changes.
-func trackingSpecs() []Spec {
-	return []Spec{
+func trackingSpecs() []command.Spec {
+	return []command.Spec{
 		{Name: "caching", Arity: 3, Since: "6.0.0", Usage: "(YES|NO)",
 			Summary: "Says whether the client keeps what the next command reads.", Local: clientCaching},
 		{Name: "getredir", Arity: 2, Since: "6.0.0",
@@ -29,7 +30,7 @@ func tracked(s *frontend.Session) *tracking.Client {
 }
 
 // CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
-func clientTrackingNow(r *Request) bool {
+func clientTrackingNow(r *command.Request) bool {
 	mode, prefixes, ok := trackingOptions(r)
 	if !ok {
 		return true
@@ -43,13 +44,13 @@ func clientTrackingNow(r *Request) bool {
 const errNoRedirect = "ERR The client ID you want redirect to does not exist"
 
 // setTracking turns tracking on or off. It reports false, without a reply, until other nodes report their changes.
-func setTracking(r *Request, mode tracking.Mode, prefixes []string) bool {
+func setTracking(r *command.Request, mode tracking.Mode, prefixes []string) bool {
 	on, ok := onOff(r, 2)
 	switch {
 	case !ok:
 		return true
 	case !on:
-		r.Handler.endTracking(r.Session)
+		Of(r.Handler).endTracking(r.Session)
 		r.OK()
 		return true
 	}
@@ -58,13 +59,13 @@ func setTracking(r *Request, mode tracking.Mode, prefixes []string) bool {
 		c = &tracking.Client{ID: r.Session.ID, To: r.Session}
 		r.Session.Tracker = c
 	}
-	if fault := r.Handler.Caches.refuse(c, mode, prefixes); fault != "" {
+	if fault := Of(r.Handler).Caches.refuse(c, mode, prefixes); fault != "" {
 		r.Fail("ERR " + fault)
 		return true
 	}
-	r.Handler.beginTracking(r.Session, c, mode, prefixes)
+	Of(r.Handler).beginTracking(r.Session, c, mode, prefixes)
 	if !r.Handler.Cluster.Changes().Settled(nil) {
-		r.rest = true // it has begun
+		r.Pending = true // it has begun
 		return false
 	}
 	r.OK()
@@ -72,8 +73,8 @@ func setTracking(r *Request, mode tracking.Mode, prefixes []string) bool {
 }
 
 // clientTracking waits until changes at other nodes are heard of.
-func clientTracking(r *Request) {
-	if r.rest == nil && setRedirectedTracking(r) {
+func clientTracking(r *command.Request) {
+	if r.Pending == nil && setRedirectedTracking(r) {
 		return
 	}
 	settled := make(chan struct{})
@@ -84,13 +85,13 @@ func clientTracking(r *Request) {
 }
 
 // setRedirectedTracking is clientTrackingNow for a request that may wait.
-func setRedirectedTracking(r *Request) bool {
+func setRedirectedTracking(r *command.Request) bool {
 	mode, prefixes, ok := trackingOptions(r)
 	if !ok {
 		return true
 	}
 	if mode.Redirect != 0 && r.Handler.Clients.Client(mode.Redirect) == nil {
-		mode.RedirectNode = r.findClient(mode.Redirect)
+		mode.RedirectNode = findClient(r, mode.Redirect)
 		if mode.RedirectNode == "" {
 			r.Fail(errNoRedirect)
 			return true
@@ -100,7 +101,7 @@ func setRedirectedTracking(r *Request) bool {
 }
 
 // trackingOptions reads the options. When they are wrong the error is the reply.
-func trackingOptions(r *Request) (m tracking.Mode, prefixes []string, ok bool) {
+func trackingOptions(r *command.Request) (m tracking.Mode, prefixes []string, ok bool) {
 	for i := 3; i < len(r.Args); i++ {
 		more := i+1 < len(r.Args)
 		switch {
@@ -131,7 +132,7 @@ func trackingOptions(r *Request) (m tracking.Mode, prefixes []string, ok bool) {
 		case r.Is(i, "noloop"):
 			m.NoLoop = true
 		default:
-			r.Fail(ErrSyntax)
+			r.Fail(command.ErrSyntax)
 			return m, nil, false
 		}
 	}
@@ -160,14 +161,14 @@ func (t *caches) refuse(c *tracking.Client, m tracking.Mode, prefixes []string) 
 		if had {
 			with = "an existing"
 		}
-		return fmt.Sprintf("Prefix '%s' overlaps with %s prefix '%s'. Prefixes for a single client must not overlap.", Quoted([]byte(one)), with, Quoted([]byte(other)))
+		return fmt.Sprintf("Prefix '%s' overlaps with %s prefix '%s'. Prefixes for a single client must not overlap.", command.Quoted([]byte(one)), with, command.Quoted([]byte(other)))
 	}
 	return ""
 }
 
 // CLIENT CACHING YES | NO
-func clientCaching(r *Request) {
-	t, c := &r.Handler.Caches, tracked(r.Session)
+func clientCaching(r *command.Request) {
+	t, c := &Of(r.Handler).Caches, tracked(r.Session)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	yes := r.Is(2, "yes")
@@ -175,7 +176,7 @@ func clientCaching(r *Request) {
 	case c == nil || !t.table.Has(c):
 		r.Fail("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
 	case !yes && !r.Is(2, "no"):
-		r.Fail(ErrSyntax)
+		r.Fail(command.ErrSyntax)
 	case yes && !c.OptIn:
 		r.Fail("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
 	case !yes && !c.OptOut:
@@ -187,11 +188,11 @@ func clientCaching(r *Request) {
 }
 
 // CLIENT GETREDIR: 0 when the client itself is told, -1 when nobody is.
-func clientGetRedir(r *Request) { r.Reply.Int(r.Session.Tracking.Redirected()) }
+func clientGetRedir(r *command.Request) { r.Reply.Int(r.Session.Tracking.Redirected()) }
 
 // CLIENT TRACKINGINFO
-func clientTrackingInfo(r *Request) {
-	t, c := &r.Handler.Caches, tracked(r.Session)
+func clientTrackingInfo(r *command.Request) {
+	t, c := &Of(r.Handler).Caches, tracked(r.Session)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	flags := []string{"off"}

@@ -1,10 +1,11 @@
-package command
+package connection
 
 import (
 	"strconv"
 	"sync"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -31,10 +32,10 @@ type relayQueue struct {
 }
 
 // findClient returns the id of the other node that has a client, empty when none does.
-func (r *Request) findClient(id uint64) (node string) {
+func findClient(r *command.Request, id uint64) (node string) {
 	question := [][]byte{[]byte("client"), []byte("list"), []byte("id"), strconv.AppendUint(nil, id, 10)}
-	for _, answer := range r.askOthers(question) {
-		if line, _, _ := BulkOf(answer.Reply); len(line) > 0 {
+	for _, answer := range askOthers(r, question) {
+		if line, _, _ := command.BulkOf(answer.Reply); len(line) > 0 {
 			return answer.Node
 		}
 	}
@@ -42,7 +43,7 @@ func (r *Request) findClient(id uint64) (node string) {
 }
 
 // relay queues an invalidation for the node of its receiver. It reports false when too many wait.
-func (h *Handler) relay(p push) bool {
+func (h *Sessions) relay(p push) bool {
 	rs := &h.Caches.relays
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -80,7 +81,7 @@ func (rs *relays) take(node string) (q relayQueue, ok bool) {
 }
 
 // drainRelay sends to a node, one request at a time, until nothing waits for it.
-func (h *Handler) drainRelay(node string) {
+func (h *Sessions) drainRelay(node string) {
 	for {
 		q, ok := h.Caches.relays.take(node)
 		if !ok {
@@ -89,7 +90,7 @@ func (h *Handler) drainRelay(node string) {
 		replies, err := h.Cluster.AskNode(node, q.request.Buf)
 		for _, p := range q.pushes {
 			var delivered int
-			delivered, replies, _ = Header(replies)
+			delivered, replies, _ = command.Header(replies)
 			if err != nil {
 				h.relayFailed(p)
 			} else if delivered == 0 {
@@ -101,15 +102,15 @@ func (h *Handler) drainRelay(node string) {
 
 // relayFailed follows an invalidation that a receiver may have missed although it is still connected. RESP2 has no
 // message for that, so the tracking client is disconnected, which makes it drop its cache.
-func (h *Handler) relayFailed(p push) {
+func (h *Sessions) relayFailed(p push) {
 	if h.brokenRedirect(p.to, p.redirect) && p.to.To.(*frontend.Session).Version() == 2 {
 		h.Clients.Kill(frontend.Filter{IDs: []uint64{p.to.ID}}, nil)
 	}
 }
 
 // deliverRelayed gives a client of this node an invalidation from another node.
-func deliverRelayed(r *Request) {
-	id, _ := ParseInt(r.Args[1])
+func deliverRelayed(r *command.Request) {
+	id, _ := command.ParseInt(r.Args[1])
 	s := r.Handler.Clients.Client(uint64(id))
 	if s == nil {
 		r.Reply.Int(0)
@@ -117,7 +118,7 @@ func deliverRelayed(r *Request) {
 	}
 	message := &forgetting{}
 	if len(r.Args) > 2 {
-		message.keys = Texts(r.Args[2:])
+		message.keys = command.Texts(r.Args[2:])
 	}
 	message.redirectTo(s)
 	r.Reply.Int(1)

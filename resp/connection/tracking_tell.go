@@ -1,4 +1,4 @@
-package command
+package connection
 
 import (
 	"github.com/kindredkv/kindred/cluster/feed"
@@ -70,7 +70,7 @@ func (f *forgetting) redirectTo(s *frontend.Session) {
 }
 
 // push sends messages. A client that speaks RESP2 cannot be sent its own.
-func (h *Handler) push(out pushes) {
+func (h *Sessions) push(out pushes) {
 	if len(out) == 0 {
 		return
 	}
@@ -87,7 +87,7 @@ func (h *Handler) push(out pushes) {
 }
 
 // redirect sends a message to the client that is told in place of another.
-func (h *Handler) redirect(p push) {
+func (h *Sessions) redirect(p push) {
 	if p.node != "" {
 		queued := h.relay(p)
 		if !queued {
@@ -104,7 +104,7 @@ func (h *Handler) redirect(p push) {
 
 // brokenRedirect tells a client that nobody is told in its place any more. It reports false when the client has ended
 // that redirection.
-func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) bool {
+func (h *Sessions) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 	t := &h.Caches
 	t.mu.Lock()
 	has := t.table.Has(c) && c.Redirect == redirect
@@ -128,7 +128,7 @@ func (h *Handler) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 }
 
 // Changed tells clients of keys that have changed.
-func (h *Handler) Changed(changes []feed.Change) {
+func (h *Sessions) Changed(changes []feed.Change) {
 	var out pushes
 	t := &h.Caches
 	t.mu.Lock()
@@ -168,7 +168,7 @@ func (p *pushes) broadcast(_ string, changes []tracking.Change, to []*tracking.C
 }
 
 // Lost tells all clients to forget everything.
-func (h *Handler) Lost() {
+func (h *Sessions) Lost() {
 	var all []*tracking.Client
 	var out pushes
 	t := &h.Caches

@@ -1,4 +1,4 @@
-package command
+package connection
 
 import (
 	"crypto/rand"
@@ -6,82 +6,82 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // ACLSpec is ACL. What changes users is in acl_users.go.
-func ACLSpec() Spec {
-	const flags = NoScript | Loading | Stale
+func ACLSpec() command.Spec {
+	const flags = command.NoScript | command.Loading | command.Stale
 	everywhere := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
-	sub := func(s Spec) Spec {
+	sub := func(s command.Spec) command.Spec {
 		s.Flags, s.Group = s.Flags|flags, "server"
 		if s.Since == "" {
 			s.Since = "6.0.0"
 		}
 		return s
 	}
-	return Spec{
+	return command.Spec{
 		Name: "acl", Arity: -2, Group: "server", Since: "6.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about users and what they may do.",
-		Subcommands: []Spec{
-			sub(Spec{Name: "cat", Arity: -2, Usage: "[<category>]", Complexity: "O(1) since the categories and commands are a fixed set.",
+		Subcommands: []command.Spec{
+			sub(command.Spec{Name: "cat", Arity: -2, Usage: "[<category>]", Complexity: "O(1) since the categories and commands are a fixed set.",
 				Summary: "Returns the categories, or the commands of one.", Local: aclCat}),
-			sub(Spec{Name: "deluser", Arity: -3, Flags: Admin, Tips: everywhere, Usage: "<username> ...", Complexity: "O(N) with the number of connections",
+			sub(command.Spec{Name: "deluser", Arity: -3, Flags: command.Admin, Tips: everywhere, Usage: "<username> ...", Complexity: "O(N) with the number of connections",
 				Summary: "Removes users from the cluster, and closes their connections.", MayWait: aclDelUser}),
-			sub(Spec{Name: "dryrun", Arity: -4, Flags: Admin, Since: "7.0.0", Usage: "<username> <command> [<arg> ...]", Complexity: "O(1).",
+			sub(command.Spec{Name: "dryrun", Arity: -4, Flags: command.Admin, Since: "7.0.0", Usage: "<username> <command> [<arg> ...]", Complexity: "O(1).",
 				Summary: "Tells whether a user may run a command, without running it.", Local: aclDryRun}),
-			sub(Spec{Name: "genpass", Arity: -2, Usage: "[<bits>]", Complexity: "O(1)",
+			sub(command.Spec{Name: "genpass", Arity: -2, Usage: "[<bits>]", Complexity: "O(1)",
 				Summary: "Returns a random password, of 256 bits by default.", Local: aclGenPass}),
-			sub(Spec{Name: "getuser", Arity: 3, Flags: Admin, Usage: "<username>", Complexity: "O(N). Where N is the number of rules of the user.",
+			sub(command.Spec{Name: "getuser", Arity: 3, Flags: command.Admin, Usage: "<username>", Complexity: "O(N). Where N is the number of rules of the user.",
 				Summary: "Returns the rules of a user.", Local: aclGetUser}),
-			sub(Spec{Name: "list", Arity: 2, Flags: Admin, Complexity: "O(N). Where N is the number of configured users.",
+			sub(command.Spec{Name: "list", Arity: 2, Flags: command.Admin, Complexity: "O(N). Where N is the number of configured users.",
 				Summary: "Returns the users with their rules, as lines of a configuration.", Local: aclList}),
-			sub(Spec{Name: "load", Arity: 2, Flags: Admin, Complexity: "O(N). Where N is the number of configured users.",
+			sub(command.Spec{Name: "load", Arity: 2, Flags: command.Admin, Complexity: "O(N). Where N is the number of configured users.",
 				Summary: "Gives the cluster the users of this node's aclfile, and no others.", MayWait: aclLoad}),
-			sub(Spec{Name: "log", Arity: -2, Flags: Admin, Usage: "[<count>|RESET]", Complexity: "O(N) with N being the number of entries shown.",
+			sub(command.Spec{Name: "log", Arity: -2, Flags: command.Admin, Usage: "[<count>|RESET]", Complexity: "O(N) with N being the number of entries shown.",
 				Summary: "Returns what this node has lately refused for want of permissions, or forgets it.", Local: aclLog}),
-			sub(Spec{Name: "save", Arity: 2, Flags: Admin, Tips: everywhere, Complexity: "O(N). Where N is the number of configured users.",
+			sub(command.Spec{Name: "save", Arity: 2, Flags: command.Admin, Tips: everywhere, Complexity: "O(N). Where N is the number of configured users.",
 				Summary: "Writes the users of the cluster to this node's aclfile.", MayWait: aclSave}),
-			sub(Spec{Name: "setuser", Arity: -3, Flags: Admin, Tips: everywhere, Usage: "<username> [<rule> ...]",
+			sub(command.Spec{Name: "setuser", Arity: -3, Flags: command.Admin, Tips: everywhere, Usage: "<username> [<rule> ...]",
 				Complexity: "O(N). Where N is the number of rules provided.", Summary: "Makes a user, or changes its rules, at all nodes.", MayWait: aclSetUser}),
-			sub(Spec{Name: "users", Arity: 2, Flags: Admin, Complexity: "O(N). Where N is the number of configured users.",
+			sub(command.Spec{Name: "users", Arity: 2, Flags: command.Admin, Complexity: "O(N). Where N is the number of configured users.",
 				Summary: "Returns the names of the users.", Local: aclUsers}),
-			sub(Spec{Name: "whoami", Arity: 2, Complexity: "O(1)", Summary: "Returns the name of the connection's user.", Local: aclWhoAmI}),
-			HelpSpec("6.0.0", "server", 0),
+			sub(command.Spec{Name: "whoami", Arity: 2, Complexity: "O(1)", Summary: "Returns the name of the connection's user.", Local: aclWhoAmI}),
+			command.HelpSpec("6.0.0", "server", 0),
 		},
 	}
 }
 
 // ACL CAT [category]
-func aclCat(r *Request) {
+func aclCat(r *command.Request) {
 	switch len(r.Args) {
 	case 2:
-		WriteStrings(r, CategoryNames[:])
+		command.WriteStrings(r, command.CategoryNames[:])
 	case 3:
 		set := categoryOf(string(r.Args[2]))
 		if set == 0 {
-			r.Fail(fmt.Sprintf("ERR Unknown category '%s'", Quoted(r.Args[2])))
+			r.Fail(fmt.Sprintf("ERR Unknown category '%s'", command.Quoted(r.Args[2])))
 			return
 		}
 		var names []string
-		for _, s := range r.Handler.table.All {
+		for _, s := range r.Handler.Table().All {
 			if s.Category&set != 0 {
-				names = append(names, s.fullName)
+				names = append(names, s.FullName())
 			}
 		}
-		WriteStrings(r, names)
+		command.WriteStrings(r, names)
 	default:
 		r.FailSubcommand()
 	}
 }
 
-func aclWhoAmI(r *Request) { r.Reply.BulkString(r.Session.User) }
+func aclWhoAmI(r *command.Request) { r.Reply.BulkString(r.Session.User) }
 
 // maxPassBits bounds the passwords of ACL GENPASS.
 const maxPassBits = 4096
 
 // ACL GENPASS [bits]
-func aclGenPass(r *Request) {
+func aclGenPass(r *command.Request) {
 	bits := int64(256)
 	switch len(r.Args) {
 	case 2:
@@ -104,7 +104,7 @@ func aclGenPass(r *Request) {
 }
 
 // ACL LOG [count | RESET]
-func aclLog(r *Request) {
+func aclLog(r *command.Request) {
 	count := int64(10)
 	switch {
 	case len(r.Args) > 3:
@@ -147,30 +147,25 @@ func aclLog(r *Request) {
 }
 
 // ACL DRYRUN user command [arg ...]
-func aclDryRun(r *Request) {
-	_, u := r.Handler.account(string(r.Args[2]))
+func aclDryRun(r *command.Request) {
+	u := r.Handler.User(string(r.Args[2]))
 	if u == nil {
-		r.Fail("ERR User '" + Quoted(r.Args[2]) + "' not found")
+		r.Fail("ERR User '" + command.Quoted(r.Args[2]) + "' not found")
 		return
 	}
 	args := r.Args[3:]
-	spec := r.Handler.table.Find(args)
+	spec := r.Handler.Table().Find(args)
 	switch {
 	case spec == nil:
-		r.Fail("ERR Command '" + Quoted(args[0]) + "' not found")
+		r.Fail("ERR Command '" + command.Quoted(args[0]) + "' not found")
 		return
 	case !spec.Fits(len(args)):
-		r.Fail(WrongArity(spec))
+		r.Fail(command.WrongArity(spec))
 		return
 	}
-	why, at := u.Check(r.Handler.Accounts.Commands.Command(spec.ID), args)
-	if why == acl.Allowed {
-		r.OK()
+	if refusal := r.Handler.Explain(u, spec, args); refusal != "" {
+		r.Reply.BulkString(refusal)
 		return
 	}
-	object := spec.fullName
-	if why != acl.DeniedCommand {
-		object = string(args[at])
-	}
-	r.Reply.BulkString(refusalText(why, u.Name, object, true))
+	r.OK()
 }

@@ -1,40 +1,41 @@
-package command
+package connection
 
 import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // pubsubSpec is PUBSUB. On port it tells of the clients of all nodes, on cluster-port of those of this node: clients of a Redis Cluster put together what
 // the nodes answer.
-func pubsubSpec() Spec {
-	sub := func(name, since, usage, complexity, summary string, run func(*Request)) Spec {
-		return Spec{
-			Name: name, Arity: -2, Flags: PubSub | Loading | Stale, Group: "pubsub", Since: since, Usage: usage, Complexity: complexity,
+func pubsubSpec() command.Spec {
+	sub := func(name, since, usage, complexity, summary string, run func(*command.Request)) command.Spec {
+		return command.Spec{
+			Name: name, Arity: -2, Flags: command.PubSub | command.Loading | command.Stale, Group: "pubsub", Since: since, Usage: usage, Complexity: complexity,
 			Summary: summary, MayWait: run,
 		}
 	}
 	const active, asked = "O(N) where N is the number of active channels", "O(N) where N is the number of requested channels"
 	patterns := sub("numpat", "2.8.0", "", "O(N) where N is the number of patterns", "Returns the number of patterns that clients are subscribed to.", countPatterns)
 	patterns.Arity = 2
-	return Spec{
+	return command.Spec{
 		Name: "pubsub", Arity: -2, Group: "pubsub", Since: "2.8.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about subscriptions.",
-		Subcommands: []Spec{
+		Subcommands: []command.Spec{
 			sub("channels", "2.8.0", "[<pattern>]", active, "Returns the channels that clients are subscribed to.", listChannels),
 			sub("numsub", "2.8.0", "[<channel> ...]", asked, "Returns the numbers of subscribers of channels.", countSubscribers),
 			patterns,
 			sub("shardchannels", "7.0.0", "[<pattern>]", active, "Returns the sharded channels that clients are subscribed to.", listChannels),
 			sub("shardnumsub", "7.0.0", "[<shardchannel> ...]", asked, "Returns the numbers of subscribers of sharded channels.", countSubscribers),
-			HelpSpec("6.2.0", "pubsub", 0),
+			command.HelpSpec("6.2.0", "pubsub", 0),
 		},
 	}
 }
 
-// topics are the topics that clients of the nodes concerned are subscribed to.
-func (r *Request) topics(q pubsub.Question) []pubsub.Topic {
+// subscribedTopics are the topics that clients of the nodes concerned are subscribed to.
+func subscribedTopics(r *command.Request, q pubsub.Question) []pubsub.Topic {
 	service := r.Handler.Cluster.Channels()
 	if r.Scope() == keyspace.Own {
 		return service.TopicsHere(q)
@@ -43,15 +44,15 @@ func (r *Request) topics(q pubsub.Question) []pubsub.Topic {
 }
 
 // askedKind is what a subcommand of PUBSUB is about.
-func (r *Request) askedKind() subscription.Kind {
-	if r.spec.Name == "shardchannels" || r.spec.Name == "shardnumsub" {
+func askedKind(r *command.Request) subscription.Kind {
+	if r.Spec().Name == "shardchannels" || r.Spec().Name == "shardnumsub" {
 		return subscription.Shard
 	}
 	return subscription.Channel
 }
 
 // PUBSUB CHANNELS [pattern], PUBSUB SHARDCHANNELS [pattern]
-func listChannels(r *Request) {
+func listChannels(r *command.Request) {
 	pattern := "*"
 	switch len(r.Args) {
 	case 2:
@@ -65,7 +66,7 @@ func listChannels(r *Request) {
 		r.FailErr(err)
 		return
 	}
-	topics := r.topics(pubsub.Question{Kind: r.askedKind(), Pattern: pattern})
+	topics := subscribedTopics(r, pubsub.Question{Kind: askedKind(r), Pattern: pattern})
 	r.Reply.Array(len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -73,8 +74,8 @@ func listChannels(r *Request) {
 }
 
 // PUBSUB NUMSUB [channel ...], PUBSUB SHARDNUMSUB [channel ...] → channel, number, channel, number …
-func countSubscribers(r *Request) {
-	topics := r.topics(pubsub.Question{Kind: r.askedKind(), Names: Texts(r.Args[2:])})
+func countSubscribers(r *command.Request) {
+	topics := subscribedTopics(r, pubsub.Question{Kind: askedKind(r), Names: command.Texts(r.Args[2:])})
 	r.Reply.Array(2 * len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -83,6 +84,6 @@ func countSubscribers(r *Request) {
 }
 
 // PUBSUB NUMPAT
-func countPatterns(r *Request) {
-	r.Reply.Int(int64(len(r.topics(pubsub.Question{Kind: subscription.Pattern, Pattern: "*"}))))
+func countPatterns(r *command.Request) {
+	r.Reply.Int(int64(len(subscribedTopics(r, pubsub.Question{Kind: subscription.Pattern, Pattern: "*"}))))
 }

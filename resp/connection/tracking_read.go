@@ -1,10 +1,11 @@
-package command
+package connection
 
 import (
 	"math/rand/v2"
 	"sync"
 
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/tracking"
 )
@@ -20,7 +21,7 @@ type caches struct {
 }
 
 // beginTracking has a client told of changes.
-func (h *Handler) beginTracking(s *frontend.Session, c *tracking.Client, m tracking.Mode, prefixes []string) {
+func (h *Sessions) beginTracking(s *frontend.Session, c *tracking.Client, m tracking.Mode, prefixes []string) {
 	t := &h.Caches
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -30,7 +31,7 @@ func (h *Handler) beginTracking(s *frontend.Session, c *tracking.Client, m track
 }
 
 // endTracking ends that.
-func (h *Handler) endTracking(s *frontend.Session) {
+func (h *Sessions) endTracking(s *frontend.Session) {
 	c := tracked(s)
 	if c == nil {
 		return
@@ -46,8 +47,8 @@ func (h *Handler) endTracking(s *frontend.Session) {
 	h.Cluster.Changes().Follow(t.table.Clients() > 0)
 }
 
-// Author is what changes are marked with that a client makes; 0 when nobody needs to know.
-func (h *Handler) Author(s *frontend.Session) uint64 {
+// AuthorOf is what changes are marked with that a client makes; 0 when nobody needs to know.
+func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 	if c := tracked(s); c != nil && c.NoLoop {
 		return h.Caches.own.mark(c.ID)
 	}
@@ -55,7 +56,7 @@ func (h *Handler) Author(s *frontend.Session) uint64 {
 }
 
 // TrackReads notes what a command is about to read for a client that is told of changes.
-func (h *Handler) TrackReads(s *frontend.Session, spec *Spec, args [][]byte) {
+func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c := tracked(s)
 	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.RunsInMulti() || spec.Parent != nil && spec.Parent.Name == "client" {
 		return // another command speaks for it, or CLIENT CACHING for the next
@@ -64,9 +65,9 @@ func (h *Handler) TrackReads(s *frontend.Session, spec *Spec, args [][]byte) {
 	t.mu.Lock()
 	var unheard []string
 	if c.Reads = c.Counts() && t.table.Has(c); c.Reads {
-		if spec.fullName == "exec" {
+		if spec.FullName() == "exec" {
 			for _, queued := range s.Transaction.Commands {
-				unheard = h.note(c, h.table.Find(queued), queued, unheard)
+				unheard = h.note(c, h.Table().Find(queued), queued, unheard)
 			}
 		} else {
 			unheard = h.note(c, spec, args, unheard)
@@ -78,8 +79,8 @@ func (h *Handler) TrackReads(s *frontend.Session, spec *Spec, args [][]byte) {
 	h.push(out)
 }
 
-// readsWithin is reads for a command that runs as part of another, or again after it has waited.
-func (h *Handler) readsWithin(s *frontend.Session, spec *Spec, args [][]byte) {
+// ReadsWithin is reads for a command that runs as part of another, or again after it has waited.
+func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	t.mu.Lock()
 	if !c.Reads || !t.table.Has(c) {
@@ -91,13 +92,13 @@ func (h *Handler) readsWithin(s *frontend.Session, spec *Spec, args [][]byte) {
 	h.push(out)
 }
 
-// readBehind follows a read that ended a wait. Until then messages go ahead of the reply: what has changed meanwhile is told again, behind it.
-func (h *Handler) readBehind(s *frontend.Session, spec *Spec, args [][]byte) {
+// ReadAfterWait follows a read that ended a wait. Until then messages go ahead of the reply: what has changed meanwhile is told again, behind it.
+func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	var out pushes
 	t.mu.Lock()
-	if c.Reads && t.table.Has(c) && spec.Flags&ReadOnly != 0 {
-		for _, i := range spec.places(args) {
+	if c.Reads && t.table.Has(c) && spec.Flags&command.ReadOnly != 0 {
+		for _, i := range spec.Places(args) {
 			if !t.table.Keeps(c, args[i]) {
 				out.add([]*tracking.Client{c}, string(args[i]))
 			}
@@ -108,7 +109,7 @@ func (h *Handler) readBehind(s *frontend.Session, spec *Spec, args [][]byte) {
 }
 
 // surplus is what clients are told after a read: to forget keys when too many are remembered, and the reader those that are unheard. mu is held.
-func (h *Handler) surplus(c *tracking.Client, unheard []string) (out pushes) {
+func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 	for most := h.Settings().TrackingTableMaxKeys; most > 0; {
 		key, some := h.Caches.table.Surplus(most)
 		if !some {
@@ -123,11 +124,11 @@ func (h *Handler) surplus(c *tracking.Client, unheard []string) (out pushes) {
 }
 
 // note notes the keys of a command; those of a script are noted when its commands run. Those whose changes may not be heard of are added to unheard: the client cannot keep them. mu is held.
-func (h *Handler) note(c *tracking.Client, spec *Spec, args [][]byte, unheard []string) []string {
-	if spec.Flags&ReadOnly == 0 || spec.Category&CatScripting != 0 || !spec.OnKeys() {
+func (h *Sessions) note(c *tracking.Client, spec *command.Spec, args [][]byte, unheard []string) []string {
+	if spec.Flags&command.ReadOnly == 0 || spec.Category&command.CatScripting != 0 || !spec.OnKeys() {
 		return unheard
 	}
-	for _, i := range spec.places(args) {
+	for _, i := range spec.Places(args) {
 		h.Caches.table.Read(c, args[i])
 		if !h.Cluster.HearsOf(object.SlotOf(args[i])) {
 			unheard = append(unheard, string(args[i]))

@@ -1,22 +1,22 @@
-package command
+package connection
 
 import (
-	"github.com/kindredkv/kindred/cluster/pubsub"
 	"github.com/kindredkv/kindred/cluster/subscription"
 	"github.com/kindredkv/kindred/internal/glob"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // PubsubSpecs are the commands that publish messages and subscribe to them.
-func PubsubSpecs() []Spec {
-	const flags = PubSub | NoScript | Loading | Stale
-	row := func(s Spec) Spec {
+func PubsubSpecs() []command.Spec {
+	const flags = command.PubSub | command.NoScript | command.Loading | command.Stale
+	row := func(s command.Spec) command.Spec {
 		s.Group = "pubsub"
 		return s
 	}
 	// subscribing is a command that is answered by a push for each topic.
-	subscribing := func(name, since, of, summary string, arity int, run func(*Request), quick func(*Request) bool) Spec {
-		s := row(Spec{Name: name, Arity: arity, Flags: flags, Since: since, Summary: summary, Pushes: true, Quick: quick})
+	subscribing := func(name, since, of, summary string, arity int, run func(*command.Request), quick func(*command.Request) bool) command.Spec {
+		s := row(command.Spec{Name: name, Arity: arity, Flags: flags, Since: since, Summary: summary, Pushes: true, Quick: quick})
 		s.Complexity = "O(N) where N is the number of " + of
 		if quick == nil {
 			s.Local = run
@@ -26,17 +26,17 @@ func PubsubSpecs() []Spec {
 		return s
 	}
 	// sharded gives a channel's place as that of a key, for clients to find the node by.
-	sharded := func(s Spec, last int) Spec {
-		s.FirstKey, s.LastKey, s.Step, s.KeyFlags = 1, last, 1, []KeyFlags{KeyNotKey}
+	sharded := func(s command.Spec, last int) command.Spec {
+		s.FirstKey, s.LastKey, s.Step, s.KeyFlags = 1, last, 1, []command.KeyFlags{command.KeyNotKey}
 		return s
 	}
-	publishing := func(name, since, summary string) Spec {
-		return row(Spec{
-			Name: name, Arity: 3, Flags: PubSub | Loading | Stale | Fast, Since: since, Summary: summary, Quick: publishNow, MayWait: publish,
+	publishing := func(name, since, summary string) command.Spec {
+		return row(command.Spec{
+			Name: name, Arity: 3, Flags: command.PubSub | command.Loading | command.Stale | command.Fast, Since: since, Summary: summary, Quick: publishNow, MayWait: publish,
 			Complexity: "O(N) where N is the number of clients that get the message",
 		})
 	}
-	return []Spec{
+	return []command.Spec{
 		subscribing("subscribe", "2.0.0", "channels", "Subscribes to channels.", -2, subscribe, subscribeNow).Taking("<channel> ..."),
 		subscribing("psubscribe", "2.0.0", "patterns", "Subscribes to all channels that match patterns.", -2, subscribe, subscribeNow).Taking("<pattern> ..."),
 		sharded(subscribing("ssubscribe", "7.0.0", "channels", "Subscribes to sharded channels.", -2, subscribe, subscribeNow).Taking("<shardchannel> ..."), -1),
@@ -53,12 +53,12 @@ func PubsubSpecs() []Spec {
 var topicKinds = map[byte]subscription.Kind{'p': subscription.Pattern, 's': subscription.Shard}
 
 // topicKind is the kind of topic that SUBSCRIBE, UNSUBSCRIBE, PUBLISH and their variants are about.
-func (r *Request) topicKind() subscription.Kind {
-	switch r.spec.Name {
+func topicKind(r *command.Request) subscription.Kind {
+	switch r.Spec().Name {
 	case "subscribe", "unsubscribe", "publish":
 		return subscription.Channel
 	default:
-		return topicKinds[r.spec.Name[0]]
+		return topicKinds[r.Spec().Name[0]]
 	}
 }
 
@@ -84,9 +84,9 @@ func countSubscriptions(s *frontend.Session, k subscription.Kind) int64 {
 }
 
 // confirmTopic tells the client of a subscription that has begun or ended. A nil topic stands for none.
-func (r *Request) confirmTopic(topic []byte, count int64) {
+func confirmTopic(r *command.Request, topic []byte, count int64) {
 	r.Reply.Push(3)
-	r.Reply.BulkString(r.spec.Name)
+	r.Reply.BulkString(r.Spec().Name)
 	if topic == nil {
 		r.Reply.Null()
 	} else {
@@ -97,19 +97,19 @@ func (r *Request) confirmTopic(topic []byte, count int64) {
 
 // subscribeNow is SUBSCRIBE channel [channel ...], PSUBSCRIBE pattern [pattern ...] and SSUBSCRIBE channel [channel ...]. It has to wait when nodes publish
 // that do not know of the subscriptions yet: they might not send what is published next.
-func subscribeNow(r *Request) bool {
-	if err := r.checkPatterns(); err != nil {
+func subscribeNow(r *command.Request) bool {
+	if err := checkPatterns(r); err != nil {
 		r.FailErr(err)
 		return true
 	}
-	service, k, c := r.Handler.Cluster.Channels(), r.topicKind(), subscriber(r.Session)
+	service, k, c := r.Handler.Cluster.Channels(), topicKind(r), subscriber(r.Session)
 	r.Session.TakePushes() // what comes from here on goes behind the replies
 	counts := make([]int64, 0, len(r.Args)-1)
 	for _, topic := range r.Args[1:] {
 		service.Subscribe(c, k, string(topic))
 		counts = append(counts, countSubscriptions(r.Session, k))
 	}
-	if r.rest = counts; !service.Known(nil) {
+	if r.Pending = counts; !service.Known(nil) {
 		return false
 	}
 	confirmSubscriptions(r)
@@ -117,8 +117,8 @@ func subscribeNow(r *Request) bool {
 }
 
 // checkPatterns refuses a PSUBSCRIBE with a pattern that would slow publishers down.
-func (r *Request) checkPatterns() error {
-	if r.topicKind() != subscription.Pattern {
+func checkPatterns(r *command.Request) error {
+	if topicKind(r) != subscription.Pattern {
 		return nil
 	}
 	for _, pattern := range r.Args[1:] {
@@ -130,8 +130,8 @@ func (r *Request) checkPatterns() error {
 }
 
 // subscribe waits for what subscribeNow has found to wait for.
-func subscribe(r *Request) {
-	if r.rest == nil && subscribeNow(r) {
+func subscribe(r *command.Request) {
+	if r.Pending == nil && subscribeNow(r) {
 		return
 	}
 	known := make(chan struct{})
@@ -141,16 +141,16 @@ func subscribe(r *Request) {
 	confirmSubscriptions(r)
 }
 
-func confirmSubscriptions(r *Request) {
-	for i, count := range r.rest.([]int64) {
-		r.confirmTopic(r.Args[1+i], count)
+func confirmSubscriptions(r *command.Request) {
+	for i, count := range r.Pending.([]int64) {
+		confirmTopic(r, r.Args[1+i], count)
 	}
 }
 
 // unsubscribe is UNSUBSCRIBE [channel ...], PUNSUBSCRIBE [pattern ...] and SUNSUBSCRIBE [channel ...]. Without arguments all subscriptions of the kind end. No
 // message comes behind the reply.
-func unsubscribe(r *Request) {
-	k, c := r.topicKind(), subscriber(r.Session)
+func unsubscribe(r *command.Request) {
+	k, c := topicKind(r), subscriber(r.Session)
 	topics := r.Args[1:]
 	if len(topics) == 0 {
 		for _, name := range c.Names(k) {
@@ -160,15 +160,15 @@ func unsubscribe(r *Request) {
 	for _, topic := range topics {
 		r.Handler.Cluster.Channels().Unsubscribe(c, k, string(topic))
 		r.Session.TakePushes()
-		r.confirmTopic(topic, countSubscriptions(r.Session, k))
+		confirmTopic(r, topic, countSubscriptions(r.Session, k))
 	}
 	if len(topics) == 0 {
-		r.confirmTopic(nil, countSubscriptions(r.Session, k))
+		confirmTopic(r, nil, countSubscriptions(r.Session, k))
 	}
 }
 
 // unsubscribeAll ends all subscriptions of a client without a word.
-func (h *Handler) unsubscribeAll(s *frontend.Session) {
+func (h *Sessions) unsubscribeAll(s *frontend.Session) {
 	c, ok := s.Subscriber.(*subscription.Subscriber)
 	if !ok {
 		return
@@ -181,13 +181,9 @@ func (h *Handler) unsubscribeAll(s *frontend.Session) {
 	s.Subscribed(0, 0, 0)
 }
 
-func (r *Request) message() pubsub.Message {
-	return pubsub.Message{Kind: r.topicKind(), Channel: r.Args[1], Payload: r.Args[2]}
-}
-
 // publishNow is PUBLISH channel message and SPUBLISH channel message → the number of clients that get it. It has to wait when other nodes have some.
-func publishNow(r *Request) bool {
-	n, here := r.Handler.Cluster.Channels().PublishHere(r.message())
+func publishNow(r *command.Request) bool {
+	n, here := r.Handler.Cluster.Channels().PublishHere(r.Spec().Message(r.Args))
 	if here {
 		r.Reply.Int(n)
 	}
@@ -195,11 +191,23 @@ func publishNow(r *Request) bool {
 }
 
 // publish waits for other nodes to say how many of their clients have got the message.
-func publish(r *Request) {
+func publish(r *command.Request) {
 	counted := make(chan int64, 1)
-	n, all := r.Handler.Cluster.Channels().Publish(r.message(), func(n int64) { counted <- n })
+	n, all := r.Handler.Cluster.Channels().Publish(r.Spec().Message(r.Args), func(n int64) { counted <- n })
 	if !all {
 		n = <-counted
 	}
 	r.Reply.Int(n)
+}
+
+// onlySubscribes reports whether the client speaks RESP2 and is subscribed.
+func onlySubscribes(r *command.Request) bool {
+	return r.Session.Out.Proto == 2 && r.Session.Subscriptions() > 0
+}
+
+// pongSubscriber answers PING to such a client.
+func pongSubscriber(r *command.Request, message []byte) {
+	r.Reply.Array(2)
+	r.Reply.BulkString("pong")
+	r.Reply.Bulk(message)
 }

@@ -1,4 +1,4 @@
-package command
+package connection
 
 import (
 	"github.com/kindredkv/kindred/cluster/pubsub"
@@ -11,7 +11,7 @@ import (
 var messageNames = [...]string{subscription.Channel: "message", subscription.Pattern: "pmessage", subscription.Shard: "smessage"}
 
 // Deliver pushes a message to the subscribers of a topic. It is encoded once for each version of the protocol.
-func (h *Handler) Deliver(to *subscription.Topic, m pubsub.Message) {
+func (h *Sessions) Deliver(to *subscription.Topic, m pubsub.Message) {
 	var encoded [2][]byte // RESP2 and RESP3
 	for _, c := range to.Subscribers {
 		s := c.To.(*frontend.Session)
@@ -30,7 +30,7 @@ func (h *Handler) Deliver(to *subscription.Topic, m pubsub.Message) {
 
 // PushHere sends the subscribers of a channel at this node a message each, unless its payload is empty. patterns says
 // whether subscribers of matching patterns get one, too.
-func (h *Handler) PushHere(channel string, patterns bool, payload func(*frontend.Session) string) {
+func (h *Sessions) PushHere(channel string, patterns bool, payload func(*frontend.Session) string) {
 	h.Cluster.Channels().EachWanted([]byte(channel), func(to *subscription.Topic) {
 		if to.Kind == subscription.Pattern && !patterns {
 			return

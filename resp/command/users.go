@@ -1,0 +1,117 @@
+package command
+
+import (
+	"github.com/kindredkv/kindred/cluster/metadata"
+	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/frontend"
+)
+
+const (
+	errWrongPass    = "WRONGPASS invalid username-password pair or user is disabled."
+	errUsersUnknown = "CLUSTERDOWN this node has not met its cluster yet, and may not know the user"
+)
+
+// User finds a user; nil for none.
+func (h *Handler) User(name string) *acl.User {
+	_, u := h.account(name)
+	return u
+}
+
+// Authenticate makes the connection a user's if the password is right. Otherwise it returns the error reply.
+func (r *Request) Authenticate(user string, password []byte) (refusal string) {
+	account, u := r.Handler.account(user)
+	if !u.Takes(password) {
+		r.Handler.noteRefusal(r.Session, acl.DeniedAuth, acl.TopLevel, string(r.Args[0]), user)
+		if !r.Handler.Accounts.known.Load() {
+			return errUsersUnknown
+		}
+		return errWrongPass
+	}
+	r.Session.Authenticated = true
+	r.Session.Update(func() { r.Session.User, r.Session.Account = user, account })
+	return ""
+}
+
+// ResetUser makes a session the default user's again.
+func (h *Handler) ResetUser(s *frontend.Session) {
+	s.Update(func() { s.User, s.Account = acl.Default, h.Accounts.base })
+	s.Authenticated = h.Open()
+}
+
+// Explain says why a user may not run a command, and names the key or channel; empty when it may.
+func (h *Handler) Explain(u *acl.User, spec *Spec, args [][]byte) string {
+	why, at := u.Check(h.Accounts.Commands.Command(spec.ID), args)
+	switch why {
+	case acl.Allowed:
+		return ""
+	case acl.DeniedCommand:
+		return refusalText(why, u.Name, spec.fullName, true)
+	}
+	return refusalText(why, u.Name, string(args[at]), true)
+}
+
+// SetUser applies rules to a user at all nodes, and makes the user if there is none. invalid is about the name or a rule.
+func (h *Handler) SetUser(by *frontend.Session, name string, rules []string) (invalid, err error) {
+	all := h.Settings().ACLPubSubAll
+	err = h.changeUsers(by, func(shared *metadata.Register) error {
+		u := h.User(name)
+		if u == nil {
+			u, invalid = h.Accounts.Commands.NewUser(name, all)
+		}
+		if invalid == nil {
+			u, invalid = h.Accounts.Commands.Apply(u, rules, all)
+		}
+		if invalid != nil {
+			return nil
+		}
+		return shared.Apply(setUser(u))
+	})
+	return invalid, err
+}
+
+// DeleteUsers removes users at all nodes, and returns how many of them there were.
+func (h *Handler) DeleteUsers(by *frontend.Session, names []string) (int, error) {
+	var changes []metadata.Change
+	err := h.changeUsers(by, func(shared *metadata.Register) error {
+		seen := map[string]bool{}
+		for _, name := range names {
+			if account, _ := h.account(name); account != nil && !seen[name] {
+				seen[name] = true
+				changes = append(changes, metadata.Change{Name: userPrefix + name, Deleted: true})
+			}
+		}
+		return shared.Apply(changes...)
+	})
+	return len(changes), err
+}
+
+// ReplaceUsers gives the cluster the users of a file, and no others.
+func (h *Handler) ReplaceUsers(by *frontend.Session, users []*acl.User) error {
+	return h.changeUsers(by, func(shared *metadata.Register) error {
+		var changes []metadata.Change
+		for _, u := range users {
+			changes = append(changes, setUser(u))
+		}
+		if err := shared.Replace(userPrefix, changes...); err != nil {
+			return err
+		}
+		return NoteLines(shared, users)
+	})
+}
+
+// UserLines are users as lines of a configuration.
+func UserLines(users []*acl.User) []string {
+	lines := make([]string, len(users))
+	for i, u := range users {
+		lines[i] = "user " + u.Name + " " + u.Text()
+	}
+	return lines
+}
+
+// UserFile is the file of users that a node was given. The texts of its errors are replies, without their code.
+type UserFile interface {
+	// Name is as it was given; empty: there is none.
+	Name() string
+	Read() (text string, err error)
+	Write(text string) error
+}
