@@ -14,7 +14,7 @@ import (
 func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string {
 	switch {
 	case spec == nil:
-		return h.public.unknown(args)
+		return h.public.Unknown(args)
 	case !spec.ArityOK(len(args)) && !(s.Multi && spec.Fits(len(args))):
 		return WrongArity(spec)
 	case !s.Authenticated && spec.Flags&NoAuth == 0 && !h.Open():
@@ -43,7 +43,7 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 // Accept takes a command for which there is no Refusal: it undoes a rename, and notes a write for Wrote.
 func (h *Handler) Accept(s *frontend.Session, spec *Spec, args [][]byte) {
 	if h.public != h.table {
-		h.ownName(spec, args)
+		h.OwnName(spec, args)
 	}
 	if !h.wrote.Load() && !spec.ChangesNothing() && s.Account != h.Accounts.inner {
 		h.wrote.Store(true)
@@ -52,7 +52,7 @@ func (h *Handler) Accept(s *frontend.Session, spec *Spec, args [][]byte) {
 
 // Reject replies with an error to a command that is not run. spec is nil for an unknown command.
 func (h *Handler) Reject(s *frontend.Session, spec *Spec, refusal string) {
-	failMulti(s)
+	FailMulti(s)
 	h.Stats.reject(spec)
 	s.Out.Error(refusal)
 }
@@ -117,4 +117,24 @@ func (s *Spec) runsSubscribed() bool {
 
 func errSubscribed(spec *Spec) string {
 	return "ERR Can't execute '" + strings.ToLower(spec.fullName) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+}
+
+// PeerAddress is the address of a client that is another node, on an errand of a user of its own.
+const PeerAddress = "peer"
+
+// ForwardsTransactions reports whether other nodes are to run the steps of a client.
+func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
+	return h.Short() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
+}
+
+// EndMulti ends what MULTI and WATCH have begun.
+func EndMulti(s *frontend.Session) {
+	s.Update(func() { s.Multi, s.Transaction, s.Watched = false, frontend.Transaction{}, nil })
+}
+
+// FailMulti has EXEC do nothing: a command since MULTI was refused.
+func FailMulti(s *frontend.Session) {
+	if s.Multi {
+		s.Update(func() { s.Transaction = frontend.Transaction{Faulty: true} })
+	}
 }

@@ -238,8 +238,8 @@ func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from
 	return refusalText(why, u.Name, object, false)
 }
 
-// allowAll reports whether the session's user may still run commands that were queued. It notes nothing.
-func (h *Handler) allowAll(s *frontend.Session, commands [][][]byte) bool {
+// AllowsAll reports whether the session's user may still run commands that were queued. It notes nothing.
+func (h *Handler) AllowsAll(s *frontend.Session, commands [][][]byte) bool {
 	u := h.userOf(s)
 	if u == nil || u.Unlimited() {
 		return u != nil

@@ -27,7 +27,7 @@ type sameSlot struct {
 // admits reports whether all keys of a command are of the slot. A command that is refused decides nothing.
 func (o *sameSlot) admits(spec *Spec, args [][]byte) bool {
 	want := *o
-	var room [usualKeys]int
+	var room [UsualKeys]int
 	for _, i := range spec.appendPlaces(room[:0], args) {
 		got := sameSlot{object.SlotOf(args[i]), true}
 		if want.known && got != want {

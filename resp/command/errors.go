@@ -17,7 +17,7 @@ const (
 	errNoAuth       = "NOAUTH Authentication required."
 	errLoading      = "LOADING Redis is loading the dataset in memory"
 	ErrOutOfMemory  = "OOM command not allowed when used memory > 'maxmemory'."
-	errNoRoom       = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove keys are taken."
+	ErrNoRoom       = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove keys are taken."
 	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
 	// ErrWrongType is the reply to a command on a key of another type.
@@ -32,10 +32,10 @@ func (e ReplyError) Error() string { return string(e) }
 // ErrorText is the reply for an error of the cluster.
 func ErrorText(err error) string {
 	switch {
-	case errors.Is(err, errExecOOM):
+	case errors.Is(err, ErrExecOOM):
 		return err.Error()
 	case errors.Is(err, cluster.ErrNoRoom):
-		return errNoRoom
+		return ErrNoRoom
 	case errors.Is(err, cluster.ErrClusterDown):
 		return "CLUSTERDOWN " + err.Error()
 	case errors.Is(err, cluster.ErrClosed):
@@ -52,8 +52,8 @@ func ErrorText(err error) string {
 // maxQuoted bounds what an error quotes of a command, as in Redis.
 const maxQuoted = 128
 
-// unknown is the reply to a command that is not in the table, or a subcommand that its container does not have.
-func (t *Table) unknown(args [][]byte) string {
+// Unknown is the reply to a command that is not in the table, or a subcommand that its container does not have.
+func (t *Table) Unknown(args [][]byte) string {
 	if container := lookupFold(t.ByName, args[0]); container != nil {
 		return "ERR unknown subcommand '" + Quoted(args[1]) + "'. Try " + strings.ToUpper(Quoted(args[0])) + " HELP."
 	}

@@ -35,3 +35,6 @@ func (h *Handler) DrainWrites() {
 		time.Sleep(time.Millisecond)
 	}
 }
+
+// NoteWrite notes such a command.
+func (h *Handler) NoteWrite() { h.wrote.Store(true) }

@@ -35,8 +35,7 @@ type Handler struct {
 	loading  atomic.Bool                      // the keys are not all here yet
 	wrote    atomic.Bool                      // clients have sent commands that may change keys
 
-	calls     sync.Pool // of *Call
-	steppings sync.Pool // of *stepping
+	calls sync.Pool // of *Call
 }
 
 var _ cluster.Runner = (*Handler)(nil)
@@ -66,7 +65,6 @@ func New(o Options) *Handler {
 	}
 	h.Stats.init(len(h.table.All), h.Now())
 	h.calls.New = func() any { return new(Call) }
-	h.steppings.New = func() any { return newStepping() }
 	return h
 }
 
@@ -105,11 +103,11 @@ const longestReply = 512 << 20
 
 // Run runs a keyed command at its coordinator, as cluster.Runner says.
 func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
-	h.run(access, c, &admission{}, h.LongestReply)
+	h.RunAdmitted(access, c, &Admission{}, h.LongestReply)
 }
 
-// run is Run for a command that may be one of several with the same admission.
-func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admission, longestReply int) {
+// RunAdmitted is Run for a command that may be one of several with the same admission.
+func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitted *Admission, longestReply int) {
 	spec := h.table.Find(c.Args)
 	if spec == nil || spec.Run == nil || !spec.ArityOK(len(c.Args)) {
 		// A node of another version sent what this one does not know.
@@ -118,13 +116,13 @@ func (h *Handler) run(access *engine.Access, c *cluster.Command, admitted *admis
 		c.Reply = w.Buf
 		return
 	}
-	if !admitted.admit(h, spec) {
+	if !admitted.Admit(h, spec) {
 		w := resp.Writer{Buf: c.Reply, Proto: c.Proto}
 		w.Error(ErrOutOfMemory)
 		c.Reply = w.Buf
 		return
 	}
-	if spec.Flags&DenyOOM != 0 && !admitted.committed && h.Short() {
+	if spec.Flags&DenyOOM != 0 && !admitted.Committed && h.Short() {
 		access.Refuse(engine.ErrNoRoom) // another node may have room
 		return
 	}

@@ -8,17 +8,17 @@ import (
 // places are the positions of all keys in a command; nil when it has none, or a wrong number of them.
 func (s *Spec) places(args [][]byte) []int { return s.appendPlaces(nil, args) }
 
-// appendNames appends the names of a command's keys.
-func (s *Spec) appendNames(names, args [][]byte) [][]byte {
-	var room [usualKeys]int
+// AppendKeyNames appends the names of a command's keys.
+func (s *Spec) AppendKeyNames(names, args [][]byte) [][]byte {
+	var room [UsualKeys]int
 	for _, i := range s.appendPlaces(room[:0], args) {
 		names = append(names, args[i])
 	}
 	return names
 }
 
-// usualKeys is how many keys most commands, scripts and transactions have at most.
-const usualKeys = 16
+// UsualKeys is how many keys most commands, scripts and transactions have at most.
+const UsualKeys = 16
 
 func (s *Spec) appendPlaces(places []int, args [][]byte) []int {
 	first, last, step := s.Keys(args)

@@ -15,38 +15,20 @@ func (s *Spec) barredFromMonitor() bool {
 	return s.Flags&(WriteFlag|ReadOnly|SkipMonitor) != 0 || s.Name == "publish" || s.Name == "spublish"
 }
 
-// hidden reports whether MONITOR does not show a command here: it is for administrators, or shown elsewhere.
-func (s *Spec) hidden(args [][]byte) bool {
+// Hidden reports whether MONITOR does not show a command here: it is for administrators, or shown elsewhere.
+func (s *Spec) Hidden(args [][]byte) bool {
 	return s.Flags&(Admin|SkipMonitor) != 0 || s.Inner != nil && slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "--" })
 }
 
-// show tells clients that monitor of a command that a client has sent.
-func (h *Handler) show(s *frontend.Session, spec *Spec, args [][]byte) {
-	if m := h.Cluster.Monitor(); m.Wanted() && !spec.hidden(args) {
-		m.Tell(h.monitorLine(s.DB, shownAddress(s), args))
+// Show tells clients that monitor of a command that a client has sent.
+func (h *Handler) Show(s *frontend.Session, spec *Spec, args [][]byte) {
+	if m := h.Cluster.Monitor(); m.Wanted() && !spec.Hidden(args) {
+		m.Tell(h.MonitorLine(s.DB, ShownAddress(s), args))
 	}
 }
 
-// show has clients that monitor told of a command of the step, when this has taken effect.
-func (s *Step) show(from string, args [][]byte) {
-	m := s.h.Cluster.Monitor()
-	if !m.Wanted() {
-		return
-	}
-	line := s.h.monitorLine(s.session.DB, from, args)
-	s.footprint.other += commandOverhead + len(line)
-	s.after = append(s.after, func() { m.Tell(line) })
-}
-
-// showSent is show for a command that the client has sent itself.
-func (s *Step) showSent(spec *Spec, args [][]byte) {
-	if !spec.hidden(args) {
-		s.show(shownAddress(s.session), args)
-	}
-}
-
-// shownAddress is a client's address as MONITOR shows it.
-func shownAddress(s *frontend.Session) string {
+// ShownAddress is a client's address as MONITOR shows it.
+func ShownAddress(s *frontend.Session) string {
 	if strings.HasPrefix(s.RemoteAddr, "/") {
 		return "unix:" + strings.TrimSuffix(s.RemoteAddr, ":0")
 	}
@@ -59,8 +41,8 @@ const (
 	LongestLine  = 1 << 20
 )
 
-// monitorLine is a command as redis-cli expects it from MONITOR, without passwords.
-func (h *Handler) monitorLine(db uint8, from string, args [][]byte) []byte {
+// MonitorLine is a command as redis-cli expects it from MONITOR, without passwords.
+func (h *Handler) MonitorLine(db uint8, from string, args [][]byte) []byte {
 	now := h.Now()
 	line := fmt.Appendf(make([]byte, 0, 128), "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, from)
 	hide := h.table.secrets(args)

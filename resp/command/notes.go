@@ -168,3 +168,17 @@ func (n *Notes) Replaced(i int) {
 		n.add(events.TypeChanged, "type_changed", k.Key)
 	}
 }
+
+// Noting calls run, and then a rule that notes its events. It is for keys that the command's row does not name.
+func (c *Call) Noting(keys []object.Key, run func(), rule func(*Notes)) {
+	if c.Settings.Events == 0 || c.Command.Silent {
+		run()
+		return
+	}
+	n := Notes{Call: c}
+	for _, key := range keys {
+		n.Keys = append(n.Keys, n.look(key))
+	}
+	run()
+	rule(&n)
+}

@@ -37,9 +37,12 @@ func (rec *Recorder) Ran(spec *Spec, args [][]byte) {
 	rec.counts.add(spec)
 	rec.s.Ran(&spec.fullName)
 	if args != nil {
-		rec.h.show(rec.s, spec, args)
+		rec.h.Show(rec.s, spec, args)
 	}
 }
+
+// Count counts a command that EXEC runs.
+func (rec *Recorder) Count(spec *Spec) { rec.counts.add(spec) }
 
 // Flush adds what was collected to the statistics. The commands were sent as given, and took elapsed until now.
 func (rec *Recorder) Flush(sent [][][]byte, elapsed time.Duration, now time.Time) {

@@ -64,8 +64,8 @@ func (t *Table) public(renames []Rename) *Table {
 	return t
 }
 
-// ownName puts the row's own name in place of what the client calls the command. All that runs it, here and at other nodes, goes by that.
-func (h *Handler) ownName(spec *Spec, args [][]byte) {
+// OwnName puts the row's own name in place of what the client calls the command. All that runs it, here and at other nodes, goes by that.
+func (h *Handler) OwnName(spec *Spec, args [][]byte) {
 	if h.public == h.table {
 		return
 	}

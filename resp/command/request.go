@@ -30,13 +30,13 @@ type Request struct {
 
 	spec       *Spec
 	Databases  *metadata.Databases
-	waited     bool  // by Await
-	Pending    any   // what Quick has left to MayWait
-	copied     int   // bytes of the copy of the batch, for Await
-	innerBytes int   // of the replies that Execute has got in a step
-	Step       *Step // what the command is part of; nil in most
-	queued     bool  // between MULTI and EXEC
-	shown      bool  // by MONITOR
+	waited     bool        // by Await
+	Pending    any         // what Quick has left to MayWait
+	copied     int         // bytes of the copy of the batch, for Await
+	innerBytes int         // of the replies that Execute has got in a step
+	Step       Transaction // what the command is part of; nil in most
+	Queued     bool        // EXEC runs it, outside its transaction
+	shown      bool        // by MONITOR
 }
 
 // NewRequest returns the request for a command of a session, which replies to the session.
@@ -53,9 +53,6 @@ func (r *Request) RunMayWait(copied int) (waited bool) {
 	r.spec.MayWait(r)
 	return r.waited
 }
-
-// Queued reports whether EXEC runs the command.
-func (r *Request) Queued() bool { return r.queued }
 
 // Copied is what RunMayWait was given.
 func (r *Request) Copied() int { return r.copied }
@@ -123,7 +120,7 @@ func (r *Request) Command(args ...[]byte) *cluster.Command {
 func (r *Request) Execute(commands ...*cluster.Command) {
 	if r.Step != nil {
 		for _, c := range commands {
-			r.Step.runInner(c, &r.innerBytes)
+			r.Step.RunPart(c, &r.innerBytes)
 		}
 		return
 	}
@@ -221,11 +218,49 @@ func SendReply(w *resp.Writer, c *cluster.Command) {
 	w.Raw(c.Reply)
 }
 
-// answer replies with what a transaction or another node has made of the command.
-func (r *Request) answer(reply []byte, err error) {
+// Answer replies with what a transaction or another node has made of the command.
+func (r *Request) Answer(reply []byte, err error) {
 	if err != nil {
 		r.FailErr(err)
 		return
 	}
 	r.Reply.Raw(reply)
+}
+
+// RunHere runs a command on no keys, for a request that may wait.
+func (r *Request) RunHere() {
+	switch spec := r.spec; {
+	case spec.Local != nil:
+		spec.Local(r)
+	case spec.Quick != nil && spec.Quick(r):
+	default:
+		spec.MayWait(r)
+	}
+}
+
+// Transaction is what a command asks of the transaction that it is part of. *transaction.Txn implements it.
+type Transaction interface {
+	// RunPart runs a keyed command for Execute. bytes adds up the replies, which the request holds.
+	RunPart(c *cluster.Command, bytes *int)
+	// Flush and SwapDatabases take effect with the transaction.
+	Flush(db int)
+	SwapDatabases(a, b uint8)
+}
+
+// Flush removes the keys of a stored database, or of all for a negative number.
+func (r *Request) Flush(db int) error {
+	if r.Step == nil {
+		return r.Handler.Cluster.Flush(r.Ctx, db)
+	}
+	r.Step.Flush(db)
+	return nil
+}
+
+// SwapDatabases exchanges two databases.
+func (r *Request) SwapDatabases(a, b uint8) error {
+	if r.Step == nil {
+		return r.Handler.Cluster.SwapDatabases(r.Ctx, a, b)
+	}
+	r.Step.SwapDatabases(a, b)
+	return nil
 }

@@ -183,3 +183,22 @@ func (s *stats) Reset(now time.Time) {
 	s.overflow, s.lookedAt, s.lookedSum, s.lastRates = 0, now, traffic{}, traffic{}
 	s.mu.Unlock()
 }
+
+// CallCount counts the calls of a command within a transaction.
+type CallCount struct {
+	Spec                    *Spec
+	Calls, Failed, Rejected int64
+}
+
+// AddCalls adds such calls. Their time is that of the transaction.
+func (s *stats) AddCalls(calls ...CallCount) {
+	for _, c := range calls {
+		of := &s.Commands[c.Spec.ID]
+		of.Calls.Add(c.Calls)
+		s.Processed.Add(c.Calls)
+		if c.Failed+c.Rejected > 0 {
+			of.Failed.Add(c.Failed)
+			of.Rejected.Add(c.Rejected)
+		}
+	}
+}

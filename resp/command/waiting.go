@@ -70,7 +70,7 @@ func (r *Request) BeginWait(w Waiter, copied int) {
 	r.waited, r.shown = true, true
 	r.Handler.Waiting.add(s.ID, w)
 	s.Ran(&r.spec.fullName)
-	r.Handler.show(s, r.spec, r.Args)
+	r.Handler.Show(s, r.spec, r.Args)
 	s.BeginWait(copied)
 }
 

@@ -27,7 +27,7 @@ func MonitorSpec() command.Spec {
 func monitorNow(r *command.Request) bool {
 	s := r.Session
 	switch {
-	case r.Queued():
+	case r.Queued:
 		r.Fail(errMonitorInMulti)
 		return true
 	case s.Monitor:

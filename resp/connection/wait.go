@@ -67,7 +67,7 @@ func (c *confirming) replicas(want int) (int, error) {
 }
 
 // inTransaction reports whether the command is part of a transaction or script, where it waits for no replica.
-func (c *confirming) inTransaction() bool { return c.r.Queued() || c.r.InStep() }
+func (c *confirming) inTransaction() bool { return c.r.Queued || c.r.InStep() }
 
 // attempt returns a context that also ends when changed is closed, and when it is time to count the client as waiting.
 func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {

@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // RENAME and COPY are one keyed command within a slot, and a transaction on both keys across slots or databases. They
@@ -44,7 +45,7 @@ func InternalSpecs() []command.Spec {
 		}),
 		row(command.Spec{
 			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
-			Complexity: "Depends on commands in the transaction", Mode: changes, Run: command.ExecInSlot, WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
+			Complexity: "Depends on commands in the transaction", Mode: changes, Run: transaction.ExecInSlot, WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "EXEC of a transaction on keys of one slot.",
 		}),
 		row(command.Spec{
@@ -54,7 +55,7 @@ func InternalSpecs() []command.Spec {
 		}),
 		row(command.Spec{
 			Name: "version", Arity: 2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO}, Complexity: "O(1)",
-			Mode: reads, Run: command.KeyVersion, Summary: "A step of WATCH: returns what tells whether a key has changed.",
+			Mode: reads, Run: transaction.KeyVersion, Summary: "A step of WATCH: returns what tells whether a key has changed.",
 		}),
 		row(command.Spec{
 			Name: "import", Arity: -3, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
@@ -297,7 +298,7 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 // beginTransfer makes a key of a database what the request's first key is, and removes that when it moves, as part of the request's step.
 func beginTransfer(r *command.Request, db uint8, name []byte, nx, moves bool) (result transfer) {
 	keys := []object.Key{r.Key(1), {DB: r.Databases.Stored(db), Name: string(name)}}
-	r.Step.Call(r, keys, func(c *command.Call) {
+	transaction.Of(r).Call(r, keys, func(c *command.Call) {
 		c.Noting(keys, func() { result = copyTo(c, keys[0], keys[1], nx, moves) }, func(n *command.Notes) {
 			switch {
 			case result != copied:
@@ -440,7 +441,7 @@ func move(r *command.Request) {
 	}
 	if r.Step == nil {
 		if !moveAlone(r, db) {
-			r.AtOnce()
+			transaction.AtOnce(r)
 		}
 		return
 	}

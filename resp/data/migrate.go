@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // MIGRATE sends keys to a Redis, or to another cluster. No key is held meanwhile: a key that a client has changed since it was read is sent again, and
@@ -146,7 +147,7 @@ type sentKey struct {
 // read returns the keys that exist, as they are at one moment.
 func (m *migration) read() (found []sentKey, err error) {
 	dumpRow, expiryRow := m.r.Handler.Table().ByName["dump"], m.r.Handler.Table().ByName["pexpiretime"]
-	err = m.r.Atomically(m.places(m.keys), true, func(s *command.Step) {
+	err = transaction.Atomically(m.r, m.places(m.keys), true, func(s *transaction.Txn) {
 		found = found[:0]
 		for _, name := range m.keys {
 			payload := readBulk(s, dumpRow, name)
@@ -163,7 +164,7 @@ func (m *migration) read() (found []sentKey, err error) {
 }
 
 // readBulk runs a command on a key that replies with a string. It returns nil for null, and for an error.
-func readBulk(s *command.Step, spec *command.Spec, key []byte) []byte {
+func readBulk(s *transaction.Txn, spec *command.Spec, key []byte) []byte {
 	out := resp.Writer{Proto: 2}
 	s.Do(&out, spec, [][]byte{[]byte(spec.Name), key})
 	head, rest, _ := bytes.Cut(out.Buf, []byte("\r\n"))
@@ -192,7 +193,7 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 		return nil, nil
 	}
 	dumpRow, delRow := m.r.Handler.Table().ByName["dump"], m.r.Handler.Table().ByName["del"]
-	err = m.r.Atomically(m.places(names), false, func(s *command.Step) {
+	err = transaction.Atomically(m.r, m.places(names), false, func(s *transaction.Txn) {
 		changed = nil
 		for _, k := range sent {
 			switch {

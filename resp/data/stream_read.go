@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // XREAD and XREADGROUP take keys of any slots, and what they do is done for each key by a command of its own:
@@ -174,7 +175,7 @@ func xReadGroup(r *command.Request) {
 // Consumers of groups are served in the order in which they came.
 func runStreams(r *command.Request, s *streamRead) {
 	if s.block < 0 && r.Step == nil {
-		r.AtOnce()
+		transaction.AtOnce(r)
 		return
 	}
 	if !prepareStreams(r, s) {

@@ -14,6 +14,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // Scripts belong to the cluster: a script that SCRIPT LOAD brought, or that EVAL has run twice, is a setting that all nodes share. Each node
@@ -56,7 +57,7 @@ type knownScript struct {
 }
 
 func (s *scripts) init(h *command.Handler) {
-	s.engine, s.logger = script.NewEngine(command.ScriptMemory), h.Logger
+	s.engine, s.logger = script.NewEngine(transaction.ScriptMemory), h.Logger
 	s.running.now, s.running.bound = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }
 	s.forget()
 	s.loaded.Store(&loadedLibraries{})

@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // After SCRIPT DEBUG the client's next EVAL runs under a debugger, and all that the client sends from then on is for the debugger. The script holds no key
@@ -28,7 +29,7 @@ type debugging struct {
 	keeps bool // what the script changes
 
 	client  command.Request // without a command
-	dry     *command.DryRun
+	dry     *transaction.DryRun
 	run     *runningScript          // nil before EVAL
 	command [][]byte                // of the client, for the debugger
 	next    func() ([]string, bool) // runs the script until the debugger has lines to show
@@ -40,7 +41,7 @@ type debugging struct {
 // SCRIPT DEBUG YES|SYNC|NO
 func scriptDebug(r *command.Request) {
 	switch {
-	case r.Queued():
+	case r.Queued:
 		r.Fail(errDebugInMulti)
 	case r.Is(2, "no"):
 		r.Session.EndDebugging()
@@ -113,11 +114,11 @@ func (d *debugging) begin(r *command.Request) {
 	case !ok:
 	case err != nil:
 		refused.Error(err.Error())
-	case r.AdmitScript(s.Flags) != "":
-		refused.Error(r.AdmitScript(s.Flags))
+	case transaction.AdmitScript(r, s.Flags) != "":
+		refused.Error(transaction.AdmitScript(r, s.Flags))
 	default:
 		d.scriptHost = scriptHost{r: &d.client, out: &resp.Writer{}, readOnly: r.Spec().Flags&command.ReadOnly != 0 || s.Flags&script.NoWrites != 0, slots: r.SlotRule(s.Flags)}
-		d.debugged, d.dry = true, r.NewDryRun(s.Flags, d.keeps)
+		d.debugged, d.dry = true, transaction.NewDryRun(r, s.Flags, d.keeps)
 		d.run = &runningScript{run: Of(r.Handler).scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
 		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}
 		d.next, d.stop = iter.Pull(func(show func([]string) bool) {
@@ -173,7 +174,7 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	})
 	d.r = &d.client
 	switch {
-	case errors.Is(err, command.ErrDryRunFull):
+	case errors.Is(err, transaction.ErrDryRunFull):
 		d.run.run.Stop(err.Error())
 	case err != nil:
 		return d.refusal(command.ErrorText(err))

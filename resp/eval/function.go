@@ -141,7 +141,7 @@ func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.by
 
 // addLibraries gives libraries to all nodes, when judge has no objection. With flush the others go in the same step.
 func (s *scripts) addLibraries(r *command.Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
-	if !r.Queued() && r.Handler.Full() {
+	if !r.Queued && r.Handler.Full() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)
 	}
 	s.loading.Lock()

@@ -6,6 +6,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // Errors that the commands of scripts get.
@@ -30,7 +31,7 @@ type scriptHost struct {
 // Call runs a command.
 func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	h.out.Buf, h.out.Proto = h.out.Buf[:0], proto
-	s := h.r.Step
+	s := transaction.Of(h.r)
 	spec := h.r.Handler.PublicTable().Find(args)
 	if refusal := h.refuse(spec, args); refusal != "" {
 		if spec != nil {
@@ -86,7 +87,7 @@ func (h *scriptHost) MayCall(args [][]byte) (may, known bool) {
 }
 
 // Held is about how many bytes the transaction holds for the commands that scripts have called.
-func (h *scriptHost) Held() int { return h.r.Step.Held() }
+func (h *scriptHost) Held() int { return transaction.Of(h.r).Held() }
 
 // scriptLevels are those of redis.log.
 var scriptLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}

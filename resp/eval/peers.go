@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // A script that EVAL has run once is only in the cache of that node: some programs never send the same text twice, and
@@ -48,7 +49,7 @@ func findScript(r *command.Request, sha []byte) *script.Script {
 		return s
 	}
 	name, user := string(bytes.ToLower(sha)), r.Session.User
-	r.AskOnce("script "+name, func() { h.pullScript(name, user) })
+	transaction.AskOnce(r, "script "+name, func() { h.pullScript(name, user) })
 	return h.scripts.find(sha)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 const (
@@ -20,13 +21,13 @@ func runScript(
 	r *command.Request, name string, library *script.Library, flags script.Flags, keys, args [][]byte,
 	run func(*script.Run, *script.Call, []byte) []byte,
 ) {
-	refusal := r.AdmitScript(flags)
+	refusal := transaction.AdmitScript(r, flags)
 	if refusal != "" {
 		r.Fail(refusal)
 		return
 	}
 	h := Of(r.Handler)
-	started := r.Step.StartScript(h.scripts.engine, library)
+	started := transaction.Of(r).StartScript(h.scripts.engine, library)
 	if started == nil {
 		return
 	}
@@ -34,24 +35,24 @@ func runScript(
 	defer running.close()
 	*running = runningScript{
 		run: started, name: name, eval: library == nil, args: r.Args, began: h.Now(),
-		impatient: r.Step.Interruptible(), holds: r.Step.HoldsLocks(),
+		impatient: transaction.Of(r).Interruptible(), holds: transaction.Of(r).HoldsLocks(),
 	}
 	readOnly := r.Spec().Flags&command.ReadOnly != 0 || flags&script.NoWrites != 0
-	running.host = scriptHost{r: r, readOnly: readOnly, out: r.Step.ScriptReply(), slots: r.SlotRule(flags)}
+	running.host = scriptHost{r: r, readOnly: readOnly, out: transaction.Of(r).ScriptReply(), slots: r.SlotRule(flags)}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host}
 	mark := len(r.Reply.Buf)
-	r.Step.RunScript(&running.call, func() {
+	transaction.Of(r).RunScript(&running.call, func() {
 		h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
 	})
 	switch {
 	case running.host.dropped:
 	case started.Ended() && (running.slow || started.Outgrown()):
-		r.Step.Abort(command.ErrSlowScript)
+		transaction.Of(r).Abort(transaction.ErrSlowScript)
 	case started.Ended():
 		text := r.Reply.Buf[mark+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
-		r.Step.Abort(errors.New(string(text))) // the reply of the command, nothing of which takes effect
+		transaction.Of(r).Abort(errors.New(string(text))) // the reply of the command, nothing of which takes effect
 	case started.MustRepeat():
-		r.Step.RepeatWithLease()
+		transaction.Of(r).RepeatWithLease()
 	}
 }
 
@@ -137,9 +138,9 @@ func (s *runningScripts) watch() {
 		bound := s.bound()
 		for _, r := range s.list {
 			switch {
-			case r.impatient && r.looks*int(lookInterval) >= int(command.LongestHeld):
+			case r.impatient && r.looks*int(lookInterval) >= int(transaction.LongestHeld):
 				r.slow = true
-				r.run.Stop(command.ErrSlowScript.Error())
+				r.run.Stop(transaction.ErrSlowScript.Error())
 			case r.holds && bound > 0 && s.now().Sub(r.began) > bound:
 				r.run.Stop(ErrKeptWaiting)
 			}

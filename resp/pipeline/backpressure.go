@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 const (
@@ -138,7 +139,7 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 // waitPause goes on when the pause is over. Until then the client counts as blocked: it gets its earlier replies and
 // its messages. One that hangs up meanwhile is not served any more.
 func (p *pipeline) waitPause() {
-	command.KeepQueued(p.s)
+	transaction.KeepQueued(p.s)
 	p.request.Args = nil
 	p.next++ // own copies from the command before next
 	p.own()

@@ -15,6 +15,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // blocked is a client that waits by a blocking command, or is about to. The steps:
@@ -253,7 +254,7 @@ func (b *blocked) alone(a *blocking.Attempt, spec *command.Spec, args [][]byte) 
 	out := resp.Writer{Proto: b.p.s.Out.Proto}
 	r := b.p.h.NewRequest(b.p.s, spec, args, b.waiter.Quorum)
 	r.Ctx, r.Reply = context.Background(), &out
-	err := r.RunAsTransaction(&out)
+	err := transaction.RunAsTransaction(&r, &out)
 	b.judge(a, out.Buf, err)
 }
 

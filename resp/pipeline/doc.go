@@ -17,7 +17,7 @@
 // # The ways a command can run
 //
 // The pipeline sends all keyed commands off alike. Package cluster chooses among the first three ways, and package
-// command turns a transaction into one of the last two.
+// transaction turns to the last two while a transaction runs.
 //
 //	way                     for                            why                                     where
 //	at this coordinator     keys of one slot               the base case: no lock, group commit    keyed
@@ -32,6 +32,6 @@
 //	snapshot read           the same on a standalone node  no split by slot, no second round       readSnapshot
 //	batched scripts         scripts in a row               one round of locks and one commit       runScripts
 //	forwarded               a transaction on a full disk   this node cannot store its writes       forward
-//	slow script             a script that takes long       it holds no locks until it is replayed  script_apart.go
-//	rehearsal               KEYS or SCAN in a transaction  it cannot wait for nodes under locks    script_ask.go
+//	slow script             a script that takes long       it holds no locks until it is replayed  script_slow.go
+//	rehearsal               KEYS or SCAN in a transaction  it cannot wait for nodes under locks    rehearsal.go
 package pipeline

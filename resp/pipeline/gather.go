@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // gather takes commands of the batch up to the first that has to wait.
@@ -40,7 +41,7 @@ func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	switch {
 	case p.s.Multi && !spec.RunsInMulti():
 		mark := p.open()
-		p.h.Queue(p.s, spec, args, &p.scratch)
+		transaction.Queue(p.h, p.s, spec, args, &p.scratch)
 		p.close(nil, mark)
 		p.recorder.Meter(spec, args, 0)
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
@@ -87,7 +88,7 @@ func (p *pipeline) takeExec(exec *command.Spec, args [][]byte, choice quorum.Cho
 		p.reject(exec, command.ErrCrossSlot)
 		return
 	}
-	packed, ok := p.h.PackExec(p.s, &p.scratch, &p.recorder)
+	packed, ok := transaction.PackExec(p.h, p.s, &p.scratch, &p.recorder)
 	if !ok {
 		p.set(exec, args, choice)
 		p.ended = true

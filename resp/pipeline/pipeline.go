@@ -7,6 +7,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // flow is the result of a stage that may have to wait. It says who continues the batch.
@@ -53,7 +54,7 @@ type pipeline struct {
 	clock    time.Time // when recorder was last flushed
 	recorder command.Recorder
 	scratch  command.Scratch
-	single   *command.Single // for reuse
+	single   *transaction.Single // for reuse
 
 	onExecuted, onTransacted func() // executed and transacted, made once
 }
@@ -135,7 +136,7 @@ func (p *pipeline) dispatch() flow {
 		return suspended
 	}
 	if p.h.ForwardsTransactions(p.s) && !p.request.Spec().ReadsEachKey() {
-		if commands := p.request.Forwardable(); commands != nil {
+		if commands := transaction.Forwardable(&p.request); commands != nil {
 			go p.forward(commands)
 			return suspended
 		}
@@ -156,7 +157,7 @@ func (p *pipeline) dispatchHere() flow {
 		return p.runScripts()
 	case spec.NeedsTransaction():
 		return p.transact()
-	case spec.FullName() == "exec" && p.h.MayStartExec(p.s):
+	case spec.FullName() == "exec" && transaction.MayStartExec(p.h, p.s):
 		return p.exec()
 	}
 	answered := p.quick()
@@ -186,7 +187,7 @@ func (p *pipeline) quick() bool {
 // wait runs the present command's MayWait, and resumes.
 func (p *pipeline) wait() {
 	p.request.Ctx = p.s.Context()
-	command.KeepQueued(p.s)
+	transaction.KeepQueued(p.s)
 	copied := 0
 	if spec := p.request.Spec(); spec.Flags&command.Blocking != 0 || spec.Waits {
 		p.countBefore() // own forgets the commands before this one
@@ -270,7 +271,7 @@ const (
 
 // release gives the pipeline back for another batch.
 func (p *pipeline) release() {
-	command.KeepQueued(p.s)
+	transaction.KeepQueued(p.s)
 	p.scratch.Clear()
 	p.recorder.End()
 	if len(p.commands) > keepCommands {

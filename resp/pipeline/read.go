@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // MGET, EXISTS and TOUCH on keys of several slots are divided among their coordinators, and must still be of one moment. A step would see to that, but it
@@ -166,7 +167,7 @@ func (g *optimisticReads) asTransactions() {
 		p.request = read.Request
 		p.request.Ctx = p.s.Context()
 		mark := len(p.s.Out.Buf)
-		p.request.AtOnce()
+		transaction.AtOnce(&p.request)
 		p.replied(read.Spec(), mark)
 	}
 	p.count()

@@ -6,12 +6,13 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // transact runs the command that ended the segment as a transaction of its own.
 func (p *pipeline) transact() flow {
 	if p.single == nil {
-		p.single = command.NewSingle(p.onTransacted)
+		p.single = transaction.NewSingle(p.onTransacted)
 	}
 	p.mark = len(p.s.Out.Buf)
 	return p.started(p.single.Start(&p.request))
@@ -20,7 +21,7 @@ func (p *pipeline) transact() flow {
 // exec runs EXEC, which ended the segment, as one transaction.
 func (p *pipeline) exec() flow {
 	p.request.Ctx, p.mark = p.s.Context(), len(p.s.Out.Buf)
-	return p.started(p.request.StartExec(&p.recorder, p.onTransacted))
+	return p.started(transaction.StartExec(&p.request, &p.recorder, p.onTransacted))
 }
 
 // started follows the start of a transaction that calls transacted unless it is over.
@@ -41,7 +42,7 @@ func (p *pipeline) transacted() {
 // forward has another node run the command that ended the segment, or else runs it here, and resumes.
 func (p *pipeline) forward(commands [][][]byte) {
 	p.request.Ctx, p.mark = p.s.Context(), len(p.s.Out.Buf)
-	ran := p.request.Forward(commands)
+	ran := transaction.Forward(&p.request, commands)
 	if ran {
 		p.transacted()
 		return
@@ -59,7 +60,7 @@ func (p *pipeline) runScripts() flow {
 		return p.transact()
 	}
 	outs := make([]resp.Writer, len(all))
-	over, err := command.StartScripts(all, outs, &p.scratch, func(err error) { p.resumeAfter(p.scriptsRan(all, outs, err)) })
+	over, err := transaction.StartScripts(all, outs, &p.scratch, func(err error) { p.resumeAfter(p.scriptsRan(all, outs, err)) })
 	if !over {
 		return suspended
 	}

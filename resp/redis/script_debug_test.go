@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kindredkv/kindred/resp/command"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 const debugged = `local t = {1, 'x', {a = true}}
@@ -121,7 +121,7 @@ func TestWhatIsNotDebugged(t *testing.T) {
 	s := n.session()
 	n.expect(t, s,
 		"script debug yes", "OK", "set k v", "OK", "evalsha 0 0", "ERR Please use EVAL instead of EVALSHA for debugging",
-		"multi", "OK", "eval return 0", "ERR scripts are not debugged in a transaction", "exec", command.ErrExecAbort,
+		"multi", "OK", "eval return 0", "ERR scripts are not debugged in a transaction", "exec", transaction.ErrExecAbort,
 		"script debug no", "OK", "eval return(1) 0", "1", "script debug sync", "OK", "reset", "RESET", "eval return(2) 0", "2",
 	)
 	if got := n.run(s, "script debug yes", "eval retu 0"); !strings.HasPrefix(got, "+OK\r\n*1\r\n+<endsession>\r\n-ERR Error compiling") {

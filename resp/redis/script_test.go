@@ -15,6 +15,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/eval"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // TestScriptsOnTheStore runs the scripts that package script compares over its own host as commands of a node, beside redis-server.
@@ -81,13 +82,13 @@ func TestScriptFlags(t *testing.T) {
 			t.Errorf("%q: got %v, want %s", args, got, want)
 		}
 	}
-	run(command.ErrWritesInRO, "eval_ro", "#!lua\nreturn 'x'", "0")
+	run(transaction.ErrWritesInRO, "eval_ro", "#!lua\nreturn 'x'", "0")
 	run("x", "eval_ro", "#!lua flags=no-writes\nreturn 'x'", "0")
 	run("x", "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run(eval.ErrWriteInRO, "eval", "#!lua flags=no-writes\nreturn redis.pcall('set','a','b')", "0")
 	run(eval.ErrWriteInRO, "eval_ro", "return redis.pcall('set','a','b')", "0")
 	s.Persona = frontend.Cluster
-	run(command.ErrClusterFlag, "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
+	run(transaction.ErrClusterFlag, "eval", "#!lua flags=no-cluster\nreturn 'x'", "0")
 	run("OK", "eval", "#!lua\nreturn redis.call('set','a','b')", "0")
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/connection"
 	"github.com/kindredkv/kindred/resp/data"
 	"github.com/kindredkv/kindred/resp/eval"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // Table returns the table of all commands.
@@ -16,7 +17,7 @@ func Table() *command.Table { return command.NewTable(families()) }
 // families are the rows of the table, a family of commands at a time.
 func families() []command.Spec {
 	return data.WithWatchRules(data.WithEvents(slices.Concat(
-		connection.ConnectionSpecs(), command.TransactionSpecs(), eval.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
+		connection.ConnectionSpecs(), transaction.TransactionSpecs(), eval.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
 		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(), data.ZsetSpecs(), data.GeoSpecs(),
 		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), connection.PubsubSpecs(), []command.Spec{connection.MonitorSpec()}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
 		data.Redis8StreamSpecs(),

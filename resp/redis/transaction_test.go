@@ -8,8 +8,8 @@ import (
 
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/internal/testkit"
-	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
+	"github.com/kindredkv/kindred/resp/transaction"
 )
 
 // What a client sees of MULTI, EXEC, DISCARD, WATCH and UNWATCH, on either port and in either protocol.
@@ -22,14 +22,14 @@ func TestTransactions(t *testing.T) {
 			n.run(s, "hello "+proto, "set n 1")
 			n.expect(t, s,
 				"exec", "ERR EXEC without MULTI", "discard", "ERR DISCARD without MULTI",
-				"multi", "OK", "incr n", "QUEUED", "get n", "QUEUED", "multi", "ERR MULTI calls can not be nested", "watch n", command.ErrWatchInside,
+				"multi", "OK", "incr n", "QUEUED", "get n", "QUEUED", "multi", "ERR MULTI calls can not be nested", "watch n", transaction.ErrWatchInside,
 			)
 			n.expect(t, other, "get n", "1")
 			if got := n.reply(t, s, batchOf("exec")); fmt.Sprint(got) != "[2 2]" {
 				t.Errorf("EXEC replied %v", got)
 			}
 			n.expect(t, s,
-				"multi", "OK", "nope", "ERR unknown command 'nope', with args beginning with: ", "incr n", "QUEUED", "exec", command.ErrExecAbort, "get n", "2",
+				"multi", "OK", "nope", "ERR unknown command 'nope', with args beginning with: ", "incr n", "QUEUED", "exec", transaction.ErrExecAbort, "get n", "2",
 				"multi", "OK", "del n", "QUEUED", "discard", "OK", "get n", "2",
 				"multi", "OK", "del n", "QUEUED", "reset", "RESET", "get n", "2", "exec", "ERR EXEC without MULTI",
 				"watch n m", "OK",

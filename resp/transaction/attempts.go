@@ -1,24 +1,26 @@
-package command
+package transaction
 
 import (
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // stepBody is the body of a step as the store runs it.
 type stepBody struct {
-	Step
-	body  func(*Step)
+	Txn
+	body  func(*Txn)
 	db    uint8 // that it begins with
 	proto uint8
 	names int // bytes of all keys that earlier runs have met
-	// aside are the keys of the step while the body is rehearsed without them: see script_ask.go.
+	// aside are the keys of the step while the body is rehearsed without them: see rehearsal.go.
 	aside []object.Key
 }
 
@@ -41,7 +43,7 @@ func (b *stepBody) Run(access *engine.Access) {
 // run runs the body anew.
 func (b *stepBody) run(access *engine.Access) {
 	b.Access, b.missed, b.noted, b.events, b.after = access, nil, nil, nil, nil
-	b.ended, b.admission, b.last, b.flushed = false, admission{}, deferred{}, nil
+	b.ended, b.admission, b.last, b.flushed = false, command.Admission{}, deferred{}, nil
 	b.scripting.calls = b.scripting.calls[:0]
 	b.footprint = footprint{names: b.names}
 	b.leases.end(false) // of a trial that begins again
@@ -51,7 +53,7 @@ func (b *stepBody) run(access *engine.Access) {
 	if b.session.Replay {
 		access.Replay()
 	}
-	b.body(&b.Step)
+	b.body(&b.Txn)
 }
 
 // A step that has not found all its keys ends after longestSearch, but not before it has run fewestRuns times:
@@ -63,12 +65,12 @@ const (
 
 // stepping is a body on its way to a run that has all its keys. It is used again, so that a step allocates little.
 type stepping struct {
-	r         *Request
+	r         *command.Request
 	step      cluster.Step
 	session   frontend.Session
 	body      stepBody
-	many      map[object.Key]struct{} // the keys of step, once there are many
-	room      [usualKeys]object.Key   // for them, while there are few
+	many      map[object.Key]struct{}       // the keys of step, once there are many
+	room      [command.UsualKeys]object.Key // for them, while there are few
 	scripting scripting
 	tell      func() // happened, made once
 	began     time.Time
@@ -76,6 +78,9 @@ type stepping struct {
 	done      func(error)
 	goOn      func() // ran, made once
 }
+
+// steppings are for reuse.
+var steppings sync.Pool
 
 func newStepping() *stepping {
 	a := &stepping{}
@@ -85,12 +90,12 @@ func newStepping() *stepping {
 	return a
 }
 
-// begin runs a body whose commands take effect as one, on any keys. keys are those that are known before. The body
+// beginTransaction runs a body whose commands take effect as one, on any keys. keys are those that are known before. The body
 // may be run several times, and the last run counts. An error says that none has taken effect, or, as that of a
 // command, that it is not known whether all have. begin returns true when that is over;
 // otherwise done is called once, later, from another goroutine.
-func (r *Request) begin(keys []object.Key, readOnly bool, body func(*Step), done func(error)) (over bool, err error) {
-	a := r.stepping(body)
+func beginTransaction(r *command.Request, keys []object.Key, readOnly bool, body func(*Txn), done func(error)) (over bool, err error) {
+	a := newStepOf(r, body)
 	a.done, a.body.missed, a.step.ReadOnly = done, keys, readOnly
 	if over, err = a.run(); over {
 		a.release()
@@ -98,10 +103,13 @@ func (r *Request) begin(keys []object.Key, readOnly bool, body func(*Step), done
 	return over, err
 }
 
-// stepping is a body that is yet to run.
-func (r *Request) stepping(body func(*Step)) *stepping {
+// newStepOf is a body that is yet to run.
+func newStepOf(r *command.Request, body func(*Txn)) *stepping {
 	from := r.Session
-	a := r.Handler.steppings.Get().(*stepping)
+	a, reused := steppings.Get().(*stepping)
+	if !reused {
+		a = newStepping()
+	}
 	a.r, a.began = r, time.Now()
 	a.session = frontend.Session{
 		ID: from.ID, RemoteAddr: from.RemoteAddr, Persona: from.Persona, User: from.User, Account: from.Account,
@@ -117,19 +125,18 @@ func (r *Request) stepping(body func(*Step)) *stepping {
 
 // release gives the stepping back for another body.
 func (a *stepping) release() {
-	h := a.r.Handler
 	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, frontend.Session{}
-	a.body = stepBody{Step: Step{has: a.body.has, leads: a.body.leads}}
+	a.body = stepBody{Txn: Txn{has: a.body.has, leads: a.body.leads}}
 	a.step.Reset()
 	clear(a.room[:])
 	a.scripting.clear()
-	h.steppings.Put(a)
+	steppings.Put(a)
 }
 
 // happened follows the run that has taken effect.
 func (a *stepping) happened() {
 	a.r.Handler.Cluster.Happened(a.body.events)
-	a.r.Handler.Stats.addCalls(a.scripting.calls...)
+	a.r.Handler.Stats.AddCalls(a.scripting.calls...)
 	for _, f := range a.body.after {
 		f()
 	}
@@ -228,9 +235,9 @@ func (a *stepping) outcome() (err error, again bool) {
 }
 
 // Atomically is begin for a request that may wait.
-func (r *Request) Atomically(keys []object.Key, readOnly bool, body func(*Step)) error {
+func Atomically(r *command.Request, keys []object.Key, readOnly bool, body func(*Txn)) error {
 	result := make(chan error, 1)
-	if over, err := r.begin(keys, readOnly, body, func(err error) { result <- err }); over {
+	if over, err := beginTransaction(r, keys, readOnly, body, func(err error) { result <- err }); over {
 		return err
 	}
 	return <-result

@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ func (l *leases) end(commit bool) {
 
 // StartScript returns a run for a function of a library, or for a script when that is nil. It returns nil when it has
 // ended the step instead.
-func (s *Step) StartScript(lua *script.Engine, library *script.Library) *script.Run {
+func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.Run {
 	if library == nil || !library.Stateful() {
 		return lua.Start()
 	}
@@ -55,4 +55,4 @@ func (s *Step) StartScript(lua *script.Engine, library *script.Library) *script.
 }
 
 // RepeatWithLease drops a run that has found a library to be stateful.
-func (s *Step) RepeatWithLease() { s.Access.Drop(errLeaseFirst) }
+func (s *Txn) RepeatWithLease() { s.Access.Drop(errLeaseFirst) }

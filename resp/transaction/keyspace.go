@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"slices"
@@ -7,14 +7,15 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/glob"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 // KEYS, SCAN, DBSIZE and RANDOMKEY read committed keys. Within a step their replies are corrected for its own changes.
 
 // readsKeyspace reports whether a command is one of these.
-func (s *Spec) readsKeyspace() bool {
-	switch s.fullName {
+func readsKeyspace(s *command.Spec) bool {
+	switch s.FullName() {
 	case "keys", "scan", "dbsize", "randomkey":
 		return true
 	}
@@ -23,19 +24,19 @@ func (s *Spec) readsKeyspace() bool {
 
 // keyChanges is what a step has done so far to the keys of the selected database, in the slots that a command covers.
 type keyChanges struct {
-	s      *Step
+	s      *Txn
 	db     uint8
 	slots  []cluster.SlotRange // nil: all
 	voided bool                // the step has flushed the database, so no committed key counts
 }
 
 // amend writes the reply of a command that has asked other nodes. It reports false when the run has to end instead.
-func (s *Step) amend(w *resp.Writer, spec *Spec, args [][]byte, reply []byte) bool {
+func (s *Txn) amend(w *resp.Writer, spec *command.Spec, args [][]byte, reply []byte) bool {
 	if len(reply) == 0 || reply[0] == '-' {
 		w.Raw(reply)
 		return true
 	}
-	switch spec.fullName {
+	switch spec.FullName() {
 	case "dbsize":
 		w.Int(s.keyChanges(s.ownSlots()).count(reply))
 	case "cluster|countkeysinslot":
@@ -44,7 +45,7 @@ func (s *Step) amend(w *resp.Writer, spec *Spec, args [][]byte, reply []byte) bo
 		writeNames(w, s.keyChanges(s.ownSlots()).list(reply, string(args[1])))
 	case "cluster|getkeysinslot":
 		names := s.keyChanges(slotOfArg(args[2])).list(reply, "*")
-		most, _ := ParseInt(args[3])
+		most, _ := command.ParseInt(args[3])
 		writeNames(w, names[:min(int64(len(names)), most)])
 	case "scan":
 		s.keyChanges(s.ownSlots()).scan(w, args, reply)
@@ -56,13 +57,13 @@ func (s *Step) amend(w *resp.Writer, spec *Spec, args [][]byte, reply []byte) bo
 	return true
 }
 
-func (s *Step) keyChanges(slots []cluster.SlotRange) keyChanges {
+func (s *Txn) keyChanges(slots []cluster.SlotRange) keyChanges {
 	db := s.StoredDB()
 	return keyChanges{s: s, db: db, slots: slots, voided: s.flushed.cover(db) || s.last.flushes.cover(db)}
 }
 
 // ownSlots are the slots that a command on all keys covers on cluster-port, and nil on port.
-func (s *Step) ownSlots() []cluster.SlotRange {
+func (s *Txn) ownSlots() []cluster.SlotRange {
 	if s.session.Persona != frontend.Cluster {
 		return nil
 	}
@@ -71,7 +72,7 @@ func (s *Step) ownSlots() []cluster.SlotRange {
 }
 
 func slotOfArg(arg []byte) []cluster.SlotRange {
-	n, _ := ParseInt(arg)
+	n, _ := command.ParseInt(arg)
 	return []cluster.SlotRange{{First: object.Slot(n), Last: object.Slot(n)}}
 }
 
@@ -107,7 +108,7 @@ func (c keyChanges) gone(name string) bool {
 func (c keyChanges) count(reply []byte) int64 {
 	var n int64
 	if !c.voided {
-		n, _ = ParseInt(reply[1 : len(reply)-len("\r\n")])
+		n, _ = command.ParseInt(reply[1 : len(reply)-len("\r\n")])
 	}
 	for key, o := range c.changed {
 		if o != nil {
@@ -134,10 +135,12 @@ func (c keyChanges) list(reply []byte, pattern string) []string {
 
 // scan corrects a page of SCAN. The keys that the step has created are on the last page.
 func (c keyChanges) scan(w *resp.Writer, args [][]byte, reply []byte) {
-	_, reply, _ = Header(reply)
-	cursor, reply, _ := BulkOf(reply)
+	_, reply, _ = command.Header(reply)
+	cursor, reply, _ := command.BulkOf(reply)
 	pattern, kind := scanFilter(args)
-	fits := func(o *object.Object) bool { return o != nil && (kind == nil || EqualFold(kind, o.Kind().String())) }
+	fits := func(o *object.Object) bool {
+		return o != nil && (kind == nil || command.EqualFold(kind, o.Kind().String()))
+	}
 	names := slices.DeleteFunc(namesOf(reply), func(name string) bool {
 		key := object.Key{DB: c.db, Name: name}
 		return c.voided || c.s.Access.Changed(key) && !fits(c.s.Access.Object(key))
@@ -164,9 +167,9 @@ func scanFilter(args [][]byte) (pattern string, kind []byte) {
 	pattern = "*"
 	for i := 2; i+1 < len(args); i += 2 {
 		switch {
-		case EqualFold(args[i], "match"):
+		case command.EqualFold(args[i], "match"):
 			pattern = string(args[i+1])
-		case EqualFold(args[i], "type"):
+		case command.EqualFold(args[i], "type"):
 			kind = args[i+1]
 		}
 	}
@@ -177,9 +180,9 @@ func scanFilter(args [][]byte) (pattern string, kind []byte) {
 const randomTries = 16
 
 // random corrects RANDOMKEY. It reports false when the run has to end instead.
-func (c keyChanges) random(w *resp.Writer, spec *Spec, args [][]byte, reply []byte) (ok bool) {
+func (c keyChanges) random(w *resp.Writer, spec *command.Spec, args [][]byte, reply []byte) (ok bool) {
 	for tries := 0; !c.voided; tries++ {
-		name, _, _ := BulkOf(reply)
+		name, _, _ := command.BulkOf(reply)
 		if name == nil {
 			break
 		}
@@ -189,7 +192,7 @@ func (c keyChanges) random(w *resp.Writer, spec *Spec, args [][]byte, reply []by
 		}
 		if tries == randomTries {
 			all := [][]byte{[]byte("keys"), []byte("*")}
-			if reply, ok = c.s.fetch(c.s.h.table.Find(all), all, w.Proto); ok {
+			if reply, ok = c.s.fetch(c.s.h.Table().Find(all), all, w.Proto); ok {
 				writeFirst(w, c.list(reply, "*"))
 			}
 			return ok
@@ -215,13 +218,11 @@ func namesOf(reply []byte) (names []string) {
 	if len(reply) == 0 || reply[0] != '*' {
 		return nil
 	}
-	n, rest, _ := Header(reply)
+	n, rest, _ := command.Header(reply)
 	for range n {
 		var name []byte
-		name, rest, _ = BulkOf(rest)
+		name, rest, _ = command.BulkOf(rest)
 		names = append(names, string(name))
 	}
 	return names
 }
-
-func writeNames(w *resp.Writer, names []string) { WriteStrings(&Request{Reply: w}, names) }

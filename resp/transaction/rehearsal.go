@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // Some commands of scripts and transactions ask other nodes: KEYS, SCAN, DBSIZE, PUBSUB and the like. A step that has
@@ -14,7 +15,7 @@ import (
 // effect. The answers that it gets are kept for the runs that follow.
 
 // asksOthers reports whether a command may wait for other nodes, also within a step.
-func (s *Spec) asksOthers() bool { return s.MayWait != nil && !s.OnKeys() }
+func asksOthers(s *command.Spec) bool { return s.MayWait != nil && !s.OnKeys() }
 
 // answers are what a step has been answered by other nodes.
 type answers struct {
@@ -42,7 +43,7 @@ type asked struct {
 // question is a request to other nodes. get waits for them.
 type question struct {
 	asked
-	get func(*Step) answer
+	get func(*Txn) answer
 }
 
 // answer is the reply to a command, or a list of keys.
@@ -54,20 +55,20 @@ type answer struct {
 
 // ask runs such a command, and corrects its reply for what the step has changed. It reports false when the run has to
 // end instead.
-func (s *Step) ask(w *resp.Writer, spec *Spec, args [][]byte) bool {
+func (s *Txn) ask(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	reply, ok := s.fetch(spec, args, w.Proto)
 	return ok && s.amend(w, spec, args, reply)
 }
 
 // fetch is the reply of such a command, which knows nothing of the step's changes.
-func (s *Step) fetch(spec *Spec, args [][]byte, proto uint8) (reply []byte, ok bool) {
+func (s *Txn) fetch(spec *command.Spec, args [][]byte, proto uint8) (reply []byte, ok bool) {
 	if s.behind {
 		s.Access.Refuse(errSingly) // the command would not see what the client's last script has done
 		return nil, false
 	}
-	args = CopyOf(args)
+	args = command.CopyOf(args)
 	db, mapping := s.session.DB, s.databases()
-	get := func(s *Step) answer {
+	get := func(s *Txn) answer {
 		w := resp.Writer{Proto: proto}
 		s.session.DB = db
 		r := s.request(&w, spec, args)
@@ -76,7 +77,7 @@ func (s *Step) fetch(spec *Spec, args [][]byte, proto uint8) (reply []byte, ok b
 		return answer{reply: w.Buf}
 	}
 	// A standalone node answers anew in each run. RANDOMKEY would lead each run to another key.
-	if s.h.Cluster.Sole() && spec.fullName != "randomkey" {
+	if s.h.Cluster.Sole() && spec.FullName() != "randomkey" {
 		return get(s).reply, true
 	}
 	a, ok := s.answerTo(fmt.Sprintf("%d %d %d %q", db, mapping.Stored(db), proto, args), get)
@@ -84,7 +85,7 @@ func (s *Step) fetch(spec *Spec, args [][]byte, proto uint8) (reply []byte, ok b
 }
 
 // answerTo finds the answer to the question with a text, or gets it if the run may wait.
-func (s *Step) answerTo(text string, get func(*Step) answer) (found answer, ok bool) {
+func (s *Txn) answerTo(text string, get func(*Txn) answer) (found answer, ok bool) {
 	a := &s.scripting.answers
 	if a.kept == nil {
 		a.kept, a.times = map[asked]answer{}, map[string]int{}
@@ -105,7 +106,7 @@ func (s *Step) answerTo(text string, get func(*Step) answer) (found answer, ok b
 }
 
 // answer asks the other nodes, and keeps what they say.
-func (s *Step) answer(q *question) answer {
+func (s *Txn) answer(q *question) answer {
 	got, a := q.get(s), &s.scripting.answers
 	a.kept[q.asked] = got
 	a.bytes += answerSize + len(q.text) + cap(got.reply)
@@ -117,7 +118,7 @@ func (s *Step) answer(q *question) answer {
 
 // beginAsking begins a run. A rehearsal first answers what is open: it sees only what this store has, so it may take
 // another way and never come to that.
-func (s *Step) beginAsking() {
+func (s *Txn) beginAsking() {
 	a := &s.scripting.answers
 	if a.open != nil && len(s.known) == 0 {
 		s.answer(a.open)
@@ -127,18 +128,18 @@ func (s *Step) beginAsking() {
 }
 
 // AskOnce calls ask, which waits for other nodes. In a transaction that happens in a rehearsal, once for a text.
-func (r *Request) AskOnce(text string, ask func()) {
+func AskOnce(r *command.Request, text string, ask func()) {
 	if r.Step == nil {
 		ask()
 		return
 	}
-	r.Step.answerTo(text, func(*Step) answer {
+	Of(r).answerTo(text, func(*Txn) answer {
 		ask()
 		return answer{}
 	})
 }
 
 // looksUpScripts reports whether a command only asks about scripts by their hashes.
-func (s *Spec) looksUpScripts() bool {
-	return s.fullName == "script|exists" || s.fullName == "script|show"
+func looksUpScripts(s *command.Spec) bool {
+	return s.FullName() == "script|exists" || s.FullName() == "script|show"
 }

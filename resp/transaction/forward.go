@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -23,29 +24,24 @@ const errNotBehalf = "CLUSTERDOWN this node does not run commands for such a cli
 
 // declined are replies of a node that has done nothing, where another may do it. They are whole texts: a script may have errors with codes like these, after it has
 // written.
-var declined = []string{errNoRoom, errNotBehalf, ErrorText(cluster.ErrClusterDown), ErrorText(cluster.ErrClosed)}
+var declined = []string{command.ErrNoRoom, errNotBehalf, command.ErrorText(cluster.ErrClusterDown), command.ErrorText(cluster.ErrClosed)}
 
 func isDeclined(reply []byte) bool {
 	text, isError := bytes.CutPrefix(bytes.TrimSuffix(reply, []byte("\r\n")), []byte("-"))
 	return isError && slices.Contains(declined, string(text))
 }
 
-// ForwardsTransactions reports whether other nodes are to run the steps of a client.
-func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
-	return h.Short() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
-}
-
-// elsewhere has another node run commands for the request's client. reply is that to the last of them. ran is false when no node has done anything.
-func (r *Request) elsewhere(commands [][][]byte, readOnly bool) (reply []byte, ran bool, err error) {
+// runElsewhere has another node run commands for the request's client. reply is that to the last of them. ran is false when no node has done anything.
+func runElsewhere(r *command.Request, commands [][][]byte, readOnly bool) (reply []byte, ran bool, err error) {
 	var w resp.Writer
-	for _, args := range append([][][]byte{r.onBehalf()}, commands...) {
+	for _, args := range append([][][]byte{onBehalf(r)}, commands...) {
 		w.Array(len(args))
 		for _, arg := range args {
 			w.Bulk(arg)
 		}
 	}
 	var slot object.Slot
-	if at := r.spec.places(r.Args); len(at) > 0 {
+	if at := r.Spec().Places(r.Args); len(at) > 0 {
 		slot = object.SlotOf(r.Args[at[0]])
 	}
 	primaries, fallbacks := r.Handler.Cluster.Preference(slot)
@@ -64,7 +60,7 @@ func (r *Request) elsewhere(commands [][][]byte, readOnly bool) (reply []byte, r
 }
 
 // onBehalf is the command by which another connection comes to be like that of the request's client.
-func (r *Request) onBehalf() [][]byte {
+func onBehalf(r *command.Request) [][]byte {
 	s, q := r.Session, r.Quorum
 	args := [][]byte{[]byte(behalf), {s.Out.Proto, s.DB, q.R, q.W, uint8(q.Strict)}}
 	for _, w := range s.Watched {
@@ -76,7 +72,7 @@ func (r *Request) onBehalf() [][]byte {
 // lastReply is the last of some replies, empty for none.
 func lastReply(replies []byte) (last []byte) {
 	for len(replies) > 0 {
-		first, rest, ok := FirstReply(replies)
+		first, rest, ok := command.FirstReply(replies)
 		if !ok {
 			return nil
 		}
@@ -86,11 +82,11 @@ func lastReply(replies []byte) (last []byte) {
 }
 
 // Forwardable is the request as commands that another node can run, nil when it has to run here.
-func (r *Request) Forwardable() [][][]byte {
+func Forwardable(r *command.Request) [][][]byte {
 	switch {
-	case r.spec.fullName == "exec":
-		return r.transactionErrand()
-	case r.spec.NeedsTransaction():
+	case r.Spec().FullName() == "exec":
+		return transactionErrand(r)
+	case r.Spec().NeedsTransaction():
 		return [][][]byte{r.Args}
 	default:
 		return nil
@@ -98,13 +94,13 @@ func (r *Request) Forwardable() [][][]byte {
 }
 
 // transactionErrand is the client's transaction, when another node can run it.
-func (r *Request) transactionErrand() [][][]byte {
+func transactionErrand(r *command.Request) [][][]byte {
 	t := &r.Session.Transaction
 	if !r.Session.Multi || t.Faulty || len(t.Commands) == 0 {
 		return nil
 	}
 	for _, args := range t.Commands {
-		if spec := r.Handler.table.Find(args); !spec.joinsStep() && !spec.Publishes() && !spec.flushes() {
+		if spec := r.Handler.Table().Find(args); !joinsStep(spec) && !spec.Publishes() && !spec.Flushes() {
 			return nil
 		}
 	}
@@ -113,27 +109,27 @@ func (r *Request) transactionErrand() [][][]byte {
 
 // Forward has another node run what Forwardable has returned, waits for that, and replies. It reports false, without a
 // reply, when no node has run anything.
-func (r *Request) Forward(commands [][][]byte) bool {
-	reply, ran, err := r.elsewhere(commands, r.spec.ChangesNothing())
+func Forward(r *command.Request, commands [][][]byte) bool {
+	reply, ran, err := runElsewhere(r, commands, r.Spec().ChangesNothing())
 	if !ran {
 		return false
 	}
-	if s := r.Session; r.spec.fullName == "exec" {
+	if s := r.Session; r.Spec().FullName() == "exec" {
 		db := selected(s.Transaction.Commands, reply, s.DB)
-		EndMulti(s)
+		command.EndMulti(s)
 		s.Update(func() { s.DB = db })
 	}
-	r.answer(reply, err)
+	r.Answer(reply, err)
 	return true
 }
 
 // selected is the database that a transaction has left its client in.
 func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
-	n, replies, _ := Header(reply)
+	n, replies, _ := command.Header(reply)
 	for _, args := range commands[:min(max(n, 0), len(commands))] {
 		var one []byte
-		if one, replies, _ = FirstReply(replies); len(args) == 2 && EqualFold(args[0], "select") && len(one) > 0 && one[0] == '+' {
-			if n, ok := ParseInt(args[1]); ok {
+		if one, replies, _ = command.FirstReply(replies); len(args) == 2 && command.EqualFold(args[0], "select") && len(one) > 0 && one[0] == '+' {
+			if n, ok := command.ParseInt(args[1]); ok {
 				db = uint8(n)
 			}
 		}
@@ -145,17 +141,17 @@ func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
 // else of the errand is run.
 const behalf = "kindred.behalf"
 
-func behalfSpec() Spec {
-	return Spec{
-		Name: behalf, Arity: -2, Flags: NoScript | Loading | Stale | Fast | NoAuth, Since: Kindred, Complexity: "O(1) for every watched key.",
+func behalfSpec() command.Spec {
+	return command.Spec{
+		Name: behalf, Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.NoAuth, Since: command.Kindred, Complexity: "O(1) for every watched key.",
 		Summary: "A step of commands that another node runs: has it know about the client.", Local: actOnBehalf,
 	}
 }
 
 // kindred.behalf manner [key version ...]
-func actOnBehalf(r *Request) {
+func actOnBehalf(r *command.Request) {
 	s, manner, keys := r.Session, r.Args[1], r.Args[2:]
-	if s.RemoteAddr != PeerAddress || len(manner) != 5 || len(keys)%2 != 0 || !r.HasDatabase(int64(manner[1])) {
+	if s.RemoteAddr != command.PeerAddress || len(manner) != 5 || len(keys)%2 != 0 || !r.HasDatabase(int64(manner[1])) {
 		r.Fail(errNotBehalf)
 		s.Close = true
 		return
@@ -172,6 +168,3 @@ func actOnBehalf(r *Request) {
 	})
 	r.OK()
 }
-
-// PeerAddress is the address of a client that is another node, on an errand of a user of its own.
-const PeerAddress = "peer"

@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // A script that takes long must not keep others from its keys meanwhile, nor may a transaction with one. So it is ended after a moment, and begins again apart: it runs on what the
@@ -50,29 +51,29 @@ type recording struct {
 
 // recorded is a command with its database and the digest of its reply.
 type recorded struct {
-	spec      *Spec
+	spec      *command.Spec
 	args      [][]byte
 	db        uint8
 	proto     uint8
-	admission admission // before the command
+	admission command.Admission // before the command
 	digest    uint64
-	longest   int         // the bound on its reply
-	effect    func(*Step) // in place of a command: see step_databases.go
+	longest   int        // the bound on its reply
+	effect    func(*Txn) // in place of a command: see databases.go
 }
 
 // add notes a command that was run. Of too many none counts. An entry that was added to a stream keeps the ID that it has got.
 // It returns how many bytes that takes besides the arguments of a write, which the step has counted.
 func (c *recording) add(r recorded, reply []byte) (size int) {
-	if r.spec.harmless() || len(c.commands) > maxRecorded {
+	if harmless(r.spec) || len(c.commands) > maxRecorded {
 		return 0
 	}
 	size = sizeOfCopy(r.args)
-	if r.spec.Flags&WriteFlag != 0 {
-		size -= SizeOf(r.args)
+	if r.spec.Flags&command.WriteFlag != 0 {
+		size -= command.SizeOf(r.args)
 	}
-	r.args, r.digest, r.longest = CopyOf(r.args), xxh3.Hash(reply), c.longestReply
+	r.args, r.digest, r.longest = command.CopyOf(r.args), xxh3.Hash(reply), c.longestReply
 	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
-		if id, _, ok := BulkOf(reply); ok {
+		if id, _, ok := command.BulkOf(reply); ok {
 			r.args[at] = bytes.Clone(id)
 		}
 	}
@@ -81,7 +82,7 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 }
 
 // addEffect notes a change that is no command on keys.
-func (c *recording) addEffect(effect func(*Step)) {
+func (c *recording) addEffect(effect func(*Txn)) {
 	c.hasEffects = true
 	if len(c.commands) <= maxRecorded {
 		c.commands = append(c.commands, recorded{effect: effect})
@@ -89,18 +90,18 @@ func (c *recording) addEffect(effect func(*Step)) {
 }
 
 // automaticID is the place of the ID in an XADD that leaves it to the store, and else 0.
-func automaticID(spec *Spec, args [][]byte) int {
-	if spec.fullName != "xadd" {
+func automaticID(spec *command.Spec, args [][]byte) int {
+	if spec.FullName() != "xadd" {
 		return 0
 	}
 	for i := 2; i < len(args); i++ {
 		switch {
-		case EqualFold(args[i], "nomkstream"):
-		case EqualFold(args[i], "maxlen"), EqualFold(args[i], "minid"):
+		case command.EqualFold(args[i], "nomkstream"):
+		case command.EqualFold(args[i], "maxlen"), command.EqualFold(args[i], "minid"):
 			if i++; i < len(args) && (string(args[i]) == "=" || string(args[i]) == "~") {
 				i++
 			}
-		case EqualFold(args[i], "limit"):
+		case command.EqualFold(args[i], "limit"):
 			i++
 		case string(args[i]) == "*":
 			return i
@@ -112,7 +113,7 @@ func automaticID(spec *Spec, args [][]byte) int {
 }
 
 // again runs the commands once more, and reports whether each has the reply that it had.
-func (c *recording) again(s *Step) bool {
+func (c *recording) again(s *Txn) bool {
 	if len(c.commands) > maxRecorded {
 		return false
 	}
@@ -135,7 +136,7 @@ func (c *recording) again(s *Step) bool {
 
 // leave has the step that counts run without holding the store, and reports false when the run has to end for that.
 // A flush stays: only in the store does it remove keys without leaving tombstones.
-func (c *recording) leave(s *Step) bool { return c.hasEffects || s.Access.Leave() }
+func (c *recording) leave(s *Txn) bool { return c.hasEffects || s.Access.Leave() }
 
 // trialBody is a body whose effects are dropped.
 type trialBody struct {
@@ -150,10 +151,10 @@ func (b *trialBody) Run(access *engine.Access) {
 	access.Refuse(errMoreKeys)
 }
 
-// try runs a body on what the store has, without effect and without keeping anybody waiting.
+// tryBody runs a body on what the store has, without effect and without keeping anybody waiting.
 // The caller ends the leases, also after an error.
-func (r *Request) try(body func(*Step)) (leases, error) {
-	a := r.stepping(body)
+func tryBody(r *command.Request, body func(*Txn)) (leases, error) {
+	a := newStepOf(r, body)
 	trial := &trialBody{stepBody: &a.body}
 	a.step.Body = trial
 	done := make(chan struct{})
@@ -166,22 +167,22 @@ func (r *Request) try(body func(*Step)) (leases, error) {
 	return a.body.leases, trial.failed
 }
 
-// apart runs a script that takes long.
-func (r *Request) apart(out *resp.Writer, last *deferred) (err error) {
-	*last, err = r.bodyApart(r.keys(), r.spec.ChangesNothing(), func(*Step) bool { return true }, func(s *Step) {
+// runApart runs a script that takes long.
+func runApart(r *command.Request, out *resp.Writer, last *deferred) (err error) {
+	*last, err = bodyApart(r, namedKeys(r), r.Spec().ChangesNothing(), func(*Txn) bool { return true }, func(s *Txn) {
 		out.Buf = out.Buf[:0]
-		s.Do(out, r.spec, r.Args)
+		s.Do(out, r.Spec(), r.Args)
 	})
 	return err
 }
 
 // bodyApart runs a body that has such a script. may is asked in the step that counts, and has it do nothing by false. last is what the script has left for its end.
-func (r *Request) bodyApart(
-	keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
+func bodyApart(
+	r *command.Request, keys []object.Key, readOnly bool, may func(*Txn) bool, body func(*Txn),
 ) (last deferred, err error) {
 	record := &recording{}
 	for range triesApart {
-		last, err = r.onceApart(record, keys, readOnly, may, body)
+		last, err = onceApart(r, record, keys, readOnly, may, body)
 		if errors.Is(err, errUnrecorded) {
 			keys, record.commands = record.keys, nil
 			break
@@ -191,7 +192,7 @@ func (r *Request) bodyApart(
 		}
 	}
 	contended := !errors.Is(err, errUnrecorded)
-	err = r.Atomically(keys, readOnly, func(s *Step) {
+	err = Atomically(r, keys, readOnly, func(s *Txn) {
 		if !contended && !record.leave(s) {
 			return
 		}
@@ -204,11 +205,11 @@ func (r *Request) bodyApart(
 }
 
 // onceApart runs a body without effect, and then its commands as a step.
-func (r *Request) onceApart(
-	record *recording, keys []object.Key, readOnly bool, may func(*Step) bool, body func(*Step),
+func onceApart(
+	r *command.Request, record *recording, keys []object.Key, readOnly bool, may func(*Txn) bool, body func(*Txn),
 ) (last deferred, err error) {
 	counts := false
-	held, err := r.try(func(s *Step) {
+	held, err := tryBody(r, func(s *Txn) {
 		*record = recording{} // a body that walks far begins again
 		s.record = record
 		body(s)
@@ -222,7 +223,7 @@ func (r *Request) onceApart(
 	case len(record.commands) > maxRecorded:
 		return last, errUnrecorded
 	}
-	err = r.Atomically(record.keys, readOnly, func(s *Step) {
+	err = Atomically(r, record.keys, readOnly, func(s *Txn) {
 		counts = record.leave(s) && may(s)
 		if !counts {
 			return

@@ -1,10 +1,11 @@
-package command
+package transaction
 
 import (
 	"errors"
 	"slices"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
@@ -32,23 +33,23 @@ type DryRun struct {
 }
 
 // NewDryRun begins the dry run of a script that AdmitScript has admitted. commits says that Commit may follow.
-func (r *Request) NewDryRun(flags script.Flags, commits bool) *DryRun {
+func NewDryRun(r *command.Request, flags script.Flags, commits bool) *DryRun {
 	return &DryRun{keeps: commits, granted: grants(flags), db: r.Session.DB}
 }
 
 // Call has run execute the command args. It is given the script's request as part of a transaction.
-func (d *DryRun) Call(client *Request, args [][]byte, run func(*Request)) error {
+func (d *DryRun) Call(client *command.Request, args [][]byte, run func(*command.Request)) error {
 	var one recording
 	var db uint8
-	err := client.Atomically(nil, false, func(s *Step) {
+	err := Atomically(client, nil, false, func(s *Txn) {
 		for _, w := range d.writes {
 			s.session.DB, s.admission = w.db, w.admission
 			s.Do(&resp.Writer{Proto: w.proto}, w.spec, w.args)
 		}
 		one, s.session.DB = recording{}, d.db
-		s.admission.granted = s.admission.granted || d.granted
+		s.admission.Granted = s.admission.Granted || d.granted
 		s.record = &one
-		run(s.request(client.Reply, client.spec, client.Args))
+		run(s.request(client.Reply, client.Spec(), client.Args))
 		db, one.after = s.session.DB, s.after
 		s.Access.Refuse(errRehearsed)
 	})
@@ -77,9 +78,9 @@ func (d *DryRun) Call(client *Request, args [][]byte, run func(*Request)) error 
 func (d *DryRun) Held() int { return d.held }
 
 // Commit has the commands take effect, if each has the reply that it had.
-func (d *DryRun) Commit(r *Request) error {
-	r.Handler.wrote.Store(true)
-	return r.Atomically(nil, false, func(s *Step) {
+func (d *DryRun) Commit(r *command.Request) error {
+	r.Handler.NoteWrite()
+	return Atomically(r, nil, false, func(s *Txn) {
 		s.after = d.all.after
 		same := d.all.again(s)
 		if !same {

@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"errors"
@@ -10,27 +10,28 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
 	"github.com/kindredkv/kindred/resp/acl"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
 var errLongExecReply = errors.New("the reply of the transaction would be too long, so nothing was changed")
 
 // EXEC
-func execMulti(r *Request) {
+func execMulti(r *command.Request) {
 	s := r.Session
 	if !s.Multi {
 		r.Fail("ERR EXEC without MULTI")
 		return
 	}
 	t, watched := s.Transaction, s.Watched
-	EndMulti(s)
+	command.EndMulti(s)
 	if t.Faulty {
 		r.Fail(ErrExecAbort)
 		return
 	}
-	admitted, refusal := r.Handler.admitTransaction(t.Commands)
-	if refusal == "" && r.Handler.lacksDisk(t.Commands) {
-		refusal = errNoRoom
+	admitted, refusal := admitTransaction(r.Handler, t.Commands)
+	if refusal == "" && lacksDisk(r.Handler, t.Commands) {
+		refusal = command.ErrNoRoom
 	}
 	if refusal != "" {
 		r.Fail(refusal)
@@ -39,7 +40,7 @@ func execMulti(r *Request) {
 	e := execution{r: r, watched: watched, admission: admitted}
 	last := -1 // of the commands on keys
 	for i, args := range t.Commands {
-		if spec := r.Handler.table.Find(args); spec.OnKeys() || spec.Inner != nil {
+		if spec := r.Handler.Table().Find(args); spec.OnKeys() || spec.Inner != nil {
 			last = i
 		}
 	}
@@ -55,7 +56,7 @@ func execMulti(r *Request) {
 // (see exec_flush.go). Of other commands between them, messages go out when the step has taken effect, and questions
 // are answered ahead of it. The rest, as HELLO, cannot be part of it: they run between two steps.
 type execution struct {
-	r       *Request
+	r       *command.Request
 	watched []frontend.Watched
 	stretch []queued // commands on keys
 	replies int
@@ -64,25 +65,20 @@ type execution struct {
 	failed  bool // nothing more is run
 	keyed   bool // some command is on keys
 
-	admission admission // of the next step
+	admission command.Admission // of the next step
 }
 
 // queued is a command of a transaction with its row.
 type queued struct {
-	spec  *Spec
+	spec  *command.Spec
 	args  [][]byte
 	reply []byte // when it has one already; spec is nil for a command that the user may not run
-}
-
-// OnKeys reports whether a command works on keys that it names. Names of sharded channels only stand in their place.
-func (s *Spec) OnKeys() bool {
-	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") && (len(s.KeyFlags) == 0 || s.KeyFlags[0]&KeyNotKey == 0)
 }
 
 // add takes the next command, and runs those before it when it cannot be part of one step with them. amid says that commands on keys follow.
 func (e *execution) add(args [][]byte, amid bool) {
 	h := e.r.Handler
-	spec := h.table.Find(args)
+	spec := h.Table().Find(args)
 	own := &resp.Writer{Proto: e.r.Session.Out.Proto}
 	// The rules may have changed since the command was queued, and nobody has looked at a command behind QUORUM.
 	if fault := h.Authorize(e.r.Session, spec, args, acl.Multi); fault != "" {
@@ -90,8 +86,8 @@ func (e *execution) add(args [][]byte, amid bool) {
 		e.stretch = append(e.stretch, queued{reply: own.Buf})
 		return
 	}
-	h.Stats.addCalls(callCount{spec: spec, calls: 1})
-	if spec.joinsStep() || amid && spec.Publishes() || e.keyed && (spec.readsKeyspace() || spec.looksUpScripts()) ||
+	h.Stats.AddCalls(command.CallCount{Spec: spec, Calls: 1})
+	if joinsStep(spec) || amid && spec.Publishes() || e.keyed && (readsKeyspace(spec) || looksUpScripts(spec)) ||
 		e.includes(spec) {
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
 		return
@@ -100,7 +96,7 @@ func (e *execution) add(args [][]byte, amid bool) {
 	switch {
 	case spec.Inner != nil:
 		if inner := spec.Inner(r); inner != nil {
-			fault := h.admitInner(inner)
+			fault := admitInner(h, inner)
 			if fault == "" {
 				e.r.Quorum = strongest(e.r.Quorum, r.Quorum)
 				e.add(inner, amid)
@@ -109,7 +105,7 @@ func (e *execution) add(args [][]byte, amid bool) {
 			own.Error(fault)
 		}
 		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
-	case amid && spec.mayRunAhead() && !e.failed:
+	case amid && mayRunAhead(spec) && !e.failed:
 		r.RunHere()
 		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
 	default:
@@ -118,31 +114,30 @@ func (e *execution) add(args [][]byte, amid bool) {
 }
 
 // request is a command of the transaction that runs outside a step.
-func (e *execution) request(spec *Spec, args [][]byte, reply *resp.Writer) *Request {
+func (e *execution) request(spec *command.Spec, args [][]byte, reply *resp.Writer) *command.Request {
 	h := e.r.Handler
-	return &Request{
-		Ctx: e.r.Ctx, Handler: h, Session: e.r.Session, Args: args, Quorum: e.r.Quorum, Reply: reply, spec: spec,
-		Databases: h.Cluster.Databases(), queued: true,
-	}
+	one := h.NewRequest(e.r.Session, spec, args, e.r.Quorum)
+	one.Ctx, one.Reply, one.Queued = e.r.Ctx, reply, true
+	return &one
 }
 
 // admitInner is the error of a command behind QUORUM that could not have been queued by itself. Any other gets its own name.
-func (h *Handler) admitInner(args [][]byte) (fault string) {
-	spec := h.public.Find(args)
+func admitInner(h *command.Handler, args [][]byte) (fault string) {
+	spec := h.PublicTable().Find(args)
 	switch {
 	case spec == nil:
-		return h.public.unknown(args)
+		return h.PublicTable().Unknown(args)
 	case !spec.ArityOK(len(args)):
-		return WrongArity(spec)
-	case spec.Flags&NoMulti != 0 || spec.RunsInMulti():
+		return command.WrongArity(spec)
+	case spec.Flags&command.NoMulti != 0 || spec.RunsInMulti():
 		return errNotInMulti
 	}
-	h.ownName(spec, args)
+	h.OwnName(spec, args)
 	return ""
 }
 
 // between runs a command when those before it have taken effect.
-func (e *execution) between(r *Request) {
+func (e *execution) between(r *command.Request) {
 	if e.flush(); e.failed {
 		return
 	}
@@ -150,45 +145,31 @@ func (e *execution) between(r *Request) {
 	r.Databases = r.Handler.Cluster.Databases() // the step may have swapped them
 	mark := len(e.out.Buf)
 	r.RunHere()
-	e.admission.committed = true
-	e.admission.granted = e.admission.granted || r.spec.Flags&WriteFlag != 0
-	r.Handler.show(r.Session, r.spec, r.Args)
+	e.admission.Committed = true
+	e.admission.Granted = e.admission.Granted || r.Spec().Flags&command.WriteFlag != 0
+	r.Handler.Show(r.Session, r.Spec(), r.Args)
 	if len(e.out.Buf) > mark { // CLIENT REPLY OFF has none
 		e.replies++
 	}
 }
 
-// RunHere runs a command on no keys, for a request that may wait.
-func (r *Request) RunHere() {
-	switch spec := r.spec; {
-	case spec.Local != nil:
-		spec.Local(r)
-	case spec.Quick != nil && spec.Quick(r):
-	default:
-		spec.MayWait(r)
-	}
-}
-
-// Publishes reports whether a command sends a message.
-func (s *Spec) Publishes() bool { return s.fullName == "publish" || s.fullName == "spublish" }
-
 // joinsStep reports whether a command of a transaction is always part of a step.
-func (s *Spec) joinsStep() bool { return s.OnKeys() || s.harmless() }
+func joinsStep(s *command.Spec) bool { return s.OnKeys() || harmless(s) }
 
 // mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that fails.
-func (s *Spec) mayRunAhead() bool {
-	switch s.fullName {
+func mayRunAhead(s *command.Spec) bool {
+	switch s.FullName() {
 	case "unwatch", "info", "role", "lastsave", "wait", "config|get", "acl|whoami", "script|load", "script|exists", "function|list",
 		"client|id", "client|getname", "client|info", "client|list":
 		return true
 	}
-	container, _, _ := strings.Cut(s.fullName, "|")
+	container, _, _ := strings.Cut(s.FullName(), "|")
 	return container == "command" || container == "pubsub"
 }
 
 // harmless reports whether a command on no key changes nothing but the database that the next ones are for, so that it may run in a step, and more than once.
-func (s *Spec) harmless() bool {
-	switch s.fullName {
+func harmless(s *command.Spec) bool {
+	switch s.FullName() {
 	case "select", "ping", "echo", "time":
 		return true
 	default:
@@ -205,14 +186,14 @@ func strongest(a, b quorum.Choice) quorum.Choice {
 type stretchStep struct {
 	keys     []object.Key
 	readOnly bool
-	may      func(*Step) bool // no watched key has changed
-	commands func(*Step)
+	may      func(*Txn) bool // no watched key has changed
+	commands func(*Txn)
 	last     deferred    // by the latest run
 	End      func(error) // what follows from how it has ended
 }
 
 // body runs the stretch, unless a script of it takes long.
-func (t *stretchStep) body(s *Step) {
+func (t *stretchStep) body(s *Txn) {
 	s.mayLeave = true
 	if t.may(s) {
 		t.commands(s)
@@ -226,30 +207,30 @@ func (t *stretchStep) waits(err error) bool {
 }
 
 // finish follows a run of body.
-func (t *stretchStep) finish(r *Request, err error) {
+func (t *stretchStep) finish(r *command.Request, err error) {
 	if errors.Is(err, ErrSlowScript) {
-		t.last, err = r.bodyApart(t.keys, t.readOnly, t.may, t.commands)
+		t.last, err = bodyApart(r, t.keys, t.readOnly, t.may, t.commands)
 	}
 	if err == nil {
-		err = r.finish(t.last)
+		err = finishDeferred(r, t.last)
 	}
 	t.End(err)
 }
 
 // nameKeys adds the keys that commands name, and notes whether any writes.
-func (t *stretchStep) nameKeys(stretch []queued, r *Request) {
+func (t *stretchStep) nameKeys(stretch []queued, r *command.Request) {
 	db, databases := r.Session.DB, r.Handler.Cluster.Databases()
-	var room [usualKeys][]byte
+	var room [command.UsualKeys][]byte
 	for _, q := range stretch {
 		if q.reply != nil {
 			continue
 		}
-		n, ok := ParseInt(q.args[len(q.args)-1])
-		if ok && q.spec.fullName == "select" && n >= 0 && n <= math.MaxUint8 {
+		n, ok := command.ParseInt(q.args[len(q.args)-1])
+		if ok && q.spec.FullName() == "select" && n >= 0 && n <= math.MaxUint8 {
 			db = uint8(n)
 		}
 		if q.spec.OnKeys() {
-			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.appendNames(room[:0], q.args))
+			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.AppendKeyNames(room[:0], q.args))
 		}
 		t.readOnly = t.readOnly && q.spec.ChangesNothing()
 	}
@@ -273,11 +254,11 @@ func (e *execution) step() stretchStep {
 	changed, granted := false, false
 	mark, replies := len(e.out.Buf), e.replies
 	partly := replies > 0
-	out.may = func(s *Step) bool {
+	out.may = func(s *Txn) bool {
 		changed = s.changed(watched)
 		return !changed
 	}
-	out.commands = func(s *Step) {
+	out.commands = func(s *Txn) {
 		s.admission = e.admission
 		e.out.Buf, e.replies = e.out.Buf[:mark], replies
 		e.out.Proto = s.session.Out.Proto
@@ -287,13 +268,13 @@ func (e *execution) step() stretchStep {
 			}
 			e.replies++
 		}
-		if s.admission.refused && s.admission.granted { // a script was refused, and later commands would write
-			s.Access.Refuse(errExecOOM)
+		if s.admission.Refused && s.admission.Granted { // a script was refused, and later commands would write
+			s.Access.Refuse(command.ErrExecOOM)
 		}
-		db, granted = s.session.DB, s.admission.granted
+		db, granted = s.session.DB, s.admission.Granted
 	}
 	out.End = func(err error) {
-		e.admission = admission{granted: granted, committed: true}
+		e.admission = command.Admission{Granted: granted, Committed: true}
 		switch {
 		case err != nil:
 			e.failed = true
@@ -312,7 +293,7 @@ func (e *execution) step() stretchStep {
 }
 
 // doQueued runs a command of a transaction. It reports false when the run is going to be dropped.
-func (s *Step) doQueued(w *resp.Writer, q queued) bool {
+func (s *Txn) doQueued(w *resp.Writer, q queued) bool {
 	switch {
 	case q.reply != nil:
 		w.Raw(q.reply)
@@ -339,7 +320,7 @@ func (e *execution) flush() {
 	} else {
 		s = e.step()
 	}
-	s.finish(e.r, e.r.Atomically(s.keys, s.readOnly, s.body))
+	s.finish(e.r, Atomically(e.r, s.keys, s.readOnly, s.body))
 }
 
 // reply replies when all has been run.
@@ -351,32 +332,32 @@ func (e *execution) reply() {
 }
 
 // mayExec reports whether the session has a transaction of which nothing is refused.
-func (h *Handler) mayExec(s *frontend.Session) bool {
+func mayExec(h *command.Handler, s *frontend.Session) bool {
 	t := &s.Transaction
-	return s.Multi && !t.Faulty && len(t.Commands) > 0 && !h.Full() && h.allowAll(s, t.Commands)
+	return s.Multi && !t.Faulty && len(t.Commands) > 0 && !h.Full() && h.AllowsAll(s, t.Commands)
 }
 
 // MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait has to.
-func (h *Handler) MayStartExec(s *frontend.Session) bool {
+func MayStartExec(h *command.Handler, s *frontend.Session) bool {
 	for _, args := range s.Transaction.Commands {
-		if !h.table.Find(args).joinsStep() {
+		if !joinsStep(h.Table().Find(args)) {
 			return false
 		}
 	}
-	return h.mayExec(s)
+	return mayExec(h, s)
 }
 
 // StartExec runs EXEC without a goroutine of its own, and replies. It completes as Cluster.Execute does.
-func (r *Request) StartExec(rec *Recorder, done func()) bool {
+func StartExec(r *command.Request, rec *command.Recorder, done func()) bool {
 	t := &r.Session.Transaction
 	e := &execution{r: r, watched: r.Session.Watched, stretch: make([]queued, 0, len(t.Commands))}
-	e.admission.granted = true
+	e.admission.Granted = true
 	for _, args := range t.Commands {
-		spec := r.Handler.table.Find(args)
+		spec := r.Handler.Table().Find(args)
 		e.stretch = append(e.stretch, queued{spec: spec, args: args})
-		rec.counts.add(spec)
+		rec.Count(spec)
 	}
-	EndMulti(r.Session)
+	command.EndMulti(r.Session)
 	s := e.step()
 	ended := func(err error) {
 		s.finish(r, err)
@@ -386,7 +367,7 @@ func (r *Request) StartExec(rec *Recorder, done func()) bool {
 		ended(err)
 		done()
 	}
-	over, err := r.begin(s.keys, s.readOnly, s.body, func(err error) {
+	over, err := beginTransaction(r, s.keys, s.readOnly, s.body, func(err error) {
 		if s.waits(err) {
 			go later(err)
 		} else {
@@ -401,4 +382,29 @@ func (r *Request) StartExec(rec *Recorder, done func()) bool {
 		ended(err)
 	}
 	return over
+}
+
+// admitTransaction decides about a transaction before any of its commands runs. refusal is the reply to EXEC, or empty.
+func admitTransaction(h *command.Handler, commands [][][]byte) (a command.Admission, refusal string) {
+	if !h.Full() {
+		return command.Admission{Granted: true}, ""
+	}
+	if slices.ContainsFunc(commands, h.DeniesOOM) {
+		return a, command.ErrExecOOM.Error()
+	}
+	return a, ""
+}
+
+// lacksDisk reports whether a transaction of several steps could be refused for a nearly full disk after its first.
+func lacksDisk(h *command.Handler, commands [][][]byte) bool {
+	if !h.Short() {
+		return false
+	}
+	var split, grows bool
+	for _, args := range commands {
+		spec := h.Table().Find(args)
+		split = split || !joinsStep(spec) && !spec.Publishes() && !mayRunAhead(spec)
+		grows = grows || h.DeniesOOM(args) || spec.Steps && !spec.ChangesNothing()
+	}
+	return split && grows
 }

@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/internal/wire"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -33,25 +34,25 @@ type SlotExec struct {
 
 // PackExec ends the session's transaction and returns it as one command. It reports false, and does nothing, for a
 // transaction that cannot run that way.
-func (h *Handler) PackExec(s *frontend.Session, scratch *Scratch, rec *Recorder) (SlotExec, bool) {
-	if !h.mayExec(s) {
+func PackExec(h *command.Handler, s *frontend.Session, scratch *command.Scratch, rec *command.Recorder) (SlotExec, bool) {
+	if !mayExec(h, s) {
 		return SlotExec{}, false
 	}
 	t, watched := s.Transaction, s.Watched
-	var names [usualKeys][]byte
+	var names [command.UsualKeys][]byte
 	keys := names[:0]
 	plan := scratch.Bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
 	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
 	args, mode := 0, cluster.Read|cluster.AtOnce
-	var room [usuallyQueued]*Spec
+	var room [usuallyQueued]*command.Spec
 	specs := room[:0]
 	for _, queued := range t.Commands {
-		spec := h.table.Find(queued)
+		spec := h.Table().Find(queued)
 		specs = append(specs, spec)
 		if spec.Run == nil || !spec.ArityOK(len(queued)) || spec.WaitsOf != nil && spec.WaitsOf(queued) {
 			return SlotExec{}, false
 		}
-		keys = spec.appendNames(keys, queued)
+		keys = spec.AppendKeyNames(keys, queued)
 		mode |= spec.ModeFor(queued) & cluster.Write
 		plan = binary.AppendUvarint(plan, uint64(len(queued)))
 		args += len(queued)
@@ -75,10 +76,10 @@ func (h *Handler) PackExec(s *frontend.Session, scratch *Scratch, rec *Recorder)
 		return SlotExec{}, false // only a step knows here whether its commands were run
 	}
 	for i, queued := range t.Commands {
-		rec.counts.add(specs[i])
-		h.show(s, specs[i], queued)
+		rec.Count(specs[i])
+		h.Show(s, specs[i], queued)
 	}
-	EndMulti(s)
+	command.EndMulti(s)
 	all := scratch.Args.Take(2 + len(keys) + 1 + args)[:0]
 	all = append(append(all, execInSlot, strconv.AppendInt(scratch.Bytes.Take(2)[:0], int64(len(keys)), 10)), keys...)
 	all = append(all, plan)
@@ -86,18 +87,18 @@ func (h *Handler) PackExec(s *frontend.Session, scratch *Scratch, rec *Recorder)
 		all = append(all, queued...)
 	}
 	packed := SlotExec{Args: all, Slot: slot, Mode: mode}
-	if len(keys) <= usualKeys {
+	if len(keys) <= command.UsualKeys {
 		packed.Known = appendKeys(scratch.Keys.Take(len(keys))[:0], db, keys)
 	}
 	return packed, true
 }
 
 // kindred.exec numkeys key [key ...] plan arg [arg ...]
-func ExecInSlot(c *Call) {
-	n, _ := Numbered(c.Args, 1, c.spec.Name)
+func ExecInSlot(c *command.Call) {
+	n, _ := command.Numbered(c.Args, 1, c.Spec().Name)
 	first, end := 2, 2+n
 	if end >= len(c.Args) {
-		c.Fail(ErrSyntax)
+		c.Fail(command.ErrSyntax)
 		return
 	}
 	plan, args := wire.NewReader(c.Args[end]), c.Args[end+1:]
@@ -105,17 +106,17 @@ func ExecInSlot(c *Call) {
 	for left := plan.Uvarint(); left > 0; left-- {
 		n := plan.Uvarint()
 		if n < 1 || n > uint64(len(args)) {
-			c.Fail(ErrSyntax)
+			c.Fail(command.ErrSyntax)
 			return
 		}
 		commands, args = append(commands, args[:n]), args[n:]
 	}
 	watched := plan.Len() / versionSize
 	if plan.Failed() || len(args) > 0 || plan.Len()%versionSize != 0 || watched > n {
-		c.Fail(ErrSyntax)
+		c.Fail(command.ErrSyntax)
 		return
 	}
-	admitted, refusal := c.Handler.admitTransaction(commands)
+	admitted, refusal := admitTransaction(c.Handler, commands)
 	if refusal != "" {
 		c.Fail(refusal)
 		return
@@ -132,7 +133,7 @@ func ExecInSlot(c *Call) {
 	start := len(c.Reply.Buf)
 	c.Reply.Array(len(commands))
 	for _, args := range commands {
-		spec := c.Handler.table.Find(args)
+		spec := c.Handler.Table().Find(args)
 		if spec == nil || spec.Run == nil || !spec.ArityOK(len(args)) {
 			c.Access.Refuse(errors.New("the coordinator does not know a command of the transaction"))
 			return
@@ -147,13 +148,13 @@ func ExecInSlot(c *Call) {
 		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))
 	}
 	c.Command.Events = s.events
-	*s, run.of, run.names, run.many = Step{has: s.has, leads: s.leads}, nil, nil, nil
+	*s, run.of, run.names, run.many = Txn{has: s.has, leads: s.leads}, nil, nil, nil
 	slotSteps.Put(run)
 }
 
 // slotStep is a step within one command. Keyed commands, which alone run there, leave its session as it is.
 type slotStep struct {
-	Step
+	Txn
 	session frontend.Session
 	of      *cluster.Command
 	names   [][]byte            // of its keys
@@ -168,9 +169,9 @@ var slotSteps = sync.Pool{New: func() any {
 }}
 
 // begin makes it the step of a command on some keys.
-func (s *slotStep) begin(c *Call, names [][]byte) *Step {
+func (s *slotStep) begin(c *command.Call, names [][]byte) *Txn {
 	s.session.DB, s.of, s.names = c.Handler.Cluster.Databases().Shown(c.DB), c.Command, names
-	s.h, s.Access, s.Step.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
+	s.h, s.Access, s.Txn.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
 	s.quorum, s.known = c.Command.Quorum, c.Command.Known
 	if len(names) >= manyKeys {
 		s.many = make(map[string]struct{}, len(names))
@@ -178,7 +179,7 @@ func (s *slotStep) begin(c *Call, names [][]byte) *Step {
 			s.many[string(name)] = struct{}{}
 		}
 	}
-	return &s.Step
+	return &s.Txn
 }
 
 // among reports whether a key has one of the names.

@@ -1,9 +1,10 @@
-package command
+package transaction
 
 import (
 	"errors"
 
 	"github.com/kindredkv/kindred/cluster"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // What the commands of a script leave in its step counts against the script's memory: the changes until their commit,
@@ -30,20 +31,22 @@ type footprint struct {
 }
 
 // sizeOfCopy is what a copy of a command takes.
-func sizeOfCopy(args [][]byte) int { return commandOverhead + len(args)*argOverhead + SizeOf(args) }
+func sizeOfCopy(args [][]byte) int {
+	return commandOverhead + len(args)*argOverhead + command.SizeOf(args)
+}
 
 var errReadsMuch = errors.New("what a command of the script reads is too long, so nothing was changed")
 
 // boundReplies sets the longest reply to the commands that follow, also for their replay. 0 is that of the node.
-func (s *Step) boundReplies(bytes int) {
+func (s *Txn) boundReplies(bytes int) {
 	s.longestReply = bytes
 	if s.record != nil {
 		s.record.longestReply = bytes
 	}
 }
 
-// runInner runs a part of a command, as SORT has them. bytes adds up the replies, which that command holds.
-func (s *Step) runInner(c *cluster.Command, bytes *int) {
+// RunPart runs a part of a command, as SORT has them. bytes adds up the replies, which that command holds.
+func (s *Txn) RunPart(c *cluster.Command, bytes *int) {
 	if s.longestReply == 0 || *bytes <= s.longestReply {
 		s.run(c)
 		*bytes += len(c.Reply)
@@ -57,7 +60,7 @@ func (s *Step) runInner(c *cluster.Command, bytes *int) {
 }
 
 // Held is about how many bytes the step holds for the commands that scripts have called.
-func (s *Step) Held() int {
+func (s *Txn) Held() int {
 	keys := s.footprint.names + (len(s.known)+len(s.missed))*keyOverhead
 	changes := max(s.footprint.written, s.Access.Written())
 	return keys + changes + s.footprint.other + len(s.events)*eventOverhead + s.scripting.answers.bytes

@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"errors"
@@ -26,7 +26,7 @@ func TestAStepMayTakeLongToFindItsKeys(t *testing.T) {
 
 func TestAStepNotesEachKeyOnce(t *testing.T) {
 	key := func(i int) object.Key { return object.Key{Name: string(rune('a' + i))} }
-	s := Step{has: func(k object.Key) bool { return k == key(0) }}
+	s := Txn{has: func(k object.Key) bool { return k == key(0) }}
 	for i := range 6 * manyKeys {
 		s.Note(key(i % (2 * manyKeys)))
 	}
@@ -42,9 +42,9 @@ func TestAStepNotesEachKeyOnce(t *testing.T) {
 
 func TestTheAnswersOfAStepAreBounded(t *testing.T) {
 	reply := make([]byte, mostAnswered/16)
-	s := Step{Access: &engine.Access{}, session: &frontend.Session{}, scripting: &scripting{}}
+	s := Txn{Access: &engine.Access{}, session: &frontend.Session{}, scripting: &scripting{}}
 	for i := range 17 {
-		if _, ok := s.answerTo("ask", func(*Step) answer { return answer{reply: reply} }); ok != (i < 16) {
+		if _, ok := s.answerTo("ask", func(*Txn) answer { return answer{reply: reply} }); ok != (i < 16) {
 			t.Fatalf("question %d is answered: %t", i, ok)
 		}
 	}

@@ -1,20 +1,21 @@
-package command
+package transaction
 
 import (
 	"errors"
 
 	"github.com/kindredkv/kindred/engine/object"
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // Single runs one command as a transaction of its own: a script, or a command on keys of several slots. It is used
 // again for command after command.
 type Single struct {
-	r    Request
-	keys [usualKeys]object.Key
+	r    command.Request
+	keys [command.UsualKeys]object.Key
 	out  resp.Writer
 	last deferred    // what a script has left for its end
-	body func(*Step) // run, made once
+	body func(*Txn)  // run, made once
 	ran  func(error) // goOn, made once
 	done func()
 }
@@ -27,20 +28,20 @@ func NewSingle(done func()) *Single {
 }
 
 // Start runs a request and replies to it. It completes as Cluster.Execute does.
-func (c *Single) Start(r *Request) bool {
+func (c *Single) Start(r *command.Request) bool {
 	c.r = *r
 	c.r.Ctx, c.out.Proto = r.Session.Context(), r.Reply.Proto
-	over, err := c.r.begin(c.r.appendKeys(c.keys[:0]), c.r.spec.ChangesNothing(), c.body, c.ran)
+	over, err := beginTransaction(&c.r, appendNamedKeys(&c.r, c.keys[:0]), c.r.Spec().ChangesNothing(), c.body, c.ran)
 	if !over {
 		return false
 	}
 	return c.end(err)
 }
 
-func (c *Single) run(s *Step) {
-	s.mayLeave, s.named = c.r.spec.Steps, c.r.spec.Merge != nil
+func (c *Single) run(s *Txn) {
+	s.mayLeave, s.named = c.r.Spec().Steps, c.r.Spec().Merge != nil
 	c.out.Buf = c.out.Buf[:0]
-	s.Do(&c.out, c.r.spec, c.r.Args)
+	s.Do(&c.out, c.r.Spec(), c.r.Args)
 	c.last = s.last
 }
 
@@ -63,18 +64,18 @@ func (c *Single) end(err error) bool {
 
 func (c *Single) finishScript(err error) {
 	if errors.Is(err, ErrSlowScript) {
-		err = c.r.apart(&c.out, &c.last)
+		err = runApart(&c.r, &c.out, &c.last)
 	}
 	if err == nil {
-		err = c.r.finish(c.last)
+		err = finishDeferred(&c.r, c.last)
 	}
 	c.reply(err)
 	c.done()
 }
 
 func (c *Single) reply(err error) {
-	c.r.answer(c.out.Buf, err)
-	c.r, c.last = Request{}, deferred{}
+	c.r.Answer(c.out.Buf, err)
+	c.r, c.last = command.Request{}, deferred{}
 	if clear(c.keys[:]); cap(c.out.Buf) > keepReply {
 		c.out.Buf = nil
 	}

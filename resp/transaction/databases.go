@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 	"github.com/kindredkv/kindred/cluster/metadata"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // FLUSHDB, FLUSHALL and SWAPDB work on all nodes, so the store's transaction cannot run them. A script or a
@@ -49,8 +50,8 @@ type deferred struct {
 
 func (d deferred) empty() bool { return len(d.flushes)+len(d.swaps) == 0 }
 
-// finish runs what a step has deferred, up to the first error. It waits for other nodes.
-func (r *Request) finish(d deferred) error {
+// finishDeferred runs what a step has deferred, up to the first error. It waits for other nodes.
+func finishDeferred(r *command.Request, d deferred) error {
 	for _, db := range d.flushes {
 		if err := r.Handler.Cluster.Flush(r.Ctx, db); err != nil {
 			return inDoubt(err)
@@ -72,37 +73,21 @@ func inDoubt(err error) error {
 	return err
 }
 
-// ChangesDatabases reports whether a command is FLUSHDB, FLUSHALL or SWAPDB.
-func (s *Spec) ChangesDatabases() bool { return s.flushes() || s.fullName == "swapdb" }
-
-func (s *Spec) flushes() bool { return s.fullName == "flushall" || s.fullName == "flushdb" }
-
-// Flush removes the keys of a stored database, or of all for a negative number.
-func (r *Request) Flush(db int) error {
-	if r.Step == nil {
-		return r.Handler.Cluster.Flush(r.Ctx, db)
-	}
-	r.Step.last.flushes = r.Step.last.flushes.with(max(db, allDatabases))
-	return nil
-}
+// Flush notes a flush of a stored database, or of all for a negative number.
+func (s *Txn) Flush(db int) { s.last.flushes = s.last.flushes.with(max(db, allDatabases)) }
 
 // SwapDatabases exchanges two databases.
-func (r *Request) SwapDatabases(a, b uint8) error {
-	s := r.Step
-	if s == nil {
-		return r.Handler.Cluster.SwapDatabases(r.Ctx, a, b)
-	}
+func (s *Txn) SwapDatabases(a, b uint8) {
 	s.swapped = s.databases().Exchange(a, b)
 	s.last.swaps = append(s.last.swaps, [2]uint8{a, b})
 	if s.record != nil {
 		swapped := s.swapped
-		s.record.addEffect(func(s *Step) { s.swapped, s.last.swaps = swapped, append(s.last.swaps, [2]uint8{a, b}) })
+		s.record.addEffect(func(s *Txn) { s.swapped, s.last.swaps = swapped, append(s.last.swaps, [2]uint8{a, b}) })
 	}
-	return nil
 }
 
 // databases is the mapping that the next command of the step uses.
-func (s *Step) databases() *metadata.Databases {
+func (s *Txn) databases() *metadata.Databases {
 	if len(s.last.swaps) > 0 {
 		return s.swapped
 	}
@@ -110,13 +95,13 @@ func (s *Step) databases() *metadata.Databases {
 }
 
 // applyFlushes has the step remove the keys of its pending flushes. It reports false when the run has to end instead.
-func (s *Step) applyFlushes() bool {
+func (s *Txn) applyFlushes() bool {
 	pending := s.last.flushes
 	if s.behind {
 		s.Access.Refuse(errSingly) // the list would lack the keys of the client's previous script
 		return false
 	}
-	list, ok := s.answerTo("flush", func(s *Step) answer { return s.listKeys(pending) })
+	list, ok := s.answerTo("flush", func(s *Txn) answer { return s.listKeys(pending) })
 	if !ok {
 		return false
 	}
@@ -124,7 +109,7 @@ func (s *Step) applyFlushes() bool {
 		s.Abort(list.err)
 		return false
 	}
-	remove := func(s *Step) { s.removeAll(pending, list.keys) }
+	remove := func(s *Txn) { s.removeAll(pending, list.keys) }
 	remove(s)
 	if s.record != nil {
 		s.record.addEffect(remove)
@@ -137,7 +122,7 @@ func (s *Step) applyFlushes() bool {
 }
 
 // removeAll removes the listed keys, and all other keys of the step in these databases. There are no events.
-func (s *Step) removeAll(of flushes, listed []object.Key) {
+func (s *Txn) removeAll(of flushes, listed []object.Key) {
 	for _, key := range listed {
 		s.Note(key)
 	}
@@ -147,7 +132,7 @@ func (s *Step) removeAll(of flushes, listed []object.Key) {
 }
 
 // listKeys asks the cluster for the keys of some databases.
-func (s *Step) listKeys(of flushes) (list answer) {
+func (s *Txn) listKeys(of flushes) (list answer) {
 	mapping := s.h.Cluster.Databases()
 	for shown := range s.h.Settings().Databases {
 		db := mapping.Stored(uint8(shown))
@@ -164,7 +149,7 @@ func (s *Step) listKeys(of flushes) (list answer) {
 // listStep is how many keys are asked for at a time.
 const listStep = 1000
 
-func (s *Step) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
+func (s *Txn) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
 	count, err := s.h.Cluster.Count(s.ctx, db, keyspace.Whole, 0, s.quorum)
 	switch {
 	case err != nil:

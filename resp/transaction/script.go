@@ -1,21 +1,16 @@
-package command
+package transaction
 
 import (
 	"bytes"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 	"github.com/kindredkv/kindred/resp/script"
 )
 
 // This file has what a script can do to its transaction. Package eval runs the scripts.
-
-// ScriptCache is what the admission of a transaction needs to know of scripts. *eval.Scripts implements it.
-type ScriptCache interface {
-	// Flags are those of what EVAL, EVALSHA or FCALL would run. An unknown script has script.Undeclared.
-	Flags(spec *Spec, name []byte) script.Flags
-}
 
 // Errors of scripts whose flags do not suit the command or the client.
 const (
@@ -27,16 +22,16 @@ const (
 const LongestHeld = 10 * time.Millisecond
 
 // permitted says why the flags of a script or function do not let the command run it; empty when they do.
-func (r *Request) permitted(flags script.Flags) string {
+func permitted(r *command.Request, flags script.Flags) string {
 	switch {
 	case flags&script.Undeclared != 0:
 		return ""
 	case flags&script.NoCluster != 0 && r.Session.Persona == frontend.Cluster:
 		return ErrClusterFlag
-	case r.spec.Flags&ReadOnly != 0 && flags&script.NoWrites == 0:
+	case r.Spec().Flags&command.ReadOnly != 0 && flags&script.NoWrites == 0:
 		return ErrWritesInRO
-	case needsMemory(flags) && (r.Step == nil || !r.Step.admission.granted) && r.Handler.Full():
-		return ErrOutOfMemory
+	case command.NeedsMemory(flags) && (Of(r) == nil || !Of(r).admission.Granted) && r.Handler.Full():
+		return command.ErrOutOfMemory
 	}
 	return ""
 }
@@ -45,26 +40,26 @@ func (r *Request) permitted(flags script.Flags) string {
 func grants(flags script.Flags) bool { return flags&(script.Undeclared|script.NoWrites) == 0 }
 
 // AdmitScript is the error of a script with these flags; empty when it may run. A transaction notes the decision.
-func (r *Request) AdmitScript(flags script.Flags) (refusal string) {
-	refusal = r.permitted(flags)
-	if s := r.Step; s != nil {
-		s.admission.refused = s.admission.refused || refusal == ErrOutOfMemory
-		s.admission.granted = s.admission.granted || refusal == "" && grants(flags)
+func AdmitScript(r *command.Request, flags script.Flags) (refusal string) {
+	refusal = permitted(r, flags)
+	if s := Of(r); s != nil {
+		s.admission.Refused = s.admission.Refused || refusal == command.ErrOutOfMemory
+		s.admission.Granted = s.admission.Granted || refusal == "" && grants(flags)
 	}
 	return refusal
 }
 
 // Interruptible reports whether a script that takes long is to be aborted with ErrSlowScript, and run without locks.
-func (s *Step) Interruptible() bool { return s.mayLeave }
+func (s *Txn) Interruptible() bool { return s.mayLeave }
 
 // HoldsLocks reports whether others wait for the keys that a script uses.
-func (s *Step) HoldsLocks() bool { return s.record == nil }
+func (s *Txn) HoldsLocks() bool { return s.record == nil }
 
 // ScriptReply is the memory for the reply to a script's latest command.
-func (s *Step) ScriptReply() *resp.Writer { return &s.scripting.reply }
+func (s *Txn) ScriptReply() *resp.Writer { return &s.scripting.reply }
 
 // RunScript gives a call its memory and limits, and has run execute it. What a script selects is for itself.
-func (s *Step) RunScript(call *script.Call, run func()) {
+func (s *Txn) RunScript(call *script.Call, run func()) {
 	call.Room = &s.scripting.args
 	memory := ScriptMemory
 	if s.mayLeave {
@@ -79,17 +74,17 @@ func (s *Step) RunScript(call *script.Call, run func()) {
 }
 
 // RejectInScript counts a command that a script may not call.
-func (s *Step) RejectInScript(spec *Spec) { s.scripting.calls.of(spec).rejected++ }
+func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec).Rejected++ }
 
 // CallInScript runs a command of a script, with its reply in w, which is empty. It reports false when the script has to
 // end instead.
-func (s *Step) CallInScript(w *resp.Writer, spec *Spec, args [][]byte) bool {
-	s.h.ownName(spec, args)
+func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
+	s.h.OwnName(spec, args)
 	ran := s.call(w, spec, args)
 	if !ran {
 		return false
 	}
-	if s.mayLeave && bytes.HasPrefix(w.Buf, []byte("-"+ErrReplyTooLong)) {
+	if s.mayLeave && bytes.HasPrefix(w.Buf, []byte("-"+command.ErrReplyTooLong)) {
 		s.Abort(ErrSlowScript) // apart it has more memory
 	}
 	if s.ended {
@@ -97,27 +92,27 @@ func (s *Step) CallInScript(w *resp.Writer, spec *Spec, args [][]byte) bool {
 	}
 	// A refused command has no reply, and the script none of its effects.
 	if why := s.Access.Refused(); why != nil && len(w.Buf) == 0 {
-		w.Error(ErrorText(why))
+		w.Error(command.ErrorText(why))
 	}
 	count := s.scripting.calls.of(spec)
-	count.calls++
+	count.Calls++
 	if bytes.HasPrefix(w.Buf, []byte("-")) {
-		count.failed++
+		count.Failed++
 	}
-	if !spec.hidden(args) {
+	if !spec.Hidden(args) {
 		s.show("lua", args)
 	}
 	return true
 }
 
 // Abort has the step fail for the sake of a script. It does not begin again with more keys.
-func (s *Step) Abort(why error) {
+func (s *Txn) Abort(why error) {
 	s.missed, s.ended = nil, true
 	s.Access.Drop(why)
 }
 
 // stopped reports whether the run is going to be dropped for another reason than keys that it lacks.
-func (s *Step) stopped() bool { return s.Access.Refused() != nil || s.scripting.answers.open != nil }
+func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.answers.open != nil }
 
 // scripting is the memory of a step's scripts, which run one after the other.
 type scripting struct {
@@ -134,4 +129,19 @@ func (s *scripting) clear() {
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil
 	}
+}
+
+// scriptCalls count the commands that the scripts of a run have called. Only the run that takes effect is added to
+// INFO commandstats. Their time is that of the script.
+type scriptCalls []command.CallCount
+
+// of returns the counters of a command. They are valid until the next call.
+func (c *scriptCalls) of(spec *command.Spec) *command.CallCount {
+	for i := range *c {
+		if (*c)[i].Spec == spec {
+			return &(*c)[i]
+		}
+	}
+	*c = append(*c, command.CallCount{Spec: spec})
+	return &(*c)[len(*c)-1]
 }

@@ -1,27 +1,29 @@
-package command
+package transaction
 
 import (
 	"errors"
 	"slices"
+
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // A flush among the commands of a transaction is part of their step, which removes the keys itself as it does for a
-// script: see step_databases.go. A flush of more keys than a step can lock in time runs between two steps instead.
+// script: see databases.go. A flush of more keys than a step can lock in time runs between two steps instead.
 
 // maxFlushedInMulti bounds the keys that the step of a transaction removes for a flush.
 const maxFlushedInMulti = 10_000
 
-func (q queued) flushes() bool { return q.reply == nil && q.spec.flushes() }
+func (q queued) flushes() bool { return q.reply == nil && q.spec.Flushes() }
 
-func (q queued) swaps() bool { return q.reply == nil && q.spec.fullName == "swapdb" }
+func (q queued) swaps() bool { return q.reply == nil && q.spec.FullName() == "swapdb" }
 
 // includes reports whether a command is a flush or a swap that belongs to the step that is being collected.
-func (e *execution) includes(spec *Spec) bool {
+func (e *execution) includes(spec *command.Spec) bool {
 	if !e.keyed || !spec.ChangesDatabases() || e.r.Session.Replay {
 		return false
 	}
 	// A swap follows the commit, so until then other clients would find the database in use empty.
-	return !spec.flushes() || !slices.ContainsFunc(e.stretch, queued.swaps)
+	return !spec.Flushes() || !slices.ContainsFunc(e.stretch, queued.swaps)
 }
 
 // flushingStep is step for commands with a flush among them.
@@ -29,7 +31,7 @@ func (e *execution) flushingStep() stretchStep {
 	before := *e
 	t := e.step()
 	commands, end := t.commands, t.End
-	t.commands = func(s *Step) {
+	t.commands = func(s *Txn) {
 		s.flushLimit = maxFlushedInMulti
 		commands(s)
 		if len(s.last.flushes) > 0 && !s.stopped() {

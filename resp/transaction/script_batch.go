@@ -1,10 +1,11 @@
-package command
+package transaction
 
 import (
 	"errors"
 	"time"
 
 	"github.com/kindredkv/kindred/resp"
+	"github.com/kindredkv/kindred/resp/command"
 )
 
 // Scripts that come one behind the other in a pipeline run as one step: there is one exchange of messages for all of them, and each store writes once. A script
@@ -19,25 +20,25 @@ const (
 
 // StartScripts runs several requests for scripts as one transaction, with their replies in outs. It completes as
 // Cluster.Execute does, with the transaction's error.
-func StartScripts(all []Request, outs []resp.Writer, scratch *Scratch, done func(error)) (over bool, err error) {
+func StartScripts(all []command.Request, outs []resp.Writer, scratch *command.Scratch, done func(error)) (over bool, err error) {
 	keys := scratch.Keys.Take(len(all))[:0]
 	readOnly := true
 	for i := range all {
 		r := &all[i]
 		r.Ctx, outs[i].Proto = r.Session.Context(), r.Reply.Proto
-		keys, readOnly = r.appendKeys(keys), readOnly && r.spec.ChangesNothing()
+		keys, readOnly = appendNamedKeys(r, keys), readOnly && r.Spec().ChangesNothing()
 	}
 	if !readOnly {
-		all[0].Handler.wrote.Store(true)
+		all[0].Handler.NoteWrite()
 	}
-	return all[0].begin(keys, readOnly, func(s *Step) { s.scripts(all, outs) }, done)
+	return beginTransaction(&all[0], keys, readOnly, func(s *Txn) { s.scripts(all, outs) }, done)
 }
 
 // errSingly says that scripts do not fit into one step.
 var errSingly = errors.New("the scripts run one by one")
 
 // scripts runs scripts one after the other.
-func (s *Step) scripts(all []Request, outs []resp.Writer) {
+func (s *Txn) scripts(all []command.Request, outs []resp.Writer) {
 	s.mayLeave = true
 	began, bytes := s.h.Now(), 0
 	for i := range all {
@@ -45,8 +46,8 @@ func (s *Step) scripts(all []Request, outs []resp.Writer) {
 			s.Access.Refuse(errSingly)
 			return
 		}
-		outs[i].Buf, s.behind, s.admission = outs[i].Buf[:0], i > 0, admission{}
-		s.Do(&outs[i], all[i].spec, all[i].Args)
+		outs[i].Buf, s.behind, s.admission = outs[i].Buf[:0], i > 0, command.Admission{}
+		s.Do(&outs[i], all[i].Spec(), all[i].Args)
 		bytes += len(outs[i].Buf)
 		if !s.last.empty() {
 			s.Access.Refuse(errSingly)

@@ -1,4 +1,4 @@
-package command
+package transaction
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 	"github.com/kindredkv/kindred/engine"
 	"github.com/kindredkv/kindred/engine/object"
+	"github.com/kindredkv/kindred/resp/command"
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
@@ -27,41 +28,41 @@ const usuallyQueued = 8
 // queuedSize is about what a queued argument takes besides its bytes.
 const queuedSize = 32
 
-func TransactionSpecs() []Spec {
-	const flags = NoScript | Loading | Stale
-	row := func(s Spec) Spec {
+func TransactionSpecs() []command.Spec {
+	const flags = command.NoScript | command.Loading | command.Stale
+	row := func(s command.Spec) command.Spec {
 		if s.Arity == 0 {
 			s.Arity = 1
 		}
-		s.Category, s.Group = CatTransaction, "transactions"
+		s.Category, s.Group = command.CatTransaction, "transactions"
 		return s
 	}
-	return []Spec{
-		row(Spec{
-			Name: "multi", Flags: flags | Fast | AllowBusy, Since: "1.2.0", Complexity: "O(1)", Summary: "Starts a transaction.", Local: beginMulti,
+	return []command.Spec{
+		row(command.Spec{
+			Name: "multi", Flags: flags | command.Fast | command.AllowBusy, Since: "1.2.0", Complexity: "O(1)", Summary: "Starts a transaction.", Local: beginMulti,
 		}),
-		row(Spec{
-			Name: "exec", Flags: flags | SkipSlowlog, Since: "1.2.0", Complexity: "Depends on commands in the transaction",
+		row(command.Spec{
+			Name: "exec", Flags: flags | command.SkipSlowlog, Since: "1.2.0", Complexity: "Depends on commands in the transaction",
 			Summary: "Executes all commands in a transaction, on any keys.", MayWait: execMulti,
 		}),
-		row(Spec{
-			Name: "discard", Flags: flags | Fast | AllowBusy, Since: "2.0.0", Complexity: "O(N), when N is the number of queued commands",
+		row(command.Spec{
+			Name: "discard", Flags: flags | command.Fast | command.AllowBusy, Since: "2.0.0", Complexity: "O(N), when N is the number of queued commands",
 			Summary: "Discards a transaction.", Local: discardMulti,
 		}),
-		row(Spec{
+		row(command.Spec{
 			Name: "watch", Usage: "<key> ...",
-			Arity: -2, Flags: flags | Fast | AllowBusy, FirstKey: 1, LastKey: -1, Step: 1, KeyFlags: []KeyFlags{KeyRO}, Since: "2.2.0",
+			Arity: -2, Flags: flags | command.Fast | command.AllowBusy, FirstKey: 1, LastKey: -1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "2.2.0",
 			Complexity: "O(1) for every key.", Summary: "Has EXEC do nothing when one of the keys has changed by then.", MayWait: watchKeys,
 		}),
-		row(Spec{
-			Name: "unwatch", Flags: flags | Fast | AllowBusy, Since: "2.2.0", Complexity: "O(1)", Summary: "Forgets about watched keys.", Local: unwatch,
+		row(command.Spec{
+			Name: "unwatch", Flags: flags | command.Fast | command.AllowBusy, Since: "2.2.0", Complexity: "O(1)", Summary: "Forgets about watched keys.", Local: unwatch,
 		}),
 		row(behalfSpec()),
 	}
 }
 
 // MULTI
-func beginMulti(r *Request) {
+func beginMulti(r *command.Request) {
 	if r.Session.Multi {
 		r.Fail("ERR MULTI calls can not be nested")
 		return
@@ -71,32 +72,17 @@ func beginMulti(r *Request) {
 }
 
 // DISCARD
-func discardMulti(r *Request) {
+func discardMulti(r *command.Request) {
 	if !r.Session.Multi {
 		r.Fail("ERR DISCARD without MULTI")
 		return
 	}
-	EndMulti(r.Session)
+	command.EndMulti(r.Session)
 	r.OK()
 }
 
-// EndMulti ends what MULTI and WATCH have begun.
-func EndMulti(s *frontend.Session) {
-	s.Update(func() { s.Multi, s.Transaction, s.Watched = false, frontend.Transaction{}, nil })
-}
-
-// RunsInMulti reports whether a command is run between MULTI and EXEC instead of queued.
-func (s *Spec) RunsInMulti() bool {
-	switch s.Name {
-	case "multi", "exec", "discard", "watch", "quit", "reset":
-		return s.Parent == nil
-	default:
-		return false
-	}
-}
-
 // WATCH key [key ...]
-func watchKeys(r *Request) {
+func watchKeys(r *command.Request) {
 	if r.Session.Multi {
 		r.Fail(ErrWatchInside)
 		return
@@ -109,7 +95,7 @@ func watchKeys(r *Request) {
 		return
 	}
 	for i, c := range commands {
-		_, version, _ := Header(c.Reply)
+		_, version, _ := command.Header(c.Reply)
 		r.Session.Update(func() {
 			r.Session.Watched = append(r.Session.Watched, frontend.Watched{
 				DB: c.DB, Shown: r.Session.DB, Name: string(r.Args[1+i]), Version: bytes.Clone(version[:versionSize]),
@@ -120,7 +106,7 @@ func watchKeys(r *Request) {
 }
 
 // UNWATCH
-func unwatch(r *Request) {
+func unwatch(r *command.Request) {
 	r.Session.Update(func() { r.Session.Watched = nil })
 	r.OK()
 }
@@ -132,7 +118,7 @@ const versionSize = 9
 const forgotten = 2
 
 // kindred.version key
-func KeyVersion(c *Call) { c.Reply.Bulk(versionOf(c.Access, c.Key(1))) }
+func KeyVersion(c *command.Call) { c.Reply.Bulk(versionOf(c.Access, c.Key(1))) }
 
 func versionOf(access *engine.Access, key object.Key) []byte {
 	o := access.Raw(key)
@@ -150,7 +136,7 @@ func versionOf(access *engine.Access, key object.Key) []byte {
 }
 
 // changed reports whether a watched key is not what it was.
-func (s *Step) changed(watched []frontend.Watched) bool {
+func (s *Txn) changed(watched []frontend.Watched) bool {
 	return slices.ContainsFunc(watched, func(w frontend.Watched) bool {
 		return s.h.Cluster.Databases().Stored(w.Shown) != w.DB || changedSince(s.Access, object.Key{DB: w.DB, Name: w.Name}, w.Version)
 	})
@@ -164,20 +150,18 @@ func changedSince(access *engine.Access, key object.Key, version []byte) bool {
 }
 
 // Queue queues a command for EXEC, and replies.
-func (h *Handler) Queue(s *frontend.Session, spec *Spec, args [][]byte, scratch *Scratch) {
+func Queue(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte, scratch *command.Scratch) {
 	t := &s.Transaction
-	size := SizeOf(args) + len(args)*queuedSize
+	size := command.SizeOf(args) + len(args)*queuedSize
 	switch {
-	case spec.Flags&NoMulti != 0:
-		failMulti(s)
+	case spec.Flags&command.NoMulti != 0:
+		command.FailMulti(s)
 		s.Out.Error(errNotInMulti)
 	case t.Bytes+size > maxQueued:
-		failMulti(s)
+		command.FailMulti(s)
 		s.Out.Error(errLongMulti)
-	case h.Full() && h.deniesOOM(args):
-		failMulti(s)
-		h.Stats.reject(spec)
-		s.Out.Error(ErrOutOfMemory)
+	case h.Full() && h.DeniesOOM(args):
+		h.Reject(s, spec, command.ErrOutOfMemory)
 	default:
 		s.Update(func() {
 			if t.Commands == nil {
@@ -202,14 +186,7 @@ func KeepQueued(s *frontend.Session) {
 		commands = slices.Clone(commands)
 	}
 	for i := t.Kept; i < len(commands); i++ {
-		commands[i] = CopyOf(commands[i])
+		commands[i] = command.CopyOf(commands[i])
 	}
 	s.Update(func() { t.Commands, t.Kept = commands, len(commands) })
-}
-
-// failMulti has EXEC do nothing: a command since MULTI was refused.
-func failMulti(s *frontend.Session) {
-	if s.Multi {
-		s.Update(func() { s.Transaction = frontend.Transaction{Faulty: true} })
-	}
 }
