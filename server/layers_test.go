@@ -24,9 +24,10 @@ var floors = []string{
 	"server server/cli",
 	"server/archive server/config server/console",
 
-	"resp/redis",
-	"resp/admin",
-	"resp/data resp/replication",
+	"resp/redis resp/replication",
+	"resp/admin resp/pipeline",
+	"resp/data resp/eval",
+	"resp/connection resp/transaction",
 	"resp/command",
 	"resp/frontend resp/script",
 	"resp resp/acl resp/following resp/rdb resp/tracking",
@@ -57,8 +58,9 @@ var floors = []string{
 	"engine/causal",
 	"engine/presence engine/rank engine/text",
 
-	"internal/geo internal/glob internal/hyperloglog internal/lua internal/mem internal/mutant " +
-		"internal/redisint internal/testkit internal/throttle internal/tlsstream internal/wire",
+	"internal/lua",
+	"internal/geo internal/glob internal/hyperloglog internal/mem internal/mutant internal/redisint " +
+		"internal/testkit internal/throttle internal/tlsstream internal/wire",
 }
 
 // pure packages do no I/O, read no clock and start no goroutine; what they may import shows it.

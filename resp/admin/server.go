@@ -25,7 +25,8 @@ func ServerSpecs() []command.Spec {
 		{
 			Name: "dbsize", Arity: 1, Flags: command.ReadOnly | command.Fast, Category: command.CatKeyspace,
 			Tips:  []string{"request_policy:all_shards", "response_policy:agg_sum"},
-			Group: "server", Since: "1.0.0", Complexity: "O(1)", Summary: "Returns the number of keys in the database.", MayWait: dbSize,
+			Group: "server", Since: "1.0.0", Complexity: "O(1)", Summary: "Returns the number of keys in the database.",
+			MayWait: dbSize,
 		},
 		flush("flushall", "O(N) where N is the total number of keys in all databases",
 			"Removes all keys of all databases.", flushAll).Taking("[ASYNC|SYNC]"),
@@ -33,45 +34,57 @@ func ServerSpecs() []command.Spec {
 			"Removes all keys of the database.", flushDB).Taking("[ASYNC|SYNC]"),
 		{
 			Name: "swapdb", Usage: "<index1> <index2>",
-			Arity: 3, Flags: command.WriteFlag | command.Fast, Category: command.CatKeyspace | command.CatDangerous, Group: "server", Since: "4.0.0",
+			Arity: 3, Flags: command.WriteFlag | command.Fast, Category: command.CatKeyspace | command.CatDangerous,
+			Group: "server", Since: "4.0.0",
 			Complexity: "O(N) where N is the number of keys that clients wait for",
 			Summary:    "Exchanges two databases for all clients.", MayWait: swapDB,
 		},
 		{
-			Name: "time", Arity: 1, Flags: quick, Tips: []string{"nondeterministic_output"}, Group: "server", Since: "2.6.0",
+			Name: "time", Arity: 1, Flags: quick, Tips: []string{"nondeterministic_output"},
+			Group: "server", Since: "2.6.0",
 			Complexity: "O(1)", Summary: "Returns the time of the node's clock.", Local: timeNow,
 		},
 		{
-			Name: "role", Arity: 1, Flags: quick | command.NoScript, Category: command.CatAdmin | command.CatDangerous, Group: "server", Since: "2.8.12",
-			Complexity: "O(1)", Summary: "Returns that the node is a master, or which Redis the cluster follows.", Local: role,
+			Name: "role", Arity: 1, Flags: quick | command.NoScript, Category: command.CatAdmin | command.CatDangerous,
+			Group: "server", Since: "2.8.12",
+			Complexity: "O(1)", Summary: "Returns that the node is a master, or which Redis the cluster follows.",
+			Local: role,
 		},
 		{
 			Name: "wait", Usage: "<numreplicas> <timeout>",
-			Arity: 3, Category: command.CatConnection, Tips: waits, Group: "generic", Since: "3.0.0", Complexity: "O(1)",
+			Arity: 3, Category: command.CatConnection, Tips: waits, Group: "generic",
+			Since: "3.0.0", Complexity: "O(1)",
 			Summary: "Waits until other nodes have what this one sent them.", MayWait: connection.Wait, Waits: true,
 		},
 		{
 			Name: "waitaof", Usage: "<numlocal> <numreplicas> <timeout>",
-			Arity: 4, Flags: command.NoScript, Category: command.CatConnection, Tips: waits, Group: "generic", Since: "7.2.0",
-			Complexity: "O(1)", Summary: "Waits until what this node acknowledged is on its disk.", MayWait: connection.WaitAOF, Waits: true,
+			Arity: 4, Flags: command.NoScript, Category: command.CatConnection, Tips: waits,
+			Group: "generic", Since: "7.2.0",
+			Complexity: "O(1)", Summary: "Waits until what this node acknowledged is on its disk.",
+			MayWait: connection.WaitAOF, Waits: true,
 		},
 		{
 			Name: "debug", Usage: "<subcommand> [<arg> ...]",
-			Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Group: "server", Since: "1.0.0",
-			Complexity: "Depends on subcommand.", Summary: "DEBUG SLEEP, ERROR and PROTOCOL give clients something to be tested with.", MayWait: debug,
+			Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale,
+			Group: "server", Since: "1.0.0",
+			Complexity: "Depends on subcommand.",
+			Summary:    "DEBUG SLEEP, ERROR and PROTOCOL give clients something to be tested with.", MayWait: debug,
 		},
 		{
 			Name: "shutdown", Usage: "[NOSAVE|SAVE] [NOW] [FORCE] [ABORT]",
-			Arity: -1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy, Group: "server", Since: "1.0.0",
-			Complexity: "O(N) where N is the number of keys not yet on disk", Summary: "Stops the node.", MayWait: shutdown,
+			Arity: -1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti |
+				command.AllowBusy, Group: "server", Since: "1.0.0",
+			Complexity: "O(N) where N is the number of keys not yet on disk",
+			Summary:    "Stops the node.", MayWait: shutdown,
 		},
-		lolwutSpec(), infoSpec(), configSpec(), command.SlowlogSpec(), memorySpec(), latencySpec(), connection.ACLSpec(), moduleSpec(),
+		lolwutSpec(), infoSpec(), configSpec(), command.SlowlogSpec(), memorySpec(), latencySpec(),
+		connection.ACLSpec(), moduleSpec(),
 	}
 	return slices.Concat(specs, replicationSpecs(), saveSpecs())
 }
 
-// DBSIZE counts the keys of the whole cluster on port, and those of this node's slots on cluster-port, where clients add
-// up the answers of all nodes.
+// DBSIZE counts the keys of the whole cluster on port, and those of this node's slots on cluster-port, where clients
+// add up the answers of all nodes.
 func dbSize(r *command.Request) {
 	n, err := r.Handler.Cluster.Count(r.Ctx, r.StoredDB(), r.Scope(), 0, r.Quorum)
 	if err != nil {
@@ -164,9 +177,9 @@ func role(r *command.Request) {
 	}
 }
 
-// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] has no reply when the node stops: the connection is closed. The data is
-// kept in any case, as with Redis's append-only file. Commands that are running are waited for, up to shutdown-timeout,
-// unless it is to be NOW; until then ABORT from another connection calls it off.
+// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] has no reply when the node stops: the connection is closed. The data
+// is kept in any case, as with Redis's append-only file. Commands that are running are waited for, up to
+// shutdown-timeout, unless it is to be NOW; until then ABORT from another connection calls it off.
 func shutdown(r *command.Request) {
 	var mode command.ShutdownMode
 	var save, noSave, abort bool
@@ -211,5 +224,6 @@ func lolwutSpec() command.Spec {
 }
 
 func lolwut(r *command.Request) {
-	r.Reply.Verbatim("txt", "  o - o\n o     o\n  o - o\nRedis ver. "+command.RedisVersion+", Kindred ver. "+r.Handler.Process.Version+"\n")
+	r.Reply.Verbatim("txt",
+		"  o - o\n o     o\n  o - o\nRedis ver. "+command.RedisVersion+", Kindred ver. "+r.Handler.Process.Version+"\n")
 }

@@ -101,11 +101,12 @@ func (h *Handler) TableFor(s *frontend.Session) *Table {
 
 // HasDatabase reports whether a client may select a database.
 func (r *Request) HasDatabase(n int64) bool {
-	return n >= 0 && n < int64(r.Settings().Databases) || n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner
+	return n >= 0 && n < int64(r.Settings().Databases) ||
+		n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner
 }
 
-// runsSubscribed reports whether a command is run for a subscriber that speaks RESP2. Such a client cannot tell messages
-// from replies, so it gets only replies that have the form of messages, and those that end this.
+// runsSubscribed reports whether a command is run for a subscriber that speaks RESP2. Such a client cannot tell
+// messages from replies, so it gets only replies that have the form of messages, and those that end this.
 func (s *Spec) runsSubscribed() bool {
 	switch s.Name {
 	case "ping", "quit", "reset":
@@ -116,7 +117,8 @@ func (s *Spec) runsSubscribed() bool {
 }
 
 func errSubscribed(spec *Spec) string {
-	return "ERR Can't execute '" + strings.ToLower(spec.fullName) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+	return "ERR Can't execute '" + strings.ToLower(spec.fullName) +
+		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 }
 
 // PeerAddress is the address of a client that is another node, on an errand of a user of its own.

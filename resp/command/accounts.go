@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Users belong to the cluster: each is a setting that all nodes share, whose value is acl.User.Text. A node acts on what it hears of them
-// as it does on what is changed through itself.
+// Users belong to the cluster: each is a setting that all nodes share, whose value is acl.User.Text. A node acts on
+// what it hears of them as it does on what is changed through itself.
 const userPrefix = "user/"
 
 // accounts are the users as this node has them in force.
@@ -26,8 +26,8 @@ type accounts struct {
 
 	// named are all users but the default one, replaced as a whole.
 	named atomic.Pointer[map[string]*acl.Account]
-	// base is the default user's, for which the cluster has rules once somebody has changed them. Until then it may do everything, with the
-	// password of each node's configuration.
+	// base is the default user's, for which the cluster has rules once somebody has changed them. Until then it may do
+	// everything, with the password of each node's configuration.
 	base       *acl.Account
 	baseShared atomic.Bool
 	configured atomic.Pointer[configured]
@@ -47,8 +47,8 @@ func (a *accounts) init(t *Table) {
 	a.named.Store(&map[string]*acl.Account{})
 }
 
-// Share has users be those of a register from now on. It is called before the first client is served, and ConfiguredUsers when the register has what
-// the cluster knows.
+// Share has users be those of a register from now on. It is called before the first client is served, and
+// ConfiguredUsers when the register has what the cluster knows.
 func (h *Handler) Share(r *metadata.Register) {
 	h.Accounts.Shared = r
 	h.Accounts.known.Store(false)
@@ -70,7 +70,8 @@ func (h *Handler) takeUsers(changes []metadata.Change) {
 		if !c.Deleted {
 			var err error
 			if u, err = a.Commands.Restore(name, string(c.Value)); err != nil {
-				h.Logger.Error("the rules of a user were not understood, and nobody can be that user", "user", name, "error", err)
+				h.Logger.Error("the rules of a user were not understood, and nobody can be that user",
+					"user", name, "error", err)
 			}
 		}
 		switch {
@@ -104,7 +105,8 @@ func (h *Handler) takeUsers(changes []metadata.Change) {
 	}
 }
 
-// closeRemoved closes the connections of a user that was removed, but for a connection that runs a command on users: it is owed a reply, and closed then.
+// closeRemoved closes the connections of a user that was removed, but for a connection that runs a command on users: it
+// is owed a reply, and closed then.
 func (h *Handler) closeRemoved(name string) {
 	if h.Clients != nil {
 		h.Clients.Kill(frontend.Filter{User: name, Skip: h.changing.Load()}, nil)
@@ -175,7 +177,8 @@ func (a *accounts) withPassword(u *acl.User, password string) *acl.User {
 
 // RewrittenUsers are those that CONFIG REWRITE writes: all that the cluster has rules for.
 func (h *Handler) RewrittenUsers() []*acl.User {
-	return slices.DeleteFunc(h.Users(), func(u *acl.User) bool { return u.Name == acl.Default && !h.Accounts.baseShared.Load() })
+	return slices.DeleteFunc(h.Users(),
+		func(u *acl.User) bool { return u.Name == acl.Default && !h.Accounts.baseShared.Load() })
 }
 
 // Open reports whether a client need not authenticate: the default user has no password.
@@ -208,8 +211,8 @@ func (h *Handler) Users() []*acl.User {
 	return out
 }
 
-// Permit is why the session's user may not run a command; empty when it may. It notes what it refuses. A caller that runs a command for a client that
-// has not come by itself, as a script does, asks it.
+// Permit is why the session's user may not run a command; empty when it may. It notes what it refuses. A caller that
+// runs a command for a client that has not come by itself, as a script does, asks it.
 func (h *Handler) Permit(s *frontend.Session, args [][]byte, from acl.Context) string {
 	spec := h.table.Find(args)
 	if spec == nil {
@@ -260,7 +263,8 @@ func (h *Handler) Allows(s *frontend.Session, spec *Spec, args [][]byte) bool {
 	return why == acl.Allowed
 }
 
-// PermitChannel is why the session's user may not publish to a channel or subscribe to it, or to a pattern of channels; empty when it may.
+// PermitChannel is why the session's user may not publish to a channel or subscribe to it, or to a pattern of channels;
+// empty when it may.
 func (h *Handler) PermitChannel(s *frontend.Session, channel []byte, pattern bool) string {
 	u := h.userOf(s)
 	switch {
@@ -272,7 +276,8 @@ func (h *Handler) PermitChannel(s *frontend.Session, channel []byte, pattern boo
 	return refusalText(acl.DeniedChannel, u.Name, string(channel), false)
 }
 
-// PermitAllKeys reports whether the session's user may run a command that reads keys which are not among its arguments, as SORT with BY does.
+// PermitAllKeys reports whether the session's user may run a command that reads keys which are not among its arguments,
+// as SORT with BY does.
 func (h *Handler) PermitAllKeys(s *frontend.Session, args [][]byte) bool {
 	u, spec := h.userOf(s), h.table.Find(args)
 	return u != nil && spec != nil && u.MayReadAll(h.Accounts.Commands.Command(spec.ID), args)

@@ -5,9 +5,10 @@ import (
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
-// The users of a configuration, `user` lines or an aclfile, are news to the cluster once. Whatever the cluster has taken from a file, or has written to one, it
-// knows again by a mark. So a node that is started with an old file neither undoes what was changed meanwhile nor brings back users that were removed; and a line that
-// somebody has edited takes effect at the next start.
+// The users of a configuration, `user` lines or an aclfile, are news to the cluster once. Whatever the cluster has
+// taken from a file, or has written to one, it knows again by a mark. So a node that is started with an old file
+// neither undoes what was changed meanwhile nor brings back users that were removed; and a line that somebody has
+// edited takes effect at the next start.
 const linePrefix = "userline/"
 
 // lineName is the mark of a user with just these rules.
@@ -27,8 +28,8 @@ func NoteLines(shared *metadata.Register, users []*acl.User) error {
 	return shared.Apply(marks...)
 }
 
-// ConfiguredUsers gives the cluster those users of this node's configuration that are news to it, and the password of the default user if somebody has
-// changed that user for the whole cluster.
+// ConfiguredUsers gives the cluster those users of this node's configuration that are news to it, and the password of
+// the default user if somebody has changed that user for the whole cluster.
 func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 	h.Accounts.known.Store(true)
 	return h.changeUsers(nil, func(shared *metadata.Register) error {
@@ -46,7 +47,8 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 			if _, seen := shared.Get(lineName(u)); !seen {
 				changes = append(changes, setUser(u), metadata.Change{Name: lineName(u)})
 			} else if _, is := h.account(u.Name); is == nil || is.Text() != u.Text() {
-				h.Logger.Warn("the configuration has other rules for a user than the cluster, which knows them and has changed them since", "user", u.Name)
+				h.Logger.Warn("the configuration has other rules for a user than the cluster, which knows them and "+
+					"has changed them since", "user", u.Name)
 			}
 		}
 		if len(changes) == 0 {

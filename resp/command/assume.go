@@ -28,7 +28,8 @@ func (h *Handler) Standing(user string) Standing {
 	return Standing{sha256.Sum256([]byte(strings.Join(append(u.Flags(), u.Passwords()...), " "))), u.NoPass()}
 }
 
-// Assume makes a session that has just been opened that of a user, authenticated elsewhere. It reports false when there is no such user.
+// Assume makes a session that has just been opened that of a user, authenticated elsewhere. It reports false when there
+// is no such user.
 func (h *Handler) Assume(s *frontend.Session, user string) bool {
 	account, u := h.account(user)
 	if u == nil {

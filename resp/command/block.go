@@ -15,7 +15,8 @@ type Block struct {
 	Kind object.Kind
 	// Read reads the arguments. When they are wrong the error is the reply.
 	Read func(r *Request) (Wanted, bool)
-	// Attempt is the command that takes what a key has: a keyed one, or one with MayWait. Its reply is null or empty when there is nothing.
+	// Attempt is the command that takes what a key has: a keyed one, or one with MayWait. Its reply is null or empty
+	// when there is nothing.
 	Attempt func(args [][]byte, w *Wanted, key []byte) [][]byte
 	// Reply makes the reply of that of the attempt; nil: it is the same.
 	Reply func(w *resp.Writer, key, reply []byte)
@@ -51,5 +52,6 @@ const (
 func TookNothing(reply []byte) bool { return IsNull(reply) || bytes.HasPrefix(reply, []byte("*0")) }
 
 func IsNull(reply []byte) bool {
-	return bytes.HasPrefix(reply, []byte("$-1")) || bytes.HasPrefix(reply, []byte("*-1")) || bytes.HasPrefix(reply, []byte("_"))
+	return bytes.HasPrefix(reply, []byte("$-1")) || bytes.HasPrefix(reply, []byte("*-1")) ||
+		bytes.HasPrefix(reply, []byte("_"))
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Call is one keyed command at its coordinator. It is valid during the command's Run; Args and what is read through Access
-// must be copied to be kept.
+// Call is one keyed command at its coordinator. It is valid during the command's Run; Args and what is read through
+// Access must be copied to be kept.
 type Call struct {
 	Access *engine.Access
 	// Args are the command's name and arguments; their number suits the row's arity.
@@ -71,7 +71,8 @@ func (c *Call) Int(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-// TooLong reports that the reply, which began at start, has become too long to be made in memory. The error is the reply then.
+// TooLong reports that the reply, which began at start, has become too long to be made in memory. The error is the
+// reply then.
 func (c *Call) TooLong(start int) bool { return c.tooLong(start, len(c.Reply.Buf)-start) }
 
 // LongestReply bounds a reply that is made in memory, in bytes. It is lower in scripts.

@@ -6,7 +6,8 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// With cross-slot-keys no, cluster clients are refused what a Redis Cluster refuses. A program that is tested so can go back to one.
+// With cross-slot-keys no, cluster clients are refused what a Redis Cluster refuses. A program that is tested so can go
+// back to one.
 
 const (
 	errScriptCrossSlot = "ERR Script attempted to access keys that do not hash to the same slot"

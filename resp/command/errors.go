@@ -10,14 +10,15 @@ import (
 
 // Errors as clients get them.
 const (
-	ErrNotInteger   = "ERR value is not an integer or out of range"
-	ErrSyntax       = "ERR syntax error"
-	ErrPositive     = "ERR value is out of range, must be positive"
-	ErrDatabase     = "ERR DB index is out of range"
-	errNoAuth       = "NOAUTH Authentication required."
-	errLoading      = "LOADING Redis is loading the dataset in memory"
-	ErrOutOfMemory  = "OOM command not allowed when used memory > 'maxmemory'."
-	ErrNoRoom       = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove keys are taken."
+	ErrNotInteger  = "ERR value is not an integer or out of range"
+	ErrSyntax      = "ERR syntax error"
+	ErrPositive    = "ERR value is out of range, must be positive"
+	ErrDatabase    = "ERR DB index is out of range"
+	errNoAuth      = "NOAUTH Authentication required."
+	errLoading     = "LOADING Redis is loading the dataset in memory"
+	ErrOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
+	ErrNoRoom      = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove " +
+		"keys are taken."
 	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
 	// ErrWrongType is the reply to a command on a key of another type.

@@ -98,7 +98,8 @@ func (h *Handler) Author(s *frontend.Session) uint64 {
 	return h.Tracker.AuthorOf(s)
 }
 
-// longestReply bounds the replies to MGET and HMGET, which are made in memory: a command may name one large value a million times.
+// longestReply bounds the replies to MGET and HMGET, which are made in memory: a command may name one large value a
+// million times.
 const longestReply = 512 << 20
 
 // Run runs a keyed command at its coordinator, as cluster.Runner says.

@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A node that follows a Redis notes how far it has come, together with what it does: see package apply. The notes are keys of a database that clients do not
-// see.
+// A node that follows a Redis notes how far it has come, together with what it does: see package apply. The notes are
+// keys of a database that clients do not see.
 
 // MarksDatabase is that database. Clients know up to 256, so a node that has all of them follows none.
 const MarksDatabase = 255
@@ -28,7 +28,8 @@ var slotNames = sync.OnceValue(func() *[object.Slots]string {
 	return &names
 })
 
-// MarkName is the key of the mark about the keys of a slot in a database, as the followed Redis numbers it. It is in the same slot.
+// MarkName is the key of the mark about the keys of a slot in a database, as the followed Redis numbers it. It is in
+// the same slot.
 func MarkName(slot object.Slot, database int) string {
 	return "{" + slotNames()[slot] + "}" + strconv.Itoa(database)
 }
@@ -42,7 +43,8 @@ func IsMark(database int, name string) bool {
 // MarkSpec is the command that sets a mark in the transaction of what it is about.
 func MarkSpec(s Spec) Spec {
 	s.Name, s.Arity, s.Flags, s.KeyFlags = "mark", 3, WriteFlag, []KeyFlags{KeyOW | KeyUpdate}
-	s.Complexity, s.Summary, s.Run = "O(1)", "A step of following a Redis: notes how far its stream has taken effect.", mark
+	s.Complexity, s.Summary, s.Run = "O(1)", "A step of following a Redis: notes how far its stream has taken effect.",
+		mark
 	return s
 }
 

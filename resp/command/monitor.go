@@ -17,7 +17,8 @@ func (s *Spec) barredFromMonitor() bool {
 
 // Hidden reports whether MONITOR does not show a command here: it is for administrators, or shown elsewhere.
 func (s *Spec) Hidden(args [][]byte) bool {
-	return s.Flags&(Admin|SkipMonitor) != 0 || s.Inner != nil && slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "--" })
+	return s.Flags&(Admin|SkipMonitor) != 0 ||
+		s.Inner != nil && slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "--" })
 }
 
 // Show tells clients that monitor of a command that a client has sent.

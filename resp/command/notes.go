@@ -5,7 +5,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What a command did to its keys is found out from what they were and what they are, and by the rule of its row that gives it its names. So commands themselves know nothing of events, and where nobody wants them nothing is looked at.
+// What a command did to its keys is found out from what they were and what they are, and by the rule of its row that
+// gives it its names. So commands themselves know nothing of events, and where nobody wants them nothing is looked at.
 
 // run runs the command, and notes its events where they are wanted.
 func (c *Call) run() {

@@ -28,14 +28,17 @@ type Cluster interface {
 	// Execute runs keyed commands, each at the coordinator of its slot, those of one key in order. It returns true when
 	// all are done; otherwise done is called once, later, from another goroutine.
 	Execute(batch []*cluster.Command, done func()) bool
-	// Here runs bodies that only read, on keys of any slots, and reports whether they have seen one moment. That takes a node with all keys, as Sole tells.
+	// Here runs bodies that only read, on keys of any slots, and reports whether they have seen one moment. That takes
+	// a node with all keys, as Sole tells.
 	Here(bodies iter.Seq[engine.Body]) bool
 	Sole() bool
-	// Together runs a step on keys of any slots. It returns true when that is over; otherwise done is called once, later, from another goroutine.
+	// Together runs a step on keys of any slots. It returns true when that is over; otherwise done is called once,
+	// later, from another goroutine.
 	Together(ctx context.Context, s *cluster.Step, done func()) bool
 	// Steps reports whether the coordinator of a slot understands transactions, as nodes of older versions do not.
 	Steps(slot object.Slot) bool
-	// Wait has a client attempt its keys, and wait for them. Leave has it leave without a reply, unless it is too late for that.
+	// Wait has a client attempt its keys, and wait for them. Leave has it leave without a reply, unless it is too late
+	// for that.
 	Wait(w *cluster.Waiter)
 	Leave(w *cluster.Waiter)
 	// WaitedKeys is the number of keys that clients of this node wait for.
@@ -44,7 +47,8 @@ type Cluster interface {
 	Happened(list []events.Event)
 	// Channels has what clients are subscribed to, and publishes messages.
 	Channels() *pubsub.Service
-	// Changes has the handler told of keys that change, while it wants to know. HearsOf reports whether it hears of every acknowledged write to a slot.
+	// Changes has the handler told of keys that change, while it wants to know. HearsOf reports whether it hears of
+	// every acknowledged write to a slot.
 	Changes() *feed.Keys
 	HearsOf(slot object.Slot) bool
 	// Tail reads the change logs of all nodes, for Redis replicas.
@@ -52,10 +56,12 @@ type Cluster interface {
 	// Monitor tells clients of the commands that are run.
 	Monitor() *feed.Monitor
 	Scan(ctx context.Context, r keyspace.ScanRequest) (keyspace.ScanResult, error)
-	Count(ctx context.Context, StoredDB uint8, scope keyspace.Scope, slot object.Slot, choice quorum.Choice) (keyspace.KeyCount, error)
+	Count(
+		ctx context.Context, StoredDB uint8, scope keyspace.Scope, slot object.Slot, choice quorum.Choice,
+	) (keyspace.KeyCount, error)
 	RandomKey(ctx context.Context, StoredDB uint8, choice quorum.Choice) (string, bool, error)
-	// Databases leads to the numbers that databases are stored under. The other methods and Commands take these. SwapDatabases exchanges
-	// two databases by the numbers that clients know, as Waiters have them, too.
+	// Databases leads to the numbers that databases are stored under. The other methods and Commands take these.
+	// SwapDatabases exchanges two databases by the numbers that clients know, as Waiters have them, too.
 	Databases() *metadata.Databases
 	SwapDatabases(ctx context.Context, a, b uint8) error
 	// Flush empties a database, all of them when db is negative.
@@ -68,8 +74,8 @@ type Cluster interface {
 	Where(ctx context.Context, key object.Key) []keyspace.Replica
 	// Tokens are the tokens of a node, in order. The beginning of its id will do.
 	Tokens(node string) ([]uint64, error)
-	// RingStage adds a change of the ring to those that RingCommit begins together, RingClear forgets them, and RingPlan tells
-	// what they would come to. RingCommit begins the changes that it is given, or those that are staged.
+	// RingStage adds a change of the ring to those that RingCommit begins together, RingClear forgets them, and
+	// RingPlan tells what they would come to. RingCommit begins the changes that it is given, or those that are staged.
 	RingStage(change rebalance.Change) error
 	RingPlan() (rebalance.Plan, error)
 	RingClear()
@@ -130,7 +136,8 @@ type Config interface {
 
 // Settings are the directives that commands go by. A Settings is immutable.
 type Settings struct {
-	// RequirePass is the password of the default user, as long as the cluster has no rules for that user; empty: none is asked for.
+	// RequirePass is the password of the default user, as long as the cluster has no rules for that user; empty: none
+	// is asked for.
 	RequirePass string
 	// ACLPubSubAll has new users use all channels.
 	ACLPubSubAll bool
@@ -179,8 +186,8 @@ type ShutdownMode struct {
 
 // Stopper stops the node.
 type Stopper interface {
-	// Shutdown waits for the commands that are running, those of the session that asks aside, and returns nil when the node
-	// is certain to stop; its clients are cut off soon after. An error says that the node goes on.
+	// Shutdown waits for the commands that are running, those of the session that asks aside, and returns nil when the
+	// node is certain to stop; its clients are cut off soon after. An error says that the node goes on.
 	Shutdown(ctx context.Context, s *frontend.Session, mode ShutdownMode) error
 	// AbortShutdown cancels a Shutdown that still waits. It reports false when there is none.
 	AbortShutdown() bool
@@ -208,9 +215,11 @@ type Options struct {
 	// Full reports that commands which may need memory are to be refused. It is asked before each of them and must be
 	// cheap; nil: never.
 	Full func() bool
-	// Short reports that the disk is nearly full, and that such commands are to be refused here. It must be cheap, too; nil: never.
+	// Short reports that the disk is nearly full, and that such commands are to be refused here. It must be cheap, too;
+	// nil: never.
 	Short func() bool
-	// Crowded reports that such commands should wait a little, for room is being made. It must be cheap, too; nil: never.
+	// Crowded reports that such commands should wait a little, for room is being made. It must be cheap, too; nil:
+	// never.
 	Crowded func() bool
 	// LongestReply bounds the replies that may name a value again and again, in bytes; 0: 512 MB.
 	LongestReply int
@@ -248,9 +257,11 @@ type Process struct {
 type StoreFacts struct {
 	// InMemory says that nothing is written to disk.
 	InMemory bool
-	// DiskBytes is what the store takes on disk, CacheBytes what the hot cache holds, HeldBytes what a store in memory does.
+	// DiskBytes is what the store takes on disk, CacheBytes what the hot cache holds, HeldBytes what a store in memory
+	// does.
 	DiskBytes, CacheBytes, HeldBytes int64
-	// DiskFree is what the disk has free, DiskShort that it is so little that writes are refused, DiskRefused how many were.
+	// DiskFree is what the disk has free, DiskShort that it is so little that writes are refused, DiskRefused how many
+	// were.
 	DiskFree    int64
 	DiskShort   bool
 	DiskRefused uint64

@@ -11,8 +11,8 @@ import (
 
 // memory is what the process takes, in bytes.
 type memory struct {
-	// objects is the heap's live and not yet collected objects, used what the Go runtime holds, resident and peak what the
-	// operating system counts.
+	// objects is the heap's live and not yet collected objects, used what the Go runtime holds, resident and peak what
+	// the operating system counts.
 	Objects, Used, Resident, Peak int64
 }
 

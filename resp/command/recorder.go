@@ -32,7 +32,8 @@ func (rec *Recorder) End() {
 // Shrink frees the memory that is kept for reuse. It follows a Flush.
 func (rec *Recorder) Shrink() { rec.counts = nil }
 
-// Ran counts a command, and notes it as the connection's last. Clients that monitor are told of it, unless args are nil.
+// Ran counts a command, and notes it as the connection's last. Clients that monitor are told of it, unless args are
+// nil.
 func (rec *Recorder) Ran(spec *Spec, args [][]byte) {
 	rec.counts.add(spec)
 	rec.s.Ran(&spec.fullName)

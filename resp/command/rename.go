@@ -23,8 +23,8 @@ var (
 // Rename has clients call the command From by another name, To. With an empty To they cannot call it at all.
 type Rename struct{ From, To string }
 
-// Renamed returns the table as clients see it after a rename. Its rows keep the names that they have in t: listings and statistics
-// show those, as in Redis, and nodes use them among themselves.
+// Renamed returns the table as clients see it after a rename. Its rows keep the names that they have in t: listings and
+// statistics show those, as in Redis, and nodes use them among themselves.
 func (t *Table) Renamed(r Rename) (*Table, error) {
 	from, to := strings.ToLower(r.From), strings.ToLower(r.To)
 	spec := t.ByName[from]
@@ -64,7 +64,8 @@ func (t *Table) public(renames []Rename) *Table {
 	return t
 }
 
-// OwnName puts the row's own name in place of what the client calls the command. All that runs it, here and at other nodes, goes by that.
+// OwnName puts the row's own name in place of what the client calls the command. All that runs it, here and at other
+// nodes, goes by that.
 func (h *Handler) OwnName(spec *Spec, args [][]byte) {
 	if h.public == h.table {
 		return

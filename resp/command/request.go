@@ -14,8 +14,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Request is one command at the node that received it. It is valid while the command's Local or MayWait runs, Args and their
-// bytes too.
+// Request is one command at the node that received it. It is valid while the command's Local or MayWait runs, Args and
+// their bytes too.
 type Request struct {
 	// Ctx ends when the client is gone or the node stops. It is for MayWait only: nil in Local.
 	Ctx     context.Context
@@ -72,8 +72,8 @@ func (r *Request) Settings() *Settings { return r.Handler.Settings() }
 // Key is the key that argument i names.
 func (r *Request) Key(i int) object.Key { return object.Key{DB: r.StoredDB(), Name: string(r.Args[i])} }
 
-// StoredDB is the number that the keys of the selected database are stored under. All steps of a command go to one, whatever SWAPDB does
-// meanwhile.
+// StoredDB is the number that the keys of the selected database are stored under. All steps of a command go to one,
+// whatever SWAPDB does meanwhile.
 func (r *Request) StoredDB() uint8 { return r.Databases.Stored(r.Session.DB) }
 
 // Is reports whether argument i is the word, which is given in lower case.
@@ -140,8 +140,8 @@ func WriteStrings(r *Request, list []string) {
 	}
 }
 
-// Send sends bytes ahead of the reply, and takes them over. It waits until the client has taken most of what was sent before, and reports false when that is gone. Only MayWait may
-// call it, in no step.
+// Send sends bytes ahead of the reply, and takes them over. It waits until the client has taken most of what was sent
+// before, and reports false when that is gone. Only MayWait may call it, in no step.
 func (r *Request) Send(b []byte) bool {
 	s := r.Session
 	if before := s.Out.Buf; len(before) > 0 {

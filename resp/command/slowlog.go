@@ -75,7 +75,8 @@ func (h *Handler) slowArgs(args [][]byte) [][]byte {
 		case hide != nil && hide(i):
 			out = append(out, []byte("(redacted)"))
 		case len(arg) > slowMaxBytes:
-			out = append(out, fmt.Appendf(bytes.Clone(arg[:slowMaxBytes]), "... (%d more bytes)", len(arg)-slowMaxBytes))
+			out = append(out,
+				fmt.Appendf(bytes.Clone(arg[:slowMaxBytes]), "... (%d more bytes)", len(arg)-slowMaxBytes))
 		default:
 			out = append(out, bytes.Clone(arg))
 		}
@@ -159,17 +160,21 @@ func SlowlogSpec() Spec {
 		Summary: "A container for commands about slow commands.",
 		Subcommands: []Spec{
 			{
-				Name: "get", Arity: -2, Flags: flags, Tips: []string{"request_policy:all_nodes", "nondeterministic_output"},
-				Group: "server", Since: "2.2.12", Usage: "[<count>]", Complexity: "O(N) where N is the number of entries returned",
-				Summary: "Returns the latest slow commands, 10 by default, -1 for all.", Local: slowlogGet,
+				Name: "get", Arity: -2, Flags: flags,
+				Tips:  []string{"request_policy:all_nodes", "nondeterministic_output"},
+				Group: "server", Since: "2.2.12", Usage: "[<count>]",
+				Complexity: "O(N) where N is the number of entries returned",
+				Summary:    "Returns the latest slow commands, 10 by default, -1 for all.", Local: slowlogGet,
 			},
 			{
 				Name: "len", Arity: 2, Flags: flags,
 				Tips:  []string{"request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"},
-				Group: "server", Since: "2.2.12", Complexity: "O(1)", Summary: "Returns the number of entries.", Local: slowlogLen,
+				Group: "server", Since: "2.2.12", Complexity: "O(1)",
+				Summary: "Returns the number of entries.", Local: slowlogLen,
 			},
 			{
-				Name: "reset", Arity: 2, Flags: flags, Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
+				Name: "reset", Arity: 2, Flags: flags,
+				Tips:  []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
 				Group: "server", Since: "2.2.12", Complexity: "O(N) where N is the number of entries in the slowlog",
 				Summary: "Removes all entries.", Local: slowlogReset,
 			},

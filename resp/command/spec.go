@@ -27,28 +27,33 @@ func MigratedKeys(args [][]byte) (first, last int) {
 type Spec struct {
 	// Name is in lower case; of a subcommand, its own name only.
 	Name string
-	// Arity is the number of arguments, the name included; -n means n or more. A subcommand counts its container's name.
+	// Arity is the number of arguments, the name included; -n means n or more. A subcommand counts its container's
+	// name.
 	Arity int
 	Flags Flags
-	// Category is what the command is about. Those that follow from Flags, such as @read and @slow, are added by the table.
+	// Category is what the command is about. Those that follow from Flags, such as @read and @slow, are added by the
+	// table.
 	Category Category
 	// Tips are hints for clients and proxies, as COMMAND INFO gives them.
 	Tips []string
 
-	// FirstKey, LastKey and Step are the positions of the keys; FirstKey 0 means none, and a negative LastKey counts from
-	// the end, -1 being the last argument.
+	// FirstKey, LastKey and Step are the positions of the keys; FirstKey 0 means none, and a negative LastKey counts
+	// from the end, -1 being the last argument.
 	FirstKey, LastKey, Step int
-	// Element is the position of a member or field that a command on one key looks up, 0 for none. A negative one counts from the end.
+	// Element is the position of a member or field that a command on one key looks up, 0 for none. A negative one
+	// counts from the end.
 	Element int
-	// NumKeys is the position of the number of keys, for commands that give it before the keys. FirstKey is 0 then, or a key that
-	// stands before the number; with Run it is 0. Step is the distance between the keys, if it is not 1.
+	// NumKeys is the position of the number of keys, for commands that give it before the keys. FirstKey is 0 then, or
+	// a key that stands before the number; with Run it is 0. Step is the distance between the keys, if it is not 1.
 	NumKeys int
-	// Keyword is the word, in lower case, behind which the keys stand in the first half of the arguments; FirstKey is 0 then.
+	// Keyword is the word, in lower case, behind which the keys stand in the first half of the arguments; FirstKey is 0
+	// then.
 	Keyword string
-	// StoreFrom is the first place where STORE or STOREDIST may stand, behind each of which there is a key; 0 for commands that do
-	// not have them.
+	// StoreFrom is the first place where STORE or STOREDIST may stand, behind each of which there is a key; 0 for
+	// commands that do not have them.
 	StoreFrom int
-	// Target is the place of the key that options in other places have a result stored at, 0 for none; nil for a command without.
+	// Target is the place of the key that options in other places have a result stored at, 0 for none; nil for a
+	// command without.
 	Target func(args [][]byte) int
 	// KeyFlags tell what is done to the keys: one entry for all of them, or one for each.
 	KeyFlags []KeyFlags
@@ -58,7 +63,7 @@ type Spec struct {
 	// Group, Since, Summary and Complexity are for COMMAND DOCS. Since is the version of Redis, or Kindred's own for a
 	// command that Redis does not have.
 	Group, Since, Summary, Complexity string
-	// Usage is the syntax of the arguments, for HELP and COMMAND DOCS: see usage.go.
+	// Usage is the syntax of the arguments, for HELP and COMMAND DOCS: see package connection.
 	Usage string
 	// Deprecated names what is to be used instead; empty for a command that is not deprecated.
 	Deprecated string
@@ -70,7 +75,8 @@ type Spec struct {
 
 	// Mode says how a keyed command is replicated.
 	Mode cluster.Mode
-	// Near lets a read of one key run on the replica that the client has asked. That pays for small objects, which replicas mostly hold alike.
+	// Near lets a read of one key run on the replica that the client has asked. That pays for small objects, which
+	// replicas mostly hold alike.
 	Near bool
 	// ModeOf, when set, says it by the arguments, whose number suits Arity. They may be wrong in any other way.
 	ModeOf func(args [][]byte) cluster.Mode
@@ -84,7 +90,8 @@ type Spec struct {
 	Block *Block
 	// MayWait runs a command that may wait. With Run, it is for keys in several slots.
 	MayWait func(*Request)
-	// Quick runs a command with MayWait that need not wait this time. It reports false when it has to, and then MayWait goes on with the request.
+	// Quick runs a command with MayWait that need not wait this time. It reports false when it has to, and then MayWait
+	// goes on with the request.
 	Quick func(*Request) bool
 	// Pushes says that the replies are pushes, which a client gets that wants no replies.
 	Pushes bool
@@ -92,14 +99,15 @@ type Spec struct {
 	Steps bool
 	// Waits says that MayWait may wait for long, as that of a command with the flag Blocking may.
 	Waits bool
-	// WaitsOf, when set, says of a command with Run and MayWait that MayWait is to take it although all keys are in one slot.
+	// WaitsOf, when set, says of a command with Run and MayWait that MayWait is to take it although all keys are in one
+	// slot.
 	WaitsOf func(args [][]byte) bool
-	// Notes tells of what a keyed command has done to its keys, when anybody wants to know: see notes.go. NotesOf has the events of a command that is made of
-	// others, by its reply.
+	// Notes tells of what a keyed command has done to its keys, when anybody wants to know: see notes.go. NotesOf has
+	// the events of a command that is made of others, by its reply.
 	Notes   func(*Notes)
 	NotesOf func(r *Request, reply string) []events.Event
-	// Inner returns the command that this one is a prefix of, and may set the quorum that holds for it in the request. When
-	// it returns nil it has replied itself.
+	// Inner returns the command that this one is a prefix of, and may set the quorum that holds for it in the request.
+	// When it returns nil it has replied itself.
 	Inner func(*Request) [][]byte
 
 	// What the table adds.
@@ -109,8 +117,8 @@ type Spec struct {
 	children map[string]*Spec
 }
 
-// Completed fills in what a row of a group leaves out: its key, which is its first argument, since when there is the group, and that it takes
-// constant time.
+// Completed fills in what a row of a group leaves out: its key, which is its first argument, since when there is the
+// group, and that it takes constant time.
 func (s Spec) Completed(of Category, group, since string) Spec {
 	s.Category, s.Group = of, group
 	if s.FirstKey == 0 && s.NumKeys == 0 {
@@ -214,7 +222,8 @@ func (s *Spec) behindKeyword(args [][]byte) (first, last int) {
 	return 0, 0
 }
 
-// Misnumbered reports whether a command gives a number of keys that cannot be. It is run by MayWait, for it has no slot.
+// Misnumbered reports whether a command gives a number of keys that cannot be. It is run by MayWait, for it has no
+// slot.
 func Misnumbered(at int) func(args [][]byte) bool {
 	return func(args [][]byte) bool {
 		first, _ := (&Spec{NumKeys: at}).numbered(args)

@@ -23,8 +23,8 @@ type Part struct {
 // Merge puts together the replies to the parts of a command, which together have all its keys.
 type Merge func(w *resp.Writer, parts []Part)
 
-// Split divides a command whose keys are in several slots. Each part has the name and, in their order, the keys of one slot
-// with the arguments that follow them.
+// Split divides a command whose keys are in several slots. Each part has the name and, in their order, the keys of one
+// slot with the arguments that follow them.
 func Split(spec *Spec, args [][]byte) []Part {
 	first, last, step := spec.Keys(args)
 	type place struct {

@@ -91,7 +91,8 @@ func (s *stats) CountError(spec *Spec, reply []byte) {
 	s.errors[string(code)]++
 }
 
-// Rates are the traffic a second since they were last asked for, at least a second ago. The sums of bytes are the caller's.
+// Rates are the traffic a second since they were last asked for, at least a second ago. The sums of bytes are the
+// caller's.
 func (s *stats) Rates(now time.Time, input, output int64) traffic {
 	s.mu.Lock()
 	defer s.mu.Unlock()

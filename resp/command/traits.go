@@ -2,7 +2,8 @@ package command
 
 // OnKeys reports whether a command works on keys that it names. Names of sharded channels only stand in their place.
 func (s *Spec) OnKeys() bool {
-	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") && (len(s.KeyFlags) == 0 || s.KeyFlags[0]&KeyNotKey == 0)
+	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") &&
+		(len(s.KeyFlags) == 0 || s.KeyFlags[0]&KeyNotKey == 0)
 }
 
 // Publishes reports whether a command sends a message.
@@ -23,7 +24,8 @@ func (s *Spec) ChangesNothing() bool {
 	return s.Flags&WriteFlag == 0 && (!s.Steps || s.Flags&ReadOnly != 0)
 }
 
-// NeedsTransaction reports whether a command that MayWait runs is to run as a step, so that what it does takes effect at once. MOVE sees to that itself.
+// NeedsTransaction reports whether a command that MayWait runs is to run as a step, so that what it does takes effect
+// at once. MOVE sees to that itself.
 func (s *Spec) NeedsTransaction() bool {
 	return s.Steps || s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.Waits && s.fullName != "move"
 }

@@ -50,7 +50,8 @@ func (h *Handler) Explain(u *acl.User, spec *Spec, args [][]byte) string {
 	return refusalText(why, u.Name, string(args[at]), true)
 }
 
-// SetUser applies rules to a user at all nodes, and makes the user if there is none. invalid is about the name or a rule.
+// SetUser applies rules to a user at all nodes, and makes the user if there is none. invalid is about the name or a
+// rule.
 func (h *Handler) SetUser(by *frontend.Session, name string, rules []string) (invalid, err error) {
 	all := h.Settings().ACLPubSubAll
 	err = h.changeUsers(by, func(shared *metadata.Register) error {

@@ -80,11 +80,12 @@ func (r *Request) EndWait() {
 	r.Session.EndWait()
 }
 
-// Await is for commands with MayWait and the flag Blocking: it waits until try, which makes an attempt and reports whether that
-// has made the reply, has reported true. It calls try once before it waits, and again whenever one of the keys, which are to
-// be of a type that one client does not take away from others, has changed. One call is made at a time, and none after Await
-// has returned; those of clients that are inOrder follow each other in the order in which these came. Where the client waits
-// no longer, after a timeout of more than 0 or for another reason, Await makes the reply itself.
+// Await is for commands with MayWait and the flag Blocking: it waits until try, which makes an attempt and reports
+// whether that has made the reply, has reported true. It calls try once before it waits, and again whenever one of the
+// keys, which are to be of a type that one client does not take away from others, has changed. One call is made at a
+// time, and none after Await has returned; those of clients that are inOrder follow each other in the order in which
+// these came. Where the client waits no longer, after a timeout of more than 0 or for another reason, Await makes the
+// reply itself.
 //
 // In a step nobody waits: where the first attempt finds nothing the reply is null.
 func (r *Request) Await(kind object.Kind, keys [][]byte, timeout time.Duration, inOrder bool, try func() bool) {
@@ -105,10 +106,14 @@ func (r *Request) AwaitOrPoll(
 		r.Fail(ErrManyKeys)
 		return
 	}
-	a := &awaiting{h: r.Handler, r: r, timeout: timeout, inOrder: inOrder, tries: make(chan func(settled bool), 1), done: make(chan bool, 1)}
+	a := &awaiting{
+		h: r.Handler, r: r, timeout: timeout, inOrder: inOrder, tries: make(chan func(settled bool), 1),
+		done: make(chan bool, 1),
+	}
 	a.waiter = blocking.Waiter{Client: a, Quorum: r.Quorum}
 	for _, key := range keys {
-		a.waiter.Keys = append(a.waiter.Keys, blocking.Key{Key: object.Key{DB: r.Session.DB, Name: string(key)}, Kind: kind})
+		a.waiter.Keys = append(a.waiter.Keys,
+			blocking.Key{Key: object.Key{DB: r.Session.DB, Name: string(key)}, Kind: kind})
 	}
 	a.began = r.Handler.Now()
 	r.Handler.Cluster.Wait(&a.waiter)
@@ -270,7 +275,8 @@ func (t *trial) ended() {
 	}
 }
 
-// WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as waiting.
+// WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as
+// waiting.
 const WaitRetry = 100 * time.Millisecond
 
 // Sleep waits, and reports false when ctx ended first.

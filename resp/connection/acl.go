@@ -24,29 +24,44 @@ func ACLSpec() command.Spec {
 		Name: "acl", Arity: -2, Group: "server", Since: "6.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about users and what they may do.",
 		Subcommands: []command.Spec{
-			sub(command.Spec{Name: "cat", Arity: -2, Usage: "[<category>]", Complexity: "O(1) since the categories and commands are a fixed set.",
-				Summary: "Returns the categories, or the commands of one.", Local: aclCat}),
-			sub(command.Spec{Name: "deluser", Arity: -3, Flags: command.Admin, Tips: everywhere, Usage: "<username> ...", Complexity: "O(N) with the number of connections",
+			sub(command.Spec{Name: "cat", Arity: -2, Usage: "[<category>]",
+				Complexity: "O(1) since the categories and commands are a fixed set.",
+				Summary:    "Returns the categories, or the commands of one.", Local: aclCat}),
+			sub(command.Spec{Name: "deluser", Arity: -3, Flags: command.Admin, Tips: everywhere,
+				Usage: "<username> ...", Complexity: "O(N) with the number of connections",
 				Summary: "Removes users from the cluster, and closes their connections.", MayWait: aclDelUser}),
-			sub(command.Spec{Name: "dryrun", Arity: -4, Flags: command.Admin, Since: "7.0.0", Usage: "<username> <command> [<arg> ...]", Complexity: "O(1).",
+			sub(command.Spec{Name: "dryrun", Arity: -4, Flags: command.Admin, Since: "7.0.0",
+				Usage: "<username> <command> [<arg> ...]", Complexity: "O(1).",
 				Summary: "Tells whether a user may run a command, without running it.", Local: aclDryRun}),
 			sub(command.Spec{Name: "genpass", Arity: -2, Usage: "[<bits>]", Complexity: "O(1)",
 				Summary: "Returns a random password, of 256 bits by default.", Local: aclGenPass}),
-			sub(command.Spec{Name: "getuser", Arity: 3, Flags: command.Admin, Usage: "<username>", Complexity: "O(N). Where N is the number of rules of the user.",
-				Summary: "Returns the rules of a user.", Local: aclGetUser}),
-			sub(command.Spec{Name: "list", Arity: 2, Flags: command.Admin, Complexity: "O(N). Where N is the number of configured users.",
-				Summary: "Returns the users with their rules, as lines of a configuration.", Local: aclList}),
-			sub(command.Spec{Name: "load", Arity: 2, Flags: command.Admin, Complexity: "O(N). Where N is the number of configured users.",
-				Summary: "Gives the cluster the users of this node's aclfile, and no others.", MayWait: aclLoad}),
-			sub(command.Spec{Name: "log", Arity: -2, Flags: command.Admin, Usage: "[<count>|RESET]", Complexity: "O(N) with N being the number of entries shown.",
-				Summary: "Returns what this node has lately refused for want of permissions, or forgets it.", Local: aclLog}),
-			sub(command.Spec{Name: "save", Arity: 2, Flags: command.Admin, Tips: everywhere, Complexity: "O(N). Where N is the number of configured users.",
-				Summary: "Writes the users of the cluster to this node's aclfile.", MayWait: aclSave}),
-			sub(command.Spec{Name: "setuser", Arity: -3, Flags: command.Admin, Tips: everywhere, Usage: "<username> [<rule> ...]",
-				Complexity: "O(N). Where N is the number of rules provided.", Summary: "Makes a user, or changes its rules, at all nodes.", MayWait: aclSetUser}),
-			sub(command.Spec{Name: "users", Arity: 2, Flags: command.Admin, Complexity: "O(N). Where N is the number of configured users.",
-				Summary: "Returns the names of the users.", Local: aclUsers}),
-			sub(command.Spec{Name: "whoami", Arity: 2, Complexity: "O(1)", Summary: "Returns the name of the connection's user.", Local: aclWhoAmI}),
+			sub(command.Spec{Name: "getuser", Arity: 3, Flags: command.Admin, Usage: "<username>",
+				Complexity: "O(N). Where N is the number of rules of the user.",
+				Summary:    "Returns the rules of a user.", Local: aclGetUser}),
+			sub(command.Spec{Name: "list", Arity: 2, Flags: command.Admin,
+				Complexity: "O(N). Where N is the number of configured users.",
+				Summary:    "Returns the users with their rules, as lines of a configuration.", Local: aclList}),
+			sub(command.Spec{Name: "load", Arity: 2, Flags: command.Admin,
+				Complexity: "O(N). Where N is the number of configured users.",
+				Summary:    "Gives the cluster the users of this node's aclfile, and no others.", MayWait: aclLoad}),
+			sub(command.Spec{Name: "log", Arity: -2, Flags: command.Admin, Usage: "[<count>|RESET]",
+				Complexity: "O(N) with N being the number of entries shown.",
+				Summary:    "Returns what this node has lately refused for want of permissions, or forgets it.",
+				Local:      aclLog}),
+			sub(command.Spec{Name: "save", Arity: 2, Flags: command.Admin, Tips: everywhere,
+				Complexity: "O(N). Where N is the number of configured users.",
+				Summary:    "Writes the users of the cluster to this node's aclfile.", MayWait: aclSave}),
+			sub(command.Spec{Name: "setuser", Arity: -3, Flags: command.Admin, Tips: everywhere,
+				Usage:      "<username> [<rule> ...]",
+				Complexity: "O(N). Where N is the number of rules provided.",
+				Summary:    "Makes a user, or changes its rules, at all nodes.", MayWait: aclSetUser}),
+			sub(command.Spec{Name: "users", Arity: 2, Flags: command.Admin,
+				Complexity: "O(N). Where N is the number of configured users.",
+				Summary:    "Returns the names of the users.", Local: aclUsers}),
+			sub(command.Spec{
+				Name: "whoami", Arity: 2, Complexity: "O(1)", Summary: "Returns the name of the connection's user.",
+				Local: aclWhoAmI,
+			}),
 			command.HelpSpec("6.0.0", "server", 0),
 		},
 	}
@@ -95,7 +110,8 @@ func aclGenPass(r *command.Request) {
 		return
 	}
 	if bits <= 0 || bits > maxPassBits {
-		r.Fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", maxPassBits))
+		r.Fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive "+
+			"number up to %d", maxPassBits))
 		return
 	}
 	random := make([]byte, maxPassBits/8)

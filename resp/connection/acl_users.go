@@ -46,7 +46,9 @@ func aclGetUser(r *command.Request) {
 }
 
 func writeRules(r *command.Request, rules acl.Rules) {
-	for _, field := range [][2]string{{"commands", rules.Commands}, {"keys", rules.Keys}, {"channels", rules.Channels}} {
+	for _, field := range [][2]string{
+		{"commands", rules.Commands}, {"keys", rules.Keys}, {"channels", rules.Channels},
+	} {
 		r.Reply.BulkString(field[0])
 		r.Reply.BulkString(field[1])
 	}
@@ -82,8 +84,10 @@ func aclDelUser(r *command.Request) {
 	r.Reply.Int(int64(removed))
 }
 
-const errNoUserFile = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER " +
-	"command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration."
+const errNoUserFile = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users " +
+	"via the ACL SETUSER " +
+	"command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store " +
+	"users in the Redis configuration."
 
 // ACL LOAD. The users that are not in the file are removed.
 func aclLoad(r *command.Request) {

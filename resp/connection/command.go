@@ -18,7 +18,8 @@ func commandSpecs() []command.Spec {
 	}
 	unordered := []string{"nondeterministic_output_order"}
 	return []command.Spec{{
-		Name: "command", Arity: -1, Flags: flags, Category: command.CatConnection, Tips: unordered, Group: "server", Since: "2.8.13",
+		Name: "command", Arity: -1, Flags: flags, Category: command.CatConnection, Tips: unordered,
+		Group: "server", Since: "2.8.13",
 		Complexity: "O(N) where N is the number of commands", Summary: "Describes all commands.", Local: commandAll,
 		Subcommands: []command.Spec{
 			sub(command.Spec{
@@ -38,7 +39,8 @@ func commandSpecs() []command.Spec {
 			sub(command.Spec{
 				Name: "getkeysandflags", Arity: -3, Since: "7.0.0", Usage: "<command> [<arg> ...]",
 				Complexity: "O(N) where N is the number of arguments to the command",
-				Summary:    "Returns the keys among the arguments of a command, and what it does to them.", Local: commandGetKeysAndFlags,
+				Summary:    "Returns the keys among the arguments of a command, and what it does to them.",
+				Local:      commandGetKeysAndFlags,
 			}),
 			sub(command.Spec{
 				Name: "info", Arity: -2, Tips: unordered, Since: "2.8.13", Usage: "[<command> ...]",
@@ -112,8 +114,8 @@ func writeFlags(w *resp.Writer, set uint32, names []string, prefix string) {
 	}
 }
 
-// writeKeySpecs describes the key positions: one range when all keys are used alike, else each on its own, the last up to
-// the last key.
+// writeKeySpecs describes the key positions: one range when all keys are used alike, else each on its own, the last up
+// to the last key.
 func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 	w.Set(len(s.KeyFlags))
 	for i, flags := range s.KeyFlags {
@@ -248,8 +250,8 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 	}
 }
 
-// keyedBy finds the row and the keys' positions of the command that COMMAND GETKEYS is asked about. Where there are none the
-// reply is an error, or no keys if the command may do without.
+// keyedBy finds the row and the keys' positions of the command that COMMAND GETKEYS is asked about. Where there are
+// none the reply is an error, or no keys if the command may do without.
 func keyedBy(r *command.Request) (s *command.Spec, places []int) {
 	args := r.Args[2:]
 	s = r.Handler.PublicTable().Find(args)

@@ -14,8 +14,8 @@ const (
 	errClientKey = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
-// ConnectionSpecs are the commands about the connection, COMMAND among them.
-func ConnectionSpecs() []command.Spec {
+// Specs are the commands about the connection, COMMAND among them.
+func Specs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
 		s.Category, s.Group, s.Complexity = command.CatConnection, "connection", "O(1)"
 		s.Flags |= command.Fast
@@ -151,7 +151,8 @@ func hello(r *command.Request) {
 		return
 	case !s.Authenticated:
 		r.Fail("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH " +
-			"<user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+			"<user> <pass> option can be used to authenticate the client and select the RESP protocol version at the " +
+			"same time")
 		return
 	}
 	if o.named {

@@ -10,7 +10,8 @@ import (
 
 const errMonitorInMulti = "ERR MONITOR isn't allowed for DENY BLOCKING client"
 
-// monitors are the clients of this node that have sent MONITOR. The commands that they are told of come from package monitor, which knows those of all nodes.
+// monitors are the clients of this node that have sent MONITOR. The commands that they are told of come from package
+// monitor, which knows those of all nodes.
 type monitors struct {
 	mu  sync.RWMutex // guards all. It is held while lines are pushed.
 	all []*frontend.Session
@@ -18,7 +19,8 @@ type monitors struct {
 
 func MonitorSpec() command.Spec {
 	return command.Spec{
-		Name: "monitor", Arity: 1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Group: "server", Since: "1.0.0",
+		Name: "monitor", Arity: 1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale,
+		Group: "server", Since: "1.0.0",
 		Summary: "Shows the commands that the nodes run, as they run them.", Quick: monitorNow, MayWait: monitorSoon,
 	}
 }
@@ -33,7 +35,8 @@ func monitorNow(r *command.Request) bool {
 	case s.Monitor:
 		return true // which has no reply in Redis either
 	}
-	Of(r.Handler).monitors.change(Of(r.Handler), func(all []*frontend.Session) []*frontend.Session { return append(all, s) })
+	Of(r.Handler).monitors.change(Of(r.Handler),
+		func(all []*frontend.Session) []*frontend.Session { return append(all, s) })
 	s.Monitors(true)
 	if !r.Handler.Cluster.Monitor().Settled(nil) {
 		return false
@@ -62,7 +65,8 @@ func (h *Sessions) endMonitor(s *frontend.Session) {
 	s.Monitors(false)
 }
 
-// change changes which clients monitor. Clients of the port that is one big Redis see the commands of all nodes, those of the other port the commands of this one.
+// change changes which clients monitor. Clients of the port that is one big Redis see the commands of all nodes, those
+// of the other port the commands of this one.
 func (m *monitors) change(h *Sessions, how func([]*frontend.Session) []*frontend.Session) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

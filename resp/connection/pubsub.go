@@ -15,8 +15,12 @@ func PubsubSpecs() []command.Spec {
 		return s
 	}
 	// subscribing is a command that is answered by a push for each topic.
-	subscribing := func(name, since, of, summary string, arity int, run func(*command.Request), quick func(*command.Request) bool) command.Spec {
-		s := row(command.Spec{Name: name, Arity: arity, Flags: flags, Since: since, Summary: summary, Pushes: true, Quick: quick})
+	subscribing := func(name, since, of, summary string, arity int, run func(*command.Request), quick func(
+		*command.Request,
+	) bool) command.Spec {
+		s := row(command.Spec{
+			Name: name, Arity: arity, Flags: flags, Since: since, Summary: summary, Pushes: true, Quick: quick,
+		})
 		s.Complexity = "O(N) where N is the number of " + of
 		if quick == nil {
 			s.Local = run
@@ -32,19 +36,28 @@ func PubsubSpecs() []command.Spec {
 	}
 	publishing := func(name, since, summary string) command.Spec {
 		return row(command.Spec{
-			Name: name, Arity: 3, Flags: command.PubSub | command.Loading | command.Stale | command.Fast, Since: since, Summary: summary, Quick: publishNow, MayWait: publish,
+			Name: name, Arity: 3, Flags: command.PubSub | command.Loading | command.Stale | command.Fast, Since: since,
+			Summary: summary, Quick: publishNow, MayWait: publish,
 			Complexity: "O(N) where N is the number of clients that get the message",
 		})
 	}
 	return []command.Spec{
-		subscribing("subscribe", "2.0.0", "channels", "Subscribes to channels.", -2, subscribe, subscribeNow).Taking("<channel> ..."),
-		subscribing("psubscribe", "2.0.0", "patterns", "Subscribes to all channels that match patterns.", -2, subscribe, subscribeNow).Taking("<pattern> ..."),
-		sharded(subscribing("ssubscribe", "7.0.0", "channels", "Subscribes to sharded channels.", -2, subscribe, subscribeNow).Taking("<shardchannel> ..."), -1),
-		subscribing("unsubscribe", "2.0.0", "channels", "Ends subscriptions to some or all channels.", -1, unsubscribe, nil).Taking("[<channel> ...]"),
-		subscribing("punsubscribe", "2.0.0", "patterns", "Ends subscriptions to some or all patterns.", -1, unsubscribe, nil).Taking("[<pattern> ...]"),
-		sharded(subscribing("sunsubscribe", "7.0.0", "channels", "Ends subscriptions to some or all sharded channels.", -1, unsubscribe, nil).Taking("[<shardchannel> ...]"), -1),
-		publishing("publish", "2.0.0", "Publishes a message to the subscribers of a channel, at all nodes.").Taking("<channel> <message>"),
-		sharded(publishing("spublish", "7.0.0", "Publishes a message to the subscribers of a sharded channel.").Taking("<shardchannel> <message>"), 1),
+		subscribing("subscribe", "2.0.0", "channels", "Subscribes to channels.",
+			-2, subscribe, subscribeNow).Taking("<channel> ..."),
+		subscribing("psubscribe", "2.0.0", "patterns", "Subscribes to all channels that match patterns.",
+			-2, subscribe, subscribeNow).Taking("<pattern> ..."),
+		sharded(subscribing("ssubscribe", "7.0.0", "channels", "Subscribes to sharded channels.",
+			-2, subscribe, subscribeNow).Taking("<shardchannel> ..."), -1),
+		subscribing("unsubscribe", "2.0.0", "channels", "Ends subscriptions to some or all channels.",
+			-1, unsubscribe, nil).Taking("[<channel> ...]"),
+		subscribing("punsubscribe", "2.0.0", "patterns", "Ends subscriptions to some or all patterns.",
+			-1, unsubscribe, nil).Taking("[<pattern> ...]"),
+		sharded(subscribing("sunsubscribe", "7.0.0", "channels", "Ends subscriptions to some or all sharded channels.",
+			-1, unsubscribe, nil).Taking("[<shardchannel> ...]"), -1),
+		publishing("publish", "2.0.0", "Publishes a message to the subscribers of a channel, at all nodes.").
+			Taking("<channel> <message>"),
+		sharded(publishing("spublish", "7.0.0", "Publishes a message to the subscribers of a sharded channel.").
+			Taking("<shardchannel> <message>"), 1),
 		pubsubSpec(),
 	}
 }
@@ -72,10 +85,12 @@ func subscriber(s *frontend.Session) *subscription.Subscriber {
 	return c
 }
 
-// countSubscriptions notes how many a client has. It returns the number that is told for a kind of topic: of channels and patterns, or of sharded channels.
+// countSubscriptions notes how many a client has. It returns the number that is told for a kind of topic: of channels
+// and patterns, or of sharded channels.
 func countSubscriptions(s *frontend.Session, k subscription.Kind) int64 {
 	c := subscriber(s)
-	channels, patterns, shards := c.Count(subscription.Channel), c.Count(subscription.Pattern), c.Count(subscription.Shard)
+	channels, patterns, shards := c.Count(subscription.Channel), c.Count(subscription.Pattern),
+		c.Count(subscription.Shard)
 	s.Subscribed(channels, patterns, shards)
 	if k == subscription.Shard {
 		return int64(shards)
@@ -95,8 +110,9 @@ func confirmTopic(r *command.Request, topic []byte, count int64) {
 	r.Reply.Int(count)
 }
 
-// subscribeNow is SUBSCRIBE channel [channel ...], PSUBSCRIBE pattern [pattern ...] and SSUBSCRIBE channel [channel ...]. It has to wait when nodes publish
-// that do not know of the subscriptions yet: they might not send what is published next.
+// subscribeNow is SUBSCRIBE channel [channel ...], PSUBSCRIBE pattern [pattern ...] and SSUBSCRIBE channel [channel
+// ...]. It has to wait when nodes publish that do not know of the subscriptions yet: they might not send what is
+// published next.
 func subscribeNow(r *command.Request) bool {
 	if err := checkPatterns(r); err != nil {
 		r.FailErr(err)
@@ -147,8 +163,8 @@ func confirmSubscriptions(r *command.Request) {
 	}
 }
 
-// unsubscribe is UNSUBSCRIBE [channel ...], PUNSUBSCRIBE [pattern ...] and SUNSUBSCRIBE [channel ...]. Without arguments all subscriptions of the kind end. No
-// message comes behind the reply.
+// unsubscribe is UNSUBSCRIBE [channel ...], PUNSUBSCRIBE [pattern ...] and SUNSUBSCRIBE [channel ...]. Without
+// arguments all subscriptions of the kind end. No message comes behind the reply.
 func unsubscribe(r *command.Request) {
 	k, c := topicKind(r), subscriber(r.Session)
 	topics := r.Args[1:]
@@ -181,7 +197,8 @@ func (h *Sessions) unsubscribeAll(s *frontend.Session) {
 	s.Subscribed(0, 0, 0)
 }
 
-// publishNow is PUBLISH channel message and SPUBLISH channel message → the number of clients that get it. It has to wait when other nodes have some.
+// publishNow is PUBLISH channel message and SPUBLISH channel message → the number of clients that get it. It has to
+// wait when other nodes have some.
 func publishNow(r *command.Request) bool {
 	n, here := r.Handler.Cluster.Channels().PublishHere(r.Spec().Message(r.Args))
 	if here {

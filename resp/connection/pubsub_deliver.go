@@ -8,7 +8,9 @@ import (
 )
 
 // messageNames are how messages begin, by the kind of the subscription.
-var messageNames = [...]string{subscription.Channel: "message", subscription.Pattern: "pmessage", subscription.Shard: "smessage"}
+var messageNames = [...]string{
+	subscription.Channel: "message", subscription.Pattern: "pmessage", subscription.Shard: "smessage",
+}
 
 // Deliver pushes a message to the subscribers of a topic. It is encoded once for each version of the protocol.
 func (h *Sessions) Deliver(to *subscription.Topic, m pubsub.Message) {

@@ -8,27 +8,34 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// pubsubSpec is PUBSUB. On port it tells of the clients of all nodes, on cluster-port of those of this node: clients of a Redis Cluster put together what
-// the nodes answer.
+// pubsubSpec is PUBSUB. On port it tells of the clients of all nodes, on cluster-port of those of this node: clients of
+// a Redis Cluster put together what the nodes answer.
 func pubsubSpec() command.Spec {
 	sub := func(name, since, usage, complexity, summary string, run func(*command.Request)) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -2, Flags: command.PubSub | command.Loading | command.Stale, Group: "pubsub", Since: since, Usage: usage, Complexity: complexity,
+			Name: name, Arity: -2, Flags: command.PubSub | command.Loading | command.Stale, Group: "pubsub",
+			Since: since, Usage: usage, Complexity: complexity,
 			Summary: summary, MayWait: run,
 		}
 	}
-	const active, asked = "O(N) where N is the number of active channels", "O(N) where N is the number of requested channels"
-	patterns := sub("numpat", "2.8.0", "", "O(N) where N is the number of patterns", "Returns the number of patterns that clients are subscribed to.", countPatterns)
+	const active, asked = "O(N) where N is the number of active channels",
+		"O(N) where N is the number of requested channels"
+	patterns := sub("numpat", "2.8.0", "", "O(N) where N is the number of patterns",
+		"Returns the number of patterns that clients are subscribed to.", countPatterns)
 	patterns.Arity = 2
 	return command.Spec{
 		Name: "pubsub", Arity: -2, Group: "pubsub", Since: "2.8.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about subscriptions.",
 		Subcommands: []command.Spec{
-			sub("channels", "2.8.0", "[<pattern>]", active, "Returns the channels that clients are subscribed to.", listChannels),
-			sub("numsub", "2.8.0", "[<channel> ...]", asked, "Returns the numbers of subscribers of channels.", countSubscribers),
+			sub("channels", "2.8.0", "[<pattern>]", active, "Returns the channels that clients are subscribed to.",
+				listChannels),
+			sub("numsub", "2.8.0", "[<channel> ...]", asked, "Returns the numbers of subscribers of channels.",
+				countSubscribers),
 			patterns,
-			sub("shardchannels", "7.0.0", "[<pattern>]", active, "Returns the sharded channels that clients are subscribed to.", listChannels),
-			sub("shardnumsub", "7.0.0", "[<shardchannel> ...]", asked, "Returns the numbers of subscribers of sharded channels.", countSubscribers),
+			sub("shardchannels", "7.0.0", "[<pattern>]", active,
+				"Returns the sharded channels that clients are subscribed to.", listChannels),
+			sub("shardnumsub", "7.0.0", "[<shardchannel> ...]", asked,
+				"Returns the numbers of subscribers of sharded channels.", countSubscribers),
 			command.HelpSpec("6.2.0", "pubsub", 0),
 		},
 	}

@@ -10,18 +10,20 @@ import (
 func QuorumSpec() command.Spec {
 	return command.Spec{
 		Name: "quorum", Usage: "[RESET] [R <r>] [W <w>] [SLOPPY|STRICT] [-- (<command> [<arg> ...])]",
-		Arity: -1, Flags: command.NoScript | command.Loading | command.Stale | command.Fast, Category: command.CatConnection, Group: "connection",
+		Arity: -1, Flags: command.NoScript | command.Loading | command.Stale | command.Fast,
+		Category: command.CatConnection, Group: "connection",
 		Since: command.Kindred, Complexity: "O(1)",
-		Summary: "Shows or sets how many replicas answer reads and confirm writes, for the connection or for one command.",
-		Inner:   quorumInner,
+		Summary: "Shows or sets how many replicas answer reads and confirm writes, for the connection or for one " +
+			"command.",
+		Inner: quorumInner,
 	}
 }
 
 // QUORUM [R n] [W n] [SLOPPY | STRICT] [RESET] [-- command [arg ...]]
 //
-// Without arguments it shows what is in force: {r, w, n, mode, source}. With some it sets them for the connection; what is
-// not given stays, and RESET, given first, returns to the node's configuration. With -- it sets them for the command that
-// follows. A quorum that cannot be met by the N replicas of a key is an error and changes nothing.
+// Without arguments it shows what is in force: {r, w, n, mode, source}. With some it sets them for the connection; what
+// is not given stays, and RESET, given first, returns to the node's configuration. With -- it sets them for the command
+// that follows. A quorum that cannot be met by the N replicas of a key is an error and changes nothing.
 func quorumInner(r *command.Request) [][]byte {
 	choice, i, ok := r.Quorum, 1, true
 	for i < len(r.Args) && string(r.Args[i]) != "--" && ok {
@@ -53,7 +55,8 @@ func quorumInner(r *command.Request) [][]byte {
 	return nil
 }
 
-// quorumOption reads the option at argument i and returns where the next one is. When it is none, the error is the reply.
+// quorumOption reads the option at argument i and returns where the next one is. When it is none, the error is the
+// reply.
 func quorumOption(r *command.Request, choice *quorum.Choice, i int) (next int, ok bool) {
 	switch {
 	case r.Is(i, "reset") && i == 1:
@@ -84,7 +87,9 @@ func quorumOption(r *command.Request, choice *quorum.Choice, i int) (next int, o
 
 func showQuorum(r *command.Request) {
 	settings := r.Settings()
-	choice := r.Quorum.Or(quorum.Choice{R: uint8(settings.ReadQuorum), W: uint8(settings.WriteQuorum), Strict: quorum.Sloppy})
+	choice := r.Quorum.Or(quorum.Choice{
+		R: uint8(settings.ReadQuorum), W: uint8(settings.WriteQuorum), Strict: quorum.Sloppy,
+	})
 	mode, source := "sloppy", "configuration"
 	if choice.Strict == quorum.Strict {
 		mode = "strict"

@@ -15,9 +15,11 @@ func trackingSpecs() []command.Spec {
 			Summary: "Says whether the client keeps what the next command reads.", Local: clientCaching},
 		{Name: "getredir", Arity: 2, Since: "6.0.0",
 			Summary: "Returns the number of the client that is told in place of this one.", Local: clientGetRedir},
-		{Name: "tracking", Arity: -3, Since: "6.0.0", Usage: "(ON|OFF) [REDIRECT <client-id>] [(PREFIX <prefix>) ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
+		{Name: "tracking", Arity: -3, Since: "6.0.0",
+			Usage:      "(ON|OFF) [REDIRECT <client-id>] [(PREFIX <prefix>) ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
 			Complexity: "O(1). Some options may introduce additional complexity.",
-			Summary:    "Has the client told when keys change that it has read.", MayWait: clientTracking, Quick: clientTrackingNow},
+			Summary:    "Has the client told when keys change that it has read.", MayWait: clientTracking,
+			Quick: clientTrackingNow},
 		{Name: "trackinginfo", Arity: 2, Since: "6.2.0",
 			Summary: "Returns how the client is told of changes.", Local: clientTrackingInfo},
 	}
@@ -161,7 +163,8 @@ func (t *caches) refuse(c *tracking.Client, m tracking.Mode, prefixes []string) 
 		if had {
 			with = "an existing"
 		}
-		return fmt.Sprintf("Prefix '%s' overlaps with %s prefix '%s'. Prefixes for a single client must not overlap.", command.Quoted([]byte(one)), with, command.Quoted([]byte(other)))
+		return fmt.Sprintf("Prefix '%s' overlaps with %s prefix '%s'. Prefixes for a single client must not overlap.",
+			command.Quoted([]byte(one)), with, command.Quoted([]byte(other)))
 	}
 	return ""
 }
@@ -174,7 +177,8 @@ func clientCaching(r *command.Request) {
 	yes := r.Is(2, "yes")
 	switch {
 	case c == nil || !t.table.Has(c):
-		r.Fail("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
+		r.Fail("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode " +
+			"enabled")
 	case !yes && !r.Is(2, "no"):
 		r.Fail(command.ErrSyntax)
 	case yes && !c.OptIn:
@@ -206,7 +210,8 @@ func clientTrackingInfo(r *command.Request) {
 		name string
 		set  bool
 	}{
-		{"bcast", c.Broadcast}, {"optin", c.OptIn}, {"caching-yes", c.OptIn && c.Announced}, {"optout", c.OptOut}, {"caching-no", c.OptOut && c.Announced},
+		{"bcast", c.Broadcast}, {"optin", c.OptIn}, {"caching-yes", c.OptIn && c.Announced}, {"optout", c.OptOut},
+		{"caching-no", c.OptOut && c.Announced},
 		{"noloop", c.NoLoop}, {"broken_redirect", c.Broken},
 	} {
 		if f.set {

@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
-// caches is which clients keep what they have read. A read is noted before it runs: what changes the key afterwards is told behind the reply, for
-// messages wait while a batch runs.
+// caches is which clients keep what they have read. A read is noted before it runs: what changes the key afterwards is
+// told behind the reply, for messages wait while a batch runs.
 type caches struct {
 	mu    sync.Mutex // guards the rest. It is not held while anything is pushed.
 	table tracking.Table
@@ -58,7 +58,8 @@ func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 // TrackReads notes what a command is about to read for a client that is told of changes.
 func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c := tracked(s)
-	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.RunsInMulti() || spec.Parent != nil && spec.Parent.Name == "client" {
+	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.RunsInMulti() ||
+		spec.Parent != nil && spec.Parent.Name == "client" {
 		return // another command speaks for it, or CLIENT CACHING for the next
 	}
 	t := &h.Caches
@@ -92,7 +93,8 @@ func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][
 	h.push(out)
 }
 
-// ReadAfterWait follows a read that ended a wait. Until then messages go ahead of the reply: what has changed meanwhile is told again, behind it.
+// ReadAfterWait follows a read that ended a wait. Until then messages go ahead of the reply: what has changed meanwhile
+// is told again, behind it.
 func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	var out pushes
@@ -108,7 +110,8 @@ func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [
 	h.push(out)
 }
 
-// surplus is what clients are told after a read: to forget keys when too many are remembered, and the reader those that are unheard. mu is held.
+// surplus is what clients are told after a read: to forget keys when too many are remembered, and the reader those that
+// are unheard. mu is held.
 func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 	for most := h.Settings().TrackingTableMaxKeys; most > 0; {
 		key, some := h.Caches.table.Surplus(most)
@@ -123,7 +126,8 @@ func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 	return out
 }
 
-// note notes the keys of a command; those of a script are noted when its commands run. Those whose changes may not be heard of are added to unheard: the client cannot keep them. mu is held.
+// note notes the keys of a command; those of a script are noted when its commands run. Those whose changes may not be
+// heard of are added to unheard: the client cannot keep them. mu is held.
 func (h *Sessions) note(c *tracking.Client, spec *command.Spec, args [][]byte, unheard []string) []string {
 	if spec.Flags&command.ReadOnly == 0 || spec.Category&command.CatScripting != 0 || !spec.OnKeys() {
 		return unheard
@@ -137,8 +141,8 @@ func (h *Sessions) note(c *tracking.Client, spec *command.Spec, args [][]byte, u
 	return unheard
 }
 
-// authors tell which client of this process has changed a key, for those that do not want to hear of what they do themselves. Only the coordinator's
-// store knows whose doing a change is; the others tell of it by the same digest.
+// authors tell which client of this process has changed a key, for those that do not want to hear of what they do
+// themselves. Only the coordinator's store knows whose doing a change is; the others tell of it by the same digest.
 type authors struct {
 	base   uint64 // tells this process's clients from others
 	recent [2]map[keyState]uint64
@@ -157,8 +161,8 @@ func newAuthors() authors { return authors{base: rand.Uint64() | 1<<63} }
 
 func (a *authors) mark(id uint64) uint64 { return a.base + id }
 
-// of is the client that has made a change; 0 for none of this process. A key that the store has forgotten has no digest: others may have had it forgotten
-// earlier, and no other node tells of it.
+// of is the client that has made a change; 0 for none of this process. A key that the store has forgotten has no
+// digest: others may have had it forgotten earlier, and no other node tells of it.
 func (a *authors) of(key string, digest, by uint64, known func(id uint64) bool) uint64 {
 	state := keyState{key, digest}
 	if by == 0 {

@@ -143,8 +143,10 @@ var valueKinds = map[string][]string{
 	"unix-time": {"unix-time-seconds", "unix-time-milliseconds"},
 	"double":    {"height", "increment", "latitude", "longitude", "radius", "score", "timeout", "weight", "width"},
 	"integer": {
-		"bit", "client-id", "count", "cursor", "db", "decrement", "destination-db", "entries-added", "entries-read", "frequency", "index", "index1",
-		"index2", "len", "limit", "milliseconds", "min-idle-time", "ms", "num-matches", "numfields", "numkeys", "numlocal", "numreplicas", "offset", "protover", "r",
+		"bit", "client-id", "count", "cursor", "db", "decrement", "destination-db", "entries-added", "entries-read",
+		"frequency", "index", "index1",
+		"index2", "len", "limit", "milliseconds", "min-idle-time", "ms", "num-matches", "numfields", "numkeys",
+		"numlocal", "numreplicas", "offset", "protover", "r",
 		"num-vertices", "numids", "rank", "seconds", "slot", "ttl", "w",
 	},
 }

@@ -243,7 +243,8 @@ func (c *confirming) leave() {
 	}
 }
 
-// ended reports whether the client gets no answer to what it waited for: it is gone, or CLIENT UNBLOCK has made the reply an error.
+// ended reports whether the client gets no answer to what it waited for: it is gone, or CLIENT UNBLOCK has made the
+// reply an error.
 func (c *confirming) ended() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

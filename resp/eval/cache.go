@@ -17,15 +17,15 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// Scripts belong to the cluster: a script that SCRIPT LOAD brought, or that EVAL has run twice, is a setting that all nodes share. Each node
-// keeps compiled what it runs.
+// Scripts belong to the cluster: a script that SCRIPT LOAD brought, or that EVAL has run twice, is a setting that all
+// nodes share. Each node keeps compiled what it runs.
 const (
 	scriptPrefix   = "script/"
 	functionPrefix = "function/"
 )
 
-// maxScripts and maxScriptBytes bound the compiled scripts of a node. What is let go of is compiled again when it is needed, if all
-// nodes know it.
+// maxScripts and maxScriptBytes bound the compiled scripts of a node. What is let go of is compiled again when it is
+// needed, if all nodes know it.
 const (
 	maxScripts     = 10_000
 	maxScriptBytes = 64 << 20
@@ -224,7 +224,9 @@ func (s *scripts) flush() error {
 
 // libraries are those of the cluster, for a caller without a request.
 func (h *Scripts) libraries() *loadedLibraries {
-	return h.scripts.known(&scriptHost{r: &command.Request{Ctx: context.Background(), Handler: h.Handler, Session: &frontend.Session{}}})
+	return h.scripts.known(&scriptHost{
+		r: &command.Request{Ctx: context.Background(), Handler: h.Handler, Session: &frontend.Session{}},
+	})
 }
 
 // ScriptStats is what a node has of scripts and functions.

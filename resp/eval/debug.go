@@ -14,9 +14,10 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// After SCRIPT DEBUG the client's next EVAL runs under a debugger, and all that the client sends from then on is for the debugger. The script holds no key
-// while it stands still. Each of its commands is a step of its own, which repeats the script's writes so far and is dropped. With SYNC the commands
-// run once more at the end, as those of a script that ran apart do.
+// After SCRIPT DEBUG the client's next EVAL runs under a debugger, and all that the client sends from then on is for
+// the debugger. The script holds no key while it stands still. Each of its commands is a step of its own, which repeats
+// the script's writes so far and is dropped. With SYNC the commands run once more at the end, as those of a script that
+// ran apart do.
 
 const (
 	errDebugBySHA   = "ERR Please use EVAL instead of EVALSHA for debugging"
@@ -64,7 +65,9 @@ func (d *debugging) Close() {
 
 // ForDebugger decides about a command of a client that has sent SCRIPT DEBUG. It returns the row that the command
 // counts as, nil when it is served as usual. Unless there is a refusal, Debug is to run it.
-func ForDebugger(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte) (as *command.Spec, refusal string) {
+func ForDebugger(
+	h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte,
+) (as *command.Spec, refusal string) {
 	switch {
 	case s.Debugger.(*debugging).run != nil:
 		return h.Table().ByName["eval"], ""
@@ -117,7 +120,10 @@ func (d *debugging) begin(r *command.Request) {
 	case transaction.AdmitScript(r, s.Flags) != "":
 		refused.Error(transaction.AdmitScript(r, s.Flags))
 	default:
-		d.scriptHost = scriptHost{r: &d.client, out: &resp.Writer{}, readOnly: r.Spec().Flags&command.ReadOnly != 0 || s.Flags&script.NoWrites != 0, slots: r.SlotRule(s.Flags)}
+		d.scriptHost = scriptHost{
+			r: &d.client, out: &resp.Writer{}, readOnly: r.Spec().Flags&command.ReadOnly != 0 ||
+				s.Flags&script.NoWrites != 0, slots: r.SlotRule(s.Flags),
+		}
 		d.debugged, d.dry = true, transaction.NewDryRun(r, s.Flags, d.keeps)
 		d.run = &runningScript{run: Of(r.Handler).scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
 		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}

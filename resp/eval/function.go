@@ -14,8 +14,8 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// Libraries of functions belong to the cluster: each is a setting that all nodes share, whose value is its code. A node compiles them when it
-// needs one after a change.
+// Libraries of functions belong to the cluster: each is a setting that all nodes share, whose value is its code. A node
+// compiles them when it needs one after a change.
 
 // libraries are the functions that a node knows.
 type libraries struct {
@@ -52,8 +52,8 @@ func (s *scripts) loadLibrary(code string, host script.Host) (*script.Library, e
 	return run.Load(code, host)
 }
 
-// known are the libraries of the cluster. Of two functions of one name, which two nodes can only have been given at the same time, that of
-// the library counts whose name is first.
+// known are the libraries of the cluster. Of two functions of one name, which two nodes can only have been given at the
+// same time, that of the library counts whose name is first.
 func (s *scripts) known(host script.Host) *loadedLibraries {
 	if !s.stale.Load() {
 		return s.loaded.Load()
@@ -78,7 +78,8 @@ func (s *scripts) refresh(host script.Host) *loadedLibraries {
 		if l == nil || replaced || l.Code != string(setting.Value) {
 			var err error
 			if l, err = s.loadLibrary(string(setting.Value), host); err != nil {
-				s.logger.Error("a library of functions was not understood, and has none here", "setting", setting.Name, "error", err)
+				s.logger.Error("a library of functions was not understood, and has none here",
+					"setting", setting.Name, "error", err)
 				continue
 			}
 		}
@@ -140,7 +141,9 @@ func (l *loadedLibraries) take(others []*script.Library) error {
 func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.byName)) }
 
 // addLibraries gives libraries to all nodes, when judge has no objection. With flush the others go in the same step.
-func (s *scripts) addLibraries(r *command.Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error) ([]*script.Library, error) {
+func (s *scripts) addLibraries(
+	r *command.Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error,
+) ([]*script.Library, error) {
 	if !r.Queued && r.Handler.Full() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)
 	}

@@ -22,7 +22,8 @@ func functionSpec() command.Spec {
 		Summary: "A container for function commands.",
 		Subcommands: []command.Spec{
 			sub(command.Spec{
-				Name: "delete", Arity: 3, Usage: "<library-name>", Flags: command.WriteFlag, Tips: shards, Complexity: "O(1)", MayWait: functionDelete,
+				Name: "delete", Arity: 3, Usage: "<library-name>", Flags: command.WriteFlag, Tips: shards,
+				Complexity: "O(1)", MayWait: functionDelete,
 				Summary: "Deletes a library and its functions, at all nodes.",
 			}),
 			sub(command.Spec{
@@ -30,24 +31,33 @@ func functionSpec() command.Spec {
 				Summary: "Dumps all libraries into a serialized binary payload.",
 			}),
 			sub(command.Spec{
-				Name: "flush", Arity: -2, Usage: "[ASYNC|SYNC]", Flags: command.WriteFlag, Tips: shards, MayWait: functionFlush,
-				Complexity: "O(N) where N is the number of functions deleted", Summary: "Deletes all libraries and functions, at all nodes.",
+				Name: "flush", Arity: -2, Usage: "[ASYNC|SYNC]", Flags: command.WriteFlag, Tips: shards,
+				MayWait:    functionFlush,
+				Complexity: "O(N) where N is the number of functions deleted",
+				Summary:    "Deletes all libraries and functions, at all nodes.",
 			}),
 			sub(command.Spec{
 				Name: "kill", Arity: 2, Flags: command.AllowBusy, Complexity: "O(1)", MayWait: functionKill,
-				Tips:    []string{"request_policy:all_shards", "response_policy:one_succeeded"},
-				Summary: "Ends the function that has run for longest at this node, or one at another node when none runs here. It leaves nothing changed.",
+				Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"},
+				Summary: "Ends the function that has run for longest at this node, or one at another node when none " +
+					"runs here. It leaves nothing changed.",
 			}),
 			sub(command.Spec{
-				Name: "list", Arity: -2, Usage: "[LIBRARYNAME <library-name-pattern>] [WITHCODE]", Tips: []string{"nondeterministic_output_order"},
-				Complexity: "O(N) where N is the number of functions", MayWait: functionList, Summary: "Returns information about all libraries.",
+				Name: "list", Arity: -2, Usage: "[LIBRARYNAME <library-name-pattern>] [WITHCODE]", Tips: []string{
+					"nondeterministic_output_order",
+				},
+				Complexity: "O(N) where N is the number of functions", MayWait: functionList,
+				Summary: "Returns information about all libraries.",
 			}),
 			sub(command.Spec{
-				Name: "load", Arity: -3, Usage: "[REPLACE] <function-code>", Flags: command.WriteFlag | command.DenyOOM, Tips: shards, MayWait: functionLoad,
-				Complexity: "O(1) (considering compilation time is redundant)", Summary: "Creates a library, for all nodes.",
+				Name: "load", Arity: -3, Usage: "[REPLACE] <function-code>", Flags: command.WriteFlag | command.DenyOOM,
+				Tips: shards, MayWait: functionLoad,
+				Complexity: "O(1) (considering compilation time is redundant)",
+				Summary:    "Creates a library, for all nodes.",
 			}),
 			sub(command.Spec{
-				Name: "restore", Arity: -3, Usage: "<serialized-value> [FLUSH|APPEND|REPLACE]", Flags: command.WriteFlag | command.DenyOOM, Tips: shards,
+				Name: "restore", Arity: -3, Usage: "<serialized-value> [FLUSH|APPEND|REPLACE]",
+				Flags: command.WriteFlag | command.DenyOOM, Tips: shards,
 				Complexity: "O(N) where N is the number of functions on the payload", MayWait: functionRestore,
 				Summary: "Restores all libraries from a payload.",
 			}),
@@ -82,12 +92,13 @@ func functionLoad(r *command.Request) {
 		replace = true
 	}
 	s := &Of(r.Handler).scripts
-	loaded, err := s.addLibraries(r, []string{string(r.Args[last])}, false, func(known *loadedLibraries, fresh []*script.Library) error {
-		if known.byName[fresh[0].Name] != nil && !replace {
-			return errors.New("ERR Library '" + fresh[0].Name + "' already exists")
-		}
-		return known.take(fresh)
-	})
+	loaded, err := s.addLibraries(r, []string{string(r.Args[last])}, false,
+		func(known *loadedLibraries, fresh []*script.Library) error {
+			if known.byName[fresh[0].Name] != nil && !replace {
+				return errors.New("ERR Library '" + fresh[0].Name + "' already exists")
+			}
+			return known.take(fresh)
+		})
 	if err != nil {
 		failShared(r, err)
 		return

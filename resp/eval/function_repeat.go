@@ -10,11 +10,12 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// Each node of a Redis Cluster has libraries of its own, so clients send FUNCTION LOAD, DELETE and RESTORE to all of them. Here the first node
-// does it for all. To the others it is a repetition, which has its effect already and is no error.
+// Each node of a Redis Cluster has libraries of its own, so clients send FUNCTION LOAD, DELETE and RESTORE to all of
+// them. Here the first node does it for all. To the others it is a repetition, which has its effect already and is no
+// error.
 
-// repeats are the changes of libraries that other nodes have made, and that clients of this node's cluster-port may repeat. Its key is the name of
-// the setting.
+// repeats are the changes of libraries that other nodes have made, and that clients of this node's cluster-port may
+// repeat. Its key is the name of the setting.
 type repeats struct {
 	mu    sync.Mutex
 	codes map[string][]byte // of all libraries
@@ -56,8 +57,8 @@ func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 	p.mu.Unlock()
 }
 
-// took reports whether another node has made a change that a client of cluster-port asks for, and it is the first to ask here. The library has
-// the code then, or is gone when that is empty.
+// took reports whether another node has made a change that a client of cluster-port asks for, and it is the first to
+// ask here. The library has the code then, or is gone when that is empty.
 func (p *repeats) took(r *command.Request, library, code string) bool {
 	if !r.OnClusterPort() {
 		return false

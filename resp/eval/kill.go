@@ -11,7 +11,8 @@ import (
 // killPatience is how long another node may take to end a script.
 const killPatience = 2 * time.Second
 
-// killScript ends the script, or function, that has run for longest at this node. When none runs here it is that of the first other node with one.
+// killScript ends the script, or function, that has run for longest at this node. When none runs here it is that of the
+// first other node with one.
 func killScript(r *command.Request, eval bool) {
 	if killHere(r, eval) {
 		r.OK()
@@ -47,7 +48,8 @@ func killHere(r *command.Request, eval bool) bool {
 	return true
 }
 
-// killElsewhere has other nodes run the request, one after the other, until one has ended a script. unasked is how many did not answer.
+// killElsewhere has other nodes run the request, one after the other, until one has ended a script. unasked is how many
+// did not answer.
 func killElsewhere(r *command.Request) (killed bool, unasked int) {
 	var command resp.Writer
 	command.Array(len(r.Args))

@@ -23,7 +23,8 @@ const (
 
 func peerScriptSpec() command.Spec {
 	return command.Spec{
-		Name: peerScript, Arity: 2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.NoAuth | command.SkipMonitor, Since: command.Kindred,
+		Name: peerScript, Arity: 2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast |
+			command.NoAuth | command.SkipMonitor, Since: command.Kindred,
 		Category: command.CatScripting, Group: "scripting", Complexity: "O(1)", Local: showToPeer,
 		Summary: "A step of EVALSHA at another node: returns a script that this node has cached.",
 	}

@@ -65,8 +65,8 @@ type runningScript struct {
 	eval  bool // no function
 	args  [][]byte
 	began time.Time
-	// impatient says that others may wait for its keys, and that it is to begin again apart from them when it takes long. slow says that it was
-	// ended for that.
+	// impatient says that others may wait for its keys, and that it is to begin again apart from them when it takes
+	// long. slow says that it was ended for that.
 	impatient, slow bool
 	holds           bool // it has its keys for itself
 	looks           int  // of watch that have found it
@@ -129,7 +129,8 @@ const (
 	idleLooks = 200
 )
 
-// watch has scripts that keep others waiting run apart, and ends those that cannot. It lasts while there are some now and then.
+// watch has scripts that keep others waiting run apart, and ends those that cannot. It lasts while there are some now
+// and then.
 func (s *runningScripts) watch() {
 	for idle, watched := 0, true; watched; {
 		time.Sleep(lookInterval)

@@ -15,12 +15,15 @@ const (
 	ErrScriptFlush = "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
 )
 
-func ScriptSpecs() []command.Spec {
-	const scripting = command.NoScript | command.SkipMonitor | command.NoMandatoryKeys | command.Stale | command.MovableKeys
+func Specs() []command.Spec {
+	const scripting = command.NoScript | command.SkipMonitor | command.NoMandatoryKeys |
+		command.Stale | command.MovableKeys
 	run := func(name, since, summary string, how func(*command.Request)) command.Spec {
 		s := command.Spec{
-			Name: name, Arity: -3, Flags: scripting, Category: command.CatScripting, Group: "scripting", Since: since, NumKeys: 2,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Complexity: "Depends on the script that is executed.", Summary: summary, MayWait: how,
+			Name: name, Arity: -3, Flags: scripting, Category: command.CatScripting, Group: "scripting",
+			Since: since, NumKeys: 2,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
+			Complexity: "Depends on the script that is executed.", Summary: summary, MayWait: how,
 			Steps: true,
 		}
 		if strings.HasPrefix(name, "fcall") {
@@ -32,12 +35,18 @@ func ScriptSpecs() []command.Spec {
 		return s
 	}
 	return []command.Spec{
-		run("eval", "2.6.0", "Executes a server-side Lua script.", evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
-		run("eval_ro", "7.0.0", "Executes a read-only server-side Lua script.", evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
-		run("evalsha", "2.6.0", "Executes a server-side Lua script by SHA1 digest.", evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
-		run("evalsha_ro", "7.0.0", "Executes a read-only server-side Lua script by SHA1 digest.", evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
-		run("fcall", "7.0.0", "Invokes a function.", callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
-		run("fcall_ro", "7.0.0", "Invokes a read-only function.", callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
+		run("eval", "2.6.0", "Executes a server-side Lua script.",
+			evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
+		run("eval_ro", "7.0.0", "Executes a read-only server-side Lua script.",
+			evalText).Taking("<script> <numkeys> [<key> ...] [<arg> ...]"),
+		run("evalsha", "2.6.0", "Executes a server-side Lua script by SHA1 digest.",
+			evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
+		run("evalsha_ro", "7.0.0", "Executes a read-only server-side Lua script by SHA1 digest.",
+			evalSHA).Taking("<sha1> <numkeys> [<key> ...] [<arg> ...]"),
+		run("fcall", "7.0.0", "Invokes a function.", callFunction).
+			Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
+		run("fcall_ro", "7.0.0", "Invokes a read-only function.",
+			callFunction).Taking("<function> <numkeys> [<key> ...] [<arg> ...]"),
 		scriptSpec(), functionSpec(), peerScriptSpec(),
 	}
 }
@@ -59,22 +68,28 @@ func scriptSpec() command.Spec {
 			}),
 			sub(command.Spec{
 				Name: "exists", Arity: -3, Usage: "<sha1> ...", Since: "2.6.0", MayWait: scriptExists,
-				Tips:       []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
-				Complexity: "O(N) with N being the number of scripts to check (so checking a single script is an O(1) operation).",
-				Summary:    "Determines whether server-side Lua scripts exist in the script cache.",
+				Tips: []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
+				Complexity: "O(N) with N being the number of scripts to check (so checking a single script is an " +
+					"O(1) operation).",
+				Summary: "Determines whether server-side Lua scripts exist in the script cache.",
 			}),
 			sub(command.Spec{
 				Name: "flush", Arity: -2, Usage: "[ASYNC|SYNC]", Since: "2.6.0", Tips: everywhere, MayWait: scriptFlush,
-				Complexity: "O(N) with N being the number of scripts in cache", Summary: "Removes all server-side Lua scripts, at all nodes.",
+				Complexity: "O(N) with N being the number of scripts in cache",
+				Summary:    "Removes all server-side Lua scripts, at all nodes.",
 			}),
 			sub(command.Spec{
-				Name: "kill", Arity: 2, Flags: command.AllowBusy, Since: "2.6.0", Complexity: "O(1)", MayWait: scriptKill,
-				Tips:    []string{"request_policy:all_shards", "response_policy:one_succeeded"},
-				Summary: "Ends the script that has run for longest at this node, or one at another node when none runs here. It leaves nothing changed.",
+				Name: "kill", Arity: 2, Flags: command.AllowBusy, Since: "2.6.0",
+				Complexity: "O(1)", MayWait: scriptKill,
+				Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"},
+				Summary: "Ends the script that has run for longest at this node, or one at another node when none " +
+					"runs here. It leaves nothing changed.",
 			}),
 			sub(command.Spec{
-				Name: "load", Arity: 3, Usage: "<script>", Flags: command.Stale, Since: "2.6.0", Tips: everywhere, MayWait: scriptLoad,
-				Complexity: "O(N) with N being the length in bytes of the script body.", Summary: "Loads a server-side Lua script, for all nodes.",
+				Name: "load", Arity: 3, Usage: "<script>", Flags: command.Stale, Since: "2.6.0",
+				Tips: everywhere, MayWait: scriptLoad,
+				Complexity: "O(N) with N being the length in bytes of the script body.",
+				Summary:    "Loads a server-side Lua script, for all nodes.",
 			}),
 			sub(command.Spec{
 				Name: "show", Arity: 3, Usage: "<sha1>", Flags: command.Stale, Since: "8.0.0", Complexity: "O(1)",
@@ -119,8 +134,8 @@ func evaluate(r *command.Request, find func() (s *script.Script, fault string)) 
 	})
 }
 
-// scriptArgs are the keys and the other arguments of a script or function. When there are not as many keys as it says an error is the
-// reply.
+// scriptArgs are the keys and the other arguments of a script or function. When there are not as many keys as it says
+// an error is the reply.
 func scriptArgs(r *command.Request, noNumber string) (keys, args [][]byte, ok bool) {
 	n, isNumber := command.ParseInt(r.Args[2])
 	rest := r.Args[3:]

@@ -10,19 +10,19 @@ import (
 )
 
 const (
-	// MaxSegment and maxAside bound the commands that go to the cluster together, and the bytes of replies put aside: what
-	// a stretch answers is in memory before the first of it is sent.
+	// MaxSegment and maxAside bound the commands that go to the cluster together, and the bytes of replies put aside:
+	// what a segment answers is in memory before the first of it is sent.
 	MaxSegment = 512
 	maxAside   = 1 << 20
 	// largeOutput is how many bytes of replies may wait for a client while more of its commands run.
 	largeOutput = 2 << 20
-	// stretchOutput is about how many bytes the replies of a stretch may come to, by those of the one before.
-	stretchOutput = 4 << 20
+	// segmentOutput is about how many bytes the replies of a segment may come to, by those of the one before.
+	segmentOutput = 4 << 20
 )
 
-// stretch is how many commands may go to the cluster together. How long their replies are is not known before: the more clients
-// leave unread, the fewer there are.
-func (p *pipeline) stretch() int {
+// segmentLimit is how many commands may go to the cluster together. How long their replies are is not known before: the
+// more clients leave unread, the fewer there are.
+func (p *pipeline) segmentLimit() int {
 	most := MaxSegment
 	if p.s.Stretch > 0 {
 		most = p.s.Stretch
@@ -33,7 +33,7 @@ func (p *pipeline) stretch() int {
 	return most
 }
 
-// measure sets the length of the next stretch by the replies of this one.
+// measure sets the length of the next segment by the replies of this one.
 func (p *pipeline) measure() {
 	if p.used == 0 {
 		return
@@ -42,7 +42,7 @@ func (p *pipeline) measure() {
 	for _, c := range p.commands[:p.used] {
 		bytes += len(c.Reply)
 	}
-	p.s.Stretch = max(1, min(stretchOutput*p.used/(bytes+1), 4*p.stretch(), MaxSegment))
+	p.s.Stretch = max(1, min(segmentOutput*p.used/(bytes+1), 4*p.segmentLimit(), MaxSegment))
 }
 
 // waitReader goes on when the client has taken nearly all replies. It may send on meanwhile.
@@ -58,14 +58,15 @@ func (p *pipeline) waitReader(unread int64) {
 	p.resume()
 }
 
-// Clients can write faster than keys are evicted. So a stretch that begins with a command which may need memory waits while
-// room is being made. It is never refused for that: what has waited for long goes on, and a little more than maxmemory may be taken.
+// Clients can write faster than keys are evicted. So a segment that begins with a command which may need memory waits
+// while room is being made. It is never refused for that: what has waited for long goes on, and a little more than
+// maxmemory may be taken.
 const (
 	roomInterval = time.Millisecond
 	roomPatience = 2 * time.Second
 )
 
-// crowded reports whether the next stretch has to wait for room, once.
+// crowded reports whether the next segment has to wait for room, once.
 func (p *pipeline) crowded() bool {
 	if p.waited || !p.h.Crowded() {
 		return false

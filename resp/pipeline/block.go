@@ -20,9 +20,9 @@ import (
 
 // blocked is a client that waits by a blocking command, or is about to. The steps:
 //
-//	block      the arguments are read, and the cluster has the client attempt its keys.
-//	Waiting    all attempts were in vain. From here on a timer, CLIENT UNBLOCK and the end of the connection may end it.
-//	Done       the reply is made, and the pipeline goes on.
+//	block  the arguments are read, and the cluster has the client attempt its keys.
+//	Waiting  all attempts were in vain. From here on a timer, CLIENT UNBLOCK and the end of the connection may end it.
+//	Done  the reply is made, and the pipeline goes on.
 //
 // There is no goroutine behind it.
 type blocked struct {
@@ -69,7 +69,9 @@ func (p *pipeline) block() flow {
 		return proceed
 	}
 	b := &blocked{p: p, spec: spec, args: p.request.Args, wanted: w, began: p.clock}
-	b.waiter = blocking.Waiter{Client: b, Quorum: p.request.Quorum, Keys: waitKeys(&p.request, spec.Block.Kind, w.First, w.Last)}
+	b.waiter = blocking.Waiter{
+		Client: b, Quorum: p.request.Quorum, Keys: waitKeys(&p.request, spec.Block.Kind, w.First, w.Last),
+	}
 	b.waiter.Wants = int(w.Count)
 	p.h.Cluster.Wait(&b.waiter)
 	waits := b.state.CompareAndSwap(blockStarting, blockWaiting)
@@ -258,8 +260,8 @@ func (b *blocked) alone(a *blocking.Attempt, spec *command.Spec, args [][]byte) 
 	b.judge(a, out.Buf, err)
 }
 
-// judge takes the outcome of an attempt. A client that waits already does not see errors that will pass: that too few nodes can be
-// reached, or that the key is of another type now.
+// judge takes the outcome of an attempt. A client that waits already does not see errors that will pass: that too few
+// nodes can be reached, or that the key is of another type now.
 func (b *blocked) judge(a *blocking.Attempt, reply []byte, err error) {
 	down := errors.Is(err, cluster.ErrClusterDown) || errors.Is(err, cluster.ErrClosed)
 	w := resp.Writer{Proto: b.p.s.Out.Proto}

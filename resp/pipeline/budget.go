@@ -2,8 +2,9 @@ package pipeline
 
 import "sync"
 
-// budget bounds the bytes of large batches that run at once: each is copied some times on its way, to the log, to the cache and to other
-// nodes. Batches are served in the order in which they come. A batch that is larger than the budget runs alone.
+// budget bounds the bytes of large batches that run at once: each is copied some times on its way, to the log, to the
+// cache and to other nodes. Batches are served in the order in which they come. A batch that is larger than the budget
+// runs alone.
 type budget struct {
 	mu      sync.Mutex // guards what follows
 	free    int64

@@ -3,8 +3,8 @@
 //
 // A batch is cut into segments. A segment ends at a command that has to wait for all before it, and has four stages:
 //
-//	gather    commands are looked up and checked in order. Keyed ones are collected, local ones run at once.
-//	execute   the cluster runs the keyed commands in one call, so that a pipeline costs one round trip to the replicas.
+//	gather    commands are looked up and checked in order. Keyed ones are collected, local ones run.
+//	execute   the cluster runs the keyed commands in one call, which costs one round trip to the replicas.
 //	settle    the replies go out in order.
 //	dispatch  the command that ended the segment runs.
 //

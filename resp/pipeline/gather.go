@@ -12,7 +12,7 @@ import (
 
 // gather takes commands of the batch up to the first that has to wait.
 func (p *pipeline) gather() {
-	limit := p.stretch()
+	limit := p.segmentLimit()
 	for p.next < len(p.batch) && !p.s.Close && !p.ended && p.used < limit && len(p.aside) < maxAside && !p.paused() {
 		args := p.batch[p.next]
 		p.next++
@@ -162,8 +162,10 @@ func (p *pipeline) untouched(spec *command.Spec) cluster.Mode {
 	return 0
 }
 
-// mayJoin reports whether the next command of the batch may run together with that which ended the stretch, if it is of its kind.
+// mayJoin reports whether the next command of the batch may run together with that which ended the segment, if it is of
+// its kind.
 func (p *pipeline) mayJoin() bool {
-	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 && p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&
+	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 &&
+		p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&
 		!p.muted && p.s.Debugger == nil && p.h.PublicTable() == p.h.Table()
 }

@@ -46,8 +46,8 @@ func (h *Handler) Closed(s *frontend.Session) {
 	}
 }
 
-// largeBatch is from how many bytes on a batch is served on a goroutine of its own: they are copied, to the store and to other
-// nodes, and the client's loop has others to serve meanwhile.
+// largeBatch is from how many bytes on a batch is served on a goroutine of its own: they are copied, to the store and
+// to other nodes, and the client's loop has others to serve meanwhile.
 const largeBatch = 1 << 20
 
 // largeAtOnce bounds the bytes of large batches that are run at once.

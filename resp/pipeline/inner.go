@@ -10,7 +10,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Inner is a client that the node is itself. It may do everything, by the commands' own names, and sees the database of marks. It is for one goroutine.
+// Inner is a client that the node is itself. It may do everything, by the commands' own names, and sees the database of
+// marks. It is for one goroutine.
 type Inner struct {
 	h *Handler
 	s *frontend.Session

@@ -12,15 +12,19 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// MGET, EXISTS and TOUCH on keys of several slots are divided among their coordinators, and must still be of one moment. A step would see to that, but it
-// keeps others from the keys and waits for the slowest node. So the parts are *glances*, which hold nothing:
+// MGET, EXISTS and TOUCH on keys of several slots are divided among their coordinators, and must still be of one
+// moment. A step would see to that, but it keeps others from the keys and waits for the slowest node. So the parts are
+// *glances*, which hold nothing:
 //
-//  1. Each part comes back with a stamp: a digest of the versions of its keys, and how long ago the latest of them was written.
+//  1. Each part comes back with a stamp: a digest of the versions of its keys, and how long ago the latest of them was
+//     written.
 //  2. Where all were written well before the command began, all parts are of that moment.
-//  3. Else the parts are asked for their stamps again. Where none has changed, all parts are of the moment between the two rounds.
+//  3. Else the parts are asked for their stamps again. Where none has changed, all parts are of the moment between the
+//     two rounds.
 //  4. Else the command runs as a step.
 
-// settledAfter is how long before a command a write must be for rule 2. It allows for clocks that differ, and for a commit that takes its time.
+// settledAfter is how long before a command a write must be for rule 2. It allows for clocks that differ, and for a
+// commit that takes its time.
 const settledAfter = 2 * time.Second
 
 // optimisticReads is such commands that stand one behind the other in a pipeline. They share their rounds.
@@ -43,7 +47,7 @@ type optimisticRead struct {
 // readOptimistically runs the command that ended the segment, and those of its kind that follow.
 func (p *pipeline) readOptimistically() flow {
 	g := &optimisticReads{p: p, began: time.Now()}
-	for g.add(p.request); p.used < p.stretch() && p.mayJoin(); g.add(p.request) {
+	for g.add(p.request); p.used < p.segmentLimit() && p.mayJoin(); g.add(p.request) {
 		args := p.batch[p.next]
 		spec := p.h.Table().Find(args)
 		if spec == nil || !spec.ReadsEachKey() || p.h.Refusal(p.s, spec, args) != "" || !spec.CrossesSlots(args) {
@@ -72,7 +76,8 @@ func (g *optimisticReads) add(r command.Request) {
 		args := append(append(p.scratch.Args.Take(len(part.Args) + 1)[:0], command.StampedReadName), part.Args[1:]...)
 		args = append(args, r.Args[0])
 		c := p.add(p.h.Table().Find(args), args, part.Slot, r.Quorum)
-		c.Mode = r.Spec().ModeFor(part.Args) | p.untouched(r.Spec()) // the stamps tell when a write comes between its keys
+		// the stamps tell when a write comes between its keys
+		c.Mode = r.Spec().ModeFor(part.Args) | p.untouched(r.Spec())
 	}
 	g.reads = append(g.reads, read)
 }
@@ -139,7 +144,8 @@ func (r *optimisticRead) isStill(commands []*cluster.Command) bool {
 	return true
 }
 
-// end replies. A command that is not of one moment runs as a step, and so do those behind it: they must not show what is older.
+// end replies. A command that is not of one moment runs as a step, and so do those behind it: they must not show what
+// is older.
 func (g *optimisticReads) end() flow {
 	p := g.p
 	for i := range g.reads[:g.sure] {

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// item is the reply of one command of a stretch.
+// item is the reply of one command of a segment.
 type item struct {
 	spec *command.Spec
 	// command is what it went to the cluster as. Without one the reply is aside, from start to end.
@@ -42,7 +42,8 @@ func (p *pipeline) close(spec *command.Spec, mark int) {
 	}
 }
 
-// replied counts a command that was run here, whose reply begins at mark, and drops a reply that the client does not want.
+// replied counts a command that was run here, whose reply begins at mark, and drops a reply that the client does not
+// want.
 func (p *pipeline) replied(spec *command.Spec, mark int) {
 	reply := p.s.Out.Buf[mark:]
 	if len(reply) > 0 && reply[0] == '-' {
@@ -85,7 +86,7 @@ func (p *pipeline) count() {
 	p.clock, p.settled = now, p.next
 }
 
-// countBefore adds what was run before the command that ended the stretch.
+// countBefore adds what was run before the command that ended the segment.
 func (p *pipeline) countBefore() {
 	p.next--
 	p.count()
@@ -134,8 +135,8 @@ func (p *pipeline) settle() flow {
 	return proceed
 }
 
-// sendPages sends a reply that comes in pages, and goes on. A reply that breaks off ends the connection: the client could not tell
-// where the next begins. The time that the client takes to read does not count as the command's.
+// sendPages sends a reply that comes in pages, and goes on. A reply that breaks off ends the connection: the client
+// could not tell where the next begins. The time that the client takes to read does not count as the command's.
 func (p *pipeline) sendPages(c *cluster.Command) {
 	begun := p.h.Now()
 	before := p.s.Out.Buf
@@ -174,7 +175,8 @@ const (
 	gathered = 64 << 10
 )
 
-// sendLong sends the reply of an item without a copy when it is long. It reports false when somebody else has to append it to the others.
+// sendLong sends the reply of an item without a copy when it is long. It reports false when somebody else has to append
+// it to the others.
 func (p *pipeline) sendLong(it *item) bool {
 	if it.silent {
 		return false

@@ -60,7 +60,8 @@ func (p *pipeline) runScripts() flow {
 		return p.transact()
 	}
 	outs := make([]resp.Writer, len(all))
-	over, err := transaction.StartScripts(all, outs, &p.scratch, func(err error) { p.resumeAfter(p.scriptsRan(all, outs, err)) })
+	over, err := transaction.StartScripts(all, outs, &p.scratch,
+		func(err error) { p.resumeAfter(p.scriptsRan(all, outs, err)) })
 	if !over {
 		return suspended
 	}
@@ -82,7 +83,8 @@ func (p *pipeline) scriptsRan(all []command.Request, outs []resp.Writer, err err
 	return proceed
 }
 
-// scriptsBehind takes the script that ended the stretch, and those that follow it at once under the same quorum. There are none when it runs by itself.
+// scriptsBehind takes the script that ended the segment, and those that follow it at once under the same quorum. There
+// are none when it runs by itself.
 func (p *pipeline) scriptsBehind() (all []command.Request) {
 	if p.singly > 0 {
 		p.singly--

@@ -32,7 +32,8 @@ func both(t *testing.T, f func(t *testing.T, n *node)) {
 
 func TestRepliesKeepTheOrderOfCommands(t *testing.T) {
 	both(t, func(t *testing.T, n *node) {
-		got := n.run(n.session(), "ping", "t.set a 1", "echo x", "t.get a", "nope", "DBSIZE", "T.SET b 2", "t.mget a b c", "ping",
+		got := n.run(n.session(), "ping", "t.set a 1", "echo x", "t.get a", "nope", "DBSIZE", "T.SET b 2",
+			"t.mget a b c", "ping",
 			"t.count a b c", "quit", "ping")
 		want := "+PONG\r\n" + "+OK\r\n" + "$1\r\nx\r\n" + "$1\r\n1\r\n" +
 			"-ERR unknown command 'nope', with args beginning with: \r\n" + ":1\r\n" + "+OK\r\n" +
@@ -56,10 +57,14 @@ func TestKeyedCommandsGoTogether(t *testing.T) {
 // A pipeline answers as its commands do when they come one by one, however it is cut into batches.
 func TestPipelineEqualsSingleCommands(t *testing.T) {
 	lines := []string{
-		"ping", "echo hi", "t.set a 1", "t.set b 2", "t.get a", "t.get b", "t.mget a b c d", "t.mset a 5 b 6 c 7", "t.count a b c d e",
-		"select 1", "select 0", "select 99", "hello 2", "hello 3", "hello 4", "client reply off", "client reply on", "client reply skip",
-		"client setname x", "client getname", "nope 1 2", "t.get", "dbsize", "quorum r 1", "quorum", "quorum r 9", "quorum reset",
-		"quorum r 3 -- t.get a", "quorum -- select 1", "quorum -- dbsize", "t.fail x", "t.same a b", "reset", "client|id", "client nope",
+		"ping", "echo hi", "t.set a 1", "t.set b 2", "t.get a", "t.get b", "t.mget a b c d",
+		"t.mset a 5 b 6 c 7", "t.count a b c d e",
+		"select 1", "select 0", "select 99", "hello 2", "hello 3", "hello 4", "client reply off",
+		"client reply on", "client reply skip",
+		"client setname x", "client getname", "nope 1 2", "t.get", "dbsize", "quorum r 1", "quorum",
+		"quorum r 9", "quorum reset",
+		"quorum r 3 -- t.get a",
+		"quorum -- select 1", "quorum -- dbsize", "t.fail x", "t.same a b", "reset", "client|id", "client nope",
 		"flushall", "wait 0 0",
 	}
 	batched, single := newNode(t), newNode(t)
@@ -103,8 +108,10 @@ func TestErrorsOfTheCluster(t *testing.T) {
 		err  error
 		want string
 	}{
-		{cluster.ErrClusterDown, "-CLUSTERDOWN "}, {cluster.ErrClosed, "-CLUSTERDOWN "}, {cluster.ErrNoQuorum, "-NOQUORUM "},
-		{fmt.Errorf("wrapped: %w", cluster.ErrIndeterminate), "-NOQUORUM "}, {errors.New("disk\r\n+OK"), "-ERR disk  +OK\r\n"},
+		{cluster.ErrClusterDown, "-CLUSTERDOWN "}, {cluster.ErrClosed, "-CLUSTERDOWN "},
+		{cluster.ErrNoQuorum, "-NOQUORUM "},
+		{fmt.Errorf("wrapped: %w", cluster.ErrIndeterminate), "-NOQUORUM "},
+		{errors.New("disk\r\n+OK"), "-ERR disk  +OK\r\n"},
 	} {
 		n := newNode(t)
 		n.cluster.fail = func(cmd *cluster.Command) error {
@@ -131,7 +138,8 @@ func TestKeysOfSeveralSlots(t *testing.T) {
 func TestMutedRepliesAreDropped(t *testing.T) {
 	both(t, func(t *testing.T, n *node) {
 		s := n.session()
-		got := n.run(s, "t.set a 1", "client reply skip", "t.get a", "ping", "client reply off", "ping", "t.get a", "dbsize", "nope",
+		got := n.run(s, "t.set a 1", "client reply skip", "t.get a", "ping", "client reply off", "ping",
+			"t.get a", "dbsize", "nope",
 			"client reply skip", "client reply on", "t.get a")
 		if want := "+OK\r\n+PONG\r\n+OK\r\n$1\r\n1\r\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -165,7 +173,8 @@ func TestPauseHoldsCommandsBack(t *testing.T) {
 func TestQuorumGoesWithTheCommand(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
-	n.run(s, "t.get a", "quorum r 1 w 3 strict", "t.get a", "quorum r 3 sloppy -- t.get a", "t.get a", "quorum reset", "t.get a")
+	n.run(s, "t.get a", "quorum r 1 w 3 strict", "t.get a", "quorum r 3 sloppy -- t.get a",
+		"t.get a", "quorum reset", "t.get a")
 	if got, want := strings.Join(n.cluster.quorums, " "), "0/0/0 1/3/2 3/3/1 1/3/2 0/0/0"; got != want {
 		t.Errorf("quorums %s, want %s", got, want)
 	}
@@ -176,7 +185,8 @@ func TestImpossibleQuorumsChangeNothing(t *testing.T) {
 	s := n.session()
 	n.run(s, "quorum r 3")
 	for _, line := range []string{
-		"quorum r 0", "quorum r 4", "quorum w 1 r 256", "quorum r -1", "quorum r x", "quorum r", "quorum w 1 nope", "quorum r 1 --",
+		"quorum r 0", "quorum r 4", "quorum w 1 r 256", "quorum r -1", "quorum r x", "quorum r",
+		"quorum w 1 nope", "quorum r 1 --",
 		"quorum r 4 -- t.set a 1", "quorum -- quorum r 1", "quorum r 1 reset",
 	} {
 		if got := n.run(s, line); !strings.HasPrefix(got, "-ERR ") || strings.Count(got, "\r\n") != 1 {
@@ -191,7 +201,8 @@ func TestImpossibleQuorumsChangeNothing(t *testing.T) {
 func TestDatabaseAndProtocolAreTakenWhenACommandIsMet(t *testing.T) {
 	both(t, func(t *testing.T, n *node) {
 		got := n.run(n.session(), "t.set a 0", "select 1", "t.get a", "hello 3", "t.get a", "select 0", "t.get a")
-		if !strings.HasPrefix(got, "+OK\r\n+OK\r\n$-1\r\n%7\r\n") || !strings.HasSuffix(got, "_\r\n+OK\r\n$1\r\n0\r\n") {
+		if !strings.HasPrefix(got, "+OK\r\n+OK\r\n$-1\r\n%7\r\n") ||
+			!strings.HasSuffix(got, "_\r\n+OK\r\n$1\r\n0\r\n") {
 			t.Errorf("%q", got)
 		}
 	})
@@ -200,7 +211,8 @@ func TestDatabaseAndProtocolAreTakenWhenACommandIsMet(t *testing.T) {
 func TestClosedSessionsRunNoMore(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
-	if got := n.run(s, "shutdown", "t.set a 1"); got != "" || !s.Close || len(n.stopped) != 1 || len(n.cluster.batches) != 0 {
+	got := n.run(s, "shutdown", "t.set a 1")
+	if got != "" || !s.Close || len(n.stopped) != 1 || len(n.cluster.batches) != 0 {
 		t.Errorf("%q, close %t, stopped %v", got, s.Close, n.stopped)
 	}
 }
@@ -259,7 +271,10 @@ func TestPersonasDiffer(t *testing.T) {
 // A node that is still starting may run commands for others before it is given its cluster.
 func TestCommandsOfOthersNeedNoCluster(t *testing.T) {
 	n := newNode(t)
-	h := pipeline.New(command.Options{Table: Table(), Settings: func() *command.Settings { return n.settings }, Clients: n.clients, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	h := pipeline.New(command.Options{
+		Table: Table(), Settings: func() *command.Settings { return n.settings }, Clients: n.clients, Now: time.Now,
+		Logger: slog.New(slog.DiscardHandler),
+	})
 	for _, test := range []struct {
 		line string
 		key  int
@@ -268,7 +283,8 @@ func TestCommandsOfOthersNeedNoCluster(t *testing.T) {
 		{"xadd s * f v", 1}, {"xgroup create s g 0", 2},
 	} {
 		c := &cluster.Command{
-			Args: batchOf(test.line)[0], FirstKey: test.key, LastKey: test.key, Step: 1, Proto: 2, Mode: cluster.Write | cluster.Read,
+			Args: batchOf(test.line)[0], FirstKey: test.key, LastKey: test.key, Step: 1, Proto: 2,
+			Mode: cluster.Write | cluster.Read,
 		}
 		c.Slot = c.Key(test.key).Slot()
 		task := &engine.Task{Slot: c.Slot, Body: fakeTask{h.Handler, c}}

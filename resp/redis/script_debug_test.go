@@ -42,7 +42,8 @@ func TestDebugger(t *testing.T) {
 	for mode, kept := range map[string]string{"yes": "theirs", "sync": "mine"} {
 		waiters(t, func(t *testing.T, _ *node, dial func() *client) {
 			c, other := dial(), dial()
-			if got, want := c.debug(mode, debugged), "[* Stopped at 1, stop reason = step over -> 1   local t = {1, 'x', {a = true}}]"; got != want {
+			if got, want := c.debug(mode, debugged),
+				"[* Stopped at 1, stop reason = step over -> 1   local t = {1, 'x', {a = true}}]"; got != want {
 				t.Errorf("%s, want %s", got, want)
 			}
 			for _, step := range [][2]string{
@@ -50,8 +51,10 @@ func TestDebugger(t *testing.T) {
 				{"s", "[* Stopped at 2, stop reason = step over -> 2   local n = 1.5]"},
 				{"print", `[<value> t = {1; "x"; {["a"]=true}}]`},
 				{"p KEYS", `[<value> {"k"}]`}, {"p n", "[No such variable.]"},
-				{"b 5 99 x", "[   4     local y = x + n   #5     return y    6   end Wrong line number. Invalid argument:'x']"},
-				{"c", `[<debug> line 8: {1; "x"; {["a"]=true}}, nil * Stopped at 5, stop reason = break point ->#5     return y]`},
+				{"b 5 99 x",
+					"[   4     local y = x + n   #5     return y    6   end Wrong line number. Invalid argument:'x']"},
+				{"c", `[<debug> line 8: {1; "x"; {["a"]=true}}, nil * Stopped at 5, stop reason = break point ->#5   ` +
+					`  return y]`},
 				{"t", "[In f: ->#5     return y From top level:    10    n = f(i)]"},
 				{"p", "[<value> x = 1 <value> y = 2.5]"}, {"p n", "[<value> 1.5]"}, {"p i", "[<value> 1]"},
 				{"l 2 0", "[   2   local n = 1.5]"},
@@ -63,8 +66,10 @@ func TestDebugger(t *testing.T) {
 				{"e ([[x]]):rep(99)", `[<retval> "` + strings.Repeat("x", 59) + " ...]"},
 				{"get k", "[<error> Unknown Redis Lua debugger command or wrong number of arguments.]"},
 				{"b -5", "[Breakpoint removed.]"},
-				{"c", "[* Stopped at 13, stop reason = redis.breakpoint() called -> 13  local v = redis.call('mget', KEYS[1], 'none')]"},
-				{"n", `[<redis> mget k none <reply> ["mine",NULL] * Stopped at 14, stop reason = step over -> 14  return {v, n}]`},
+				{"c", "[* Stopped at 13, stop reason = redis.breakpoint() called -> 13  local v = redis.call('mget', " +
+					"KEYS[1], 'none')]"},
+				{"n", `[<redis> mget k none <reply> ["mine",NULL] * Stopped at 14, stop reason = step over -> 14  ` +
+					`return {v, n}]`},
 				{"s", "[<endsession>]"},
 			} {
 				if got := other.text("set k theirs"); got != "OK" {
@@ -120,11 +125,15 @@ func TestWhatIsNotDebugged(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
 	n.expect(t, s,
-		"script debug yes", "OK", "set k v", "OK", "evalsha 0 0", "ERR Please use EVAL instead of EVALSHA for debugging",
-		"multi", "OK", "eval return 0", "ERR scripts are not debugged in a transaction", "exec", transaction.ErrExecAbort,
-		"script debug no", "OK", "eval return(1) 0", "1", "script debug sync", "OK", "reset", "RESET", "eval return(2) 0", "2",
+		"script debug yes", "OK", "set k v", "OK", "evalsha 0 0",
+		"ERR Please use EVAL instead of EVALSHA for debugging",
+		"multi", "OK", "eval return 0", "ERR scripts are not debugged in a transaction",
+		"exec", transaction.ErrExecAbort,
+		"script debug no", "OK", "eval return(1) 0", "1", "script debug sync", "OK", "reset", "RESET",
+		"eval return(2) 0", "2",
 	)
-	if got := n.run(s, "script debug yes", "eval retu 0"); !strings.HasPrefix(got, "+OK\r\n*1\r\n+<endsession>\r\n-ERR Error compiling") {
+	got := n.run(s, "script debug yes", "eval retu 0")
+	if !strings.HasPrefix(got, "+OK\r\n*1\r\n+<endsession>\r\n-ERR Error compiling") {
 		t.Errorf("%q", got)
 	}
 }

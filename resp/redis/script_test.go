@@ -18,7 +18,8 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// TestScriptsOnTheStore runs the scripts that package script compares over its own host as commands of a node, beside redis-server.
+// TestScriptsOnTheStore runs the scripts that package script compares over its own host as commands of a node, beside
+// redis-server.
 func TestScriptsOnTheStore(t *testing.T) {
 	text, err := os.ReadFile("../script/testdata/scripts.lua")
 	if err != nil {
@@ -52,19 +53,23 @@ func TestScripts(t *testing.T) {
 	n.expect(t, s,
 		"eval 'return {KEYS[1],ARGV[1]}' 1 k a", "[k a]",
 		"evalsha "+sha+" 0", eval.ErrNoScript, "evalsha abc 0", eval.ErrNoScript,
-		"script exists "+sha, "[0]", "eval 'return 1' 0", "1", "evalsha "+sha+" 0", "1", "evalsha "+strings.ToUpper(sha)+" 0", "1",
-		"eval 'return 1' x", command.ErrNotInteger, "eval 'return 1' 2 a", eval.ErrKeysBeyond, "eval 'return 1' -1", eval.ErrNegative,
+		"script exists "+sha, "[0]", "eval 'return 1' 0", "1", "evalsha "+sha+" 0",
+		"1", "evalsha "+strings.ToUpper(sha)+" 0", "1",
+		"eval 'return 1' x", command.ErrNotInteger, "eval 'return 1' 2 a", eval.ErrKeysBeyond,
+		"eval 'return 1' -1", eval.ErrNegative,
 		"script exists "+sha+" x", "[1 0]",
 		"script flush", "OK", "script exists "+sha, "[0]", "evalsha "+sha+" 0", eval.ErrNoScript,
 		"script load 'return 1'", sha, "evalsha_ro "+sha+" 0", "1",
-		"script load 'return if'", "ERR Error compiling script (new function): user_script:1: unexpected symbol near 'if'",
+		"script load 'return if'",
+		"ERR Error compiling script (new function): user_script:1: unexpected symbol near 'if'",
 		"script flush soon", eval.ErrScriptFlush, "script flush async", "OK",
 		"script kill", eval.ErrNotBusy, "script debug no", "OK",
 		`eval 'redis.call("set",KEYS[1],1) return redis.call("incr",KEYS[1])' 1 n`, "2",
 		`eval_ro 'return redis.call("get",KEYS[1])' 1 n`, "2",
 		`eval 'return redis.call("get","n")..redis.call("incr","{other}m")' 0`, "21",
 		`eval 'redis.call("set","a",1) redis.call("set","b",2) return redis.call("nothing")' 0`,
-		"ERR Unknown Redis command called from script script: 44092bcd63a675ccf4fa317edae2f77c2a19f5fd, on @user_script:1.",
+		"ERR Unknown Redis command called from script script: 44092bcd63a675ccf4fa317edae2f77c2a19f5fd, on "+
+			"@user_script:1.",
 		"mget a b", "[1 2]",
 	)
 }
@@ -110,8 +115,8 @@ func (n *node) begun(t *testing.T, line ...string) <-chan any {
 	}
 }
 
-// A script that goes on until another client sets a key would never end in Redis. Here it keeps nobody from that key, and what it does takes
-// effect at once afterwards.
+// A script that goes on until another client sets a key would never end in Redis. Here it keeps nobody from that key,
+// and what it does takes effect at once afterwards.
 func TestSlowScriptsKeepNobodyWaiting(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -160,7 +165,8 @@ func TestKilledScriptsChangeNothing(t *testing.T) {
 func TestGreedyScriptsChangeNothing(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	got := fmt.Sprint(n.reply(t, s, batchOf(`eval 'redis.call("set", KEYS[1], 1) local s = "x" while true do s = s .. s end' 1 k`)))
+	got := fmt.Sprint(n.reply(t, s,
+		batchOf(`eval 'redis.call("set", KEYS[1], 1) local s = "x" while true do s = s .. s end' 1 k`)))
 	if !strings.HasPrefix(got, "ERR not enough memory script: ") {
 		t.Errorf("the script returns %v", got)
 	}
@@ -174,12 +180,15 @@ func TestScriptsObeyUsers(t *testing.T) {
 	n.expect(t, s,
 		"acl setuser u on >p +@all -incr ~a* resetchannels", "OK", "auth u p", "OK",
 		`eval 'return redis.call("set", KEYS[1], 1)' 1 a`, "OK",
-		`eval 'return redis.pcall("incr", KEYS[1])' 1 a`, "ERR ACL failure in script: User u has no permissions to run the 'incr' command",
+		`eval 'return redis.pcall("incr", KEYS[1])' 1 a`,
+		"ERR ACL failure in script: User u has no permissions to run the 'incr' command",
 		`eval 'return redis.pcall("set", "b", 1)' 0`, "ERR ACL failure in script: No permissions to access a key",
-		`eval 'return {tostring(redis.acl_check_cmd("get", "a")), tostring(redis.acl_check_cmd("get", "b")), tostring(redis.acl_check_cmd("incr", "a"))}' 0`,
+		`eval 'return {tostring(redis.acl_check_cmd("get", "a")), tostring(redis.acl_check_cmd("get", "b")), `+
+			`tostring(redis.acl_check_cmd("incr", "a"))}' 0`,
 		"[true false false]",
 		`eval 'return redis.acl_check_cmd("nothing")' 0`,
-		"ERR Invalid command passed to redis.acl_check_cmd() script: b70c2ea6376177c2d6c9431cf9a58429a85123c8, on @user_script:1.",
+		"ERR Invalid command passed to redis.acl_check_cmd() script: b70c2ea6376177c2d6c9431cf9a58429a85123c8, on "+
+			"@user_script:1.",
 	)
 }
 
@@ -222,10 +231,12 @@ func TestScriptsReadLargeCollections(t *testing.T) {
 		`eval 'redis.call("rpush", KEYS[1], 1) return redis.call("blpop", KEYS[1], 0)' 1 l`, "[l 1]",
 		`eval 'return redis.call("blpop", KEYS[1], 0)' 1 l`, "{}",
 		`eval 'return redis.call("wait", 0, 0)' 0`,
-		"ERR This Redis command is not allowed from script script: 1eda5dd1a4b0f7470dc670a9e8ab2a46010c2255, on @user_script:1.",
+		"ERR This Redis command is not allowed from script script: 1eda5dd1a4b0f7470dc670a9e8ab2a46010c2255, on "+
+			"@user_script:1.",
 		`eval 'redis.call("set", "a", 1) redis.call("flushall") return redis.call("dbsize")' 0`, "0", "dbsize", "0",
 		`eval 'return redis.call("config", "get", "port")' 0`,
-		"ERR This Redis command is not allowed from script script: f169fa8b33fd162bfe5480d23d92bfd10a3ff870, on @user_script:1.",
+		"ERR This Redis command is not allowed from script script: f169fa8b33fd162bfe5480d23d92bfd10a3ff870, on "+
+			"@user_script:1.",
 	)
 }
 
@@ -238,14 +249,17 @@ func TestScriptsInTransactionsAreBounded(t *testing.T) {
 	if got := fmt.Sprint(n.reply(t, s, batchOf("exec"))); !strings.HasPrefix(got, "ERR "+eval.ErrKeptWaiting) {
 		t.Errorf("EXEC replies %v", got)
 	}
-	n.expect(t, s, "exists k", "0", "multi", "OK", "eval 'return redis.call(\"incr\", KEYS[1])' 1 k", "QUEUED", "incr k", "QUEUED", "exec", "[1 2]")
+	n.expect(t, s, "exists k", "0", "multi", "OK", "eval 'return redis.call(\"incr\", KEYS[1])' 1 k",
+		"QUEUED", "incr k", "QUEUED", "exec", "[1 2]")
 }
 
 // A script is ended through any node: the others are asked in turn, up to the first that has one.
 func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.cluster.status = cluster.Status{Self: 1, Nodes: []cluster.NodeStatus{{ID: "a"}, {ID: "self"}, {ID: "b"}, {ID: "c"}}}
+	n.cluster.status = cluster.Status{
+		Self: 1, Nodes: []cluster.NodeStatus{{ID: "a"}, {ID: "self"}, {ID: "b"}, {ID: "c"}},
+	}
 	s.User = "default"
 	var asked []string
 	runs := "b"
@@ -260,7 +274,8 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 		return "-" + eval.ErrNotBusy + "\r\n", nil
 	}
 	n.expect(t, s, "script kill", "OK")
-	if want := []string{"a default *2 $6 script $4 kill ", "b default *2 $6 script $4 kill "}; !reflect.DeepEqual(asked, want) {
+	want := []string{"a default *2 $6 script $4 kill ", "b default *2 $6 script $4 kill "}
+	if !reflect.DeepEqual(asked, want) {
 		t.Errorf("asked %q, want %q", asked, want)
 	}
 	runs = ""
@@ -282,8 +297,14 @@ func TestInfoTellsOfScripts(t *testing.T) {
 	}
 	empty := field("used_memory_scripts")
 	n.expect(t, s, "eval 'return 1' 0", "1", "script load 'return 2'", "7f923f79fe76194c868d7e1d0820de36700eb649")
-	n.replies(t, s, [][][]byte{{[]byte("function"), []byte("load"), []byte("#!lua name=l\nredis.register_function('f', function() return 1 end)\nredis.register_function('g', function() return 1 end)")}})
-	for name, want := range map[string]string{"number_of_cached_scripts": "2", "number_of_functions": "2", "number_of_libraries": "1"} {
+	n.replies(t, s, [][][]byte{
+		{[]byte("function"), []byte("load"),
+			[]byte("#!lua name=l\nredis.register_function('f', function() return 1 end)\n" +
+				"redis.register_function('g', function() return 1 end)")},
+	})
+	for name, want := range map[string]string{
+		"number_of_cached_scripts": "2", "number_of_functions": "2", "number_of_libraries": "1",
+	} {
 		if got := field(name); got != want {
 			t.Errorf("%s is %q, want %s", name, got, want)
 		}
@@ -296,7 +317,8 @@ func TestInfoTellsOfScripts(t *testing.T) {
 	}
 }
 
-// A transaction whose script takes long holds nobody up. It takes effect at once in the end, unless it is killed or a watched key has changed.
+// A transaction whose script takes long holds nobody up. It takes effect at once in the end, unless it is killed or a
+// watched key has changed.
 func TestTransactionWithALongScript(t *testing.T) {
 	const script = `eval 'while not redis.call("get", "go") do end return redis.call("incr", "n")' 0`
 	for _, c := range []struct{ meanwhile, reply, n string }{

@@ -17,9 +17,13 @@ func Table() *command.Table { return command.NewTable(families()) }
 // families are the rows of the table, a family of commands at a time.
 func families() []command.Spec {
 	return data.WithWatchRules(data.WithEvents(slices.Concat(
-		connection.ConnectionSpecs(), transaction.TransactionSpecs(), eval.ScriptSpecs(), admin.ServerSpecs(), admin.ClusterSpecs(), admin.OwnSpecs(),
-		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(), data.ZsetSpecs(), data.GeoSpecs(),
-		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), connection.PubsubSpecs(), []command.Spec{connection.MonitorSpec()}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
+		connection.Specs(), transaction.Specs(), eval.Specs(), admin.ServerSpecs(),
+		admin.ClusterSpecs(), admin.OwnSpecs(),
+		data.StringSpecs(), data.BitmapSpecs(), data.HyperloglogSpecs(), data.HashSpecs(), data.SetSpecs(),
+		data.ZsetSpecs(), data.GeoSpecs(),
+		data.ListSpecs(), data.BlockSpecs(), data.StreamSpecs(), connection.PubsubSpecs(), []command.Spec{
+			connection.MonitorSpec(),
+		}, data.KeySpecs(), data.SortSpecs(), data.DumpSpecs(), data.SiblingSpecs(), data.InternalSpecs(),
 		data.Redis8StreamSpecs(),
 	)))
 }

@@ -22,14 +22,16 @@ func TestTransactions(t *testing.T) {
 			n.run(s, "hello "+proto, "set n 1")
 			n.expect(t, s,
 				"exec", "ERR EXEC without MULTI", "discard", "ERR DISCARD without MULTI",
-				"multi", "OK", "incr n", "QUEUED", "get n", "QUEUED", "multi", "ERR MULTI calls can not be nested", "watch n", transaction.ErrWatchInside,
+				"multi", "OK", "incr n", "QUEUED", "get n", "QUEUED", "multi", "ERR MULTI calls can not be nested",
+				"watch n", transaction.ErrWatchInside,
 			)
 			n.expect(t, other, "get n", "1")
 			if got := n.reply(t, s, batchOf("exec")); fmt.Sprint(got) != "[2 2]" {
 				t.Errorf("EXEC replied %v", got)
 			}
 			n.expect(t, s,
-				"multi", "OK", "nope", "ERR unknown command 'nope', with args beginning with: ", "incr n", "QUEUED", "exec", transaction.ErrExecAbort, "get n", "2",
+				"multi", "OK", "nope", "ERR unknown command 'nope', with args beginning with: ",
+				"incr n", "QUEUED", "exec", transaction.ErrExecAbort, "get n", "2",
 				"multi", "OK", "del n", "QUEUED", "discard", "OK", "get n", "2",
 				"multi", "OK", "del n", "QUEUED", "reset", "RESET", "get n", "2", "exec", "ERR EXEC without MULTI",
 				"watch n m", "OK",
@@ -39,7 +41,8 @@ func TestTransactions(t *testing.T) {
 			if got := n.reply(t, s, batchOf("exec")); got != (replyNull{}) {
 				t.Errorf("EXEC of changed keys replied %v", got)
 			}
-			n.expect(t, s, "get n", "2", "watch n", "OK", "set n 3", "OK", "unwatch", "OK", "multi", "OK", "incr n", "QUEUED")
+			n.expect(t, s, "get n", "2", "watch n", "OK", "set n 3", "OK", "unwatch", "OK", "multi",
+				"OK", "incr n", "QUEUED")
 			if got := n.reply(t, s, batchOf("exec")); fmt.Sprint(got) != "[4]" {
 				t.Errorf("EXEC after UNWATCH replied %v", got)
 			}
@@ -60,7 +63,8 @@ func TestKeyThatExpiresInATransaction(t *testing.T) {
 	}
 }
 
-// TestTransactionsBehaveLikeRedis sends the same random transactions to a node and to redis-server, and compares each reply within. Keys are of any slots.
+// TestTransactionsBehaveLikeRedis sends the same random transactions to a node and to redis-server, and compares each
+// reply within. Keys are of any slots.
 func TestTransactionsBehaveLikeRedis(t *testing.T) {
 	testkit.NeedRedis(t)
 	rounds := 4000
@@ -76,7 +80,10 @@ func TestTransactionsBehaveLikeRedis(t *testing.T) {
 			}
 			n := newKeyspaceOver(t, o)
 			seed := testkit.Seed + uint64(i)
-			d := &differential{t: t, redis: startRedis(t), node: n, session: n.session(), generator: newGenerator(seed, nil), name: fmt.Sprintf("seed %d, RESP%s", seed, proto)}
+			d := &differential{
+				t: t, redis: startRedis(t), node: n, session: n.session(), generator: newGenerator(seed, nil),
+				name: fmt.Sprintf("seed %d, RESP%s", seed, proto),
+			}
 			d.compare([][][]byte{{[]byte("hello"), []byte(proto)}})
 			for range rounds {
 				d.batch = 1 + d.generator.rng.IntN(8)
@@ -107,7 +114,8 @@ func (d *differential) compareTransaction(commands [][][]byte) {
 				}
 				return fmt.Sprintf("%v %.500v", queued, fmt.Sprintf("%#v", all[i]))
 			}
-			d.t.Fatalf("%s, command %d of %q, after\n%sours   %s\ntheirs %s", d.name, i, commands, d.recent(), replies(ours[1+i], our), replies(theirs[1+i], their))
+			d.t.Fatalf("%s, command %d of %q, after\n%sours   %s\ntheirs %s",
+				d.name, i, commands, d.recent(), replies(ours[1+i], our), replies(theirs[1+i], their))
 		}
 	}
 }
@@ -128,9 +136,12 @@ func TestTransactionThatFailsHalfway(t *testing.T) {
 // Messages and questions between commands on keys leave a transaction one step, and have their replies in their places.
 func TestTransactionStaysOneStep(t *testing.T) {
 	for between, want := range map[string]string{
-		"publish c m": "0", "spublish c m": "0", "unwatch": "OK", "script exists 0": "[0]", "pubsub numpat": "0", "quorum r 1": "OK",
-		"quorum r 9 -- get a": "ERR", "quorum r 1 -- nope": "ERR unknown", "quorum r 1 -- publish c": "ERR wrong number",
-		"quorum r 1 -- exec": "ERR Command not allowed", "quorum r 1 -- shutdown": "ERR Command not allowed", "quorum r 1 -- client nope": "ERR unknown",
+		"publish c m": "0", "spublish c m": "0", "unwatch": "OK", "script exists 0": "[0]",
+		"pubsub numpat": "0", "quorum r 1": "OK",
+		"quorum r 9 -- get a": "ERR", "quorum r 1 -- nope": "ERR unknown",
+		"quorum r 1 -- publish c": "ERR wrong number",
+		"quorum r 1 -- exec":      "ERR Command not allowed", "quorum r 1 -- shutdown": "ERR Command not allowed",
+		"quorum r 1 -- client nope": "ERR unknown",
 	} {
 		n := newKeyspace(t)
 		s := n.session()

@@ -90,11 +90,13 @@ func newStepping() *stepping {
 	return a
 }
 
-// beginTransaction runs a body whose commands take effect as one, on any keys. keys are those that are known before. The body
-// may be run several times, and the last run counts. An error says that none has taken effect, or, as that of a
-// command, that it is not known whether all have. begin returns true when that is over;
-// otherwise done is called once, later, from another goroutine.
-func beginTransaction(r *command.Request, keys []object.Key, readOnly bool, body func(*Txn), done func(error)) (over bool, err error) {
+// beginTransaction runs a body whose commands take effect as one, on any keys. keys are those that are known before.
+// The body may be run several times, and the last run counts. An error says that none has taken effect, or, as that of
+// a command, that it is not known whether all have. begin returns true when that is over; otherwise done is called
+// once, later, from another goroutine.
+func beginTransaction(
+	r *command.Request, keys []object.Key, readOnly bool, body func(*Txn), done func(error),
+) (over bool, err error) {
 	a := newStepOf(r, body)
 	a.done, a.body.missed, a.step.ReadOnly = done, keys, readOnly
 	if over, err = a.run(); over {

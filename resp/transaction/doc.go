@@ -1,7 +1,9 @@
 // Package transaction runs several commands as one: those between MULTI and EXEC, those of a script, or the parts of a
-// command on keys of several slots. It runs at the client's node; package cluster/transaction locks the keys and commits.
+// command on keys of several slots. It runs at the client's node; package cluster/transaction locks the keys and
+// commits.
 //
-// A transaction is a function of a Txn. It may be run several times, until it has all its keys, and the last run counts.
+// A transaction is a function of a Txn. It may be run several times, until it has all its keys, and the last run
+// counts.
 //
 //	txn.go, attempts.go        one run, and the runs that lead to it
 //	multi.go, exec*.go         MULTI, WATCH and EXEC

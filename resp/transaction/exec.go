@@ -75,7 +75,8 @@ type queued struct {
 	reply []byte // when it has one already; spec is nil for a command that the user may not run
 }
 
-// add takes the next command, and runs those before it when it cannot be part of one step with them. amid says that commands on keys follow.
+// add takes the next command, and runs those before it when it cannot be part of one step with them. amid says that
+// commands on keys follow.
 func (e *execution) add(args [][]byte, amid bool) {
 	h := e.r.Handler
 	spec := h.Table().Find(args)
@@ -121,7 +122,8 @@ func (e *execution) request(spec *command.Spec, args [][]byte, reply *resp.Write
 	return &one
 }
 
-// admitInner is the error of a command behind QUORUM that could not have been queued by itself. Any other gets its own name.
+// admitInner is the error of a command behind QUORUM that could not have been queued by itself. Any other gets its own
+// name.
 func admitInner(h *command.Handler, args [][]byte) (fault string) {
 	spec := h.PublicTable().Find(args)
 	switch {
@@ -156,10 +158,12 @@ func (e *execution) between(r *command.Request) {
 // joinsStep reports whether a command of a transaction is always part of a step.
 func joinsStep(s *command.Spec) bool { return s.OnKeys() || harmless(s) }
 
-// mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that fails.
+// mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that
+// fails.
 func mayRunAhead(s *command.Spec) bool {
 	switch s.FullName() {
-	case "unwatch", "info", "role", "lastsave", "wait", "config|get", "acl|whoami", "script|load", "script|exists", "function|list",
+	case "unwatch", "info", "role", "lastsave", "wait", "config|get", "acl|whoami", "script|load",
+		"script|exists", "function|list",
 		"client|id", "client|getname", "client|info", "client|list":
 		return true
 	}
@@ -167,7 +171,8 @@ func mayRunAhead(s *command.Spec) bool {
 	return container == "command" || container == "pubsub"
 }
 
-// harmless reports whether a command on no key changes nothing but the database that the next ones are for, so that it may run in a step, and more than once.
+// harmless reports whether a command on no key changes nothing but the database that the next ones are for, so that it
+// may run in a step, and more than once.
 func harmless(s *command.Spec) bool {
 	switch s.FullName() {
 	case "select", "ping", "echo", "time":

@@ -34,7 +34,9 @@ type SlotExec struct {
 
 // PackExec ends the session's transaction and returns it as one command. It reports false, and does nothing, for a
 // transaction that cannot run that way.
-func PackExec(h *command.Handler, s *frontend.Session, scratch *command.Scratch, rec *command.Recorder) (SlotExec, bool) {
+func PackExec(
+	h *command.Handler, s *frontend.Session, scratch *command.Scratch, rec *command.Recorder,
+) (SlotExec, bool) {
 	if !mayExec(h, s) {
 		return SlotExec{}, false
 	}
@@ -69,7 +71,8 @@ func PackExec(h *command.Handler, s *frontend.Session, scratch *command.Scratch,
 		keys = append(keys, []byte(w.Name))
 		plan = append(plan, w.Version...)
 	}
-	if slices.ContainsFunc(keys[1:], func(key []byte) bool { return object.SlotOf(key) != slot }) || !h.Cluster.Steps(slot) {
+	if slices.ContainsFunc(keys[1:], func(key []byte) bool { return object.SlotOf(key) != slot }) ||
+		!h.Cluster.Steps(slot) {
 		return SlotExec{}, false
 	}
 	if len(watched) > 0 && h.Cluster.Monitor().Wanted() {

@@ -13,8 +13,9 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A step runs at the node that its client is connected to. A node whose disk is nearly full cannot keep what a step adds, nor what other nodes know of its
-// keys. So it has another node run the client's command, as an errand of the user. Where no other node can, the step runs here after all.
+// A step runs at the node that its client is connected to. A node whose disk is nearly full cannot keep what a step
+// adds, nor what other nodes know of its keys. So it has another node run the client's command, as an errand of the
+// user. Where no other node can, the step runs here after all.
 
 // elsewherePatience is how long another node may take for a step. The loss of a node is noticed sooner.
 const elsewherePatience = time.Minute
@@ -22,16 +23,19 @@ const elsewherePatience = time.Minute
 // errNotBehalf is the reply of a node that runs nothing for a client.
 const errNotBehalf = "CLUSTERDOWN this node does not run commands for such a client"
 
-// declined are replies of a node that has done nothing, where another may do it. They are whole texts: a script may have errors with codes like these, after it has
-// written.
-var declined = []string{command.ErrNoRoom, errNotBehalf, command.ErrorText(cluster.ErrClusterDown), command.ErrorText(cluster.ErrClosed)}
+// declined are replies of a node that has done nothing, where another may do it. They are whole texts: a script may
+// have errors with codes like these, after it has written.
+var declined = []string{
+	command.ErrNoRoom, errNotBehalf, command.ErrorText(cluster.ErrClusterDown), command.ErrorText(cluster.ErrClosed),
+}
 
 func isDeclined(reply []byte) bool {
 	text, isError := bytes.CutPrefix(bytes.TrimSuffix(reply, []byte("\r\n")), []byte("-"))
 	return isError && slices.Contains(declined, string(text))
 }
 
-// runElsewhere has another node run commands for the request's client. reply is that to the last of them. ran is false when no node has done anything.
+// runElsewhere has another node run commands for the request's client. reply is that to the last of them. ran is false
+// when no node has done anything.
 func runElsewhere(r *command.Request, commands [][][]byte, readOnly bool) (reply []byte, ran bool, err error) {
 	var w resp.Writer
 	for _, args := range append([][][]byte{onBehalf(r)}, commands...) {
@@ -128,7 +132,8 @@ func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
 	n, replies, _ := command.Header(reply)
 	for _, args := range commands[:min(max(n, 0), len(commands))] {
 		var one []byte
-		if one, replies, _ = command.FirstReply(replies); len(args) == 2 && command.EqualFold(args[0], "select") && len(one) > 0 && one[0] == '+' {
+		one, replies, _ = command.FirstReply(replies)
+		if len(args) == 2 && command.EqualFold(args[0], "select") && len(one) > 0 && one[0] == '+' {
 			if n, ok := command.ParseInt(args[1]); ok {
 				db = uint8(n)
 			}
@@ -137,13 +142,14 @@ func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
 	return db
 }
 
-// behalf is the name of the command that begins an errand for a client: with its protocol, database and quorum, and the keys that it watches. Where it fails nothing
-// else of the errand is run.
+// behalf is the name of the command that begins an errand for a client: with its protocol, database and quorum, and the
+// keys that it watches. Where it fails nothing else of the errand is run.
 const behalf = "kindred.behalf"
 
 func behalfSpec() command.Spec {
 	return command.Spec{
-		Name: behalf, Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast | command.NoAuth, Since: command.Kindred, Complexity: "O(1) for every watched key.",
+		Name: behalf, Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast |
+			command.NoAuth, Since: command.Kindred, Complexity: "O(1) for every watched key.",
 		Summary: "A step of commands that another node runs: has it know about the client.", Local: actOnBehalf,
 	}
 }
@@ -159,12 +165,15 @@ func actOnBehalf(r *command.Request) {
 	var watched []frontend.Watched
 	for ; len(keys) > 0; keys = keys[2:] {
 		if version := bytes.Clone(keys[1]); len(version) == 2+versionSize {
-			watched = append(watched, frontend.Watched{DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:]})
+			watched = append(watched,
+				frontend.Watched{DB: version[0], Shown: version[1], Name: string(keys[0]), Version: version[2:]})
 		}
 	}
 	s.Update(func() {
 		s.SetProto(manner[0])
-		s.DB, s.Quorum, s.Watched = manner[1], quorum.Choice{R: manner[2], W: manner[3], Strict: quorum.Strictness(manner[4])}, watched
+		s.DB, s.Quorum, s.Watched = manner[1], quorum.Choice{
+			R: manner[2], W: manner[3], Strict: quorum.Strictness(manner[4]),
+		}, watched
 	})
 	r.OK()
 }

@@ -28,7 +28,7 @@ const usuallyQueued = 8
 // queuedSize is about what a queued argument takes besides its bytes.
 const queuedSize = 32
 
-func TransactionSpecs() []command.Spec {
+func Specs() []command.Spec {
 	const flags = command.NoScript | command.Loading | command.Stale
 	row := func(s command.Spec) command.Spec {
 		if s.Arity == 0 {
@@ -39,23 +39,29 @@ func TransactionSpecs() []command.Spec {
 	}
 	return []command.Spec{
 		row(command.Spec{
-			Name: "multi", Flags: flags | command.Fast | command.AllowBusy, Since: "1.2.0", Complexity: "O(1)", Summary: "Starts a transaction.", Local: beginMulti,
+			Name: "multi", Flags: flags | command.Fast | command.AllowBusy, Since: "1.2.0", Complexity: "O(1)",
+			Summary: "Starts a transaction.", Local: beginMulti,
 		}),
 		row(command.Spec{
-			Name: "exec", Flags: flags | command.SkipSlowlog, Since: "1.2.0", Complexity: "Depends on commands in the transaction",
-			Summary: "Executes all commands in a transaction, on any keys.", MayWait: execMulti,
+			Name: "exec", Flags: flags | command.SkipSlowlog, Since: "1.2.0",
+			Complexity: "Depends on commands in the transaction",
+			Summary:    "Executes all commands in a transaction, on any keys.", MayWait: execMulti,
 		}),
 		row(command.Spec{
-			Name: "discard", Flags: flags | command.Fast | command.AllowBusy, Since: "2.0.0", Complexity: "O(N), when N is the number of queued commands",
-			Summary: "Discards a transaction.", Local: discardMulti,
+			Name: "discard", Flags: flags | command.Fast | command.AllowBusy, Since: "2.0.0",
+			Complexity: "O(N), when N is the number of queued commands",
+			Summary:    "Discards a transaction.", Local: discardMulti,
 		}),
 		row(command.Spec{
 			Name: "watch", Usage: "<key> ...",
-			Arity: -2, Flags: flags | command.Fast | command.AllowBusy, FirstKey: 1, LastKey: -1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "2.2.0",
-			Complexity: "O(1) for every key.", Summary: "Has EXEC do nothing when one of the keys has changed by then.", MayWait: watchKeys,
+			Arity: -2, Flags: flags | command.Fast | command.AllowBusy, FirstKey: 1, LastKey: -1, Step: 1,
+			KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "2.2.0",
+			Complexity: "O(1) for every key.", Summary: "Has EXEC do nothing when one of the keys has changed by then.",
+			MayWait: watchKeys,
 		}),
 		row(command.Spec{
-			Name: "unwatch", Flags: flags | command.Fast | command.AllowBusy, Since: "2.2.0", Complexity: "O(1)", Summary: "Forgets about watched keys.", Local: unwatch,
+			Name: "unwatch", Flags: flags | command.Fast | command.AllowBusy, Since: "2.2.0", Complexity: "O(1)",
+			Summary: "Forgets about watched keys.", Local: unwatch,
 		}),
 		row(behalfSpec()),
 	}
@@ -138,11 +144,13 @@ func versionOf(access *engine.Access, key object.Key) []byte {
 // changed reports whether a watched key is not what it was.
 func (s *Txn) changed(watched []frontend.Watched) bool {
 	return slices.ContainsFunc(watched, func(w frontend.Watched) bool {
-		return s.h.Cluster.Databases().Stored(w.Shown) != w.DB || changedSince(s.Access, object.Key{DB: w.DB, Name: w.Name}, w.Version)
+		return s.h.Cluster.Databases().Stored(w.Shown) != w.DB ||
+			changedSince(s.Access, object.Key{DB: w.DB, Name: w.Name}, w.Version)
 	})
 }
 
-// changedSince reports whether a key is not what it was at a version. That of a key that is gone is another when the store has let go of what was known of the removal.
+// changedSince reports whether a key is not what it was at a version. That of a key that is gone is another when the
+// store has let go of what was known of the removal.
 func changedSince(access *engine.Access, key object.Key, version []byte) bool {
 	now, nothing := versionOf(access, key), make([]byte, versionSize)
 	gone := version[0] == 0 && (bytes.Equal(now, nothing) || now[0] == forgotten && !bytes.Equal(version, nothing))
@@ -174,8 +182,8 @@ func Queue(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][
 	}
 }
 
-// KeepQueued copies the commands that this batch has queued: its memory is about to be given back. Most clients send a transaction in one piece, and
-// then nothing is copied.
+// KeepQueued copies the commands that this batch has queued: its memory is about to be given back. Most clients send a
+// transaction in one piece, and then nothing is copied.
 func KeepQueued(s *frontend.Session) {
 	t := &s.Transaction
 	if t.Kept == len(t.Commands) {

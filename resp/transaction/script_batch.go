@@ -8,8 +8,9 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Scripts that come one behind the other in a pipeline run as one step: there is one exchange of messages for all of them, and each store writes once. A script
-// that does not fit in, since it takes long or is killed, ends the step without effect. Then each runs by itself.
+// Scripts that come one behind the other in a pipeline run as one step: there is one exchange of messages for all of
+// them, and each store writes once. A script that does not fit in, since it takes long or is killed, ends the step
+// without effect. Then each runs by itself.
 
 const (
 	// longestAtOnce is about how long their step may keep others waiting.
@@ -20,7 +21,9 @@ const (
 
 // StartScripts runs several requests for scripts as one transaction, with their replies in outs. It completes as
 // Cluster.Execute does, with the transaction's error.
-func StartScripts(all []command.Request, outs []resp.Writer, scratch *command.Scratch, done func(error)) (over bool, err error) {
+func StartScripts(
+	all []command.Request, outs []resp.Writer, scratch *command.Scratch, done func(error),
+) (over bool, err error) {
 	keys := scratch.Keys.Take(len(all))[:0]
 	readOnly := true
 	for i := range all {

@@ -14,10 +14,12 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// A script that takes long must not keep others from its keys meanwhile, nor may a transaction with one. So it is ended after a moment, and begins again apart: it runs on what the
-// store has, holds nothing, and what it does is dropped. Only its commands are noted, with their replies. When it is over they are run once
-// more, as a step. If each gets the same reply, the script would have done the same there, so what they do counts, and the result is that of the
-// script. If not, somebody has changed something, and the script begins again; after some times in the step, where it keeps others waiting.
+// A script that takes long must not keep others from its keys meanwhile, nor may a transaction with one. So it is ended
+// after a moment, and begins again apart: it runs on what the store has, holds nothing, and what it does is dropped.
+// Only its commands are noted, with their replies. When it is over they are run once more, as a step. If each gets the
+// same reply, the script would have done the same there, so what they do counts, and the result is that of the script.
+// If not, somebody has changed something, and the script begins again; after some times in the step, where it keeps
+// others waiting.
 //
 // The replay does not hold the store either (see txn.Access.Leave): only its commit does. The same goes for the second
 // run of a script that has too many commands to note.
@@ -61,8 +63,8 @@ type recorded struct {
 	effect    func(*Txn) // in place of a command: see databases.go
 }
 
-// add notes a command that was run. Of too many none counts. An entry that was added to a stream keeps the ID that it has got.
-// It returns how many bytes that takes besides the arguments of a write, which the step has counted.
+// add notes a command that was run. Of too many none counts. An entry that was added to a stream keeps the ID that it
+// has got. It returns how many bytes that takes besides the arguments of a write, which the step has counted.
 func (c *recording) add(r recorded, reply []byte) (size int) {
 	if harmless(r.spec) || len(c.commands) > maxRecorded {
 		return 0
@@ -176,7 +178,8 @@ func runApart(r *command.Request, out *resp.Writer, last *deferred) (err error) 
 	return err
 }
 
-// bodyApart runs a body that has such a script. may is asked in the step that counts, and has it do nothing by false. last is what the script has left for its end.
+// bodyApart runs a body that has such a script. may is asked in the step that counts, and has it do nothing by false.
+// last is what the script has left for its end.
 func bodyApart(
 	r *command.Request, keys []object.Key, readOnly bool, may func(*Txn) bool, body func(*Txn),
 ) (last deferred, err error) {

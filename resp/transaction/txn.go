@@ -17,11 +17,12 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A step runs several commands as one: those of a transaction, or of a script. They see what those before them have changed, and nobody else sees
-// anything before all have run.
+// A step runs several commands as one: those of a transaction, or of a script. They see what those before them have
+// changed, and nobody else sees anything before all have run.
 
-// Txn is one run of such a body, in the store's transaction. A run that meets a key which the step does not have yet goes on with what the store has of it, so
-// that it finds as many of them as it can; it has no effect, and the body begins again with all of them.
+// Txn is one run of such a body, in the store's transaction. A run that meets a key which the step does not have yet
+// goes on with what the store has of it, so that it finds as many of them as it can; it has no effect, and the body
+// begins again with all of them.
 type Txn struct {
 	h         *command.Handler
 	Access    *engine.Access
@@ -259,8 +260,8 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 	s.events = append(s.events, c.Command.Events...)
 }
 
-// Some commands on keys, as SORT and MOVE, are made of others that run in one step. Those note that keys are new, expired or gone; what the whole is called is
-// noted here, by its reply.
+// Some commands on keys, as SORT and MOVE, are made of others that run in one step. Those note that keys are new,
+// expired or gone; what the whole is called is noted here, by its reply.
 
 // noteSlow notes the event of a command that MayWait has run in a step.
 func (s *Txn) noteSlow(r *command.Request, reply []byte) {

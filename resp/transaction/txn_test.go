@@ -10,7 +10,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A step that finds more keys in each run ends, however fast it is. A step that takes long for a run is not taken for such.
+// A step that finds more keys in each run ends, however fast it is. A step that takes long for a run is not taken for
+// such.
 func TestAStepMayTakeLongToFindItsKeys(t *testing.T) {
 	a := &stepping{began: time.Now().Add(-2 * longestSearch)}
 	a.step.Err = errMoreKeys
