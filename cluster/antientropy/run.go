@@ -96,7 +96,12 @@ func (r *Repairer) work(ctx context.Context, w *run) {
 		})
 	}
 	for _, slot := range own {
-		if r.verify(ctx, slot) != nil {
+		err := r.verify(ctx, slot)
+		if ctx.Err() != nil {
+			break
+		}
+		if err != nil {
+			r.o.Logger.Warn("repair could not verify a slot", "slot", slot, "error", err)
 			continue // not counted as done
 		}
 		r.progress(func() { w.state.SlotsDone++ })
