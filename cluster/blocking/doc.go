@@ -1,26 +1,27 @@
-// Package blocking has clients wait until a key has something for them, whichever node brings it.
+// Package blocking blocks clients until a key has elements for them, whichever node the write goes through.
 //
-// It has two sides. Every node has both.
+// Every node runs both sides of a [Service]:
 //
-//   - Where clients wait (queue.go, waiter.go): for each key a queue of those that wait here, in the order in which they
-//     came. The package knows no command: a waiting client makes attempts to take something, by ordinary commands under a quorum,
-//     when it is told to, and says what became of them.
-//   - Where the key is written (desk.go): the node that coordinates the key's slot knows which nodes have a queue for it and
-//     since when their clients have waited, and for how much. When its store has something it offers that to them, to the client that has
-//     waited longest first.
+//   - The client side (waiter.go, queue.go) keeps a FIFO wait queue per key. The package knows no commands. When
+//     prompted, a blocked client attempts to take elements with an ordinary quorum command, and reports the outcome.
+//   - The coordinator side (dispatcher.go) knows which nodes have a wait queue for its keys, how long their clients
+//     have waited, and how many elements they want. When its store has elements, it offers them, oldest client first.
 //
-// What happens to one client:
+// The life of a client:
 //
-//	Wait          it joins the queues of its keys, and attempts the keys, in order. Where somebody is ahead of it and there is
-//	              something it waits for its turn first.
-//	watch         nothing was there: the key's coordinator is told of the queue (KindWatch), and looks whether there is
-//	              something by now. It is told again every second, for whatever may have been lost in between.
-//	offer         the coordinator's store has got something: it offers so many elements (KindOffer). The first in the queue
-//	              attempt to take them. What becomes of that is the answer, and the coordinator offers what is left to
-//	              the next node.
-//	leave         its time is up, or it is gone. An attempt under way is waited for: it may have taken something.
+//	Wait   It joins the queues of its keys and attempts the keys in order. If a key has elements and other
+//	       clients are ahead, it lets them attempt first.
+//	watch  If it found nothing, the key's coordinator is notified of the queue (KindWatch) and checks the key
+//	       again. The notice is repeated every second, in case a message was lost.
+//	offer  The coordinator's store has elements, and it offers some (KindOffer). The clients at the head of the
+//	       queue attempt to take them. The response carries the result, and the coordinator offers what
+//	       remains to the next node.
+//	Leave  It times out or disconnects. An attempt in flight is awaited, since it may have taken something.
 //
-// Nothing is taken before a client is there that gets it: an offer is a hint that an attempt is worthwhile, no more. So messages
-// may be lost, repeated or late, coordinators may change or be two, and the worst is an attempt in vain, or that
-// somebody waits until the next second.
+// A queue makes its attempts in batches, one batch at a time. A round is the series of batches from an offer or an
+// arrival until nothing more can be taken.
+//
+// Nothing is taken unless a client is there to receive it: an offer is only a hint that an attempt is worthwhile.
+// Messages may therefore be lost, duplicated or delayed, and a key's coordinator may change or exist twice. The worst
+// outcome is a wasted attempt, or a wait until the next renewal.
 package blocking

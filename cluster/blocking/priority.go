@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// A client takes from the first of its keys that has elements. Offers for different keys arrive in any order, also
-// after one transaction has filled them all. So before a client takes from a key, its earlier keys are checked. If one
-// has elements, the turn pauses and the client waits for that key's own offer, which respects older clients on all
-// nodes. The turn resumes when the client is served, or after deferral, since those others may have emptied the key.
+// A client takes from the first of its keys that has elements. Offers for different keys arrive in any order, even
+// after one transaction has filled them all, so a client's earlier keys are checked before it takes from a key. If one
+// has elements, the batch pauses and the client waits for that key's own offer, which respects older clients on all
+// nodes. The batch resumes when the client is served, or after deferral, since those clients may have emptied the key.
 
 const (
 	deferral = 2 * time.Millisecond
@@ -16,37 +16,37 @@ const (
 	maxDeferrals = 100
 )
 
-// turnAttempts are the attempts of one turn of a queue.
-type turnAttempts struct {
+// attemptBatch is one batch of attempts on a queue's key.
+type attemptBatch struct {
 	queue  *queue
 	chosen []*Attempt
 	// ready is how many of chosen, from the first on, may take from the key.
 	ready int
-	// earlier is the key that has elements, among those of the waiter of chosen[ready].
+	// earlier is the index of the key that has elements, among the keys of the waiter of chosen[ready].
 	earlier int
 }
 
-// try makes the attempts of a turn. It first checks the waiters' earlier keys, from the key at index on.
-func (s *Service) try(t *turnAttempts, index int) {
+// try makes the attempts of a batch. It first checks the waiters' earlier keys, starting at index.
+func (s *Service) try(t *attemptBatch, index int) {
 	var checks []*Attempt
-	var places []int
+	var indexes []int
 	for i, a := range t.chosen[:t.ready] {
 		if index < a.Key && !t.queue.key.shared() && a.Waiter.deferrals < maxDeferrals {
-			checks, places = append(checks, &Attempt{Waiter: a.Waiter, Key: index, Check: true}), append(places, i)
+			checks, indexes = append(checks, &Attempt{Waiter: a.Waiter, Key: index, Check: true}), append(indexes, i)
 		}
 	}
 	switch {
 	case len(checks) > 0:
 		s.check(checks, func() {
 			if i := slices.IndexFunc(checks, func(a *Attempt) bool { return a.Found > 0 }); i >= 0 {
-				t.ready, t.earlier = places[i], index
+				t.ready, t.earlier = indexes[i], index
 			}
 			s.try(t, index+1)
 		})
 	case t.ready > 0:
-		t.chosen[0].Waiter.Client.Try(t.chosen[:t.ready], func() { s.turned(t) })
+		t.chosen[0].Waiter.Client.Try(t.chosen[:t.ready], func() { s.batchDone(t) })
 	default:
-		s.turned(t)
+		s.batchDone(t)
 	}
 }
 
@@ -67,39 +67,39 @@ func (s *Service) check(checks []*Attempt, done func()) {
 	done()
 }
 
-// putBack releases the waiters of a turn that did not attempt. It reports whether the queue is paused for the first of
-// them. mu is held.
-func (s *Service) putBack(t *turnAttempts) (paused bool) {
-	q, rest := t.queue, t.chosen[t.ready:]
-	if len(rest) == 0 {
+// putBack releases the waiters of a batch that did not attempt. It reports whether the queue is paused for the first of
+// them. mu must be held.
+func (s *Service) putBack(t *attemptBatch) (paused bool) {
+	q, skipped := t.queue, t.chosen[t.ready:]
+	if len(skipped) == 0 {
 		return false
 	}
-	first := rest[0].Waiter
+	first := skipped[0].Waiter
 	first.deferrals++
-	arriving := first.comes != nil
-	for _, a := range rest {
-		if a.Waiter.comes == nil {
+	arriving := first.arrivingAt != nil
+	for _, a := range skipped {
+		if a.Waiter.arrivingAt == nil {
 			s.free(a.Waiter)
 		}
 	}
 	if arriving {
-		s.passed(first, t.earlier)
+		s.continueArrival(first, t.earlier)
 	}
 	if first.ended {
 		return false
 	}
-	q.turning, first.parked = true, append(first.parked, q)
+	q.running, first.parked = true, append(first.parked, q)
 	s.later(func() { s.o.After(deferral, func() { s.resume(q, first) }) })
 	return true
 }
 
-// resume ends the pause of a queue, unless the waiter that it was for has done so.
+// resume resumes a queue that was paused for w, unless w has already done so.
 func (s *Service) resume(q *queue, w *Waiter) {
 	s.mu.Lock()
 	if i := slices.Index(w.parked, q); i >= 0 {
 		w.parked = slices.Delete(w.parked, i, i+1)
-		q.turning = false
-		s.turn(q)
+		q.running = false
+		s.advance(q)
 	}
 	s.unlock()
 }

@@ -13,7 +13,7 @@ import (
 // A transaction fills both keys, and its offers arrive in any order: no client takes from b while a has elements.
 func TestTransactionServesEarlierKeyFirst(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, 3)
+		w := newHarness(t, 3)
 		w.t, w.ordered = t, true
 		keys := rapid.SampledFrom([][]string{{"a", "b"}, {"a", "b"}, {"c", "a", "b"}, {"a"}, {"b"}})
 		come := func() { w.come(rapid.SampledFrom(w.nodes).Draw(t, "node"), 1, keys.Draw(t, "keys")...) }
@@ -49,7 +49,7 @@ func TestTransactionServesEarlierKeyFirst(t *testing.T) {
 
 // A client does not take its first key away from an older client on another node.
 func TestEarlierKeyGoesToOlderClient(t *testing.T) {
-	w := newWorld(t, 3)
+	w := newHarness(t, 3)
 	older := waiting(w, 2)[0]
 	both := w.come(w.nodes[0], 1, "a", "b")
 	w.settle()

@@ -9,44 +9,44 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Key is what clients wait for: something of a type at a key.
+// Key is what clients wait for: elements of a given type at a key.
 type Key struct {
 	object.Key
 	Kind object.Kind
 }
 
-// shared reports whether one change may be for all that wait, as an entry of a stream is: what one client reads another can
-// still read. Of other types an element is for one client.
+// shared reports whether one change can serve all waiters, as a stream entry does. An element of any other type goes to
+// one client.
 func (k Key) shared() bool { return k.Kind == object.Stream }
 
-// queue is the clients of this node that wait for one key. It belongs to the Service's mu.
+// queue holds this node's clients that wait for one key. It is guarded by Service.mu.
 //
-// One turn of attempts is made at a time. Of a type whose elements are for one client each, the first in the queue attempt;
-// when one gets nothing the key is empty and those behind need not try. Of a shared type all attempt, in order.
+// One batch of attempts runs at a time. For a shared type, all waiters attempt, in order. Otherwise only those at the
+// head do: once one gets nothing, the key is empty and the others need not try.
 type queue struct {
 	key     Key
-	waiters list.List // of *Waiter, longest first
+	waiters list.List // of *Waiter, oldest first
 
-	credit  int             // how many more may take something
-	turning bool            // a turn is under way, or put off until the first waiter is free
-	again   bool            // something may have come since the turn began
-	next    *list.Element   // of a shared type, the first that has not attempted in this round
-	refused []quorum.Choice // quorums that cannot be met now
-	took    int             // how many have taken something in this round
-	offers  []func(answer)  // offers that this round is the answer to
-	comers  []*Waiter       // those that have just come and wait for their turn, or did
-	// watched says that the key's coordinator has been told of the queue.
+	credit   int                 // how many more elements may be taken
+	running  bool                // a batch is running, or is paused until its first waiter is free
+	again    bool                // elements may have arrived since the batch began
+	next     *list.Element       // for a shared type, the next waiter to attempt in this round
+	refused  []quorum.Choice     // quorums that cannot be met now
+	took     int                 // how many clients were served in this round
+	offers   []func(offerResult) // callbacks of the offers that this round responds to
+	arrivals []*Waiter           // new clients that wait, or waited, for a batch to include them
+	// watched means that the key's coordinator has been notified of the queue.
 	watched bool
 }
 
 const (
-	// maxTurn bounds the attempts that are made together.
-	maxTurn = 128
-	// unlimited is the credit when it is not known how much there is.
+	// maxBatch bounds the attempts in one batch.
+	maxBatch = 128
+	// unlimited is the credit when the number of elements is unknown.
 	unlimited = 1 << 30
 )
 
-// first is the waiter that has waited longest, nil when there is none.
+// first returns the oldest waiter, or nil.
 func (q *queue) first() *Waiter {
 	if e := q.waiters.Front(); e != nil {
 		return e.Value.(*Waiter)
@@ -54,7 +54,7 @@ func (q *queue) first() *Waiter {
 	return nil
 }
 
-// remove takes a waiter out.
+// remove removes a waiter.
 func (q *queue) remove(e *list.Element) {
 	if q.next == e {
 		q.next = e.Next()
@@ -62,10 +62,10 @@ func (q *queue) remove(e *list.Element) {
 	q.waiters.Remove(e)
 }
 
-// choose picks the waiter that attempts next. It returns none when the round is over, or put off until a waiter is free.
+// choose returns the next batch of attempts. It returns none if the round is over, or is paused until a waiter is free.
 func (q *queue) choose() (chosen []*Attempt) {
 	if q.key.shared() {
-		for q.next != nil && len(chosen) < maxTurn {
+		for q.next != nil && len(chosen) < maxBatch {
 			w := q.next.Value.(*Waiter)
 			q.next = q.next.Next()
 			if w.busy {
@@ -77,67 +77,68 @@ func (q *queue) choose() (chosen []*Attempt) {
 		return chosen
 	}
 	credit := q.credit
-	for e := q.waiters.Front(); e != nil && credit > 0 && len(chosen) < maxTurn; e = e.Next() {
+	for e := q.waiters.Front(); e != nil && credit > 0 && len(chosen) < maxBatch; e = e.Next() {
 		w := e.Value.(*Waiter)
-		comes := w.comes == q
+		arriving := w.arrivingAt == q
 		switch {
-		case comes:
+		case arriving:
 		case slices.Contains(q.refused, w.Quorum):
 			continue
 		case w.busy && len(chosen) == 0:
 			w.parked = append(w.parked, q)
-			q.turning = true
+			q.running = true
 			return nil
 		case w.busy:
 			return chosen
 		}
-		most := min(credit, w.wants())
-		chosen = append(chosen, &Attempt{Waiter: w, Key: w.keyOf(q), First: comes, Most: most})
-		credit -= most
+		limit := min(credit, w.wants())
+		chosen = append(chosen, &Attempt{Waiter: w, Key: w.keyOf(q), First: arriving, Most: limit})
+		credit -= limit
 	}
 	return chosen
 }
 
-// group is clients that wait one behind the other.
+// group is a run of consecutive clients in a queue.
 type group struct {
-	age     time.Duration // for how long the first of them has waited
+	age     time.Duration // how long the first of them has waited
 	clients int64
 	each    int64 // how many elements each of them wants
 }
 
-// state is a queue at one moment, as the key's coordinator is told of it.
+// state is a snapshot of a queue, as reported to the key's coordinator.
 type state struct {
-	at   uint64  // which of two states is the later
-	line []group // longest first; nobody waits when it is empty
+	seq    uint64  // orders the states from one node
+	groups []group // oldest first; empty if no client waits
 }
 
-// maxLine bounds the groups that are told: the first clients are one each, the rest is one together.
-const maxLine = 8
+// maxGroups bounds the groups in a state. The first clients are one group each, and the remainder share the last.
+const maxGroups = 8
 
-// line is the clients that wait.
-func (q *queue) line(now time.Time) (line []group) {
+// groups summarizes the waiting clients.
+func (q *queue) groups(now time.Time) (waiters []group) {
 	for e := q.waiters.Front(); e != nil; e = e.Next() {
 		w := e.Value.(*Waiter)
-		if len(line) == maxLine-1 {
-			return append(line, group{now.Sub(w.began), int64(q.waiters.Len() - len(line)), 1})
+		if len(waiters) == maxGroups-1 {
+			return append(waiters, group{now.Sub(w.began), int64(q.waiters.Len() - len(waiters)), 1})
 		}
-		line = append(line, group{now.Sub(w.began), 1, int64(w.wants())})
+		waiters = append(waiters, group{now.Sub(w.began), 1, int64(w.wants())})
 	}
-	return line
+	return waiters
 }
 
-// told reports whether the coordinator is told when clients come and go. Of a long queue it learns soon enough.
-func (q *queue) told() bool { return !q.key.shared() && q.waiters.Len() < maxLine }
+// reportsChanges reports whether the coordinator is notified whenever a client joins or leaves. For a long queue the
+// periodic notices suffice.
+func (q *queue) reportsChanges() bool { return !q.key.shared() && q.waiters.Len() < maxGroups }
 
-// answer is what became of an offer.
-type answer struct {
-	took int // how many clients have taken something
+// offerResult is the response to an offer.
+type offerResult struct {
+	took int // how many clients were served
 	state
 }
 
 // end ends a round.
-func (q *queue) end(s state) (offers []func(answer), a answer) {
-	a = answer{q.took, s}
+func (q *queue) end(s state) (offers []func(offerResult), a offerResult) {
+	a = offerResult{q.took, s}
 	offers = q.offers
 	q.offers, q.refused, q.credit, q.took = nil, nil, 0, 0
 	return offers, a

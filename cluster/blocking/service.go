@@ -11,57 +11,57 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Store is what the service asks of the local store.
+// Store is what the service needs from the local store.
 type Store interface {
-	// Watch has changes of a key told to Changed, from the next one on; Unwatch ends that.
+	// Watch reports subsequent changes to a key to Service.Changed, until Unwatch.
 	Watch(key object.Key)
 	Unwatch(key object.Key)
-	// Elements is the type that a key shows, and the number of its elements.
+	// Elements returns a key's visible type and its number of elements.
 	Elements(key object.Key) (object.Kind, int64)
 }
 
-// Options are the parts of a service.
+// Options configures a Service.
 type Options struct {
 	Self  ring.NodeID
 	Store Store
-	// Coordinator is the node that orders the writes of a key, as far as this one knows; empty when there is none.
+	// Coordinator returns this node's view of a key's coordinator, or "" if there is none.
 	Coordinator func(key object.Key) ring.NodeID
 	// Call sends a request to another node.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
 	// Timeout is how long a command may take.
 	Timeout func() time.Duration
-	// Stored leads from the database that clients name to the number that its keys are stored under, Shown back. Coordinators are told
-	// of stored numbers. nil: they are the same.
+	// Stored maps a client's database number to the number that its keys are stored under, and Shown is the inverse.
+	// Notices and offers use stored numbers. Default: the identity.
 	Stored, Shown func(db uint8) uint8
-	// Standalone reports whether Store holds all keys. nil: it does not.
+	// Standalone reports whether Store holds all keys. Default: false.
 	Standalone func() bool
-	// After calls a function after a delay, on another goroutine. nil: time.AfterFunc.
+	// After calls a function after a delay, on another goroutine. Default: time.AfterFunc.
 	After func(time.Duration, func())
-	// Now is for durations. nil: time.Now.
+	// Now is used to measure durations. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
 const (
-	// renewal is how often a coordinator is told again of the queues here.
+	// renewal is the interval at which coordinators are reminded of this node's queues.
 	renewal = time.Second
-	// lease is how long it believes it. A second late is nothing on a busy machine.
+	// lease is how long a notice is valid. It allows for renewals that are seconds late on a busy machine.
 	lease = 5 * renewal
 )
 
-// Service is the waiting of one node, both sides of it. Its methods may be called from any goroutine.
+// Service implements both sides of blocking on one node. It is safe for concurrent use.
 type Service struct {
-	o    Options
-	desk desk
-	kick chan struct{} // holds one
+	o          Options
+	dispatcher dispatcher
+	kick       chan struct{} // capacity 1
 
-	mu     sync.Mutex // guards what follows, all queues and all waiters. It is not held across calls of others.
-	queues map[Key]*queue
-	todo   []func() // to be called when mu is free, in order
-	states uint64   // counts the states that were told, from the time of the start on: of two processes the later has the greater
+	mu      sync.Mutex // guards the fields below, all queues and all waiters; never held while calling out
+	queues  map[Key]*queue
+	todo    []func() // run in order once mu is released
+	lastSeq uint64   // the last state.seq; seeded from the clock, so that it grows across restarts
 }
 
-// New returns a service of its parts. The store is to tell Changed of watched keys.
+// New returns a Service. The caller must have the store report watched keys to Changed.
 func New(o Options) *Service {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -79,8 +79,8 @@ func New(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{o: o, kick: make(chan struct{}, 1), queues: map[Key]*queue{}, states: uint64(o.Now().UnixNano())}
-	s.desk = desk{s: s, keys: map[object.Key]*watchedKey{}}
+	s := &Service{o: o, kick: make(chan struct{}, 1), queues: map[Key]*queue{}, lastSeq: uint64(o.Now().UnixNano())}
+	s.dispatcher = dispatcher{s: s, keys: map[object.Key]*watchedKey{}}
 	return s
 }
 
@@ -91,7 +91,7 @@ func (s *Service) Keys() int {
 	return len(s.queues)
 }
 
-// Run tells coordinators of the queues of this node, over and over, until ctx ends.
+// Run periodically reports this node's queues to their coordinators, until ctx is canceled.
 func (s *Service) Run(ctx context.Context) {
 	timer := time.NewTimer(renewal)
 	defer timer.Stop()
@@ -103,12 +103,12 @@ func (s *Service) Run(ctx context.Context) {
 		case <-s.kick:
 		}
 		s.renew()
-		s.desk.sweep()
+		s.dispatcher.sweep()
 		timer.Reset(renewal)
 	}
 }
 
-// Kick has coordinators told at once: they may be others now.
+// Kick triggers a report at once. Call it when coordinators may have changed.
 func (s *Service) Kick() {
 	select {
 	case s.kick <- struct{}{}:
@@ -116,10 +116,10 @@ func (s *Service) Kick() {
 	}
 }
 
-// later has a function called when mu is free. mu is held.
+// later schedules f to run once mu is released. mu must be held.
 func (s *Service) later(f func()) { s.todo = append(s.todo, f) }
 
-// unlock gives mu free and calls what has gathered meanwhile.
+// unlock releases mu and runs the functions scheduled by later.
 func (s *Service) unlock() {
 	todo := s.todo
 	s.todo = nil
@@ -129,9 +129,9 @@ func (s *Service) unlock() {
 	}
 }
 
-// turn begins the next turn of a queue, or ends its round. mu is held.
-func (s *Service) turn(q *queue) {
-	if q.turning {
+// advance starts a queue's next batch, or ends its round. mu must be held.
+func (s *Service) advance(q *queue) {
+	if q.running {
 		q.again = true
 		return
 	}
@@ -140,19 +140,19 @@ func (s *Service) turn(q *queue) {
 	}
 	chosen := q.choose()
 	switch {
-	case q.turning: // put off
+	case q.running: // paused by choose
 	case len(chosen) == 0:
 		s.endRound(q)
 	default:
-		q.turning = true
+		q.running = true
 		for _, a := range chosen {
 			a.Waiter.busy = true
 		}
-		s.later(func() { s.try(&turnAttempts{queue: q, chosen: chosen, ready: len(chosen)}, 0) })
+		s.later(func() { s.try(&attemptBatch{queue: q, chosen: chosen, ready: len(chosen)}, 0) })
 	}
 }
 
-// keyOf is the place of a queue's key among those of the waiter.
+// keyOf returns the index of a queue's key in w.Keys.
 func (w *Waiter) keyOf(q *queue) int {
 	for i, k := range w.Keys {
 		if k == q.key {
@@ -162,11 +162,11 @@ func (w *Waiter) keyOf(q *queue) int {
 	return 0
 }
 
-// turned takes the outcomes of a turn.
-func (s *Service) turned(t *turnAttempts) {
+// batchDone handles the outcomes of a batch.
+func (s *Service) batchDone(t *attemptBatch) {
 	s.mu.Lock()
 	q := t.queue
-	q.turning = false
+	q.running = false
 	empty := false
 	for _, a := range t.chosen[:t.ready] {
 		switch a.Outcome {
@@ -188,58 +188,59 @@ func (s *Service) turned(t *turnAttempts) {
 	case empty && !q.key.shared():
 		s.endRound(q)
 	default:
-		s.turn(q)
+		s.advance(q)
 	}
 	s.unlock()
 }
 
-// endRound answers the offers that the round was for, and begins another when there were more meanwhile. mu is held.
+// endRound responds to the round's offers, or continues the round if more arrived meanwhile. mu must be held.
 func (s *Service) endRound(q *queue) {
-	if q.turning {
-		return // a waiter that left has begun the next turn
+	if q.running {
+		return // a waiter that left has started the next batch
 	}
 	if q.again && !q.key.shared() {
 		q.again, q.refused = false, nil
 		q.credit = max(q.credit, 1)
-		s.turn(q)
+		s.advance(q)
 		return
 	}
-	s.passComers(q)
+	s.releaseArrivals(q)
 	offers, a := q.end(s.stateOf(q))
-	for _, answer := range offers {
-		s.later(func() { answer(a) })
+	for _, respond := range offers {
+		s.later(func() { respond(a) })
 	}
 	s.drop(q)
 }
 
-// stateOf is what the coordinator is told of a queue. mu is held.
+// stateOf returns the state to report for a queue. mu must be held.
 func (s *Service) stateOf(q *queue) state {
-	s.states++
-	return state{s.states, q.line(s.o.Now())}
+	s.lastSeq++
+	return state{s.lastSeq, q.groups(s.o.Now())}
 }
 
-// Moved is told that some databases are stored under other numbers. The coordinators are told of all queues by the new ones, and offer what
-// there is. Of a shared type they may have offered it to this node before, to others that waited for it, so each waiter attempts again.
+// DatabasesSwapped reports that some databases have new stored numbers. All queues are reported under the new numbers,
+// and the coordinators offer what they have. For a shared type they may already have offered it to this node, for other
+// waiters, so every such waiter attempts again.
 func (s *Service) Moved(moved func(db uint8) bool) {
 	s.mu.Lock()
 	for k, q := range s.queues {
 		if k.shared() && moved(k.DB) {
 			q.again = true
-			s.turn(q)
+			s.advance(q)
 		}
 	}
 	s.unlock()
 	s.Kick()
 }
 
-// offered takes an offer of n elements of a stored key, and answers it when nothing more can be taken.
-func (s *Service) offered(k Key, n int, done func(answer)) {
+// offered handles an offer of n elements of a stored key. It calls done once nothing more can be taken.
+func (s *Service) offered(k Key, n int, done func(offerResult)) {
 	k.DB = s.o.Shown(k.DB)
 	s.mu.Lock()
 	q := s.queues[k]
 	if q == nil {
-		s.states++
-		none := answer{state: state{at: s.states}}
+		s.lastSeq++
+		none := offerResult{state: state{seq: s.lastSeq}}
 		s.mu.Unlock()
 		done(none)
 		return
@@ -250,11 +251,11 @@ func (s *Service) offered(k Key, n int, done func(answer)) {
 	if k.shared() {
 		q.again = true
 	}
-	s.turn(q)
+	s.advance(q)
 	s.unlock()
 }
 
-// announce tells coordinators of queues that they do not know yet, or that are others now.
+// announce reports new or changed queues to their coordinators.
 func (s *Service) announce(keys []Key) {
 	if len(keys) == 0 {
 		return
@@ -267,10 +268,10 @@ func (s *Service) announce(keys []Key) {
 		}
 	}
 	s.mu.Unlock()
-	s.tell(notices)
+	s.sendNotices(notices)
 }
 
-// renew tells coordinators of all queues.
+// renew reports all watched queues to their coordinators.
 func (s *Service) renew() {
 	s.mu.Lock()
 	notices := make([]notice, 0, len(s.queues))
@@ -280,14 +281,14 @@ func (s *Service) renew() {
 		}
 	}
 	s.mu.Unlock()
-	s.tell(notices)
+	s.sendNotices(notices)
 }
 
-// maxNotices bounds the queues that one message tells of.
+// maxNotices bounds the notices in one message.
 const maxNotices = 4096
 
-// tell sends notices to the coordinators of their keys.
-func (s *Service) tell(notices []notice) {
+// sendNotices sends notices to the coordinators of their keys.
+func (s *Service) sendNotices(notices []notice) {
 	byNode := map[ring.NodeID][]notice{}
 	for _, n := range notices {
 		n.key.DB = s.o.Stored(n.key.DB)
@@ -299,7 +300,7 @@ func (s *Service) tell(notices []notice) {
 		case "":
 			continue // the next renewal may find one
 		case s.o.Self:
-			s.desk.watch(s.o.Self, list)
+			s.dispatcher.watch(s.o.Self, list)
 			continue
 		}
 		for len(list) > 0 {

@@ -9,81 +9,81 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 )
 
-// Outcome is what became of an attempt.
+// Outcome is the result of an attempt.
 type Outcome uint8
 
 const (
-	// Nothing says that there was nothing to take.
+	// Nothing means that there was nothing to take.
 	Nothing Outcome = iota
-	// Settled says that the client has its reply: what it has taken, or an error.
+	// Completed means that the client has its reply: the elements it took, or an error.
 	Settled
-	// Unavailable says that nothing was done, for the quorum cannot be met now.
+	// Unavailable means that the attempt had no effect, because the quorum cannot be met now.
 	Unavailable
 )
 
 // Attempt is one attempt to take something for a client.
 type Attempt struct {
 	Waiter *Waiter
-	// Key is the place, among the waiter's keys, of the key to take from.
+	// Key is the index in Waiter.Keys of the key to take from.
 	Key int
-	// First says that the client has not waited yet; an error is its reply then. Check says that other clients or
-	// keys come first: nothing must be taken, and Found is to be set.
+	// First means that the client has not blocked yet, so an error becomes its reply. Check means that other clients or
+	// keys have priority: the attempt must take nothing, and must set Found.
 	First, Check bool
 	// Found is how many elements the key has.
 	Found int
-	// Most is how many elements it may take, for others want some, too; 0: as many as the client wants.
+	// Max limits the elements taken, to leave some for other clients. 0 means as many as the client wants.
 	Most int
-	// Outcome is to be set before the attempt is done.
+	// Outcome must be set before the attempt is done.
 	Outcome Outcome
 }
 
-// Client is what waits.
+// Client is the caller's side of a Waiter.
 type Client interface {
-	// Try makes attempts, in order, of this client and others of its kind. done is called once, when all have an outcome; it
-	// may be before Try returns.
+	// Try makes attempts, in order, for this client and others of the same implementation. It calls done once, when all
+	// have an outcome, possibly before it returns.
 	Try(attempts []*Attempt, done func())
-	// Waiting is called once when the first attempts were in vain and the client begins to wait: what it wants to wait no
-	// longer than, and what may end it, begins here.
+	// Waiting is called once, when the first attempts have found nothing and the client blocks. Its timeout and other
+	// means of cancellation should start here.
 	Waiting()
-	// Done is the end, called once: the client has its reply, or has left without one.
+	// Done is called once, when the client has its reply or has left without one.
 	Done(left bool)
 }
 
-// Waiter is a client that waits, or is about to. It is given to Wait once.
+// Waiter is a client that is blocked, or about to be. Pass it to Wait only once.
 type Waiter struct {
 	Client Client
-	// Keys are what it waits for, the first that has something wins. All are of one type.
+	// Keys are the keys to wait for, all of one type. The first that has elements wins.
 	Keys []Key
-	// Quorum is that of its attempts.
+	// Quorum is the quorum of its attempts.
 	Quorum quorum.Choice
-	// Wants is how many elements it takes at most; 0: one.
+	// Wants is the maximum number of elements it takes; 0 means one.
 	Wants int
 
-	// What follows belongs to the Service's mu.
+	// The fields below are guarded by Service.mu.
 
-	began  time.Time
-	places []place
-	// busy says that an attempt is under way. Only one is at a time, or a client could take twice.
-	busy    bool
-	leaving bool     // it is to leave when it is not busy
-	comes   *queue   // whose turn it waits for before it looks at its next key; nil when it has not just come
-	at      int      // the place of that queue's key
-	ended   bool     // it is in no queue any more
-	parked  []*queue // whose turn waits for this waiter
-	retry   []*queue // of shared types, to be attempted when the waiter is free
+	began   time.Time
+	entries []queueEntry
+	// busy means that an attempt is in flight. There is one at a time, or a client could take twice.
+	busy       bool
+	leaving    bool     // it leaves as soon as it is not busy
+	arrivingAt *queue   // the queue whose batch a new client awaits before trying its next key; else nil
+	keyIndex   int      // the index of that queue's key
+	ended      bool     // it has been removed from all queues
+	parked     []*queue // queues that are paused for this waiter
+	retry      []*queue // queues of shared types to attempt once the waiter is free
 
 	deferrals int // how often it gave way to an earlier key; changed only while it is busy
 }
 
-// place is where a waiter stands in a queue.
-type place struct {
+// queueEntry is a waiter's position in a queue.
+type queueEntry struct {
 	queue   *queue
 	element *list.Element
 }
 
 func (w *Waiter) wants() int { return min(max(w.Wants, 1), unlimited) }
 
-// Wait has a client attempt its keys, and wait when there is nothing. Its Done may be called before Wait returns.
+// Wait makes a client attempt its keys, and block if they are empty. Its Done may be called before Wait returns.
 func (s *Service) Wait(w *Waiter) {
 	s.mu.Lock()
 	w.began, w.busy = s.o.Now(), true
@@ -94,16 +94,17 @@ func (s *Service) Wait(w *Waiter) {
 			s.queues[k] = q
 		}
 		if last := q.waiters.Back(); last == nil || last.Value.(*Waiter) != w { // a key may be named twice
-			w.places = append(w.places, place{q, q.waiters.PushBack(w)})
+			w.entries = append(w.entries, queueEntry{q, q.waiters.PushBack(w)})
 		}
 	}
 	s.mu.Unlock()
 	s.arrive(w, 0)
 }
 
-// arrive makes the attempts of a client that has just come, from key i on, one after the other. Where others are ahead of it and there is
-// something, it waits for its turn: what it takes from a key must not be there while a key that it named first has something for it.
-// It does so at every key but its first, since a turn checks the earlier keys again.
+// arrive makes a new client's attempts one at a time, starting at key i. If a key has elements and other clients are
+// ahead, it waits for a batch of that queue instead of moving on, because it must not take from a later key while an
+// earlier one has elements for it. It also does so at every key but its first, since a batch checks the earlier keys
+// again.
 func (s *Service) arrive(w *Waiter, i int) {
 	for ; i < len(w.Keys); i++ {
 		s.mu.Lock()
@@ -112,23 +113,29 @@ func (s *Service) arrive(w *Waiter, i int) {
 		s.mu.Unlock()
 		next := i + 1
 		if q.key.shared() {
-			next = len(w.Keys) // one attempt is for all keys
+			next = len(w.Keys) // one attempt covers all keys
 		}
-		var done atomic.Bool // by the first of the two that come to this point
+		var done atomic.Bool // set by the callback or the loop, whichever is first; the other continues
 		w.Client.Try([]*Attempt{a}, func() {
-			if !done.CompareAndSwap(false, true) && !s.arrived(q, a) {
+			if done.CompareAndSwap(false, true) {
+				return
+			}
+			if !s.arrived(q, a) {
 				s.arrive(w, next)
 			}
 		})
-		if done.CompareAndSwap(false, true) || s.arrived(q, a) {
+		if done.CompareAndSwap(false, true) {
+			return
+		}
+		if s.arrived(q, a) {
 			return
 		}
 		i = next - 1
 	}
-	s.stay(w)
+	s.block(w)
 }
 
-// arrived takes the outcome of an attempt at a queue's key. It reports false when the client is to go on to its next key.
+// arrived handles the outcome of a new client's attempt. It returns false if the client should try its next key.
 func (s *Service) arrived(q *queue, a *Attempt) bool {
 	w := a.Waiter
 	switch {
@@ -138,14 +145,14 @@ func (s *Service) arrived(q *queue, a *Attempt) bool {
 		s.unlock()
 	case a.Check && a.Found > 0:
 		s.mu.Lock()
-		w.comes, w.at = q, a.Key
-		q.comers = append(q.comers, w)
+		w.arrivingAt, w.keyIndex = q, a.Key
+		q.arrivals = append(q.arrivals, w)
 		q.credit = max(q.credit, min(a.Found, unlimited))
-		if i := slices.Index(w.parked, q); i >= 0 { // its turn was put off until this client would be free
+		if i := slices.Index(w.parked, q); i >= 0 { // the queue was paused for this client
 			w.parked = slices.Delete(w.parked, i, i+1)
-			q.turning = false
+			q.running = false
 		}
-		s.turn(q)
+		s.advance(q)
 		s.unlock()
 	default:
 		return false
@@ -153,47 +160,47 @@ func (s *Service) arrived(q *queue, a *Attempt) bool {
 	return true
 }
 
-// passed has a client that waited for its turn at a key go on, from key i on. mu is held.
-func (s *Service) passed(w *Waiter, i int) {
-	w.comes = nil
+// continueArrival resumes a new client's attempts at key i, after it waited for a batch. mu must be held.
+func (s *Service) continueArrival(w *Waiter, i int) {
+	w.arrivingAt = nil
 	s.later(func() { s.arrive(w, i) })
 }
 
-// passComers has those go on whose turn did not come before the round ended. A client that took something may have left more, so they look again;
-// when nobody did there was nothing for them. mu is held.
-func (s *Service) passComers(q *queue) {
-	comers := q.comers
-	q.comers = nil
-	for _, w := range comers {
+// releaseArrivals resumes the new clients that no batch included before the round ended. If a client was served,
+// elements may remain, so they retry the key; otherwise they move on to their next. mu must be held.
+func (s *Service) releaseArrivals(q *queue) {
+	arrivals := q.arrivals
+	q.arrivals = nil
+	for _, w := range arrivals {
 		switch {
-		case w.comes != q:
+		case w.arrivingAt != q:
 		case q.took > 0:
-			s.passed(w, w.at)
+			s.continueArrival(w, w.keyIndex)
 		default:
-			s.passed(w, w.at+1)
+			s.continueArrival(w, w.keyIndex+1)
 		}
 	}
 }
 
-// stay has a client wait whose first attempts were in vain.
-func (s *Service) stay(w *Waiter) {
+// block blocks a client whose first attempts found nothing.
+func (s *Service) block(w *Waiter) {
 	w.Client.Waiting()
 	s.mu.Lock()
-	var news []Key
+	var changed []Key
 	if !w.leaving {
-		for _, p := range w.places {
-			if q := p.queue; !q.watched || q.told() {
+		for _, p := range w.entries {
+			if q := p.queue; !q.watched || q.reportsChanges() {
 				q.watched = true
-				news = append(news, q.key)
+				changed = append(changed, q.key)
 			}
 		}
 	}
 	s.free(w)
 	s.unlock()
-	s.announce(news)
+	s.announce(changed)
 }
 
-// Leave has a client leave without a reply. It may be too late for that, and Done tells.
+// Leave unblocks a client without a reply. It may have been served already; Done reports which.
 func (s *Service) Leave(w *Waiter) {
 	s.mu.Lock()
 	switch {
@@ -206,42 +213,43 @@ func (s *Service) Leave(w *Waiter) {
 	s.unlock()
 }
 
-// left has coordinators told that a client has left without a reply, or those behind it would be offered what others came first for. mu is held.
-func (s *Service) left(w *Waiter) {
+// notifyLeft notifies coordinators that a client has left without a reply. Otherwise the clients after it would inherit
+// its priority over those of other nodes. mu must be held.
+func (s *Service) notifyLeft(w *Waiter) {
 	var notices []notice
-	for _, p := range w.places {
-		if p.queue.watched && p.queue.told() {
+	for _, p := range w.entries {
+		if p.queue.watched && p.queue.reportsChanges() {
 			notices = append(notices, notice{p.queue.key, s.stateOf(p.queue)})
 		}
 	}
-	s.later(func() { s.tell(notices) })
+	s.later(func() { s.sendNotices(notices) })
 }
 
-// end takes a client out of all queues. mu is held.
+// end removes a client from all queues. mu must be held.
 func (s *Service) end(w *Waiter, left bool) {
-	w.ended, w.busy, w.comes = true, false, nil
-	for _, p := range w.places {
+	w.ended, w.busy, w.arrivingAt = true, false, nil
+	for _, p := range w.entries {
 		p.queue.remove(p.element)
 		s.drop(p.queue)
 	}
 	s.later(func() { w.Client.Done(left) })
 	if left {
-		s.left(w)
+		s.notifyLeft(w)
 	}
-	s.goOn(w)
+	s.resumeQueues(w)
 }
 
-// drop forgets a queue that is empty and has no turn under way. mu is held.
+// drop deletes a queue that is empty and has no batch running. mu must be held.
 func (s *Service) drop(q *queue) {
-	if q.waiters.Len() == 0 && !q.turning && s.queues[q.key] == q {
+	if q.waiters.Len() == 0 && !q.running && s.queues[q.key] == q {
 		delete(s.queues, q.key)
 	}
 }
 
-// free follows an attempt that got nothing. mu is held.
+// free releases a waiter after an attempt that got nothing. mu must be held.
 func (s *Service) free(w *Waiter) {
-	if w.comes != nil {
-		s.passed(w, w.at+1)
+	if w.arrivingAt != nil {
+		s.continueArrival(w, w.keyIndex+1)
 		return
 	}
 	w.busy = false
@@ -249,25 +257,25 @@ func (s *Service) free(w *Waiter) {
 		s.end(w, true)
 		return
 	}
-	s.goOn(w)
+	s.resumeQueues(w)
 }
 
-// goOn resumes the turns that waited for a waiter. mu is held.
-func (s *Service) goOn(w *Waiter) {
+// resumeQueues resumes the queues that were waiting for w to be free. mu must be held.
+func (s *Service) resumeQueues(w *Waiter) {
 	parked, retry := w.parked, w.retry
 	w.parked, w.retry = nil, nil
 	for _, q := range parked {
-		q.turning = false
-		s.turn(q)
+		q.running = false
+		s.advance(q)
 	}
 	if !w.ended && len(retry) > 0 {
 		w.busy = true
-		a := &Attempt{Waiter: w, Key: w.keyOf(retry[0])} // one attempt is for all keys
+		a := &Attempt{Waiter: w, Key: w.keyOf(retry[0])} // one attempt covers all keys
 		s.later(func() { w.Client.Try([]*Attempt{a}, func() { s.retried(a) }) })
 	}
 }
 
-// retried takes the outcome of an attempt that was put off because the waiter was busy.
+// retried handles the outcome of an attempt that was postponed because the waiter was busy.
 func (s *Service) retried(a *Attempt) {
 	s.mu.Lock()
 	if a.Outcome == Settled {

@@ -13,7 +13,7 @@ import (
 )
 
 // waiting are clients that wait for a, one after the other, each at a node.
-func waiting(w *world, nodes ...int) (clients []*worldClient) {
+func waiting(w *harness, nodes ...int) (clients []*testClient) {
 	for _, i := range nodes {
 		clients = append(clients, w.come(w.nodes[i], 1, "a"))
 		w.settle()
@@ -23,8 +23,8 @@ func waiting(w *world, nodes ...int) (clients []*worldClient) {
 }
 
 // The client that has waited longest goes first, at whatever node.
-func TestNodesTakeTurns(t *testing.T) {
-	w := newWorld(t, 3)
+func TestOldestClientFirst(t *testing.T) {
+	w := newHarness(t, 3)
 	clients := waiting(w, 2, 1, 2, 0, 1)
 	for i := range clients {
 		w.push("a", 1)
@@ -37,27 +37,28 @@ func TestNodesTakeTurns(t *testing.T) {
 	}
 }
 
-// Whatever a push brings goes to the client that has waited longest, as much as it wants, and then to the next, as if all waited at one node.
-func TestOneLineOfAllNodes(t *testing.T) {
+// Pushed elements go to the oldest client, as many as it wants, and then to the next, as if all waited on one node.
+func TestOneQueueAcrossNodes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, 3)
+		w := newHarness(t, 3)
 		w.t = t
-		var line []*worldClient // the waiting clients, as one node would have them
+		var waiters []*testClient // the waiting clients, as one node would have them
 		for range rapid.IntRange(1, 20).Draw(t, "steps") {
 			w.now = w.now.Add(5 * time.Millisecond)
 			switch step := rapid.IntRange(0, 5).Draw(t, "step"); {
-			case step == 0 && len(line) > 0:
-				i := rapid.IntRange(0, len(line)-1).Draw(t, "leaves")
-				line[i].node.Leave(&line[i].Waiter)
-				line = slices.Delete(line, i, i+1)
-			case step < 4 && len(line) < maxLine:
-				line = append(line, w.come(rapid.SampledFrom(w.nodes).Draw(t, "node"), rapid.IntRange(1, 4).Draw(t, "wants"), "a"))
-			case len(line) > 0:
+			case step == 0 && len(waiters) > 0:
+				i := rapid.IntRange(0, len(waiters)-1).Draw(t, "leaves")
+				waiters[i].node.Leave(&waiters[i].Waiter)
+				waiters = slices.Delete(waiters, i, i+1)
+			case step < 4 && len(waiters) < maxGroups:
+				waiters = append(waiters,
+					w.come(rapid.SampledFrom(w.nodes).Draw(t, "node"), rapid.IntRange(1, 4).Draw(t, "wants"), "a"))
+			case len(waiters) > 0:
 				elements := rapid.IntRange(1, 6).Draw(t, "elements")
 				w.push("a", elements)
 				w.settle()
-				for ; elements > 0 && len(line) > 0; line = line[1:] {
-					c, want := line[0], min(elements, line[0].Wants)
+				for ; elements > 0 && len(waiters) > 0; waiters = waiters[1:] {
+					c, want := waiters[0], min(elements, waiters[0].Wants)
 					if len(c.got) != want {
 						t.Fatalf("%s has got %d, not %d elements", c.name, c.got, want)
 					}
@@ -66,7 +67,7 @@ func TestOneLineOfAllNodes(t *testing.T) {
 				w.lists["a"] = nil
 			}
 			w.settle()
-			for _, c := range line {
+			for _, c := range waiters {
 				if len(c.got) > 0 {
 					t.Fatalf("%s has got %d ahead of others", c.name, c.got)
 				}
@@ -75,10 +76,11 @@ func TestOneLineOfAllNodes(t *testing.T) {
 	})
 }
 
-// Clients that come at once get nothing of a key before those that they named first are empty, in whatever order each of them names the keys.
+// Clients that arrive together take nothing from a key until their earlier keys are empty, in whatever order each lists
+// the keys.
 func TestFirstKeyFirst(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, 2)
+		w := newHarness(t, 2)
 		w.t, w.ordered = t, true
 		for _, name := range worldKeys {
 			w.push(name, rapid.IntRange(0, 6).Draw(t, "elements"))
@@ -101,10 +103,10 @@ func TestFirstKeyFirst(t *testing.T) {
 	})
 }
 
-// A long queue is told of in short, and yet what is pushed for all comes to all in one round.
+// A long queue is reported in summary, yet a push for all its clients serves them in one round.
 func TestLongQueue(t *testing.T) {
-	w := newWorld(t, 2)
-	var nodes [3 * maxLine]int
+	w := newHarness(t, 2)
+	var nodes [3 * maxGroups]int
 	clients := waiting(w, append(nodes[:], 1)...)
 	w.nodes[0].renew()
 	w.push("a", len(clients))
@@ -121,19 +123,19 @@ func TestLongQueue(t *testing.T) {
 			t.Errorf("%s waits", c.name)
 		}
 	}
-	if rounds > 3 { // an offer, attempts, and an answer
+	if rounds > 3 { // an offer, attempts, and a response
 		t.Errorf("%d rounds", rounds)
 	}
 }
 
-// A client that is offered something and gone, with their node, holds the next up just until that is known.
+// A client whose node dies during an offer delays the next only until that is known.
 func TestNodeDiesWithAnOffer(t *testing.T) {
-	w := newWorld(t, 3)
+	w := newHarness(t, 3)
 	clients := waiting(w, 2, 1, 2)
 	w.push("a", 1)
 	w.open = nil // nothing of it gets there
-	o := offer{w.nodes[0].desk.keys[object.Key{Name: "a"}].find("n2", object.List), 1}
-	w.nodes[0].desk.answered(Key{object.Key{Name: "a"}, object.List}, o, answer{}, transport.ErrTimeout)
+	o := offer{w.nodes[0].dispatcher.keys[object.Key{Name: "a"}].find("n2", object.List), 1}
+	w.nodes[0].dispatcher.offerDone(Key{object.Key{Name: "a"}, object.List}, o, offerResult{}, transport.ErrTimeout)
 	w.settle()
 	w.push("a", 1)
 	w.settle()
@@ -147,9 +149,9 @@ func TestNodeDiesWithAnOffer(t *testing.T) {
 	}
 }
 
-// An attempt in vain, as when a pop of somebody else came first, does not hold up what is pushed next.
-func TestPushAfterVainOffer(t *testing.T) {
-	w := newWorld(t, 2)
+// A failed attempt, as when another client's pop came first, does not delay the next push.
+func TestPushAfterFailedAttempt(t *testing.T) {
+	w := newHarness(t, 2)
 	clients := waiting(w, 1)
 	w.push("a", 1)
 	w.lists["a"] = nil
@@ -161,9 +163,9 @@ func TestPushAfterVainOffer(t *testing.T) {
 	}
 }
 
-// Several elements go to as many clients, without a second look at the clock.
+// Several elements go to as many clients without waiting for a timer.
 func TestManyElements(t *testing.T) {
-	w := newWorld(t, 3)
+	w := newHarness(t, 3)
 	clients := waiting(w, 0, 1, 2, 1, 2, 0, 1)
 	w.push("a", 5)
 	w.settle()
@@ -179,8 +181,8 @@ func TestManyElements(t *testing.T) {
 }
 
 // What a node does not take, since its clients have gone, is offered to the next at once.
-func TestOfferInVain(t *testing.T) {
-	w := newWorld(t, 3)
+func TestDeclinedOffer(t *testing.T) {
+	w := newHarness(t, 3)
 	clients := waiting(w, 1, 2)
 	w.nodes[1].Leave(&clients[0].Waiter)
 	w.push("a", 1)
@@ -190,15 +192,15 @@ func TestOfferInVain(t *testing.T) {
 	}
 }
 
-// An offer that comes while others attempt in vain is not lost on waiting clients.
-func TestOfferDuringTurn(t *testing.T) {
-	w := newWorld(t, 1)
+// An offer that arrives while other attempts are failing still reaches the waiting clients.
+func TestOfferDuringBatch(t *testing.T) {
+	w := newHarness(t, 1)
 	clients := waiting(w, 0, 0)
 	n, key := w.nodes[0], Key{object.Key{Name: "a"}, object.List}
-	n.offered(key, 1, func(answer) {}) // in vain: there is nothing
+	n.offered(key, 1, func(offerResult) {}) // the key is empty
 	attempt := w.open[0]
 	w.open = nil
-	n.offered(key, 1, func(answer) {})
+	n.offered(key, 1, func(offerResult) {})
 	attempt()
 	w.lists["a"] = []int{1}
 	w.settle()
@@ -209,20 +211,23 @@ func TestOfferDuringTurn(t *testing.T) {
 
 // A node that has left is forgotten, and its offers do not hold up others for longer than a lease.
 func TestLease(t *testing.T) {
-	w := newWorld(t, 2)
+	w := newHarness(t, 2)
 	waiting(w, 1)
-	if w.nodes[0].desk.size() != 1 {
+	if w.nodes[0].dispatcher.size() != 1 {
 		t.Fatal("the coordinator was not told")
 	}
 	w.now = w.now.Add(lease + time.Second)
-	if w.nodes[0].desk.sweep(); w.nodes[0].desk.size() != 0 || len(w.nodes[0].watched) != 0 {
+	if w.nodes[0].dispatcher.sweep(); w.nodes[0].dispatcher.size() != 0 || len(w.nodes[0].watched) != 0 {
 		t.Error("a watch outlives its lease")
 	}
 }
 
-// sound reports whether a state can be counted with.
+// sound reports whether a state's numbers are within bounds.
 func sound(s state) bool {
-	return !slices.ContainsFunc(s.line, func(g group) bool { return g.age < 0 || g.clients < 1 || g.each < 1 || g.clients*g.each < 1 })
+	return !slices.ContainsFunc(s.groups, func(g group) bool {
+		return g.age < 0 || g.clients < 1 || g.each < 1 ||
+			g.clients*g.each < 1
+	})
 }
 
 func FuzzDecode(f *testing.F) {
@@ -230,7 +235,7 @@ func FuzzDecode(f *testing.F) {
 	s := state{7, []group{{time.Minute, 1, 5}, {time.Second, 100, 1}}}
 	f.Add(appendNotices(nil, []notice{{k, s}, {k, state{}}}))
 	f.Add(appendOffer(nil, k, 7))
-	f.Add(appendAnswer(nil, answer{3, s}))
+	f.Add(appendOfferResult(nil, offerResult{3, s}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if notices, err := decodeNotices(b); err == nil {
 			again, err := decodeNotices(appendNotices(nil, notices))
@@ -248,8 +253,9 @@ func FuzzDecode(f *testing.F) {
 				t.Errorf("%v, %d becomes %v, %d, %v", k, n, l, m, err)
 			}
 		}
-		if a, err := decodeAnswer(b); err == nil {
-			if c, err := decodeAnswer(appendAnswer(nil, a)); err != nil || !reflect.DeepEqual(c, a) || !sound(a.state) || a.took < 0 {
+		if a, err := decodeOfferResult(b); err == nil {
+			c, err := decodeOfferResult(appendOfferResult(nil, a))
+			if err != nil || !reflect.DeepEqual(c, a) || !sound(a.state) || a.took < 0 {
 				t.Errorf("%v becomes %v, %v", a, c, err)
 			}
 		}

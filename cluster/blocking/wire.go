@@ -13,9 +13,9 @@ import (
 
 // The kinds of requests between services. They are part of the peer protocol.
 const (
-	// KindWatch tells a coordinator of queues. The reply is empty.
+	// KindWatch reports wait queues to a coordinator. The reply is empty.
 	KindWatch uint8 = 8
-	// KindOffer offers elements of a key to a node. The reply, what became of it, comes when that is known.
+	// KindOffer offers elements of a key to a node. The reply is an offerResult, sent once the round has ended.
 	KindOffer uint8 = 9
 )
 
@@ -27,30 +27,32 @@ const (
 	statusRefused
 )
 
-// ErrMalformed says that a peer's message cannot be decoded.
+// ErrMalformed means that a peer's message cannot be decoded.
 var ErrMalformed = errors.New("malformed message about waiting clients")
 
-// notice tells of a queue.
+// notice reports the state of a queue.
 type notice struct {
 	key Key
 	state
 }
 
-// Serve answers a request of another node. It does not wait.
+// Serve handles a request from another node. It does not block.
 func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 	var err error
 	switch r.Kind {
 	case KindWatch:
 		var notices []notice
-		if notices, err = decodeNotices(r.Payload); err == nil {
-			s.desk.watch(from, notices)
+		notices, err = decodeNotices(r.Payload)
+		if err == nil {
+			s.dispatcher.watch(from, notices)
 			r.Respond(statusOK)
 		}
 	case KindOffer:
 		var k Key
 		var n int
-		if k, n, err = decodeOffer(r.Payload); err == nil {
-			s.offered(k, n, func(a answer) { r.Respond(statusOK, appendAnswer(nil, a)) })
+		k, n, err = decodeOffer(r.Payload)
+		if err == nil {
+			s.offered(k, n, func(a offerResult) { r.Respond(statusOK, appendOfferResult(nil, a)) })
 		}
 	default:
 		err = ErrMalformed
@@ -88,11 +90,12 @@ func appendNotices(b []byte, notices []notice) []byte {
 	return b
 }
 
-// A state is its place in their order, and the number of groups; of each, age in milliseconds, clients, and what each wants.
+// A state is its sequence number and its number of groups, then for each group the age in milliseconds, the number of
+// clients, and the elements each wants.
 func appendState(b []byte, s state) []byte {
-	b = binary.AppendUvarint(b, s.at)
-	b = binary.AppendUvarint(b, uint64(len(s.line)))
-	for _, g := range s.line {
+	b = binary.AppendUvarint(b, s.seq)
+	b = binary.AppendUvarint(b, uint64(len(s.groups)))
+	for _, g := range s.groups {
 		b = binary.AppendUvarint(b, uint64(g.age.Milliseconds()))
 		b = binary.AppendUvarint(b, uint64(g.clients))
 		b = binary.AppendUvarint(b, uint64(g.each))
@@ -101,14 +104,14 @@ func appendState(b []byte, s state) []byte {
 }
 
 func readState(r *wire.Reader) (s state) {
-	s.at = r.Uvarint()
-	for groups := r.UvarintMax(maxLine); groups > 0 && !r.Failed(); groups-- {
-		s.line = append(s.line, group{age: readAge(r), clients: readCount(r), each: readCount(r)})
+	s.seq = r.Uvarint()
+	for groups := r.UvarintMax(maxGroups); groups > 0 && !r.Failed(); groups-- {
+		s.groups = append(s.groups, group{age: readAge(r), clients: readCount(r), each: readCount(r)})
 	}
 	return s
 }
 
-// maxAge bounds ages that others tell, so that they can be counted with.
+// maxAge caps the ages that peers report, so that arithmetic on them cannot overflow.
 const maxAge = 100 * 365 * 24 * time.Hour
 
 func readAge(r *wire.Reader) time.Duration {
@@ -137,12 +140,12 @@ func decodeOffer(b []byte) (k Key, n int, err error) {
 	return k, n, r.Err(ErrMalformed)
 }
 
-// An answer is how many have taken something, and the state of the queue.
-func appendAnswer(b []byte, a answer) []byte {
+// An offer result is the number of clients served and the state of the queue.
+func appendOfferResult(b []byte, a offerResult) []byte {
 	return appendState(binary.AppendUvarint(b, uint64(a.took)), a.state)
 }
 
-func decodeAnswer(b []byte) (a answer, err error) {
+func decodeOfferResult(b []byte) (a offerResult, err error) {
 	r := wire.NewReader(b)
 	a.took = int(min(r.Uvarint(), unlimited))
 	a.state = readState(&r)

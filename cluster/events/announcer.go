@@ -6,20 +6,20 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Announcer tells what happens to keys, on the channels of Redis.
+// Announcer publishes keyspace notifications on Redis's channels.
 type Announcer struct {
-	// Classes are those that anybody is to be told of.
+	// Classes returns the enabled classes.
 	Classes func() Class
-	// Shown is the database, as clients know it, whose keys are stored under a number.
+	// Shown maps a stored database number to the one that clients use.
 	Shown func(db uint8) uint8
 	// Publish publishes a message about a key of a slot.
 	Publish func(slot object.Slot, channel, message []byte)
 }
 
-// Wants reports whether events of a class are told.
+// Wants reports whether a class is enabled.
 func (a *Announcer) Wants(class Class) bool { return a.Classes()&class != 0 }
 
-// Happened tells what a command did to keys, as far as anybody wants to be told.
+// Happened publishes those of a command's events whose class is enabled.
 func (a *Announcer) Happened(list []Event) {
 	wanted := a.Classes()
 	for _, e := range list {
@@ -28,15 +28,15 @@ func (a *Announcer) Happened(list []Event) {
 		}
 		db := strconv.AppendInt(nil, int64(a.Shown(e.Key.DB)), 10)
 		if wanted&Keyspace != 0 {
-			a.tell(e.Key.Slot(), "__keyspace@", db, e.Key.Name, e.Name)
+			a.publish(e.Key.Slot(), "__keyspace@", db, e.Key.Name, e.Name)
 		}
 		if wanted&Keyevent != 0 {
-			a.tell(e.Key.Slot(), "__keyevent@", db, e.Name, e.Key.Name)
+			a.publish(e.Key.Slot(), "__keyevent@", db, e.Name, e.Key.Name)
 		}
 	}
 }
 
-// Ended tells of the end of keys that this node has removed by itself.
+// Ended publishes an event for each key that this node has expired or evicted.
 func (a *Announcer) Ended(class Class, name string, keys []object.Key) {
 	if !a.Wants(class) {
 		return
@@ -46,7 +46,7 @@ func (a *Announcer) Ended(class Class, name string, keys []object.Key) {
 	}
 }
 
-func (a *Announcer) tell(slot object.Slot, prefix string, db []byte, about, message string) {
+func (a *Announcer) publish(slot object.Slot, prefix string, db []byte, about, message string) {
 	channel := make([]byte, 0, len(prefix)+len(db)+len("__:")+len(about))
 	channel = append(append(append(append(channel, prefix...), db...), "__:"...), about...)
 	a.Publish(slot, channel, []byte(message))

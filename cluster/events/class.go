@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Class is a set of kinds of events, and of the channels that they are told on.
+// Class is a set of event types, and of the channels that events are published on.
 type Class uint16
 
 // The classes, by the letters of notify-keyspace-events.
@@ -20,15 +20,15 @@ const (
 	Module                        // d
 	Expired                       // x
 	Evicted                       // e
-	New                           // n: a key is made
-	Missed                        // m: a key is asked for that does not exist
+	New                           // n: a key is created
+	Missed                        // m: a read of a missing key
 	Overwritten                   // o: the value of a key is replaced
 	TypeChanged                   // c: by one of another type
 	Keyspace                      // K: on the channel of the key
 	Keyevent                      // E: on the channel of the event
 
 	letters = "g$lshztdxenmocKE"
-	// all is A: what commands do to keys, and their end.
+	// all is the alias A.
 	all = Generic | String | List | Set | Hash | SortedSet | Stream | Module | Expired | Evicted
 )
 
@@ -48,7 +48,7 @@ func Parse(text string) (c Class, err error) {
 	return c, nil
 }
 
-// String is what Parse reads, as Redis writes it.
+// String formats c as Redis does. Parse is its inverse.
 func (c Class) String() string {
 	var b strings.Builder
 	kinds := c
@@ -64,7 +64,7 @@ func (c Class) String() string {
 	return b.String()
 }
 
-// Told are the classes of which events are made: none when they would not be told on any channel.
+// Told returns the classes for which events are generated: c, or none if c selects no channel.
 func (c Class) Told() Class {
 	if c&(Keyspace|Keyevent) == 0 {
 		return 0

@@ -1,6 +1,7 @@
-// Package events has what happens to keys, as notify-keyspace-events tells of it, and brings it into order.
+// Package events defines the keyspace events of notify-keyspace-events, orders them ([Order]) and publishes them
+// ([Announcer]).
 //
-// The coordinator that runs a command makes its events, so that each is made once. They are told when the command has taken effect: a subscriber that is told of a
-// key then reads what it became. Commands on a slot run one after the other, but a command that runs later may be acknowledged earlier; so the events of a slot
-// wait for those of the commands that ran before (Order).
+// The coordinator of a command generates its events, so each is generated once. They are published after the command
+// has taken effect, so a subscriber that then reads the key sees the change. Commands on a slot run in sequence but may
+// be acknowledged out of order, so a command's events wait for those of the earlier commands on its slot.
 package events

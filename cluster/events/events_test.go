@@ -13,7 +13,8 @@ import (
 
 func TestClasses(t *testing.T) {
 	for _, c := range []struct{ text, written string }{
-		{"", ""}, {"KEA", "AKE"}, {"Ex", "xE"}, {"g$lshzxetdKE", "AKE"}, {"Kg$lshzxet", "g$lshzxetK"}, {"KAnm", "AnKm"}, {"xK", "xK"}, {"mn", "nm"},
+		{"", ""}, {"KEA", "AKE"}, {"Ex", "xE"}, {"g$lshzxetdKE", "AKE"}, {"Kg$lshzxet", "g$lshzxetK"}, {"KAnm", "AnKm"},
+		{"xK", "xK"}, {"mn", "nm"},
 	} {
 		got, err := Parse(c.text)
 		if err != nil || got.String() != c.written {
@@ -28,7 +29,8 @@ func TestClasses(t *testing.T) {
 	}
 }
 
-// However commands of a slot end, their events are told in the order in which they ran; those without effect are not.
+// However a slot's commands end, their events are published in the order in which they ran. Those of commands without
+// effect are dropped.
 func TestOrder(t *testing.T) {
 	const slots, commands = 3, 2000
 	var mu sync.Mutex
@@ -54,7 +56,10 @@ func TestOrder(t *testing.T) {
 	var waiting []func()
 	for i := range commands {
 		slot, effective := object.Slot(rng.IntN(slots)), rng.IntN(5) > 0
-		events := []Event{{Name: fmt.Sprint(i, " a"), Key: object.Key{DB: uint8(slot)}}, {Name: fmt.Sprint(i, " b"), Key: object.Key{DB: uint8(slot)}}}
+		events := []Event{
+			{Name: fmt.Sprint(i, " a"), Key: object.Key{DB: uint8(slot)}},
+			{Name: fmt.Sprint(i, " b"), Key: object.Key{DB: uint8(slot)}},
+		}
 		if effective {
 			want[slot] = append(want[slot], events[0].Name, events[1].Name)
 		}

@@ -9,23 +9,23 @@ import (
 // Event is something that happened to a key.
 type Event struct {
 	Class Class
-	// Name is what happened, as "set" or "expired".
+	// Name is the event's name, such as "set" or "expired".
 	Name string
 	Key  object.Key
 }
 
-// Order tells events of a slot in the order in which its commands ran. Its methods may be called from any goroutine.
+// Order publishes each slot's events in the order in which its commands ran. It is safe for concurrent use.
 type Order struct {
-	tell func([]Event)
+	publish func([]Event)
 
-	mu    sync.Mutex // guards what follows. It is not held while events are told.
+	mu    sync.Mutex // guards slots; not held while publishing
 	slots map[object.Slot]*queue
 }
 
-// queue is the events of a slot that were not told yet, in order.
+// queue holds a slot's unpublished events, in order.
 type queue struct {
-	entries []*Entry
-	telling bool // somebody tells the first of them
+	entries    []*Entry
+	publishing bool // a goroutine is publishing from the head
 }
 
 // Entry is the events of one command.
@@ -35,10 +35,12 @@ type Entry struct {
 	settled bool
 }
 
-// NewOrder returns an Order that tells events by a function: those of a slot one call after the other.
-func NewOrder(tell func([]Event)) *Order { return &Order{tell: tell, slots: map[object.Slot]*queue{}} }
+// NewOrder returns an Order that passes events to publish. Calls for one slot do not overlap.
+func NewOrder(publish func([]Event)) *Order {
+	return &Order{publish: publish, slots: map[object.Slot]*queue{}}
+}
 
-// Add takes the events of a command that runs now. They are not copied. Settle follows.
+// Add queues the events of a command that is running. They are not copied. Settle must follow.
 func (o *Order) Add(slot object.Slot, events []Event) *Entry {
 	e := &Entry{slot: slot, events: events}
 	o.mu.Lock()
@@ -52,28 +54,30 @@ func (o *Order) Add(slot object.Slot, events []Event) *Entry {
 	return e
 }
 
-// Settle says whether the command has taken effect. Its events are told, or dropped, when all before them have been.
+// Settle records whether the command took effect. Its events are published, or dropped, after all earlier ones.
 func (o *Order) Settle(e *Entry, effective bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if e.settled = true; !effective {
+	e.settled = true
+	if !effective {
 		e.events = nil
 	}
 	q := o.slots[e.slot]
-	if q.telling {
+	if q.publishing {
 		return
 	}
-	q.telling = true
+	q.publishing = true
 	for len(q.entries) > 0 && q.entries[0].settled {
 		events := q.entries[0].events
 		q.entries = q.entries[1:]
 		if len(events) > 0 {
 			o.mu.Unlock()
-			o.tell(events)
+			o.publish(events)
 			o.mu.Lock()
 		}
 	}
-	if q.telling = false; len(q.entries) == 0 {
+	q.publishing = false
+	if len(q.entries) == 0 {
 		delete(o.slots, e.slot)
 	}
 }

@@ -16,47 +16,57 @@ import (
 const (
 	// changeLogLease is how long a node keeps its log for a cursor that does not poll.
 	changeLogLease = 30 * time.Second
-	// answerBytes is about the size of the longest answer. One record may exceed it.
-	answerBytes = 1 << 20
+	// maxLogResponseBytes is the approximate size limit of a response. A single record may exceed it.
+	maxLogResponseBytes = 1 << 20
 )
 
-// ChangeLogOptions are the parts of a Service.
+// ChangeLogOptions configures a ChangeLog.
 type ChangeLogOptions struct {
 	Self ring.NodeID
 	Log  *changelog.Log
-	// Describe makes the effects of writes. Without it no cursor can be opened.
+	// Describe derives the effects of writes. Without it no cursor can be opened.
 	Describe changelog.Describer
-	// Nodes are the nodes that can be reached, this one included, in a fixed order.
+	// Nodes returns the reachable nodes, including this one, in a fixed order.
 	Nodes func() []ring.NodeID
-	// Ask has another node Serve a request. The error is ErrOldNode if that node has no change log.
-	Ask func(id ring.NodeID, request []byte) (answer []byte, err error)
+	// Request sends a request to another node's Serve. The error is ErrOldNode if that node has no change log.
+	Ask func(id ring.NodeID, request []byte) (respond []byte, err error)
 }
 
-// ChangeLog serves the change log of one node, and opens cursors. Its methods may be called from any goroutine.
+// ChangeLog serves one node's change log, and opens cursors over the logs of all reachable nodes, to feed Redis
+// replicas. It is safe for concurrent use.
+//
+// A [Cursor] polls every node once per round. A node keeps its log enabled while any cursor has polled it recently, and
+// trims what all have read. Each poll also carries the state of the cursor's replica, so every node knows all Redis
+// replicas of the cluster.
+//
+// WAIT uses barriers. A node numbers its barriers and reports the latest in its responses. Once the replica has
+// acknowledged everything that was in any log at that time, the cursor reports the number back.
+//
+// A cursor ends with ErrLost when a node comes or goes, or has dropped records that the cursor had not read.
 type ChangeLog struct {
 	o ChangeLogOptions
 
-	mu       sync.Mutex         // guards the rest
-	readers  map[uint64]*reader // by cursor
-	barrier  uint64             // the latest
-	progress chan struct{}      // closed and replaced when a replica confirms a barrier
+	mu       sync.Mutex            // guards the fields below
+	readers  map[uint64]*logReader // by cursor
+	barrier  uint64                // the latest
+	progress chan struct{}         // closed and replaced when a replica confirms a barrier
 }
 
-// reader is what a node knows of a cursor on its log.
-type reader struct {
+// logReader is a node's state for one cursor on its log.
+type logReader struct {
 	node   ring.NodeID
-	last   request
+	last   logRequest
 	expiry *time.Timer
 }
 
-// NewChangeLog returns a Service whose log is off.
+// NewChangeLog returns a ChangeLog whose log is disabled.
 func NewChangeLog(o ChangeLogOptions) *ChangeLog {
-	return &ChangeLog{o: o, readers: map[uint64]*reader{}, progress: make(chan struct{})}
+	return &ChangeLog{o: o, readers: map[uint64]*logReader{}, progress: make(chan struct{})}
 }
 
-// Serve answers a poll. It does not wait.
+// Serve handles a poll. It does not block.
 func (s *ChangeLog) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
-	var q request
+	var q logRequest
 	if err := json.Unmarshal(payload, &q); err != nil {
 		return nil, fmt.Errorf("poll of the change log: %w", err)
 	}
@@ -82,18 +92,18 @@ func (s *ChangeLog) Serve(from ring.NodeID, payload []byte) ([]byte, error) {
 	r.expiry.Reset(changeLogLease)
 	s.trim()
 	end := s.o.Log.End()
-	records, ok := s.o.Log.Read(q.Position, answerBytes)
+	records, ok := s.o.Log.Read(q.Position, maxLogResponseBytes)
 	if !ok {
 		return nil, nil
 	}
-	return encodeAnswer(q.Position+uint64(len(records)), end, s.barrier, records), nil
+	return encodeLogResponse(q.Position+uint64(len(records)), end, s.barrier, records), nil
 }
 
 // add, remove and trim need mu.
 func (s *ChangeLog) add(from ring.NodeID, cursor uint64) {
 	s.remove(cursor)
 	s.o.Log.Start(s.o.Describe)
-	s.readers[cursor] = &reader{node: from, expiry: time.AfterFunc(changeLogLease, func() {
+	s.readers[cursor] = &logReader{node: from, expiry: time.AfterFunc(changeLogLease, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.remove(cursor)
@@ -118,8 +128,8 @@ func (s *ChangeLog) trim() {
 	s.o.Log.Trim(read)
 }
 
-// connected returns the latest polls for the replicas that are connected to a node that can be reached.
-func (s *ChangeLog) connected() (polls []request, progress <-chan struct{}) {
+// connected returns the latest poll of each replica that is connected to a reachable node.
+func (s *ChangeLog) connected() (polls []logRequest, progress <-chan struct{}) {
 	nodes := s.o.Nodes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,7 +151,7 @@ func (s *ChangeLog) Replicas() (all []Replica) {
 	return all
 }
 
-// Barrier returns the number of a new barrier. It stands behind all writes that any node has acknowledged so far.
+// Barrier returns the number of a new barrier, which follows all writes that any node has acknowledged so far.
 func (s *ChangeLog) Barrier() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +167,7 @@ type Progress struct {
 	Changed <-chan struct{}
 }
 
-// Progress tells how many replicas have passed a barrier of this node.
+// Progress reports how many replicas have passed a barrier of this node.
 func (s *ChangeLog) Progress(barrier uint64) Progress {
 	polls, changed := s.connected()
 	p := Progress{Changed: changed}

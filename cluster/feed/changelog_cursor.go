@@ -11,9 +11,9 @@ import (
 )
 
 var (
-	// ErrLost says that a cursor may have missed changes. It is of no more use.
+	// ErrLost means that a cursor may have missed changes, and cannot be used any more.
 	ErrLost = errors.New("changes may have been missed")
-	// ErrOldNode says that a node runs a release without a change log.
+	// ErrOldNode means that a node runs a release without a change log.
 	ErrOldNode = errors.New("a node of the cluster has not been upgraded yet")
 )
 
@@ -30,7 +30,7 @@ func (s *ChangeLog) Open(replica *Replica) (*Cursor, error) {
 	c := &Cursor{s: s, id: rand.Uint64(), nodes: s.o.Nodes()}
 	c.positions = make([]uint64, len(c.nodes))
 	err := c.each(func(i int) error {
-		a, err := c.ask(i, request{Open: true, Replica: replica})
+		a, err := c.poll(i, logRequest{Open: true, Replica: replica})
 		if err == nil {
 			c.positions[i] = a.next - uint64(len(a.records))
 		}
@@ -43,40 +43,41 @@ func (s *ChangeLog) Open(replica *Replica) (*Cursor, error) {
 	return c, nil
 }
 
-// Close tells the nodes that they need not keep their logs for the cursor.
+// Close notifies the nodes that they need not keep their logs for the cursor.
 func (c *Cursor) Close() {
-	_ = c.each(func(i int) error { // a node that does not hear of it ends the cursor's lease
-		_, err := c.ask(i, request{Close: true})
+	_ = c.each(func(i int) error { // on a node that misses this, the cursor's lease expires
+		_, err := c.poll(i, logRequest{Close: true})
 		return err
 	})
 }
 
-// News is what one node has answered in a round.
+// LogBatch is what one node returned in a round.
 type News struct {
 	Node    ring.NodeID
 	Records []changelog.Record
-	Barrier uint64 // its latest; 0 if it did not answer
+	Barrier uint64 // its latest; 0 if it did not respond
 }
 
 // Poll makes one round. If the error is nil, the cursor has returned every record that was in a log when Poll was
-// called. After an error other than ErrLost it may be called again; the news are valid either way.
+// called. After an error other than ErrLost it may be called again. The batches are valid either way.
 func (c *Cursor) Poll(replica *Replica, confirmed map[ring.NodeID]Confirmed) ([]News, error) {
 	if !slices.Equal(c.nodes, c.s.o.Nodes()) {
 		return nil, ErrLost
 	}
 	all := make([]News, len(c.nodes))
 	err := c.each(func(i int) error {
-		news := &all[i]
-		news.Node = c.nodes[i]
+		batch := &all[i]
+		batch.Node = c.nodes[i]
 		for first, end := true, uint64(0); first || c.positions[i] < end; first = false {
-			a, err := c.ask(i, request{Position: c.positions[i], Replica: replica, Confirmed: confirmed[news.Node]})
+			a, err := c.poll(i,
+				logRequest{Position: c.positions[i], Replica: replica, Confirmed: confirmed[batch.Node]})
 			if err != nil {
 				return err
 			}
 			if first {
 				end = a.end
 			}
-			news.Records, news.Barrier, c.positions[i] = append(news.Records, a.records...), a.barrier, a.next
+			batch.Records, batch.Barrier, c.positions[i] = append(batch.Records, a.records...), a.barrier, a.next
 		}
 		return nil
 	})
@@ -97,15 +98,15 @@ func (c *Cursor) each(do func(i int) error) error {
 	return errors.Join(errs...)
 }
 
-func (c *Cursor) ask(i int, q request) (answer, error) {
+func (c *Cursor) poll(i int, q logRequest) (logResponse, error) {
 	q.Cursor = c.id
-	ask := c.s.o.Ask
+	send := c.s.o.Ask
 	if c.nodes[i] == c.s.o.Self {
-		ask = c.s.Serve
+		send = c.s.Serve
 	}
-	reply, err := ask(c.nodes[i], q.encode())
+	reply, err := send(c.nodes[i], q.encode())
 	if err != nil {
-		return answer{}, err
+		return logResponse{}, err
 	}
-	return decodeAnswer(reply)
+	return decodeLogResponse(reply)
 }

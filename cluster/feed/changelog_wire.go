@@ -25,8 +25,8 @@ type Replica struct {
 // Confirmed are the latest barriers of one node that a replica has passed, and has synced to its append-only file.
 type Confirmed struct{ Acked, Synced uint64 }
 
-// request is a poll. It travels as JSON: it is small, and there is one for each round, whatever the load.
-type request struct {
+// logRequest is a poll. It is encoded as JSON, since it is small and there is one per round, whatever the load.
+type logRequest struct {
 	Cursor uint64
 	// Open begins the cursor at the end of the log, and Close ends it.
 	Open, Close bool
@@ -36,22 +36,22 @@ type request struct {
 	Confirmed
 }
 
-func (r *request) encode() []byte {
+func (r *logRequest) encode() []byte {
 	b, _ := json.Marshal(r) // it has only strings, numbers and booleans
 	return b
 }
 
-// answer is the reply to a poll: three numbers and encoded records. An empty reply says that records were lost.
-type answer struct {
+// logResponse is the reply to a poll: three numbers and encoded records. An empty reply means that records were lost.
+type logResponse struct {
 	next    uint64 // the position after the records
 	end     uint64 // of the log
 	barrier uint64 // the node's latest
 	records []changelog.Record
 }
 
-var errMalformed = errors.New("malformed answer to a poll of a change log")
+var errMalformedLog = errors.New("malformed response to a change log poll")
 
-func encodeAnswer(next, end, barrier uint64, records [][]byte) []byte {
+func encodeLogResponse(next, end, barrier uint64, records [][]byte) []byte {
 	var b []byte
 	for _, n := range []uint64{next, end, barrier} {
 		b = binary.LittleEndian.AppendUint64(b, n)
@@ -62,18 +62,19 @@ func encodeAnswer(next, end, barrier uint64, records [][]byte) []byte {
 	return b
 }
 
-func decodeAnswer(b []byte) (a answer, err error) {
+func decodeLogResponse(b []byte) (a logResponse, err error) {
 	if len(b) == 0 {
 		return a, ErrLost
 	}
 	head := wire.NewReader(b)
 	a.next, a.end, a.barrier = head.Uint64LE(), head.Uint64LE(), head.Uint64LE()
 	if head.Failed() {
-		return answer{}, errMalformed
+		return logResponse{}, errMalformedLog
 	}
 	for b = head.Rest(); len(b) > 0; {
 		var r changelog.Record
-		if r, b, err = changelog.Decode(b); err != nil {
+		r, b, err = changelog.Decode(b)
+		if err != nil {
 			return a, err
 		}
 		a.records = append(a.records, r)

@@ -13,56 +13,66 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// Change is a key that has changed in a store. Databases are not told apart, as in what Redis tells clients.
+// Change is a key that has changed in a store. As in Redis's invalidations, it does not name the database.
 type Change struct {
 	Name string
-	// Digest is that of what the store knows of the key, 0 when that is not told. Stores that know the same have the same.
+	// Digest is the digest of the store's copy of the key, or 0 if it is not reported. Equal copies have equal digests.
 	Digest uint64
-	// By is whose doing the change is, 0 when nobody asks.
+	// By identifies the client that made the change, or is 0 if that is not tracked.
 	By uint64
 }
 
-// Store is what the service asks of the local store. *engine.Store is one.
+// Store is what a KeyFeed needs from the local store. *engine.Store implements it.
 type Store interface {
-	SetObserver(tell func(changed []engine.Observed, all bool))
+	SetObserver(observer func(changed []engine.Observed, all bool))
 	Observe(on bool)
 }
 
-// KeysOptions are the parts of a service.
+// KeyFeedOptions configures a KeyFeed.
 type KeysOptions struct {
-	// Changed is told of keys that have changed, in any store, while the node follows. It must not wait; the slice is valid until it returns.
+	// Changed is called with the keys that change in any store while this node follows. It must not block, or retain
+	// the slice.
 	Changed func([]Change)
-	// Lost is told that changes may have been missed. It must not wait either.
+	// Lost is called when changes may have been missed. It must not block either.
 	Lost  func()
 	Store Store
-	// Self is this node, and Route tells where it reads a key. With a nil Route duplicates are passed on.
+	// Self is this node, and Route returns where it reads a key. With a nil Route, duplicates are delivered.
 	Self  ring.NodeID
 	Route func(name string) Route
 	// Call sends a request to another node, as transport.Call does.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
-	// Now is for durations. nil: time.Now.
+	// Now is used to measure durations. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Keys is the following of one node, both sides of it. Its methods may be called from any goroutine.
+// KeyFeed reports changed keys, in this node's store and in all others, so that clients' caches can be invalidated. It
+// also serves the other nodes' polls. It is safe for concurrent use.
+//
+// Every store counts, not only that of the node which ran the command, because a client may have read any replica, and
+// a replica may get a change late, from repair or a hint. So every store that applies a change reports it, and
+// keys_dedup.go drops the duplicates.
+//
+// A following node long-polls each reachable node (KindChanges). A store's changes go to its own node at once, and are
+// kept for a while for followers. If a node does not respond, has dropped changes that a follower missed, or has had
+// its store cleared, any cached value may be stale, and Lost is called.
 type Keys struct {
 	o         KeysOptions
 	following atomic.Bool                          // written with mu held
-	heard     atomic.Pointer[map[ring.NodeID]bool] // the nodes whose changes all arrive, replaced as a whole with mu held
+	receiving atomic.Pointer[map[ring.NodeID]bool] // the nodes whose changes all arrive; copy-on-write under mu
 
-	mu       sync.Mutex // guards what follows. It is not held across calls of others.
-	followed bool       // changes are noted for other nodes
-	source   source
+	mu       sync.Mutex // guards the fields below; not held across calls or callbacks
+	followed bool       // changes are recorded for other nodes
+	source   keySource
 	flushing bool // a timer is set to send deferred changes
-	peers    Peers[known]
+	peers    pollSet[keysPeerState]
 
-	dedupMu   sync.Mutex // guards what follows. It is not held while Changed runs.
+	dedupMu   sync.Mutex // guards the fields below; not held while Changed runs
 	dedup     dedup
 	releasing bool // a timer is set to release held reports
 }
 
-// NewKeys returns a service of its parts.
+// NewKeyFeed returns a KeyFeed that observes o.Store.
 func NewKeys(o KeysOptions) *Keys {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -70,33 +80,33 @@ func NewKeys(o KeysOptions) *Keys {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Keys{o: o, source: newSource()}
-	s.heard.Store(&map[ring.NodeID]bool{})
-	o.Store.SetObserver(s.note)
+	s := &Keys{o: o, source: newKeySource()}
+	s.receiving.Store(&map[ring.NodeID]bool{})
+	o.Store.SetObserver(s.observe)
 	return s
 }
 
-// note takes changes of this node's store.
-func (s *Keys) note(changed []engine.Observed, all bool) {
+// observe receives the changes to this node's store.
+func (s *Keys) observe(changed []engine.Observed, all bool) {
 	changes := make([]Change, len(changed))
 	for i, c := range changed {
 		changes[i] = Change{Name: c.Key.Name, Digest: uint64(c.Digest), By: c.By}
 	}
-	s.tell(changes, all)
+	s.publish(changes, all)
 }
 
-// Forget has all clients forget everything, those of the nodes that follow this one, too.
-func (s *Keys) Forget() { s.tell(nil, true) }
+// InvalidateAll invalidates every client's cache, on this node and on its followers.
+func (s *Keys) Forget() { s.publish(nil, true) }
 
-// ForgetHere has the clients of this node do so.
+// InvalidateLocal invalidates the caches of this node's clients.
 func (s *Keys) ForgetHere() {
 	if s.following.Load() {
 		s.o.Lost()
 	}
 }
 
-// tell tells of changes here; all says that everything has changed.
-func (s *Keys) tell(changes []Change, all bool) {
+// publish reports local changes to this node and its followers. all means that everything has changed.
+func (s *Keys) publish(changes []Change, all bool) {
 	if s.following.Load() {
 		if all {
 			s.o.Lost()
@@ -106,21 +116,21 @@ func (s *Keys) tell(changes []Change, all bool) {
 	}
 	urgent := slices.ContainsFunc(changes, s.isUrgent)
 	s.mu.Lock()
-	var answers []func()
+	var responses []func()
 	switch {
 	case !s.followed:
 	case all:
-		answers = s.source.empty()
+		responses = s.source.reset()
 	default:
-		answers = s.source.note(changes, urgent)
+		responses = s.source.record(changes, urgent)
 		s.scheduleFlush()
 	}
 	s.mu.Unlock()
-	call(answers)
+	runAll(responses)
 }
 
-// isUrgent reports whether followers are to get a change of this store at once. They drop or hold back what a replica
-// reports, and answering for that would leave no question waiting here when this node has a change as coordinator.
+// isUrgent reports whether followers should get a change to this store at once. They drop or hold back a replica's
+// report, and responding for one would leave no poll pending here when this node has a change as coordinator.
 func (s *Keys) isUrgent(c Change) bool {
 	if s.o.Route == nil || c.Digest == 0 {
 		return true
@@ -136,18 +146,18 @@ func (s *Keys) scheduleFlush() {
 	}
 	s.flushing = true
 	time.AfterFunc(deferInterval, func() {
-		var answers []func()
+		var responses []func()
 		s.mu.Lock()
 		s.flushing = false
 		if s.source.deferred > 0 {
-			answers = s.source.due()
+			responses = s.source.flush()
 		}
 		s.mu.Unlock()
-		call(answers)
+		runAll(responses)
 	})
 }
 
-// Serve answers a request of another node. It does not wait.
+// Serve handles a request from another node. It does not block.
 func (s *Keys) Serve(from ring.NodeID, r *transport.Request) {
 	if err := s.serve(r.Payload, func(payload []byte) { r.Respond(statusOK, payload) }); err != nil {
 		s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind, "error", err)
@@ -158,47 +168,48 @@ func (s *Keys) Serve(from ring.NodeID, r *transport.Request) {
 // serve calls reply once, perhaps later, or returns an error.
 func (s *Keys) serve(payload []byte, reply func([]byte)) error {
 	r := wire.NewReader(payload)
-	knows := readPosition(&r)
+	pos := readPosition(&r)
 	if !r.Done() {
 		return ErrMalformed
 	}
 	now := s.o.Now()
 	s.mu.Lock()
-	s.source.until = now.Add(lease)
+	s.source.until = now.Add(keysLease)
 	if !s.followed {
 		s.followed = true
-		s.o.Store.Observe(true) // before the follower is told where it begins
-		s.wake(patience)
+		s.o.Store.Observe(true) // before the follower is given its start position
+		s.scheduleExpiry(keysPoll)
 	}
-	answers := s.source.ask(knows, now, reply)
+	responses := s.source.poll(pos, now, reply)
 	s.mu.Unlock()
-	call(answers)
+	runAll(responses)
 	return nil
 }
 
-// wake has questions answered that have waited long enough, and ends the noting when nobody has asked for long. mu is held.
-func (s *Keys) wake(after time.Duration) {
+// scheduleExpiry sets a timer that responds to expired polls, and stops recording once the lease has expired. mu must
+// be held.
+func (s *Keys) scheduleExpiry(after time.Duration) {
 	time.AfterFunc(after, func() {
 		now := s.o.Now()
 		s.mu.Lock()
-		answers := s.source.late(now)
+		responses := s.source.expired(now)
 		if now.Before(s.source.until) {
-			next := patience
+			next := keysPoll
 			if w := s.source.waiting; len(w) > 0 {
-				next = max(0, patience-now.Sub(w[0].asked))
+				next = max(0, keysPoll-now.Sub(w[0].polledAt))
 			}
-			s.wake(next)
+			s.scheduleExpiry(next)
 		} else {
-			s.followed, s.source = false, newSource()
+			s.followed, s.source = false, newKeySource()
 			s.o.Store.Observe(s.following.Load())
 		}
 		s.mu.Unlock()
-		call(answers)
+		runAll(responses)
 	})
 }
 
-func call(answers []func()) {
-	for _, answer := range answers {
-		answer()
+func runAll(responses []func()) {
+	for _, respond := range responses {
+		respond()
 	}
 }

@@ -11,55 +11,61 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// KindCommands asks a node for the commands that it has run. It is part of the peer protocol.
+// KindCommands polls a node for the commands that it has run. It is part of the peer protocol.
 const KindCommands uint8 = 84
 
-// MonitorHandles reports whether requests of a kind are for Serve.
+// MonitorHandles reports whether requests of a kind are for Monitor.Serve.
 func MonitorHandles(kind uint8) bool { return kind == KindCommands }
 
 const (
-	// monitorPoll is how long a follower waits for an answer when no commands are run.
+	// monitorPoll is how long a poll is held when no commands run.
 	monitorPoll = 500 * time.Millisecond
-	// monitorLease is for how long commands are kept for a follower after its latest question.
+	// monitorLease is how long commands are kept for a follower after its latest poll.
 	monitorLease = 4 * monitorPoll
-	// mostKept bounds the bytes of lines that are kept for a follower. It misses what comes beyond them.
-	mostKept = 16 << 20
-	// maxMonitorBytes is about how long an answer is at most.
+	// maxMonitorBacklog bounds the bytes kept for a follower. It misses further lines.
+	maxMonitorBacklog = 16 << 20
+	// maxMonitorBytes is the approximate size limit of a response.
 	maxMonitorBytes = 1 << 20
 )
 
-// MonitorOptions are the parts of a service.
+// MonitorOptions configures a Monitor.
 type MonitorOptions struct {
-	// Show gives lines to the clients of this node. here says that they are of its own commands. It must not wait, and nobody may change the lines.
+	// Show delivers lines to this node's clients. here means that the commands ran on this node. It must not block, and
+	// the lines must not be modified.
 	Show func(lines []byte, here bool)
 	// Call sends a request to another node, as transport.Call does.
 	Call func(id ring.NodeID, kind uint8, payload []byte, timeout time.Duration, done func(transport.Reply))
-	// Now is for durations. nil: time.Now.
+	// Now is used to measure durations. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Monitor is the telling of one node, both sides of it. Its methods may be called from any goroutine.
+// Monitor reports the commands of all nodes to this node's MONITOR clients, and serves the other nodes' polls. It is
+// safe for concurrent use.
+//
+// A node with such clients long-polls each other node (KindCommands). A command goes to the clients of the node that
+// ran it at once, and is kept briefly for each follower. Lines are delivered at most once, and those of one client in
+// order. Some are lost if a connection breaks or a follower polls too slowly.
 type Monitor struct {
 	o      MonitorOptions
-	wanted atomic.Bool // clients of this node or of others want to know; written with mu held
+	wanted atomic.Bool // a client of any node is monitoring this one; written with mu held
 
-	mu        sync.Mutex // guards what follows. It is not held across calls of others.
-	shows     bool       // clients of this node do
-	followers map[ring.NodeID]*follower
-	peers     Peers[struct{}]
+	mu        sync.Mutex // guards the fields below; not held across calls or callbacks
+	shows     bool       // a client of this node is
+	followers map[ring.NodeID]*monitorFollower
+	peers     pollSet[struct{}]
 }
 
-// follower is another node that asks for commands.
-type follower struct {
-	lines  []byte // that it has not been told of
-	lost   int    // lines that it has missed
-	until  time.Time
-	answer func([]byte) // to the question that waits; nil when there is none
-	asked  time.Time    // when that came
+// monitorFollower is another node that polls for commands.
+type monitorFollower struct {
+	lines    []byte // not yet sent to it
+	lost     int    // lines that it has missed
+	until    time.Time
+	reply    func([]byte) // responds to its pending poll; nil if there is none
+	polledAt time.Time    // when that poll arrived
 }
 
-// NewMonitor returns a service of its parts.
+// NewMonitor returns a Monitor.
 func NewMonitor(o MonitorOptions) *Monitor {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -67,50 +73,50 @@ func NewMonitor(o MonitorOptions) *Monitor {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Monitor{o: o, followers: map[ring.NodeID]*follower{}}
+	return &Monitor{o: o, followers: map[ring.NodeID]*monitorFollower{}}
 }
 
-// Wanted reports whether anybody wants to know what is run.
+// Wanted reports whether any client is monitoring this node.
 func (s *Monitor) Wanted() bool { return s.wanted.Load() }
 
-// decide sets wanted. mu is held.
-func (s *Monitor) decide() { s.wanted.Store(s.shows || len(s.followers) > 0) }
+// updateWanted sets wanted. mu must be held.
+func (s *Monitor) updateWanted() { s.wanted.Store(s.shows || len(s.followers) > 0) }
 
-// Tell tells of a command of this node: a whole line, which nobody changes from here on.
+// Publish reports a command of this node as a complete line, which must not be modified afterwards.
 func (s *Monitor) Tell(line []byte) {
 	s.mu.Lock()
 	shows := s.shows
-	var answers []func()
+	var responses []func()
 	for _, f := range s.followers {
-		if len(f.lines)+len(line) > mostKept {
+		if len(f.lines)+len(line) > maxMonitorBacklog {
 			f.lost++
 			continue
 		}
 		f.lines = append(f.lines, line...)
-		if f.answer != nil {
-			answers = append(answers, f.take())
+		if f.reply != nil {
+			responses = append(responses, f.take())
 		}
 	}
 	s.mu.Unlock()
 	if shows {
 		s.o.Show(line, true)
 	}
-	monitorCall(answers)
+	runAll(responses)
 }
 
-// take answers the question that waits with what there is.
-func (f *follower) take() func() {
-	answer, lines := f.answer, f.lines
-	f.answer, f.lines = nil, nil
+// take returns a function that responds to the pending poll with the buffered lines.
+func (f *monitorFollower) take() func() {
+	respond, lines := f.reply, f.lines
+	f.reply, f.lines = nil, nil
 	if len(lines) > maxMonitorBytes {
-		end := bytes.LastIndex(lines[:maxMonitorBytes], lineEnd) // no line has another
+		end := bytes.LastIndex(lines[:maxMonitorBytes], lineEnd) // a line contains no other CRLF
 		if end < 0 {
 			end = maxMonitorBytes + bytes.Index(lines[maxMonitorBytes-1:], lineEnd) - 1
 		}
 		end += len(lineEnd)
 		lines, f.lines = lines[:end:end], lines[end:]
 	}
-	return func() { answer(lines) }
+	return func() { respond(lines) }
 }
 
 var lineEnd = []byte("\r\n")
@@ -120,76 +126,72 @@ const (
 	monitorRefused
 )
 
-// A question is one byte: whether it is the first.
+// A poll is one byte, which says whether it is the first.
 const (
-	goesOn byte = iota
-	begins
+	monitorNextPoll byte = iota
+	monitorFirstPoll
 )
 
-// Serve answers a question of another node. It does not wait.
+// Serve handles a poll from another node. It does not block.
 func (s *Monitor) Serve(from ring.NodeID, r *transport.Request) {
-	if len(r.Payload) != 1 || r.Payload[0] > begins {
+	if len(r.Payload) != 1 || r.Payload[0] > monitorFirstPoll {
 		s.o.Logger.Warn("a peer's request was refused", "peer", string(from), "kind", r.Kind)
 		r.Respond(monitorRefused)
 		return
 	}
-	s.serve(from, r.Payload[0] == begins, func(lines []byte) { r.Respond(monitorOK, lines) })
+	s.serve(from, r.Payload[0] == monitorFirstPoll, func(lines []byte) { r.Respond(monitorOK, lines) })
 }
 
-// serve calls answer once, perhaps later. The first question is answered at once: from then on the follower is told.
-func (s *Monitor) serve(from ring.NodeID, first bool, answer func([]byte)) {
+// serve calls respond once, perhaps later. The first poll is answered at once, and starts recording for the follower.
+func (s *Monitor) serve(from ring.NodeID, first bool, respond func([]byte)) {
 	now := s.o.Now()
 	s.mu.Lock()
 	f := s.followers[from]
-	var answers []func()
-	if f != nil && f.answer != nil { // nobody waits for it any more
-		before := f.answer
-		answers = append(answers, func() { before(nil) })
+	var responses []func()
+	if f != nil && f.reply != nil { // the previous poll was abandoned
+		before := f.reply
+		responses = append(responses, func() { before(nil) })
 	}
 	if first || f == nil {
 		if len(s.followers) == 0 {
-			s.wake()
+			s.scheduleExpiry()
 		}
-		f = &follower{}
+		f = &monitorFollower{}
 		s.followers[from] = f
-		s.decide()
+		s.updateWanted()
 	}
 	lost := f.lost
-	f.until, f.answer, f.asked, f.lost = now.Add(monitorLease), answer, now, 0
+	f.until, f.reply, f.polledAt, f.lost = now.Add(monitorLease), respond, now, 0
 	if first || len(f.lines) > 0 {
-		answers = append(answers, f.take())
+		responses = append(responses, f.take())
 	}
 	s.mu.Unlock()
 	if lost > 0 {
 		s.o.Logger.Warn("a node that monitors was too slow for some commands", "peer", string(from), "commands", lost)
 	}
-	monitorCall(answers)
+	runAll(responses)
 }
 
-// wake answers questions that have waited long enough, and forgets followers that ask no more, while there are some.
-func (s *Monitor) wake() {
+// scheduleExpiry sets a timer that responds to expired polls and drops followers whose lease has expired. It repeats
+// while there are followers.
+func (s *Monitor) scheduleExpiry() {
 	time.AfterFunc(monitorPoll/4, func() {
 		now := s.o.Now()
-		var answers []func()
+		var responses []func()
 		s.mu.Lock()
 		for id, f := range s.followers {
-			if f.answer != nil && now.Sub(f.asked) >= monitorPoll {
-				answers = append(answers, f.take())
+			if f.reply != nil && now.Sub(f.polledAt) >= monitorPoll {
+				responses = append(responses, f.take())
 			}
 			if !now.Before(f.until) {
 				delete(s.followers, id)
 			}
 		}
-		if s.decide(); len(s.followers) > 0 {
-			s.wake()
+		s.updateWanted()
+		if len(s.followers) > 0 {
+			s.scheduleExpiry()
 		}
 		s.mu.Unlock()
-		monitorCall(answers)
+		runAll(responses)
 	})
-}
-
-func monitorCall(all []func()) {
-	for _, f := range all {
-		f()
-	}
 }

@@ -9,77 +9,78 @@ import (
 )
 
 const (
-	// monitorSilence is how long an answer may take beyond patience.
-	monitorSilence = time.Second
-	// monitorRetry is the time until a node that did not answer is asked anew.
+	// monitorPollGrace is how long a response may take beyond monitorPoll.
+	monitorPollGrace = time.Second
+	// monitorRetry is the delay before an unresponsive node is polled again.
 	monitorRetry = 100 * time.Millisecond
 )
 
-// monitorPeer is another node that can be reached. There is nothing to know of it.
-type monitorPeer = Peer[struct{}]
+// monitorPeer is a reachable node. The monitor keeps no state for it.
+type monitorPeer = polledPeer[struct{}]
 
-// begin has a node asked. mu is held.
-func (s *Monitor) begin(p *monitorPeer, turn uint64) { go s.ask(p, turn) }
+// begin starts polling a node. mu must be held.
+func (s *Monitor) begin(p *monitorPeer, generation uint64) { go s.poll(p, generation) }
 
-// Follow says whether clients of this node want to know what is run: here, and at all nodes.
+// Follow sets whether this node's clients monitor this node, and all nodes.
 func (s *Monitor) Follow(here, everywhere bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shows = here || everywhere
-	s.decide()
-	s.peers.Ask(everywhere, s.begin)
+	s.updateWanted()
+	s.peers.SetActive(everywhere, s.begin)
 }
 
-// Settled reports whether all nodes that can be reached tell of what they run. Otherwise done, if not nil, is called once, later, when they do.
+// Ready reports whether every reachable node has been polled. If not, done, unless nil, is called once when they have.
 func (s *Monitor) Settled(done func()) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.peers.Settled(done)
 }
 
-// Up says that a node can be reached that understands this package's requests.
+// Up reports that a node which understands KindCommands is reachable.
 func (s *Monitor) Up(id ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peers.Up(id, struct{}{}, s.begin)
 }
 
-// Down says that a node cannot be reached any more.
+// Down reports that a node is no longer reachable.
 func (s *Monitor) Down(id ring.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.peers.Down(id)
 }
 
-// ask asks a node for its commands. One question is under way at a time, so lines stay in order.
-func (s *Monitor) ask(p *monitorPeer, turn uint64) {
+// poll polls a node for its commands. One poll is in flight at a time, so lines stay in order.
+func (s *Monitor) poll(p *monitorPeer, generation uint64) {
 	s.mu.Lock()
-	current, question := s.peers.Current(p, turn), goesOn
-	if !p.Asked() {
-		question = begins
+	current, flag := s.peers.Current(p, generation), monitorNextPoll
+	if !p.Polled() {
+		flag = monitorFirstPoll
 	}
 	s.mu.Unlock()
 	if current {
-		s.o.Call(p.ID, KindCommands, []byte{question}, monitorPoll+monitorSilence, func(r transport.Reply) { s.learn(p, turn, r) })
+		s.o.Call(p.ID, KindCommands, []byte{flag}, monitorPoll+monitorPollGrace,
+			func(r transport.Reply) { s.handleReply(p, generation, r) })
 	}
 }
 
-// learn takes an answer, and has the next question asked.
-func (s *Monitor) learn(p *monitorPeer, turn uint64, r transport.Reply) {
+// handleReply handles a response and schedules the next poll.
+func (s *Monitor) handleReply(p *monitorPeer, generation uint64, r transport.Reply) {
 	s.mu.Lock()
-	current := s.peers.Current(p, turn)
+	current := s.peers.Current(p, generation)
 	if current {
-		s.peers.Answered(p)
+		s.peers.MarkPolled(p)
 	}
 	s.mu.Unlock()
 	switch {
 	case !current:
 		return
 	case r.Err != nil || r.Status != monitorOK:
-		time.AfterFunc(monitorRetry, func() { s.ask(p, turn) })
+		time.AfterFunc(monitorRetry, func() { s.poll(p, generation) })
 		return
 	case len(r.Payload) > 0:
-		s.o.Show(bytes.Clone(r.Payload), false) // clients may keep it for long
+		s.o.Show(bytes.Clone(r.Payload), false) // clients may retain it
 	}
-	s.ask(p, turn)
+	s.poll(p, generation)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// monitorWorld is some services with connections that take their time, and break.
-type monitorWorld struct {
+// monitorHarness is a set of monitors whose connections have latency and can break.
+type monitorHarness struct {
 	mu    sync.Mutex // guards what follows
 	rng   *rand.Rand
 	nodes []*Monitor
@@ -27,8 +27,8 @@ type monitorWorld struct {
 
 func monitorID(i int) ring.NodeID { return ring.NodeID(fmt.Sprint(i)) }
 
-func newMonitorWorld(t *testing.T, seed uint64, nodes int) *monitorWorld {
-	w := &monitorWorld{rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, fault: t.Errorf}
+func newMonitorHarness(t *testing.T, seed uint64, nodes int) *monitorHarness {
+	w := &monitorHarness{rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, fault: t.Errorf}
 	for i := range nodes {
 		w.seen = append(w.seen, make([]int, nodes))
 		w.nodes = append(w.nodes, NewMonitor(MonitorOptions{
@@ -48,7 +48,7 @@ func newMonitorWorld(t *testing.T, seed uint64, nodes int) *monitorWorld {
 	return w
 }
 
-func (w *monitorWorld) show(at int, lines string, here bool) {
+func (w *monitorHarness) show(at int, lines string, here bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for line := range strings.Lines(lines) {
@@ -66,9 +66,10 @@ func (w *monitorWorld) show(at int, lines string, here bool) {
 	}
 }
 
-func (w *monitorWorld) call(from, to int, payload []byte, timeout time.Duration, done func(transport.Reply)) {
+func (w *monitorHarness) call(from, to int, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 	w.mu.Lock()
-	cuts, there, back := w.cuts, time.Duration(w.rng.IntN(2000))*time.Microsecond, time.Duration(w.rng.IntN(2000))*time.Microsecond
+	cuts, there, back := w.cuts, time.Duration(w.rng.IntN(2000))*time.Microsecond,
+		time.Duration(w.rng.IntN(2000))*time.Microsecond
 	w.mu.Unlock()
 	var once sync.Once
 	finish := func(r transport.Reply) { once.Do(func() { done(r) }) }
@@ -82,7 +83,7 @@ func (w *monitorWorld) call(from, to int, payload []byte, timeout time.Duration,
 		if !whole() {
 			return
 		}
-		w.nodes[to].serve(monitorID(from), payload[0] == begins, func(lines []byte) {
+		w.nodes[to].serve(monitorID(from), payload[0] == monitorFirstPoll, func(lines []byte) {
 			time.AfterFunc(back, func() {
 				if whole() {
 					finish(transport.Reply{Payload: lines})
@@ -93,7 +94,7 @@ func (w *monitorWorld) call(from, to int, payload []byte, timeout time.Duration,
 }
 
 // run has a node run its next command.
-func (w *monitorWorld) run(node int, numbers []int) {
+func (w *monitorHarness) run(node int, numbers []int) {
 	numbers[node]++
 	if s := w.nodes[node]; s.Wanted() {
 		s.Tell(fmt.Appendf(nil, "+%d:%d\r\n", node, numbers[node]))
@@ -104,7 +105,7 @@ func (w *monitorWorld) run(node int, numbers []int) {
 func TestCommandsAreShownOnce(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
-			w := newMonitorWorld(t, seed, 3)
+			w := newMonitorHarness(t, seed, 3)
 			breaks := seed%2 == 1
 			rng, numbers := rand.New(rand.NewPCG(seed, 1)), make([]int, 3)
 			w.nodes[0].Follow(true, true)
@@ -152,34 +153,34 @@ func TestCommandsAreShownOnce(t *testing.T) {
 	}
 }
 
-// A follower that does not ask for long misses commands, and what it is sent is whole.
+// A follower that does not poll for long misses commands, but receives only complete lines.
 func TestLinesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewMonitor(MonitorOptions{})
 		line := append(make([]byte, 700<<10), '\r', '\n')
-		ask := func(first bool) []byte {
-			answer := make(chan []byte, 1)
-			s.serve("a", first, func(lines []byte) { answer <- lines })
+		send := func(first bool) []byte {
+			respond := make(chan []byte, 1)
+			s.serve("a", first, func(lines []byte) { respond <- lines })
 			select {
-			case lines := <-answer:
+			case lines := <-respond:
 				return lines
 			default:
 				return nil // there is nothing yet
 			}
 		}
-		ask(true)
+		send(true)
 		for range 40 {
 			s.Tell(line)
 		}
 		whole := 0
-		for got := ask(false); got != nil; got = ask(false) {
+		for got := send(false); got != nil; got = send(false) {
 			if len(got)%len(line) != 0 || len(got) > 2*maxMonitorBytes {
 				t.Fatalf("%d bytes are sent at once", len(got))
 			}
 			whole += len(got) / len(line)
 		}
-		if whole != mostKept/len(line) {
-			t.Errorf("%d commands are kept, want %d", whole, mostKept/len(line))
+		if whole != maxMonitorBacklog/len(line) {
+			t.Errorf("%d commands are kept, want %d", whole, maxMonitorBacklog/len(line))
 		}
 		time.Sleep(time.Minute)
 	})

@@ -2,7 +2,8 @@ package pubsub
 
 import "github.com/kindredkv/kindred/cluster/subscription"
 
-// Receivers is about how many clients would get a message: those of this node, and one for each other node that has some.
+// Receivers estimates how many clients would receive a message: this node's subscribers, plus one for each other node
+// that may have any.
 func (s *Service) Receivers(m Message) (n int64) {
 	for _, p := range *s.peers.Load() {
 		if p.wants(m.Kind, m.Channel) {

@@ -1,17 +1,19 @@
-// Package pubsub carries published messages to subscribers, whichever node these and the publisher are connected to.
+// Package pubsub delivers published messages to subscribers on any node. Start with [Service.Publish].
 //
-// Every node has a table of what its own clients are subscribed to (package interest), and delivers to them. What else happens:
+// Every node has a table of its own clients' subscriptions (package subscription) and delivers to them. Between nodes:
 //
-//	follow     a node that publishes asks each other node what its clients want (KindFollow), and goes on asking while it publishes. The answer
-//	           comes when something has changed, and soon in any case. From the asking on the answer holds for as long as a lease.
-//	publish    a message goes to those nodes that want it, and to those of which that is not known (KindPublish). Each says how many
-//	           clients it has delivered the message to.
-//	subscribe  a client that is the first of its node to subscribe to something has its reply when all nodes that follow know, or their lease has
-//	           ended. From then on no message is missed that is published anywhere.
+//	follow     A node that publishes long-polls each other node for its subscriptions (KindFollow), for as long
+//	           as it keeps publishing. The response comes when they change, or after a short time. It is valid
+//	           for a lease, counted from the request.
+//	publish    A message is sent to the nodes that subscribe to it, and to those whose subscriptions are unknown
+//	           (KindPublish). Each responds with the number of clients it delivered to.
+//	subscribe  A node's first subscriber to a topic gets its reply once every follower has acknowledged the
+//	           change or lost its lease. From then on it misses no message published on any node.
 //
-// So nodes where nobody publishes are told nothing, a message goes where somebody wants it, and subscribing costs a round trip at most. Followers ask over
-// the connection that carries their messages: a node that can publish to another can hear of it, too.
+// So nodes that do not publish receive no updates, messages go only where they are wanted, and subscribing costs at
+// most a round trip. Followers poll over the connection that carries their messages, so a node that can publish to
+// another also learns of its subscriptions.
 //
-// A message is sent once: one whose connection breaks may be lost, and is never delivered twice. Those of one publisher stay in their order, long ones too:
-// see outbox.go.
+// Delivery is at most once: a message may be lost if its connection breaks. Messages from one publisher keep their
+// order, including long ones (outbox.go).
 package pubsub

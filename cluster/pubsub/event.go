@@ -21,7 +21,7 @@ func (s *Service) PublishEvent(m Message, master ring.NodeID) {
 	}
 }
 
-// EachWanted calls f with the topics of this node that match a channel. f must not wait, nor call the service.
+// EachWanted calls f with each topic of this node that matches a channel. f must not block or call the service.
 func (s *Service) EachWanted(channel []byte, f func(*subscription.Topic)) {
 	s.o.Begin()
 	defer s.o.End()

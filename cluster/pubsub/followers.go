@@ -8,46 +8,46 @@ import (
 )
 
 const (
-	// lease is for how long an answer to a follower holds, from when that has asked. Both ends measure it from the asking on: what a follower believes ends
-	// before this node ceases to reckon with it.
+	// lease is how long a response to a follower is valid. Both ends count from the request, so the follower's view
+	// expires before this node stops waiting for its acknowledgements.
 	lease = 600 * time.Millisecond
-	// renewal is how soon a follower has an answer when there is no news.
+	// renewal is how long a poll is held when there is no update.
 	renewal = lease / 4
-	// keptChanges is how many changes are kept for followers. A follower that lacks more is told of everything.
+	// keptChanges is how many changes are kept for followers. One that has missed more gets a full snapshot.
 	keptChanges = 8192
 )
 
-// followers are the nodes that follow what clients of this node want. They belong to the service's mu, held for writing.
+// followers tracks the nodes that poll this node's subscriptions. It is guarded by Service.mu, held for writing.
 type followers struct {
-	s       *Service
-	run     uint64 // tells this process from others with its node's id
-	all     map[ring.NodeID]*follower
-	last    uint64                // the number of the latest change, from 1 on
-	changes []subscription.Change // the latest; fewer than there were while nobody followed
-	waiting []waiting             // in the order of their changes
-	answers []func()              // to be called when mu is free
-	timer   *time.Timer           // looks at waiting when a lease ends
+	s         *Service
+	epoch     uint64 // distinguishes this process from others with the same node id
+	all       map[ring.NodeID]*follower
+	last      uint64                // the sequence number of the latest change, starting at 1
+	changes   []subscription.Change // the most recent changes; none are kept while there is no follower
+	waiting   []waiting             // in the order of their changes
+	responses []func()              // to run once mu is released
+	timer     *time.Timer           // rechecks waiting when a lease expires
 }
 
-// follower is a node that follows.
+// follower is a node that polls this one.
 type follower struct {
-	knows uint64 // the number of the latest change that it has confirmed
-	until time.Time
-	reply func(payload []byte) // answers the request that it waits with; nil when there is none
-	asked time.Time
+	acked    uint64 // the sequence number of the latest change it has acknowledged
+	until    time.Time
+	reply    func(payload []byte) // responds to its pending poll; nil if there is none
+	polledAt time.Time
 }
 
-// waiting is a client that waits for followers to know of a change.
+// waiting is a client that waits for the followers to acknowledge a change.
 type waiting struct {
 	change uint64
 	done   func()
 }
 
-// note takes a change of what is wanted here.
-func (f *followers) note(c subscription.Change) {
+// record records a change to this node's subscriptions.
+func (f *followers) record(c subscription.Change) {
 	f.last++
 	if len(f.all) == 0 {
-		f.changes = nil // the next follower is told of everything
+		f.changes = nil // the next follower gets a full snapshot
 		return
 	}
 	if len(f.changes) >= 2*keptChanges {
@@ -56,11 +56,12 @@ func (f *followers) note(c subscription.Change) {
 	f.changes = append(f.changes, c)
 }
 
-// follow takes a request of a follower, which knows of changes up to a number of a run. reply is called once, when there is news, or soon.
-func (f *followers) follow(id ring.NodeID, run, knows uint64, reply func([]byte)) {
-	if knows == farewell {
+// follow handles a poll from a follower that has applied an epoch's changes up to acked. reply is called once, when
+// there is an update or after renewal.
+func (f *followers) follow(id ring.NodeID, epoch, acked uint64, reply func([]byte)) {
+	if acked == unfollowSeq {
 		delete(f.all, id)
-		f.answers = append(f.answers, func() { reply(nil) })
+		f.responses = append(f.responses, func() { reply(nil) })
 		return
 	}
 	now := f.s.o.Now()
@@ -69,57 +70,60 @@ func (f *followers) follow(id ring.NodeID, run, knows uint64, reply func([]byte)
 		to = &follower{}
 		f.all[id] = to
 	}
-	if run != f.run {
-		knows = 0
+	if epoch != f.epoch {
+		acked = 0
 	}
-	to.knows, to.until, to.asked, to.reply = knows, now.Add(lease), now, reply
+	to.acked, to.until, to.polledAt, to.reply = acked, now.Add(lease), now, reply
 	time.AfterFunc(renewal, func() { f.renew(to, now) })
 }
 
-// renew answers a request without news, unless it has been answered.
-func (f *followers) renew(to *follower, asked time.Time) {
+// renew responds to a poll that is still pending, without an update.
+func (f *followers) renew(to *follower, polledAt time.Time) {
 	f.s.mu.Lock()
-	if to.reply == nil || !to.asked.Equal(asked) {
+	if to.reply == nil || !to.polledAt.Equal(polledAt) {
 		f.s.mu.Unlock()
 		return
 	}
-	reply, payload := to.reply, f.news(to)
+	reply, payload := to.reply, f.encodeUpdate(to)
 	to.reply = nil
 	f.s.mu.Unlock()
 	reply(payload)
 }
 
-// due are the answers to be given now: to followers that lack something, and to clients that have waited for them to know it.
-func (f *followers) due() (answers []func()) {
-	answers, f.answers = f.answers, nil
+// ready returns the callbacks to run now: responses to followers that are behind, and to clients whose changes have
+// been acknowledged.
+func (f *followers) ready() (responses []func()) {
+	responses, f.responses = f.responses, nil
 	for _, to := range f.all {
-		if to.reply != nil && (to.knows < f.last || to.knows == 0) {
-			reply, payload := to.reply, f.news(to)
+		if to.reply != nil && (to.acked < f.last || to.acked == 0) {
+			reply, payload := to.reply, f.encodeUpdate(to)
 			to.reply = nil
-			answers = append(answers, func() { reply(payload) })
+			responses = append(responses, func() { reply(payload) })
 		}
 	}
 	if len(f.waiting) > 0 {
-		answers = append(answers, f.settle()...)
+		responses = append(responses, f.releaseWaiting()...)
 	}
-	return answers
+	return responses
 }
 
-// news is what a follower lacks: the changes, or everything.
-func (f *followers) news(to *follower) []byte {
+// encodeUpdate encodes the changes that a follower has missed, or a full snapshot.
+func (f *followers) encodeUpdate(to *follower) []byte {
 	kept := uint64(len(f.changes))
-	if to.knows > 0 && to.knows <= f.last && f.last-to.knows <= kept {
-		return appendNews(nil, news{f.run, f.last, false, f.changes[kept-(f.last-to.knows):]})
+	if to.acked > 0 && to.acked <= f.last && f.last-to.acked <= kept {
+		return appendUpdate(nil, update{f.epoch, f.last, false, f.changes[kept-(f.last-to.acked):]})
 	}
 	var all []subscription.Change
 	for _, k := range []subscription.Kind{subscription.Channel, subscription.Pattern, subscription.Shard} {
-		f.s.table.Each(k, func(t *subscription.Topic) { all = append(all, subscription.ChangeOf(t.Kind, t.Name, false)) })
+		f.s.table.Each(k,
+			func(t *subscription.Topic) { all = append(all, subscription.ChangeOf(t.Kind, t.Name, false)) })
 	}
-	return appendNews(nil, news{f.run, f.last, true, all})
+	return appendUpdate(nil, update{f.epoch, f.last, true, all})
 }
 
-// know reports whether all followers know of all changes. Otherwise done, if not nil, is called when they do, or their leases have ended.
-func (f *followers) know(done func()) bool {
+// awaitAcks reports whether all followers have acknowledged all changes. If not, done, unless nil, is called once they
+// have or their leases have expired.
+func (f *followers) awaitAcks(done func()) bool {
 	if lags, _ := f.lags(f.last); !lags {
 		return true
 	}
@@ -129,14 +133,15 @@ func (f *followers) know(done func()) bool {
 	return false
 }
 
-// lags reports whether some follower does not know of a change, and until when that is to be reckoned with. Followers whose lease has ended are forgotten.
+// lags reports whether any follower has not acknowledged a change, and when the first such lease expires. It drops
+// followers whose lease has expired.
 func (f *followers) lags(change uint64) (lags bool, until time.Time) {
 	now := f.s.o.Now()
 	for id, to := range f.all {
 		switch {
 		case !now.Before(to.until):
 			delete(f.all, id)
-		case to.knows < change:
+		case to.acked < change:
 			if !lags || to.until.Before(until) {
 				until = to.until
 			}
@@ -149,8 +154,9 @@ func (f *followers) lags(change uint64) (lags bool, until time.Time) {
 	return lags, until
 }
 
-// settle are the clients that have waited long enough. It has itself called again when the next lease ends that others wait for.
-func (f *followers) settle() (done []func()) {
+// releaseWaiting returns the callbacks of the clients that need not wait any longer. If others remain, it schedules a
+// recheck for the next lease expiry.
+func (f *followers) releaseWaiting() (done []func()) {
 	for len(f.waiting) > 0 {
 		lags, until := f.lags(f.waiting[0].change)
 		if lags {

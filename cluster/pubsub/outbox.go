@@ -8,45 +8,46 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// outbox is the messages on their way to one node.
+// outbox queues the messages for one node.
 //
-// The transport keeps short requests in order, and lets long ones be overtaken. So a request that is not short goes alone: what is published after it waits for
-// its answer. Of short ones a few are under way at a time, and messages that come meanwhile share the next.
+// The transport keeps short requests in order, but lets later ones pass a long one. A long request is therefore sent
+// alone, and later messages wait for its response. A few short requests may be in flight at a time, and messages that
+// arrive meanwhile are batched into the next.
 //
-// Nobody waits long for a node to say how many clients it has delivered to. When a request has had no answer in time nobody waits for those that follow, until
-// there is an answer again.
+// Publishers wait only briefly for a node's receiver count. Once a request has failed or timed out, they do not wait
+// for later ones until the node responds again.
 type outbox struct {
-	mu      sync.Mutex // guards what follows. It is not held across calls.
-	queue   []letter
-	bytes   int  // of queue
-	sending bool // somebody sends what is in queue, so that it goes in order
-	flying  int  // requests without an answer
-	long    bool // there is one, and it is long
-	late    bool // the latest had no answer in time
+	mu           sync.Mutex // guards the fields below; not held across calls
+	queue        []queuedMessage
+	bytes        int  // of queue
+	sending      bool // a goroutine is draining queue; only one does, to keep the order
+	inFlight     int  // requests in flight
+	long         bool // a long request is in flight
+	unresponsive bool // the latest request failed or timed out
 }
 
-// letter is a message in an outbox.
-type letter struct {
+// queuedMessage is a message in an outbox.
+type queuedMessage struct {
 	record []byte
-	of     *publication // nil when nobody waits for the answer
+	pub    *publication // nil if no publisher waits for the response
 }
 
 const (
-	// maxFlying bounds the short requests that are under way.
-	maxFlying = 4
-	// maxQueued bounds the bytes in an outbox. Messages beyond it are lost, as they are when the connection is.
+	// maxInFlight bounds the short requests in flight.
+	maxInFlight = 4
+	// maxQueued bounds the bytes in an outbox. Further messages are dropped, as they would be if the connection broke.
 	maxQueued = 64 << 20
 )
 
-// post sends a message behind those that were posted before.
+// post queues a message and sends what it can.
 func (p *peer) post(m *publication) {
 	b := &p.outbox
-	l := letter{m.record, m}
+	l := queuedMessage{m.record, m}
 	b.mu.Lock()
 	lost := b.bytes > 0 && b.bytes+len(l.record) > maxQueued
-	waits := !b.late && !lost
+	waits := !b.unresponsive && !lost
 	if !waits {
-		l.of = nil
+		l.pub = nil
 	}
 	if !lost {
 		b.queue = append(b.queue, l)
@@ -54,15 +55,15 @@ func (p *peer) post(m *publication) {
 	}
 	b.mu.Unlock()
 	if lost {
-		p.s.o.Logger.Warn("a message was dropped, for too many wait for the node", "peer", string(p.id))
+		p.s.o.Logger.Warn("a message was dropped because the node's queue is full", "peer", string(p.id))
 	}
 	if !waits {
-		m.answered(0)
+		m.addResponse(0)
 	}
 	p.drain()
 }
 
-// drain sends what may be sent.
+// drain sends as many requests as the limits allow.
 func (p *peer) drain() {
 	b := &p.outbox
 	b.mu.Lock()
@@ -71,21 +72,21 @@ func (p *peer) drain() {
 		return
 	}
 	b.sending = true
-	for letters := b.next(); letters != nil; letters = b.next() {
+	for batch := b.next(); batch != nil; batch = b.next() {
 		b.mu.Unlock()
-		parts := make([][]byte, len(letters))
-		for i := range letters {
-			parts[i] = letters[i].record
+		parts := make([][]byte, len(batch))
+		for i := range batch {
+			parts[i] = batch[i].record
 		}
-		p.s.o.Call(p.id, KindPublish, parts, p.s.o.Patience(p.id), func(r transport.Reply) { p.answered(letters, r) })
+		p.s.o.Call(p.id, KindPublish, parts, p.s.o.Patience(p.id), func(r transport.Reply) { p.handleReply(batch, r) })
 		b.mu.Lock()
 	}
 	b.sending = false
 }
 
-// next takes the messages of the next request; nil when there is none, or it has to wait. mu is held.
-func (b *outbox) next() []letter {
-	if len(b.queue) == 0 || b.long && !mutant.OvertakesLong || b.flying >= maxFlying {
+// next dequeues the messages of the next request, or returns nil if there are none or they must wait. mu must be held.
+func (b *outbox) next() []queuedMessage {
+	if len(b.queue) == 0 || (b.long && !mutant.OvertakesLong) || b.inFlight >= maxInFlight {
 		return nil
 	}
 	n, size := 0, 0
@@ -94,22 +95,23 @@ func (b *outbox) next() []letter {
 		n++
 	}
 	if n == 0 {
-		if b.flying > 0 && !mutant.OvertakesLong {
+		if b.inFlight > 0 && !mutant.OvertakesLong {
 			return nil
 		}
 		n, size, b.long = 1, len(b.queue[0].record), true
 	}
-	letters := b.queue[:n:n]
-	if b.queue = b.queue[n:]; len(b.queue) == 0 {
+	batch := b.queue[:n:n]
+	b.queue = b.queue[n:]
+	if len(b.queue) == 0 {
 		b.queue = nil
 	}
 	b.bytes -= size
-	b.flying++
-	return letters
+	b.inFlight++
+	return batch
 }
 
-// answered takes the answer to a request.
-func (p *peer) answered(letters []letter, r transport.Reply) {
+// handleReply handles the response to a KindPublish request.
+func (p *peer) handleReply(batch []queuedMessage, r transport.Reply) {
 	var receivers []int64
 	err := r.Err
 	if err == nil && r.Status == statusOK {
@@ -117,32 +119,33 @@ func (p *peer) answered(letters []letter, r transport.Reply) {
 	}
 	if mutant.PublishesAgain && err != nil {
 		time.AfterFunc(10*time.Second, func() {
-			for _, l := range letters {
+			for _, l := range batch {
 				p.post(&publication{record: l.record})
 			}
 		})
 	}
 	b := &p.outbox
 	b.mu.Lock()
-	b.flying--
+	b.inFlight--
 	b.long = false
-	var waiting []letter
-	if b.late = err != nil; b.late {
+	var waiting []queuedMessage
+	b.unresponsive = err != nil
+	if b.unresponsive {
 		for i := range b.queue {
 			waiting = append(waiting, b.queue[i])
-			b.queue[i].of = nil
+			b.queue[i].pub = nil
 		}
 	}
 	b.mu.Unlock()
-	for i, l := range append(letters, waiting...) {
-		if l.of == nil {
+	for i, l := range append(batch, waiting...) {
+		if l.pub == nil {
 			continue
 		}
 		n := int64(0)
-		if i < min(len(letters), len(receivers)) {
+		if i < min(len(batch), len(receivers)) {
 			n = receivers[i]
 		}
-		l.of.answered(n)
+		l.pub.addResponse(n)
 	}
 	p.drain()
 }

@@ -10,92 +10,95 @@ import (
 )
 
 const (
-	// followFor is for how long a node is followed after something was published here.
+	// followFor is how long a node is followed after the last publish on this one.
 	followFor = 10 * time.Second
-	// followPause is the time between attempts to follow a node that does not answer.
+	// followPause is the time between attempts to follow an unresponsive node.
 	followPause = lease
 )
 
-// peer is another node, from when it can be reached until it cannot.
+// peer is another node, for as long as it is reachable.
 type peer struct {
 	s      *Service
 	id     ring.NodeID
 	outbox outbox
 
-	mu sync.Mutex // guards what follows. It is not held across calls.
-	// run and knows are the state of the node that filter shows. It is to be gone by until a time.
-	run, knows uint64
-	filter     subscription.Filter
-	until      time.Time
-	used       time.Time // when something was last published
-	asking     bool      // a request is on its way
-	next       time.Time // when the next may be sent, after a message that had no answer
+	mu sync.Mutex // guards the fields below; not held across calls
+	// epoch and acked identify the node's state that filter reflects. filter is valid before until.
+	epoch, acked uint64
+	filter       subscription.Filter
+	until        time.Time
+	used         time.Time // when something was last published
+	polling      bool      // a poll is in flight
+	next         time.Time // the earliest time for the next poll after a failed one
 }
 
-// wants reports whether clients of the node may want a message: when what they want is not known, they may.
+// wants reports whether the node may have subscribers for a message, which it may if its subscriptions are unknown. It
+// starts following the node if needed.
 func (p *peer) wants(k subscription.Kind, channel []byte) bool {
 	now := p.s.o.Now()
 	p.mu.Lock()
 	p.used = now
 	wanted := !now.Before(p.until) || p.filter.Wants(k, channel)
-	ask := !p.asking && !now.Before(p.next)
-	p.asking = p.asking || ask
+	startPoll := !p.polling && !now.Before(p.next)
+	p.polling = p.polling || startPoll
 	p.mu.Unlock()
-	if ask {
+	if startPoll {
 		p.follow()
 	}
 	return wanted
 }
 
-// follow asks the node for what has changed. asking has been set.
+// follow polls the node for changes. polling must be set.
 func (p *peer) follow() {
 	p.mu.Lock()
-	request := appendFollow(nil, p.run, p.knows)
+	request := appendFollow(nil, p.epoch, p.acked)
 	p.mu.Unlock()
-	asked := p.s.o.Now()
+	polledAt := p.s.o.Now()
 	p.s.o.Call(p.id, KindFollow, [][]byte{request}, lease, func(r transport.Reply) {
-		switch again, err := p.learn(r, asked); {
+		again, err := p.applyUpdate(r, polledAt)
+		switch {
 		case err != nil:
 		case again:
 			p.follow()
 		default:
-			p.leave()
+			p.unfollow()
 		}
 	})
 }
 
-// leave tells the node that nobody here follows it, so that none of its clients waits for this one to know something.
-func (p *peer) leave() {
-	p.s.o.Call(p.id, KindFollow, [][]byte{appendFollow(nil, 0, farewell)}, lease, func(transport.Reply) {})
+// unfollow notifies the node that this one no longer follows it, so that its subscribers do not wait for
+// acknowledgements.
+func (p *peer) unfollow() {
+	p.s.o.Call(p.id, KindFollow, [][]byte{appendFollow(nil, 0, unfollowSeq)}, lease, func(transport.Reply) {})
 }
 
-// learn takes the answer to follow. It reports whether to ask again.
-func (p *peer) learn(r transport.Reply, asked time.Time) (again bool, err error) {
+// applyUpdate handles the response to a poll. It reports whether to poll again.
+func (p *peer) applyUpdate(r transport.Reply, polledAt time.Time) (again bool, err error) {
 	now := p.s.o.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var n news
+	var n update
 	err = r.Err
 	if err == nil && r.Status != statusOK {
 		err = errRefused
 	}
 	if err == nil {
-		n, err = decodeNews(r.Payload)
+		n, err = decodeUpdate(r.Payload)
 	}
 	if err != nil {
-		// What was answered before holds until its lease ends.
-		p.asking, p.next = false, now.Add(followPause)
+		// The previous response stays valid until its lease expires.
+		p.polling, p.next = false, now.Add(followPause)
 		return false, err
 	}
-	if n.whole {
+	if n.snapshot {
 		p.filter = subscription.Filter{}
 	}
 	for _, c := range n.changes {
 		p.filter.Apply(c)
 	}
-	p.run, p.knows, p.until = n.run, n.last, asked.Add(lease)
+	p.epoch, p.acked, p.until = n.epoch, n.last, polledAt.Add(lease)
 	if now.Sub(p.used) >= followFor {
-		p.asking, p.until = false, time.Time{}
+		p.polling, p.until = false, time.Time{}
 	}
-	return p.asking, nil
+	return p.polling, nil
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Message is something that is published. Kind is that of the channel, interest.Channel or interest.Shard.
+// Message is a published message. Kind is subscription.Channel or subscription.Shard.
 type Message struct {
 	Kind             subscription.Kind
 	Channel, Payload []byte
@@ -22,37 +22,37 @@ type Message struct {
 	Foreign bool
 }
 
-// Options are the parts of a service.
+// Options configures a Service.
 type Options struct {
-	// Deliver gives a message to the subscribers of a topic. It must not wait, nor call the service.
+	// Deliver delivers a message to the subscribers of a topic. It must not block or call the service.
 	Deliver func(to *subscription.Topic, m Message)
-	// Published is told of each message that a client of this node publishes. It must not wait. It may be nil.
+	// Published, if not nil, is called with each message that a client of this node publishes. It must not block.
 	Published func(m Message)
-	// Begin and End enclose deliveries, and are called without a lock. nil: nothing is to be done.
+	// Begin and End, if not nil, are called before and after deliveries, with no lock held.
 	Begin, End func()
 	// Call sends a request to another node, as transport.CallParts does.
 	Call func(id ring.NodeID, kind uint8, payload [][]byte, timeout time.Duration, done func(transport.Reply))
-	// Patience is how long to wait for a node to say how many clients have got a message.
+	// Timeout returns how long to wait for a node's receiver count.
 	Patience func(id ring.NodeID) time.Duration
-	// Self is this node. KnowsForeign reports whether the version of another understands Message.Foreign.
+	// Self is this node. KnowsForeign reports whether another node's version understands Message.Foreign.
 	Self         ring.NodeID
 	KnowsForeign func(id ring.NodeID) bool
-	// Now is for durations. nil: time.Now.
+	// Now is used to measure durations. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger
 }
 
-// Service is the publishing and the subscribing of one node. Its methods may be called from any goroutine.
+// Service implements publishing and subscribing on one node. It is safe for concurrent use.
 type Service struct {
 	o     Options
-	peers atomic.Pointer[[]*peer] // those that can be reached, replaced as a whole
+	peers atomic.Pointer[[]*peer] // the reachable nodes; copy-on-write
 
-	mu        sync.RWMutex // guards the two below. It is held while messages are delivered.
+	mu        sync.RWMutex // guards the fields below; held during delivery
 	table     subscription.Table
 	followers followers
 }
 
-// New returns a service of its parts.
+// New returns a Service.
 func New(o Options) *Service {
 	if o.Begin == nil || o.End == nil {
 		o.Begin, o.End = func() {}, func() {}
@@ -68,14 +68,14 @@ func New(o Options) *Service {
 	}
 	s := &Service{o: o}
 	s.peers.Store(&[]*peer{})
-	s.followers = followers{s: s, run: rand.Uint64() | 1, last: 1, all: map[ring.NodeID]*follower{}}
+	s.followers = followers{s: s, epoch: rand.Uint64() | 1, last: 1, all: map[ring.NodeID]*follower{}}
 	return s
 }
 
-// Up says that a node can be reached that understands this package's requests. Of one node Up and Down alternate.
+// Up reports that a node which understands this service's requests is reachable. For one node, Up and Down alternate.
 func (s *Service) Up(id ring.NodeID) { s.change(id, &peer{s: s, id: id}) }
 
-// Down says that a node cannot be reached any more.
+// Down reports that a node is no longer reachable.
 func (s *Service) Down(id ring.NodeID) { s.change(id, nil) }
 
 func (s *Service) change(id ring.NodeID, to *peer) {
@@ -91,12 +91,12 @@ func (s *Service) change(id ring.NodeID, to *peer) {
 	}
 }
 
-// Subscribe subscribes a client to a topic. It reports false when it was already.
+// Subscribe subscribes a client to a topic. It returns false if the client was already subscribed.
 func (s *Service) Subscribe(c *subscription.Subscriber, k subscription.Kind, name string) bool {
 	s.mu.Lock()
 	added, first := s.table.Subscribe(c, k, name)
 	if first {
-		s.followers.note(subscription.ChangeOf(k, name, false))
+		s.followers.record(subscription.ChangeOf(k, name, false))
 	}
 	s.unlock()
 	return added
@@ -107,38 +107,42 @@ func (s *Service) Unsubscribe(c *subscription.Subscriber, k subscription.Kind, n
 	s.mu.Lock()
 	removed, last := s.table.Unsubscribe(c, k, name)
 	if last {
-		s.followers.note(subscription.ChangeOf(k, name, true))
+		s.followers.record(subscription.ChangeOf(k, name, true))
 	}
 	s.unlock()
 	return removed
 }
 
-// TopicsOf are the topics of a kind that a client is subscribed to. Unlike the client's own methods it may be asked by anybody.
+// TopicsOf returns a client's topics of one kind. Unlike Subscriber's own methods, it is safe from any goroutine.
 func (s *Service) TopicsOf(c *subscription.Subscriber, k subscription.Kind) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return c.Names(k)
 }
 
-// unlock ends a change of the table, and tells followers of it.
+// unlock releases mu after a change to the table, and notifies followers.
 func (s *Service) unlock() {
-	answers := s.followers.due()
+	responses := s.followers.ready()
 	s.mu.Unlock()
-	for _, a := range answers {
+	for _, a := range responses {
 		a()
 	}
 }
 
-// Known reports whether all nodes that publish know what was subscribed to before the call. Otherwise done, if not nil, is called once, later, when they do.
+// Propagated reports whether all publishing nodes know of the subscriptions made before the call. If not, done, unless
+// nil, is called once when they do.
 func (s *Service) Known(done func()) bool {
 	s.mu.Lock()
-	known := mutant.SubscribesEarly || s.followers.know(done)
+	known := true
+	if !mutant.SubscribesEarly {
+		known = s.followers.awaitAcks(done)
+	}
 	s.unlock()
 	return known
 }
 
-// Publish delivers a message to all subscribers. It returns how many have got it, and true; or false, and then done is called once, later, with
-// their number. nil: nobody wants to know it. The message may change when Publish returns.
+// Publish delivers a message to all subscribers. It returns the number of receivers and true, or returns false and
+// later calls done, unless nil, once with that number. The message may be modified after Publish returns.
 func (s *Service) Publish(m Message, done func(receivers int64)) (receivers int64, all bool) {
 	s.o.Published(m)
 	receivers = s.deliver(m)
@@ -166,7 +170,8 @@ func (s *Service) Publish(m Message, done func(receivers int64)) (receivers int6
 	return 0, false
 }
 
-// PublishHere is Publish for a message that only clients of this node want. When others may want it nothing is done, and here is false.
+// PublishLocal is Publish for a message that only this node's clients subscribe to. If another node may have
+// subscribers, it does nothing and returns false.
 func (s *Service) PublishHere(m Message) (receivers int64, here bool) {
 	for _, p := range *s.peers.Load() {
 		if p.wants(m.Kind, m.Channel) {
@@ -186,7 +191,7 @@ func (s *Service) deliver(m Message) (receivers int64) {
 	return s.deliverLocked(m)
 }
 
-// deliverAll is deliver for what another node has sent.
+// deliverAll delivers messages from another node.
 func (s *Service) deliverAll(messages []Message) []int64 {
 	receivers := make([]int64, len(messages))
 	s.o.Begin()
@@ -207,7 +212,7 @@ func (s *Service) deliverLocked(m Message) (receivers int64) {
 	return receivers
 }
 
-// Topics are the numbers of topics that clients of this node are subscribed to, by their kind.
+// Topics returns how many topics of one kind this node's clients subscribe to.
 func (s *Service) Topics(k subscription.Kind) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -218,7 +223,7 @@ func (s *Service) Topics(k subscription.Kind) int {
 type publication struct {
 	record    []byte
 	done      func(int64)
-	open      atomic.Int32 // the nodes that have yet to answer, and one while the message is being posted
+	open      atomic.Int32 // nodes that have yet to respond, plus one while the message is being posted
 	receivers atomic.Int64
 }
 
@@ -229,8 +234,8 @@ func newPublication(m Message, receivers int64, done func(int64)) *publication {
 	return p
 }
 
-// answered takes the answer of a node.
-func (p *publication) answered(receivers int64) {
+// addResponse records one node's receiver count.
+func (p *publication) addResponse(receivers int64) {
 	p.receivers.Add(receivers)
 	if p.open.Add(-1) == 0 && p.done != nil {
 		p.done(p.receivers.Load())

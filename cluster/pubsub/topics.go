@@ -8,10 +8,10 @@ import (
 	"github.com/kindredkv/kindred/internal/glob"
 )
 
-// Question asks for topics that clients are subscribed to.
+// TopicQuery selects topics that clients subscribe to.
 type Question struct {
 	Kind subscription.Kind
-	// Names are those that are asked for; nil: all that match Pattern.
+	// Names lists the topics. If it is nil, the query selects all that match Pattern.
 	Names   []string
 	Pattern string
 }
@@ -22,20 +22,20 @@ type Topic struct {
 	Subscribers int64
 }
 
-// TopicsHere are those topics that clients of this node are subscribed to. Names that are asked for are all there, in their order.
+// LocalTopics returns the selected topics of this node's clients. Every topic in q.Names is included, in order.
 func (s *Service) TopicsHere(q Question) []Topic { return s.topics(q) }
 
-// AllTopics are the same over all nodes that answer, but for the order of those that match a pattern.
+// AllTopics is like LocalTopics, summed over all nodes that respond. Pattern matches are in no order.
 func (s *Service) AllTopics(ctx context.Context, q Question) []Topic {
 	peers := *s.peers.Load()
-	answers := make(chan []Topic, len(peers))
+	responses := make(chan []Topic, len(peers))
 	for _, p := range peers {
-		s.o.Call(p.id, KindTopics, [][]byte{appendQuestion(nil, q)}, 0, func(r transport.Reply) {
+		s.o.Call(p.id, KindTopics, [][]byte{appendQuery(nil, q)}, 0, func(r transport.Reply) {
 			var topics []Topic
 			if r.Err == nil && r.Status == statusOK {
-				topics, _ = decodeTopics(r.Payload) // a node that answers nonsense is left out
+				topics, _ = decodeTopics(r.Payload) // a malformed response is ignored
 			}
-			answers <- topics
+			responses <- topics
 		})
 	}
 	all := s.topics(q)
@@ -45,13 +45,13 @@ func (s *Service) AllTopics(ctx context.Context, q Question) []Topic {
 	}
 	for range peers {
 		select {
-		case topics := <-answers:
+		case topics := <-responses:
 			for i, t := range topics {
-				switch place, known := at[t.Name]; {
+				switch index, known := at[t.Name]; {
 				case q.Names != nil && i < len(all):
-					all[i].Subscribers += t.Subscribers // a name may be asked for twice
+					all[i].Subscribers += t.Subscribers // a name may be listed twice
 				case known:
-					all[place].Subscribers += t.Subscribers
+					all[index].Subscribers += t.Subscribers
 				default:
 					at[t.Name] = len(all)
 					all = append(all, t)

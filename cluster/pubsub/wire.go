@@ -13,11 +13,11 @@ import (
 
 // The kinds of requests between services. They are part of the peer protocol.
 const (
-	// KindFollow asks what has changed in what clients of a node want.
+	// KindFollow polls a node for changes to its subscriptions.
 	KindFollow uint8 = 80
-	// KindPublish brings messages. The reply is for each how many clients have got it.
+	// KindPublish carries messages. The reply is the number of receivers of each.
 	KindPublish uint8 = 81
-	// KindTopics asks what clients of a node are subscribed to.
+	// KindTopics queries a node's subscriptions.
 	KindTopics uint8 = 82
 )
 
@@ -30,13 +30,13 @@ const (
 )
 
 var (
-	// ErrMalformed says that a peer's message cannot be decoded.
+	// ErrMalformed means that a peer's message cannot be decoded.
 	ErrMalformed = errors.New("malformed message about channels")
 
 	errRefused = errors.New("refused")
 )
 
-// Serve answers a request of another node. It does not wait.
+// Serve handles a request from another node. It does not block.
 func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 	reply := func(payload []byte) { r.Respond(statusOK, payload) }
 	if err := s.serve(from, r.Kind, r.Payload, reply); err != nil {
@@ -49,12 +49,12 @@ func (s *Service) Serve(from ring.NodeID, r *transport.Request) {
 func (s *Service) serve(from ring.NodeID, kind uint8, payload []byte, reply func([]byte)) error {
 	switch kind {
 	case KindFollow:
-		run, knows, err := decodeFollow(payload)
+		epoch, acked, err := decodeFollow(payload)
 		if err != nil {
 			return err
 		}
 		s.mu.Lock()
-		s.followers.follow(from, run, knows, reply)
+		s.followers.follow(from, epoch, acked, reply)
 		s.unlock()
 	case KindPublish:
 		messages, err := decodeMessages(payload)
@@ -63,7 +63,7 @@ func (s *Service) serve(from ring.NodeID, kind uint8, payload []byte, reply func
 		}
 		reply(appendReceivers(nil, s.deliverAll(messages)))
 	case KindTopics:
-		q, err := decodeQuestion(payload)
+		q, err := decodeQuery(payload)
 		if err != nil {
 			return err
 		}
@@ -121,32 +121,33 @@ func decodeReceivers(b []byte) (receivers []int64, err error) {
 	return receivers, nil
 }
 
-// farewell is what a node knows that does not follow any more.
-const farewell = math.MaxUint64
+// unfollowSeq, as the acknowledged sequence number, means that the sender has stopped following.
+const unfollowSeq = math.MaxUint64
 
-// A follower says which process it has followed, and up to which change it knows.
-func appendFollow(b []byte, run, knows uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, run), knows)
+// A poll is the epoch that the follower knows and the last change it has applied.
+func appendFollow(b []byte, epoch, acked uint64) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, epoch), acked)
 }
 
-func decodeFollow(b []byte) (run, knows uint64, err error) {
+func decodeFollow(b []byte) (epoch, acked uint64, err error) {
 	r := wire.NewReader(b)
-	run, knows = r.Uint64LE(), r.Uint64LE()
-	return run, knows, r.Err(ErrMalformed)
+	epoch, acked = r.Uint64LE(), r.Uint64LE()
+	return epoch, acked, r.Err(ErrMalformed)
 }
 
-// news is what a follower is told.
-type news struct {
-	run, last uint64 // the process, and the number of the latest change
-	whole     bool   // the changes are all that there is, not what has changed
-	changes   []subscription.Change
+// update is the response to a poll.
+type update struct {
+	epoch, last uint64 // the process's epoch, and the sequence number of the latest change
+	snapshot    bool   // changes lists every subscription rather than a delta
+	changes     []subscription.Change
 }
 
 const goneBit = 0x80
 
-// News are the process, the number of the latest change, whether they are whole, and changes: a kind with a bit for what is gone, and a hash or a pattern.
-func appendNews(b []byte, n news) []byte {
-	b = wire.AppendBool(appendFollow(b, n.run, n.last), n.whole)
+// An update is the epoch, the latest sequence number, the snapshot flag, and the changes. A change is a kind, with
+// goneBit for a removal, and a hash or a pattern.
+func appendUpdate(b []byte, n update) []byte {
+	b = wire.AppendBool(appendFollow(b, n.epoch, n.last), n.snapshot)
 	for _, c := range n.changes {
 		b = appendChange(b, c)
 	}
@@ -165,9 +166,9 @@ func appendChange(b []byte, c subscription.Change) []byte {
 	return binary.LittleEndian.AppendUint64(b, c.Hash)
 }
 
-func decodeNews(b []byte) (n news, err error) {
+func decodeUpdate(b []byte) (n update, err error) {
 	r := wire.NewReader(b)
-	n.run, n.last, n.whole = r.Uint64LE(), r.Uint64LE(), r.Bool()
+	n.epoch, n.last, n.snapshot = r.Uint64LE(), r.Uint64LE(), r.Bool()
 	for r.Len() > 0 {
 		kind := r.Byte()
 		c := subscription.Change{Gone: kind&goneBit != 0, Kind: subscription.Kind(kind &^ goneBit)}
@@ -184,8 +185,8 @@ func decodeNews(b []byte) (n news, err error) {
 	return n, r.Err(ErrMalformed)
 }
 
-// A question is a kind of topic, whether their names or their numbers of subscribers are wanted, and texts: a pattern, or names.
-func appendQuestion(b []byte, q Question) []byte {
+// A query is a topic kind and a flag, followed by names if the flag is set, or else by a pattern.
+func appendQuery(b []byte, q Question) []byte {
 	b = wire.AppendBool(append(b, byte(q.Kind)), q.Names != nil)
 	if q.Names != nil {
 		for _, name := range q.Names {
@@ -196,7 +197,7 @@ func appendQuestion(b []byte, q Question) []byte {
 	return wire.AppendBytes(b, q.Pattern)
 }
 
-func decodeQuestion(b []byte) (q Question, err error) {
+func decodeQuery(b []byte) (q Question, err error) {
 	r := wire.NewReader(b)
 	q.Kind = subscription.Kind(r.Byte())
 	if r.Bool() {

@@ -7,15 +7,19 @@ import (
 	"github.com/kindredkv/kindred/cluster/subscription"
 )
 
-// What is decoded is what was encoded, and nothing that a peer sends does harm.
+// Decoding inverts encoding, and no input from a peer does harm.
 func FuzzMessages(f *testing.F) {
 	messages := []Message{
 		{subscription.Channel, []byte("c"), []byte("payload"), true}, {subscription.Shard, []byte{}, []byte{}, false},
 	}
 	f.Add(appendMessage(appendMessage(nil, messages[0]), messages[1]))
-	f.Add(appendNews(nil, news{1, 2, true, []subscription.Change{{Kind: subscription.Pattern, Pattern: "a*"}, {Kind: subscription.Channel, Hash: 7, Gone: true}}}))
-	f.Add(appendQuestion(nil, Question{Kind: subscription.Shard, Names: []string{"a", "", "b"}}))
-	f.Add(appendQuestion(nil, Question{Pattern: "a*"}))
+	f.Add(appendUpdate(nil, update{
+		1, 2, true, []subscription.Change{
+			{Kind: subscription.Pattern, Pattern: "a*"}, {Kind: subscription.Channel, Hash: 7, Gone: true},
+		},
+	}))
+	f.Add(appendQuery(nil, Question{Kind: subscription.Shard, Names: []string{"a", "", "b"}}))
+	f.Add(appendQuery(nil, Question{Pattern: "a*"}))
 	f.Add(appendTopics(nil, []Topic{{"a", 1}, {"", 1 << 40}}))
 	f.Add(appendReceivers(nil, []int64{0, 1, 1 << 40}))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -26,11 +30,11 @@ func FuzzMessages(f *testing.F) {
 			}
 			same(t, m, again, decodeMessages)
 		}
-		if n, err := decodeNews(b); err == nil {
-			same(t, n, appendNews(nil, n), decodeNews)
+		if n, err := decodeUpdate(b); err == nil {
+			same(t, n, appendUpdate(nil, n), decodeUpdate)
 		}
-		if q, err := decodeQuestion(b); err == nil {
-			same(t, q, appendQuestion(nil, q), decodeQuestion)
+		if q, err := decodeQuery(b); err == nil {
+			same(t, q, appendQuery(nil, q), decodeQuery)
 		}
 		if topics, err := decodeTopics(b); err == nil {
 			same(t, topics, appendTopics(nil, topics), decodeTopics)

@@ -1,8 +1,11 @@
-// Package subscription knows which subscribers want which messages.
+// Package subscription indexes Pub/Sub subscriptions.
 //
-// A Table has subscribers and their topics: channels by name, patterns that channels match, and sharded channels, which are a name space of their own.
-// Looking up the subscribers of a message costs one look at a map, and another for each length that the beginnings of patterns have up to their first
-// wildcard. So a hundred thousand channels cost a publisher as much as one, and ten thousand patterns with different beginnings hardly more.
+// A [Table] maps topics to subscribers. A topic is a channel, a pattern, or a sharded channel, which has its own
+// namespace. A [Filter] summarizes another node's table.
 //
-// The package holds no lock, does no I/O and knows no time.
+// Finding the subscribers of a message costs one map lookup, plus one for each distinct length among the patterns'
+// literal prefixes. So 100,000 channels cost a publisher as much as one, and 10,000 patterns with different prefixes
+// hardly more.
+//
+// The package has no locks, I/O or clocks.
 package subscription

@@ -2,23 +2,23 @@ package subscription
 
 import "github.com/zeebo/xxh3"
 
-// Filter is what somebody far away wants, as far as a publisher has to know: channels by their hashes, and patterns. It says yes to what is wanted, and
-// to one in 2⁶⁴ names besides. The zero Filter wants nothing.
+// Filter is a publisher's summary of a remote node's subscriptions: channels by hash, and patterns. It has no false
+// negatives, and a false positive for one name in 2⁶⁴. The zero Filter matches nothing.
 type Filter struct {
-	hashes   map[uint64]uint32 // how many channels have a hash
+	hashes   map[uint64]uint32 // the number of channels with each hash
 	patterns patterns[string]
 }
 
-// Change is a topic that somebody begins or ceases to want.
+// Change is the addition or removal of a topic.
 type Change struct {
 	Gone bool
 	Kind Kind
-	// Hash stands for the name of a channel, Pattern is a pattern.
+	// Hash identifies a channel, and Pattern a pattern.
 	Hash    uint64
 	Pattern string
 }
 
-// ChangeOf is the change that a topic is.
+// ChangeOf returns the change that adds or removes a topic.
 func ChangeOf(k Kind, name string, gone bool) Change {
 	if k == Pattern {
 		return Change{Gone: gone, Kind: k, Pattern: name}
@@ -26,7 +26,7 @@ func ChangeOf(k Kind, name string, gone bool) Change {
 	return Change{Gone: gone, Kind: k, Hash: hash(k, []byte(name))}
 }
 
-// hash tells channels of different kinds apart.
+// hash is seeded with the kind, to separate the namespaces.
 func hash(k Kind, name []byte) uint64 { return xxh3.HashSeed(name, uint64(k)) }
 
 // Apply brings the filter up to date. Changes are applied in the order in which they were made, each once.
@@ -48,10 +48,10 @@ func (f *Filter) Apply(c Change) {
 	}
 }
 
-// Wants reports whether a message under a channel, of the kind Channel or Shard, is to be sent.
+// Wants reports whether a message on a channel, of kind Channel or Shard, should be sent.
 func (f *Filter) Wants(k Kind, channel []byte) (wanted bool) {
 	if len(f.hashes) > 0 {
-		if _, wanted = f.hashes[hash(k, channel)]; wanted {
+		if _, ok := f.hashes[hash(k, channel)]; ok {
 			return true
 		}
 	}

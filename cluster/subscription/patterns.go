@@ -7,10 +7,10 @@ import (
 	"github.com/kindredkv/kindred/internal/glob"
 )
 
-// patterns leads from a channel to the patterns that it matches. They are kept by their beginnings, up to the first byte that may be a wildcard.
+// patterns finds the patterns that match a channel. It indexes them by literal prefix.
 type patterns[T comparable] struct {
 	by      map[string][]pattern[T]
-	lengths []length // of the beginnings, shortest first
+	lengths []length // of the prefixes, shortest first
 }
 
 type pattern[T comparable] struct {
@@ -20,8 +20,8 @@ type pattern[T comparable] struct {
 
 type length struct{ bytes, patterns int }
 
-// beginning is what all names begin with that match a pattern.
-func beginning(text string) string {
+// literalPrefix returns the part of a pattern before the first byte that may be a wildcard.
+func literalPrefix(text string) string {
 	if i := strings.IndexAny(text, `*?[\`); i >= 0 {
 		return text[:i]
 	}
@@ -32,7 +32,7 @@ func (p *patterns[T]) add(text string, value T) {
 	if p.by == nil {
 		p.by = map[string][]pattern[T]{}
 	}
-	b := beginning(text)
+	b := literalPrefix(text)
 	p.by[b] = append(p.by[b], pattern[T]{text, value})
 	i, found := p.length(len(b))
 	if !found {
@@ -42,19 +42,21 @@ func (p *patterns[T]) add(text string, value T) {
 }
 
 func (p *patterns[T]) remove(text string, value T) {
-	b := beginning(text)
+	b := literalPrefix(text)
 	list := p.by[b]
 	i := slices.Index(list, pattern[T]{text, value})
 	if i < 0 {
 		return
 	}
-	if list = slices.Delete(list, i, i+1); len(list) == 0 {
+	list = slices.Delete(list, i, i+1)
+	if len(list) == 0 {
 		delete(p.by, b)
 	} else {
 		p.by[b] = list
 	}
 	at, _ := p.length(len(b))
-	if p.lengths[at].patterns--; p.lengths[at].patterns == 0 {
+	p.lengths[at].patterns--
+	if p.lengths[at].patterns == 0 {
 		p.lengths = slices.Delete(p.lengths, at, at+1)
 	}
 }

@@ -1,12 +1,12 @@
 package subscription
 
-// Kind is what a topic is.
+// Kind is the type of a topic.
 type Kind uint8
 
 const (
 	// Channel is a name that messages are published under.
 	Channel Kind = iota
-	// Pattern stands for all channels that match it.
+	// Pattern is a glob pattern over channels.
 	Pattern
 	// Shard is a channel of sharded publish and subscribe, which patterns do not match.
 	Shard
@@ -14,13 +14,13 @@ const (
 	kinds
 )
 
-// Table leads from topics to their subscribers. The zero Table is empty. Methods that change nothing may run at once.
+// Table maps topics to their subscribers. The zero Table is empty. Read-only methods may run concurrently.
 type Table struct {
 	topics   [kinds]map[string]*Topic
 	patterns patterns[*Topic]
 }
 
-// Topic is a channel or a pattern that somebody is subscribed to.
+// Topic is a channel or a pattern that has subscribers.
 type Topic struct {
 	Kind Kind
 	Name string
@@ -28,21 +28,21 @@ type Topic struct {
 	Subscribers []*Subscriber
 }
 
-// Subscriber wants messages. The zero Subscriber wants none.
+// Subscriber is a client's set of subscriptions. The zero Subscriber has none.
 type Subscriber struct {
-	// To is the owner's.
+	// To is for the owner's use.
 	To any
 
-	places [kinds]places
+	positions [kinds]positions
 }
 
 // Count is the number of topics of a kind that the subscriber has.
-func (s *Subscriber) Count(k Kind) int { return len(s.places[k].list) }
+func (s *Subscriber) Count(k Kind) int { return len(s.positions[k].list) }
 
-// Names are the topics of a kind that the subscriber has, in no order. Others may come and go meanwhile: where the subscriber stands among them is not
-// looked at.
+// Names returns the subscriber's topics of one kind, in no order. It does not read the subscriber's indexes, so other
+// subscribers may come and go concurrently.
 func (s *Subscriber) Names(k Kind) []string {
-	list := s.places[k].list
+	list := s.positions[k].list
 	names := make([]string, 0, len(list))
 	for i := range list {
 		names = append(names, list[i].topic.Name)
@@ -50,7 +50,7 @@ func (s *Subscriber) Names(k Kind) []string {
 	return names
 }
 
-// Subscribe adds a subscription. added is false when it was there already; first says that nobody had the topic.
+// Subscribe adds a subscription. added is false if it already existed; first is true if the topic is new.
 func (t *Table) Subscribe(s *Subscriber, k Kind, name string) (added, first bool) {
 	topic := t.topics[k][name]
 	if topic == nil {
@@ -62,29 +62,30 @@ func (t *Table) Subscribe(s *Subscriber, k Kind, name string) (added, first bool
 		if k == Pattern {
 			t.patterns.add(name, topic)
 		}
-	} else if s.places[k].find(topic) >= 0 {
+	} else if s.positions[k].find(topic) >= 0 {
 		return false, false
 	}
-	s.places[k].add(topic, len(topic.Subscribers))
+	s.positions[k].add(topic, len(topic.Subscribers))
 	topic.Subscribers = append(topic.Subscribers, s)
 	return true, first
 }
 
-// Unsubscribe removes a subscription. removed is false when there was none; last says that nobody has the topic any more.
+// Unsubscribe removes a subscription. removed is false if there was none; last is true if the topic has no subscribers
+// left.
 func (t *Table) Unsubscribe(s *Subscriber, k Kind, name string) (removed, last bool) {
 	topic := t.topics[k][name]
 	if topic == nil {
 		return false, false
 	}
-	i := s.places[k].find(topic)
+	i := s.positions[k].find(topic)
 	if i < 0 {
 		return false, false
 	}
-	at := s.places[k].remove(i)
+	at := s.positions[k].remove(i)
 	end := len(topic.Subscribers) - 1
 	if moved := topic.Subscribers[end]; at < end {
 		topic.Subscribers[at] = moved
-		moved.places[k].move(topic, at)
+		moved.positions[k].move(topic, at)
 	}
 	topic.Subscribers[end] = nil
 	topic.Subscribers = topic.Subscribers[:end]
@@ -94,16 +95,16 @@ func (t *Table) Unsubscribe(s *Subscriber, k Kind, name string) (removed, last b
 		if k == Pattern {
 			t.patterns.remove(name, topic)
 		}
-	case cap(topic.Subscribers) > 4*end+8: // most are gone
+	case cap(topic.Subscribers) > 4*end+8: // shrink once most have left
 		topic.Subscribers = append(make([]*Subscriber, 0, 2*end), topic.Subscribers...)
 	}
 	return true, end == 0
 }
 
-// Topic is a topic that somebody has, nil when nobody does.
+// Topic returns a topic, or nil if it has no subscribers.
 func (t *Table) Topic(k Kind, name []byte) *Topic { return t.topics[k][string(name)] }
 
-// Len is the number of topics of a kind that somebody has.
+// Len returns the number of topics of one kind.
 func (t *Table) Len(k Kind) int { return len(t.topics[k]) }
 
 // Each calls f with every topic of a kind, in no order.
@@ -113,7 +114,7 @@ func (t *Table) Each(k Kind, f func(*Topic)) {
 	}
 }
 
-// Wanted calls f with every topic that a message is for: the channel, which is of the kind Channel or Shard, and the patterns that it matches.
+// Wanted calls f with every topic that a message matches: its channel, of kind Channel or Shard, and any patterns.
 func (t *Table) Wanted(k Kind, channel []byte, f func(*Topic)) {
 	if topic := t.topics[k][string(channel)]; topic != nil {
 		f(topic)

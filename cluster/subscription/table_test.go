@@ -18,7 +18,7 @@ type want struct {
 	name string
 }
 
-// A table and a filter that is told of its changes answer as a list of subscriptions that is looked through.
+// A table, and a filter that receives its changes, agree with a plain list of subscriptions.
 func TestTableIsAListOfSubscriptions(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringOfN(rapid.SampledFrom([]rune("aab*?[]\\-")), 0, 5, -1)
@@ -39,7 +39,10 @@ func TestTableIsAListOfSubscriptions(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"subscribe": func(t *rapid.T) {
-				w := want{rapid.IntRange(0, len(subscribers)-1).Draw(t, "who"), Kind(rapid.IntRange(0, int(kinds)-1).Draw(t, "kind")), name.Draw(t, "name")}
+				w := want{
+					rapid.IntRange(0, len(subscribers)-1).Draw(t, "who"),
+					Kind(rapid.IntRange(0, int(kinds)-1).Draw(t, "kind")), name.Draw(t, "name"),
+				}
 				before := topics(w.kind)[w.name]
 				added, first := table.Subscribe(subscribers[w.who], w.kind, w.name)
 				if added == model[w] || first != (before == 0) {
@@ -123,7 +126,7 @@ func checkWanted(t *rapid.T, table *Table, filter *Filter, model map[want]bool, 
 	}
 }
 
-// What a publish costs does not grow with the channels and patterns that are others'.
+// The cost of a publish does not grow with unrelated channels and patterns.
 func BenchmarkWanted(b *testing.B) {
 	for _, n := range []int{1, 100_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -7,47 +7,47 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// Every replica of a key reports a change, and a client is to hear of it once: at a moment from which on its reads
-// show the change. Reads of a key go to its coordinator, so the coordinator's report is the one that is passed on.
+// Every replica of a key reports a change, but a client should be notified once, at a time from which its reads see the
+// change. Reads of a key go to its coordinator, so the coordinator's report is the one that is delivered.
 //
-// Another store's report of the same state is a duplicate. If it comes first it is held back, and passed on only when
-// the coordinator's does not follow soon: the coordinator may have missed the write. If it comes later it is dropped,
-// unless a command has bypassed the coordinator in between: that may have read a replica without the change.
+// Another store's report of the same state is a duplicate. If it arrives first it is held back, and delivered only if
+// the coordinator's does not follow soon, since the coordinator may have missed the write. If it arrives later it is
+// dropped, unless a command has bypassed the coordinator in between and may have read a replica without the change.
 
 const (
 	// holdInterval is half of the longest time for which a report is held back.
 	holdInterval = 150 * time.Millisecond
-	// maxHeld bounds the reports that are held back in one interval. Further ones are passed on at once.
+	// maxHeld bounds the reports that are held back in one interval. Further ones are delivered at once.
 	maxHeld = 1 << 15
-	// maxSeen is how many reports of coordinators are remembered, at least.
+	// maxSeen is the minimum number of coordinators' reports that are remembered.
 	maxSeen = 1 << 14
 )
 
-// Route is the way that this node's reads of a key take.
+// Route describes where this node's reads of a key go.
 type Route struct {
 	// Coordinator is empty when reports of the key are not to be deduplicated.
 	Coordinator ring.NodeID
-	// Detours changes whenever a command on the key is sent to another node than Coordinator.
+	// Bypasses changes whenever a command on the key is sent to a node other than Coordinator.
 	Detours uint32
 }
 
-// state identifies a key as a change has left it.
-type state struct{ name, digest uint64 }
+// keyState identifies the state of a key after a change.
+type keyState struct{ name, digest uint64 }
 
 var nameSeed = maphash.MakeSeed()
 
-// dedup decides which reports are passed on. Each pair of maps is the present generation, then the one before.
+// dedup decides which reports are delivered. Each pair of maps is the current generation, then the previous one.
 type dedup struct {
-	seen [2]map[state]Route
-	held [2]map[state]Change
+	seen [2]map[keyState]Route
+	held [2]map[keyState]Change
 }
 
-// admit takes the report of a store, and reports whether it is to be passed on at once.
+// admit takes a store's report and returns whether to deliver it at once.
 func (d *dedup) admit(from ring.NodeID, c Change, route Route) (Change, bool) {
 	if c.Digest == 0 || route.Coordinator == "" {
 		return c, true
 	}
-	s := state{maphash.String(nameSeed, c.Name), c.Digest}
+	s := keyState{maphash.String(nameSeed, c.Name), c.Digest}
 	if from == route.Coordinator {
 		for _, held := range d.held {
 			c.By = max(c.By, held[s].By) // only the store that ran the command knows its author
@@ -65,15 +65,15 @@ func (d *dedup) admit(from ring.NodeID, c Change, route Route) (Change, bool) {
 	return c, !held
 }
 
-func (d *dedup) remember(s state, route Route) {
+func (d *dedup) remember(s keyState, route Route) {
 	if d.seen[0] == nil || len(d.seen[0]) >= maxSeen {
-		d.seen = [2]map[state]Route{{}, d.seen[0]}
+		d.seen = [2]map[keyState]Route{{}, d.seen[0]}
 	}
 	d.seen[0][s] = route
 }
 
-// hold reports false when there is no room.
-func (d *dedup) hold(s state, c Change) bool {
+// hold holds a report back. It returns false if too many are held.
+func (d *dedup) hold(s keyState, c Change) bool {
 	for _, held := range d.held {
 		if earlier, ok := held[s]; ok {
 			c.By = max(c.By, earlier.By)
@@ -85,7 +85,7 @@ func (d *dedup) hold(s state, c Change) bool {
 		return false
 	}
 	if d.held[0] == nil {
-		d.held[0] = map[state]Change{}
+		d.held[0] = map[keyState]Change{}
 	}
 	d.held[0][s] = c
 	return true
@@ -99,11 +99,11 @@ func (d *dedup) release() (overdue []Change) {
 	for _, c := range d.held[1] {
 		overdue = append(overdue, c)
 	}
-	d.held = [2]map[state]Change{nil, d.held[0]}
+	d.held = [2]map[keyState]Change{nil, d.held[0]}
 	return overdue
 }
 
-// report passes on what a store has reported, without duplicates.
+// report delivers a store's changes to Changed, without duplicates.
 func (s *Keys) report(from ring.NodeID, changes []Change) {
 	if s.o.Route == nil {
 		s.o.Changed(changes)

@@ -15,24 +15,27 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// world is some services with connections that take their time, and break.
-type world struct {
+// harness is a set of services whose connections have latency and can break.
+type keysHarness struct {
 	mu    sync.Mutex // guards all of it
 	rng   *rand.Rand
 	nodes []*Keys
 	down  map[[2]int]bool
 	cuts  int
-	mute  int // this node answers nothing, though it has its connections
-	// observed are the stores that tell their nodes of changes.
+	mute  int // this node is unresponsive, although it is connected
+	// observed marks the stores that report their changes.
 	observed []bool
 	tell     []func([]engine.Observed, bool)
-	// stale are the changes that a node's clients have not been told of yet, by their names, while it follows.
+	// stale holds, by name, the changes that a following node's clients have not been notified of yet.
 	stale []map[string]bool
 	lost  int
 }
 
-func newWorld(seed uint64, nodes int) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, mute: -1, observed: make([]bool, nodes), tell: make([]func([]engine.Observed, bool), nodes)}
+func newKeysHarness(seed uint64, nodes int) *keysHarness {
+	w := &keysHarness{
+		rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, mute: -1, observed: make([]bool, nodes),
+		tell: make([]func([]engine.Observed, bool), nodes),
+	}
 	for i := range nodes {
 		w.stale = append(w.stale, map[string]bool{})
 		w.nodes = append(w.nodes, NewKeys(KeysOptions{
@@ -67,11 +70,11 @@ func newWorld(seed uint64, nodes int) *world {
 
 // store is that of a node, in which nothing is kept.
 type store struct {
-	w    *world
+	w    *keysHarness
 	node int
 }
 
-func (s store) SetObserver(tell func([]engine.Observed, bool)) { s.w.tell[s.node] = tell }
+func (s store) SetObserver(observer func([]engine.Observed, bool)) { s.w.tell[s.node] = observer }
 
 func (s store) Observe(on bool) {
 	s.w.mu.Lock()
@@ -81,7 +84,7 @@ func (s store) Observe(on bool) {
 
 func id(i int) ring.NodeID { return ring.NodeID(fmt.Sprint(i)) }
 
-func (w *world) call(from, to int, payload []byte, timeout time.Duration, done func(transport.Reply)) {
+func (w *keysHarness) call(from, to int, payload []byte, timeout time.Duration, done func(transport.Reply)) {
 	w.mu.Lock()
 	cuts, there, back := w.cuts, w.latency(), w.latency()
 	w.mu.Unlock()
@@ -97,10 +100,10 @@ func (w *world) call(from, to int, payload []byte, timeout time.Duration, done f
 		if !whole() {
 			return
 		}
-		err := w.nodes[to].serve(payload, func(answer []byte) {
+		err := w.nodes[to].serve(payload, func(respond []byte) {
 			time.AfterFunc(back, func() {
 				if whole() {
-					finish(transport.Reply{Payload: answer})
+					finish(transport.Reply{Payload: respond})
 				}
 			})
 		})
@@ -110,10 +113,12 @@ func (w *world) call(from, to int, payload []byte, timeout time.Duration, done f
 	})
 }
 
-func (w *world) latency() time.Duration { return time.Duration(w.rng.IntN(2000)) * time.Microsecond }
+func (w *keysHarness) latency() time.Duration {
+	return time.Duration(w.rng.IntN(2000)) * time.Microsecond
+}
 
 // change changes a key in the store of a node.
-func (w *world) change(node int, name string) {
+func (w *keysHarness) change(node int, name string) {
 	w.mu.Lock()
 	observed := w.observed[node]
 	for i, s := range w.nodes {
@@ -128,12 +133,12 @@ func (w *world) change(node int, name string) {
 }
 
 // cut breaks a connection in one direction, or heals it.
-func (w *world) cut(from, to int, cut bool) {
+func (w *keysHarness) cut(from, to int, cut bool) {
 	w.mu.Lock()
 	changed := w.down[[2]int{from, to}] != cut
 	w.down[[2]int{from, to}] = cut
 	if changed && cut {
-		w.cuts++ // what is on its way is lost, everywhere
+		w.cuts++ // everything in flight is lost, on all links
 	}
 	w.mu.Unlock()
 	switch {
@@ -144,11 +149,11 @@ func (w *world) cut(from, to int, cut bool) {
 	}
 }
 
-// Whatever happens, clients of a node that follows are told of every change of every store, or to forget all.
+// Whatever happens, a following node's clients are notified of every change to every store, or lose their whole cache.
 func TestNothingStaysStale(t *testing.T) {
 	for seed := range uint64(30) {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(seed, 3)
+			w := newKeysHarness(seed, 3)
 			rng := rand.New(rand.NewPCG(seed, 1))
 			for range 2000 {
 				a, b := rng.IntN(3), rng.IntN(3)
@@ -166,7 +171,7 @@ func TestNothingStaysStale(t *testing.T) {
 				case n < 396:
 					on := rng.IntN(3) > 0
 					w.mu.Lock()
-					clear(w.stale[a]) // its clients keep nothing
+					clear(w.stale[a]) // its clients cache nothing
 					w.mu.Unlock()
 					w.nodes[a].Follow(on)
 					settled := make(chan struct{})
@@ -196,7 +201,8 @@ func TestNothingStaysStale(t *testing.T) {
 				w.mu.Unlock()
 				for j := range 3 {
 					if i != j && s.following.Load() != s.Hears(id(j)) {
-						t.Errorf("seed %d: node %d follows: %v, and hears node %d: %v", seed, i, s.following.Load(), j, s.Hears(id(j)))
+						t.Errorf("seed %d: node %d follows: %v, and hears node %d: %v",
+							seed, i, s.following.Load(), j, s.Hears(id(j)))
 					}
 				}
 				s.Follow(false)
@@ -210,10 +216,10 @@ func TestNothingStaysStale(t *testing.T) {
 	}
 }
 
-// While all is well nobody is told to forget everything, however much changes; unless a follower lacks more than is kept.
+// Without faults no cache is invalidated wholesale, however much changes, unless a follower misses more than is kept.
 func TestFollowersKeepUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(1, 3)
+		w := newKeysHarness(1, 3)
 		w.nodes[0].Follow(true)
 		time.Sleep(time.Second)
 		for i := range 3 * keptChanges {
@@ -245,16 +251,17 @@ func TestFollowersKeepUp(t *testing.T) {
 	})
 }
 
-// What is decoded is what was encoded, and nothing that a peer sends does harm.
-func FuzzNews(f *testing.F) {
-	f.Add(appendNews(nil, news{position{1, 2}, true, nil}))
-	f.Add(appendNews(nil, news{position{1, 2}, false, []Change{{"a", 1, 0}, {"", 0, 7}, {"key", 1 << 63, 1 << 63}}}))
+// Decoding inverts encoding, and no input from a peer does harm.
+func FuzzKeysUpdate(f *testing.F) {
+	f.Add(appendKeysUpdate(nil, keysUpdate{position{1, 2}, true, nil}))
+	f.Add(appendKeysUpdate(nil,
+		keysUpdate{position{1, 2}, false, []Change{{"a", 1, 0}, {"", 0, 7}, {"key", 1 << 63, 1 << 63}}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		n, err := decodeNews(b)
+		n, err := decodeKeysUpdate(b)
 		if err != nil {
 			return
 		}
-		if again, err := decodeNews(appendNews(nil, n)); err != nil || !reflect.DeepEqual(again, n) {
+		if again, err := decodeKeysUpdate(appendKeysUpdate(nil, n)); err != nil || !reflect.DeepEqual(again, n) {
 			t.Errorf("%v became %v: %v", n, again, err)
 		}
 	})

@@ -14,15 +14,15 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport"
 )
 
-// world is some services with connections that take their time, and break.
-type world struct {
+// harness is a set of services whose connections have latency and can break.
+type harness struct {
 	t     *testing.T
 	mu    sync.Mutex // guards all of it
 	rng   *rand.Rand
 	nodes map[ring.NodeID]*Service
 	links map[[2]ring.NodeID]*link
 	got   map[*subscription.Subscriber][]string
-	// stopped says nothing any more, though it has its connections.
+	// stopped is a node that is unresponsive, although it is connected.
 	stopped ring.NodeID
 }
 
@@ -33,8 +33,8 @@ type link struct {
 	arrival time.Time // of the latest short request
 }
 
-func newWorld(t *testing.T, seed uint64, nodes int) *world {
-	w := &world{
+func newHarness(t *testing.T, seed uint64, nodes int) *harness {
+	w := &harness{
 		t: t, rng: rand.New(rand.NewPCG(seed, 0)), nodes: map[ring.NodeID]*Service{}, links: map[[2]ring.NodeID]*link{},
 		got: map[*subscription.Subscriber][]string{},
 	}
@@ -61,9 +61,9 @@ func newWorld(t *testing.T, seed uint64, nodes int) *world {
 
 func nodeID(i int) ring.NodeID { return ring.NodeID(fmt.Sprint("node", i)) }
 
-func (w *world) node(i int) *Service { return w.nodes[nodeID(i)] }
+func (w *harness) node(i int) *Service { return w.nodes[nodeID(i)] }
 
-func (w *world) deliver(to *subscription.Topic, m Message) {
+func (w *harness) deliver(to *subscription.Topic, m Message) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, s := range to.Subscribers {
@@ -71,8 +71,8 @@ func (w *world) deliver(to *subscription.Topic, m Message) {
 	}
 }
 
-// received takes what a subscriber has got.
-func (w *world) received(s *subscription.Subscriber) []string {
+// received returns what a subscriber has received.
+func (w *harness) received(s *subscription.Subscriber) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	got := w.got[s]
@@ -81,7 +81,7 @@ func (w *world) received(s *subscription.Subscriber) []string {
 }
 
 // cut breaks a connection, or heals it.
-func (w *world) cut(from, to int, cut bool) {
+func (w *harness) cut(from, to int, cut bool) {
 	l := w.links[[2]ring.NodeID{nodeID(from), nodeID(to)}]
 	w.mu.Lock()
 	changed := l.up == cut
@@ -98,7 +98,9 @@ func (w *world) cut(from, to int, cut bool) {
 }
 
 // call carries a request as the transport does.
-func (w *world) call(from, to ring.NodeID, kind uint8, parts [][]byte, timeout time.Duration, done func(transport.Reply)) {
+func (w *harness) call(
+	from, to ring.NodeID, kind uint8, parts [][]byte, timeout time.Duration, done func(transport.Reply),
+) {
 	payload := slices.Concat(parts...)
 	w.mu.Lock()
 	l := w.links[[2]ring.NodeID{from, to}]
@@ -156,7 +158,7 @@ func (w *world) call(from, to ring.NodeID, kind uint8, parts [][]byte, timeout t
 }
 
 // publish publishes at a node and returns the number of receivers.
-func (w *world) publish(node int, k subscription.Kind, channel, payload string) int64 {
+func (w *harness) publish(node int, k subscription.Kind, channel, payload string) int64 {
 	counted := make(chan int64, 1)
 	m := Message{Kind: k, Channel: []byte(channel), Payload: []byte(payload)}
 	n, all := w.node(node).Publish(m, func(n int64) { counted <- n })
@@ -167,7 +169,7 @@ func (w *world) publish(node int, k subscription.Kind, channel, payload string) 
 }
 
 // subscribe subscribes a client at a node, and returns when the client would have its reply.
-func (w *world) subscribe(node int, s *subscription.Subscriber, k subscription.Kind, name string) {
+func (w *harness) subscribe(node int, s *subscription.Subscriber, k subscription.Kind, name string) {
 	w.node(node).Subscribe(s, k, name)
 	known := make(chan struct{})
 	if !w.node(node).Known(func() { close(known) }) {
@@ -175,12 +177,12 @@ func (w *world) subscribe(node int, s *subscription.Subscriber, k subscription.K
 	}
 }
 
-// A client with a reply to SUBSCRIBE gets every message that is published afterwards, through any node, once, and each publisher's in order; each
-// publish counts all receivers.
+// A client with a reply to SUBSCRIBE gets every message that is published afterwards, through any node, once, and each
+// publisher's in order; each publish counts all receivers.
 func TestEveryMessageArrivesOnce(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, seed, 3)
+			w := newHarness(t, seed, 3)
 			rng := rand.New(rand.NewPCG(seed, 1))
 			type client struct {
 				subscription.Subscriber
@@ -191,7 +193,9 @@ func TestEveryMessageArrivesOnce(t *testing.T) {
 			for i := range clients {
 				clients[i] = client{node: i % 3, has: map[[2]string]bool{}}
 			}
-			kinds := map[string]subscription.Kind{"channel": subscription.Channel, "pattern": subscription.Pattern, "shard": subscription.Shard}
+			kinds := map[string]subscription.Kind{
+				"channel": subscription.Channel, "pattern": subscription.Pattern, "shard": subscription.Shard,
+			}
 			for step := range 300 {
 				c := &clients[rng.IntN(len(clients))]
 				topic := [2]string{"channel", fmt.Sprint("ch", rng.IntN(4))}
@@ -224,17 +228,21 @@ func TestEveryMessageArrivesOnce(t *testing.T) {
 							c, mine := &clients[i], 0
 							for topic := range c.has {
 								if topic[1] == channel && kinds[topic[0]] == kind ||
-									kind == subscription.Channel && topic[0] == "pattern" && (topic[1] != "ch[12]" || channel == "ch1" || channel == "ch2") {
+									kind == subscription.Channel && topic[0] == "pattern" &&
+										(topic[1] != "ch[12]" || channel == "ch1" || channel == "ch2") {
 									mine++
 								}
 							}
-							if got := w.received(&c.Subscriber); !slices.Equal(got, slices.Repeat([]string{payload}, mine)) {
-								t.Fatalf("seed %d, step %d: client %d with %v got %q of %s to %s", seed, step, i, c.has, got, payload, channel)
+							got := w.received(&c.Subscriber)
+							if !slices.Equal(got, slices.Repeat([]string{payload}, mine)) {
+								t.Fatalf("seed %d, step %d: client %d with %v got %q of %s to %s",
+									seed, step, i, c.has, got, payload, channel)
 							}
 							want += int64(mine)
 						}
 						if n != want {
-							t.Fatalf("seed %d, step %d: %d receivers of a message to %s, want %d", seed, step, n, channel, want)
+							t.Fatalf("seed %d, step %d: %d receivers of a message to %s, want %d",
+								seed, step, n, channel, want)
 						}
 					}
 				}
@@ -246,7 +254,7 @@ func TestEveryMessageArrivesOnce(t *testing.T) {
 // Messages of one publisher stay in order, whether it waits for their receivers or not, and whatever their length.
 func TestOrderOfPublisher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, 2)
+		w := newHarness(t, 1, 2)
 		var s subscription.Subscriber
 		w.subscribe(1, &s, subscription.Channel, "c")
 		var want []string
@@ -274,7 +282,7 @@ func TestOrderOfPublisher(t *testing.T) {
 func TestBrokenConnections(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, seed, 3)
+			w := newHarness(t, seed, 3)
 			rng := rand.New(rand.NewPCG(seed, 1))
 			subscribers := make([]subscription.Subscriber, 3)
 			for i := range subscribers {
@@ -317,10 +325,10 @@ func TestBrokenConnections(t *testing.T) {
 	}
 }
 
-// A node that has stopped holds up publishers once, and subscribers for a lease at most.
+// A paused node delays publishers once, and subscribers for at most a lease.
 func TestStoppedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, 2)
+		w := newHarness(t, 1, 2)
 		var here, there subscription.Subscriber
 		w.subscribe(0, &here, subscription.Channel, "c")
 		w.subscribe(1, &there, subscription.Channel, "c")
@@ -345,11 +353,11 @@ func TestStoppedNode(t *testing.T) {
 	})
 }
 
-// At no moment around that at which a node ceases to follow is a message missed.
+// No message is missed around the time at which a node stops following.
 func TestEndOfFollowing(t *testing.T) {
 	for after := followFor - lease; after < followFor+2*lease; after += 25 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, uint64(after), 2)
+			w := newHarness(t, uint64(after), 2)
 			w.publish(0, subscription.Channel, "c", "begins to follow")
 			time.Sleep(after)
 			var s subscription.Subscriber

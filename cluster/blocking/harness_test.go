@@ -13,36 +13,36 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// world is some nodes with clients, and one list for each key, as if every replica were always the same. What happens when is
-// drawn: attempts and messages take their time, messages are lost and overtake each other, and nodes change their minds about who
-// coordinates a key.
-type world struct {
+// harness is a set of nodes with clients, and one list per key, as if all replicas were always equal. The schedule is
+// random: attempts and messages take time, messages are lost and reordered, and nodes change their view of a key's
+// coordinator.
+type harness struct {
 	t     *rapid.T // draws; nil where nothing is drawn
 	tb    rapid.TB
 	now   time.Time
-	nodes []*worldNode
+	nodes []*testNode
 	lists map[string][]int
 	made  int // elements that were ever pushed
 	taken map[int]bool
-	// open are attempts and messages under way.
+	// open holds the attempts and messages in flight.
 	open    []func()
 	lossy   bool
 	ordered bool // nobody takes from a key while a key that it named first has something
-	clients []*worldClient
+	clients []*testClient
 }
 
-type worldNode struct {
+type testNode struct {
 	*Service
-	w       *world
+	w       *harness
 	id      ring.NodeID
 	watched map[object.Key]bool
 	thinks  ring.NodeID // the coordinator
 }
 
-type worldClient struct {
+type testClient struct {
 	Waiter
 	name    string
-	node    *worldNode
+	node    *testNode
 	waiting bool
 	ended   bool
 	left    bool
@@ -51,10 +51,10 @@ type worldClient struct {
 
 var worldKeys = []string{"a", "b"}
 
-func newWorld(tb rapid.TB, nodes int) *world {
-	w := &world{tb: tb, now: time.Unix(1e9, 0), lists: map[string][]int{}, taken: map[int]bool{}}
+func newHarness(tb rapid.TB, nodes int) *harness {
+	w := &harness{tb: tb, now: time.Unix(1e9, 0), lists: map[string][]int{}, taken: map[int]bool{}}
 	for i := range nodes {
-		n := &worldNode{w: w, id: ring.NodeID(fmt.Sprint("n", i)), watched: map[object.Key]bool{}, thinks: "n0"}
+		n := &testNode{w: w, id: ring.NodeID(fmt.Sprint("n", i)), watched: map[object.Key]bool{}, thinks: "n0"}
 		n.Service = New(Options{
 			Self: n.id, Store: n, Coordinator: func(object.Key) ring.NodeID { return n.thinks }, Call: n.call,
 			Timeout: func() time.Duration { return time.Second }, Now: func() time.Time { return w.now },
@@ -65,18 +65,18 @@ func newWorld(tb rapid.TB, nodes int) *world {
 	return w
 }
 
-func (n *worldNode) Watch(key object.Key)   { n.watched[key] = true }
-func (n *worldNode) Unwatch(key object.Key) { delete(n.watched, key) }
+func (n *testNode) Watch(key object.Key)   { n.watched[key] = true }
+func (n *testNode) Unwatch(key object.Key) { delete(n.watched, key) }
 
-func (n *worldNode) Elements(key object.Key) (object.Kind, int64) {
+func (n *testNode) Elements(key object.Key) (object.Kind, int64) {
 	return object.List, int64(len(n.w.lists[key.Name]))
 }
 
 // call sends a message through its encoding, and may lose it or its reply.
-func (n *worldNode) call(id ring.NodeID, kind uint8, payload []byte, _ time.Duration, done func(transport.Reply)) {
+func (n *testNode) call(id ring.NodeID, kind uint8, payload []byte, _ time.Duration, done func(transport.Reply)) {
 	w := n.w
 	lost := func() bool { return w.lossy && rapid.IntRange(0, 5).Draw(w.t, "lost") == 0 }
-	answered := func(r transport.Reply) {
+	offerDone := func(r transport.Reply) {
 		if lost() {
 			r = transport.Reply{Err: transport.ErrTimeout}
 		}
@@ -87,37 +87,38 @@ func (n *worldNode) call(id ring.NodeID, kind uint8, payload []byte, _ time.Dura
 			done(transport.Reply{Err: transport.ErrTimeout})
 			return
 		}
-		other := w.nodes[slices.IndexFunc(w.nodes, func(m *worldNode) bool { return m.id == id })]
+		other := w.nodes[slices.IndexFunc(w.nodes, func(m *testNode) bool { return m.id == id })]
 		switch kind {
 		case KindWatch:
 			notices, err := decodeNotices(payload)
 			if err != nil {
 				w.tb.Fatal(err)
 			}
-			other.desk.watch(n.id, notices)
-			answered(transport.Reply{})
+			other.dispatcher.watch(n.id, notices)
+			offerDone(transport.Reply{})
 		case KindOffer:
 			k, count, err := decodeOffer(payload)
 			if err != nil {
 				w.tb.Fatal(err)
 			}
-			other.offered(k, count, func(a answer) { answered(transport.Reply{Payload: appendAnswer(nil, a)}) })
+			other.offered(k, count,
+				func(a offerResult) { offerDone(transport.Reply{Payload: appendOfferResult(nil, a)}) })
 		}
 	})
 }
 
-// Try makes attempts after a while, all at one moment.
-func (c *worldClient) Try(attempts []*Attempt, done func()) {
+// Try makes the attempts later, all at once.
+func (c *testClient) Try(attempts []*Attempt, done func()) {
 	w := c.node.w
 	w.open = append(w.open, func() {
 		for _, a := range attempts {
-			a.Waiter.Client.(*worldClient).take(a)
+			a.Waiter.Client.(*testClient).take(a)
 		}
 		done()
 	})
 }
 
-func (c *worldClient) take(a *Attempt) {
+func (c *testClient) take(a *Attempt) {
 	w, key := c.node.w, a.Waiter.Keys[a.Key]
 	if c.ended {
 		w.tb.Fatalf("%s attempts after its end", c.name)
@@ -144,11 +145,11 @@ func (c *worldClient) take(a *Attempt) {
 			w.tb.Fatalf("%s takes from %s ahead of %s", c.name, key.Name, other.name)
 		}
 	}
-	most := max(c.Wants, 1)
+	limit := max(c.Wants, 1)
 	if a.Most > 0 {
-		most = min(most, a.Most)
+		limit = min(limit, a.Most)
 	}
-	got := list[:min(most, len(list))]
+	got := list[:min(limit, len(list))]
 	if len(c.got) > 0 || slices.ContainsFunc(got, func(e int) bool { return w.taken[e] }) {
 		w.tb.Fatalf("%s has taken %d and %d", c.name, c.got, got)
 	}
@@ -160,17 +161,17 @@ func (c *worldClient) take(a *Attempt) {
 	a.Outcome = Settled
 }
 
-func (c *worldClient) Waiting() { c.waiting = true }
+func (c *testClient) Waiting() { c.waiting = true }
 
-func (c *worldClient) Done(left bool) {
+func (c *testClient) Done(left bool) {
 	if c.ended || left == (len(c.got) > 0) {
 		c.node.w.tb.Fatalf("%s is done, left %v, with %d", c.name, left, c.got)
 	}
 	c.ended, c.left = true, left
 }
 
-// changed has the watcher of the node told that wrote a key: any that thinks it coordinates it.
-func (w *world) changed(key object.Key) {
+// changed notifies the watcher of the node that wrote a key: any that believes it is the coordinator.
+func (w *harness) changed(key object.Key) {
 	for _, n := range w.nodes {
 		if n.watched[key] {
 			n.Changed([]object.Key{key})
@@ -178,7 +179,7 @@ func (w *world) changed(key object.Key) {
 	}
 }
 
-func (w *world) push(name string, elements int) {
+func (w *harness) push(name string, elements int) {
 	for range elements {
 		w.made++
 		w.lists[name] = append(w.lists[name], w.made)
@@ -186,8 +187,8 @@ func (w *world) push(name string, elements int) {
 	w.changed(object.Key{Name: name})
 }
 
-func (w *world) come(n *worldNode, wants int, names ...string) *worldClient {
-	c := &worldClient{node: n, name: fmt.Sprintf("client %d of %s", len(w.clients), n.id)}
+func (w *harness) come(n *testNode, wants int, names ...string) *testClient {
+	c := &testClient{node: n, name: fmt.Sprintf("client %d of %s", len(w.clients), n.id)}
 	c.Wants = wants
 	c.Client = c
 	for _, name := range names {
@@ -198,7 +199,7 @@ func (w *world) come(n *worldNode, wants int, names ...string) *worldClient {
 	return c
 }
 
-func (w *world) leave() {
+func (w *harness) leave() {
 	if len(w.clients) > 0 {
 		c := rapid.SampledFrom(w.clients).Draw(w.t, "client")
 		c.node.Leave(&c.Waiter)
@@ -206,7 +207,7 @@ func (w *world) leave() {
 }
 
 // step lets one attempt or message arrive.
-func (w *world) step() {
+func (w *harness) step() {
 	if len(w.open) == 0 {
 		return
 	}
@@ -217,7 +218,7 @@ func (w *world) step() {
 }
 
 // settle lets everything arrive, in order.
-func (w *world) settle() {
+func (w *harness) settle() {
 	for steps := 0; len(w.open) > 0; steps++ {
 		if steps > 10_000 {
 			w.tb.Fatal("messages without end")
@@ -228,35 +229,37 @@ func (w *world) settle() {
 	}
 }
 
-func (w *world) pass() {
+func (w *harness) pass() {
 	w.now = w.now.Add(time.Duration(rapid.IntRange(1, 2000).Draw(w.t, "ms")) * time.Millisecond)
 	for _, n := range w.nodes {
 		n.renew()
-		n.desk.sweep()
+		n.dispatcher.sweep()
 	}
 }
 
-func (w *world) doubt() {
+func (w *harness) doubt() {
 	n := rapid.SampledFrom(w.nodes).Draw(w.t, "node")
 	n.thinks = rapid.SampledFrom(w.nodes).Draw(w.t, "coordinator").id
 }
 
-// TestWorld: however messages are lost and overtake each other, each element is taken once, clients of one node in their
-// order, and in the end nobody waits for what is there.
-func TestWorld(t *testing.T) {
+// However messages are lost and reordered, each element is taken once, a node's clients are served in order, and
+// finally no client waits for a key that has elements.
+func TestRandomSchedules(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t, 3)
+		w := newHarness(t, 3)
 		w.t, w.lossy = t, true
 		t.Repeat(map[string]func(*rapid.T){
 			"push": func(t *rapid.T) {
 				w.push(rapid.SampledFrom(worldKeys).Draw(t, "key"), rapid.IntRange(1, 3).Draw(t, "elements"))
 			},
 			"come": func(t *rapid.T) {
-				w.come(rapid.SampledFrom(w.nodes).Draw(t, "node"), rapid.IntRange(0, 3).Draw(t, "wants"), rapid.SliceOfN(rapid.SampledFrom(worldKeys), 1, 3).Draw(t, "keys")...)
+				w.come(rapid.SampledFrom(w.nodes).Draw(t, "node"), rapid.IntRange(0, 3).Draw(t, "wants"),
+					rapid.SliceOfN(rapid.SampledFrom(worldKeys), 1, 3).Draw(t, "keys")...)
 			},
 			"leave": func(*rapid.T) { w.leave() },
-			"step":  func(*rapid.T) { w.step() }, "step again": func(*rapid.T) { w.step() }, "step once more": func(*rapid.T) { w.step() },
-			"pass": func(*rapid.T) { w.pass() }, "doubt": func(*rapid.T) { w.doubt() },
+			"step":  func(*rapid.T) { w.step() }, "step again": func(*rapid.T) { w.step() },
+			"step once more": func(*rapid.T) { w.step() },
+			"pass":           func(*rapid.T) { w.pass() }, "doubt": func(*rapid.T) { w.doubt() },
 		})
 		w.lossy = false
 		for range 6 {
@@ -264,7 +267,7 @@ func TestWorld(t *testing.T) {
 			w.now = w.now.Add(renewal)
 			for _, n := range w.nodes {
 				n.renew()
-				n.desk.sweep()
+				n.dispatcher.sweep()
 			}
 		}
 		for _, c := range w.clients {
@@ -282,8 +285,8 @@ func TestWorld(t *testing.T) {
 		}
 		w.now = w.now.Add(2 * lease)
 		for _, n := range w.nodes {
-			if n.desk.sweep(); n.desk.size() != 0 || len(n.watched) != 0 {
-				t.Fatalf("%s watches %d keys for nobody", n.id, n.desk.size())
+			if n.dispatcher.sweep(); n.dispatcher.size() != 0 || len(n.watched) != 0 {
+				t.Fatalf("%s watches %d keys for nobody", n.id, n.dispatcher.size())
 			}
 		}
 	})

@@ -7,10 +7,10 @@ import (
 	"github.com/kindredkv/kindred/internal/wire"
 )
 
-// KindChanges asks a node for what has changed in its store. It is part of the peer protocol.
+// KindChanges polls a node for the changes to its store. It is part of the peer protocol.
 const KindChanges uint8 = 83
 
-// KeysHandles reports whether requests of a kind are for Serve.
+// KeysHandles reports whether requests of a kind are for KeyFeed.Serve.
 func KeysHandles(kind uint8) bool { return kind == KindChanges }
 
 const (
@@ -19,29 +19,30 @@ const (
 )
 
 var (
-	// ErrMalformed says that a peer's message cannot be decoded.
+	// ErrMalformed means that a peer's message cannot be decoded.
 	ErrMalformed = errors.New("malformed message about changed keys")
 
 	errRefused = errors.New("refused")
 )
 
-// position is how far somebody has followed a node: the process, and the number of the latest change. The zero position is that before the beginning.
-type position struct{ run, last uint64 }
+// position is how far a follower has read a node's changes: the source's epoch and a sequence number. A new follower
+// sends the zero position.
+type position struct{ epoch, last uint64 }
 
 func appendPosition(b []byte, p position) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, p.run), p.last)
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, p.epoch), p.last)
 }
 
 func readPosition(r *wire.Reader) position { return position{r.Uint64LE(), r.Uint64LE()} }
 
-// news is what a follower is told: where it is now, and what has changed since it asked last, unless some of that is lost.
-type news struct {
+// keysUpdate is the response to a poll: the new position and the changes since the last, unless some were lost.
+type keysUpdate struct {
 	position
 	lost    bool
 	changes []Change
 }
 
-func appendNews(b []byte, n news) []byte {
+func appendKeysUpdate(b []byte, n keysUpdate) []byte {
 	b = wire.AppendBool(appendPosition(b, n.position), n.lost)
 	for _, c := range n.changes {
 		b = appendChange(b, c)
@@ -49,7 +50,7 @@ func appendNews(b []byte, n news) []byte {
 	return b
 }
 
-func decodeNews(b []byte) (n news, err error) {
+func decodeKeysUpdate(b []byte) (n keysUpdate, err error) {
 	r := wire.NewReader(b)
 	n.position, n.lost = readPosition(&r), r.Bool()
 	for r.Len() > 0 {
@@ -58,7 +59,8 @@ func decodeNews(b []byte) (n news, err error) {
 	return n, r.Err(ErrMalformed)
 }
 
-// A change is the length of the name, doubled, and one more when it is somebody's doing; the name, the digest, and whose doing it is.
+// A change is encoded as twice the length of the name, plus one if By is set, then the name, the digest and, if set,
+// By.
 func appendChange(b []byte, c Change) []byte {
 	head := uint64(len(c.Name)) << 1
 	if c.By != 0 {

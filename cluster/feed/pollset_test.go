@@ -5,18 +5,20 @@ import (
 	"testing/synctest"
 )
 
-// Those that wait for all nodes are told when the last has answered or is gone, and old answers do not count.
-func TestSettled(t *testing.T) {
+// Callbacks run once the last node has responded or gone, and responses of an earlier generation do not count.
+func TestPollSetReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var peers Peers[int]
-		asked := map[string]*Peer[int]{}
+		var peers pollSet[int]
+		asked := map[string]*polledPeer[int]{}
 		turns := map[string]uint64{}
-		begin := func(p *Peer[int], turn uint64) { asked[string(p.ID)], turns[string(p.ID)] = p, turn }
+		begin := func(p *polledPeer[int], generation uint64) {
+			asked[string(p.ID)], turns[string(p.ID)] = p, generation
+		}
 		peers.Up("a", 1, begin)
 		if len(asked) > 0 || !peers.Settled(nil) {
 			t.Fatal("a node was asked that need not tell")
 		}
-		peers.Ask(true, begin)
+		peers.SetActive(true, begin)
 		peers.Up("b", 2, begin)
 		a, b := asked["a"], asked["b"]
 		if a.State != 0 || b.State != 2 {
@@ -35,19 +37,19 @@ func TestSettled(t *testing.T) {
 			}
 		}
 		wait()
-		peers.Answered(a)
+		peers.MarkPolled(a)
 		want(0)
 		peers.Down("b")
 		want(1)
 		if peers.Current(b, turns["b"]) || !peers.Current(a, turns["a"]) {
 			t.Fatal("a node that is gone is asked, or one that is there is not")
 		}
-		peers.Ask(false, begin)
-		peers.Ask(true, begin)
-		if wait(); peers.Current(a, turns["a"]-2) || a.Asked() {
+		peers.SetActive(false, begin)
+		peers.SetActive(true, begin)
+		if wait(); peers.Current(a, turns["a"]-2) || a.Polled() {
 			t.Fatal("an old answer counts")
 		}
-		peers.Ask(false, begin)
+		peers.SetActive(false, begin)
 		want(2)
 	})
 }
