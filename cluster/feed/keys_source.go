@@ -27,7 +27,7 @@ const (
 // keySource holds the recent changes to this node's store for its followers. It is guarded by KeyFeed.mu.
 type keySource struct {
 	at      position
-	changes []Change // the latest; none while nobody follows
+	changes []Change // the latest; empty while there is no follower
 	bytes   int      // of their names
 	until   time.Time
 	waiting []pendingPoll

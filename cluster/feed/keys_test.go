@@ -24,8 +24,8 @@ type keysHarness struct {
 	cuts  int
 	mute  int // this node is unresponsive, although it is connected
 	// observed marks the stores that report their changes.
-	observed []bool
-	tell     []func([]engine.Observed, bool)
+	observed  []bool
+	observers []func([]engine.Observed, bool)
 	// stale holds, by name, the changes that a following node's clients have not been notified of yet.
 	stale []map[string]bool
 	lost  int
@@ -34,7 +34,7 @@ type keysHarness struct {
 func newKeysHarness(seed uint64, nodes int) *keysHarness {
 	w := &keysHarness{
 		rng: rand.New(rand.NewPCG(seed, 0)), down: map[[2]int]bool{}, mute: -1, observed: make([]bool, nodes),
-		tell: make([]func([]engine.Observed, bool), nodes),
+		observers: make([]func([]engine.Observed, bool), nodes),
 	}
 	for i := range nodes {
 		w.stale = append(w.stale, map[string]bool{})
@@ -74,7 +74,7 @@ type store struct {
 	node int
 }
 
-func (s store) SetObserver(observer func([]engine.Observed, bool)) { s.w.tell[s.node] = observer }
+func (s store) SetObserver(observer func([]engine.Observed, bool)) { s.w.observers[s.node] = observer }
 
 func (s store) Observe(on bool) {
 	s.w.mu.Lock()
@@ -128,7 +128,7 @@ func (w *keysHarness) change(node int, name string) {
 	}
 	w.mu.Unlock()
 	if observed {
-		w.tell[node]([]engine.Observed{{Key: object.Key{Name: name}}}, false)
+		w.observers[node]([]engine.Observed{{Key: object.Key{Name: name}}}, false)
 	}
 }
 
@@ -240,7 +240,7 @@ func TestFollowersKeepUp(t *testing.T) {
 		if w.lost != 1 || len(w.stale[0]) > 0 {
 			t.Errorf("lost track %d times, %d changes were not told", w.lost, len(w.stale[0]))
 		}
-		w.tell[2](nil, true)
+		w.observers[2](nil, true)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if w.lost != 2 {

@@ -9,18 +9,18 @@ import (
 func TestPollSetReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var peers pollSet[int]
-		asked := map[string]*polledPeer[int]{}
-		turns := map[string]uint64{}
+		polled := map[string]*polledPeer[int]{}
+		generations := map[string]uint64{}
 		begin := func(p *polledPeer[int], generation uint64) {
-			asked[string(p.ID)], turns[string(p.ID)] = p, generation
+			polled[string(p.ID)], generations[string(p.ID)] = p, generation
 		}
 		peers.Up("a", 1, begin)
-		if len(asked) > 0 || !peers.Settled(nil) {
+		if len(polled) > 0 || !peers.Settled(nil) {
 			t.Fatal("a node was asked that need not tell")
 		}
 		peers.SetActive(true, begin)
 		peers.Up("b", 2, begin)
-		a, b := asked["a"], asked["b"]
+		a, b := polled["a"], polled["b"]
 		if a.State != 0 || b.State != 2 {
 			t.Fatalf("states %d and %d", a.State, b.State)
 		}
@@ -41,12 +41,12 @@ func TestPollSetReady(t *testing.T) {
 		want(0)
 		peers.Down("b")
 		want(1)
-		if peers.Current(b, turns["b"]) || !peers.Current(a, turns["a"]) {
+		if peers.Current(b, generations["b"]) || !peers.Current(a, generations["a"]) {
 			t.Fatal("a node that is gone is asked, or one that is there is not")
 		}
 		peers.SetActive(false, begin)
 		peers.SetActive(true, begin)
-		if wait(); peers.Current(a, turns["a"]-2) || a.Polled() {
+		if wait(); peers.Current(a, generations["a"]-2) || a.Polled() {
 			t.Fatal("an old answer counts")
 		}
 		peers.SetActive(false, begin)

@@ -19,7 +19,7 @@ const heartbeatsPerWindow = 16
 //
 //  1. The acceptor starts its stopwatch and sends the challenge.
 //  2. The dialer receives the challenge and starts its own. From here on acceptor − dialer ≥ 0.
-//  3. Each heartbeat of the acceptor carries its reading a. If it arrives at the dialer's d, acceptor − dialer ≥ a − d.
+//  3. Each acceptor heartbeat carries its reading a. If it arrives at the dialer's d, acceptor − dialer ≥ a − d.
 //
 // The highest bound of the last two windows is used, so the error is the fastest delivery among them rather than that
 // of the handshake, and drift does not accumulate.

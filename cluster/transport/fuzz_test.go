@@ -47,14 +47,14 @@ func (p *pieces) Read(b []byte) (int, error) {
 // FuzzFrames feeds bytes to both ends of a connection. However the reads are cut the same frames come out, nothing is
 // served that is not whole, and no more memory is taken than bytes come, within a factor.
 func FuzzFrames(f *testing.F) {
-	detail := appendRequest(appendRequest(nil, requestHeader{kind: 1, id: 7, stamp: -1}, []byte("one")),
+	two := appendRequest(appendRequest(nil, requestHeader{kind: 1, id: 7, stamp: -1}, []byte("one")),
 		requestHeader{}, nil)
-	f.Add(detail, []byte{3})
-	f.Add(appendNumber(detail, frameHeartbeat, 1<<62), []byte{255})
+	f.Add(two, []byte{3})
+	f.Add(appendNumber(two, frameHeartbeat, 1<<62), []byte{255})
 	f.Add(appendNumber(appendReply(nil, 1<<32, 1, 2, [][]byte{{1}, {2}}), frameFailed, 3), []byte{})
 	f.Add([]byte{0xff, 0xff, 0xff, 0x1f, 1, 1, 1}, []byte{1, 2})
 	inParts := newLong(appendRequestHead(nil, requestHeader{kind: 1, id: 9}), Short+1)
-	f.Add(append(inParts, detail...), []byte{255, 1})
+	f.Add(append(inParts, two...), []byte{255, 1})
 	f.Add(appendNumber(inParts[:40<<10], frameCancel, 9), []byte{200})
 	f.Add(newLong(appendReplyHead(nil, 0, 1), Short+1), []byte{255})
 	f.Add(appendNumber(appendBegin(appendBegin(nil, 1, 1<<29), 2, 1<<29), frameStop, 1), []byte{3})

@@ -330,7 +330,7 @@ func TestUnauthenticatedClients(t *testing.T) {
 		n := memnet.New()
 		a, _ := startLogged(t, n, "a", Options{ID: "a", Cluster: "c", Secret: []byte("s")})
 		b, _ := startLogged(t, n, "b", Options{ID: "b", Cluster: "c", Secret: []byte("s"), MaxHandshakes: 8})
-		var strangers []net.Conn
+		var clients []net.Conn
 		for i := range 100 {
 			conn, err := n.Host("x").Dial(t.Context(), "b:1")
 			if err != nil {
@@ -340,7 +340,7 @@ func TestUnauthenticatedClients(t *testing.T) {
 			if i%2 == 0 {
 				fmt.Fprintf(conn, "GET / HTTP/1.1\r\n\r\n")
 			}
-			strangers = append(strangers, conn)
+			clients = append(clients, conn)
 			synctest.Wait()
 		}
 		b.mu.Lock()
@@ -348,18 +348,18 @@ func TestUnauthenticatedClients(t *testing.T) {
 			t.Errorf("%d handshakes are pending", len(b.pending))
 		}
 		b.mu.Unlock()
-		strangers[1].SetReadDeadline(time.Now().Add(time.Millisecond))
-		if _, err := strangers[1].Read(make([]byte, 1)); err != io.EOF {
-			t.Errorf("one of the first strangers: %v", err)
+		clients[1].SetReadDeadline(time.Now().Add(time.Millisecond))
+		if _, err := clients[1].Read(make([]byte, 1)); err != io.EOF {
+			t.Errorf("one of the first clients: %v", err)
 		}
-		strangers[1].SetReadDeadline(time.Time{})
+		clients[1].SetReadDeadline(time.Time{})
 		a.SetPeers([]Peer{{ID: "b", Address: "b:1"}})
 		synctest.Wait()
 		if !a.Up("b") {
 			t.Error("the peer was kept out")
 		}
 		time.Sleep(2 * time.Second)
-		for i, conn := range strangers {
+		for i, conn := range clients {
 			if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
 				t.Fatalf("stranger %d: %v", i, err)
 			}

@@ -97,8 +97,9 @@ func TestLateExceedsNearlyAllLatencies(t *testing.T) {
 		})
 		for range 100 {
 			a.request("b", nil, time.Second)
-			if expired := a.Late("b"); calls > 20 && (expired < 3*time.Millisecond || expired > 10*time.Millisecond) {
-				t.Fatalf("after %d answers of 1 ms and 3 ms, late is %v", calls, expired)
+			threshold := a.Late("b")
+			if calls > 20 && (threshold < 3*time.Millisecond || threshold > 10*time.Millisecond) {
+				t.Fatalf("after %d answers of 1 ms and 3 ms, late is %v", calls, threshold)
 			}
 		}
 	})
