@@ -11,8 +11,8 @@ const maxDouble = 32
 // maxPlainInteger bounds the integers that are written with all their digits.
 const maxPlainInteger = 1 << 62
 
-// AppendDouble appends a number as Redis 7.2 writes it in replies: an integer of up to 62 bits as such, and else the fewest
-// digits that read back as the same number, laid out by the rules of the fpconv library; inf, -inf and nan.
+// AppendDouble appends a number as Redis 7.2 formats it in replies: an integer of up to 62 bits in full, inf, -inf and
+// nan by name, and anything else with the fewest digits that round-trip, laid out as the fpconv library does.
 func AppendDouble(b []byte, f float64) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -51,7 +51,7 @@ func shortest(f float64) (digits []byte, exponent int) {
 	return digits, exponent
 }
 
-// layOut is emit_digits of fpconv: plain while that takes few zeros, scientific beyond.
+// layOut follows emit_digits of fpconv: plain notation if that needs few zeros, scientific otherwise.
 func layOut(b, digits []byte, exponent int) []byte {
 	n := len(digits)
 	k := exponent - n + 1 // f = digits × 10^k

@@ -1,9 +1,10 @@
 package resp
 
-// ProtocolError is what ends a connection for what it sent. Its text is Redis's, without "ERR Protocol error: ".
+// ProtocolError is an error in a client's input that closes the connection. Its text is Redis's, without the prefix
+// "ERR Protocol error: ".
 type ProtocolError string
 
-// The faults of the protocol.
+// Protocol errors.
 const (
 	NoError                  ProtocolError = ""
 	ErrMultibulkLength       ProtocolError = "invalid multibulk length"
@@ -18,7 +19,7 @@ const (
 	ErrCrossProtocol ProtocolError = "cross protocol scripting"
 )
 
-// errExpectedDollar is the fault of an argument that begins with another byte.
+// errExpectedDollar is the error for an argument that does not begin with '$'.
 func errExpectedDollar(got byte) ProtocolError {
 	return "expected '$', got '" + ProtocolError(rune(got)) + "'"
 }

@@ -1,9 +1,9 @@
 package resp
 
-// splitWords cuts an inline command into words and appends them to argv. The rules are those of Redis's sdssplitargs:
-// blanks separate words; "double quotes" know \n \r \t \b \a \" \\ and \xHH; 'single quotes' know \'; a closing quote ends
-// its word. It reports false when a quote is not closed or a blank is missing behind one. Words are written over the line,
-// for they are never longer than what they stand for.
+// splitWords splits an inline command into words and appends them to argv, by the rules of Redis's sdssplitargs:
+// whitespace separates words; "double quotes" support \n \r \t \b \a \" \\ and \xHH; 'single quotes' support \'; a
+// closing quote ends its word. It reports false if a quote is unclosed or not followed by whitespace. Words are
+// unescaped in place, since they are never longer than their source.
 func splitWords(line []byte, argv [][]byte) ([][]byte, bool) {
 	for {
 		for len(line) > 0 && isBlank(line[0]) {
@@ -21,7 +21,7 @@ func splitWords(line []byte, argv [][]byte) ([][]byte, bool) {
 	}
 }
 
-// SplitWords cuts a line into words as those of an inline command are cut, and reports whether it could. The line is written over.
+// SplitWords splits a line like an inline command and reports whether it is well formed. It overwrites the line.
 func SplitWords(line []byte) ([][]byte, bool) { return splitWords(line, nil) }
 
 // cutWord takes the word at the start of a line. A quote may open in the middle of it.
@@ -34,7 +34,7 @@ func cutWord(line []byte) (word, rest []byte, ok bool) {
 		case '"', '\'':
 			added, used, ok := unquote(line[n:n], line[i+1:], c)
 			i += 1 + used
-			if !ok || i < len(line) && !isBlank(line[i]) {
+			if !ok || (i < len(line) && !isBlank(line[i])) {
 				return nil, nil, false
 			}
 			n += len(added)
@@ -48,7 +48,7 @@ func cutWord(line []byte) (word, rest []byte, ok bool) {
 	return line[:n:n], nil, true
 }
 
-// unquote appends to dst what stands before the closing quote, and returns the bytes used, the quote included.
+// unquote appends the text before the closing quote to dst, and returns the bytes consumed, including the quote.
 func unquote(dst, src []byte, quote byte) (_ []byte, used int, ok bool) {
 	for i := 0; i < len(src); i++ {
 		c := src[i]
@@ -91,10 +91,10 @@ func unescape(c byte) byte {
 }
 
 // isBlank is C's isspace.
-func isBlank(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+func isBlank(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 
 func isHex(c byte) bool {
-	return c >= '0' && c <= '9' || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F'
+	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F')
 }
 
 func hexValue(c byte) byte {

@@ -29,7 +29,7 @@ func TestSplitWords(t *testing.T) {
 		strings.Repeat("x ", 300): strings.Fields(strings.Repeat("x ", 300)),
 	} {
 		got, ok := splitWords([]byte(in), nil)
-		if ok != (want != nil || strings.TrimSpace(in) == "") || ok && !reflect.DeepEqual(wordTexts(got), want) {
+		if ok != (want != nil || strings.TrimSpace(in) == "") || (ok && !reflect.DeepEqual(wordTexts(got), want)) {
 			t.Errorf("%q: got %q %v, want %q", in, got, ok, want)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/internal/redisint"
 )
 
-// Bounds of the protocol, which are Redis's.
+// Protocol limits, as in Redis.
 const (
 	MaxLine                  = 64 << 10      // bytes of an inline command, or of a line that announces a length
 	MaxArgs                  = math.MaxInt32 // arguments of a command; MaxQuery bounds their memory
@@ -15,30 +15,30 @@ const (
 	maxUnauthenticatedLength = 16 << 10      // bytes of an argument before authentication
 )
 
-// span is an argument as offsets from the start of its command: the buffer may move while the command comes in.
+// span is an argument as offsets from the start of its command, because the buffer may move while the command arrives.
 type span struct{ start, end int }
 
 // ArgOverhead is the memory of a span, and of the slice that it becomes.
 const ArgOverhead = 16 + 24
 
-// Parser finds commands in bytes. Of a command that is not complete it remembers how far it came, so that every byte is
-// looked at once however it arrives. The zero parser is at the start of a command.
+// Parser parses commands incrementally. It remembers its position in an incomplete command, so every byte is examined
+// once however the input is split. The zero Parser is at the start of a command.
 type Parser struct {
-	pos     int    // all before it is parsed, from the start of the command
-	scanned int    // from pos on, how much is known to hold no line end
-	missing int    // arguments still to come; 0: the command's head is to come
+	pos     int    // bytes parsed, from the start of the command
+	scanned int    // bytes after pos that are known to hold no line end
+	missing int    // arguments still to come; 0 before the command's header
 	bulk    int    // the length of the argument at pos, when inBulk
 	inBulk  bool   // the length of the next argument has been read
 	args    []span // the complete arguments
 }
 
-// Bounds are what a parser allows.
+// Bounds are the limits that a parser enforces.
 type Bounds struct {
 	MaxBulk         int64
 	Unauthenticated bool // the client has to authenticate first
 }
 
-// Status is what a parser makes of bytes.
+// Status is the result of parsing.
 type Status uint8
 
 const (
@@ -48,9 +48,9 @@ const (
 	Invalid
 )
 
-// Next parses the command at the start of data, which holds the same bytes as at the last call and perhaps more. When
-// the verdict is complete or empty, n is the command's length; when complete, its arguments are appended to argv and point
-// into data, which an inline command's quotes may have changed.
+// Next parses the command at the start of data, which holds the same bytes as in the last call and possibly more. If
+// the status is Complete or Empty, n is the command's length. If it is Complete, the arguments are appended to argv and
+// point into data, which is modified if an inline command has quotes.
 func (p *Parser) Next(data []byte, b Bounds, argv [][]byte) (_ [][]byte, n int, v Status, f ProtocolError) {
 	if p.missing == 0 {
 		if len(data) == 0 {
@@ -59,13 +59,15 @@ func (p *Parser) Next(data []byte, b Bounds, argv [][]byte) (_ [][]byte, n int, 
 		if data[0] != '*' {
 			return p.inline(data, argv)
 		}
-		if v, f = p.head(data, b); v != Complete {
+		v, f = p.head(data, b)
+		if v != Complete {
 			n = p.pos
 			p.reset(v)
 			return argv, n, v, f
 		}
 	}
-	if v, f = p.arguments(data, b); v != Complete {
+	v, f = p.arguments(data, b)
+	if v != Complete {
 		return argv, 0, v, f
 	}
 	for _, a := range p.args {
@@ -83,7 +85,7 @@ func (p *Parser) reset(v Status) {
 	}
 }
 
-// Need is the length of the command as far as it is known, in bytes.
+// Need returns the length of the command in bytes, as far as it is known.
 func (p *Parser) Need() int {
 	if p.inBulk {
 		return p.pos + p.bulk + 2
@@ -91,8 +93,8 @@ func (p *Parser) Need() int {
 	return p.pos
 }
 
-// Room is need with a little for the arguments behind that which comes in, so that the options behind a large value do not make its memory
-// grow once more.
+// Room returns Need plus some space for the remaining arguments, so that options after a large value do not grow the
+// buffer again.
 func (p *Parser) Room() int {
 	if !p.inBulk {
 		return p.pos
@@ -127,7 +129,7 @@ func (p *Parser) head(data []byte, b Bounds) (Status, ProtocolError) {
 	return Complete, NoError
 }
 
-// arguments parses the arguments that are missing.
+// arguments parses the remaining arguments.
 func (p *Parser) arguments(data []byte, b Bounds) (Status, ProtocolError) {
 	for p.missing > 0 {
 		if !p.inBulk {
@@ -174,7 +176,8 @@ func (p *Parser) length(data []byte, b Bounds) (Status, ProtocolError) {
 	return Complete, NoError
 }
 
-// shortLength reads the line before an argument of 1 to 999 bytes, as nearly all are, and tells its size. That is 0 for anything else.
+// shortLength is the fast path for the length line of an argument of 1 to 999 bytes. It returns the length and the size
+// of the line, or 0 for anything else.
 func shortLength(b []byte) (n, size int) {
 	if len(b) < len("$999\r\n") || b[0] != '$' || b[1]-'1' > 8 {
 		return 0, 0
@@ -188,8 +191,8 @@ func shortLength(b []byte) (n, size int) {
 	return n, size + 2
 }
 
-// line takes the line at pos, without its end: a carriage return and whatever byte follows. Like Redis it is content with
-// that. An empty line is one byte long, so that there is always a byte to judge.
+// line consumes the line at pos and returns it without its terminator: as in Redis, a carriage return and any byte
+// after it. An empty line is returned as one byte, so that callers can always inspect line[0].
 func (p *Parser) line(data []byte) ([]byte, bool) {
 	rest := data[p.pos:]
 	i := bytes.IndexByte(rest[p.scanned:], '\r')
@@ -207,11 +210,12 @@ func (p *Parser) line(data []byte) ([]byte, bool) {
 	return rest[:max(i, 1)], true
 }
 
-// inline parses a command that is a line of words, as a person types it.
+// inline parses an inline command.
 func (p *Parser) inline(data []byte, argv [][]byte) (_ [][]byte, n int, v Status, f ProtocolError) {
 	i := bytes.IndexByte(data[p.scanned:], '\n')
 	if i < 0 {
-		if p.scanned = len(data); p.scanned > MaxLine {
+		p.scanned = len(data)
+		if p.scanned > MaxLine {
 			return argv, 0, Invalid, ErrInlineTooBig
 		}
 		return argv, 0, Incomplete, NoError
@@ -244,7 +248,7 @@ func (p *Parser) Used() int64 { return int64(len(p.args)) * ArgOverhead }
 // Held is the memory in bytes that the parser keeps for arguments.
 func (p *Parser) Held() int64 { return int64(cap(p.args)) * ArgOverhead }
 
-// Shrink releases that memory if it has room for more than keep arguments and no command is incomplete.
+// Shrink releases that memory if its capacity exceeds keep arguments and no command is incomplete.
 func (p *Parser) Shrink(keep int) {
 	if cap(p.args) > keep && p.missing == 0 {
 		p.args = nil

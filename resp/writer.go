@@ -37,10 +37,10 @@ func (w *Writer) Bulk(b []byte) {
 	w.Buf = append(mem.Append(w.Buf, b), "\r\n"...)
 }
 
-// longBulk is from how many bytes on a string is copied in pieces.
+// longBulk is the length from which a string is copied in chunks.
 const longBulk = 256 << 10
 
-// BulkHead begins a string of n bytes: they and a line break, \r\n, follow.
+// BulkHead begins a string of n bytes. The caller appends the bytes and \r\n.
 func (w *Writer) BulkHead(n int) { w.prefix('$', n) }
 
 // BulkString is Bulk for a string.
@@ -53,7 +53,7 @@ func (w *Writer) BulkString(s string) {
 	w.Buf = append(mem.AppendString(w.Buf, s), "\r\n"...)
 }
 
-// Null appends what stands for a value that does not exist.
+// Null appends a null value.
 func (w *Writer) Null() {
 	if w.Proto == 3 {
 		w.Buf = append(w.Buf, "_\r\n"...)
@@ -62,7 +62,7 @@ func (w *Writer) Null() {
 	w.Buf = redcon.AppendNull(w.Buf)
 }
 
-// NullArray appends what stands for an array that does not exist.
+// NullArray appends a null array.
 func (w *Writer) NullArray() {
 	if w.Proto == 3 {
 		w.Buf = append(w.Buf, "_\r\n"...)
@@ -74,13 +74,13 @@ func (w *Writer) NullArray() {
 // Array begins an array: the next n values are its elements.
 func (w *Writer) Array(n int) { w.Buf = redcon.AppendArray(w.Buf, n) }
 
-// Map begins a map: the next 2·pairs values are its keys and values in turn. RESP2: an array of them.
+// Map begins a map: the next 2·pairs values are alternating keys and values. RESP2: a flat array.
 func (w *Writer) Map(pairs int) { w.header('%', pairs, 2*pairs) }
 
 // Set begins a set of n values. RESP2: an array.
 func (w *Writer) Set(n int) { w.header('~', n, n) }
 
-// Push begins a message of n values outside the order of replies. RESP2: an array.
+// Push begins an out-of-band message of n values. RESP2: an array.
 func (w *Writer) Push(n int) { w.header('>', n, n) }
 
 // Attribute begins attributes, 2·pairs values that go with the next reply, and reports true. RESP2 has none: it

@@ -1,4 +1,5 @@
-// Package following says which Redis the cluster follows, and how far that is: what the nodes keep in common, and commands show. Package follow does the work.
+// Package following defines the target and the progress of a cluster that follows a Redis, as nodes share them and
+// commands show them. Package replication does the work.
 package following
 
 import (
@@ -6,37 +7,38 @@ import (
 	"strconv"
 )
 
-// Prefix is how the names of the settings begin that nodes share about it. One of them has the password of the Redis, so no copy of the settings has them.
+// Prefix begins the names of the cluster-wide settings for following. One of them holds the source's password, so
+// copies of the settings omit them.
 const Prefix = "follow/"
 
-// Target is a Redis to follow. It is kept by all nodes, with its password: each may have to connect.
+// Target is a Redis to follow. Every node stores it, including the password, because any node may have to connect.
 type Target struct {
-	// ID names this following.
+	// ID identifies this follow session.
 	ID string
-	// Attempt counts how often the same following was started again, perhaps with another address or password.
+	// Attempt counts restarts of the same session, possibly with another address or password.
 	Attempt int `json:",omitempty"`
 
 	Host string
 	Port int
-	// User and Password are empty where none is asked for.
+	// User and Password are empty if the source needs no authentication.
 	User, Password string
 	TLS            bool
-	// CA, Cert and Key are in PEM. Without a CA that of the system holds. Insecure trusts any.
+	// CA, Cert and Key are PEM. Without a CA the system's roots are used. Insecure skips verification.
 	CA, Cert, Key string
 	Insecure      bool
-	// Replace says that the cluster may have keys, and loses those that the Redis does not have.
+	// Replace allows a cluster that has keys. It loses those that the source does not have.
 	Replace bool
-	// Redirect says that the address may take the place of another that is being followed, as REPLICAOF does.
+	// Redirect allows the address to replace one that is being followed, as REPLICAOF does.
 	Redirect bool `json:",omitempty"`
-	// NodeTLS has each node connect with its own certificate and authorities, as tls-replication does.
+	// NodeTLS makes each node connect with its own certificate and CAs, as tls-replication does.
 	NodeTLS bool `json:",omitempty"`
-	// Force begins although the Redis has keys of unsupported types.
+	// Force starts even if the source has keys of unsupported types.
 	Force bool `json:",omitempty"`
-	// Replica says that the address was that of a replica. Otherwise a master that is demoted is left.
+	// Replica is set if the address was a replica's. Otherwise the follower leaves a master that is demoted.
 	Replica bool `json:",omitempty"`
 }
 
-// Address is where the Redis is.
+// Address returns the source's host:port.
 func (t *Target) Address() string { return net.JoinHostPort(t.Host, strconv.Itoa(t.Port)) }
 
 // The phases of a follower.
@@ -46,50 +48,52 @@ const (
 	Snapshot   = "snapshot"
 	Stream     = "stream"
 	Resharding = "resharding" // as Stream, while slots move between the masters of a Redis Cluster
-	Failed     = "failed"     // an error cannot pass: nothing is tried until the following is started again
+	Failed     = "failed"     // permanent error: no retry until following is started again
 )
 
-// Progress is how far the following of a master is. All nodes know it.
+// Progress is the state of replication from one master. It is shared with all nodes.
 type Progress struct {
-	// Address is the master's, Slots are those that it has in a Redis Cluster, as first and last; nil for a Redis that is alone.
+	// Address is the master's. Slots are its inclusive slot ranges in a Redis Cluster, nil for a standalone Redis.
 	Address string
 	Slots   [][2]int `json:",omitempty"`
-	// Peers are the addresses of servers that may take the master's place.
+	// Peers are the addresses of servers that may replace the master.
 	Peers []string `json:",omitempty"`
-	// Attempt is that of the Target which this is about.
+	// Attempt is the Target.Attempt that this progress belongs to.
 	Attempt int `json:",omitempty"`
-	// Node does it, and Beat the Unix millisecond at which it last said so.
+	// Node does the work. Beat is its last heartbeat, in Unix milliseconds.
 	Node string
 	Beat int64
 
 	Phase string
-	// ReplID is the master's name of its stream, Marks ours. Offset is up to where all has taken effect.
+	// ReplID is the master's replication ID, and Marks the stream's name in checkpoints. Everything up to Offset is
+	// applied.
 	ReplID, Marks string
 	Offset        int64
 	// History is ReplID, also while a snapshot is incomplete.
 	History string `json:",omitempty"`
-	// Overwrites says that the cluster may have keys of an earlier snapshot, so that the next must remove some.
+	// Overwrites is set if keys of an earlier snapshot may exist, so that the next one must remove stale keys.
 	Overwrites bool `json:",omitempty"`
-	// InDoubt says that a command is under way which must not run twice. Nobody can resume the stream then.
+	// InDoubt is set while a command runs that must not run twice. The stream cannot be resumed meanwhile.
 	InDoubt bool `json:",omitempty"`
 	// Moving says that slots are moving between the masters of a Redis Cluster.
 	Moving bool `json:",omitempty"`
-	// Safe is up to where that is on disk, in database Database: there another node goes on.
+	// Safe is the offset up to which changes are on disk, and Database the one selected there. Another node resumes
+	// from this point.
 	Safe     int64
 	Database int
-	// Received is how far the stream has arrived here, LastIO when something did, in Unix milliseconds.
+	// Received is the offset received so far, and LastIO the time of the last read, in Unix milliseconds.
 	Received, LastIO int64
-	// Lag is how old the newest change is that has not taken effect, in milliseconds.
+	// Lag is the age of the oldest change that was received but not applied, in milliseconds.
 	Lag int64
-	// Read and Size are bytes of the snapshot; Size is 0 when the master does not say it. Units are the keys and commands that were applied.
+	// Read and Size are bytes of the snapshot; Size is 0 if unknown. Units counts the keys and commands applied.
 	Read, Size, Units int64
-	// Error is why it does not go on, and Refused how much was refused, with some of the reasons.
+	// Error is why replication is stalled. Refused counts what was skipped, and Reasons has some of the reasons.
 	Error   string
 	Refused int64
 	Reasons []string `json:",omitempty"`
 }
 
-// ShownPhase is the phase that users are told.
+// ShownPhase returns the phase to display.
 func (p *Progress) ShownPhase() string {
 	if p.Moving && p.Phase == Stream {
 		return Resharding

@@ -11,12 +11,12 @@ type decoder struct {
 	b      []byte
 	budget int64 // bytes that may yet be decompressed
 	failed bool
-	valkey bool // the payload is of Valkey, which has types of its own
+	valkey bool // the payload is from Valkey, which has its own types
 }
 
 func (d *decoder) fail() { d.failed, d.b = true, nil }
 
-// take cuts n bytes off.
+// take consumes n bytes.
 func (d *decoder) take(n uint64) []byte {
 	if n > uint64(len(d.b)) {
 		d.fail()
@@ -34,7 +34,7 @@ func (d *decoder) byte() byte {
 	return 0
 }
 
-// length reads a length, or what stands in its place.
+// length reads a length, or the code of a special string encoding.
 func (d *decoder) length() (n uint64, isSpecial bool) {
 	first := d.byte()
 	switch {
@@ -58,7 +58,7 @@ func (d *decoder) length() (n uint64, isSpecial bool) {
 	return 0, false
 }
 
-// count reads a number of things that take at least one byte each.
+// count reads the number of items that follow, each of which takes at least one byte.
 func (d *decoder) count() uint64 {
 	n, isSpecial := d.length()
 	if isSpecial || n > uint64(len(d.b)) {
@@ -68,7 +68,7 @@ func (d *decoder) count() uint64 {
 	return n
 }
 
-// What stands in place of a string's length.
+// Special string encodings, which replace the length.
 const (
 	int8Text  = 0
 	int16Text = 1
@@ -96,7 +96,7 @@ func (d *decoder) string() []byte {
 
 func number(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// littleEndian is the number in two's complement of up to 8 bytes.
+// littleEndian decodes a two's complement integer of up to 8 bytes.
 func littleEndian(b []byte) int64 {
 	var n uint64
 	for i, c := range b {
@@ -106,7 +106,7 @@ func littleEndian(b []byte) int64 {
 	return int64(n<<unused) >> unused
 }
 
-// compressed reads a string that Marc Lehmann's LZF has packed.
+// compressed reads an LZF-compressed string.
 func (d *decoder) compressed() []byte {
 	packed, _ := d.length()
 	size, _ := d.length()
@@ -116,19 +116,19 @@ func (d *decoder) compressed() []byte {
 		return nil
 	}
 	d.budget -= int64(size)
-	out, ok := unpack(in, int(size))
+	out, ok := decompressLZF(in, int(size))
 	if !ok {
 		d.fail()
 	}
 	return out
 }
 
-// maxRatio is how many times longer LZF may make its input: three bytes stand for at most 264.
+// maxRatio is LZF's maximum expansion: three bytes encode at most 264.
 const maxRatio = 88
 
-// unpack takes LZF apart: a byte below 32 is followed by one more literals than it says; of another the upper three bits are a
-// length and the lower five, with a byte more, how far back it is copied from.
-func unpack(in []byte, size int) ([]byte, bool) {
+// decompressLZF decompresses size bytes. A control byte c below 32 is followed by c+1 literals. Otherwise its upper
+// three bits are a length, and its lower five bits and one more byte are the distance of a back reference.
+func decompressLZF(in []byte, size int) ([]byte, bool) {
 	out := make([]byte, 0, size)
 	for len(in) > 0 {
 		control := int(in[0])
@@ -151,10 +151,11 @@ func unpack(in []byte, size int) ([]byte, bool) {
 		}
 		back := (control&0x1f)<<8 + int(in[0]) + 1
 		in = in[1:]
-		if n += 2; back > len(out) || n > size-len(out) {
+		n += 2
+		if back > len(out) || n > size-len(out) {
 			return nil, false
 		}
-		for range n { // what is copied may overlap what it becomes
+		for range n { // source and destination may overlap
 			out = append(out, out[len(out)-back])
 		}
 	}
@@ -241,7 +242,7 @@ func (d *decoder) score() float64 {
 	return 0
 }
 
-// textScore reads a length of one byte and as many digits. Three lengths stand for numbers that have none.
+// textScore reads a one-byte length and that many digits. Three lengths encode NaN and the infinities.
 func (d *decoder) textScore() float64 {
 	switch n := d.byte(); n {
 	case 253:
@@ -263,7 +264,7 @@ func (d *decoder) parse(text []byte) float64 {
 	return x
 }
 
-// pairs makes a sorted set of members with their scores behind them.
+// pairs builds a sorted set from alternating members and scores.
 func (d *decoder) pairs(list [][]byte) *Value {
 	v := &Value{Kind: ZSet}
 	if len(list)%2 != 0 {
@@ -286,7 +287,7 @@ func (d *decoder) quicklist(node func() [][]byte) *Value {
 	return v
 }
 
-// node is one of a quicklist 2.
+// node reads one node of a version 2 quicklist.
 func (d *decoder) node() [][]byte {
 	switch container, _ := d.length(); container {
 	case containerPlain:

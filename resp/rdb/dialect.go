@@ -39,7 +39,7 @@ func (d Dialect) streamForm() int {
 	}
 }
 
-// Encode is the payload of a value for a server of the dialect. It leaves out what that server cannot hold: field TTLs
+// Encode returns the payload of a value for a server of the dialect. It omits what that server cannot hold: field TTLs
 // and the state of idempotent producers. Released entries then stay pending for a consumer with an empty name.
 func (d Dialect) Encode(v *Value) []byte {
 	switch {
@@ -48,7 +48,7 @@ func (d Dialect) Encode(v *Value) []byte {
 	case v.Deadlines == nil:
 		return Encode(v)
 	case d == Valkey9:
-		return seal(appendValkeyHash(nil, v), versionValkey)
+		return appendFooter(appendValkeyHash(nil, v), versionValkey)
 	case d.HasFieldTTLs():
 		return Encode(v)
 	default:
@@ -56,7 +56,7 @@ func (d Dialect) Encode(v *Value) []byte {
 	}
 }
 
-// Convert makes a payload that Encode has written one for a server of the dialect.
+// Convert re-encodes a payload from Encode for a server of the dialect.
 func (d Dialect) Convert(payload []byte) ([]byte, error) {
 	if len(payload) >= footer && binary.LittleEndian.Uint16(payload[len(payload)-footer:]) <= versionStream {
 		return payload, nil
@@ -81,11 +81,11 @@ var streamForms = map[int]struct {
 
 func encodeStream(s *Stream, form int) []byte {
 	f := streamForms[form]
-	return seal(s.append([]byte{f.kind}, form), f.version)
+	return appendFooter(s.append([]byte{f.kind}, form), f.version)
 }
 
-// seal appends the version and the checksum that end a payload.
-func seal(b []byte, version uint16) []byte {
+// appendFooter appends the version and the checksum that end a payload.
+func appendFooter(b []byte, version uint16) []byte {
 	b = binary.LittleEndian.AppendUint16(b, version)
 	return binary.LittleEndian.AppendUint64(b, checksum(b))
 }

@@ -115,7 +115,7 @@ func TestUnsupportedTypesAreNamed(t *testing.T) {
 }
 
 func TestKeyMetadataInPayload(t *testing.T) {
-	v, err := Decode(sealed("\xf3\x01kmet\x02\x05\x00\x00\x01v", 13), 100)
+	v, err := Decode(withFooter("\xf3\x01kmet\x02\x05\x00\x00\x01v", 13), 100)
 	if err != nil || string(v.Elements[0]) != "v" {
 		t.Errorf("%v, %v", v, err)
 	}
@@ -153,7 +153,8 @@ func TestDialects(t *testing.T) {
 			p.do("RESTORE s 0", c.dialect.Encode(stream))
 			_, values := p.saved()
 			h, g := values["h"], values["s"].Stream.Groups[0]
-			if slices.Sort(h.Deadlines); len(h.Elements) != 6 || !slices.Equal(h.Deadlines, c.deadlines) {
+			slices.Sort(h.Deadlines)
+			if len(h.Elements) != 6 || !slices.Equal(h.Deadlines, c.deadlines) {
 				t.Errorf("hash: %+v", h)
 			}
 			if len(g.Pending) != 1 || g.Pending[0].Deliveries != 3 || len(g.Nacked) != c.nacked {

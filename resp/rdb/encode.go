@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// How a length begins.
+// Length prefixes.
 const (
 	short   = 0x00 // 6 bits
 	medium  = 0x40 // 14 bits

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// What stands before a type in a file.
+// Opcodes that precede a type in a file.
 const (
 	opAux          = 0xfa
 	opMilliseconds = 0xfc
@@ -17,8 +17,8 @@ const (
 	opEnd          = 0xff
 )
 
-// File writes an RDB file, as Redis loads it when it starts. The version that it names is that of the oldest encodings: a Redis reads the file when it
-// knows the encodings of all values in it, as with payloads.
+// File writes an RDB file that Redis can load at startup. It declares the version of the oldest encodings: as with
+// payloads, a Redis can read the file if it knows the encodings of all its values.
 type File struct {
 	w        *bufio.Writer
 	sum      uint64
@@ -30,11 +30,11 @@ type File struct {
 // NewFile begins a file.
 func NewFile(w io.Writer, now time.Time) *File { return newFile(w, now, "REDIS0009") }
 
-// NewSnapshot begins a file for a replica. It names the version of Redis 7: an older redis-server refuses it and goes on, where an encoding that
-// it does not know would end it.
+// NewSnapshot begins a file for a replica. It declares the version of Redis 7, which an older server rejects cleanly,
+// whereas an unknown encoding would make it exit.
 func NewSnapshot(w io.Writer, now time.Time) *File { return newFile(w, now, "REDIS0010") }
 
-// NewSnapshot begins a file for a replica of the dialect. Valkey reads its own types only behind its own magic.
+// NewSnapshot begins a file for a replica of the dialect. Valkey reads its own types only in files with its magic.
 func (d Dialect) NewSnapshot(w io.Writer, now time.Time) *File {
 	if d == Valkey9 {
 		return newFile(w, now, "VALKEY080")
@@ -57,18 +57,18 @@ func (f *File) write(b []byte) {
 	}
 }
 
-// Libraries adds the codes of libraries of functions. They come before all keys.
+// Libraries adds the source code of function libraries. They must precede all keys.
 func (f *File) Libraries(codes []string) {
 	payload := EncodeLibraries(codes)
 	f.write(payload[:len(payload)-footer])
 }
 
-// Add adds a key of a database. at is the Unix millisecond at which it expires; 0: it does not. The error is that of writing so far.
+// Add adds a key. at is its expiry time in Unix milliseconds, or 0. It returns the first write error so far.
 func (f *File) Add(database int, key string, at int64, v *Value) error {
 	return f.AddPayload(database, []byte(key), at, Encode(v))
 }
 
-// AddPayload is Add of a value that Encode has written.
+// AddPayload is Add for a value that is already encoded.
 func (f *File) AddPayload(database int, key []byte, at int64, payload []byte) error {
 	b := f.buf[:0]
 	if database != f.database {

@@ -8,7 +8,7 @@ const (
 	versionFunctions = 10
 )
 
-// EncodeLibraries is the payload of libraries of functions, as FUNCTION DUMP gives it: their codes.
+// EncodeLibraries returns the FUNCTION DUMP payload for the source code of function libraries.
 func EncodeLibraries(codes []string) []byte {
 	var b []byte
 	for _, code := range codes {
@@ -18,9 +18,9 @@ func EncodeLibraries(codes []string) []byte {
 	return binary.LittleEndian.AppendUint64(b, checksum(b))
 }
 
-// DecodeLibraries reads such a payload. What is compressed in it may take so many bytes. It fails with ErrChecksum or ErrFormat.
+// DecodeLibraries decodes such a payload, decompressing at most budget bytes. It fails with ErrChecksum or ErrFormat.
 func DecodeLibraries(payload []byte, budget int64) (codes []string, err error) {
-	body, err := checked(payload)
+	body, err := stripFooter(payload)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// A hash with deadlines of fields: the earliest of them (8 bytes), the number of fields, and for each its deadline, name and value. 0 is
-// no deadline, and others are given as how much later they are than the earliest, and 1.
+// appendExpiringHash appends a hash with field TTLs: the earliest deadline (8 bytes), the number of fields, and each
+// field's deadline, name and value. A deadline is 0 for none, or its distance from the earliest plus 1.
 func appendExpiringHash(b []byte, v *Value) []byte {
 	earliest := int64(math.MaxInt64)
 	for _, at := range v.Deadlines {
@@ -43,7 +43,8 @@ func (d *decoder) expiringHash() *Value {
 	return v.withoutNone()
 }
 
-// valkeyHash is the same of Valkey: each field has its value and its deadline behind it (8 bytes), -1 for none.
+// valkeyHash reads Valkey's hash with field TTLs: each field is followed by its value and its deadline (8 bytes, -1 for
+// none).
 func (d *decoder) valkeyHash() *Value {
 	v := &Value{Kind: Hash}
 	if !d.valkey {
@@ -58,7 +59,7 @@ func (d *decoder) valkeyHash() *Value {
 		case at == -1:
 			at = 0
 		case at == 0:
-			at = 1 // has passed
+			at = 1 // expired
 		case at < 0:
 			d.fail()
 		}
@@ -78,7 +79,8 @@ func appendValkeyHash(b []byte, v *Value) []byte {
 	return b
 }
 
-// expiringListpack is the same for a small hash: the earliest deadline, and a listpack of names, values and deadlines as they are.
+// expiringListpack reads a small hash with field TTLs: the earliest deadline, then a listpack of names, values and
+// absolute deadlines.
 func (d *decoder) expiringListpack() *Value {
 	v := &Value{Kind: Hash}
 	d.milliseconds()
@@ -117,7 +119,7 @@ func (v *Value) withoutNone() *Value {
 	return v
 }
 
-// Passed reports whether all of a hash has expired at a Unix millisecond, each field by its deadline.
+// Passed reports whether every field of a hash has expired at now, in Unix milliseconds.
 func (v *Value) Passed(now int64) bool {
 	return v.Deadlines != nil && !slices.ContainsFunc(v.Deadlines, func(at int64) bool { return at == 0 || at > now })
 }

@@ -40,7 +40,8 @@ func (w *listpackWriter) string(s []byte) {
 	w.end(before)
 }
 
-// end appends the length of an element in groups of 7 bits, the lowest last, marked but for the first, so that it can be read backwards.
+// end appends an element's length in 7-bit groups, lowest last. All but the first have the high bit set, so that the
+// length can be read backwards.
 func (w *listpackWriter) end(before int) {
 	size := len(w.b) - before
 	groups := lengthSize(size)

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 )
 
-// Small collections are one string each: a ziplist, a listpack or an intset. The head of each is checked against its length.
+// A small collection is one string: a ziplist, a listpack or an intset. Its header is checked against its length.
 
-// within reads a string and what it holds.
+// within reads a string and decodes its contents with read.
 func (d *decoder) within(read func(*decoder) [][]byte) [][]byte {
 	inner := decoder{b: d.string()}
 	out := read(&inner)
@@ -31,7 +31,7 @@ func (d *decoder) uint32() uint32 {
 	return 0
 }
 
-// unknownCount stands for a number of entries that does not fit.
+// unknownCount replaces an entry count that does not fit in 16 bits.
 const unknownCount = 1<<16 - 1
 
 // packEnd is the last byte of ziplists and listpacks.
@@ -42,7 +42,7 @@ func (d *decoder) entries(n uint16, entry func() []byte) (out [][]byte) {
 	for !d.failed && len(d.b) > 0 && d.b[0] != packEnd {
 		out = append(out, entry())
 	}
-	if d.byte() != packEnd || n != unknownCount && int(n) != len(out) {
+	if d.byte() != packEnd || (n != unknownCount && int(n) != len(out)) {
 		d.fail()
 	}
 	return out
@@ -60,7 +60,7 @@ func (d *decoder) ziplist() [][]byte {
 	})
 }
 
-// ziplistEntry: the length of the entry before, in 1 byte or 5; then what it is and itself.
+// ziplistEntry: the length of the previous entry (1 or 5 bytes), the encoding, the value.
 func (d *decoder) ziplistEntry() []byte {
 	if d.byte() == 0xfe {
 		d.take(4)
@@ -100,7 +100,8 @@ func (d *decoder) ziplistNumber(first byte) []byte {
 	}
 }
 
-// zipmap: the number of pairs (1; 254 and more are not told), and of each a length, the name, a length, how many bytes behind the value are unused (1), the value, and those.
+// zipmap: the number of pairs (1 byte; unknown from 254 on), then for each the name's length, the name, the value's
+// length, the size of the padding (1 byte), the value and the padding.
 func (d *decoder) zipmap() [][]byte {
 	return d.within(func(d *decoder) (out [][]byte) {
 		n := d.byte()
@@ -111,14 +112,14 @@ func (d *decoder) zipmap() [][]byte {
 			out = append(out, name, d.take(size))
 			d.take(uint64(unused))
 		}
-		if d.byte() != packEnd || n < 254 && int(n) != len(out)/2 {
+		if d.byte() != packEnd || (n < 254 && int(n) != len(out)/2) {
 			d.fail()
 		}
 		return out
 	})
 }
 
-// zipmapLength is a byte, or 4 behind one of 254.
+// zipmapLength reads one byte, or 4 more if that is 254.
 func (d *decoder) zipmapLength() uint64 {
 	if first := d.byte(); first != 254 {
 		return uint64(first)
@@ -137,7 +138,7 @@ func (d *decoder) listpack() [][]byte {
 	})
 }
 
-// listpackEntry: what it is, itself, and the length of both, for walking back.
+// listpackEntry: the encoding, the value, and the length of both for reverse iteration.
 func (d *decoder) listpackEntry() []byte {
 	before := len(d.b)
 	value := d.listpackValue()
@@ -179,7 +180,7 @@ func (d *decoder) listpackValue() []byte {
 func (d *decoder) intset() [][]byte {
 	return d.within(func(d *decoder) (out [][]byte) {
 		width, n := d.uint32(), d.uint32()
-		if width != 2 && width != 4 && width != 8 || uint64(n)*uint64(width) != uint64(len(d.b)) {
+		if (width != 2 && width != 4 && width != 8) || uint64(n)*uint64(width) != uint64(len(d.b)) {
 			d.fail()
 			return nil
 		}

@@ -2,19 +2,19 @@ package rdb
 
 import "fmt"
 
-// partBytes is the bound of parts. It is far below what nodes take in one command.
+// partBytes bounds the size of a part. It is far below the maximum size of a command.
 const partBytes = 16 << 20
 
-// parts is a value on its way: its type, what stands before the number of its elements, and how many of these are left.
+// parts is a value being read: its type, the header before its element count, and the number of elements left.
 type parts struct {
 	kind    byte
 	head    []byte
-	element func() uint64 // passes over an element, and returns how long that is
+	element func() uint64 // skips an element and returns its size
 	left    uint64
-	count   int // parts before
+	count   int // parts returned so far
 }
 
-// begin reads a key, and how its value begins.
+// begin reads a key and the header of its value.
 func (r *Reader) begin(kind byte) {
 	s := r.s
 	key := s.string()
@@ -32,7 +32,8 @@ func (r *Reader) begin(kind byte) {
 	if kind == typeHashMetadata {
 		s.pass(8, nil)
 	}
-	if p.element = r.elements(kind); p.element != nil {
+	p.element = r.elements(kind)
+	if p.element != nil {
 		p.head = append(p.head, s.kept...)
 		s.kept = s.kept[:0]
 		p.left = s.number()
@@ -43,7 +44,7 @@ func (r *Reader) begin(kind byte) {
 	r.open = p
 }
 
-// elements tells how to pass over an element of a value that can be cut into parts; nil for others.
+// elements returns a function that skips one element, or nil if the type cannot be split into parts.
 func (r *Reader) elements(kind byte) func() uint64 {
 	s := r.s
 	pair := func() uint64 { return s.skipString() + s.skipString() }
@@ -74,10 +75,11 @@ func (r *Reader) elements(kind byte) func() uint64 {
 	return nil
 }
 
-// whole passes over a value that is not cut.
+// whole skips a value that is not split.
 func (r *Reader) whole(kind byte) {
 	switch kind {
-	case typeString, typeHashZipmap, typeListZiplist, typeSetIntset, typeZSetZiplist, typeHashZiplist, typeHashListpack, typeZSetListpack, typeSetListpack:
+	case typeString, typeHashZipmap, typeListZiplist, typeSetIntset, typeZSetZiplist, typeHashZiplist, typeHashListpack,
+		typeZSetListpack, typeSetListpack:
 		r.s.skipString()
 	case typeHashListpackEx:
 		r.s.pass(8, nil)
@@ -95,7 +97,7 @@ func (r *Reader) failType(kind byte) {
 		ErrFormat, r.record.Key, kind))
 }
 
-// times does something as often as a number says.
+// times reads a count and calls do that many times.
 func (s *source) times(do func()) {
 	for n := s.number(); n > 0 && s.err == nil; n-- {
 		do()
@@ -108,7 +110,7 @@ func (s *source) numbers(n int) {
 	}
 }
 
-// stream passes over a stream: see Stream.append for its parts.
+// stream skips a stream; see Stream.append for the layout.
 func (r *Reader) stream(kind byte) {
 	s := r.s
 	s.times(func() { s.skipString(); s.skipString() })
@@ -145,7 +147,7 @@ func (r *Reader) stream(kind byte) {
 	}
 }
 
-// part reads on until a part of the value is there, and makes a payload of it.
+// part reads the next part of the value and returns it as a payload.
 func (r *Reader) part() (*Record, error) {
 	p, s := r.open, r.s
 	n := uint64(0)
@@ -165,7 +167,7 @@ func (r *Reader) part() (*Record, error) {
 		b = appendLength(append(b, p.head...), n)
 	}
 	b = append(b, s.kept...)
-	e.Payload = seal(b, payloadVersion(p.kind))
+	e.Payload = appendFooter(b, payloadVersion(p.kind))
 	e.Part, e.More = p.count, p.left > 0
 	p.count++
 	s.kept = s.kept[:0]
@@ -175,7 +177,7 @@ func (r *Reader) part() (*Record, error) {
 	return e, nil
 }
 
-// payloadVersion is the oldest version that knows a type, for nodes that know no later one.
+// payloadVersion returns a version for a type that is low enough for older nodes to accept.
 func payloadVersion(kind byte) uint16 {
 	switch {
 	case kind == typeHashValkey:

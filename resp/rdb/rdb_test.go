@@ -18,8 +18,8 @@ func TestChecksum(t *testing.T) {
 	}
 }
 
-// sealed is a payload of a body.
-func sealed(body string, version uint16) []byte {
+// withFooter makes a payload of a body.
+func withFooter(body string, version uint16) []byte {
 	b := binary.LittleEndian.AppendUint16([]byte(body), version)
 	return binary.LittleEndian.AppendUint64(b, checksum(b))
 }
@@ -66,7 +66,8 @@ func drawStream(t *rapid.T, names [][]byte) *Stream {
 	s := &Stream{}
 	number := rapid.SampledFrom([]uint64{0, 1, 5, 100, 1 << 12, 1 << 20, 1 << 40, 1<<64 - 1})
 	later := func(id ID) ID {
-		if id.Seq++; id.Seq == 0 || rapid.Bool().Draw(t, "later") {
+		id.Seq++
+		if id.Seq == 0 || rapid.Bool().Draw(t, "later") {
 			id = ID{id.MS + rapid.SampledFrom([]uint64{1, 200, 5000, 1 << 33}).Draw(t, "ms"), number.Draw(t, "seq")}
 		}
 		return id
@@ -76,7 +77,8 @@ func drawStream(t *rapid.T, names [][]byte) *Stream {
 		s.Last = later(s.Last)
 		e := Entry{ID: s.Last}
 		for range rapid.IntRange(1, 3).Draw(t, "fields") {
-			e.Values = append(e.Values, names[rapid.IntRange(0, 1).Draw(t, "field")], bytes.Repeat([]byte("v"), value.Draw(t, "size")))
+			e.Values = append(e.Values, names[rapid.IntRange(0, 1).Draw(t, "field")],
+				bytes.Repeat([]byte("v"), value.Draw(t, "size")))
 		}
 		s.Entries = append(s.Entries, e)
 	}
@@ -91,7 +93,10 @@ func drawStream(t *rapid.T, names [][]byte) *Stream {
 		var id ID
 		for range rapid.IntRange(0, 5*len(g.Consumers)).Draw(t, "pending") {
 			id = later(id)
-			g.Pending = append(g.Pending, Pending{id, rapid.Int64().Draw(t, "delivered"), number.Draw(t, "times"), rapid.IntRange(0, len(g.Consumers)-1).Draw(t, "owner")})
+			g.Pending = append(g.Pending, Pending{
+				id, rapid.Int64().Draw(t, "delivered"), number.Draw(t, "times"),
+				rapid.IntRange(0, len(g.Consumers)-1).Draw(t, "owner"),
+			})
 		}
 		s.Groups = append(s.Groups, g)
 	}
@@ -100,40 +105,45 @@ func drawStream(t *rapid.T, names [][]byte) *Stream {
 
 func TestHostilePayloads(t *testing.T) {
 	for _, body := range []string{
-		"", "\x00", "\x01", "\x01\x00", "\x02\x02\x01a\x01a", "\x04\x01\x01a", "\x04\x00", "\x05\x01\x01a", "\x05\x01\x01a\x00\x00\x00\x00\x00\x00\xf8\x7f",
-		"\x00\x81\xff\xff\xff\xff\xff\xff\xff\xff", "\x01\x81\x7f\xff\xff\xff\xff\xff\xff\xff\x01a", "\x00\xc3\x01\x80\x7f\xff\xff\xff\x00",
+		"", "\x00", "\x01", "\x01\x00", "\x02\x02\x01a\x01a", "\x04\x01\x01a", "\x04\x00", "\x05\x01\x01a",
+		"\x05\x01\x01a\x00\x00\x00\x00\x00\x00\xf8\x7f",
+		"\x00\x81\xff\xff\xff\xff\xff\xff\xff\xff", "\x01\x81\x7f\xff\xff\xff\xff\xff\xff\xff\x01a",
+		"\x00\xc3\x01\x80\x7f\xff\xff\xff\x00",
 		"\x00\xc3\x02\x05\xe0\xff", "\x00\xc4", "\x00\x01a\x01", "\x07",
 		"\x0f\x01a", "\x0b\x08\x02\x00\x00\x00\xff\xff\xff\xff",
-		"\x12\x01\x03\x01a", "\x10\x07\x07\x00\x00\x00\x01\x00\xff", "\x14\x06\x06\x00\x00\x00\x00\x00", "\x0a\x0b\x0b\x00\x00\x00\x0a\x00\x00\x00\x01\x00\xff",
+		"\x12\x01\x03\x01a", "\x10\x07\x07\x00\x00\x00\x01\x00\xff", "\x14\x06\x06\x00\x00\x00\x00\x00",
+		"\x0a\x0b\x0b\x00\x00\x00\x0a\x00\x00\x00\x01\x00\xff",
 		"\x11\x0a\x0a\x00\x00\x00\x02\x00\x81a\x02\xff", "\x03\x01\x01a\xfd", "\x03\x01\x01a\x02x1",
 	} {
-		if v, err := Decode(sealed(body, 10), 1<<20); err != ErrFormat {
+		if v, err := Decode(withFooter(body, 10), 1<<20); err != ErrFormat {
 			t.Errorf("%q: %+v, %v", body, v, err)
 		}
 	}
-	if _, err := Decode(sealed("\x00\x01a", 18), 0); err != ErrChecksum {
+	if _, err := Decode(withFooter("\x00\x01a", 18), 0); err != ErrChecksum {
 		t.Errorf("a version to come: %v", err)
 	}
 	// 264 bytes for 3, again and again: within the ratio and beyond the budget.
 	bomb := "\x00\xc3\x04\x41\x02\x00a\xe0\xf7"
-	if _, err := Decode(sealed(bomb, 10), 100); err != ErrFormat {
+	if _, err := Decode(withFooter(bomb, 10), 100); err != ErrFormat {
 		t.Errorf("beyond the budget: %v", err)
 	}
 }
 
 func TestCompressed(t *testing.T) {
 	// A literal a, and 7+2+2 bytes from one back: they overlap what they become.
-	v, err := Decode(sealed("\x00\xc3\x05\x0c\x00a\xe0\x02\x00", 10), 12)
+	v, err := Decode(withFooter("\x00\xc3\x05\x0c\x00a\xe0\x02\x00", 10), 12)
 	if err != nil || string(v.Elements[0]) != "aaaaaaaaaaaa" {
 		t.Errorf("%+v, %v", v, err)
 	}
 }
 
-// streamParts are a stream of one node, as Redis 5, 7.0 and 7.2 write it: entries 1-1 {f v}, 1-3 {f 12} and 2-0 {g w}, 1-2 removed; a group
-// at 1-3 with a consumer for which 1-1 is pending.
+// streamParts are a stream of one node, as Redis 5, 7.0 and 7.2 write it: entries 1-1 {f v}, 1-3 {f 12} and 2-0 {g w},
+// 1-2 removed; a group at 1-3 with a consumer for which 1-1 is pending.
 func streamParts(form int) string {
 	var w listpackWriter
-	for _, n := range []any{3, 1, 1, "f", 0, 2, 0, 0, "v", 4, 3, 0, 1, "x", 4, 2, 0, 2, 12, 4, 0, 1, -1, 1, "g", "w", 6} {
+	for _, n := range []any{
+		3, 1, 1, "f", 0, 2, 0, 0, "v", 4, 3, 0, 1, "x", 4, 2, 0, 2, 12, 4, 0, 1, -1, 1, "g", "w", 6,
+	} {
 		if text, ok := n.(string); ok {
 			w.string([]byte(text))
 			continue
@@ -177,7 +187,7 @@ func TestFormsOfStreams(t *testing.T) {
 				[]Consumer{{[]byte("bob"), 1000, more.active}}, nil,
 			}},
 		}
-		v, err := Decode(sealed(streamParts(form), 11), 100)
+		v, err := Decode(withFooter(streamParts(form), 11), 100)
 		if err != nil || !reflect.DeepEqual(v.Stream, want) {
 			t.Errorf("form %d: %+v, %v", form, v, err)
 		}
@@ -201,12 +211,12 @@ func TestHostileStreams(t *testing.T) {
 		{"\x13\x01", "\x13\x02"},                                 // a node that is not there
 	} {
 		bad := strings.Replace(good, c.old, c.new, 1)
-		if v, err := Decode(sealed(bad, 11), 1<<20); err != ErrFormat {
+		if v, err := Decode(withFooter(bad, 11), 1<<20); err != ErrFormat {
 			t.Errorf("%q for %q: %+v, %v", c.new, c.old, v, err)
 		}
 	}
 	for cut := range len(good) {
-		if _, err := Decode(sealed(good[:cut], 11), 1<<20); err != ErrFormat {
+		if _, err := Decode(withFooter(good[:cut], 11), 1<<20); err != ErrFormat {
 			t.Errorf("cut at %d: %v", cut, err)
 		}
 	}
@@ -217,9 +227,10 @@ func TestHostileStreams(t *testing.T) {
 		s.Entries = append(s.Entries, Entry{ID{1, uint64(i) + 1}, [][]byte{long, nil}})
 	}
 	w := nodeListpack(s.Entries)
-	body := append(appendString([]byte("\x13\x01\x10"+string(ID{1, 1}.append(nil))), w), "\x40\x64\x01\x40\x64\x01\x01\x00\x00\x40\x64\x00"...)
+	body := append(appendString([]byte("\x13\x01\x10"+string(ID{1, 1}.append(nil))), w),
+		"\x40\x64\x01\x40\x64\x01\x01\x00\x00\x40\x64\x00"...)
 	for budget, want := range map[int64]error{100 * 4000: nil, 100*4000 - 1: ErrFormat} {
-		if _, err := Decode(sealed(string(body), 11), budget); err != want {
+		if _, err := Decode(withFooter(string(body), 11), budget); err != want {
 			t.Errorf("within %d bytes: %v, want %v", budget, err, want)
 		}
 	}
@@ -236,7 +247,7 @@ func TestExpiringFields(t *testing.T) {
 		"\x18" + at + "\x03" + "\x01\x01a\xc0\x01" + "\x43\xe9\x01b\xc0\x02" + "\x00\x01c\xc0\x03",
 		string(appendString([]byte("\x19"+at), w.finish())),
 	} {
-		v, err := Decode(sealed(body, 12), 0)
+		v, err := Decode(withFooter(body, 12), 0)
 		if err != nil || !reflect.DeepEqual(v, want) {
 			t.Errorf("%q: %+v, %v", body, v, err)
 		}
@@ -248,11 +259,12 @@ func TestExpiringFields(t *testing.T) {
 		t.Error("the last deadline does not tell when all have passed")
 	}
 	for _, body := range []string{
-		"\x18" + at + "\x00", "\x18" + at + "\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x01b", "\x18" + at + "\x02\x01\x01a\x01b\x01\x01a\x01b",
+		"\x18" + at + "\x00", "\x18" + at + "\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff\x01a\x01b",
+		"\x18" + at + "\x02\x01\x01a\x01b\x01\x01a\x01b",
 		"\x19" + at + "\x0b\x0b\x00\x00\x00\x02\x00\x81a\x02\x81b\x02\xff", "\x19" + at, "\x18\x00",
 		"\x19" + at + "\x10\x10\x00\x00\x00\x03\x00\x81a\x02\x81b\x02\x81c\x02\xff",
 	} {
-		if v, err := Decode(sealed(body, 12), 1<<20); err != ErrFormat {
+		if v, err := Decode(withFooter(body, 12), 1<<20); err != ErrFormat {
 			t.Errorf("%q: %+v, %v", body, v, err)
 		}
 	}
@@ -269,7 +281,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte("\x18\x88\x13\x00\x00\x00\x00\x00\x00\x02\x01\x01a\xc0\x01\x00\x01b\x01c"))
 	f.Add([]byte("\x19\x88\x13\x00\x00\x00\x00\x00\x00\x0e\x0e\x00\x00\x00\x03\x00\x81a\x02\x01\x01\x05\x01\xff"))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		v, err := Decode(sealed(string(body), 11), 1<<16)
+		v, err := Decode(withFooter(string(body), 11), 1<<16)
 		if err != nil {
 			return
 		}
@@ -289,10 +301,12 @@ func TestLibraries(t *testing.T) {
 			t.Errorf("%q became %q, %v", codes, got, err)
 		}
 	}
-	if got, want := EncodeLibraries([]string{code}), "\xf5@A"+code+"\n\x00\xa0h\xf1\x87\xba\x03_\xc5"; string(got) != want {
+	if got, want := EncodeLibraries([]string{code}),
+		"\xf5@A"+code+"\n\x00\xa0h\xf1\x87\xba\x03_\xc5"; string(got) != want {
 		t.Errorf("a library is written as %q", got)
 	}
-	if _, err := DecodeLibraries(Encode(&Value{Kind: String, Elements: [][]byte{[]byte("x")}}), 1<<20); err != ErrFormat {
+	if _, err := DecodeLibraries(Encode(&Value{Kind: String, Elements: [][]byte{[]byte("x")}}),
+		1<<20); err != ErrFormat {
 		t.Errorf("a string as libraries: %v", err)
 	}
 	if _, err := DecodeLibraries([]byte("x"), 1<<20); err != ErrChecksum {

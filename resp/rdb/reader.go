@@ -9,31 +9,31 @@ import (
 	"strconv"
 )
 
-// Record is what a file has at one place: a key with its value, a part of a large one, or a library of functions.
+// Record is one item of a file: a key with its value, a part of a large value, or a function library.
 type Record struct {
 	// Library is the code of a library of functions; nil for a key.
 	Library []byte
 
 	Database int
 	Key      []byte
-	// Expires is the Unix millisecond at which the key does; 0: never.
+	// Expires is the key's expiry time in Unix milliseconds, or 0.
 	Expires int64
 	// Payload is the value as DUMP gives it. It is valid until the next record is read.
 	Payload []byte
-	// Part counts the parts of a value that came before this one, and More says that another follows. Each is a value of its own, which goes behind
-	// the earlier ones.
+	// Part counts the earlier parts of the value, and More is set if another follows. Each part is a valid value, to be
+	// appended to the earlier ones.
 	Part int
 	More bool
 }
 
-// Reader reads an RDB file of any Redis since 2.8, or of a Valkey, record by record. It holds one value at a time, and of a large list, set, hash or
-// sorted set one part.
+// Reader reads an RDB file of Redis 2.8 or later, or of Valkey, record by record. It holds one value at a time, or one
+// part of a large list, set, hash or sorted set.
 type Reader struct {
 	s       *source
 	valkey  bool
 	version int
 	started bool
-	// partBytes is about how long a part of a value may become, once taken apart.
+	// partBytes is the approximate maximum size of a decoded part.
 	partBytes uint64
 
 	database int
@@ -45,11 +45,11 @@ type Reader struct {
 	Skipped map[string]int
 	// SkippedKeys are the first MaxSkippedKeys of them.
 	SkippedKeys []SkippedKey
-	// Aux are the file's own notes, as redis-ver.
+	// Aux are the file's auxiliary fields, such as redis-ver.
 	Aux map[string]string
 }
 
-// ErrNoFile says that something is no RDB file.
+// ErrNoFile means that the input is not an RDB file.
 var ErrNoFile = errors.New("this is no RDB file")
 
 // NewReader reads a file from its first byte on.
@@ -60,15 +60,15 @@ func NewReader(r io.Reader) *Reader {
 // Offset is how many bytes of the file were read.
 func (r *Reader) Offset() int64 { return r.s.offset() }
 
-// Rest is what stands behind the file, once Next has returned io.EOF.
+// Rest returns the input after the file, once Next has returned io.EOF.
 func (r *Reader) Rest() io.Reader {
 	return io.MultiReader(bytes.NewReader(bytes.Clone(r.s.block[r.s.at:])), r.s.r)
 }
 
-// magics are how files begin, with as many digits behind them as make 9 bytes.
+// A file begins with a magic string, followed by version digits up to a total of 9 bytes.
 const magicRedis, magicValkey, headBytes = "REDIS", "VALKEY", 9
 
-// IsFile reports whether a file that begins so is an RDB file.
+// IsFile reports whether head is the beginning of an RDB file.
 func IsFile(head []byte) bool {
 	return bytes.HasPrefix(head, []byte(magicRedis)) || bytes.HasPrefix(head, []byte(magicValkey))
 }
@@ -81,14 +81,14 @@ func (r *Reader) start() {
 		digits, r.valkey = bytes.CutPrefix(head, []byte(magicValkey))
 	}
 	version, err := strconv.Atoi(string(digits))
-	if !isRedis && !r.valkey || err != nil || version < 1 {
+	if (!isRedis && !r.valkey) || err != nil || version < 1 {
 		r.s.err = ErrNoFile
 	}
 	r.version = version
 }
 
-// Next reads the next record. The error is io.EOF behind the last one, io.ErrUnexpectedEOF when the file is cut off, and ErrChecksum or an error that wraps ErrFormat when it is
-// damaged or has what is not known.
+// Next reads the next record. It returns io.EOF after the last one, io.ErrUnexpectedEOF if the file is truncated, and
+// ErrChecksum or an error that wraps ErrFormat if it is corrupt or has an unknown encoding.
 func (r *Reader) Next() (*Record, error) {
 	if !r.started {
 		r.start()
@@ -106,7 +106,7 @@ func (r *Reader) Next() (*Record, error) {
 				return &r.record, nil
 			}
 		default:
-			if !r.note(op) {
+			if !r.readMetadata(op) {
 				r.begin(op)
 			}
 		}
@@ -117,17 +117,17 @@ func (r *Reader) Next() (*Record, error) {
 // versionSummed is the first version whose files end with a checksum.
 const versionSummed = 5
 
-// end checks the sum of the file: 0 says that there is none.
+// end verifies the file's checksum, unless that is 0.
 func (r *Reader) end() error {
 	if r.version < versionSummed {
 		r.s.err = io.EOF
 		return io.EOF
 	}
 	sum := r.s.summed()
-	said := uint64(r.s.milliseconds())
+	stored := uint64(r.s.milliseconds())
 	switch {
 	case r.s.err != nil:
-	case said != 0 && said != sum:
+	case stored != 0 && stored != sum:
 		r.s.err = ErrChecksum
 	default:
 		r.s.err = io.EOF
@@ -135,7 +135,7 @@ func (r *Reader) end() error {
 	return r.s.err
 }
 
-// What a file tells beside its keys.
+// Opcodes of metadata.
 const (
 	opKeyMeta   = 0xf3
 	opSlot      = 0xf4
@@ -146,14 +146,14 @@ const (
 	opSeconds   = 0xfd
 )
 
-// note reads what is no key. It reports false when op is the type of one.
-func (r *Reader) note(op byte) bool {
+// readMetadata reads a record that is not a key. It reports false if op is a value type.
+func (r *Reader) readMetadata(op byte) bool {
 	s := r.s
 	switch op {
 	case opDatabase:
 		r.database = int(min(s.number(), 1<<31-1))
 	case opMilliseconds:
-		r.expires = max(s.milliseconds(), 1) // 0 has passed too, but stands for "never" in a Record
+		r.expires = max(s.milliseconds(), 1) // 0 is in the past too, but means "never" in a Record
 	case opSeconds:
 		if b := s.take(4); len(b) == 4 {
 			r.expires = max(int64(binary.LittleEndian.Uint32(b))*1000, 1)
@@ -162,8 +162,8 @@ func (r *Reader) note(op byte) bool {
 		name, value := s.string(), s.string()
 		r.Aux[string(name)] = string(value)
 		if r.version < versionSummed {
-			// Redis had no such notes then: the version is damaged, and by it the checksum would go unread.
-			s.fail(fmt.Errorf("%w: it says that it is of version %d, and has what came later", ErrFormat, r.version))
+			// Such versions had no auxiliary fields, so the version is corrupt and would disable the checksum.
+			s.fail(fmt.Errorf("%w: version %d cannot have auxiliary fields", ErrFormat, r.version))
 		}
 	case opSizes:
 		s.number()
@@ -191,7 +191,7 @@ func (r *Reader) note(op byte) bool {
 	return true
 }
 
-// Values of modules say of each of their parts what it is, so that they can be passed over.
+// Module values tag each of their parts with a type, so they can be skipped.
 const (
 	moduleEnd    = 0
 	moduleFloat  = 3

@@ -54,7 +54,7 @@ func read(r *Reader) (all []Record, values []*Value, err error) {
 	}
 }
 
-// What File writes is read, however it comes, and what stands behind it is left.
+// A file that File writes can be read in chunks of any size, and the data after it is left unread.
 func TestFilesAreRead(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var b bytes.Buffer
@@ -63,7 +63,10 @@ func TestFilesAreRead(t *testing.T) {
 		wanted, values := []Record{{Library: []byte("#!lua name=x")}}, []*Value{nil}
 		for i := range rapid.IntRange(0, 5).Draw(t, "keys") {
 			v := drawValue(t)
-			r := Record{Database: rapid.IntRange(0, 3).Draw(t, "database"), Key: fmt.Append(nil, i), Expires: rapid.SampledFrom([]int64{0, 1, 1 << 40}).Draw(t, "expires")}
+			r := Record{
+				Database: rapid.IntRange(0, 3).Draw(t, "database"), Key: fmt.Append(nil, i),
+				Expires: rapid.SampledFrom([]int64{0, 1, 1 << 40}).Draw(t, "expires"),
+			}
 			if err := f.Add(r.Database, string(r.Key), r.Expires, v); err != nil {
 				t.Fatal(err)
 			}
@@ -83,7 +86,8 @@ func TestFilesAreRead(t *testing.T) {
 			t.Fatalf("behind byte %d: %q, %v, want byte %d", r.Offset(), rest, err, size)
 		}
 		cut := rapid.IntRange(0, size-1).Draw(t, "cut")
-		if _, _, err := read(NewReader(bytes.NewReader(b.Bytes()[:cut]))); !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, ErrNoFile) {
+		if _, _, err := read(NewReader(bytes.NewReader(b.Bytes()[:cut]))); !errors.Is(err, io.ErrUnexpectedEOF) &&
+			!errors.Is(err, ErrNoFile) {
 			t.Fatalf("cut at %d: %v", cut, err)
 		}
 		damaged := bytes.Clone(b.Bytes())
@@ -144,7 +148,8 @@ func TestParts(t *testing.T) {
 				t.Fatal(err)
 			}
 			got.Kind = of.Kind
-			got.Elements, got.Members, got.Deadlines = append(got.Elements, of.Elements...), append(got.Members, of.Members...), append(got.Deadlines, of.Deadlines...)
+			got.Elements, got.Members, got.Deadlines = append(got.Elements, of.Elements...),
+				append(got.Members, of.Members...), append(got.Deadlines, of.Deadlines...)
 			if !rec.More {
 				if part < 2 {
 					t.Errorf("%d parts", part+1)
@@ -165,14 +170,23 @@ func TestVersions(t *testing.T) {
 		file []byte
 		want string
 	}{
-		"2.8: seconds and a zipmap":     {closed("REDIS0006\xfe\x00\xfd\x05\x00\x00\x00\x09\x01h\x0d\x02\x01f\x03\x00bar\x01g\x00\x00\xff"), "0 h 5000 [f bar g ]"},
-		"2.4: no sum":                   {append([]byte("REDIS0003\xfe\x02\x00\x01k\x01v"), opEnd), "2 k 0 [v]"},
-		"a sum that is not there":       {append([]byte("REDIS0009\x00\x01k\x01v\xff"), make([]byte, 8)...), "0 k 0 [v]"},
-		"hints":                         {closed("REDIS0011\xfa\x01a\xc0\x07\xfb\x01\x00\xf4\x05\x01\x00\xf8\x0a\xf9\x05\x00\x01k\x01v"), "0 k 0 [v]"},
-		"modules":                       {closed("REDIS0011\xf7\x81\x00\x00\x00\x00\x00\x00\x04\x00\x02\x01\x05\x01x\x00\x07\x01m\x81\x00\x00\x00\x00\x00\x00\x04\x00\x03abcd\x04abcdefgh\x00\x00\x01k\x01v"), "0 k 0 [v]"},
+		"2.8: seconds and a zipmap": {closed(
+			"REDIS0006\xfe\x00\xfd\x05\x00\x00\x00\x09\x01h\x0d\x02\x01f\x03\x00bar\x01g\x00\x00\xff"),
+			"0 h 5000 [f bar g ]"},
+		"2.4: no sum": {append([]byte("REDIS0003\xfe\x02\x00\x01k\x01v"), opEnd), "2 k 0 [v]"},
+		"a sum that is not there": {append([]byte("REDIS0009\x00\x01k\x01v\xff"), make([]byte, 8)...),
+			"0 k 0 [v]"},
+		"hints": {closed(
+			"REDIS0011\xfa\x01a\xc0\x07\xfb\x01\x00\xf4\x05\x01\x00\xf8\x0a\xf9\x05\x00\x01k\x01v"), "0 k 0 [v]"},
+		"modules": {closed(
+			"REDIS0011\xf7\x81\x00\x00\x00\x00\x00\x00\x04\x00\x02\x01\x05\x01x\x00" +
+				"\x07\x01m\x81\x00\x00\x00\x00\x00\x00\x04\x00\x03abcd\x04abcdefgh\x00\x00\x01k\x01v"), "0 k 0 [v]"},
 		"8.4: notes of modules on keys": {closed("REDIS0014\xf3\x01kmet\x02\x05\x00\x00\x01k\x01v"), "0 k 0 [v]"},
-		"Valkey 9: deadlines of fields": {closed("VALKEY080\x16\x01h\x02\x01a\x01b" + at + "\x01c\x01d\xff\xff\xff\xff\xff\xff\xff\xff"), "0 h 0 [a b c d] [5000 0]"},
-		"8.6: producers":                {closed("REDIS0013\x1a\x01s\x00\x00\x01\x01\x00\x00\x00\x00\x01\x00\x05\x05\x01\x01p\x01\x01i\x01\x01\x01\x00"), "0 s 0 [] 1 1"},
+		"Valkey 9: deadlines of fields": {closed("VALKEY080\x16\x01h\x02\x01a\x01b" + at +
+			"\x01c\x01d\xff\xff\xff\xff\xff\xff\xff\xff"), "0 h 0 [a b c d] [5000 0]"},
+		"8.6: producers": {closed(
+			"REDIS0013\x1a\x01s\x00\x00\x01\x01\x00\x00\x00\x00\x01\x00\x05\x05\x01\x01p\x01\x01i\x01\x01\x01\x00"),
+			"0 s 0 [] 1 1"},
 	} {
 		r := NewReader(bytes.NewReader(c.file))
 		all, values, err := read(r)
@@ -212,7 +226,10 @@ func TestVersions(t *testing.T) {
 // Whatever lengths a file claims, no more is allocated than it has.
 func TestLengthsWithoutBytes(t *testing.T) {
 	const most = "\x81\x00\x00\x00\x7f\xff\xff\xff\xff"
-	for _, body := range []string{"\x00" + most, "\x00\x01k" + most, "\x01\x01k" + most, "\x01\x01k\x01" + most, "\x0f\x01k" + most, "\xfa" + most, "\xf5" + most, "\xf5\xc3\x05" + most + "abcde", "\x0a\x01k\xc3" + most + most} {
+	for _, body := range []string{
+		"\x00" + most, "\x00\x01k" + most, "\x01\x01k" + most, "\x01\x01k\x01" + most, "\x0f\x01k" + most,
+		"\xfa" + most, "\xf5" + most, "\xf5\xc3\x05" + most + "abcde", "\x0a\x01k\xc3" + most + most,
+	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		_, _, err := read(NewReader(strings.NewReader("REDIS0011" + body)))
@@ -262,12 +279,14 @@ save
 			text += fmt.Sprint(" until ", r.Expires)
 		}
 		if v.Stream != nil {
-			text = fmt.Sprintf("%d entries, %d pending for %s", len(v.Stream.Entries), len(v.Stream.Groups[0].Pending), v.Stream.Groups[0].Consumers[0].Name)
+			text = fmt.Sprintf("%d entries, %d pending for %s",
+				len(v.Stream.Entries), len(v.Stream.Groups[0].Pending), v.Stream.Groups[0].Consumers[0].Name)
 		}
 		got[fmt.Sprint(r.Database, string(r.Key))] = text
 	}
 	want := map[string]string{
-		"0int": "0: 1 elements", "0long": "0: 1 elements until 99999999999999", "0list": "0: 6 elements", "0ints": "0: 3 elements", "0words": "0: 3 elements",
+		"0int": "0: 1 elements", "0long": "0: 1 elements until 99999999999999", "0list": "0: 6 elements",
+		"0ints": "0: 3 elements", "0words": "0: 3 elements",
 		"0hash": "0: 4 elements", "0zset": "0: 2 elements", "0stream": "3 entries, 1 pending for bob",
 		"3hash": "3: 1200 elements", "3zset": "3: 600 elements", "3set": "3: 600 elements",
 	}
@@ -278,7 +297,8 @@ save
 
 func FuzzReader(f *testing.F) {
 	f.Add([]byte("REDIS0006\xfe\x00\xfd\x05\x00\x00\x00\x09\x01h\x0d\x02\x01f\x03\x00bar\x01g\x00\x00\xff\xff"))
-	f.Add([]byte("REDIS0011\xf7\x04\x02\x01\x05\x01x\x00\x07\x01m\x04\x03abcd\x04abcdefgh\x00\xfa\x01a\xc0\x07\xfb\x01\x00"))
+	f.Add([]byte(
+		"REDIS0011\xf7\x04\x02\x01\x05\x01x\x00\x07\x01m\x04\x03abcd\x04abcdefgh\x00\xfa\x01a\xc0\x07\xfb\x01\x00"))
 	f.Add([]byte("VALKEY080\x16\x01h\x01\x01a\x01b\x88\x13\x00\x00\x00\x00\x00\x00\xf5\x01x"))
 	for form := 1; form <= 3; form++ {
 		parts := streamParts(form)

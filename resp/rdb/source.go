@@ -7,14 +7,14 @@ import (
 	"io"
 )
 
-// source reads a file in blocks, and sums up what was taken of it. What is taken while it keeps is appended to kept.
+// source reads a file in blocks and checksums the bytes consumed. While keeps is set, it also appends them to kept.
 type source struct {
 	r     io.Reader
 	block []byte
-	at    int   // what of block was taken
+	at    int   // bytes of block consumed
 	begun int64 // bytes before block
 	sum   uint64
-	sums  int // what of block is in sum
+	sums  int // bytes of block included in sum
 
 	keeps bool
 	kept  []byte
@@ -23,13 +23,13 @@ type source struct {
 
 const (
 	blockBytes = 64 << 10
-	// stepBytes bounds what is allocated for a text before its bytes are there.
-	stepBytes = 1 << 20
+	// maxPrealloc bounds the memory allocated for a string before its bytes are read.
+	maxPrealloc = 1 << 20
 )
 
 func newSource(r io.Reader) *source { return &source{r: r, block: make([]byte, 0, blockBytes)} }
 
-// offset is how many bytes were taken.
+// offset returns the number of bytes consumed.
 func (s *source) offset() int64 { return s.begun + int64(s.at) }
 
 func (s *source) fail(err error) {
@@ -38,7 +38,7 @@ func (s *source) fail(err error) {
 	}
 }
 
-// summed is the checksum of what was taken.
+// summed returns the checksum of the bytes consumed.
 func (s *source) summed() uint64 {
 	s.sum = ^crc64.Update(^s.sum, jones, s.block[s.sums:s.at])
 	s.sums = s.at
@@ -81,7 +81,7 @@ func (s *source) byte() byte {
 	return b
 }
 
-// pass takes n bytes. They go to into, or to kept while that is wanted.
+// pass consumes n bytes. It passes them to into, if not nil, and appends them to kept if keeps is set.
 func (s *source) pass(n uint64, into func([]byte)) {
 	for n > 0 && s.fill() {
 		part := s.block[s.at:]
@@ -99,14 +99,14 @@ func (s *source) pass(n uint64, into func([]byte)) {
 	}
 }
 
-// take returns n bytes. It never allocates much more than there is.
+// take returns n bytes. It never allocates much more than the input holds.
 func (s *source) take(n uint64) []byte {
-	out := make([]byte, 0, min(n, stepBytes))
+	out := make([]byte, 0, min(n, maxPrealloc))
 	s.pass(n, func(part []byte) { out = append(out, part...) })
 	return out
 }
 
-// length reads a length, or what stands in its place.
+// length reads a length, or the code of a special string encoding.
 func (s *source) length() (n uint64, isSpecial bool) {
 	first := s.byte()
 	switch {
@@ -130,7 +130,7 @@ func (s *source) length() (n uint64, isSpecial bool) {
 	return n, false
 }
 
-// number reads what is written as a length.
+// number reads a length-encoded number.
 func (s *source) number() uint64 {
 	n, isSpecial := s.length()
 	if isSpecial {
@@ -139,7 +139,7 @@ func (s *source) number() uint64 {
 	return n
 }
 
-// skipString passes over a string. It returns how long that is when it is taken apart.
+// skipString skips a string and returns its decompressed size.
 func (s *source) skipString() (size uint64) {
 	n, isSpecial := s.length()
 	switch {
@@ -158,10 +158,10 @@ func (s *source) skipString() (size uint64) {
 	return 0
 }
 
-// longestText bounds names and texts that are no values.
-const longestText = 512 << 20
+// maxText bounds names and other strings that are not values.
+const maxText = 512 << 20
 
-// string reads a string that is no value.
+// string reads a string that is not a value.
 func (s *source) string() []byte {
 	n, isSpecial := s.length()
 	switch {
@@ -176,7 +176,7 @@ func (s *source) string() []byte {
 		}
 		return number(littleEndian(b))
 	}
-	d := decoder{budget: longestText}
+	d := decoder{budget: maxText}
 	if n != lzfText {
 		s.fail(ErrFormat)
 		return nil

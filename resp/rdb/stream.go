@@ -50,7 +50,7 @@ type Message struct {
 // Entry is an entry of a stream.
 type Entry struct {
 	ID     ID
-	Values [][]byte // fields, each with its value behind it
+	Values [][]byte // alternating fields and values
 }
 
 // Group is a consumer group.
@@ -69,8 +69,8 @@ type Group struct {
 // NoConsumer is the consumer of a pending entry that XNACK has released.
 const NoConsumer = -1
 
-// ReadUnknown is what Redis writes for a number of entries read that it does not know. In payloads before Redis 7.0 no number is
-// known.
+// ReadUnknown is what Redis writes for a number of entries read that it does not know. In payloads before Redis 7.0 no
+// number is known.
 const ReadUnknown int64 = -1
 
 // Pending is an entry that was delivered and not acknowledged.
@@ -78,30 +78,31 @@ type Pending struct {
 	ID         ID
 	Delivered  int64 // Unix milliseconds
 	Deliveries uint64
-	Consumer   int // its place among the group's consumers, or NoConsumer
+	Consumer   int // index into the group's consumers, or NoConsumer
 }
 
 // Consumer is a consumer of a group.
 type Consumer struct {
 	Name []byte
-	// Seen and Active are the Unix milliseconds at which it asked for entries last, and at which it was given some; Active is -1 when it
-	// never was. Payloads before Redis 7.2 do not say, and then Active is Seen.
+	// Seen and Active are when the consumer last asked for entries and last received some, in Unix milliseconds. Active
+	// is -1 if it never did. Payloads before Redis 7.2 omit Active, which then equals Seen.
 	Seen, Active int64
 }
 
-// sound reports whether a stream may be stored. Its parts must agree with each other as those of every stream do.
-func (s *Stream) sound() bool {
-	if !ascending(s.Entries, func(e *Entry) ID { return e.ID }) || s.Added < uint64(len(s.Entries)) || s.Last.compare(s.MaxDeleted) < 0 {
+// valid reports whether the parts of a stream are consistent, so that it may be stored.
+func (s *Stream) valid() bool {
+	if !ascending(s.Entries, func(e *Entry) ID { return e.ID }) || s.Added < uint64(len(s.Entries)) ||
+		s.Last.compare(s.MaxDeleted) < 0 {
 		return false
 	}
 	if n := len(s.Entries); n > 0 && (s.Entries[0].ID == ID{} || s.Last.compare(s.Entries[n-1].ID) < 0) {
 		return false
 	}
 	return distinct(len(s.Groups), func(i int) []byte { return s.Groups[i].Name }) &&
-		!slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.sound() })
+		!slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.valid() })
 }
 
-func (g *Group) sound() bool {
+func (g *Group) valid() bool {
 	return g.Read >= ReadUnknown && ascending(g.Pending, func(p *Pending) ID { return p.ID }) &&
 		distinct(len(g.Consumers), func(i int) []byte { return g.Consumers[i].Name }) &&
 		!slices.ContainsFunc(g.Pending, func(p Pending) bool { return p.Consumer >= len(g.Consumers) })
@@ -129,16 +130,16 @@ func (s *Stream) oldestForm() int {
 	}
 }
 
-// A stream is written in these parts, of which the second was not there before Redis 7.0:
+// append encodes a stream in these parts:
 //
-//	nodes        their number, and of each the ID of its first entry (a string of 16 bytes) and a listpack of entries
-//	counts       of entries, the last ID; and the first ID, the greatest that was removed, and how many were added
-//	groups       their number, and of each its name, last ID, how many it has read (not before 7.0), what is pending, consumers
-//	pending      their number, and of each its ID (16 bytes), when it was delivered (8), how often
-//	consumers    their number, and of each its name, when it was seen (8) and active (8; not before 7.2), how many are pending for it and
-//	             their IDs (16)
-//	released     after a group's consumers, since 8.8: their number and IDs (16)
-//	producers    after the groups, since 8.6: see Idempotence.append
+//	nodes      a count; for each, its first ID (a 16-byte string) and a listpack of entries
+//	counts     the number of entries and the last ID; since 7.0 the first ID, the greatest deleted ID, entries added
+//	groups     a count; for each, its name, last ID, entries read (since 7.0), pending entries and consumers
+//	pending    a count; for each, its ID (16 bytes), delivery time (8) and delivery count
+//	consumers  a count; for each, its name, seen time (8), active time (8; since 7.2), a count of pending IDs and
+//	           those IDs (16 each)
+//	released   after a group's consumers, since 8.8: a count and IDs (16 each)
+//	producers  after the groups, since 8.6: see Idempotence.append
 func (s *Stream) append(b []byte, form int) []byte {
 	nodes := s.nodes()
 	b = appendLength(b, len(nodes))
@@ -236,7 +237,7 @@ func (id ID) append(b []byte) []byte {
 
 func (id ID) appendLengths(b []byte) []byte { return appendLength(appendLength(b, id.MS), id.Seq) }
 
-// A node holds so many entries, or bytes of them unless there is one alone: Redis's defaults.
+// Limits of a node, as in Redis's defaults. A single entry may exceed nodeBytes.
 const (
 	nodeEntries = 100
 	nodeBytes   = 4096
@@ -262,9 +263,9 @@ func (s *Stream) nodes() (nodes [][]Entry) {
 	return nodes
 }
 
-// A node begins with what its entries share: how many there are, how many are marked as removed, the number of the first one's fields,
-// their names, and 0. An entry is flags, how far its ID is from the first (milliseconds, sequence number); the number of its fields and each
-// with its value, or the values alone when the fields are those of the first; and how many elements all that is.
+// A node's header has the number of live entries, the number of deleted entries, the first entry's field count and
+// field names, and 0. An entry has flags; its ID relative to the first (milliseconds, sequence number); the field count
+// with fields and values, or only the values if the fields are the first entry's; and its number of listpack elements.
 const (
 	entryRemoved    = 1
 	entrySameFields = 2

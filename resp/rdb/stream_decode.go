@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// number reads what is written as a length and need not be one.
+// number reads a length-encoded number.
 func (d *decoder) number() uint64 {
 	n, isSpecial := d.length()
 	if isSpecial {
@@ -51,7 +51,7 @@ func (d *decoder) stream(form int) *Value {
 	s.Last = d.idOfLengths()
 	s.Added = uint64(len(s.Entries))
 	if form > 1 {
-		d.idOfLengths() // the first: that is known
+		d.idOfLengths() // the first ID is redundant
 		s.MaxDeleted = d.idOfLengths()
 		s.Added = d.number()
 	}
@@ -106,7 +106,7 @@ func (d *decoder) group(form int) Group {
 	return g
 }
 
-// assign reads a list of pending entries and gives them to a consumer. at is the place of each ID in g.Pending.
+// assign reads a list of pending entries and assigns them to a consumer. at maps IDs to indexes in g.Pending.
 func (d *decoder) assign(g *Group, at map[ID]int, consumer int) (ids []ID) {
 	for n := d.count(); n > 0 && !d.failed; n-- {
 		id := d.id()
@@ -121,7 +121,7 @@ func (d *decoder) assign(g *Group, at map[ID]int, consumer int) (ids []ID) {
 	return ids
 }
 
-// unowned is the consumer of a pending entry of which none was read. A group with one is not sound.
+// unowned is the consumer of a pending entry that no consumer has listed. A group with such an entry is invalid.
 const unowned = int(^uint(0) >> 1)
 
 // streamNode reads the entries of one node, whose IDs are given as distances from the first.
@@ -140,7 +140,8 @@ func (d *decoder) streamNode(first ID) (entries []Entry) {
 		}
 		entries = append(entries, e)
 	}
-	if d.budget = r.budget; r.failed || removed != 0 || count != int64(len(entries)) {
+	d.budget = r.budget
+	if r.failed || removed != 0 || count != int64(len(entries)) {
 		d.fail()
 		return nil
 	}

@@ -31,7 +31,7 @@ const MaxSkippedKeys = 1000
 
 const arrayName = "array"
 
-// skipUnsupported passes over the value of the current key and records the key, if Kindred does not have its type.
+// skipUnsupported skips the value of the current key and records the key, if Kindred does not have its type.
 func (r *Reader) skipUnsupported(kind byte) (skipped bool) {
 	name := arrayName
 	switch kind {
@@ -58,8 +58,8 @@ const (
 	arrayShortString = 3
 )
 
-// array passes over a sparse array of Redis 8.8: the number of elements, whether an insert position follows, and for
-// each element its index, how it is stored, and its value.
+// array skips a sparse array of Redis 8.8: the number of elements, whether an insert position follows, and each
+// element's index, encoding and value.
 func (r *Reader) array() {
 	s := r.s
 	n := s.number()
@@ -79,7 +79,7 @@ func (r *Reader) array() {
 	}
 }
 
-// keyMetadata passes over what modules have attached to the next key: for each a class (4 bytes) and a module value.
+// keyMetadata skips what modules have attached to the next key: for each a class (4 bytes) and a module value.
 func (r *Reader) keyMetadata() {
 	r.s.times(func() {
 		r.s.pass(4, nil)

@@ -28,12 +28,12 @@ const (
 	StreamKind
 )
 
-// Value is one value. What of it is set depends on its type.
+// Value is a decoded value. Kind determines which fields are set.
 type Value struct {
 	Kind Kind
-	// Elements are a string alone, the elements of a list or set, or the fields of a hash, each with its value behind it.
+	// Elements holds a single string, the elements of a list or set, or the alternating fields and values of a hash.
 	Elements [][]byte
-	// Deadlines are those of the fields of a hash, in their order: Unix milliseconds, 0 for none. Nil is none for all.
+	// Deadlines has one entry per hash field: Unix milliseconds, or 0 for none. It is nil if no field has a TTL.
 	Deadlines []int64
 	// Members are those of a sorted set.
 	Members []Member
@@ -53,8 +53,8 @@ const (
 	versionDeadlines = 12
 )
 
-// Versions that are read beside those. What Redis has changed up to newestVersion are types of values: a type that is not known is refused for itself. Valkey counts
-// from versionValkey on.
+// Further versions that are read. Up to newestVersion Redis has only added value types, and unknown types are rejected
+// individually. Valkey's versions start at versionValkey.
 const (
 	versionStream3 = 11
 	versionStream4 = 13
@@ -87,12 +87,12 @@ const (
 	typeListQuick2     = 18 // of listpacks and single elements
 	typeStream2        = 19 // with counts of entries
 	typeSetListpack    = 20
-	typeStream3        = 21 // and moments at which consumers were active
-	typeHashValkey     = 22 // with deadlines of fields, as Valkey writes it; of Redis it is one of a release candidate
-	typeHashMetadata   = 24 // with deadlines of fields
+	typeStream3        = 21 // adds consumers' active times
+	typeHashValkey     = 22 // Valkey's hash with field TTLs; in Redis, a type of a release candidate
+	typeHashMetadata   = 24 // with field TTLs
 	typeHashListpackEx = 25 // the same
-	typeStream4        = 26 // and what producers have sent, so that they can repeat it
-	typeStream5        = 27 // and entries that consumers have released
+	typeStream4        = 26 // adds idempotent producers
+	typeStream5        = 27 // adds released entries
 	typeArray          = 28
 	containerPlain     = 1
 	containerListpack  = 2
@@ -101,7 +101,7 @@ const (
 // jones is the polynomial of David Jones, reflected.
 var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
-// checksum is the CRC of Redis, which inverts neither at the beginning nor at the end as package crc64 does.
+// checksum is Redis's CRC-64, which omits the initial and final inversion of package crc64.
 func checksum(b []byte) uint64 { return ^crc64.Update(^uint64(0), jones, b) }
 
 // Encode is the payload of a value.
@@ -130,13 +130,13 @@ func Encode(v *Value) []byte {
 	case StreamKind:
 		return encodeStream(v.Stream, v.Stream.oldestForm())
 	}
-	return seal(b, version)
+	return appendFooter(b, version)
 }
 
-// Decode reads a payload. What is compressed in it, and names of fields that entries of a stream share, may take so many bytes. The value shares memory with the payload. It fails with
-// ErrChecksum, ErrFormat or a *TypeError.
+// Decode decodes a payload. budget bounds the decompressed bytes and the field names that stream entries share. The
+// value shares memory with the payload. It fails with ErrChecksum, ErrFormat or a *TypeError.
 func Decode(payload []byte, budget int64) (*Value, error) {
-	body, err := checked(payload)
+	body, err := stripFooter(payload)
 	if err != nil {
 		return nil, err
 	}
@@ -147,42 +147,44 @@ func Decode(payload []byte, budget int64) (*Value, error) {
 	}
 	d := decoder{b: body, budget: budget, valkey: valkey}
 	v := d.value()
-	if d.failed || len(d.b) > 0 || !v.sound() {
+	if d.failed || len(d.b) > 0 || !v.valid() {
 		return nil, ErrFormat
 	}
 	return v, nil
 }
 
-// checked is a payload without its version and checksum, which it looks at.
-func checked(payload []byte) ([]byte, error) {
+// stripFooter verifies a payload's version and checksum, and returns the payload without them.
+func stripFooter(payload []byte) ([]byte, error) {
 	if len(payload) < footer {
 		return nil, ErrChecksum
 	}
 	body := payload[:len(payload)-8]
 	version := binary.LittleEndian.Uint16(payload[len(payload)-footer:])
-	if version > newestVersion && (version < versionValkey || version > newestValkey) || binary.LittleEndian.Uint64(payload[len(body):]) != checksum(body) {
+	if (version > newestVersion && (version < versionValkey || version > newestValkey)) ||
+		binary.LittleEndian.Uint64(payload[len(body):]) != checksum(body) {
 		return nil, ErrChecksum
 	}
 	return body[:len(body)-2], nil
 }
 
-// sound reports whether a value may be stored: no element twice where there is one of each, and not empty unless a stream.
-func (v *Value) sound() bool {
-	step := 1
+// valid reports whether a value may be stored: unique elements are distinct, and only a stream may be empty.
+func (v *Value) valid() bool {
+	stride := 1
 	switch v.Kind {
 	case String:
 		return len(v.Elements) == 1
 	case List:
 		return len(v.Elements) > 0
 	case ZSet:
-		return len(v.Members) > 0 && distinct(len(v.Members), func(i int) []byte { return v.Members[i].Name }) && v.haveScores()
+		return len(v.Members) > 0 && distinct(len(v.Members), func(i int) []byte { return v.Members[i].Name }) &&
+			v.haveScores()
 	case StreamKind:
-		return v.Stream.sound()
+		return v.Stream.valid()
 	case Hash:
-		step = 2
+		stride = 2
 	}
-	return len(v.Elements) > 0 && len(v.Elements)%step == 0 &&
-		distinct(len(v.Elements)/step, func(i int) []byte { return v.Elements[i*step] })
+	return len(v.Elements) > 0 && len(v.Elements)%stride == 0 &&
+		distinct(len(v.Elements)/stride, func(i int) []byte { return v.Elements[i*stride] })
 }
 
 func (v *Value) haveScores() bool {

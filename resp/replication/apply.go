@@ -16,68 +16,68 @@ type Command struct {
 	Args     [][]byte
 }
 
-// Conn runs commands, in order. It is for one goroutine.
+// Conn runs commands in order. It is not safe for concurrent use.
 type Conn interface {
-	// Run returns the error that each command has replied with, empty for none. An error within the reply of EXEC
-	// belongs to the queued command. err says that nothing more can be run, and that it is not known what was.
-	Run(commands []Command) (faults []string, err error)
+	// Run returns each command's error reply, or "". An error within the reply of EXEC belongs to the queued command.
+	// err means that the connection is unusable and the outcome of the commands is unknown.
+	Run(commands []Command) (errs []string, err error)
 }
 
-// ApplierOptions are what an Applier works with.
+// ApplierOptions configure an Applier.
 type ApplierOptions struct {
 	Table *command.Table
 	// Databases is how many the node has; commands for others are refused. 0: not checked.
 	Databases int
-	// Conns are one for each lane.
+	// Conns has one connection per lane.
 	Conns []Conn
-	// Refused is told of units that the node refuses for good, with its words. Any goroutine may call it.
-	Refused func(u *Unit, fault string)
-	// Waits is told why units have to wait: the node refuses them for now. It may be nil.
-	Waits func(fault string)
-	// Source names the stream in marks. Empty: nothing is marked, and every unit is run.
+	// Refused is called, from any goroutine, for a unit that the node rejects permanently.
+	Refused func(u *Unit, errText string)
+	// Waits is called with a transient error before a retry. It may be nil.
+	Waits func(errText string)
+	// Source names the stream in checkpoints. If it is empty, no checkpoints are written and every unit runs.
 	Source string
-	// Marks are those that were found of the source.
-	Marks map[Mark]int64
-	// Unmarked is called before a unit that no mark can cover, such as SWAPDB, and Settled after it, with its offset.
-	// In between it is unknown whether the unit has taken effect. Either may be nil.
-	Unmarked func() error
-	Settled  func(end int64) error
+	// Checkpoints are the stored checkpoints of Source.
+	Checkpoints map[Checkpoint]int64
+	// InDoubt is called before a unit that no checkpoint can cover, such as SWAPDB, and Settled after it, with its
+	// offset. In between it is unknown whether the unit has taken effect. Either may be nil.
+	InDoubt func() error
+	Settled func(end int64) error
 }
 
-// Mark is what a mark is about: the keys of a slot in a database.
-type Mark struct {
+// Checkpoint identifies a checkpoint, which covers the keys of one slot in one database.
+type Checkpoint struct {
 	Slot     object.Slot
 	Database int
 }
 
-// Applier carries out units. Do, Pass, Wait and Close are for one goroutine, the others for any.
+// Applier applies units. Do, Pass, Wait and Close must be called from one goroutine, the other methods from any.
 type Applier struct {
 	o     ApplierOptions
 	lanes []*lane
 
-	mu      sync.Mutex // guards the rest
-	changed *sync.Cond // something is done, or has failed
-	pending []*entry   // in the order in which they came; the first is not done
-	bytes   int        // of all that are not done
+	mu      sync.Mutex // guards the fields below
+	changed *sync.Cond // signaled on progress or failure
+	pending []*entry   // in arrival order; the first is not done
+	bytes   int        // of the entries that are not done
 	applied int64
 	units   int64
 	err     error
 	closed  bool
 }
 
-// entry is a unit on its way.
+// entry is a queued unit.
 type entry struct {
-	unit  *Unit
-	place place
-	bytes int
-	done  bool
-	end   int64 // 0: more of the same unit follows
+	unit      *Unit
+	placement placement
+	bytes     int
+	done      bool
+	end       int64 // 0: more of the same unit follows
 }
 
 const (
-	// mostBytes and mostUnits bound what waits in all lanes.
-	mostBytes = 128 << 20
-	mostUnits = 1 << 15
+	// maxPendingBytes and maxPendingUnits bound the queues of all lanes together.
+	maxPendingBytes = 128 << 20
+	maxPendingUnits = 1 << 15
 	// batchUnits and applyBatchBytes bound what a lane runs at once.
 	batchUnits      = 256
 	applyBatchBytes = 4 << 20
@@ -95,7 +95,7 @@ func NewApplier(o ApplierOptions) *Applier {
 	return a
 }
 
-// Do has a unit carried out, later. It waits while too much is on its way. The error is that of the first lane that cannot go on.
+// Do queues a unit, and blocks while the queues are full. It returns the error of the first lane that failed.
 func (a *Applier) Do(u *Unit) error {
 	for i, args := range u.Commands {
 		u.Commands[i] = Rewrite(args)
@@ -104,23 +104,23 @@ func (a *Applier) Do(u *Unit) error {
 	if len(u.Commands) == 0 {
 		return a.Pass(u)
 	}
-	p := placeOf(a.o.Table, u)
-	if p.alone {
+	p := placementOf(a.o.Table, u)
+	if p.exclusive {
 		if parts := split(u); parts != nil {
 			for i, part := range parts {
 				end := int64(0)
 				if i == len(parts)-1 {
 					end = u.End
 				}
-				if err := a.queue(&entry{unit: part, place: placeOf(a.o.Table, part), end: end}); err != nil {
+				if err := a.queue(&entry{unit: part, placement: placementOf(a.o.Table, part), end: end}); err != nil {
 					return err
 				}
 			}
 			return nil
 		}
-		return a.alone(u)
+		return a.exclusive(u)
 	}
-	return a.queue(&entry{unit: u, place: p, end: u.End})
+	return a.queue(&entry{unit: u, placement: p, end: u.End})
 }
 
 func (a *Applier) queue(e *entry) error {
@@ -131,7 +131,7 @@ func (a *Applier) queue(e *entry) error {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for a.err == nil && len(a.pending) > 0 && (a.bytes+e.bytes > mostBytes || len(a.pending) >= mostUnits) {
+	for a.err == nil && len(a.pending) > 0 && (a.bytes+e.bytes > maxPendingBytes || len(a.pending) >= maxPendingUnits) {
 		a.changed.Wait()
 	}
 	if a.err != nil {
@@ -144,15 +144,15 @@ func (a *Applier) queue(e *entry) error {
 		return nil
 	}
 	a.bytes += e.bytes
-	l := a.lanes[int(e.place.slot)%len(a.lanes)]
+	l := a.lanes[int(e.placement.slot)%len(a.lanes)]
 	l.waiting = append(l.waiting, e)
 	a.changed.Broadcast()
 	return nil
 }
 
-// covered reports whether a mark says that a unit has taken effect before.
+// covered reports whether a checkpoint shows that a unit was already applied.
 func (a *Applier) covered(e *entry) bool {
-	return a.o.Source != "" && e.unit.End <= a.o.Marks[Mark{e.place.slot, e.unit.Database}]
+	return a.o.Source != "" && e.unit.End <= a.o.Checkpoints[Checkpoint{e.placement.slot, e.unit.Database}]
 }
 
 // finish notes that entries are done. mu is held.
@@ -175,7 +175,7 @@ func (a *Applier) finish(done []*entry) {
 	a.changed.Broadcast()
 }
 
-// Pass notes that a unit has no effect on keys, or has taken it.
+// Pass advances past a unit that changes no keys or was applied by the caller.
 func (a *Applier) Pass(u *Unit) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -185,7 +185,7 @@ func (a *Applier) Pass(u *Unit) error {
 	return a.err
 }
 
-// Stop has everything end soon. Any goroutine may call it.
+// Stop aborts the Applier without waiting. Any goroutine may call it.
 func (a *Applier) Stop() { a.fail(errClosed) }
 
 func (a *Applier) fail(err error) {
@@ -207,7 +207,7 @@ func (a *Applier) Wait() error {
 	return a.err
 }
 
-// Close ends the lanes when they have done what they are at. What waits is left.
+// Close stops the lanes after their current batches. Queued units are dropped.
 func (a *Applier) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -220,49 +220,51 @@ func (a *Applier) Close() {
 	}
 }
 
-// Applied is the offset up to which all units have taken effect, 0 before the first, and how many were carried out.
+// Applied returns the offset up to which all units are applied (0 before the first), and their number.
 func (a *Applier) Applied() (offset, units int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.applied, a.units
 }
 
-// alone carries out a unit while nothing else runs.
-func (a *Applier) alone(u *Unit) error {
+// exclusive applies a unit while nothing else runs.
+func (a *Applier) exclusive(u *Unit) error {
 	if err := a.Wait(); err != nil {
 		return err
 	}
-	marks := marksOf(a.o.Table, u)
-	unmarked := len(marks) == 0 && u.End > 0
-	if unmarked && a.o.Unmarked != nil {
-		if err := a.o.Unmarked(); err != nil {
+	checkpoints := checkpointsOf(a.o.Table, u)
+	inDoubt := len(checkpoints) == 0 && u.End > 0
+	if inDoubt && a.o.InDoubt != nil {
+		if err := a.o.InDoubt(); err != nil {
 			return err
 		}
 	}
-	covered := a.o.Source != "" && slices.ContainsFunc(marks, func(m Mark) bool { return u.End <= a.o.Marks[m] })
+	covered := a.o.Source != "" &&
+		slices.ContainsFunc(checkpoints, func(m Checkpoint) bool { return u.End <= a.o.Checkpoints[m] })
 	if !covered {
-		if err := a.lanes[0].runAlone(u, marks); err != nil {
+		if err := a.lanes[0].runExclusive(u, checkpoints); err != nil {
 			a.fail(err)
 			return err
 		}
 	}
 	a.mu.Lock()
-	if a.units++; u.End > 0 {
+	a.units++
+	if u.End > 0 {
 		a.applied = u.End
 	}
 	a.mu.Unlock()
-	if unmarked && a.o.Settled != nil {
+	if inDoubt && a.o.Settled != nil {
 		return a.o.Settled(u.End)
 	}
 	return nil
 }
 
-// applyRetryPause is the time between two attempts at what a node refuses for now.
+// applyRetryPause is the delay before a retry after a transient error.
 const applyRetryPause = 200 * time.Millisecond
 
-func (a *Applier) waits(fault string) {
+func (a *Applier) waits(errText string) {
 	if a.o.Waits != nil {
-		a.o.Waits(fault)
+		a.o.Waits(errText)
 	}
 	time.Sleep(applyRetryPause)
 }
@@ -276,5 +278,5 @@ func (a *Applier) stopped() bool {
 
 var errClosed = errors.New("the applier is closed")
 
-// ErrInDoubt says that a unit without a mark may or may not have taken effect, so that the stream cannot go on.
+// ErrInDoubt means that a unit without a checkpoint may or may not have taken effect, so the stream cannot resume.
 var ErrInDoubt = errors.New("it is unknown whether a command on whole databases has taken effect")

@@ -1,10 +1,10 @@
 package replication
 
-// Events are the notices of a replay of files. Read is called by one goroutine, the others by any.
+// Events are the callbacks of a file replay. Read is called from one goroutine, the others from any.
 type Events struct {
-	// Read is told of each unit before it runs.
+	// Read is called for each unit before it runs.
 	Read func(*Unit)
-	// Refused and Waits are those of Options.
-	Refused func(u *Unit, fault string)
-	Waits   func(fault string)
+	// Refused and Waits are as in ApplierOptions.
+	Refused func(u *Unit, errText string)
+	Waits   func(errText string)
 }

@@ -9,23 +9,23 @@ import (
 	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
-// Inner is a Conn to the node that this is.
-type Inner struct {
+// LocalConn is an in-process Conn to this node.
+type LocalConn struct {
 	client *pipeline.Inner
 	db     int
 }
 
-// NewInner returns a connection that MONITOR shows by a name. For its commands nothing has expired.
-func NewInner(h *pipeline.Handler, name string) *Inner {
+// NewLocalConn returns a connection that MONITOR shows under name. Its commands see expired keys and fields.
+func NewInner(h *pipeline.Handler, name string) *LocalConn {
 	client := h.NewInner(name)
 	client.Replay()
-	return &Inner{client: client}
+	return &LocalConn{client: client}
 }
 
-var errReplies = errors.New("the node has replied with something else")
+var errReplies = errors.New("unexpected reply from the node")
 
-// Run is Conn's.
-func (c *Inner) Run(commands []Command) (faults []string, err error) {
+// Run implements Conn.
+func (c *LocalConn) Run(commands []Command) (errs []string, err error) {
 	batch, selects := Selecting(&c.db, commands)
 	replies := c.client.Run(batch)
 	all := make([]string, len(batch))
@@ -34,39 +34,39 @@ func (c *Inner) Run(commands []Command) (faults []string, err error) {
 		if !ok {
 			return nil, errReplies
 		}
-		replies, all[i] = rest, faultOf(reply)
+		replies, all[i] = rest, errorOf(reply)
 		if reply[0] == '*' && command.EqualFold(args[0], "exec") {
-			queuedFaults(all[:i], reply)
+			queuedErrors(all[:i], reply)
 		}
 	}
-	for i, fault := range all {
-		if fault != "" {
+	for i, errText := range all {
+		if errText != "" {
 			c.db = -1 // a SELECT in a failed transaction has not run
 		}
 		switch {
 		case !selects[i]:
-			faults = append(faults, fault)
-		case fault != "":
-			return nil, errors.New("SELECT: " + fault)
+			errs = append(errs, errText)
+		case errText != "":
+			return nil, errors.New("SELECT: " + errText)
 		}
 	}
-	return faults, nil
+	return errs, nil
 }
 
-// queuedFaults gives the errors in a reply of EXEC to the commands that it ran, which are the last of faults.
-func queuedFaults(faults []string, reply []byte) {
+// queuedErrors assigns the errors in a reply of EXEC to the queued commands, which are the last of errs.
+func queuedErrors(errs []string, reply []byte) {
 	n, rest, _ := command.Header(reply)
-	for i := max(0, len(faults)-int(n)); i < len(faults); i++ {
-		element, behind, ok := command.FirstReply(rest)
+	for i := max(0, len(errs)-int(n)); i < len(errs); i++ {
+		element, overflow, ok := command.FirstReply(rest)
 		if !ok {
 			return
 		}
-		faults[i], rest = faultOf(element), behind
+		errs[i], rest = errorOf(element), overflow
 	}
 }
 
-// ReadMark reads a key of the database of marks.
-func (c *Inner) ReadMark(name string) ([]byte, error) {
+// ParseCheckpoint reads a key of the checkpoint database.
+func (c *LocalConn) ReadMark(name string) ([]byte, error) {
 	c.db = -1
 	c.client.Select(command.MarksDatabase)
 	value, _, ok := command.BulkOf(c.client.Run([][][]byte{{[]byte("GET"), []byte(name)}}))
@@ -76,21 +76,22 @@ func (c *Inner) ReadMark(name string) ([]byte, error) {
 	return bytes.Clone(value), nil
 }
 
-// Selecting puts a SELECT before each command that is for another database than the one before. db is that of the connection, and becomes the
-// last. selects tells which commands are such.
+// Selecting inserts a SELECT wherever the database changes. db is the connection's current database, and is updated.
+// selects marks the inserted commands.
 func Selecting(db *int, commands []Command) (batch [][][]byte, selects []bool) {
 	for _, c := range commands {
 		if c.Database != *db {
 			*db = c.Database
-			batch, selects = append(batch, [][]byte{[]byte("SELECT"), strconv.AppendInt(nil, int64(c.Database), 10)}), append(selects, true)
+			batch, selects = append(batch, [][]byte{[]byte("SELECT"), strconv.AppendInt(nil, int64(c.Database), 10)}),
+				append(selects, true)
 		}
 		batch, selects = append(batch, c.Args), append(selects, false)
 	}
 	return batch, selects
 }
 
-// faultOf is the error that a reply is; empty for any other reply.
-func faultOf(reply []byte) string {
+// errorOf returns the text of an error reply, or "" for any other reply.
+func errorOf(reply []byte) string {
 	if reply[0] != '-' {
 		return ""
 	}

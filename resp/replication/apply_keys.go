@@ -8,49 +8,49 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// overwrites reports whether a command makes its keys what it says, whatever they were. To run one again does no
-// harm, if all that ran behind it runs again too. That does not hold for a change of one element: an HDEL that
-// empties a later state of its hash also removes the deadline.
+// overwrites reports whether a command's result is independent of the old values of its keys. Such a command can run
+// again if everything after it does too. This does not hold for a change of one element: an HDEL that empties a later
+// state of its hash also removes the deadline.
 func overwrites(name string, args [][]byte) bool {
 	switch name {
 	case "setex", "psetex", "mset", "del", "unlink":
 		return true
 	case "set":
-		return len(args) == 3 || len(args) == 5 && command.EqualFold(args[3], "pxat")
+		return len(args) == 3 || (len(args) == 5 && command.EqualFold(args[3], "pxat"))
 	default:
 		return false
 	}
 }
 
-// place is where a unit takes effect.
-type place struct {
+// placement says where and how a unit runs.
+type placement struct {
 	slot object.Slot
-	// alone says that the keys are in several slots, or not known.
-	alone bool
-	// again says that the unit may run twice.
-	again bool
+	// exclusive is set if the keys are in several slots or unknown.
+	exclusive bool
+	// repeatable is set if the unit may run twice.
+	repeatable bool
 }
 
-func placeOf(t *command.Table, u *Unit) (p place) {
-	p.again, p.alone = len(u.Commands) == 1, true
+func placementOf(t *command.Table, u *Unit) (p placement) {
+	p.repeatable, p.exclusive = len(u.Commands) == 1, true
 	for i, args := range u.Commands {
 		spec := t.Find(args)
 		if spec == nil || !spec.Keyed() || len(otherDatabases(args)) > 0 {
-			p.alone, p.again = true, false
+			p.exclusive, p.repeatable = true, false
 			return p
 		}
-		p.again = p.again && overwrites(spec.Name, args)
-		places := spec.Places(args)
-		if len(places) == 0 {
-			p.alone = true
+		p.repeatable = p.repeatable && overwrites(spec.Name, args)
+		positions := spec.Places(args)
+		if len(positions) == 0 {
+			p.exclusive = true
 			return p
 		}
-		for n, at := range places {
+		for n, at := range positions {
 			slot := object.SlotOf(args[at])
 			if i == 0 && n == 0 {
-				p.slot, p.alone = slot, false
+				p.slot, p.exclusive = slot, false
 			} else if slot != p.slot {
-				p.alone = true
+				p.exclusive = true
 				return p
 			}
 		}
@@ -87,21 +87,21 @@ func otherDatabases(args [][]byte) (list []int) {
 	return list
 }
 
-// marksOf are the marks of all keys of a unit; none when one of its commands is on keys that it does not name.
-func marksOf(t *command.Table, u *Unit) (list []Mark) {
-	seen, current := map[Mark]bool{}, u.Database
+// checkpointsOf returns the checkpoints of all keys of a unit, or nil if one of its commands names no keys.
+func checkpointsOf(t *command.Table, u *Unit) (list []Checkpoint) {
+	seen, current := map[Checkpoint]bool{}, u.Database
 	for _, args := range u.Commands {
 		if db, ok := selected(args); ok {
 			current = db
 			continue
 		}
-		places := t.Find(args).Places(args)
-		if len(places) == 0 {
+		positions := t.Find(args).Places(args)
+		if len(positions) == 0 {
 			return nil
 		}
 		for _, db := range append(otherDatabases(args), current) {
-			for _, at := range places {
-				if m := (Mark{object.SlotOf(args[at]), db}); !seen[m] {
+			for _, at := range positions {
+				if m := (Checkpoint{object.SlotOf(args[at]), db}); !seen[m] {
 					seen[m] = true
 					list = append(list, m)
 				}
@@ -111,8 +111,8 @@ func marksOf(t *command.Table, u *Unit) (list []Mark) {
 	return list
 }
 
-// split cuts DEL or MSET into one command for each slot, so that no mark covers a part that has yet to run. It returns
-// nil for other commands.
+// split splits DEL or MSET into one command per slot, so that no checkpoint covers a part that has yet to run. It
+// returns nil for other commands.
 func split(u *Unit) (out []*Unit) {
 	if len(u.Commands) != 1 || len(u.Commands[0]) < 3 {
 		return nil

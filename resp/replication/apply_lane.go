@@ -10,16 +10,16 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// lane carries out the units of some slots, one batch after the other.
+// lane applies the units of some slots, batch by batch.
 type lane struct {
 	a       *Applier
 	conn    Conn
 	waiting []*entry // guarded by the Applier's mu, as is busy
 	busy    bool
-	refused string // the large value whose first part was refused: the others are left out
+	refused string // the key of a large value whose first part was rejected; its other parts are skipped
 }
 
-// take takes the next batch, and waits for it. It returns nil at the end. A part of a large value comes alone.
+// take waits for the next batch, and returns nil when stopped. A part of a large value is a batch by itself.
 func (l *lane) take() (batch []*entry) {
 	a := l.a
 	a.mu.Lock()
@@ -50,7 +50,8 @@ func (l *lane) work() {
 	for batch := l.take(); batch != nil; batch = l.take() {
 		err := l.run(batch)
 		l.a.mu.Lock()
-		if l.busy = false; err == nil {
+		l.busy = false
+		if err == nil {
 			l.a.finish(batch)
 		}
 		l.a.changed.Broadcast()
@@ -62,15 +63,15 @@ func (l *lane) work() {
 	}
 }
 
-// group is what a batch has for one slot in one database, in order.
+// group holds a batch's units for one slot in one database, in order.
 type group struct {
-	mark   Mark
-	units  []*Unit
-	marked bool
-	from   int // of the commands of a run
-	// sent and faults are those of the last attempt, while it is to be repeated.
-	sent   []Command
-	faults []string
+	checkpoint   Checkpoint
+	units        []*Unit
+	checkpointed bool
+	from         int // index of its first command in an attempt
+	// sent and errs are the commands and errors of the last attempt, if it must be retried.
+	sent []Command
+	errs []string
 }
 
 func (l *lane) run(batch []*entry) error {
@@ -78,30 +79,31 @@ func (l *lane) run(batch []*entry) error {
 		return nil
 	}
 	l.refused = ""
-	index := map[Mark]*group{}
+	index := map[Checkpoint]*group{}
 	var groups []*group
 	for _, e := range batch {
-		at := Mark{e.place.slot, e.unit.Database}
+		at := Checkpoint{e.placement.slot, e.unit.Database}
 		g := index[at]
 		if g == nil {
-			g = &group{mark: at}
+			g = &group{checkpoint: at}
 			index[at] = g
 			groups = append(groups, g)
 		}
 		g.units = append(g.units, e.unit)
-		g.marked = g.marked || l.a.o.Source != "" && !e.place.again
+		g.checkpointed = g.checkpointed || (l.a.o.Source != "" && !e.placement.repeatable)
 	}
 	for len(groups) > 0 {
-		fault, left, err := l.try(groups)
+		errText, left, err := l.try(groups)
 		if err != nil {
 			return err
 		}
-		if groups = left; len(groups) > 0 {
+		groups = left
+		if len(groups) > 0 {
 			if l.a.stopped() {
 				return errClosed
 			}
-			l.a.waits(fault)
-			if groups, err = l.unmarked(groups); err != nil {
+			l.a.waits(errText)
+			if groups, err = l.uncommitted(groups); err != nil {
 				return err
 			}
 		}
@@ -109,14 +111,14 @@ func (l *lane) run(batch []*entry) error {
 	return nil
 }
 
-// try runs groups, and returns those that the node refuses for now.
-func (l *lane) try(groups []*group) (fault string, left []*group, err error) {
+// try runs groups, and returns those that failed with a transient error.
+func (l *lane) try(groups []*group) (errText string, left []*group, err error) {
 	var commands []Command
 	for _, g := range groups {
 		g.from = len(commands)
 		commands = append(commands, l.commands(g)...)
 	}
-	faults, err := l.conn.Run(commands)
+	errs, err := l.conn.Run(commands)
 	if err != nil {
 		return "", nil, err
 	}
@@ -125,23 +127,23 @@ func (l *lane) try(groups []*group) (fault string, left []*group, err error) {
 		if i+1 < len(groups) {
 			end = groups[i+1].from
 		}
-		of := faults[g.from:end]
-		if passing := firstPassing(of); passing != "" {
-			fault, g.sent, g.faults = passing, commands[g.from:end], of
+		of := errs[g.from:end]
+		if transient := firstTransient(of); transient != "" {
+			errText, g.sent, g.errs = transient, commands[g.from:end], of
 			left = append(left, g)
 			continue
 		}
-		l.tell(g, commands[g.from:end], of)
+		l.report(g, commands[g.from:end], of)
 	}
-	return fault, left, nil
+	return errText, left, nil
 }
 
 func word(s string) [][]byte { return [][]byte{[]byte(s)} }
 
-// commands are what a group comes to. A marked group is a transaction, with its mark at the end.
+// commands returns the commands of a group. A checkpointed group is a transaction that ends with its checkpoint.
 func (l *lane) commands(g *group) (out []Command) {
-	db := g.mark.Database
-	if g.marked {
+	db := g.checkpoint.Database
+	if g.checkpointed {
 		out = append(out, Command{db, word("MULTI")})
 		for _, u := range g.units {
 			for _, args := range u.Commands {
@@ -149,7 +151,12 @@ func (l *lane) commands(g *group) (out []Command) {
 			}
 		}
 		last := g.units[len(g.units)-1]
-		out = append(out, Command{db, [][]byte{[]byte("KINDRED.MARK"), []byte(command.MarkName(g.mark.Slot, db)), markText(l.a.o.Source, last.End)}})
+		out = append(out, Command{
+			db, [][]byte{
+				[]byte("KINDRED.MARK"), []byte(command.MarkName(g.checkpoint.Slot, db)),
+				checkpointValue(l.a.o.Source, last.End),
+			},
+		})
 		return append(out, Command{db, word("EXEC")})
 	}
 	for _, u := range g.units {
@@ -166,61 +173,63 @@ func (l *lane) commands(g *group) (out []Command) {
 	return out
 }
 
-// tell tells of what was refused for good.
-func (l *lane) tell(g *group, commands []Command, faults []string) {
-	for i, fault := range faults {
-		if fault == "" || strings.HasPrefix(fault, "EXECABORT") && slices.ContainsFunc(faults[:i], isFault) {
+// report reports the commands that were rejected permanently.
+func (l *lane) report(g *group, commands []Command, errs []string) {
+	for i, errText := range errs {
+		if errText == "" || (strings.HasPrefix(errText, "EXECABORT") && slices.ContainsFunc(errs[:i], isError)) {
 			continue
 		}
 		u := &Unit{Database: commands[i].Database, Commands: [][][]byte{commands[i].Args}}
-		if !g.marked && len(g.units) == 1 {
+		if !g.checkpointed && len(g.units) == 1 {
 			u = g.units[0]
 		}
 		if u.More && u.Part == 0 {
 			l.refused = string(u.Commands[0][1])
 		}
-		l.a.o.Refused(u, fault)
+		l.a.o.Refused(u, errText)
 	}
 }
 
-func isFault(fault string) bool { return fault != "" }
+func isError(errText string) bool { return errText != "" }
 
-// tellCommitted tells of the commands that have failed within a transaction whose mark was written. The error of EXEC
-// itself only said that the outcome was not known.
-func (l *lane) tellCommitted(commands []Command, faults []string) {
-	l.tell(&group{marked: true}, commands, faults[:len(faults)-1])
+// reportCommitted reports the failed commands of a transaction whose checkpoint was written. The error of EXEC itself
+// only meant that the outcome was unknown.
+func (l *lane) reportCommitted(commands []Command, errs []string) {
+	l.report(&group{checkpointed: true}, commands, errs[:len(errs)-1])
 }
 
-// passing are the beginnings of errors that end by themselves, or when somebody does something about them.
-var passing = []string{"CLUSTERDOWN", "NOQUORUM", "OOM", "LOADING", "BUSY ", "MISCONF", "TRYAGAIN", "MASTERDOWN"}
+// transientPrefixes begin the errors that clear by themselves or after an operator acts.
+var transientPrefixes = []string{
+	"CLUSTERDOWN", "NOQUORUM", "OOM", "LOADING", "BUSY ", "MISCONF", "TRYAGAIN", "MASTERDOWN",
+}
 
-// olderNode is in the words of a node that has yet to be upgraded.
+// olderNode occurs in the errors of a node that has yet to be upgraded.
 const olderNode = "the coordinator does not know"
 
-func firstPassing(faults []string) string {
-	for _, fault := range faults {
-		if strings.Contains(fault, olderNode) {
-			return fault
+func firstTransient(errs []string) string {
+	for _, errText := range errs {
+		if strings.Contains(errText, olderNode) {
+			return errText
 		}
-		for _, beginning := range passing {
-			if strings.HasPrefix(fault, beginning) {
-				return fault
+		for _, beginning := range transientPrefixes {
+			if strings.HasPrefix(errText, beginning) {
+				return errText
 			}
 		}
 	}
 	return ""
 }
 
-// unmarked leaves out the groups that have taken effect although the node was not sure of it.
-func (l *lane) unmarked(groups []*group) (left []*group, err error) {
+// uncommitted drops the in-doubt groups whose checkpoints show that they took effect.
+func (l *lane) uncommitted(groups []*group) (left []*group, err error) {
 	for _, g := range groups {
-		if g.marked {
-			reached, err := readMark(l.conn, l.a.o.Source, g.mark)
+		if g.checkpointed {
+			reached, err := readCheckpoint(l.conn, l.a.o.Source, g.checkpoint)
 			if err != nil {
 				return nil, err
 			}
 			if reached >= g.units[len(g.units)-1].End {
-				l.tellCommitted(g.sent, g.faults)
+				l.reportCommitted(g.sent, g.errs)
 				continue
 			}
 		}
@@ -229,44 +238,44 @@ func (l *lane) unmarked(groups []*group) (left []*group, err error) {
 	return left, nil
 }
 
-// runAlone runs a unit on keys of several slots, or of none.
-func (l *lane) runAlone(u *Unit, marks []Mark) error {
+// runExclusive runs a unit on several slots or on no key.
+func (l *lane) runExclusive(u *Unit, checkpoints []Checkpoint) error {
 	if l.a.o.Source == "" {
-		marks = nil
+		checkpoints = nil
 	}
-	commands := l.aloneCommands(u, marks)
+	commands := l.exclusiveCommands(u, checkpoints)
 	for {
-		faults, err := l.conn.Run(commands)
+		errs, err := l.conn.Run(commands)
 		if err != nil {
 			return err
 		}
-		fault := firstPassing(faults)
+		errText := firstTransient(errs)
 		switch {
-		case fault == "":
-			l.tell(&group{marked: true}, commands, faults)
+		case errText == "":
+			l.report(&group{checkpointed: true}, commands, errs)
 			return nil
 		case l.a.stopped():
 			return errClosed
-		case len(marks) == 0 && (len(u.Commands) > 1 || command.EqualFold(u.Commands[0][0], "swapdb")):
-			return fmt.Errorf("%w: %s", ErrInDoubt, fault)
+		case len(checkpoints) == 0 && (len(u.Commands) > 1 || command.EqualFold(u.Commands[0][0], "swapdb")):
+			return fmt.Errorf("%w: %s", ErrInDoubt, errText)
 		}
-		l.a.waits(fault)
-		if len(marks) == 0 {
+		l.a.waits(errText)
+		if len(checkpoints) == 0 {
 			continue
 		}
-		reached, err := readMark(l.conn, l.a.o.Source, marks[0])
+		reached, err := readCheckpoint(l.conn, l.a.o.Source, checkpoints[0])
 		if err != nil {
 			return err
 		}
 		if reached >= u.End {
-			l.tellCommitted(commands, faults)
+			l.reportCommitted(commands, errs)
 			return nil
 		}
 	}
 }
 
-// aloneCommands are those of a unit, in one transaction with its marks.
-func (l *lane) aloneCommands(u *Unit, marks []Mark) (commands []Command) {
+// exclusiveCommands returns a unit's commands in one transaction with its checkpoints.
+func (l *lane) exclusiveCommands(u *Unit, checkpoints []Checkpoint) (commands []Command) {
 	current := u.Database
 	for _, args := range u.Commands {
 		if db, ok := selected(args); ok {
@@ -275,8 +284,10 @@ func (l *lane) aloneCommands(u *Unit, marks []Mark) (commands []Command) {
 			commands = append(commands, Command{current, args})
 		}
 	}
-	for _, m := range marks {
-		set := [][]byte{[]byte("SET"), []byte(command.MarkName(m.Slot, m.Database)), markText(l.a.o.Source, u.End)}
+	for _, m := range checkpoints {
+		set := [][]byte{
+			[]byte("SET"), []byte(command.MarkName(m.Slot, m.Database)), checkpointValue(l.a.o.Source, u.End),
+		}
 		commands = append(commands, Command{command.MarksDatabase, set})
 	}
 	if len(commands) < 2 {
@@ -286,13 +297,13 @@ func (l *lane) aloneCommands(u *Unit, marks []Mark) (commands []Command) {
 	return slices.Concat([]Command{{first, word("MULTI")}}, commands, []Command{{last, word("EXEC")}})
 }
 
-// markText is what a mark says: of which stream it is, and how far that had come.
-func markText(source string, end int64) []byte {
+// checkpointValue encodes a checkpoint: the stream's name and its offset.
+func checkpointValue(source string, end int64) []byte {
 	return strconv.AppendInt([]byte(source+" "), end, 10)
 }
 
-// ReadMark reads what markText wrote, 0 for a mark of another stream.
-func ReadMark(source string, text []byte) int64 {
+// ParseCheckpoint decodes a checkpointValue. It returns 0 for a checkpoint of another stream.
+func ParseCheckpoint(source string, text []byte) int64 {
 	digits, ok := bytes.CutPrefix(text, []byte(source+" "))
 	if !ok {
 		return 0
@@ -304,13 +315,13 @@ func ReadMark(source string, text []byte) int64 {
 	return end
 }
 
-// MarkReader is a Conn that can read marks.
-type MarkReader interface {
+// CheckpointReader is a Conn that can read checkpoints.
+type CheckpointReader interface {
 	Conn
 	ReadMark(name string) ([]byte, error)
 }
 
-func readMark(c Conn, source string, m Mark) (int64, error) {
-	text, err := c.(MarkReader).ReadMark(command.MarkName(m.Slot, m.Database))
-	return ReadMark(source, text), err
+func readCheckpoint(c Conn, source string, m Checkpoint) (int64, error) {
+	text, err := c.(CheckpointReader).ReadMark(command.MarkName(m.Slot, m.Database))
+	return ParseCheckpoint(source, text), err
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// supported is a unit without the commands that the node cannot run, which are reported as refused. Left in, one of
-// them would abort its whole transaction, or run in the wrong database.
+// supported returns a unit without the commands that the node cannot run, and reports those as refused. They would
+// abort their whole transaction, or run in the wrong database.
 func (a *Applier) supported(u *Unit) *Unit {
 	var dropped []int
 	current, others := u.Database, 0
@@ -16,13 +16,13 @@ func (a *Applier) supported(u *Unit) *Unit {
 			current = db
 			continue
 		}
-		fault := a.unsupported(current, args)
-		if fault == "" {
+		errText := a.unsupported(current, args)
+		if errText == "" {
 			others++
 			continue
 		}
 		dropped = append(dropped, i)
-		a.o.Refused(&Unit{Database: current, Commands: [][][]byte{args}}, fault)
+		a.o.Refused(&Unit{Database: current, Commands: [][][]byte{args}}, errText)
 	}
 	if len(dropped) == 0 {
 		return u
@@ -37,7 +37,7 @@ func (a *Applier) supported(u *Unit) *Unit {
 	return &rest
 }
 
-// unsupported is why a command cannot run in a database; empty when it can.
+// unsupported returns why a command cannot run in a database, or "".
 func (a *Applier) unsupported(db int, args [][]byte) string {
 	switch {
 	case a.o.Table.Find(args) == nil:
@@ -49,14 +49,14 @@ func (a *Applier) unsupported(db int, args [][]byte) string {
 	}
 }
 
-// Reason words a refusal with the command and its first argument, which mostly is the key.
-func Reason(u *Unit, fault string) string {
+// Reason formats a rejection with the command and its first argument, which is usually the key.
+func Reason(u *Unit, errText string) string {
 	args := u.Commands[0]
-	name := bytes.ToUpper(args[0][:min(len(args[0]), longestShown)])
+	name := bytes.ToUpper(args[0][:min(len(args[0]), maxShown)])
 	if len(args) == 1 {
-		return fmt.Sprintf("%s: %s", name, fault)
+		return fmt.Sprintf("%s: %s", name, errText)
 	}
-	return fmt.Sprintf("%s %q: %s", name, args[1][:min(len(args[1]), longestShown)], fault)
+	return fmt.Sprintf("%s %q: %s", name, args[1][:min(len(args[1]), maxShown)], errText)
 }
 
-const longestShown = 100
+const maxShown = 100

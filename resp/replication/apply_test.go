@@ -18,46 +18,47 @@ import (
 	"github.com/kindredkv/kindred/resp/replication"
 )
 
-// store is a node that fails now and then: it refuses, or does not know whether it has done something.
+// store is a node that fails at random: it rejects a command, or leaves its outcome in doubt.
 type store struct {
-	mu     sync.Mutex // guards all of it
-	rng    *rand.Rand
-	values map[string]string
-	doubt  int // one transaction, or command outside of one, in so many; 0: none
-	left   int // commands until it is gone; negative: for ever
+	mu        sync.Mutex // guards all of it
+	rng       *rand.Rand
+	values    map[string]string
+	failOneIn int // one in this many transactions or single commands fails; 0: none
+	left      int // commands until it goes down; negative: never
 }
 
 var errGone = errors.New("gone")
 
-func (s *store) Run(commands []replication.Command) (faults []string, err error) {
+func (s *store) Run(commands []replication.Command) (errs []string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var queue []replication.Command
 	inside := false
 	for _, c := range commands {
-		if s.left--; s.left == 0 {
+		s.left--
+		if s.left == 0 {
 			return nil, errGone
 		}
-		fault := ""
+		errText := ""
 		switch name := string(c.Args[0]); {
 		case name == "MULTI":
 			inside, queue = true, nil
 		case name == "EXEC":
 			inside = false
-			fault = s.together(queue)
+			errText = s.together(queue)
 		case inside:
 			queue = append(queue, c)
 		default:
-			fault = s.together([]replication.Command{c})
+			errText = s.together([]replication.Command{c})
 		}
-		faults = append(faults, fault)
+		errs = append(errs, errText)
 	}
-	return faults, nil
+	return errs, nil
 }
 
-// together runs commands as one, or not, and may not know which.
-func (s *store) together(commands []replication.Command) (fault string) {
-	if s.doubt > 0 && s.rng.IntN(s.doubt) == 0 {
+// together runs commands atomically or not at all, and may leave the outcome in doubt.
+func (s *store) together(commands []replication.Command) (errText string) {
+	if s.failOneIn > 0 && s.rng.IntN(s.failOneIn) == 0 {
 		if s.rng.IntN(2) == 0 {
 			s.do(commands)
 		}
@@ -66,7 +67,7 @@ func (s *store) together(commands []replication.Command) (fault string) {
 	return s.do(commands)
 }
 
-func (s *store) do(commands []replication.Command) (fault string) {
+func (s *store) do(commands []replication.Command) (errText string) {
 	for _, c := range commands {
 		key := ""
 		if len(c.Args) > 1 {
@@ -90,7 +91,7 @@ func (s *store) do(commands []replication.Command) (fault string) {
 				delete(s.values, key)
 				s.values[to] = value
 			} else {
-				fault = "ERR no such key"
+				errText = "ERR no such key"
 			}
 		case "FLUSHDB":
 			maps.DeleteFunc(s.values, func(k, _ string) bool {
@@ -100,7 +101,7 @@ func (s *store) do(commands []replication.Command) (fault string) {
 			panic(name)
 		}
 	}
-	return fault
+	return errText
 }
 
 func (s *store) ReadMark(name string) ([]byte, error) {
@@ -109,15 +110,15 @@ func (s *store) ReadMark(name string) ([]byte, error) {
 	return []byte(s.values[fmt.Sprint(command.MarksDatabase, name)]), nil
 }
 
-// marks are those that a new applier finds.
-func (s *store) marks(source string) map[replication.Mark]int64 {
-	found := map[replication.Mark]int64{}
+// marks returns the checkpoints that a new applier finds.
+func (s *store) marks(source string) map[replication.Checkpoint]int64 {
+	found := map[replication.Checkpoint]int64{}
 	for key, text := range s.values {
 		name, ok := strings.CutPrefix(key, "255")
-		if end := replication.ReadMark(source, []byte(text)); ok && end > 0 {
+		if end := replication.ParseCheckpoint(source, []byte(text)); ok && end > 0 {
 			_, db, _ := strings.Cut(name, "}")
 			n, _ := strconv.Atoi(db)
-			found[replication.Mark{Slot: object.SlotOf(name), Database: n}] = end
+			found[replication.Checkpoint{Slot: object.SlotOf(name), Database: n}] = end
 		}
 	}
 	return found
@@ -168,7 +169,7 @@ func shown(values map[string]string) map[string]string {
 	return out
 }
 
-// However often a follower breaks off and begins again behind what it knows to be done, each command takes effect once, in order.
+// However often a follower restarts from its last applied offset, each command takes effect once, in order.
 func TestOnce(t *testing.T) {
 	table := redis.Table()
 	for seed := range uint64(60) {
@@ -186,12 +187,13 @@ func TestOnce(t *testing.T) {
 			s := &store{rng: rng, values: map[string]string{}}
 			reached := int64(0)
 			for attempt := 0; reached <= int64(len(units)); attempt++ {
-				s.doubt, s.left = 20, 50+rng.IntN(400)
+				s.failOneIn, s.left = 20, 50+rng.IntN(400)
 				if attempt > 40 {
 					t.Fatalf("seed %d: stuck at %d", seed, reached)
 				}
 				a := replication.NewApplier(replication.ApplierOptions{
-					Table: table, Conns: s.conns(3), Source: "x", Marks: s.marks("x"), Refused: func(*replication.Unit, string) {},
+					Table: table, Conns: s.conns(3), Source: "x", Checkpoints: s.marks("x"),
+					Refused: func(*replication.Unit, string) {},
 					Settled: func(end int64) error { reached = end; return nil },
 				})
 				err := error(nil)
@@ -205,7 +207,8 @@ func TestOnce(t *testing.T) {
 				}
 				offset, _ := a.Applied()
 				reached = max(reached, offset)
-				if a.Close(); err != nil && !errors.Is(err, errGone) {
+				a.Close()
+				if err != nil && !errors.Is(err, errGone) {
 					t.Fatal(err)
 				}
 			}
@@ -216,7 +219,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// each are the commands that DEL of several keys comes to.
+// each splits a DEL of several keys into one command per key.
 func each(args [][]byte) (out [][][]byte) {
 	if string(args[0]) != "DEL" {
 		return [][][]byte{args}
@@ -227,36 +230,39 @@ func each(args [][]byte) (out [][][]byte) {
 	return out
 }
 
-// What a node refuses for good is told, and nothing waits for it. Of a large value whose first part is refused the others are left out.
+// A permanent rejection is reported and blocks nothing. If the first part of a large value is rejected, the others are
+// skipped.
 func TestRefused(t *testing.T) {
-	var told []string
+	var reported []string
 	conn := refusing{}
-	a := replication.NewApplier(replication.ApplierOptions{Table: redis.Table(), Conns: []replication.Conn{conn}, Refused: func(u *replication.Unit, fault string) {
-		told = append(told, fmt.Sprintf("%s %s", u.Commands[0][0], fault))
-	}})
+	a := replication.NewApplier(replication.ApplierOptions{Table: redis.Table(), Conns: []replication.Conn{conn},
+		Refused: func(u *replication.Unit, errText string) {
+			reported = append(reported, fmt.Sprintf("%s %s", u.Commands[0][0], errText))
+		}})
 	defer a.Close()
 	restore := [][]byte{[]byte("RESTORE"), []byte("large"), []byte("0"), []byte("x")}
 	push := [][]byte{[]byte("RPUSH"), []byte("large"), []byte("x")}
 	for _, u := range []*replication.Unit{
-		{Sets: true, More: true, Commands: [][][]byte{restore}}, {Part: 1, More: true, Commands: [][][]byte{push}}, {Part: 2, Commands: [][][]byte{push}},
+		{Sets: true, More: true, Commands: [][][]byte{restore}}, {Part: 1, More: true, Commands: [][][]byte{push}},
+		{Part: 2, Commands: [][][]byte{push}},
 		{Commands: [][][]byte{push}},
 	} {
 		if err := a.Do(u); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := a.Wait(); err != nil || fmt.Sprint(told) != "[RESTORE BUSYKEY RPUSH BUSYKEY]" {
-		t.Errorf("%q, %v", told, err)
+	if err := a.Wait(); err != nil || fmt.Sprint(reported) != "[RESTORE BUSYKEY RPUSH BUSYKEY]" {
+		t.Errorf("%q, %v", reported, err)
 	}
 }
 
 type refusing struct{}
 
-func (refusing) Run(commands []replication.Command) (faults []string, err error) {
+func (refusing) Run(commands []replication.Command) (errs []string, err error) {
 	for range commands {
-		faults = append(faults, "BUSYKEY")
+		errs = append(errs, "BUSYKEY")
 	}
-	return faults, nil
+	return errs, nil
 }
 
 func TestRewrite(t *testing.T) {

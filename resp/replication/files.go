@@ -47,7 +47,7 @@ func (r *FileReader) Close() (err error) {
 // Offset is how many bytes of all files were read from disk. It runs ahead of the units by a buffer.
 func (r *FileReader) Offset() int64 { return r.offset }
 
-// Commands reports whether the reader is at commands, which build on what was there, and not at values.
+// Commands reports whether the reader is in a command log, which depends on existing data, rather than in a snapshot.
 func (r *FileReader) Commands() bool { return r.commands != nil }
 
 // Summary is what Verify found in a set.
@@ -55,14 +55,14 @@ type Summary struct {
 	HasCommands bool
 	// Database is the highest database that is used.
 	Database int
-	// Skipped and SkippedKeys are what those of the Reader will be at the end.
+	// Skipped and SkippedKeys are the final values of the FileReader's fields.
 	Skipped     map[string]int
 	SkippedKeys []rdb.SkippedKey
 }
 
-// Verify reads all files to their end, which checks their checksums and the encoding of every value and command, and
-// rewinds. It must come before Next. step is called for each unit, and its error ends the reading.
-func (r *FileReader) Verify(step func() error) (*Summary, error) {
+// Verify reads all files to the end, checking their checksums and the encoding of every value and command, and rewinds.
+// It must precede Next. onUnit is called for each unit, and its error stops the read.
+func (r *FileReader) Verify(onUnit func() error) (*Summary, error) {
 	r.verifies = true
 	sum := &Summary{}
 	for {
@@ -71,7 +71,7 @@ func (r *FileReader) Verify(step func() error) (*Summary, error) {
 			break
 		}
 		if err == nil {
-			err = step()
+			err = onUnit()
 		}
 		if err != nil {
 			return nil, err
@@ -83,7 +83,7 @@ func (r *FileReader) Verify(step func() error) (*Summary, error) {
 	return sum, nil
 }
 
-// Next is the next unit, and io.EOF behind the last. Other errors name the file.
+// Next returns the next unit, or io.EOF after the last. Other errors name the file.
 func (r *FileReader) Next() (*Unit, error) {
 	for {
 		if r.rdb == nil && r.commands == nil {
@@ -137,7 +137,7 @@ func (r *FileReader) begin() error {
 	return nil
 }
 
-// read reads on in the present file, up to io.EOF.
+// read returns the next unit of the current file, or io.EOF.
 func (r *FileReader) read() (*Unit, error) {
 	if r.rdb != nil {
 		record, err := r.rdb.Next()
@@ -168,7 +168,7 @@ func (r *FileReader) unit(record *rdb.Record) (*Unit, error) {
 		return FromRecord(record)
 	}
 	if record.Library == nil {
-		if _, err := rdb.Decode(record.Payload, longestArgument); err != nil {
+		if _, err := rdb.Decode(record.Payload, maxArgumentBytes); err != nil {
 			return nil, fmt.Errorf("the value of %.100q: %w", record.Key, err)
 		}
 	}

@@ -9,43 +9,44 @@ import (
 	"strconv"
 )
 
-// ErrFormat says that something is no stream of commands.
+// ErrFormat means that the input is not a stream of commands.
 var ErrFormat = errors.New("bad format of commands")
 
 // Commands reads commands as clients send them, one after the other.
 type Commands struct {
 	r  *bufio.Reader
-	at int64 // bytes taken
+	at int64 // bytes consumed
 }
 
 // NewCommands reads from the first command on.
 func NewCommands(r io.Reader) *Commands { return &Commands{r: bufio.NewReaderSize(r, 64<<10)} }
 
-// Offset is how many bytes the commands so far take.
+// Offset returns the number of bytes consumed.
 func (c *Commands) Offset() int64 { return c.at }
 
 const (
-	mostArguments   = 1 << 24
-	longestArgument = 512 << 20
-	// argumentStep bounds what is allocated before its bytes are there.
-	argumentStep = 1 << 20
-	longestLine  = 64 << 10
+	maxArguments     = 1 << 24
+	maxArgumentBytes = 512 << 20
+	// maxPrealloc bounds the memory allocated for an argument before its bytes are read.
+	maxPrealloc  = 1 << 20
+	maxLineBytes = 64 << 10
 )
 
-// Next is the next command. The error is io.EOF behind the last one, io.ErrUnexpectedEOF within one, and wraps ErrFormat where there is none.
+// Next returns the next command. The error is io.EOF after the last one, io.ErrUnexpectedEOF within one, and wraps
+// ErrFormat for malformed input.
 func (c *Commands) Next() (args [][]byte, err error) {
 	for {
 		line, err := c.line()
 		switch {
 		case err != nil:
 			return nil, err
-		case len(line) == 0 || line[0] == '#': // a sign of life, or a time that the file notes
+		case len(line) == 0 || line[0] == '#': // a keepalive or a timestamp annotation
 			continue
 		case line[0] != '*':
 			return nil, fmt.Errorf("%w: %.20q at byte %d", ErrFormat, line, c.at-int64(len(line)))
 		}
 		n, err := strconv.Atoi(string(line[1:]))
-		if err != nil || n < 1 || n > mostArguments {
+		if err != nil || n < 1 || n > maxArguments {
 			return nil, fmt.Errorf("%w: %.20q at byte %d", ErrFormat, line, c.at-int64(len(line)))
 		}
 		for range n {
@@ -67,7 +68,7 @@ func (c *Commands) line() ([]byte, error) {
 	line, err := c.r.ReadSlice('\n')
 	c.at += int64(len(line))
 	switch {
-	case errors.Is(err, bufio.ErrBufferFull) || len(line) > longestLine:
+	case errors.Is(err, bufio.ErrBufferFull) || len(line) > maxLineBytes:
 		return nil, fmt.Errorf("%w: a line that does not end, at byte %d", ErrFormat, c.at)
 	case errors.Is(err, io.EOF) && len(line) > 0:
 		return nil, io.ErrUnexpectedEOF
@@ -83,21 +84,23 @@ func (c *Commands) argument() ([]byte, error) {
 		return nil, err
 	}
 	n, err := strconv.Atoi(string(bytes.TrimPrefix(line, []byte("$"))))
-	if len(line) < 2 || line[0] != '$' || err != nil || n < 0 || n > longestArgument {
+	if len(line) < 2 || line[0] != '$' || err != nil || n < 0 || n > maxArgumentBytes {
 		return nil, fmt.Errorf("%w: %.20q at byte %d", ErrFormat, line, c.at-int64(len(line)))
 	}
-	arg := make([]byte, 0, min(n, argumentStep))
+	arg := make([]byte, 0, min(n, maxPrealloc))
 	for len(arg) < n {
 		before := len(arg)
-		arg = append(arg, make([]byte, min(n-before, argumentStep))...)
+		arg = append(arg, make([]byte, min(n-before, maxPrealloc))...)
 		got, err := io.ReadFull(c.r, arg[before:])
-		if c.at += int64(got); err != nil {
+		c.at += int64(got)
+		if err != nil {
 			return nil, err
 		}
 	}
 	var end [2]byte
 	got, err := io.ReadFull(c.r, end[:])
-	if c.at += int64(got); err != nil {
+	c.at += int64(got)
+	if err != nil {
 		return nil, err
 	}
 	if end != [2]byte{'\r', '\n'} {

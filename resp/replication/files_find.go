@@ -11,24 +11,24 @@ import (
 	"strings"
 )
 
-// FileSet is what one name stands for: an RDB file, an append-only file, or the parts of one in their manifest's order.
+// FileSet is an RDB file, an append-only file, or the parts of one in their manifest's order.
 type FileSet struct {
 	Names []string
-	// Bytes is how long all are together, on disk.
+	// Bytes is their total size on disk.
 	Bytes int64
 	// Choice says which files of a directory were chosen, and why. It is empty when a file was named.
 	Choice string
 }
 
-// FindFiles finds the files that a name stands for: itself, those that a manifest names, or those that a Redis would load
-// from a directory. Any of them may be compressed with gzip.
+// FindFiles resolves a name to the file itself, the files of a manifest, or the files that Redis would load from a
+// directory. Any of them may be compressed with gzip.
 func FindFiles(name string) (*FileSet, error) {
-	about, err := os.Stat(name)
+	info, err := os.Stat(name)
 	if err != nil {
 		return nil, err
 	}
 	s := &FileSet{}
-	if about.IsDir() {
+	if info.IsDir() {
 		dir := name
 		if name, s.Choice, err = choose(os.DirFS(dir)); err != nil {
 			return nil, fmt.Errorf("%s: %w", dir, err)
@@ -42,14 +42,14 @@ func FindFiles(name string) (*FileSet, error) {
 		}
 	}
 	for _, part := range s.Names {
-		about, err := os.Stat(part)
+		info, err := os.Stat(part)
 		if err != nil {
 			return nil, err
 		}
-		if !about.Mode().IsRegular() {
-			return nil, &fs.PathError{Op: "read", Path: part, Err: errors.New("is no file")}
+		if !info.Mode().IsRegular() {
+			return nil, &fs.PathError{Op: "read", Path: part, Err: errors.New("not a regular file")}
 		}
-		s.Bytes += about.Size()
+		s.Bytes += info.Size()
 	}
 	return s, nil
 }
@@ -79,7 +79,7 @@ func manifestParts(manifest string) ([]string, error) {
 	if len(text) > maxManifest {
 		return nil, fmt.Errorf("%w: too long for a manifest", ErrFormat)
 	}
-	names, err := parts(string(text))
+	names, err := parseManifest(string(text))
 	for i, name := range names {
 		names[i] = filepath.Join(filepath.Dir(manifest), name)
 		if !exists(names[i]) && exists(names[i]+gz) {
@@ -106,7 +106,7 @@ func choose(dir fs.FS) (name, choice string, err error) {
 	dump, err := pick(dir, conf["dbfilename"], "*.rdb")
 	inManifestDir := hasExtension(aof, ".manifest") && !strings.Contains(aof, "/") // its RDB file is the base
 	switch {
-	case aof != "" && (inManifestDir || dump == "" && err == nil):
+	case aof != "" && (inManifestDir || (dump == "" && err == nil)):
 		return aof, aof + ", the only data there", nil
 	case aof != "" && conf["appendonly"] != "no":
 		return aof, aof + ", as Redis does with appendonly yes. To import an RDB file instead, name it", nil

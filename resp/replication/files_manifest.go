@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// parts reads a manifest: lines as "file NAME seq 1 type b". Type b is the base, i an increment behind it, and h a
-// file that is to be removed.
-func parts(text string) (names []string, err error) {
+// parseManifest parses lines such as "file NAME seq 1 type b". Type b is the base, i an increment, and h a file that
+// awaits removal.
+func parseManifest(text string) (names []string, err error) {
 	base := ""
 	type increment struct {
 		seq  int
@@ -26,7 +26,7 @@ func parts(text string) (names []string, err error) {
 		seq, notNumber := strconv.Atoi(fields["seq"])
 		name := fields["file"]
 		if err != nil || notNumber != nil || name == "" || filepath.Base(name) != name {
-			return nil, fmt.Errorf("%w: %.100q is no line of a manifest", ErrFormat, line)
+			return nil, fmt.Errorf("%w: %.100q is not a valid manifest line", ErrFormat, line)
 		}
 		switch fields["type"] {
 		case "b":
@@ -38,7 +38,7 @@ func parts(text string) (names []string, err error) {
 			increments = append(increments, increment{seq, name})
 		case "h":
 		default:
-			return nil, fmt.Errorf("%w: %.100q is no line of a manifest", ErrFormat, line)
+			return nil, fmt.Errorf("%w: %.100q is not a valid manifest line", ErrFormat, line)
 		}
 	}
 	if base != "" {
@@ -54,7 +54,7 @@ func parts(text string) (names []string, err error) {
 	return names, nil
 }
 
-// manifestLine reads pairs of words. A name with blanks stands between quotation marks.
+// manifestLine parses pairs of words. A name with spaces is quoted.
 func manifestLine(line string) (map[string]string, error) {
 	fields := map[string]string{}
 	for line != "" {

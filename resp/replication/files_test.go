@@ -28,8 +28,8 @@ func wire(lines ...string) string {
 	return b.String()
 }
 
-// told is a unit as a line: its database and its commands.
-func told(u *Unit) string {
+// formatUnit formats a unit as a line: its database and its commands.
+func formatUnit(u *Unit) string {
 	var commands []string
 	for _, args := range u.Commands {
 		commands = append(commands, string(bytes.Join(args, []byte(" "))))
@@ -38,13 +38,14 @@ func told(u *Unit) string {
 }
 
 func TestUnits(t *testing.T) {
-	text := "#TS:1700000000\r\n" + wire("SET a 1", "SELECT 3", "PING") + "\n" + wire("multi", "INCR a", "SELECT 4", "INCR b", "EXEC", "MULTI", "EXEC", "DEL c")
+	text := "#TS:1700000000\r\n" + wire("SET a 1", "SELECT 3", "PING") + "\n" + wire("multi", "INCR a", "SELECT 4",
+		"INCR b", "EXEC", "MULTI", "EXEC", "DEL c")
 	want := []string{"0 SET a 1", "3 PING", "3 INCR a; SELECT 4; INCR b", "4 DEL c"}
 	u := &Units{Commands: NewCommands(iotest.OneByteReader(strings.NewReader(text)))}
 	end := int64(0)
 	for _, line := range want {
 		got, err := u.Next()
-		if err != nil || told(got) != line {
+		if err != nil || formatUnit(got) != line {
 			t.Fatalf("%v, %v; want %s", got, err, line)
 		}
 		if got.Begin != end || got.End <= end {
@@ -60,11 +61,15 @@ func TestUnits(t *testing.T) {
 func TestNoUnits(t *testing.T) {
 	whole := wire("MULTI", "SET a 1", "EXEC")
 	for cut := 1; cut < len(whole); cut++ {
-		if _, err := (&Units{Commands: NewCommands(strings.NewReader(whole[:cut]))}).Next(); err != io.ErrUnexpectedEOF {
+		_, err := (&Units{Commands: NewCommands(strings.NewReader(whole[:cut]))}).Next()
+		if err != io.ErrUnexpectedEOF {
 			t.Fatalf("cut at %d: %v", cut, err)
 		}
 	}
-	for _, text := range []string{"SET a 1\r\n", "*0\r\n", "*-1\r\n", "*99999999999\r\n", "*1\r\n:1\r\n", "*1\r\n$-1\r\n", "*1\r\n$1\r\nabc", "*1\r\n$99999999999\r\n", wire("EXEC"), wire("SELECT x"), strings.Repeat("*", 1<<17)} {
+	for _, text := range []string{
+		"SET a 1\r\n", "*0\r\n", "*-1\r\n", "*99999999999\r\n", "*1\r\n:1\r\n", "*1\r\n$-1\r\n", "*1\r\n$1\r\nabc",
+		"*1\r\n$99999999999\r\n", wire("EXEC"), wire("SELECT x"), strings.Repeat("*", 1<<17),
+	} {
 		if _, err := (&Units{Commands: NewCommands(strings.NewReader(text))}).Next(); !errors.Is(err, ErrFormat) {
 			t.Errorf("%.20q: %v", text, err)
 		}
@@ -75,7 +80,8 @@ func TestNoUnits(t *testing.T) {
 func rdbFile(t *testing.T, key string) string {
 	var b bytes.Buffer
 	f := rdb.NewFile(&b, time.Now())
-	if err := errors.Join(f.Add(1, key, 5, &rdb.Value{Kind: rdb.String, Elements: [][]byte{[]byte("x")}}), f.End()); err != nil {
+	err := errors.Join(f.Add(1, key, 5, &rdb.Value{Kind: rdb.String, Elements: [][]byte{[]byte("x")}}), f.End())
+	if err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -95,7 +101,8 @@ func TestSets(t *testing.T) {
 	write("dump.rdb", rdbFile(t, "k"))
 	write("plain.aof", wire("SET a 1", "INCR a"))
 	write("preamble.aof", rdbFile(t, "p")+wire("SET a 1")+wire("INCR a")[:9])
-	write("parts/a.aof.manifest", "file a.aof.2.base.rdb seq 2 type b\nfile a.aof.1.incr.aof seq 1 type h\nfile a.aof.4.incr.aof seq 4 type i\nfile \"a aof\" seq 3 type i\n")
+	write("parts/a.aof.manifest", "file a.aof.2.base.rdb seq 2 type b\nfile a.aof.1.incr.aof seq 1 type h\nfile "+
+		"a.aof.4.incr.aof seq 4 type i\nfile \"a aof\" seq 3 type i\n")
 	write("parts/a.aof.2.base.rdb", rdbFile(t, "b"))
 	write("parts/a aof", wire("SET three 3"))
 	write("parts/a.aof.4.incr.aof", wire("SET four 4", "MULTI", "INCR four"))
@@ -115,20 +122,22 @@ func TestSets(t *testing.T) {
 		{"plain.aof", []string{"0 SET a 1", "0 INCR a"}, 0, ""},
 		{"preamble.aof", []string{restored("p"), "0 SET a 1"}, 9, ""},
 		{"parts", []string{restored("b"), "0 SET three 3", "0 SET four 4"}, int64(len(wire("MULTI", "INCR four"))), ""},
-		{"parts/a.aof.manifest", []string{restored("b"), "0 SET three 3", "0 SET four 4"}, int64(len(wire("MULTI", "INCR four"))), ""},
+		{"parts/a.aof.manifest", []string{restored("b"), "0 SET three 3", "0 SET four 4"},
+			int64(len(wire("MULTI", "INCR four"))), ""},
 		{"broken", nil, 0, "unexpected EOF"},
 		{"outside", nil, 0, "no line of a manifest"},
 		{"none", nil, 0, "has no RDB file"},
 		{"missing.rdb", nil, 0, "no such file"},
 	} {
 		got, cut, err := all(filepath.Join(dir, c.name))
-		if fmt.Sprint(got) != fmt.Sprint(c.want) || cut != c.cut || err == nil != (c.fault == "") || err != nil && !strings.Contains(err.Error(), c.fault) {
+		if fmt.Sprint(got) != fmt.Sprint(c.want) || cut != c.cut || err == nil != (c.fault == "") ||
+			(err != nil && !strings.Contains(err.Error(), c.fault)) {
 			t.Errorf("%s: %q, %d bytes cut, %v; want %q, %d, %q", c.name, got, cut, err, c.want, c.cut, c.fault)
 		}
 	}
 }
 
-// all is what a name stands for. Of RESTORE it has the first words.
+// all reads the files that a name resolves to. It keeps only the first words of RESTORE.
 func all(name string) (lines []string, cut int64, err error) {
 	set, err := FindFiles(name)
 	if err != nil {
@@ -150,7 +159,7 @@ func all(name string) (lines []string, cut int64, err error) {
 		if u.Sets {
 			u.Commands[0] = u.Commands[0][:3]
 		}
-		lines = append(lines, told(u))
+		lines = append(lines, formatUnit(u))
 	}
 }
 

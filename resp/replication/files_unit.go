@@ -10,17 +10,17 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// Unit is what takes effect at once.
+// Unit is an atomic change: a key with its value, a command, or a transaction.
 type Unit struct {
 	Database int
-	// Commands are one, or those of a transaction.
+	// Commands holds one command, or those of a transaction.
 	Commands [][][]byte
-	// Sets says that the unit makes its key what it says, whatever that was. The key is the second word of the first command.
+	// Sets is true if the unit overwrites its key, which is the first argument of the first command.
 	Sets bool
 	// Part counts the units that came before this one for the same large value. More says that others follow.
 	Part int
 	More bool
-	// Begin and End are the bytes that a stream of commands takes before the unit, and up to its end.
+	// Begin and End are the unit's byte offsets in a stream of commands.
 	Begin, End int64
 }
 
@@ -31,7 +31,7 @@ func words(list ...string) (args [][]byte) {
 	return args
 }
 
-// FromRecord makes a unit of what an RDB file has. The payload is copied.
+// FromRecord converts an RDB record to a unit. The payload is copied.
 func FromRecord(r *rdb.Record) (*Unit, error) {
 	u := &Unit{Database: r.Database, Part: r.Part, More: r.More}
 	switch {
@@ -48,19 +48,19 @@ func FromRecord(r *rdb.Record) (*Unit, error) {
 		u.Commands = [][][]byte{append(restore, words("REPLACE", "ABSTTL")...)}
 		return u, nil
 	}
-	v, err := rdb.Decode(bytes.Clone(r.Payload), longestArgument)
+	v, err := rdb.Decode(bytes.Clone(r.Payload), maxArgumentBytes)
 	if err != nil {
 		return nil, fmt.Errorf("the value of %.100q: %w", r.Key, err)
 	}
-	u.Commands = adding(r.Key, v)
+	u.Commands = addCommands(r.Key, v)
 	if !r.More && r.Expires != 0 {
 		u.Commands = append(u.Commands, append(words("PEXPIREAT"), r.Key, strconv.AppendInt(nil, r.Expires, 10)))
 	}
 	return u, nil
 }
 
-// adding are the commands that add the elements of a value to a key of its type.
-func adding(key []byte, v *rdb.Value) (commands [][][]byte) {
+// addCommands returns the commands that add the elements of a value to a key of its type.
+func addCommands(key []byte, v *rdb.Value) (commands [][][]byte) {
 	switch v.Kind {
 	case rdb.List:
 		return [][][]byte{append([][]byte{[]byte("RPUSH"), key}, v.Elements...)}
@@ -76,12 +76,13 @@ func adding(key []byte, v *rdb.Value) (commands [][][]byte) {
 		commands = [][][]byte{append([][]byte{[]byte("HSET"), key}, v.Elements...)}
 		for i, at := range v.Deadlines {
 			if at > 0 {
-				commands = append(commands, append([][]byte{[]byte("HPEXPIREAT"), key, strconv.AppendInt(nil, at, 10)}, append(words("FIELDS", "1"), v.Elements[2*i])...))
+				commands = append(commands, append([][]byte{[]byte("HPEXPIREAT"), key, strconv.AppendInt(nil, at, 10)},
+					append(words("FIELDS", "1"), v.Elements[2*i])...))
 			}
 		}
 		return commands
 	}
-	panic("files: a part of what does not come in parts")
+	panic("replication: a value of this type cannot be split into parts")
 }
 
 // Units reads the units of a stream of commands.
@@ -91,7 +92,7 @@ type Units struct {
 	Database int
 }
 
-// Next is the next unit. The errors are those of Commands.Next. A transaction without its end is no unit, as a command without it is none.
+// Next returns the next unit, with the errors of Commands.Next. An unfinished transaction counts as truncated input.
 func (s *Units) Next() (*Unit, error) {
 	begin := s.Offset()
 	var inside *Unit
@@ -109,7 +110,8 @@ func (s *Units) Next() (*Unit, error) {
 			if err != nil || n < 0 {
 				return nil, fmt.Errorf("%w: database %.20q", ErrFormat, args[1])
 			}
-			if s.Database = n; inside == nil {
+			s.Database = n
+			if inside == nil {
 				continue
 			}
 			if len(inside.Commands) == 0 {
@@ -123,7 +125,8 @@ func (s *Units) Next() (*Unit, error) {
 			if inside == nil {
 				return nil, fmt.Errorf("%w: EXEC without MULTI", ErrFormat)
 			}
-			if inside.End = s.Offset(); len(inside.Commands) == 0 {
+			inside.End = s.Offset()
+			if len(inside.Commands) == 0 {
 				inside = nil
 				continue
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
-// What nodes have in common about it, in the register.
+// Names of the cluster-wide settings.
 const (
 	prefix       = following.Prefix
 	targetName   = prefix + "target"
@@ -22,42 +22,42 @@ const (
 	progressName = prefix + "at/"
 )
 
-// Cluster is what the service asks about nodes.
+// Cluster is the Follower's view of the nodes.
 type Cluster interface {
 	ID() string
-	// Steward is the node that does what one node does for all. It is empty where this node reaches fewer than most members.
+	// Steward returns the node that runs cluster-wide tasks, or "" if this node cannot reach a majority.
 	Steward() string
 	// Replays reports whether all connected nodes can apply commands without expiry.
 	Replays() bool
 }
 
-// FollowerOptions are what a Service needs.
+// FollowerOptions configure a Follower.
 type FollowerOptions struct {
 	Handler  *pipeline.Handler
 	Register *metadata.Register
 	Cluster  Cluster
 	// TLS is the node's own configuration for connecting to a host, for Target.NodeTLS.
 	TLS func(host string) (*tls.Config, error)
-	// Dir is where what was received waits for its turn; empty: where temporary files are. Room says that the disk has some.
+	// Dir holds spool files; empty means the temporary directory. Room reports whether the disk has space.
 	Dir    string
 	Room   func() bool
 	Logger *slog.Logger
 }
 
-// Follower is the following as one node sees it. Its methods may be called from any goroutine.
+// Follower is one node's part in following a Redis. It is safe for concurrent use.
 type Follower struct {
 	o    FollowerOptions
 	wake chan struct{}
-	// noting is held from taking the handler's flag of writes until the register has it.
+	// noting is held from clearing the handler's write flag until it is stored in the register.
 	noting sync.Mutex
 
-	mu      sync.Mutex // guards the rest
-	id      string     // of the Target that is followed here; empty: none is
+	mu      sync.Mutex // guards the fields below
+	id      string     // of the Target that this node follows, or empty
 	stop    func()
 	running sync.WaitGroup
 }
 
-// NewFollower returns a Service that does nothing before Run.
+// NewFollower returns a Follower that is idle until Run.
 func NewFollower(o FollowerOptions) *Follower {
 	s := &Follower{o: o, wake: make(chan struct{}, 1)}
 	known := s.targetID()
@@ -65,7 +65,7 @@ func NewFollower(o FollowerOptions) *Follower {
 		var t Target
 		if json.Unmarshal(changes[len(changes)-1].Value, &t) == nil && t.ID != known {
 			known = t.ID
-			o.Handler.Wrote() // earlier writes do not count for a new following
+			o.Handler.Wrote() // clears the flag: earlier writes do not count for a new target
 		}
 		select {
 		case s.wake <- struct{}{}:
@@ -81,7 +81,7 @@ func Active(r *metadata.Register) bool {
 	return ok
 }
 
-// State is what is followed, nil for nothing, and how far each of its masters is.
+// State returns the target, or nil, and the progress of each of its masters.
 func (s *Follower) State() (*following.Target, []following.Progress) {
 	t := s.target()
 	if t == nil {
@@ -97,7 +97,7 @@ func (s *Follower) State() (*following.Target, []following.Progress) {
 	return t, all
 }
 
-// attempted is a progress as it is once the target's latest attempt has begun.
+// attempted returns a progress, reset for the target's latest attempt if it belongs to an earlier one.
 func attempted(p Progress, t *Target) Progress {
 	if p.Attempt == t.Attempt {
 		return p
@@ -126,17 +126,17 @@ func (s *Follower) target() *following.Target {
 }
 
 const (
-	tendEvery = 200 * time.Millisecond
-	// goneAfter is for how long a node that follows may say nothing until another goes on.
-	goneAfter = 5 * time.Second
+	reconcileEvery = 200 * time.Millisecond
+	// heartbeatTimeout is how long the working node may be unresponsive before another takes over.
+	heartbeatTimeout = 5 * time.Second
 )
 
 // Run does this node's part until the context ends.
 func (s *Follower) Run(ctx context.Context) {
-	every := time.NewTicker(tendEvery)
+	every := time.NewTicker(reconcileEvery)
 	defer every.Stop()
 	for {
-		s.tend(ctx)
+		s.reconcile(ctx)
 		select {
 		case <-ctx.Done():
 			s.halt()
@@ -147,8 +147,8 @@ func (s *Follower) Run(ctx context.Context) {
 	}
 }
 
-// tend begins or ends the work of this node as it is due.
-func (s *Follower) tend(ctx context.Context) {
+// reconcile starts or stops this node's work to match the cluster-wide settings.
+func (s *Follower) reconcile(ctx context.Context) {
 	t, all := s.State()
 	if t != nil {
 		s.noteWrites()
@@ -156,11 +156,11 @@ func (s *Follower) tend(ctx context.Context) {
 	s.mu.Lock()
 	id := s.id
 	s.mu.Unlock()
-	mine := t != nil && s.leads(all)
+	mine := t != nil && s.ownsWork(all)
 	if id != "" && t == nil {
 		s.halt()
-		if err := s.clearMarks(ctx); err != nil {
-			s.o.Logger.Warn("marks of a Redis that was followed are left", "error", err)
+		if err := s.clearCheckpoints(ctx); err != nil {
+			s.o.Logger.Warn("failed to remove the checkpoints of a followed Redis", "error", err)
 		}
 	} else if id != "" && (!mine || t.ID != id) {
 		s.halt()
@@ -171,11 +171,11 @@ func (s *Follower) tend(ctx context.Context) {
 	}
 }
 
-// leads reports whether the work is this node's: it has it, or the node that has it is gone and this one is the steward.
-func (s *Follower) leads(all []Progress) bool {
+// ownsWork reports whether this node should do the work: it already does, or no live node does and it is the claimant.
+func (s *Follower) ownsWork(all []Progress) bool {
 	now, self := time.Now(), s.o.Cluster.ID()
 	for _, p := range all {
-		if p.Beat == 0 || now.Sub(time.UnixMilli(p.Beat)) > goneAfter {
+		if p.Beat == 0 || now.Sub(time.UnixMilli(p.Beat)) > heartbeatTimeout {
 			continue
 		}
 		return p.Node == self && s.o.Cluster.Steward() != ""
@@ -192,7 +192,7 @@ func (s *Follower) start(ctx context.Context, t *Target, all []Progress) {
 	s.running.Go(func() { supervise(inner, s, t, all) })
 }
 
-// halt ends the work of this node, and waits for it.
+// halt stops this node's work and waits for it.
 func (s *Follower) halt() {
 	s.mu.Lock()
 	stop := s.stop
@@ -204,13 +204,14 @@ func (s *Follower) halt() {
 	s.running.Wait()
 }
 
-// keep tells all nodes how far a follower is, while it is wanted.
-func (s *Follower) keep(f *sourceFollower) error {
-	f.keeping.Lock()
-	defer f.keeping.Unlock()
+// saveProgress shares a follower's progress with all nodes, unless the target has changed.
+func (s *Follower) saveProgress(f *sourceFollower) error {
+	f.saving.Lock()
+	defer f.saving.Unlock()
 	f.mu.Lock()
-	if f.at.Beat = time.Now().UnixMilli(); f.over {
-		f.at.Beat = 0 // another may go on at once
+	f.at.Beat = time.Now().UnixMilli()
+	if f.over {
+		f.at.Beat = 0 // another node may take over at once
 	}
 	text := encode(&f.at)
 	f.mu.Unlock()
@@ -222,21 +223,21 @@ func (s *Follower) keep(f *sourceFollower) error {
 
 var errNotWanted = errors.New("the Redis is not followed any more")
 
-// noteWrites tells all nodes when clients of this one have written.
+// noteWrites records cluster-wide that clients of this node have written.
 func (s *Follower) noteWrites() {
 	s.noting.Lock()
 	defer s.noting.Unlock()
 	if _, known := s.o.Register.Get(writtenName); s.o.Handler.Wrote() && !known {
 		if err := s.o.Register.Set(writtenName, []byte{1}); err != nil {
-			s.o.Logger.Warn("that clients write was not noted", "error", err)
+			s.o.Logger.Warn("failed to record client writes", "error", err)
 		}
 	}
 }
 
 var errWritten = errors.New("clients have written to this cluster, and a new snapshot would undo that: " +
-	"end it with kindred follow --stop --force, or begin anew with --replace")
+	"end it with kindred follow --stop --force, or start again with --replace")
 
-// mayReplace reports why a new snapshot must not be taken.
+// mayReplace returns an error if a new snapshot must not be loaded.
 func (s *Follower) mayReplace() error {
 	s.noteWrites()
 	if _, written := s.o.Register.Get(writtenName); written {

@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// Why a following does not begin.
+// Errors of Begin.
 var (
 	errOccupied = errors.New("the cluster has keys, which would be lost: " +
 		"use kindred follow --replace, or FOLLOW START with REPLACE")
@@ -21,8 +21,8 @@ var (
 	errOlderNodes = errors.New("nodes of an older version would expire keys that the Redis renews: upgrade them first")
 )
 
-// Begin has the cluster follow a Redis, which could be reached when there is no error. Only a target with Replace
-// discards keys. Without it, naming the Redis that is being followed starts another attempt with the same progress.
+// Begin makes the cluster follow a Redis, after checking that it is reachable. Only a target with Replace discards
+// keys. Without it, naming the current source starts another attempt with the same progress.
 func (s *Follower) Begin(ctx context.Context, t Target) error {
 	switch {
 	case s.o.Handler.Settings().Databases > command.MarksDatabase:
@@ -37,13 +37,13 @@ func (s *Follower) Begin(ctx context.Context, t Target) error {
 			return errors.Join(err, errOccupied)
 		}
 	}
-	ask := s.newSurvey(&t, dialTimeout)
-	defer ask.close()
-	first, err := ask.server(ctx, t.Address())
+	probe := s.newProber(&t, dialTimeout)
+	defer probe.close()
+	first, err := probe.server(ctx, t.Address())
 	if err != nil {
 		return err
 	}
-	masters, err := ask.shards(ctx, first)
+	masters, err := probe.shards(ctx, first)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func follows(t *Target, all []Progress, address string) bool {
 	return t.Address() == address
 }
 
-// End ends following. What was received and has not taken effect is dropped.
+// End stops following. Changes that were received but not applied are dropped.
 func (s *Follower) End(force bool) error {
 	_, all := s.State()
 	if missing := incomplete(all); missing != "" && !force {

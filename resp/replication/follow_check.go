@@ -23,7 +23,7 @@ var supportedTypes = []string{"string", "list", "set", "zset", "hash", "stream",
 
 const (
 	checkBatch = 1000
-	mostListed = 100
+	maxListed  = 100
 )
 
 // mayHaveOtherTypes reports whether INFO is that of a server with modules, or of Redis 8 or later.
@@ -33,14 +33,14 @@ func mayHaveOtherTypes(info map[string]string) bool {
 	return n >= 8 || info["module"] != ""
 }
 
-// check lists the master's keys of unsupported types before the first snapshot. Where the user may not list keys, the
-// snapshot tells of them.
-func (f *sourceFollower) check(ctx context.Context, m *master, info map[string]string) error {
+// check lists the master's keys of unsupported types before the first snapshot. If the user may not list keys, they are
+// reported when the snapshot is loaded.
+func (f *sourceFollower) check(ctx context.Context, m *sourceConn, info map[string]string) error {
 	if p := f.progress(); f.target().Force || p.Overwrites || p.Marks != "" || !mayHaveOtherTypes(info) {
 		return nil
 	}
 	f.change(func(p *Progress) { p.Phase, p.Error = following.Checking, "" })
-	found := typeScan{conn: redis.NewConn(m.Conn, silence, silence)}
+	found := typeScan{conn: redis.NewConn(m.Conn, idleTimeout, idleTimeout)}
 	err := m.within(ctx, func() error { return found.all(info) })
 	var refused redis.Error
 	switch {
@@ -94,7 +94,7 @@ func (t *typeScan) database(db int) error {
 	return nil
 }
 
-// keys asks for the types of some keys. A key that is answered with an error, as in a moving slot, is passed over.
+// keys queries the types of some keys. It skips a key whose TYPE fails, as in a moving slot.
 func (t *typeScan) keys(db int, names []string) error {
 	if len(names) == 0 {
 		return nil
@@ -108,7 +108,7 @@ func (t *typeScan) keys(db int, names []string) error {
 	for i, reply := range replies {
 		if kind, ok := reply.(string); ok && !slices.Contains(supportedTypes, kind) {
 			t.count++
-			if len(t.listed) < mostListed {
+			if len(t.listed) < maxListed {
 				t.listed = append(t.listed, rdb.SkippedKey{Database: db, Key: []byte(names[i]), Type: kind}.String())
 			}
 		}

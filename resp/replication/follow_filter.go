@@ -10,16 +10,16 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// sorted is a unit of the stream, by what is done with its commands.
-type sorted struct {
+// classified holds the commands of a unit, grouped by how they are handled.
+type classified struct {
 	data     [][][]byte // change keys of the follower's slots, or functions
 	messages [][][]byte // PUBLISH and SPUBLISH
 	flushes  bool       // some of data empty slots of a Redis Cluster
 	wantsAck bool
 }
 
-// sortOut sorts the commands of a unit. Those on keys of other slots, and those about the source itself, are dropped.
-func sortOut(table *command.Table, slots slotRanges, commands [][][]byte) (out sorted) {
+// classify groups the commands of a unit. It drops those on keys of other slots and those about the source itself.
+func classify(table *command.Table, slots slotRanges, commands [][][]byte) (out classified) {
 	for _, args := range commands {
 		_, flushes := flushedSlots(slots, args)
 		switch name := args[0]; {
@@ -54,8 +54,8 @@ func inSlots(table *command.Table, slots slotRanges, args [][]byte) bool {
 	if spec == nil {
 		return true
 	}
-	places := spec.Places(args)
-	return len(places) == 0 || slots.hasKey(args[places[0]])
+	positions := spec.Places(args)
+	return len(positions) == 0 || slots.hasKey(args[positions[0]])
 }
 
 // flushedSlots are those of a master's slots that a command empties. ok is false for other commands, and for a Redis
@@ -100,8 +100,8 @@ type announcement struct {
 	epoch   uint64
 }
 
-// hello takes a message: host, port, id and epoch of a Sentinel, then name, host, port and epoch of its master. It
-// returns the master's address when a failover has changed it. The first message tells of one by naming a replica.
+// hello handles a message: host, port, id and epoch of a Sentinel, then name, host, port and epoch of its master. It
+// returns the master's address if a failover has changed it. A first message shows a failover by naming a replica.
 func (s sentinels) hello(message string, replicas []string) (moved string) {
 	parts := strings.Split(message, ",")
 	if len(parts) != 8 {
@@ -109,15 +109,15 @@ func (s sentinels) hello(message string, replicas []string) (moved string) {
 	}
 	epoch, err := strconv.ParseUint(parts[7], 10, 64)
 	before, known := s[parts[4]]
-	if err != nil || known && epoch <= before.epoch || !known && len(s) >= mostSentinelNames {
+	if err != nil || (known && epoch <= before.epoch) || (!known && len(s) >= maxSentinelNames) {
 		return ""
 	}
 	address := net.JoinHostPort(parts[5], parts[6])
 	s[parts[4]] = announcement{address, epoch}
-	if address == before.address || !known && !slices.Contains(replicas, address) {
+	if address == before.address || (!known && !slices.Contains(replicas, address)) {
 		return ""
 	}
 	return address
 }
 
-const mostSentinelNames = 16
+const maxSentinelNames = 16

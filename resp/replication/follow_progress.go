@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// reached is how far the stream had arrived at a time.
-type reached struct{ offset, at int64 }
+// offsetSample is a stream offset at a point in time.
+type offsetSample struct{ offset, at int64 }
 
 // databaseAt is a database that the stream is in from an offset on.
 type databaseAt struct {
@@ -21,35 +21,35 @@ type databaseAt struct {
 }
 
 const (
-	// beatEvery is the longest time between two reports of progress, lookEvery the shortest.
-	beatEvery = time.Second
-	lookEvery = 200 * time.Millisecond
+	// beatEvery is the longest interval between two progress reports, and refreshEvery the shortest.
+	beatEvery    = time.Second
+	refreshEvery = 200 * time.Millisecond
 )
 
-// beat tells the master how far its stream is applied, and all nodes how far this one is: every second, and sooner
-// when the follower has just caught up.
+// beat acknowledges the applied offset to the master and saves the progress: every second, and sooner if the follower
+// has just caught up.
 func (f *sourceFollower) beat(ctx context.Context) {
-	every := time.NewTicker(lookEvery)
+	every := time.NewTicker(refreshEvery)
 	defer every.Stop()
-	var told Progress
+	var reported Progress
 	for last := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-every.C:
 		}
-		f.look()
+		f.refresh()
 		p := f.progress()
-		news := p.Phase != told.Phase || p.Offset != told.Offset && p.Offset >= p.Received
-		if news || time.Since(last) > beatEvery-lookEvery/2 {
-			told, last = p, time.Now()
-			_ = f.s.keep(f) // it is told again
+		updates := p.Phase != reported.Phase || (p.Offset != reported.Offset && p.Offset >= p.Received)
+		if updates || time.Since(last) > beatEvery-refreshEvery/2 {
+			reported, last = p, time.Now()
+			_ = f.s.saveProgress(f) // the next heartbeat retries
 			f.acknowledge()
 		}
 	}
 }
 
-// acknowledge tells the master the applied offset. Where that fails the connection is given up.
+// acknowledge sends the applied offset to the master, and closes the connection if that fails.
 func (f *sourceFollower) acknowledge() {
 	f.mu.Lock()
 	m, offset := f.link, f.at.Offset
@@ -57,14 +57,14 @@ func (f *sourceFollower) acknowledge() {
 	if m == nil {
 		return
 	}
-	_ = m.SetWriteDeadline(time.Now().Add(silence)) // the write fails too
+	_ = m.SetWriteDeadline(time.Now().Add(idleTimeout)) // the write fails too
 	if _, err := m.Write(request("REPLCONF", "ACK", fmt.Sprint(offset))); err != nil {
 		_ = m.Close()
 	}
 }
 
-// look brings the progress up to date.
-func (f *sourceFollower) look() {
+// refresh updates the progress.
+func (f *sourceFollower) refresh() {
 	now := time.Now().UnixMilli()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -74,28 +74,30 @@ func (f *sourceFollower) look() {
 		return
 	}
 	offset, units := f.applier.Applied()
-	if p.Units = f.units + units; p.Phase != following.Stream {
+	p.Units = f.units + units
+	if p.Phase != following.Stream {
 		return
 	}
 	if offset > p.Offset {
-		p.Offset, p.Error = offset, "" // it goes on
+		p.Offset, p.Error = offset, "" // the stream is advancing
 	}
-	f.applied = append(f.applied, reached{p.Offset, now})
+	f.applied = append(f.applied, offsetSample{p.Offset, now})
 	for len(f.applied) > 0 && now-f.applied[0].at > syncedAfter.Milliseconds() {
 		f.safe(f.applied[0].offset)
 		f.applied = f.applied[1:]
 	}
 	p.Received = f.base + f.received.Load() - f.stream.Load()
-	f.marks = append(f.marks, reached{p.Received, now})
-	for len(f.marks) > 0 && f.marks[0].offset <= p.Offset {
-		f.marks = f.marks[1:]
+	f.arrivals = append(f.arrivals, offsetSample{p.Received, now})
+	for len(f.arrivals) > 0 && f.arrivals[0].offset <= p.Offset {
+		f.arrivals = f.arrivals[1:]
 	}
-	if p.Lag = 0; len(f.marks) > 0 {
-		p.Lag = now - f.marks[0].at + lookEvery.Milliseconds()
+	p.Lag = 0
+	if len(f.arrivals) > 0 {
+		p.Lag = now - f.arrivals[0].at + refreshEvery.Milliseconds()
 	}
 }
 
-// syncedAfter is after how long a change is on disk, with appendfsync everysec.
+// syncedAfter is how long a change takes to reach the disk with appendfsync everysec.
 const syncedAfter = 2 * time.Second
 
 // safe notes up to where the stream need not be read again. mu is held.
@@ -109,9 +111,9 @@ func (f *sourceFollower) safe(offset int64) {
 	}
 }
 
-// settle has all that was applied be on disk, and notes it.
+// settle syncs everything that was applied, and saves the progress.
 func (f *sourceFollower) settle(ctx context.Context) error {
-	f.look()
+	f.refresh()
 	f.mu.Lock()
 	offset := f.at.Offset
 	f.mu.Unlock()
@@ -119,13 +121,13 @@ func (f *sourceFollower) settle(ctx context.Context) error {
 		return err
 	}
 	f.change(func(*Progress) { f.safe(offset) })
-	return f.s.keep(f)
+	return f.s.saveProgress(f)
 }
 
-// doubt saves that a command is about to run which no mark covers.
-func (f *sourceFollower) doubt() error {
+// markInDoubt saves that a command without a checkpoint is about to run.
+func (f *sourceFollower) markInDoubt() error {
 	f.change(func(p *Progress) { p.InDoubt = true })
-	return f.s.keep(f)
+	return f.s.saveProgress(f)
 }
 
 // resolve saves that such a command has taken effect, and is on disk.
@@ -134,14 +136,14 @@ func (f *sourceFollower) resolve(ctx context.Context) error {
 		return err
 	}
 	f.change(func(p *Progress) { p.InDoubt = false })
-	return f.s.keep(f)
+	return f.s.saveProgress(f)
 }
 
-// begin makes an applier for what follows.
+// begin starts an Applier, and returns it with the function that ends it.
 func (f *sourceFollower) begin(ctx context.Context, o ApplierOptions) (a *Applier, end func()) {
 	h := f.s.o.Handler
 	o.Table, o.Databases, o.Refused = h.Table(), h.Settings().Databases, f.refused
-	o.Waits = func(fault string) { f.change(func(p *Progress) { p.Error = fault }) }
+	o.Waits = func(errText string) { f.change(func(p *Progress) { p.Error = errText }) }
 	for range lanes {
 		o.Conns = append(o.Conns, NewInner(h, "follow"))
 	}
@@ -151,33 +153,33 @@ func (f *sourceFollower) begin(ctx context.Context, o ApplierOptions) (a *Applie
 	return a, func() {
 		stop()
 		a.Close()
-		f.look()
+		f.refresh()
 		_, units := a.Applied()
 		f.change(func(*Progress) { f.units, f.applier = f.units+units, nil })
 	}
 }
 
-const mostReasons = 10
+const maxReasons = 10
 
-func (f *sourceFollower) refused(u *Unit, fault string) {
+func (f *sourceFollower) refused(u *Unit, errText string) {
 	// Each master of a Redis Cluster is given the same functions, and replicates that.
-	repeated := strings.Contains(fault, "already exists") || strings.Contains(fault, "not found")
+	repeated := strings.Contains(errText, "already exists") || strings.Contains(errText, "not found")
 	if f.slots != nil && repeated && command.EqualFold(u.Commands[0][0], "function") {
 		return
 	}
-	f.skip(Reason(u, fault))
+	f.skip(Reason(u, errText))
 }
 
-// skip notes that the cluster lacks something of the master's.
+// skip records that some of the master's data was not copied.
 func (f *sourceFollower) skip(reason string) {
 	isNew := false
 	f.change(func(p *Progress) {
 		p.Refused++
-		if len(p.Reasons) < mostReasons && !slices.Contains(p.Reasons, reason) {
+		if len(p.Reasons) < maxReasons && !slices.Contains(p.Reasons, reason) {
 			p.Reasons, isNew = append(p.Reasons, reason), true
 		}
 	})
 	if isNew {
-		f.s.o.Logger.Warn("something of the followed Redis was skipped", "reason", reason)
+		f.s.o.Logger.Warn("skipped data of the followed Redis", "reason", reason)
 	}
 }

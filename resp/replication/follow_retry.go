@@ -9,20 +9,21 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// lasting are the beginnings of refusals that another attempt would meet again.
-var lasting = []string{"NOAUTH", "WRONGPASS", "NOPERM", "ERR unknown command", "ERR invalid password"}
+// permanentPrefixes begin the error replies that a retry would get again.
+var permanentPrefixes = []string{"NOAUTH", "WRONGPASS", "NOPERM", "ERR unknown command", "ERR invalid password"}
 
-// permanent reports whether an error cannot pass unless somebody acts.
+// permanent reports whether an error needs an operator's action.
 func permanent(err error) bool {
 	var refused refusal
 	if errors.As(err, &refused) {
-		return slices.ContainsFunc(lasting, func(text string) bool { return strings.HasPrefix(string(refused), text) })
+		return slices.ContainsFunc(permanentPrefixes,
+			func(text string) bool { return strings.HasPrefix(string(refused), text) })
 	}
 	causes := []error{errWritten, errUnsupported, rdb.ErrFormat, rdb.ErrChecksum, rdb.ErrNoFile}
 	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
-// attempt is what one connection to a master has come to.
+// attempt is the outcome of one connection to a master.
 type attempt struct {
 	full     bool // the master was asked for a snapshot, which costs it a fork
 	advanced bool // commands of the stream were applied

@@ -14,11 +14,11 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// markBytes is how long the text is that ends a snapshot whose size was not known.
-const markBytes = 40
+// eofMarkerBytes is the length of the marker that ends a snapshot of unknown size.
+const eofMarkerBytes = 40
 
-// snapshot takes a snapshot: $SIZE or $EOF:TEXT, an RDB file, and that text. It returns the stream behind it.
-func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from synced) (io.Reader, error) {
+// snapshot loads a snapshot: $SIZE or $EOF:MARKER, an RDB file, and the marker. It returns the stream that follows.
+func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from syncReply) (io.Reader, error) {
 	var stale *sweep // nil: the cluster has nothing that the snapshot replaces
 	f.change(func(p *Progress) {
 		if p.Overwrites || p.Marks != "" || f.target().Replace {
@@ -26,9 +26,9 @@ func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from synced
 		}
 		p.Phase, p.ReplID, p.Offset, p.Error, p.Size, p.Lag = following.Snapshot, "", from.offset, "", 0, 0
 		p.History, p.Overwrites, p.InDoubt, p.Refused, p.Reasons = from.replID, true, false, 0, nil
-		f.marks, f.here = nil, false
+		f.arrivals, f.here = nil, false
 	})
-	if err := f.s.keep(f); err != nil {
+	if err := f.s.saveProgress(f); err != nil {
 		return nil, err
 	}
 	r := bufio.NewReader(in)
@@ -40,7 +40,7 @@ func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from synced
 	if size, err := strconv.ParseInt(head, 10, 64); err == nil {
 		f.change(func(p *Progress) { p.Size = size })
 		mark = ""
-	} else if len(mark) != markBytes {
+	} else if len(mark) != eofMarkerBytes {
 		return nil, fmt.Errorf("it begins with %.60q", head)
 	}
 	file := rdb.NewReader(r)
@@ -50,7 +50,7 @@ func (f *sourceFollower) snapshot(ctx context.Context, in io.Reader, from synced
 	rest := file.Rest()
 	if got := make([]byte, len(mark)); mark != "" {
 		if _, err := io.ReadFull(rest, got); err != nil || string(got) != mark {
-			return nil, errors.Join(errors.New("it does not end as it says"), err)
+			return nil, errors.Join(errors.New("the end marker is missing"), err)
 		}
 	}
 	f.stream.Store(before + file.Offset() + int64(len(mark)))
@@ -103,7 +103,7 @@ func (f *sourceFollower) load(ctx context.Context, file *rdb.Reader, stale *swee
 	return a.Wait()
 }
 
-// removeStale removes the keys that the snapshot did not have, unless some may be clients'.
+// removeStale removes the keys that the snapshot did not have, unless clients may have written some.
 func (f *sourceFollower) removeStale(ctx context.Context, stale *sweep) error {
 	if stale == nil {
 		return nil
@@ -112,7 +112,7 @@ func (f *sourceFollower) removeStale(ctx context.Context, stale *sweep) error {
 	return stale.sweep(ctx)
 }
 
-// snapshotHead is the line before the file, without its $, and how many bytes stand before the file.
+// snapshotHead returns the line before the RDB file, without its $, and the file's offset.
 func snapshotHead(r *bufio.Reader) (head string, before int64, err error) {
 	for {
 		line, err := r.ReadSlice('\n')
@@ -122,7 +122,7 @@ func snapshotHead(r *bufio.Reader) (head string, before int64, err error) {
 		before += int64(len(line))
 		line = bytes.TrimSpace(line)
 		switch {
-		case len(line) == 0: // a sign of life
+		case len(line) == 0: // keepalive
 		case line[0] == '$':
 			return string(line[1:]), before, nil
 		default:

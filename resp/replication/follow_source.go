@@ -29,28 +29,28 @@ type sourceFollower struct {
 	changed   int64
 	sentinels sentinels
 
-	keeping sync.Mutex // held while the progress is saved, so that an older one does not overwrite a newer
+	saving sync.Mutex // held while the progress is saved, so that an older one does not overwrite a newer
 
-	mu      sync.Mutex // guards the rest
-	over    bool       // this node does it no more
-	at      Progress
-	hangUp  func()  // closes the present connection; nil without one
-	link    *master // the connection, once it carries a snapshot or the stream
-	base    int64   // the offset at which the stream began
-	applier *Applier
-	marks   []reached    // for the lag
-	bases   []databaseAt // which database the stream is in
-	applied []reached    // what is not known to be on disk
-	here    bool         // this node has applied the stream up to its Offset and no further; that is in database last
-	last    int
-	units   int64 // of earlier appliers
+	mu       sync.Mutex // guards the fields below
+	over     bool       // this node has stopped following
+	at       Progress
+	hangUp   func()      // closes the present connection; nil without one
+	link     *sourceConn // the connection, once it carries a snapshot or the stream
+	base     int64       // the offset at which the stream began
+	applier  *Applier
+	arrivals []offsetSample // received offsets, for the lag
+	bases    []databaseAt   // which database the stream is in
+	applied  []offsetSample // applied offsets that may not be on disk yet
+	here     bool           // this node has applied the stream exactly up to Offset, where the database is last
+	last     int
+	units    int64 // of earlier appliers
 	// seenPeers are the latest peers, also those that have left the master since.
 	seenPeers []string
 }
 
 const (
-	lanes         = 16
-	mostSeenPeers = 64
+	lanes        = 16
+	maxSeenPeers = 64
 )
 
 func newFollower(s *Follower, t *Target, p Progress) *sourceFollower {
@@ -58,7 +58,9 @@ func newFollower(s *Follower, t *Target, p Progress) *sourceFollower {
 	if p.Phase != following.Failed {
 		p.Phase = following.Connecting
 	}
-	f := &sourceFollower{s: s, slots: p.Slots, at: p, units: p.Units, wake: make(chan struct{}, 1), sentinels: sentinels{}}
+	f := &sourceFollower{
+		s: s, slots: p.Slots, at: p, units: p.Units, wake: make(chan struct{}, 1), sentinels: sentinels{},
+	}
 	f.latest.Store(t)
 	return f
 }
@@ -89,7 +91,8 @@ func (f *sourceFollower) start(ctx context.Context) {
 		cancel()
 		work.Wait()
 		f.change(func(*Progress) { f.over = true })
-		_ = f.settle(context.WithoutCancel(ctx)) // else another goes on after a while, and looks at the marks
+		// on failure another node takes over after a timeout and uses the checkpoints
+		_ = f.settle(context.WithoutCancel(ctx))
 	}
 }
 
@@ -107,7 +110,7 @@ func (f *sourceFollower) retarget(t *Target) {
 	})
 }
 
-// relocate notes where the master is, unless the follower has left the address from meanwhile.
+// relocate records the master's new address, unless the follower has already left the address from.
 func (f *sourceFollower) relocate(from, to string, peers []string) {
 	f.change(func(p *Progress) {
 		if p.Address != from {
@@ -115,7 +118,7 @@ func (f *sourceFollower) relocate(from, to string, peers []string) {
 		}
 		for _, peer := range p.Peers {
 			if !slices.Contains(f.seenPeers, peer) {
-				f.seenPeers = append(f.seenPeers[max(0, len(f.seenPeers)-mostSeenPeers):], peer)
+				f.seenPeers = append(f.seenPeers[max(0, len(f.seenPeers)-maxSeenPeers):], peer)
 			}
 		}
 		p.Address, p.Peers = to, peers
@@ -137,14 +140,14 @@ func (f *sourceFollower) reconnect() {
 	}
 }
 
-// run connects again and again, and rests after an error that cannot pass.
+// run reconnects in a loop. After a permanent error it waits to be woken.
 func (f *sourceFollower) run(ctx context.Context) {
 	var failures backoff
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
 		if before := f.progress(); before.Phase != following.Failed {
 			began := time.Now()
-			full, err := f.once(ctx)
+			full, err := f.runConnection(ctx)
 			if ctx.Err() != nil {
 				return
 			}
@@ -161,7 +164,7 @@ func (f *sourceFollower) run(ctx context.Context) {
 	}
 }
 
-// report tells all nodes why an attempt has ended, which began with the progress before.
+// report saves why an attempt ended. before is the progress at its start.
 func (f *sourceFollower) report(before Progress, err error) {
 	text := err.Error()
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
@@ -174,7 +177,8 @@ func (f *sourceFollower) report(before Progress, err error) {
 			return
 		}
 		p.Phase, p.Error = following.Connecting, text
-		if failed = permanent(err); failed {
+		failed = permanent(err)
+		if failed {
 			p.Phase = following.Failed
 		}
 	})
@@ -182,14 +186,14 @@ func (f *sourceFollower) report(before Progress, err error) {
 	case failed:
 		f.s.o.Logger.Error("following a Redis has failed", "address", before.Address, "error", text)
 	case text != before.Error:
-		f.s.o.Logger.Warn("a followed Redis is away, and is tried again", "address", before.Address, "error", text)
+		f.s.o.Logger.Warn("a followed Redis is unreachable, retrying", "address", before.Address, "error", text)
 	}
-	_ = f.s.keep(f) // it is told again
+	_ = f.s.saveProgress(f) // the next heartbeat retries
 }
 
-// once connects, and follows until the connection breaks and all that came over it is applied. It always returns an
-// error, and whether the master was asked for a snapshot.
-func (f *sourceFollower) once(ctx context.Context) (full bool, err error) {
+// runConnection connects, and follows until the connection breaks and everything received is applied. It always returns
+// an error, and reports whether the master started a full resynchronization.
+func (f *sourceFollower) runConnection(ctx context.Context) (full bool, err error) {
 	connected, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	address := ""
@@ -199,13 +203,13 @@ func (f *sourceFollower) once(ctx context.Context) (full bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	context.AfterFunc(connected, func() { _ = m.Close() }) // it is broken, or not wanted
-	answer, err := f.handshake(connected, m, address)
+	context.AfterFunc(connected, func() { _ = m.Close() }) // broken or canceled
+	reply, err := f.handshake(connected, m, address)
 	if err != nil {
-		return answer.full, err
+		return reply.full, err
 	}
 	in := newSpool(f.s.o.Dir, f.s.o.Room)
-	defer context.AfterFunc(ctx, in.close)() // what waits for it goes on
+	defer context.AfterFunc(ctx, in.close)() // unblocks its reader and writer
 	f.received.Store(0)
 	f.stream.Store(0)
 	f.lastIO.Store(time.Now().UnixMilli())
@@ -218,66 +222,66 @@ func (f *sourceFollower) once(ctx context.Context) (full bool, err error) {
 	}()
 	work.Go(func() { in.end(f.receive(m, in)) })
 	var rest io.Reader = in
-	if answer.full {
-		if rest, err = f.snapshot(ctx, in, answer); err != nil {
+	if reply.full {
+		if rest, err = f.snapshot(ctx, in, reply); err != nil {
 			return true, fmt.Errorf("snapshot: %w", err)
 		}
 	}
-	f.s.o.Logger.Info("following a Redis", "address", address, "full", answer.full, "offset", answer.offset)
-	return answer.full, f.follow(ctx, rest)
+	f.s.o.Logger.Info("following a Redis", "address", address, "full", reply.full, "offset", reply.offset)
+	return reply.full, f.follow(ctx, rest)
 }
 
 // handshake asks for the stream from where the follower is, or for a snapshot where that is allowed.
-func (f *sourceFollower) handshake(ctx context.Context, m *master, address string) (answer synced, err error) {
+func (f *sourceFollower) handshake(ctx context.Context, m *sourceConn, address string) (reply syncReply, err error) {
 	info, err := m.bulk("INFO")
 	if err != nil {
-		return answer, err
+		return reply, err
 	}
 	source, err := serverOf(info, address)
 	if err != nil {
-		return answer, err
+		return reply, err
 	}
 	if f.superseded(ctx, source) {
-		return answer, errSuperseded
+		return reply, errSuperseded
 	}
 	if err := f.check(ctx, m, infoFields(info)); err != nil {
-		return answer, err
+		return reply, err
 	}
 	var from position
 	f.change(func(p *Progress) { from = resumeAt(p, source, f.here, f.last, f.changed) })
-	if answer, err = m.sync(from.replID, from.offset); err != nil {
-		return answer, err
+	if reply, err = m.sync(from.replID, from.offset); err != nil {
+		return reply, err
 	}
-	if answer.full {
-		return answer, f.s.mayReplace()
+	if reply.full {
+		return reply, f.s.mayReplace()
 	}
-	answer.offset = from.offset
+	reply.offset = from.offset
 	f.change(func(p *Progress) {
-		if answer.replID != "" {
-			p.ReplID, p.History = answer.replID, answer.replID
+		if reply.replID != "" {
+			p.ReplID, p.History = reply.replID, reply.replID
 		}
 		if from.offset <= p.Safe {
 			p.Safe, p.Database = from.offset, from.database
 		}
 		p.Offset, f.last = from.offset, from.database
 	})
-	return answer, nil
+	return reply, nil
 }
 
-var errSuperseded = errors.New("another server has taken the master's place")
+var errSuperseded = errors.New("another server has replaced the master")
 
 // superseded reports whether a server that cannot continue the stream has a successor, which spares a snapshot.
 func (f *sourceFollower) superseded(ctx context.Context, source server) bool {
 	p := f.progress()
 	switch {
-	case p.ReplID == "" || source.continues(p.ReplID) && (source.master || f.target().Replica):
+	case p.ReplID == "" || (source.continues(p.ReplID) && (source.master || f.target().Replica)):
 		return false
 	case f.slots != nil:
 		return !source.master // the supervisor finds the master of the slots
 	}
-	ask := f.s.newSurvey(f.target(), surveyTimeout)
-	defer ask.close()
-	next, err := ask.successor(ctx, p)
+	probe := f.s.newProber(f.target(), probeTimeout)
+	defer probe.close()
+	next, err := probe.successor(ctx, p)
 	if err != nil || next.address == source.address {
 		return false
 	}
@@ -285,15 +289,15 @@ func (f *sourceFollower) superseded(ctx context.Context, source server) bool {
 	return true
 }
 
-// position is a place in a stream. Without a replID it asks for a snapshot.
+// position is a point in a stream. Without a replID it requests a snapshot.
 type position struct {
 	replID   string
 	offset   int64
 	database int
 }
 
-// resumeAt is where a stream goes on. exact says that nothing behind p.Offset was applied; database is the stream's
-// there, and changed the offset of the last change of data.
+// resumeAt returns where to resume a stream. exact means that nothing after p.Offset was applied; database is the one
+// selected there, and changed the offset of the last data change.
 func resumeAt(p *Progress, source server, exact bool, database int, changed int64) position {
 	promoted := source.formerID == p.ReplID
 	switch {
@@ -309,10 +313,10 @@ func resumeAt(p *Progress, source server, exact bool, database int, changed int6
 }
 
 // receive takes what the master sends, as fast as it comes.
-func (f *sourceFollower) receive(m *master, in *spool) error {
+func (f *sourceFollower) receive(m *sourceConn, in *spool) error {
 	b := make([]byte, 64<<10)
 	for {
-		if err := m.SetReadDeadline(time.Now().Add(silence)); err != nil {
+		if err := m.SetReadDeadline(time.Now().Add(idleTimeout)); err != nil {
 			return err
 		}
 		n, err := m.r.Read(b)

@@ -7,40 +7,40 @@ import (
 	"sync"
 )
 
-// spool keeps what was received until it is read: the first in memory, and what does not fit in a file without a name. One goroutine writes and one reads.
+// spool buffers received bytes: first in memory, then in an unlinked file. It has one writer and one reader.
 type spool struct {
-	dir  string
-	most int         // bytes in memory
-	room func() bool // the disk has some
+	dir       string
+	maxMemory int         // bytes in memory
+	hasSpace  func() bool // reports whether the disk has space
 
-	mu       sync.Mutex // guards the rest
+	mu       sync.Mutex // guards the fields below
 	changed  *sync.Cond
 	memory   []byte
 	file     *os.File
-	from, to int64 // what of the file is to be read, behind memory
-	err      error // of the writer: there is nothing behind what is here
-	broken   error // of the reader: nothing more is wanted
+	from, to int64 // unread range of the file, which follows memory
+	err      error // set by the writer: no more data follows
+	broken   error // set by the reader: no more data is wanted
 }
 
 const spoolMemory = 32 << 20
 
-func newSpool(dir string, room func() bool) *spool {
-	s := &spool{dir: dir, most: spoolMemory, room: room}
+func newSpool(dir string, hasSpace func() bool) *spool {
+	s := &spool{dir: dir, maxMemory: spoolMemory, hasSpace: hasSpace}
 	s.changed = sync.NewCond(&s.mu)
 	return s
 }
 
-// Write waits while there is no room.
+// Write blocks while the spool is full.
 func (s *spool) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.broken == nil && len(s.memory)+len(b) > s.most && (len(s.memory) > 0 || s.from < s.to) && !s.room() {
+	for s.broken == nil && len(s.memory)+len(b) > s.maxMemory && (len(s.memory) > 0 || s.from < s.to) && !s.hasSpace() {
 		s.changed.Wait()
 	}
 	if s.broken != nil {
 		return 0, s.broken
 	}
-	if s.from == s.to && len(s.memory)+len(b) <= s.most {
+	if s.from == s.to && len(s.memory)+len(b) <= s.maxMemory {
 		s.memory = append(s.memory, b...)
 		s.changed.Broadcast()
 		return len(b), nil
@@ -61,7 +61,7 @@ func (s *spool) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// end says that nothing follows, and why.
+// end ends the input with an error.
 func (s *spool) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,18 +71,18 @@ func (s *spool) end(err error) {
 	s.changed.Broadcast()
 }
 
-// close lets go of what is left.
+// close discards the remaining data.
 func (s *spool) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.broken = io.ErrClosedPipe
 	s.changed.Broadcast()
 	if s.file != nil {
-		_ = s.file.Close() // it has no name, and nobody wants it
+		_ = s.file.Close() // unlinked and discarded
 	}
 }
 
-// Read waits for something.
+// Read blocks until data is available.
 func (s *spool) Read(b []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,13 +95,15 @@ func (s *spool) Read(b []byte) (n int, err error) {
 		return 0, s.broken
 	case len(s.memory) > 0:
 		n = copy(b, s.memory)
-		if s.memory = s.memory[n:]; len(s.memory) == 0 {
+		s.memory = s.memory[n:]
+		if len(s.memory) == 0 {
 			s.memory = nil
 		}
 		return n, nil
 	case s.from < s.to:
 		n, err = s.file.ReadAt(b[:min(int64(len(b)), s.to-s.from)], s.from)
-		if s.from += int64(n); s.from == s.to {
+		s.from += int64(n)
+		if s.from == s.to {
 			s.from, s.to = 0, 0
 			err = s.file.Truncate(0)
 		}

@@ -12,7 +12,7 @@ import (
 // follow applies the stream from the follower's offset on. What was received is applied when it returns.
 func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 	p := f.progress()
-	found, err := f.s.marksOf(ctx, p.Marks)
+	found, err := f.s.checkpointsOf(ctx, p.Marks)
 	if err != nil {
 		return err
 	}
@@ -24,14 +24,15 @@ func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 			f.changed, f.bases = base, nil
 		}
 		p.Phase, p.Error = following.Stream, ""
-		f.base, f.here, f.applied, f.marks = base, false, nil, nil
+		f.base, f.here, f.applied, f.arrivals = base, false, nil, nil
 		f.bases = slices.DeleteFunc(f.bases, func(b databaseAt) bool { return b.offset >= base })
 		f.bases = append(f.bases, databaseAt{base, db})
 	})
 	settled := func(int64) error { return f.resolve(ctx) }
-	a, end := f.begin(ctx, ApplierOptions{Source: p.Marks, Marks: found, Unmarked: f.doubt, Settled: settled})
+	a, end := f.begin(ctx,
+		ApplierOptions{Source: p.Marks, Checkpoints: found, InDoubt: f.markInDoubt, Settled: settled})
 	defer end()
-	if err := f.s.keep(f); err != nil {
+	if err := f.s.saveProgress(f); err != nil {
 		return err
 	}
 	f.acknowledge() // after a diskless snapshot the master waits for it
@@ -57,25 +58,25 @@ func (f *sourceFollower) follow(ctx context.Context, in io.Reader) error {
 type sourceStream struct {
 	*sourceFollower
 	applier *Applier
-	conn    *Inner // for what does not go through the applier
+	conn    *LocalConn // for what does not go through the applier
 }
 
-// end waits for what was read before an error. db is the stream's database behind the last whole unit.
+// end waits for the units that were read before an error. db is the database after the last complete unit.
 func (s sourceStream) end(cause error, db int) error {
 	if errors.Is(cause, ErrFormat) {
-		s.change(func(p *Progress) { p.ReplID = "" }) // from the beginning
+		s.change(func(p *Progress) { p.ReplID = "" }) // forces a snapshot
 	}
 	if err := s.applier.Wait(); err != nil {
 		return err
 	}
-	s.look()
+	s.refresh()
 	s.change(func(*Progress) { s.here, s.last = true, db })
 	return cause
 }
 
 // apply takes one unit.
 func (s sourceStream) apply(ctx context.Context, u *Unit) (err error) {
-	parts := sortOut(s.s.o.Handler.Table(), s.slots, u.Commands)
+	parts := classify(s.s.o.Handler.Table(), s.slots, u.Commands)
 	u.Commands = parts.data
 	switch {
 	case len(u.Commands) == 0:
@@ -92,13 +93,13 @@ func (s sourceStream) apply(ctx context.Context, u *Unit) (err error) {
 		return err
 	}
 	if parts.wantsAck {
-		s.look()
+		s.refresh()
 		s.acknowledge()
 	}
 	return s.publish(parts.messages)
 }
 
-// publish passes messages on to subscribers. Those of Sentinels tell where the master is.
+// publish delivers messages to subscribers. Sentinels' hello messages update the master's address instead.
 func (s sourceStream) publish(messages [][][]byte) error {
 	for _, args := range messages {
 		if len(args) != 3 || string(args[1]) != helloChannel {
@@ -117,9 +118,9 @@ func (s sourceStream) publish(messages [][][]byte) error {
 	return nil
 }
 
-// flushSlots applies a unit in which a master of a Redis Cluster empties slots, command by command and without marks.
+// flushSlots applies a unit in which a Redis Cluster master empties slots, command by command and without checkpoints.
 func (s sourceStream) flushSlots(ctx context.Context, u *Unit) error {
-	if err := errors.Join(s.applier.Wait(), s.doubt()); err != nil {
+	if err := errors.Join(s.applier.Wait(), s.markInDoubt()); err != nil {
 		return err
 	}
 	for _, args := range u.Commands {
@@ -129,12 +130,12 @@ func (s sourceStream) flushSlots(ctx context.Context, u *Unit) error {
 			}
 			continue
 		}
-		faults, err := s.conn.Run([]Command{{Database: u.Database, Args: args}})
+		errs, err := s.conn.Run([]Command{{Database: u.Database, Args: args}})
 		if err != nil {
 			return err
 		}
-		if faults[0] != "" {
-			s.refused(&Unit{Commands: [][][]byte{args}}, faults[0])
+		if errs[0] != "" {
+			s.refused(&Unit{Commands: [][][]byte{args}}, errs[0])
 		}
 	}
 	if err := s.applier.Pass(u); err != nil {

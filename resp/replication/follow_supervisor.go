@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	surveyEvery   = 500 * time.Millisecond
-	surveyTimeout = 2 * time.Second
-	// reshardedAfter is for how long the slots must have stayed in place until masters are copied anew.
+	probeEvery   = 500 * time.Millisecond
+	probeTimeout = 2 * time.Second
+	// reshardedAfter is how long the slots must be stable before masters are copied again.
 	reshardedAfter = 2 * time.Second
 )
 
 // supervisor runs a follower for each master of the source.
 type supervisor struct {
 	s         *Follower
-	ask       *survey
+	probe     *prober
 	followers []*sourceFollower
-	// seen are the shards at the last look, unchanged since seenAt. informant told of them, and is asked first.
+	// seen are the shards of the last refresh, unchanged since seenAt. informant reported them, and is queried first.
 	seen      []shard
 	seenAt    time.Time
 	informant string
@@ -29,16 +29,16 @@ type supervisor struct {
 
 // supervise follows a target, from the progress of its masters, until the context ends.
 func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
-	v := &supervisor{s: s, ask: s.newSurvey(t, surveyTimeout), informant: t.Address()}
-	defer v.ask.close()
+	v := &supervisor{s: s, probe: s.newProber(t, probeTimeout), informant: t.Address()}
+	defer v.probe.close()
 	for _, p := range all {
 		v.followers = append(v.followers, newFollower(s, t, p))
 	}
 	v.launch(ctx, v.followers)
 	for {
-		v.look(ctx)
+		v.refresh(ctx)
 		select {
-		case <-time.After(surveyEvery):
+		case <-time.After(probeEvery):
 		case <-ctx.Done():
 			for _, f := range v.followers {
 				f.stop()
@@ -48,11 +48,11 @@ func supervise(ctx context.Context, s *Follower, t *Target, all []Progress) {
 	}
 }
 
-// look finds the masters, and brings the followers in line with them. Followers report a master that is unreachable.
-func (v *supervisor) look(ctx context.Context) {
-	if t := v.s.target(); t != nil && t.ID == v.ask.target.ID && t.Attempt != v.ask.target.Attempt {
-		v.ask.close()
-		v.ask.target, v.informant = t, t.Address()
+// refresh finds the masters and updates the followers to match. Followers report unreachable masters themselves.
+func (v *supervisor) refresh(ctx context.Context) {
+	if t := v.s.target(); t != nil && t.ID == v.probe.target.ID && t.Attempt != v.probe.target.Attempt {
+		v.probe.close()
+		v.probe.target, v.informant = t, t.Address()
 		for _, f := range v.followers {
 			f.retarget(t)
 		}
@@ -79,7 +79,7 @@ func (v *supervisor) look(ctx context.Context) {
 	for _, f := range v.followers {
 		f.change(func(p *Progress) { p.Moving = moving || changed })
 	}
-	if changed && time.Since(v.seenAt) >= reshardedAfter && (shards[0].slots == nil || v.ask.agreed(ctx, shards)) {
+	if changed && time.Since(v.seenAt) >= reshardedAfter && (shards[0].slots == nil || v.probe.agreed(ctx, shards)) {
 		v.reshard(ctx, shards)
 	}
 }
@@ -87,8 +87,8 @@ func (v *supervisor) look(ctx context.Context) {
 // discover returns the masters of the source, nil when no server answers.
 func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []shard, moving bool) {
 	if len(all) == 1 && all[0].Slots == nil {
-		if found, err := v.ask.successor(ctx, all[0]); err == nil {
-			shards, _ = v.ask.shards(ctx, found) // nil after an error
+		if found, err := v.probe.successor(ctx, all[0]); err == nil {
+			shards, _ = v.probe.shards(ctx, found) // nil after an error
 		}
 		return shards, false
 	}
@@ -97,13 +97,13 @@ func (v *supervisor) discover(ctx context.Context, all []Progress) (shards []sha
 		known = append(append(known, p.Address), p.Peers...)
 	}
 	for _, address := range known {
-		found, err := v.ask.server(ctx, address)
+		found, err := v.probe.server(ctx, address)
 		switch {
 		case err != nil:
 		case found.clustered:
-			shards, moving, _ = v.ask.masters(ctx, address) // nil after an error
-		case address == v.ask.target.Address():
-			shards, _ = v.ask.shards(ctx, found) // it asks nothing
+			shards, moving, _ = v.probe.masters(ctx, address) // nil after an error
+		case address == v.probe.target.Address():
+			shards, _ = v.probe.shards(ctx, found) // it asks nothing
 		}
 		if shards != nil {
 			v.informant = address
@@ -124,7 +124,7 @@ func (v *supervisor) reshard(ctx context.Context, shards []shard) {
 			gone = append(gone, f)
 		}
 	}
-	t := v.ask.target
+	t := v.probe.target
 	for _, s := range shards {
 		if slices.ContainsFunc(kept, func(f *sourceFollower) bool { return f.follows(s) }) {
 			continue
@@ -156,7 +156,7 @@ func (v *supervisor) launch(ctx context.Context, added []*sourceFollower) {
 		p, name := f.progress(), progressName+f.slots.name()
 		changes = append(changes, metadata.Change{Name: name, Value: encode(&p)})
 	}
-	if v.s.targetID() == v.ask.target.ID {
+	if v.s.targetID() == v.probe.target.ID {
 		if err := v.s.o.Register.Apply(changes...); err != nil {
 			v.s.o.Logger.Warn("the progress of a followed Redis was not saved", "error", err)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// A snapshot is all that the master has. What the cluster has beside that is removed once the snapshot is there, so that clients find the rest meanwhile.
+// Keys that a snapshot does not have are removed after it is loaded, so that clients can read the others meanwhile.
 
 // sweep knows the keys of a snapshot by their hashes.
 type sweep struct {
@@ -32,7 +32,7 @@ func (w *sweep) note(db int, key []byte) { w.seen = append(w.seen, hashOfKey(db,
 
 const sweepBatch = 1000
 
-// sweep removes the other keys of the master's slots. That includes expired keys, on which the stream would build.
+// sweep removes the other keys of the master's slots, including expired keys, which the stream's commands would see.
 func (w *sweep) sweep(ctx context.Context) error {
 	slices.Sort(w.seen)
 	h := w.s.o.Handler
@@ -54,7 +54,7 @@ func (w *sweep) sweep(ctx context.Context) error {
 }
 
 // remove removes those of some keys that the master does not have.
-func (w *sweep) remove(conn *Inner, db int, names []string) error {
+func (w *sweep) remove(conn *LocalConn, db int, names []string) error {
 	var gone []Command
 	for _, name := range names {
 		key := []byte(name)
@@ -70,9 +70,9 @@ func (w *sweep) remove(conn *Inner, db int, names []string) error {
 			return err
 		}
 	}
-	faults, err := conn.Run(gone)
-	if i := slices.IndexFunc(faults, func(fault string) bool { return fault != "" }); i >= 0 {
-		return errors.New(faults[i])
+	errs, err := conn.Run(gone)
+	if i := slices.IndexFunc(errs, func(errText string) bool { return errText != "" }); i >= 0 {
+		return errors.New(errs[i])
 	}
 	return err
 }
@@ -90,8 +90,8 @@ func (s *Follower) keys() (total int64, err error) {
 	return total, nil
 }
 
-// clearMarks removes all marks.
-func (s *Follower) clearMarks(ctx context.Context) error {
+// clearCheckpoints removes all checkpoints.
+func (s *Follower) clearCheckpoints(ctx context.Context) error {
 	conn := NewInner(s.o.Handler, "follow")
 	return s.o.Handler.NewInner("follow").Scan(ctx, command.MarksDatabase, func(names [][]byte) error {
 		var gone []Command
@@ -103,9 +103,9 @@ func (s *Follower) clearMarks(ctx context.Context) error {
 	})
 }
 
-// marksOf are the marks of a stream.
-func (s *Follower) marksOf(ctx context.Context, source string) (map[Mark]int64, error) {
-	found := map[Mark]int64{}
+// checkpointsOf loads the checkpoints of a stream.
+func (s *Follower) checkpointsOf(ctx context.Context, source string) (map[Checkpoint]int64, error) {
+	found := map[Checkpoint]int64{}
 	conn := NewInner(s.o.Handler, "follow")
 	err := s.o.Handler.NewInner("follow").Scan(ctx, command.MarksDatabase, func(names [][]byte) error {
 		for _, name := range names {
@@ -115,8 +115,8 @@ func (s *Follower) marksOf(ctx context.Context, source string) (map[Mark]int64, 
 			}
 			_, digits, _ := bytes.Cut(name, []byte("}"))
 			db, err := strconv.Atoi(string(digits))
-			if end := ReadMark(source, text); err == nil && end > 0 {
-				found[Mark{Slot: object.SlotOf(name), Database: db}] = end
+			if end := ParseCheckpoint(source, text); err == nil && end > 0 {
+				found[Checkpoint{Slot: object.SlotOf(name), Database: db}] = end
 			}
 		}
 		return nil

@@ -9,14 +9,14 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// What package following tells of.
+// Aliases of the types of package following.
 type (
 	Target   = following.Target
 	Progress = following.Progress
 )
 
-// trustOf is what TLS is spoken by.
-func (s *Follower) trustOf(t *Target) (*tls.Config, error) {
+// tlsConfig returns the TLS configuration for a target.
+func (s *Follower) tlsConfig(t *Target) (*tls.Config, error) {
 	if t.NodeTLS {
 		return s.o.TLS(t.Host)
 	}
@@ -24,7 +24,7 @@ func (s *Follower) trustOf(t *Target) (*tls.Config, error) {
 	if t.CA != "" {
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
-			return nil, errors.New("there is no certificate in what is to be trusted")
+			return nil, errors.New("the CA contains no certificate")
 		}
 	}
 	if t.Cert != "" {

@@ -14,12 +14,12 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// What is written is read, in order, whatever fits in memory; and the end is told behind it.
+// Written data is read in order, whether or not it fits in memory, and is followed by the writer's error.
 func TestSpool(t *testing.T) {
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		s := newSpool(t.TempDir(), func() bool { return seed%2 == 0 })
-		s.most = 100
+		s.maxMemory = 100
 		var want []byte
 		for i := range 300 {
 			want = append(want, bytes.Repeat([]byte{byte(i)}, rng.IntN(80))...)
@@ -140,14 +140,16 @@ func TestFlushedSlots(t *testing.T) {
 		"CLUSTER FLUSHSLOT 15": "[] true", "SFLUSH 1 2 SYNC": "[[1 2]] true", "SET a 1": "[] false",
 	} {
 		slots, ok := flushedSlots(slotRanges{{0, 9}, {20, 29}}, bytes.Fields([]byte(line)))
-		if got := fmt.Sprint(slots, ok); got != want || ok && slots == nil { // nil would be all slots
+		if got := fmt.Sprint(slots, ok); got != want || (ok && slots == nil) { // nil would be all slots
 			t.Errorf("%s: %s, want %s", line, got, want)
 		}
 	}
 }
 
 func TestSnapshotHead(t *testing.T) {
-	for text, want := range map[string]string{"\n\n$12\r\nREDIS": "12 7", "$EOF:abc\r\n": "EOF:abc 10", "-LOADING\r\n": "error", "\n\n": "error"} {
+	for text, want := range map[string]string{
+		"\n\n$12\r\nREDIS": "12 7", "$EOF:abc\r\n": "EOF:abc 10", "-LOADING\r\n": "error", "\n\n": "error",
+	} {
 		head, before, err := snapshotHead(bufio.NewReader(strings.NewReader(text)))
 		got := fmt.Sprint(head, " ", before)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// slotRanges are slots of a Redis Cluster, as first and last of each range. nil stands for a Redis that has all keys.
+// slotRanges are inclusive slot ranges of a Redis Cluster. nil means a standalone Redis, which has all keys.
 type slotRanges [][2]int
 
 func (r slotRanges) hasKey(key []byte) bool {
@@ -40,7 +40,7 @@ func (r slotRanges) contains(other slotRanges) bool {
 	return other != nil && slices.Equal(r.common(other), other)
 }
 
-// name names the progress of a master by its first slot, which stays when another takes its place.
+// name identifies a master's progress by its first slot range, which survives a failover.
 func (r slotRanges) name() string {
 	if len(r) == 0 {
 		return "all"
@@ -48,7 +48,7 @@ func (r slotRanges) name() string {
 	return fmt.Sprintf("%d-%d", r[0][0], r[0][1])
 }
 
-// shard is a master with its slots, and the servers that may take its place.
+// shard is a master with its slots, and the servers that may replace it.
 type shard struct {
 	address string
 	slots   slotRanges
@@ -124,7 +124,7 @@ type server struct {
 	master, clustered bool
 	// linkUp says that a replica is connected to its master.
 	linkUp bool
-	// replID names its stream, which has come to offset. Up to branch it is the same as the stream formerID.
+	// replID names its stream, which has reached offset. Up to branch it equals the stream formerID.
 	replID, formerID string
 	offset, branch   int64
 	// peers are its replicas and its master.

@@ -12,19 +12,20 @@ import (
 	"time"
 )
 
-// master is a connection to a Redis.
-type master struct {
+// sourceConn is a connection to a Redis.
+type sourceConn struct {
 	net.Conn
 	r *bufio.Reader
 }
 
 const (
 	dialTimeout = 10 * time.Second
-	// silence is after how long without a byte a master counts as gone. It sends a PING every ten seconds, or a newline while it prepares a snapshot.
-	silence = 60 * time.Second
+	// idleTimeout is how long a master may send nothing. It sends a PING every ten seconds, or a newline while it
+	// prepares a snapshot.
+	idleTimeout = 60 * time.Second
 )
 
-// refusal is an error that the Redis has answered.
+// refusal is an error reply from the source.
 type refusal string
 
 func (r refusal) Error() string { return "the Redis answers: " + string(r) }
@@ -34,7 +35,7 @@ func (s *Follower) dial(ctx context.Context, t *Target, address string) (net.Con
 	if !t.TLS {
 		return new(net.Dialer).DialContext(ctx, "tcp", address)
 	}
-	trust, err := s.trustOf(t)
+	trust, err := s.tlsConfig(t)
 	if err != nil {
 		return nil, err
 	}
@@ -42,23 +43,23 @@ func (s *Follower) dial(ctx context.Context, t *Target, address string) (net.Con
 }
 
 // connect connects to an address, and logs in as the target says.
-func (s *Follower) connect(ctx context.Context, t *Target, address string) (*master, error) {
+func (s *Follower) connect(ctx context.Context, t *Target, address string) (*sourceConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, err := s.dial(ctx, t, address)
 	if err != nil {
 		return nil, err
 	}
-	m := &master{conn, bufio.NewReaderSize(conn, 64<<10)}
+	m := &sourceConn{conn, bufio.NewReaderSize(conn, 64<<10)}
 	if err := m.within(ctx, func() error { return m.login(t) }); err != nil {
-		_ = conn.Close() // the first error is the one to tell
+		_ = conn.Close() // report the first error
 		return nil, err
 	}
 	return m, nil
 }
 
 // within runs an exchange, and closes the connection when the context ends first.
-func (m *master) within(ctx context.Context, exchange func() error) error {
+func (m *sourceConn) within(ctx context.Context, exchange func() error) error {
 	stop := context.AfterFunc(ctx, func() { _ = m.Close() })
 	err := exchange()
 	if !stop() {
@@ -67,17 +68,17 @@ func (m *master) within(ctx context.Context, exchange func() error) error {
 	return err
 }
 
-func (m *master) login(t *Target) error {
+func (m *sourceConn) login(t *Target) error {
 	if t.Password != "" {
 		auth := []string{"AUTH", t.Password}
 		if t.User != "" {
 			auth = []string{"AUTH", t.User, t.Password}
 		}
-		if _, err := m.ask(auth...); err != nil {
+		if _, err := m.call(auth...); err != nil {
 			return err
 		}
 	}
-	_, err := m.ask("PING")
+	_, err := m.call("PING")
 	return err
 }
 
@@ -89,9 +90,9 @@ func request(words ...string) []byte {
 	return b
 }
 
-// ask sends a command and returns the first line of its reply.
-func (m *master) ask(words ...string) (string, error) {
-	if err := m.SetDeadline(time.Now().Add(silence)); err != nil {
+// call sends a command and returns the first line of its reply.
+func (m *sourceConn) call(words ...string) (string, error) {
+	if err := m.SetDeadline(time.Now().Add(idleTimeout)); err != nil {
 		return "", err
 	}
 	if _, err := m.Write(request(words...)); err != nil {
@@ -100,10 +101,10 @@ func (m *master) ask(words ...string) (string, error) {
 	return m.line()
 }
 
-// line is the next line that is not empty: those are signs of life.
-func (m *master) line() (string, error) {
+// line returns the next line, skipping empty keepalive lines.
+func (m *sourceConn) line() (string, error) {
 	for {
-		if err := m.SetReadDeadline(time.Now().Add(silence)); err != nil {
+		if err := m.SetReadDeadline(time.Now().Add(idleTimeout)); err != nil {
 			return "", err
 		}
 		line, err := m.r.ReadSlice('\n')
@@ -121,15 +122,15 @@ func (m *master) line() (string, error) {
 	}
 }
 
-// bulk asks for a text.
-func (m *master) bulk(words ...string) (string, error) {
-	head, err := m.ask(words...)
+// bulk sends a command and returns its bulk reply.
+func (m *sourceConn) bulk(words ...string) (string, error) {
+	head, err := m.call(words...)
 	if err != nil {
 		return "", err
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(head, "$"))
 	if err != nil || head[0] != '$' || n < 0 || n > 16<<20 {
-		return "", fmt.Errorf("%s is answered with %.40q", words[0], head)
+		return "", fmt.Errorf("unexpected reply to %s: %.40q", words[0], head)
 	}
 	text := make([]byte, n+2)
 	for read := 0; read < len(text); {
@@ -142,10 +143,10 @@ func (m *master) bulk(words ...string) (string, error) {
 	return string(text[:n]), nil
 }
 
-// synced is what a master answers to PSYNC.
-type synced struct {
+// syncReply is a master's reply to PSYNC.
+type syncReply struct {
 	full   bool
-	replID string // empty: it is as it was
+	replID string // empty if unchanged
 	offset int64  // of a full one: where the stream begins
 }
 
@@ -153,14 +154,14 @@ type synced struct {
 // names a version.
 const valkeyVersion = "9.1.0"
 
-// sync asks for the stream behind an offset, or for all. It announces no port: a Sentinel would take the node for one
-// of its replicas, send clients to it, and reconfigure it after the move.
-func (m *master) sync(replID string, offset int64) (s synced, err error) {
+// sync requests the stream after an offset, or a snapshot. It announces no port: a Sentinel would take the node for one
+// of its replicas, send clients to it, and reconfigure it after the migration.
+func (m *sourceConn) sync(replID string, offset int64) (s syncReply, err error) {
 	for _, words := range [][]string{
 		{"REPLCONF", "capa", "eof", "capa", "psync2"}, {"REPLCONF", "version", valkeyVersion},
 	} {
 		var refused refusal
-		if _, err := m.ask(words...); err != nil && !errors.As(err, &refused) { // an older one does not know it
+		if _, err := m.call(words...); err != nil && !errors.As(err, &refused) { // an older one does not know it
 			return s, err
 		}
 	}
@@ -168,11 +169,11 @@ func (m *master) sync(replID string, offset int64) (s synced, err error) {
 	if replID == "" {
 		replID, from = "?", "-1"
 	}
-	answer, err := m.ask("PSYNC", replID, from)
+	reply, err := m.call("PSYNC", replID, from)
 	if err != nil {
 		return s, err
 	}
-	words := strings.Fields(answer)
+	words := strings.Fields(reply)
 	switch {
 	case len(words) == 3 && strings.EqualFold(words[0], "+FULLRESYNC"):
 		s.full, s.replID = true, words[1]
@@ -182,7 +183,7 @@ func (m *master) sync(replID string, offset int64) (s synced, err error) {
 			s.replID = words[1]
 		}
 	default:
-		err = fmt.Errorf("PSYNC is answered with %.60q", answer)
+		err = fmt.Errorf("unexpected reply to PSYNC: %.60q", reply)
 	}
 	return s, err
 }

@@ -26,7 +26,7 @@ type Master struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup // the streams
 
-	mu         sync.Mutex // guards the rest. It comes before the locks of streams.
+	mu         sync.Mutex // guards the fields below; acquired before the locks of streams
 	handshakes map[*frontend.Session]*handshake
 	attached   map[*frontend.Session]*stream
 	streams    map[string]*stream // by replication ID
@@ -35,7 +35,7 @@ type Master struct {
 	syncs      command.Syncs
 }
 
-// NewMaster returns a Service without replicas.
+// NewMaster returns a Master without replicas.
 func NewMaster(h *command.Handler, dir string, log *slog.Logger) *Master {
 	s := &Master{
 		h: h, dir: dir, log: log, idleID: newID(), handshakes: map[*frontend.Session]*handshake{},
@@ -79,7 +79,7 @@ func (s *Master) Sync(r *command.Request) {
 	s.mu.Unlock()
 	host, _, _ := net.SplitHostPort(r.Session.RemoteAddr)
 	h.host = cmp.Or(h.host, host)
-	if attached || len(r.Args) == 3 && s.resume(r, &h) {
+	if attached || (len(r.Args) == 3 && s.resume(r, &h)) {
 		return
 	}
 	s.countSnapshot(len(r.Args) == 3 && string(r.Args[1]) != "?")
@@ -100,7 +100,7 @@ func (s *Master) Sync(r *command.Request) {
 	err := snap.send(r, first)
 	switch st := snap.stream; {
 	case err != nil:
-		s.log.Warn("a replica has not got its snapshot", "replica", r.Session.RemoteAddr, "error", err)
+		s.log.Warn("failed to send a snapshot to a replica", "replica", r.Session.RemoteAddr, "error", err)
 		r.Session.Close = true
 	case st != nil && !h.diskless: // a diskless replica looks for the end mark until it has acknowledged
 		st.linkMu.Lock()
@@ -118,7 +118,7 @@ func (s *Master) countSnapshot(backlogWanted bool) {
 	}
 }
 
-// open starts a stream that has all changes which a snapshot may lack that begins afterwards.
+// open starts a stream with every change that a snapshot begun afterwards may miss.
 func (s *Master) open(session *frontend.Session, snap *snapshot, id string, offset int64) (*stream, error) {
 	now := s.h.Now()
 	st := &stream{
@@ -148,7 +148,7 @@ func (s *Master) open(session *frontend.Session, snap *snapshot, id string, offs
 	return st, nil
 }
 
-// ended disconnects the replica of a stream that has ended. It comes again, and takes a new snapshot.
+// ended disconnects the replica of a stream that has ended. It reconnects and takes a new snapshot.
 func (s *Master) ended(st *stream, why error) {
 	s.mu.Lock()
 	st.linkMu.Lock()
@@ -163,7 +163,7 @@ func (s *Master) ended(st *stream, why error) {
 	st.cursor.Close()
 }
 
-// resume continues the stream of a replica that reconnects, if the backlog has what it lacks.
+// resume continues the stream of a replica that reconnects, if the backlog has what it missed.
 func (s *Master) resume(r *command.Request, h *handshake) bool {
 	next, err := strconv.ParseInt(string(r.Args[2]), 10, 64)
 	s.mu.Lock()
@@ -177,7 +177,7 @@ func (s *Master) resume(r *command.Request, h *handshake) bool {
 	l := &st.link
 	missing, ok := l.since(next - 1)
 	if taken := l.session != nil && (l.host != h.host || l.port != h.port); taken {
-		return false // by a replica whose own replica this one was
+		return false // by the replica that this one was replicating from
 	}
 	if !ok || !l.online || st.out.dialect != h.dialect {
 		st.end(errFarBehind)
@@ -219,7 +219,7 @@ func (s *Master) Acknowledge(session *frontend.Session, offset, synced int64) {
 
 var errDisconnected = errors.New("the replica has disconnected before it had its snapshot")
 
-// Closed takes the end of a connection.
+// Closed handles the end of a connection.
 func (s *Master) Closed(session *frontend.Session) {
 	s.withLink(session, func(st *stream, l *link) {
 		delete(s.attached, session)

@@ -7,12 +7,12 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// handshake is what a replica, or a client that wants a snapshot alone, says of itself by REPLCONF.
+// handshake holds the REPLCONF options of a replica, or of a client that only wants a snapshot.
 type handshake struct {
 	host     string // empty: that of the connection
 	port     int
 	dialect  rdb.Dialect
-	diskless bool   // it takes a snapshot whose size it is not told
+	diskless bool   // it accepts a snapshot of unknown size
 	only     bool   // it wants nothing after the snapshot
 	filtered bool   // it wants no keys
 	filter   string // what it wants then

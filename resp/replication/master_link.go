@@ -40,13 +40,13 @@ type link struct {
 	confirmed map[ring.NodeID]feed.Confirmed
 }
 
-// mark is a barrier with its place in the stream.
+// mark is a barrier with its offset in the stream.
 type mark struct {
 	barrier
 	offset int64
 }
 
-// maxMarks bounds the marks: a replica without an append-only file syncs none. A later one stands for those dropped.
+// maxMarks bounds the marks, since a replica without an append-only file syncs none. A later mark covers dropped ones.
 const maxMarks = 1 << 10
 
 func newID() string {
@@ -75,7 +75,7 @@ func (l *link) since(offset int64) (missing []byte, ok bool) {
 // open reports whether more may be added to the stream. Nothing is added for a replica that is disconnected.
 func (l *link) open() bool { return l.session != nil && l.online && l.offset-l.acked <= window }
 
-// mark notes that the stream so far has all that stands before some barriers.
+// mark records that the stream so far has everything before these barriers.
 func (l *link) mark(barriers []barrier) {
 	for _, b := range barriers {
 		l.marks = append(l.marks, mark{b, l.offset})

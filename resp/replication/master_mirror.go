@@ -34,12 +34,12 @@ type mirror struct {
 	latest   map[ring.NodeID]uint64 // the latest barrier of each node
 }
 
-// barrier is one of a node that waits for replicas: see package tail.
+// barrier is the barrier of a node that waits for replicas; see package feed.
 type barrier struct {
-	node   ring.NodeID
-	number uint64
-	ripe   uint64      // the round after which the mirror has all records before it
-	until  causal.Time // the newest record by then
+	node    ring.NodeID
+	number  uint64
+	readyAt uint64      // the round after which the mirror has all records before it
+	until   causal.Time // the newest record by then
 }
 
 // sink takes what a replica is to be sent.
@@ -62,32 +62,32 @@ func newMirror() *mirror {
 
 // receive takes what a round has brought, and reports whether that is anything.
 func (m *mirror) receive(all []feed.News, complete bool) (some bool) {
-	for _, news := range all {
-		for _, r := range news.Records {
+	for _, updates := range all {
+		for _, r := range updates.Records {
 			m.enqueue(&queued{Record: r})
 		}
-		if news.Barrier > m.latest[news.Node] {
-			m.latest[news.Node] = news.Barrier
-			m.barriers = append(m.barriers, barrier{node: news.Node, number: news.Barrier, ripe: m.round + 2})
+		if updates.Barrier > m.latest[updates.Node] {
+			m.latest[updates.Node] = updates.Barrier
+			m.barriers = append(m.barriers, barrier{node: updates.Node, number: updates.Barrier, readyAt: m.round + 2})
 			some = true
 		}
-		some = some || len(news.Records) > 0
+		some = some || len(updates.Records) > 0
 	}
 	if !complete {
 		return some
 	}
 	m.round++
 	for i := range m.barriers {
-		if b := &m.barriers[i]; b.ripe == m.round {
+		if b := &m.barriers[i]; b.readyAt == m.round {
 			b.until = m.newest
 		}
 	}
 	return some
 }
 
-// enqueue adds a record during a round: it is ripe after the next.
+// enqueue adds a record during a round. It is ready after the next round.
 func (m *mirror) enqueue(r *queued) {
-	r.ripe, m.newest = m.round+2, max(m.newest, r.Time)
+	r.readyAt, m.newest = m.round+2, max(m.newest, r.Time)
 	m.queue.push(r)
 }
 
@@ -126,12 +126,12 @@ func (m *mirror) isStale(key object.Key) bool {
 	return stale || reading
 }
 
-// settled reports whether what the sink has got leaves out no part of a transaction.
+// settled reports whether the sink has only complete transactions.
 func (m *mirror) settled() bool { return len(m.stale)+len(m.reading) == 0 }
 
-// advance gives the sink the ripe records, until it is full.
+// advance passes the ready records to the sink until it is full.
 func (m *mirror) advance(to sink) {
-	for r := m.queue.first(); r != nil && r.ripe <= m.round && !to.full(); r = m.queue.first() {
+	for r := m.queue.first(); r != nil && r.readyAt <= m.round && !to.full(); r = m.queue.first() {
 		m.queue.pop()
 		if r.Kind == changelog.Flush {
 			m.held = versions{}
@@ -226,7 +226,7 @@ func (m *mirror) toRead(limit int) (keys []object.Key) {
 	return keys
 }
 
-// gotRead queues the value of a stale key behind the writes that it includes.
+// gotRead queues the value of a stale key after the writes that it includes.
 func (m *mirror) gotRead(c changelog.Change) {
 	m.enqueue(&queued{Record: changelog.Record{Time: c.After.Time, Changes: []changelog.Change{c}}, read: true})
 }
@@ -236,11 +236,11 @@ func (m *mirror) failedRead(key object.Key) {
 	m.stale[key] = struct{}{}
 }
 
-// passed removes and returns the barriers before which the sink has got everything.
+// passed removes and returns the barriers whose earlier records have all reached the sink.
 func (m *mirror) passed() []barrier {
 	n, next := 0, m.queue.first()
 	for ; m.settled() && n < len(m.barriers); n++ {
-		if b := m.barriers[n]; b.ripe > m.round || next != nil && next.Time <= b.until {
+		if b := m.barriers[n]; b.readyAt > m.round || (next != nil && next.Time <= b.until) {
 			break
 		}
 	}

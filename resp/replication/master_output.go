@@ -28,7 +28,7 @@ type output struct {
 	selected  int               // -1: no database
 
 	w        resp.Writer
-	commands int   // in w, SELECT aside
+	commands int   // in w, not counting SELECT
 	err      error // the first effect that could not be translated
 }
 
@@ -67,7 +67,8 @@ func (o *output) change(c *changelog.Change) {
 	o.use(db)
 	for rest := c.Effect; len(rest) > 0 && o.err == nil; {
 		var args [][]byte
-		if args, rest, o.err = cutStrings(rest); o.err == nil {
+		args, rest, o.err = cutStrings(rest)
+		if o.err == nil {
 			o.translate(args)
 		}
 	}
@@ -132,7 +133,7 @@ func cutStrings(b []byte) (list [][]byte, rest []byte, err error) {
 	return list, rest, nil
 }
 
-// replyError is something else where an array of strings belongs, most often an error reply.
+// replyError is an unexpected reply, usually an error, where an array of strings was expected.
 type replyError struct{ reply []byte }
 
 func (e *replyError) Error() string {

@@ -7,11 +7,11 @@ import (
 	"github.com/kindredkv/kindred/engine/changelog"
 )
 
-// queued is a record that waits for its place in the stream.
+// queued is a record that waits to be sent.
 type queued struct {
 	changelog.Record
 	read     bool   // it is the result of reading a stale key
-	ripe     uint64 // the round after which it may be sent
+	readyAt  uint64 // the round after which it may be sent
 	sequence uint64
 }
 
@@ -27,7 +27,7 @@ func (q *queued) rank() int {
 	}
 }
 
-// size is about the memory that a record from a log takes. Reads do not count: nothing could take their place.
+// size estimates the memory of a record from a log. Reads do not count, because they cannot be shed.
 func (q *queued) size() (n int) {
 	const overhead = 128
 	for i := range q.Changes {

@@ -36,7 +36,8 @@ func read(c command.Cluster, keys []object.Key) []value {
 	values := make([]value, len(keys))
 	for i := range values {
 		v := &values[i]
-		if v.Key, v.err = keys[i], batch[i].Err; v.err == nil {
+		v.Key, v.err = keys[i], batch[i].Err
+		if v.err == nil {
 			v.err = v.parse(batch[i].Reply)
 		}
 	}

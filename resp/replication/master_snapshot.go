@@ -19,8 +19,8 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// snapshot is an RDB file of the whole cluster on its way to a replica. Each key is as of the moment it is read; the
-// stream that follows has the writes since the snapshot began.
+// snapshot is an RDB file of the whole cluster that is being sent to a replica. Each key has its value as of the time
+// it is read; the stream that follows has the writes since the snapshot began.
 type snapshot struct {
 	*handshake
 	h         *command.Handler
@@ -57,7 +57,7 @@ const sendBytes = 256 << 10
 func (s *snapshot) send(r *command.Request, first string) error {
 	out := bufio.NewWriterSize(toClient{r}, sendBytes)
 	if s.diskless {
-		mark := newID() // 40 characters that nobody can foresee
+		mark := newID() // 40 unpredictable characters
 		_, err := out.WriteString(first + "$EOF:" + mark + "\r\n")
 		if err == nil {
 			err = s.write(r.Ctx, out)
@@ -71,7 +71,7 @@ func (s *snapshot) send(r *command.Request, first string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }() // it has no name, and nobody wants it any more
+	defer func() { _ = file.Close() }() // unlinked and discarded
 	if err := os.Remove(file.Name()); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (s *snapshot) write(ctx context.Context, w io.Writer) error {
 
 func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error {
 	scan := keyspace.ScanRequest{DB: s.mapping.Stored(uint8(db)), Count: readBatch, Scope: keyspace.Whole}
-	for seen := (once{}); ; {
+	for seen := (scanDedup{}); ; {
 		found, err := s.h.Cluster.Scan(ctx, scan)
 		if err != nil {
 			return err
@@ -118,7 +118,8 @@ func (s *snapshot) writeDatabase(ctx context.Context, f *rdb.File, db int) error
 				return fmt.Errorf("key %.100q: %w", v.Key.Name, err)
 			}
 		}
-		if scan.Cursor = found.Next; scan.Cursor == 0 || ctx.Err() != nil {
+		scan.Cursor = found.Next
+		if scan.Cursor == 0 || ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -141,11 +142,11 @@ func (s *snapshot) writeKey(f *rdb.File, db int, v *value) (err error) {
 	return f.AddPayload(db, []byte(v.Key.Name), v.deadline, v.payload)
 }
 
-// once leaves out names that a scan gives again: Redis loads no file with a key twice. A scan goes slot by slot, so it
-// is enough to know those of the last one.
-type once map[string]bool
+// scanDedup drops the duplicates of a scan, because Redis rejects a file with a key twice. A scan goes slot by slot, so
+// only the names of the last slot are kept.
+type scanDedup map[string]bool
 
-func (o once) of(db uint8, names []string) (keys []object.Key) {
+func (o scanDedup) of(db uint8, names []string) (keys []object.Key) {
 	last := object.Slot(0)
 	for _, name := range names {
 		last = max(last, object.SlotOf(name))

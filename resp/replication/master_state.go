@@ -5,8 +5,8 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// State describes the Redis replicas of the whole cluster. Each has a stream of its own, and clients expect one. So the
-// longest stands for all, and a replica's offset is shown as far behind that as it is behind its own.
+// State describes the Redis replicas of the whole cluster. Each has its own stream, but clients expect one. So the
+// longest stream represents all, and each replica's offset is shown with its lag behind its own stream.
 func (s *Master) State() command.ReplicasState {
 	replicas := s.h.Cluster.Tail().Replicas()
 	s.mu.Lock()
@@ -29,7 +29,7 @@ func (s *Master) State() command.ReplicasState {
 	return state
 }
 
-// Barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
+// Barrier returns a function that counts the Redis replicas that have the writes acknowledged before the call.
 func (s *Master) Barrier() func() feed.Progress {
 	barrier := s.h.Cluster.Tail().Barrier()
 	return func() feed.Progress { return s.h.Cluster.Tail().Progress(barrier) }

@@ -19,7 +19,7 @@ const (
 	retryPause = 100 * time.Millisecond
 	// maxHold is how long commands are held back for the stale keys of their transactions.
 	maxHold = time.Second
-	// pingEvery is how often a silent stream gives a sign of life.
+	// pingEvery is the keepalive interval of an idle stream.
 	pingEvery = 10 * time.Second
 )
 
@@ -27,7 +27,7 @@ var (
 	ping   = encodeCommand([]byte("PING"))
 	getAck = encodeCommand([]byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 
-	errAbandoned = errors.New("the replica has not come back")
+	errAbandoned = errors.New("the replica has not reconnected")
 )
 
 // stream feeds one replica, across reconnections, from its snapshot on.
@@ -81,23 +81,23 @@ func (s *stream) poll(ctx context.Context) error {
 		}
 		now := s.h.Now()
 		s.linkMu.Lock()
-		replica, confirmed, silent := s.link.replica(now), s.link.confirmed, now.Sub(s.link.lastHeard)
+		replica, confirmed, idle := s.link.replica(now), s.link.confirmed, now.Sub(s.link.lastHeard)
 		s.linkMu.Unlock()
-		if replica == nil && silent > backlogTTL {
+		if replica == nil && idle > backlogTTL {
 			return errAbandoned
 		}
-		news, err := s.cursor.Poll(replica, confirmed)
+		updates, err := s.cursor.Poll(replica, confirmed)
 		if errors.Is(err, feed.ErrLost) {
 			return feed.ErrLost
 		}
 		s.mirrorMu.Lock()
-		some := s.mirror.receive(news, err == nil)
-		behind := s.mirror.shed()
+		some := s.mirror.receive(updates, err == nil)
+		overflow := s.mirror.shed()
 		s.mirrorMu.Unlock()
 		s.polled.raise()
 		switch {
-		case behind != nil:
-			return behind
+		case overflow != nil:
+			return overflow
 		case err != nil:
 			pause = retryPause
 		case some:
@@ -108,7 +108,7 @@ func (s *stream) poll(ctx context.Context) error {
 	}
 }
 
-// send writes to the replica what each round makes ripe.
+// send writes the records that become ready in each round to the replica.
 func (s *stream) send(ctx context.Context) error {
 	for {
 		select {
@@ -122,7 +122,7 @@ func (s *stream) send(ctx context.Context) error {
 		if !open {
 			continue
 		}
-		if err := s.step(); err != nil {
+		if err := s.sendBatch(); err != nil {
 			return err
 		}
 		if !s.readStale() {
@@ -131,8 +131,8 @@ func (s *stream) send(ctx context.Context) error {
 	}
 }
 
-// step advances the mirror, and sends what has gathered unless a part of it is still being read.
-func (s *stream) step() error {
+// sendBatch advances the mirror and sends the collected commands, unless some of their keys are still being read.
+func (s *stream) sendBatch() error {
 	now := s.h.Now()
 	s.mirrorMu.Lock()
 	s.out.setMapping(s.h.Cluster.Databases())
@@ -144,7 +144,7 @@ func (s *stream) step() error {
 		return s.out.err
 	}
 	if s.out.full() {
-		s.polled.raise() // more may be ripe
+		s.polled.raise() // more may be ready
 	} else if !settled && now.Sub(s.heldSince) < maxHold {
 		return nil
 	}

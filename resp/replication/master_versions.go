@@ -7,8 +7,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A generation of the tables has so many keys. Small keys matter only until all stores have reported their latest
-// write. A large key that is forgotten is sent whole once more.
+// Keys per generation. Small keys matter only until all stores have reported their latest write. A large key that is
+// evicted is sent whole once more.
 const (
 	smallGeneration = 1 << 17
 	largeGeneration = 1 << 20

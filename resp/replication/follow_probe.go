@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// survey asks servers about themselves, over connections that it keeps. It is for one goroutine.
-type survey struct {
+// prober queries servers about themselves over cached connections. It is not safe for concurrent use.
+type prober struct {
 	s       *Follower
 	target  *Target
-	timeout time.Duration // of one question
-	conns   map[string]*master
+	timeout time.Duration // per request
+	conns   map[string]*sourceConn
 }
 
-func (s *Follower) newSurvey(t *Target, timeout time.Duration) *survey {
-	return &survey{s: s, target: t, timeout: timeout, conns: map[string]*master{}}
+func (s *Follower) newProber(t *Target, timeout time.Duration) *prober {
+	return &prober{s: s, target: t, timeout: timeout, conns: map[string]*sourceConn{}}
 }
 
-func (v *survey) close() {
+func (v *prober) close() {
 	for _, m := range v.conns {
 		_ = m.Close() // nothing is under way
 	}
 	clear(v.conns)
 }
 
-// ask returns the text that a server answers. A kept connection that was closed meanwhile is replaced.
-func (v *survey) ask(ctx context.Context, address string, words ...string) (text string, err error) {
+// call returns a server's bulk reply. It reconnects if a cached connection was closed.
+func (v *prober) call(ctx context.Context, address string, words ...string) (text string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, v.timeout)
 	defer cancel()
 	m, kept := v.conns[address]
@@ -46,21 +46,21 @@ func (v *survey) ask(ctx context.Context, address string, words ...string) (text
 	_ = m.Close() // it is broken
 	delete(v.conns, address)
 	if kept && ctx.Err() == nil {
-		return v.ask(ctx, address, words...)
+		return v.call(ctx, address, words...)
 	}
 	return "", err
 }
 
-func (v *survey) server(ctx context.Context, address string) (server, error) {
-	info, err := v.ask(ctx, address, "INFO")
+func (v *prober) server(ctx context.Context, address string) (server, error) {
+	info, err := v.call(ctx, address, "INFO")
 	if err != nil {
 		return server{}, err
 	}
 	return serverOf(info, address)
 }
 
-// shards are the masters that a server stands for: itself where there is no Redis Cluster.
-func (v *survey) shards(ctx context.Context, of server) ([]shard, error) {
+// shards returns the masters of a server's Redis Cluster, or the server itself if it is standalone.
+func (v *prober) shards(ctx context.Context, of server) ([]shard, error) {
 	if !of.clustered {
 		return []shard{{address: of.address, peers: of.peers}}, nil
 	}
@@ -68,8 +68,8 @@ func (v *survey) shards(ctx context.Context, of server) ([]shard, error) {
 	return list, err
 }
 
-func (v *survey) masters(ctx context.Context, address string) (list []shard, moving bool, err error) {
-	nodes, err := v.ask(ctx, address, "CLUSTER", "NODES")
+func (v *prober) masters(ctx context.Context, address string) (list []shard, moving bool, err error) {
+	nodes, err := v.call(ctx, address, "CLUSTER", "NODES")
 	if err != nil {
 		return nil, false, err
 	}
@@ -77,7 +77,7 @@ func (v *survey) masters(ctx context.Context, address string) (list []shard, mov
 }
 
 // agreed reports whether each master of a Redis Cluster knows exactly these shards, and none moves a slot.
-func (v *survey) agreed(ctx context.Context, shards []shard) bool {
+func (v *prober) agreed(ctx context.Context, shards []shard) bool {
 	for _, s := range shards {
 		known, moving, err := v.masters(ctx, s.address)
 		if err != nil || moving || len(known) != len(shards) {
@@ -92,9 +92,9 @@ func (v *survey) agreed(ctx context.Context, shards []shard) bool {
 	return true
 }
 
-// successor is the server to follow of a Redis that is no cluster: the present one while it continues the stream in
-// its role, else a peer that was promoted, else the present one as it is.
-func (v *survey) successor(ctx context.Context, p Progress) (server, error) {
+// successor returns the server to follow of a Redis that is not a cluster: the current one while it continues the
+// stream in its role, else a promoted peer, else the current one anyway.
+func (v *prober) successor(ctx context.Context, p Progress) (server, error) {
 	present, err := v.server(ctx, p.Address)
 	continues := func(s server) bool { return p.History == "" || s.continues(p.History) }
 	if err == nil && continues(present) && (present.master || v.target.Replica) {
