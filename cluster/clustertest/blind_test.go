@@ -9,8 +9,9 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// A plain SET replaces what its client has written before, also at a coordinator that a short partition kept from
-// seeing that. Otherwise the two writes are concurrent: the key loses its TTL, or an increment is added to the value.
+// A plain SET replaces its client's earlier write, even at a coordinator that missed that write during a short
+// partition. Otherwise the two writes would be concurrent: the key would lose its TTL, or an increment would be added
+// to the value.
 func TestBlindWriteReplacesWhatItsCoordinatorMissed(t *testing.T) {
 	tests := []struct {
 		name    string

@@ -17,7 +17,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A node that is lost when some of a transaction's changes have left it leaves all of them: no store has every key here, and another node brings the rest.
+// A transaction is applied completely even if its node dies after sending only some of the changes. No store has all
+// the keys here, so another node must replay the rest from the batch log.
 func TestATransactionIsWholeThoughItsNodeIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -49,7 +50,8 @@ func TestATransactionIsWholeThoughItsNodeIsLost(t *testing.T) {
 	})
 }
 
-// A transaction without a quorum leaves its changes with another node for a while. When its keys are removed meanwhile they stay away, though the node that ran it is lost.
+// A transaction without a quorum stays in another node's batch log for a while. Keys that are deleted meanwhile stay
+// deleted, even though the node that ran it dies.
 func TestWhatIsRemovedStaysAwayThoughANodeHasABundle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -72,7 +74,7 @@ func TestWhatIsRemovedStaysAwayThoughANodeHasABundle(t *testing.T) {
 		c.do(1, []string{"del", one, two})
 		c.Await("all have forgotten that there were keys", func() bool { return c.tombstones() == 0 })
 		c.Crash(lost)
-		time.Sleep(10 * time.Second) // of the bubble's fake clock
+		time.Sleep(10 * time.Second) // fake time
 		for i := 1; i < config.Nodes; i++ {
 			if got := c.pipeline(i, [][]string{{"get", one}, {"get", two}}); !slices.Equal(got, []string{"(nil)", "(nil)"}) {
 				t.Errorf("node %d: %q", i, got)
@@ -81,7 +83,7 @@ func TestWhatIsRemovedStaysAwayThoughANodeHasABundle(t *testing.T) {
 	})
 }
 
-// keysOfOthers are two keys without a replica in common, of which a node has neither, and their replicas.
+// keysOfOthers returns two keys and their replica sets, which are disjoint and do not include node.
 func keysOfOthers(c *Cluster, node int) (one, two string, first, second []int) {
 	replicas := func(key string) (out []int) {
 		for _, id := range c.Nodes[node].Ring().Primaries(object.Key{Name: key}.Slot()) {
@@ -105,7 +107,8 @@ func keysOfOthers(c *Cluster, node int) (one, two string, first, second []int) {
 	}
 }
 
-// Transactions move amounts between accounts while nodes die in the middle of them and come back. Whatever clients were told, the sum stays.
+// Transactions transfer amounts between accounts while nodes crash in the middle of them and restart. The sum is
+// preserved whatever the replies were.
 func TestTransactionsKeepTheSumAmongFaults(t *testing.T) {
 	if underRace {
 		t.Skip("a node's two runs share memory here, which the race detector takes for a fault")
@@ -122,12 +125,12 @@ func TestTransactionsKeepTheSumAmongFaults(t *testing.T) {
 			for i := range names {
 				names[i] = fmt.Sprint("account", i)
 			}
-			for _, host := range c.Nodes { // so that nodes die with changes on their way
+			for _, host := range c.Nodes { // so that nodes die with changes in flight
 				for _, other := range c.Nodes {
 					c.Net.SetDelay(host.Host, other.Host, time.Duration(rng.IntN(3000))*time.Microsecond)
 				}
 			}
-			var up [6]sync.RWMutex // held to write while a node is down
+			var up [6]sync.RWMutex // write-locked while a node is down
 			var group sync.WaitGroup
 			var done atomic.Int32
 			for client := range clients {
@@ -144,16 +147,16 @@ func TestTransactionsKeepTheSumAmongFaults(t *testing.T) {
 						if len(got) > 3 && !strings.HasPrefix(got[3], "(error)") {
 							done.Add(1)
 						}
-						time.Sleep(time.Duration(r.IntN(20)) * time.Millisecond) // of the bubble\'s fake clock
+						time.Sleep(time.Duration(r.IntN(20)) * time.Millisecond) // fake time
 					}
 				})
 			}
 			for range deaths {
-				time.Sleep(time.Duration(20+rng.IntN(60)) * time.Millisecond) // of the bubble\'s fake clock
+				time.Sleep(time.Duration(20+rng.IntN(60)) * time.Millisecond) // fake time
 				node := rng.IntN(config.Nodes)
 				up[node].Lock()
 				c.Crash(node)
-				time.Sleep(time.Duration(50+rng.IntN(400)) * time.Millisecond) // of the bubble\'s fake clock
+				time.Sleep(time.Duration(50+rng.IntN(400)) * time.Millisecond) // fake time
 				c.Start(node)
 				up[node].Unlock()
 			}

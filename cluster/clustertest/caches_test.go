@@ -17,10 +17,10 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// cache is a client of a node that keeps what it has read until it is told of a change.
+// cache is a client that caches what it reads until it is invalidated.
 type cache struct {
 	mu   sync.Mutex        // guards both
-	read map[string]string // by key; empty while the read is under way
+	read map[string]string // by key; empty while the read is in progress
 }
 
 func (k *cache) changed(changes []feed.Change) {
@@ -37,7 +37,7 @@ func (k *cache) forget() {
 	clear(k.read)
 }
 
-// caching is a cluster with such a client at each node.
+// caching is a cluster with a caching client at each node.
 type caching struct {
 	*clients
 	caches map[*Node]*cache
@@ -59,7 +59,7 @@ func newCaching(t *testing.T, nodes int, choice quorum.Choice) *caching {
 	return c
 }
 
-// follow returns when the client of a node may begin to keep something.
+// follow returns when a node's client may start caching.
 func (c *caching) follow(node int) {
 	changes, settled := c.Nodes[node].Changes(), make(chan struct{})
 	changes.Follow(true)
@@ -68,7 +68,7 @@ func (c *caching) follow(node int) {
 	}
 }
 
-// get reads a key at a node, and keeps it when that is allowed.
+// get reads a key at a node, and caches it if that is allowed.
 func (c *caching) get(node int, key string) {
 	n := c.Nodes[node]
 	k := c.caches[n]
@@ -86,7 +86,7 @@ func (c *caching) get(node int, key string) {
 	k.read[key] = reply
 }
 
-// Whatever happens to nodes and links, no client is left with something that it has read and that has changed.
+// Whatever happens to nodes and links, no client is left with a stale cached value.
 func TestCachesAmongFaults(t *testing.T) {
 	seeds := uint64(4)
 	if !testkit.Soak {
@@ -107,7 +107,7 @@ func TestCachesAmongFaults(t *testing.T) {
 					c.Crash(node)
 					heal = func() {
 						c.Start(node)
-						c.follow(node) // its client connects anew
+						c.follow(node) // its client reconnects
 					}
 				case 1:
 					c.Stall(node, time.Minute)
@@ -155,7 +155,7 @@ func TestCachesAmongFaults(t *testing.T) {
 	}
 }
 
-// A client keeps nothing of which it may not hear: where one store is enough for a write, each has to be heard of.
+// A client caches nothing whose invalidation it could miss. With W=1, that requires updates from every store.
 func TestNothingIsKeptUnheard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCaching(t, 3, quorum.Choice{R: 1, W: 1})

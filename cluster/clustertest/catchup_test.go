@@ -12,13 +12,13 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// collection is a cluster of three with a list of a megabyte, and the numbers of the list's primaries in their order.
+// collection returns a three-node cluster with a 1 MB list, and the indexes of the list's primaries in order.
 func collection(t *testing.T, config Config) (c *clients, primaries []int) {
 	config.Nodes = 3
 	c = newClients(t, config)
 	primaries = c.preferred("l")
 	c.fillList(primaries[0], "l", 1000)
-	time.Sleep(time.Second) // of the bubble's fake clock: all has arrived
+	time.Sleep(time.Second) // fake time: let replication finish
 	return c, primaries
 }
 
@@ -45,16 +45,16 @@ func (c *clients) sum(of func(cluster.Stats) uint64) (n uint64) {
 	return n
 }
 
-// part cuts a node off others, until they know that it is away.
+// part partitions a node from others and waits until they consider it down.
 func (c *clients) part(node int, others ...int) {
 	for _, i := range others {
 		c.Net.CutBoth(c.Nodes[i].Host, c.Nodes[node].Host, memnet.Reset)
 	}
-	time.Sleep(time.Second) // of the bubble's fake clock: all know that it is away
+	time.Sleep(time.Second) // fake time: all notice that it is down
 }
 
-// A replica that was away while a large collection was written to gets what it missed, and meanwhile what is written goes on. The
-// whole collection is sent only where what was missed is no longer known.
+// A replica that was down during writes to a large collection receives the deltas it missed, while writes continue. The
+// whole collection is sent only if those deltas have left the backlog.
 func TestMissedDeltasAreSent(t *testing.T) {
 	for name, backlog := range map[string]int64{"backlog": 4 << 20, "none": 0} {
 		t.Run(name, func(t *testing.T) {
@@ -85,7 +85,7 @@ func TestMissedDeltasAreSent(t *testing.T) {
 	}
 }
 
-// A coordinator that was away gets what it missed of a large collection before it answers for it, once for all clients that wait.
+// A coordinator that was down catches up on a large collection before serving it, once for all waiting clients.
 func TestCoordinatorCatchesUp(t *testing.T) {
 	for name, backlog := range map[string]int64{"backlog": 4 << 20, "none": 0} {
 		t.Run(name, func(t *testing.T) {
@@ -118,13 +118,13 @@ func TestCoordinatorCatchesUp(t *testing.T) {
 	}
 }
 
-// A replica whose store is lost answers for nothing until it is filled again, and takes what is written meanwhile: first the whole
-// collection, then its changes.
+// A replica that lost its store serves no reads until it has bootstrapped, but accepts writes: first the whole
+// collection, then its deltas.
 func TestCollectionsOfAStoreThatIsFilled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, primaries := collection(t, DefaultConfig())
 		defer c.Close()
-		c.handoffRate.Store(0) // filling is paused
+		c.handoffRate.Store(0) // pause the bootstrap
 		c.Crash(primaries[2])
 		c.Wipe(primaries[2])
 		c.Start(primaries[2])
@@ -136,7 +136,7 @@ func TestCollectionsOfAStoreThatIsFilled(t *testing.T) {
 				t.Errorf("a push that all are to confirm: %q", reply)
 			}
 		}
-		// Filling may have brought it first: it asks for one page before it minds the rate.
+		// The bootstrap may have delivered it first, because it requests one page before it is throttled.
 		if n := c.sum(func(s cluster.Stats) uint64 { return s.Refills }); n > 1 {
 			t.Errorf("the collection was sent %d times", n)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// listener takes note of the numbered messages of one publisher.
+// listener records the numbered messages of one publisher.
 type listener struct {
 	subscription.Subscriber
 	t *testing.T
@@ -62,7 +62,7 @@ func listen(t *testing.T) *listening {
 	return c
 }
 
-// subscribe returns when the subscriber of a node would have its reply.
+// subscribe returns when a node's subscriber would get its reply.
 func (c *listening) subscribe(node int) {
 	service, known := c.Nodes[node].Channels(), make(chan struct{})
 	service.Subscribe(&c.listeners[node].Subscriber, subscription.Channel, "news")
@@ -71,7 +71,8 @@ func (c *listening) subscribe(node int) {
 	}
 }
 
-// post publishes the next number at a node. done is called with its receivers. One message in eight is long, and takes another way.
+// post publishes the next number at a node and calls done with the receiver count. One message in eight is long and
+// takes a different path.
 func (c *listening) post(node int, done func(int64)) {
 	c.published++
 	payload := strconv.AppendInt(nil, int64(c.published), 10)
@@ -83,14 +84,14 @@ func (c *listening) post(node int, done func(int64)) {
 	}
 }
 
-// publish is post, and returns the receivers.
+// publish is like post but waits for the receiver count.
 func (c *listening) publish(node int) int64 {
 	counted := make(chan int64, 1)
 	c.post(node, func(n int64) { counted <- n })
 	return <-counted
 }
 
-// loseNothing publishes while all is well: each subscriber hears it, from the moment on at which the subscriber has its reply.
+// loseNothing publishes in a healthy cluster: each subscriber receives every message once SUBSCRIBE has returned.
 func (c *listening) loseNothing(t *testing.T) {
 	t.Helper()
 	for i, l := range c.listeners {
@@ -110,8 +111,8 @@ func (c *listening) loseNothing(t *testing.T) {
 	}
 }
 
-// While nodes die, stop and are cut off, no subscriber hears a message twice or out of order; those of the publisher's node hear all, and when all is well
-// again nobody misses one.
+// While nodes crash, pause and are partitioned, no subscriber receives a message twice or out of order. Subscribers at
+// the publisher's node receive all messages, and so does everyone once the faults end.
 func TestMessagesAmongFaults(t *testing.T) {
 	for seed := range uint64(2) {
 		synctest.Test(t, func(t *testing.T) {
@@ -126,7 +127,8 @@ func TestMessagesAmongFaults(t *testing.T) {
 					c.Crash(node)
 					heal = func() {
 						c.Start(node)
-						c.listeners[node].Subscriber = subscription.Subscriber{To: c.listeners[node]} // the client connects anew
+						// the client reconnects
+						c.listeners[node].Subscriber = subscription.Subscriber{To: c.listeners[node]}
 					}
 				case 1:
 					c.Stall(node, time.Minute)

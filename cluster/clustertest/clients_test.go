@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
-// clients is a cluster whose nodes run the real commands, with a client of each.
+// clients is a cluster whose nodes run the real commands, with a client for each node.
 type clients struct {
 	*Cluster
 	handlers sync.Map // *Node → *pipeline.Handler; nodes start while clients of others work
@@ -55,7 +55,7 @@ func newClients(t testing.TB, config Config) *clients {
 // do sends one command to a node and returns its reply as text.
 func (c *clients) do(node int, args []string) []string { return c.pipeline(node, [][]string{args}) }
 
-// pipeline sends commands to a node at once and returns their replies as text, one behind the other.
+// pipeline sends commands to a node in one batch and returns their concatenated replies as text.
 func (c *clients) pipeline(node int, commands [][]string) []string {
 	batch := make([][][]byte, len(commands))
 	for i, args := range commands {
@@ -117,7 +117,7 @@ func (s *client) do(t testing.TB, args ...string) []string {
 	return s.serve(t, [][][]byte{words})
 }
 
-// forget drops a key from a node's store, as a handoff does when it has given the key away.
+// forget drops a key from a node's store, as a completed handoff does.
 func (c *clients) forget(node int, key string) {
 	k := object.Key{Name: key}
 	task := &engine.Task{Slot: k.Slot(), Body: forgetting{k}}
@@ -131,7 +131,7 @@ type forgetting struct{ key object.Key }
 
 func (f forgetting) Run(access *engine.Access) { access.Forget(f.key) }
 
-// holds is the newest value that a node's own store has of a string, "-" when it has none.
+// holds returns the newest value of a string in a node's own store, or "-" if there is none.
 func (c *clients) holds(node int, key string) string {
 	if cell := c.raw(node, key).Cell(valueCell); cell != nil {
 		return string(cell.Newest().Value())

@@ -22,51 +22,54 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// Config is what the nodes of a cluster share.
+// Config holds the settings that all nodes of a cluster share.
 type Config struct {
 	Nodes int
-	// Settings are the nodes' quorums and delays.
+	// Settings are the quorums and timeouts.
 	Settings coordinator.Settings
 	Replicas int
 	Sync     engine.SyncPolicy
-	// MaxSiblings is the nodes' bound of concurrent values; 0 is none.
+	// MaxSiblings limits the number of concurrent values; 0 means no limit.
 	MaxSiblings int
-	// InlineBytes is the nodes' bound of cells that are with their object; 0 is theirs, -1 none. With any but 0, stores queue small commits, too.
+	// InlineBytes limits the size of the cells stored in an object's own row: 0 keeps the default and -1 inlines
+	// nothing. Any value but 0 also makes stores queue small commits.
 	InlineBytes int
-	// RowBytes is the nodes' bound of a row's length; 0 is theirs. With another, commands that walk over some rows go beside the appliers too.
+	// RowBytes limits the length of a row; 0 keeps the default. Any other value also moves commands that scan a few
+	// rows off the shard, to the background.
 	RowBytes int
-	// MaxWhole is the nodes' bound of the objects that go in one message, in bytes; 0 is theirs.
+	// MaxWhole limits the size in bytes of an object that is sent in one message; 0 keeps the default.
 	MaxWhole int64
-	// RepairRate is the nodes' rate of repair in bytes a second; 0 keeps it paused, for tests of what goes without it.
+	// RepairRate is the anti-entropy rate in bytes per second. 0 pauses it, for tests of what must work without it.
 	RepairRate int64
-	// Backlog is the nodes' memory for the latest changes of large collections, in bytes.
+	// Backlog is the memory for recent deltas of large collections, in bytes.
 	Backlog int64
-	// ReapPause is the nodes' pause between two attempts to reap tombstones; 0 is theirs.
+	// ReapPause is the interval between attempts to reap tombstones; 0 keeps the default.
 	ReapPause time.Duration
-	// HintRate is the nodes' rate of the replay of hints in bytes a second; 0 pauses it. HintAge and HintBytes bound hints.
+	// HintRate is the rate of hinted handoff in bytes per second; 0 pauses it. HintBytes and HintAge limit the size and
+	// age of hints.
 	HintRate, HintBytes int64
 	HintAge             time.Duration
-	// HandoffRate is the nodes' rate of what changes of the ring take, in bytes a second; 0 is no bound.
+	// HandoffRate throttles the streaming of ring changes, in bytes per second; 0 means no limit.
 	HandoffRate int64
-	// MaxDrift is by how much the nodes' clocks may differ.
+	// MaxDrift is the maximum difference between the nodes' clocks.
 	MaxDrift time.Duration
-	// Seed determines what is drawn at random.
+	// Seed seeds the random choices.
 	Seed uint64
-	// Runner makes the runner of a node, each time it starts.
+	// Runner creates a node's runner each time the node starts.
 	Runner func(*Node) cluster.Runner
-	// Errand runs commands at a node for another. Nil: they are refused.
+	// Forwarded runs the commands that another node forwards to n. If it is nil, they are refused.
 	Errand func(n *Node, commands []byte) ([]byte, error)
-	// Deliveries take what is published to subscribers of the nodes.
+	// Deliveries receives the messages published to the nodes' subscribers.
 	Deliveries cluster.Deliveries
-	// Caches are what clients of a node keep, each time it starts. Nil: nothing.
+	// Caches, if not nil, returns a node's client-side caches each time the node starts.
 	Caches func(*Node) cluster.Caches
-	// Failed is told that the store of a node has failed, from a goroutine that must not wait. Nil: nobody is.
+	// Failed, if not nil, is called when a node's store fails. It must not block.
 	Failed func(*Node, error)
-	// Log takes the nodes' logs; nil discards them.
+	// Log receives the nodes' logs; nil discards them.
 	Log slog.Handler
 }
 
-// DefaultConfig is five nodes, N=3, R=2, W=2.
+// DefaultConfig returns a configuration of five nodes with N=3, R=2 and W=2.
 func DefaultConfig() Config {
 	return Config{
 		Nodes: 5,
@@ -85,7 +88,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Cluster is some nodes on one network.
+// Cluster is a set of nodes on one in-memory network.
 type Cluster struct {
 	Net    *memnet.Network
 	Nodes  []*Node
@@ -93,8 +96,8 @@ type Cluster struct {
 	rng    *rand.Rand
 	t      testing.TB
 
-	hintRate    atomic.Int64 // Config.HintRate, as it is now
-	handoffRate atomic.Int64 // as it is now; unlike in Config, 0 pauses what goes by it
+	hintRate    atomic.Int64 // the current Config.HintRate
+	handoffRate atomic.Int64 // the current Config.HandoffRate, except that 0 pauses streaming
 }
 
 // Node is one node, running or not.
@@ -105,18 +108,18 @@ type Node struct {
 	ID    ring.NodeID
 
 	c       *Cluster
-	state   ring.State // at a start without member records
+	state   ring.State // used when it starts without member records
 	disk    *faultyDisk
 	gate    *gate
 	stall   stall
-	offset  atomic.Int64 // of its clock, a time.Duration
-	deaf    atomic.Bool  // no gossip reaches it or leaves it
-	failed  *atomic.Bool // the store of this run
+	offset  atomic.Int64 // clock offset, a time.Duration
+	deaf    atomic.Bool  // gossip is blocked in both directions
+	failed  *atomic.Bool // the store of the current run has failed
 	aside   string
 	started atomic.Bool // it is, or was, part of the cluster
 	running bool
-	standby bool // it joins when it is told to
-	founder bool // it was told of all others, started or not, and of itself
+	standby bool // it joins only when told to
+	founder bool // its seeds include the nodes that have not started yet
 }
 
 const (
@@ -146,7 +149,7 @@ func New(t testing.TB, config Config) *Cluster {
 	}
 	c.AwaitConnected()
 	for _, n := range c.Nodes {
-		n.state = ring.Joining // a node that comes back without its records is not a cluster of its own
+		n.state = ring.Joining // a node that restarts without its records must not form its own cluster
 	}
 	return c
 }
@@ -166,16 +169,16 @@ func (c *Cluster) Add() {
 	c.Start(c.Reserve())
 }
 
-// Reserve makes a node that joins the cluster when it is started, and returns its index.
+// Reserve creates a node that joins the cluster when it is started, and returns its index.
 func (c *Cluster) Reserve() int {
 	c.add(ring.Joining)
 	return len(c.Nodes) - 1
 }
 
-// Standby has a node that was reserved wait to be told to take part when it is started.
+// Standby makes a reserved node start in standby: it joins only when told to.
 func (c *Cluster) Standby(i int) { c.Nodes[i].standby = true }
 
-// Start starts a node that is not running, on the disk it had.
+// Start starts a stopped node on its existing disk.
 func (c *Cluster) Start(i int) {
 	c.t.Helper()
 	if err := c.TryStart(i); err != nil {
@@ -183,10 +186,10 @@ func (c *Cluster) Start(i int) {
 	}
 }
 
-// errGaveUp says that the storage ended the goroutine that opened it, as it does when it finds its files broken.
+// errOpenAborted means that the storage engine ended the goroutine that was opening it, as it does on corrupt files.
 var errGaveUp = errors.New("the store gave up")
 
-// TryStart is Start for a node whose disk may be broken.
+// TryStart is like Start but returns the error, for a node whose disk may be corrupt.
 func (c *Cluster) TryStart(i int) error {
 	n := c.Nodes[i]
 	started := make(chan error, 1)
@@ -244,13 +247,13 @@ func (n *Node) start() error {
 
 func (n *Node) now() time.Time { return time.Now().Add(time.Duration(n.offset.Load())) }
 
-// Failed reports whether the store of the present run has failed.
+// Failed reports whether the store of the current run has failed.
 func (n *Node) Failed() bool { return n.failed != nil && n.failed.Load() }
 
-// Aside is where the last start has put a broken store; empty when there was none.
+// Quarantined returns the directory to which the last start moved a corrupt store, or "" if it moved none.
 func (n *Node) Aside() string { return n.aside }
 
-// Running reports whether the node runs.
+// Running reports whether the node is running.
 func (n *Node) Running() bool { return n.running }
 
 func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
@@ -306,11 +309,11 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	})
 }
 
-// storage keeps member records beside the data.
+// storage keeps the member records in the node's store.
 type storage struct {
 	store *engine.Store
-	// joined says that the node has met the others. A cluster of many nodes at once begins with members, where nodes of their own begin
-	// as those that join: a log that is damaged near its beginning may not make one a cluster of its own again.
+	// joined means that the node has met its peers. This harness starts the initial nodes as members, whereas real
+	// nodes start as joining, so a log that is damaged near its beginning must not turn a node into a one-node cluster.
 	joined bool
 }
 
@@ -324,7 +327,7 @@ func (s storage) Load() ([]byte, error) {
 
 func (s storage) Save(b []byte) error { return s.store.SaveMeta("members", b) }
 
-// Stop stops a node in good order.
+// Stop shuts a node down cleanly.
 func (c *Cluster) Stop(i int) {
 	c.t.Helper()
 	n := c.Nodes[i]
@@ -340,25 +343,26 @@ func (c *Cluster) Stop(i int) {
 	}
 }
 
-// Crash ends a node as the loss of its machine's power does: connections end, and what was not synced is gone.
+// Crash simulates a power failure: connections end and unsynced data is lost.
 func (c *Cluster) Crash(i int) {
 	c.t.Helper()
 	n := c.Nodes[i]
 	c.Kill(i, 0)
-	// The rest of the process, which reaches neither the network nor the disk that is left.
+	// Clean up the rest of the process, which can reach neither the network nor the surviving disk.
 	_ = n.Store.Close()
 }
 
-// Kill ends a node at once. percent of what its disk had not synced is kept: 100 is the death of the process alone, 0 the
-// loss of power at its worst. What is left of the process reaches neither network nor disk, and its store stays open.
+// Kill ends a node immediately and keeps percent of its unsynced data: 100 simulates a process crash, 0 the worst power
+// failure. What remains of the process can reach neither network nor disk, and its store stays open.
 //
-// The order matters. Nothing may leave the node after its disk is copied, or it could acknowledge what is lost.
+// The order matters: no message may leave the node after its disk is copied, or it could acknowledge a lost write.
 func (c *Cluster) Kill(i, percent int) {
 	c.Sever(i, percent)
 	_ = c.Nodes[i].Node.Close()
 }
 
-// Sever is the part of Kill that counts, for callers that may not wait: the end of Kill is left to them.
+// Sever is the non-blocking part of Kill: it disconnects the node from its network and disk. The caller must close the
+// node.
 func (c *Cluster) Sever(i, percent int) {
 	n := c.Nodes[i]
 	n.running = false
@@ -367,10 +371,10 @@ func (c *Cluster) Sever(i, percent int) {
 	n.disk = n.disk.crash(percent)
 }
 
-// SetClock puts a node's clock ahead of the true time, or behind it.
+// SetClock sets the offset of a node's clock from the true time.
 func (c *Cluster) SetClock(i int, offset time.Duration) { c.Nodes[i].offset.Store(int64(offset)) }
 
-// Deafen cuts a node off from gossip, or ends that. Its data connections go on.
+// BlockGossip blocks or unblocks a node's gossip. Its data connections are not affected.
 func (c *Cluster) Deafen(i int, deaf bool) { c.Nodes[i].deaf.Store(deaf) }
 
 // Close stops all nodes.
@@ -379,7 +383,7 @@ func (c *Cluster) Close() {
 	for i := range c.Nodes {
 		c.Stop(i)
 	}
-	// Memberlist does not wait for its probes, and time stops when a bubble's first goroutine returns.
+	// Memberlist does not wait for its probes, and fake time stops when the bubble's root goroutine returns.
 	time.Sleep(10 * time.Second)
 }
 

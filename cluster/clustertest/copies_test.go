@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// largeConfig has collections of more than 100 KB go from node to node in pages.
+// largeConfig makes nodes transfer collections of more than 100 KB in pages.
 func largeConfig() Config {
 	config := DefaultConfig()
 	config.MaxWhole = 100 << 10
@@ -46,10 +46,11 @@ func (c *clients) fillList(node int, key string, elements int) {
 	c.do(node, command)
 }
 
-// copied is how many objects went from node to node in pages. It counts what nodes did since they started.
+// copied returns how many objects the nodes have transferred in pages since they started.
 func (c *clients) copied() uint64 { return c.sum(func(s cluster.Stats) uint64 { return s.Copied }) }
 
-// awaitSame waits until the primaries of a key have seen the same of it, and compares what they hold: a list of so many elements.
+// awaitSame waits until the primaries of a key have equal contexts, then checks that they hold the same list of the
+// given length.
 func (c *clients) awaitSame(key string, elements int64) {
 	c.t.Helper()
 	c.Await("equal", func() bool { return c.equal(key) })
@@ -65,8 +66,8 @@ func (c *clients) awaitSame(key string, elements int64) {
 	}
 }
 
-// A node that joins, a node that has lost its store, and a node that takes the place of another get a collection that is too large for a message,
-// while clients write to it.
+// A joining node, a node that lost its store and a replacement node each receive a collection that is too large for one
+// message, while clients write to it.
 func TestLargeCollectionsFillNodes(t *testing.T) {
 	for _, how := range []string{"join", "lost store", "replace"} {
 		t.Run(how, func(t *testing.T) {
@@ -90,13 +91,13 @@ func TestLargeCollectionsFillNodes(t *testing.T) {
 					c.Start(3)
 					c.AwaitConnected()
 					c.Crash(primaries[2])
-					time.Sleep(5 * time.Second) // of the bubble's fake clock: it is known to be away
+					time.Sleep(5 * time.Second) // fake time: the others notice that it is down
 					change := rebalance.Change{Kind: rebalance.Replace, Node: string(c.Nodes[primaries[2]].ID), By: string(c.Nodes[3].ID)}
 					(&script{c: c}).change(primaries[0], change)
 					c.Nodes[primaries[2]].started.Store(false)
 				}
 				c.push(t, 20, primaries[0])
-				time.Sleep(30 * time.Second) // of the bubble's fake clock
+				time.Sleep(30 * time.Second) // fake time
 				c.push(t, 1, primaries[0])
 				c.awaitSame("l", 1000+8*21)
 				if c.copied() == 0 {
@@ -107,7 +108,8 @@ func TestLargeCollectionsFillNodes(t *testing.T) {
 	}
 }
 
-// What is too large for a message reaches a replica that was away for longer than the backlog goes back, and a leaving node hands it over.
+// A collection that is too large for one message reaches a replica that was down for longer than the backlog covers,
+// and a leaving node hands it over.
 func TestLargeCollectionsReachWhoLacksThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := largeConfig()
@@ -124,7 +126,7 @@ func TestLargeCollectionsReachWhoLacksThem(t *testing.T) {
 			t.Errorf("it was copied %d times", n)
 		}
 
-		// A coordinator that was away fetches it, and answers for it then.
+		// A coordinator that was down fetches it before serving it.
 		c.part(primaries[0], primaries[1:]...)
 		c.push(t, 20, primaries[1])
 		c.Net.HealAll()
@@ -134,7 +136,7 @@ func TestLargeCollectionsReachWhoLacksThem(t *testing.T) {
 	})
 }
 
-// A node that gives a collection away that is too large for a message has the others cover it first.
+// Before a node drops a collection that is too large for one message, it makes sure that the primaries have it.
 func TestLargeCollectionsAreHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := largeConfig()
@@ -145,7 +147,7 @@ func TestLargeCollectionsAreHandedOver(t *testing.T) {
 		for k := range keys {
 			c.fillList(0, fmt.Sprint("l", k), 300)
 		}
-		time.Sleep(time.Second) // of the bubble's fake clock: all has arrived
+		time.Sleep(time.Second) // fake time: let replication finish
 		s := &script{c: c}
 		s.change(1, rebalance.Change{Kind: rebalance.Leave, Node: string(c.Nodes[0].ID)})
 		s.left(0)
@@ -159,8 +161,8 @@ func TestLargeCollectionsAreHandedOver(t *testing.T) {
 	})
 }
 
-// With one replica of each key, what only a leaving node still has goes to the nodes that will hold it when the dead have been removed. They are
-// no primaries yet; only_replica_dies.txt has the same with small objects.
+// With N=1, data that only a leaving node has goes to the nodes that will own it once the dead nodes are removed,
+// although they are not primaries yet. only_replica_dies.txt tests the same with small objects.
 func TestLargeCollectionsReachTheHeirs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := largeConfig()
@@ -199,7 +201,7 @@ func TestLargeCollectionsReachTheHeirs(t *testing.T) {
 	})
 }
 
-// A node is filled although the node that it fetches from dies in the middle of a large collection, and although it is killed itself.
+// A bootstrap completes even if its source dies in the middle of a large collection, or the node itself is killed.
 func TestLargeCollectionsBreakOff(t *testing.T) {
 	for _, who := range []string{"source", "filled"} {
 		t.Run(who, func(t *testing.T) {
@@ -224,7 +226,7 @@ func TestLargeCollectionsBreakOff(t *testing.T) {
 					for i, n := range c.Nodes {
 						if len(list) > 0 && string(n.ID) == list[0].From {
 							c.Crash(i)
-							time.Sleep(20 * time.Second) // of the bubble's fake clock
+							time.Sleep(20 * time.Second) // fake time
 							c.Start(i)
 							break
 						}

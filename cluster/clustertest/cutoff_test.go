@@ -11,8 +11,9 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// TestANodeThatIsCutOffRemovesNobody asks a node that has lost all others to remove each of them, again and again while it finds
-// out: gossip declares them dead one after the other, and the first of them must not go while the rest pass for alive.
+// TestANodeThatIsCutOffRemovesNobody repeatedly asks an isolated node to remove each of its peers while it is still
+// detecting the partition. Gossip declares them dead one by one, and the first must not be removed while the rest still
+// appear alive.
 func TestANodeThatIsCutOffRemovesNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -24,7 +25,7 @@ func TestANodeThatIsCutOffRemovesNobody(t *testing.T) {
 			others = append(others, n.Host)
 		}
 		c.Net.Partition(memnet.Silent, []string{c.Nodes[0].Host}, others)
-		// Gossip of five nodes has given up all others well within a minute.
+		// With five nodes, gossip declares all others dead well within a minute.
 		for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(50 * time.Millisecond) {
 			for _, n := range c.Nodes[1:] {
 				err := c.Nodes[0].RingCommit(rebalance.Change{Kind: rebalance.Remove, Node: string(n.ID)})

@@ -11,7 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A change of a large collection takes the network as little as one of a small: what is sent is what changed. That holds for DEL, too.
+// Changing a large collection costs as little traffic as changing a small one, because only the delta is sent. That
+// includes DEL.
 func TestChangesOfLargeCollectionsAreSmall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -32,7 +33,7 @@ func TestChangesOfLargeCollectionsAreSmall(t *testing.T) {
 			}
 			c.pipeline(first, [][]string{hset, rpush, zadd})
 		}
-		time.Sleep(time.Second) // of the bubble's fake clock: all has arrived
+		time.Sleep(time.Second) // fake time: let replication finish
 		for _, step := range []struct{ command, reply string }{
 			{"HSET {k}h field77 new", "(integer) 0"},
 			{"HSET {k}h another new", "(integer) 1"},
@@ -50,7 +51,7 @@ func TestChangesOfLargeCollectionsAreSmall(t *testing.T) {
 				t.Errorf("%s: %q", step.command, got)
 			}
 			synctest.Wait()
-			// To each of two other replicas, and back.
+			// To each of the two other replicas, and back.
 			if sent := c.Net.Sent() - before; sent >= 2*1024 {
 				t.Errorf("%s: %d bytes were sent", step.command, sent)
 			} else {

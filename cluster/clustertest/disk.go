@@ -11,15 +11,15 @@ import (
 	"github.com/kindredkv/kindred/engine/disk/disktest"
 )
 
-// faultyDisk is a node's file system: it can lose what was not synced, fail, run full, and be copied or damaged.
+// faultyDisk is a node's file system. It can lose unsynced data, fail, fill up, and be copied or corrupted.
 type faultyDisk struct {
-	disk.FS // mem, with the faults in front
+	disk.FS // mem, wrapped with fault injection
 	mem     *disktest.Mem
 	fault   atomic.Pointer[DiskFault]
 	writes  atomic.Int64 // since the fault began
 }
 
-// DiskFault is how a disk fails.
+// DiskFault describes an injected disk failure.
 type DiskFault struct {
 	Err error
 	// After is how many writes still succeed.
@@ -34,7 +34,7 @@ func diskOn(mem *disktest.Mem) *faultyDisk {
 	return d
 }
 
-// fail is asked before every operation. Files can always be made: it is their content that the disk refuses.
+// fail is called before every operation. Creating a file always succeeds; only writes fail.
 func (d *faultyDisk) fail(op disktest.Op) error {
 	f := d.fault.Load()
 	if f == nil {
@@ -46,7 +46,7 @@ func (d *faultyDisk) fail(op disktest.Op) error {
 	return nil
 }
 
-// crash is the disk as a crash at this moment leaves it, in good order again.
+// crash returns the disk as a crash would leave it now, without the injected fault.
 func (d *faultyDisk) crash(percent int) *faultyDisk {
 	return diskOn(disktest.Crash(d.mem, percent, rand.New(rand.NewPCG(uint64(percent), 1))))
 }
@@ -54,32 +54,32 @@ func (d *faultyDisk) crash(percent int) *faultyDisk {
 // Image is a copy of a disk.
 type Image struct{ mem *disktest.Mem }
 
-// Image copies a node's disk as the loss of power at this moment would leave it.
+// Image copies a node's disk as a power failure would leave it now.
 func (c *Cluster) Image(i int) Image { return Image{c.Nodes[i].disk.crash(0).mem} }
 
-// Restore gives a node that is not running the disk of an image, which it takes over.
+// Restore replaces the disk of a stopped node with an image, and takes ownership of the image.
 func (c *Cluster) Restore(i int, image Image) { c.Nodes[i].disk = diskOn(image.mem) }
 
-// Wipe gives a node that is not running an empty disk. It keeps its name.
+// Wipe gives a stopped node an empty disk. The node keeps its id.
 func (c *Cluster) Wipe(i int) { c.Nodes[i].disk = newDisk() }
 
-// Empty gives a node that is not running an empty disk. Started again it is a member with a store that knows nothing.
+// Empty gives a stopped node an empty disk. It restarts as a member with an empty store.
 func (c *Cluster) Empty(i int) { c.Nodes[i].disk = newDisk() }
 
-// FailDisk makes a node's disk fail; nil mends it.
+// FailDisk injects a fault into a node's disk; nil removes it.
 func (c *Cluster) FailDisk(i int, fault *DiskFault) {
 	d := c.Nodes[i].disk
 	d.writes.Store(0)
 	d.fault.Store(fault)
 }
 
-// SetFree has the disk of a node, which is of a gigabyte, say how much of it is free. The node's store learns of it when it is started, and within a
-// second if its disk has said so before.
+// SetFree sets the free space that a node's 1 GB disk reports. The store notices when it starts, or within a second if
+// the disk already reported its free space.
 func (c *Cluster) SetFree(i int, bytes uint64) {
 	disktest.SetFree(c.Nodes[i].disk.mem, bytes)
 }
 
-// Damage overwrites the beginning of the files of a node's store whose names begin so, and returns how many these are.
+// Damage overwrites the beginning of the store files whose names have the prefix, and returns their number.
 func (c *Cluster) Damage(i int, prefix string) int {
 	fs := c.Nodes[i].disk.mem
 	return c.files(i, prefix, func(name string) error {
@@ -92,12 +92,12 @@ func (c *Cluster) Damage(i int, prefix string) int {
 	})
 }
 
-// Lose removes them.
+// Lose removes the store files whose names have the prefix, and returns their number.
 func (c *Cluster) Lose(i int, prefix string) int {
 	return c.files(i, prefix, c.Nodes[i].disk.mem.Remove)
 }
 
-// files does something to the files of a node's store whose names begin so.
+// files calls do for each store file whose name has the prefix.
 func (c *Cluster) files(i int, prefix string, do func(name string) error) (done int) {
 	names, err := c.Nodes[i].disk.mem.List("/data")
 	if err != nil {
@@ -114,7 +114,7 @@ func (c *Cluster) files(i int, prefix string, do func(name string) error) (done 
 	return done
 }
 
-// FlipBit flips a bit in one of the files with data of a node, and says where; empty when there is none.
+// FlipBit flips a bit in one of a node's data files and returns its location, or "" if it flipped none.
 func (c *Cluster) FlipBit(i int, rng *rand.Rand) string {
 	fs := c.Nodes[i].disk.mem
 	names, err := fs.List("/data")

@@ -1,7 +1,9 @@
-// Package clustertest runs whole nodes in one process, on a network, disks and clocks that a test scripts.
+// Package clustertest runs complete nodes in one process, with a network, disks and clocks that the test controls.
 //
-// A test runs in a testing/synctest bubble, so time is fake: waiting costs nothing, and a run repeats. Every node has a
-// host on a memnet network, which can be cut and healed; a file system that can lose what was not synced; and an offset
-// of its clock. Scenarios are scripts in testdata, one command a line; TestScripts tells their language.
-// Package sim draws its scenarios from seeds.
+// A test runs in a testing/synctest bubble, so time is fake: waiting is free and runs are repeatable. Every node has a
+// host on a memnet network that can be partitioned and healed, a file system that can lose unsynced data, and a clock
+// offset. Start reading at New in cluster.go.
+//
+// Scenarios are scripts in testdata, with one command per line; TestScripts documents their syntax. Package sim
+// generates random scenarios from seeds.
 package clustertest

@@ -10,8 +10,9 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// TestClientsOfOthersDoNotMeetAFailedStore fills the disk of a node that goes on to answer for a moment, as a node that is about to stop. Nobody
-// knows of the commands that its store was writing whether they are kept. Others take over all of them, and each takes effect once.
+// TestClientsOfOthersDoNotMeetAFailedStore fills the disk of a node that keeps responding briefly, as one does just
+// before it stops. The commands that its store was writing are in doubt. Other nodes take all of them over, and each
+// takes effect once.
 func TestClientsOfOthersDoNotMeetAFailedStore(t *testing.T) {
 	for _, row := range []struct {
 		nodes         int
@@ -23,10 +24,10 @@ func TestClientsOfOthersDoNotMeetAFailedStore(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				config := DefaultConfig()
 				config.Nodes = row.nodes
-				config.Sync = engine.SyncAlways // so that the disk refuses what a client waits for
+				config.Sync = engine.SyncAlways // so that the failing write is one that a client waits for
 				c := newClients(t, config)
 				defer c.Close()
-				defer c.Crash(1) // a failed store does not stop in good order
+				defer c.Crash(1) // a failed store cannot shut down cleanly
 				// Some of each kind on keys that the node coordinates.
 				pipeline := func(name string) (commands [][]string) {
 					for i := 0; len(commands) < 20; i++ {

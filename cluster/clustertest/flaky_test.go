@@ -14,8 +14,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// Clients of all nodes count on one key while links break. Each increment takes effect once, though the changes of others are on top of it, and no
-// client is shown one that is taken back.
+// Clients of all nodes increment one key while links break. Each increment takes effect once, even with other changes
+// on top of it, and no client sees one that is later rolled back.
 func TestOnceOverFlakyLinks(t *testing.T) {
 	rounds := 150
 	if !testkit.Soak {
@@ -36,7 +36,7 @@ func TestOnceOverFlakyLinks(t *testing.T) {
 	}
 }
 
-// countOverFlakyLinks is one round. Each increment is another bit, so a sum tells which have taken effect.
+// countOverFlakyLinks runs one round. Each increment is a different bit, so the sum shows which took effect.
 func (c *clients) countOverFlakyLinks(t *testing.T, round int) {
 	const each = 6
 	rng := rand.New(rand.NewPCG(uint64(round), 0))
@@ -59,11 +59,12 @@ func (c *clients) countOverFlakyLinks(t *testing.T, round int) {
 	}
 }
 
-// settledSum is what a counter has when no replica has anything to take back any more. Until then such a replica does not answer.
+// settledSum returns a counter's value once no replica has anything left to roll back. Until then such a replica does
+// not respond.
 func (c *clients) settledSum(t *testing.T, key string) int64 {
 	var reply string
 	for range 10 {
-		time.Sleep(2 * c.config.Settings.Timeout) // of the bubble's fake clock
+		time.Sleep(2 * c.config.Settings.Timeout) // fake time
 		reply = c.do(0, []string{"QUORUM", "R", "3", "--", "GET", key})[0]
 		if sum, err := strconv.ParseInt(reply, 10, 64); err == nil || reply == "(nil)" {
 			return sum
@@ -73,12 +74,12 @@ func (c *clients) settledSum(t *testing.T, key string) int64 {
 	return 0
 }
 
-// shake gives each link another delay, and breaks some for moments.
+// shake gives each link a new delay and briefly breaks some.
 func (c *clients) shake(rng *rand.Rand) {
 	host := func() string { return c.Nodes[rng.IntN(len(c.Nodes))].Host }
 	for range 12 {
 		c.Net.SetDelay(host(), host(), time.Duration(rng.IntN(30))*time.Millisecond)
-		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // of the bubble's fake clock
+		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // fake time
 		if from, to := host(), host(); from != to {
 			c.Net.Cut(from, to, memnet.Reset)
 			c.Net.Heal(from, to)
@@ -86,15 +87,15 @@ func (c *clients) shake(rng *rand.Rand) {
 	}
 }
 
-// counting is what one client has added to a counter and was told, as bits of the sum.
+// counting records what one client added to a counter and the replies it got, as bits of the sum.
 type counting struct {
 	sent, acknowledged, seen int64
 }
 
-// count adds every second bit from the first on, and reads in between. The bits left out show what is added twice.
+// count adds every second bit, starting at first, and reads in between. The skipped bits reveal double increments.
 func (s *counting) count(t *testing.T, session *client, key string, first, n int, rng *rand.Rand) {
 	for i := range n {
-		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // of the bubble's fake clock
+		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond) // fake time
 		bit := int64(1) << (first + 2*i)
 		s.sent |= bit
 		r := strconv.Itoa(1 + rng.IntN(2))
@@ -104,13 +105,14 @@ func (s *counting) count(t *testing.T, session *client, key string, first, n int
 		begun := time.Now()
 		seen, err := strconv.ParseInt(session.do(t, "GET", key)[0], 10, 64)
 		if err != nil || time.Since(begun) >= DefaultConfig().Settings.Timeout/2 {
-			continue // a node that is cut off goes on with what it has
+			continue // a partitioned node continues with its local state
 		}
 		s.seen |= seen
 	}
 }
 
-// A read waits while only one store holds a change of its key. That ends with the acknowledgement, whichever keys the write names.
+// A read waits while only one store holds a change to its key. The acknowledgement ends that wait, whichever keys the
+// write names.
 func TestReadsDoNotWaitForAcknowledgedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -126,7 +128,7 @@ func TestReadsDoNotWaitForAcknowledgedWrites(t *testing.T) {
 				begun := time.Now()
 				c.do(node, []string{"TYPE", "{k}a"})
 				c.do(node, []string{"TYPE", "{k}b"})
-				if waited := time.Since(begun); waited > 0 { // of the bubble's fake clock
+				if waited := time.Since(begun); waited > 0 { // fake time
 					t.Errorf("after %s through node %d reads wait for %s", write, node, waited)
 				}
 			}

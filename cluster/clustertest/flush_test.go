@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// DBSIZE asks coordinators. A write that was acknowledged without its coordinator may still be on its way there when
+// DBSIZE queries coordinators. A write that was acknowledged without its coordinator may still be in flight to it when
 // FLUSHALL removes it from the other replicas.
 func TestNoKeyIsCountedAfterFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

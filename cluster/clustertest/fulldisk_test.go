@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 )
 
-// fillDisk has a node begin again on a disk that is nearly full.
+// fillDisk restarts a node on a nearly full disk.
 func (c *clients) fillDisk(node int) {
 	c.Stop(node)
 	c.SetFree(node, 1<<20)
@@ -18,8 +18,8 @@ func (c *clients) fillDisk(node int) {
 	c.AwaitConnected()
 }
 
-// TestFullDiskCostsTheOthersNothing fills the disk of one of five nodes: clients write and read as before, also when they want every replica, what
-// a pipeline says holds in its order, and the node comes to have everything when there is room again.
+// TestFullDiskCostsTheOthersNothing fills the disk of one of five nodes. Clients read and write as before, even with
+// quorums of all replicas; pipelines keep their order; and the node catches up once it has space again.
 func TestFullDiskCostsTheOthersNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const full = 1
@@ -32,7 +32,7 @@ func TestFullDiskCostsTheOthersNothing(t *testing.T) {
 		if !c.Nodes[full].Store.Short() {
 			t.Fatal("the store does not know that its disk is full")
 		}
-		var keys []string // of each place of the node among their primaries, and none
+		var keys []string // with the node at each position among their primaries, and at none
 		for i := range 40 {
 			keys = append(keys, fmt.Sprint("k", i))
 		}
@@ -54,7 +54,8 @@ func TestFullDiskCostsTheOthersNothing(t *testing.T) {
 	})
 }
 
-// TestFullDiskAnswersOnce: a removal that the node with the full disk has begun, and that another node then runs, has one reply.
+// TestFullDiskAnswersOnce checks that a deletion which begins at the node with the full disk, and then runs at another,
+// has one reply.
 func TestFullDiskAnswersOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const full = 1
@@ -81,15 +82,15 @@ func TestFullDiskAnswersOnce(t *testing.T) {
 	})
 }
 
-// TestFullDiskHasOthersRunSteps: transactions, scripts, and commands on keys of several slots do through a node whose disk is full what they do through
-// any other.
+// TestFullDiskForwardsTransactions checks that transactions, scripts and cross-slot commands behave the same through a
+// node with a full disk as through any other.
 func TestFullDiskHasOthersRunSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const full = 1
 		c := newClients(t, DefaultConfig())
 		defer c.Close()
 		c.fillDisk(full)
-		for round := range 10 { // the keys are elsewhere each time
+		for round := range 10 { // different slots each time
 			a, b := fmt.Sprint("a", round), fmt.Sprint("b", round)
 			s, other := c.session(full), c.session(0)
 			for _, step := range []struct {
@@ -133,7 +134,8 @@ func TestFullDiskHasOthersRunSteps(t *testing.T) {
 	})
 }
 
-// TestFullDisksRefuseScripts: where no node has room, the client of a script is told why it does not run. What removes runs.
+// TestFullDisksRefuseScripts checks that a script fails with the reason when no node has space, and that deletions
+// still run.
 func TestFullDisksRefuseScripts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

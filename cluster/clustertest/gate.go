@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// gate is the network as one run of a node sees it: nothing passes once the run is over, though goroutines of it may still
-// be at work.
+// gate is the network as seen by one run of a node. Once the run has ended it refuses to listen or dial, even though
+// goroutines of that run may still be active.
 type gate struct {
 	*memnet.Host
 	stall  *stall
@@ -19,7 +19,7 @@ type gate struct {
 
 func (g *gate) close() { g.closed.Store(true) }
 
-// Listen is the host's while the node runs.
+// Listen listens on the host unless the run has ended.
 func (g *gate) Listen(addr string) (net.Listener, error) {
 	if g.closed.Load() {
 		return nil, syscall.ENETDOWN
@@ -31,7 +31,7 @@ func (g *gate) Listen(addr string) (net.Listener, error) {
 	return stalledListener{l, g.stall}, nil
 }
 
-// Dial is the host's while the node runs.
+// Dial dials from the host unless the run has ended.
 func (g *gate) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if g.closed.Load() {
 		return nil, syscall.ENETDOWN

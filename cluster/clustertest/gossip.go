@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// gossip carries memberlist's packets and streams over a memnet host. Packets travel on a connection to each
-// destination; where the way is cut they are held back or dropped, like the connection.
+// gossip carries memberlist's packets and streams over a memnet host. Packets use one connection per destination, so a
+// cut link delays or drops them as it does connection data.
 type gossip struct {
 	host    *gate
-	deaf    *atomic.Bool // nothing comes and nothing goes
+	deaf    *atomic.Bool // drop all traffic
 	ip      net.IP
 	port    int
 	listen  net.Listener
@@ -27,12 +27,12 @@ type gossip struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu    sync.Mutex // guards lines and conns
+	mu    sync.Mutex // guards queues and conns
 	lines map[string]chan []byte
 	conns map[net.Conn]bool
 }
 
-// What a connection carries, told by its first byte.
+// The first byte of a connection identifies what it carries.
 const (
 	carriesPackets = 'p'
 	carriesStream  = 's'
@@ -109,7 +109,7 @@ func (g *gossip) serve(c net.Conn) {
 	}
 }
 
-// keep notes a connection so that Shutdown can close it; false when it is too late.
+// keep registers a connection for Shutdown to close. After Shutdown it closes the connection and returns false.
 func (g *gossip) keep(c net.Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -153,7 +153,7 @@ func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), nil
 }
 
-// send carries the packets for one destination, over one connection after the other.
+// send delivers the packets for one destination, reconnecting as needed.
 func (g *gossip) send(addr string, line chan []byte) {
 	var c net.Conn
 	defer func() {

@@ -13,10 +13,10 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A coordinator that says nothing for long after a write was sent to it is overtaken by the next. A large command is given the time that its bytes
-// take: sent to two coordinators, and by each to all replicas, it would be late everywhere.
+// A write is hedged to the next coordinator when the first stays unresponsive. A large command gets extra time for its
+// size: sent to two coordinators, and by each to all replicas, it would be slow everywhere.
 //
-// Each size has a cluster of its own, for what a node usually takes is learned.
+// Each size gets its own cluster, because nodes learn each other's usual latency.
 func TestLargeCommandsAreNotHedgedAtOnce(t *testing.T) {
 	for size, hedged := range map[int]bool{10: true, 768 << 10: false} {
 		t.Run(fmt.Sprint(size, " bytes"), func(t *testing.T) {
@@ -39,7 +39,7 @@ func TestLargeCommandsAreNotHedgedAtOnce(t *testing.T) {
 					if err := set(from, key, strings.Repeat("x", size)); err != nil {
 						t.Fatal(err)
 					}
-					time.Sleep(time.Second) // of the bubble's fake clock: the next command begins at rest
+					time.Sleep(time.Second) // fake time: the next command finds the cluster idle
 				}
 				if got := from.Stats().Failovers > 0; got != hedged {
 					t.Errorf("hedged: %t", got)
@@ -49,8 +49,7 @@ func TestLargeCommandsAreNotHedgedAtOnce(t *testing.T) {
 	}
 }
 
-// A client's commands on a slot run in their order, however late their coordinator is: not one of them is sent to another node
-// without the others.
+// A client's commands on a slot run in order however slow their coordinator is: none is hedged without the others.
 func TestHedgingKeepsTheOrderOfAPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -58,7 +57,7 @@ func TestHedgingKeepsTheOrderOfAPipeline(t *testing.T) {
 		c := newClients(t, config)
 		defer c.Close()
 		for _, to := range c.Nodes[1:] {
-			c.Net.SetDelay(to.Host, c.Nodes[0].Host, 15*config.Settings.HedgeDelay) // answers come late, commands do not
+			c.Net.SetDelay(to.Host, c.Nodes[0].Host, 15*config.Settings.HedgeDelay) // delays responses, not requests
 		}
 		var pipeline [][]string
 		var want []string
@@ -73,7 +72,8 @@ func TestHedgingKeepsTheOrderOfAPipeline(t *testing.T) {
 	})
 }
 
-// Primaries that are late are no reason to ask a fallback: it keeps hints alone, and with R=1 it would say that there is nothing.
+// Slow primaries are no reason to read from a fallback: it holds only hints, so with R=1 it would report the key as
+// missing.
 func TestLateReadsAskNoFallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -94,8 +94,9 @@ func TestLateReadsAskNoFallback(t *testing.T) {
 	})
 }
 
-// A node that stops is noticed by its beats after seconds. Until then it costs the clients of the others little: reads wait for it
-// as long as answers usually take, the first write several times that and five hedge delays at least, and a later write asks others.
+// Heartbeats detect a paused node only after seconds. Until then it costs other nodes' clients little: reads wait for
+// the usual response time, the first write waits several times that (at least five hedge delays), and later writes go
+// elsewhere.
 func TestAPausedNodeDoesNotSlowTheClientsOfOthers(t *testing.T) {
 	for paused := range 3 {
 		t.Run(fmt.Sprint("primary ", paused+1), func(t *testing.T) {
@@ -121,7 +122,7 @@ func TestAPausedNodeDoesNotSlowTheClientsOfOthers(t *testing.T) {
 				for i, begun := 0, time.Now(); time.Since(begun) < time.Second; i++ {
 					for _, args := range [][]string{{"GET", "k"}, {"SET", "k", fmt.Sprint("v", i)}, {"GET", "k"}, {"INCR", "{k}n"}} {
 						if args[0] == "INCR" && i == 0 {
-							continue // its outcome would be open
+							continue // its outcome would be in doubt
 						}
 						at := time.Now()
 						reply := c.do(from, args)
@@ -134,7 +135,8 @@ func TestAPausedNodeDoesNotSlowTheClientsOfOthers(t *testing.T) {
 					}
 					time.Sleep(5 * time.Millisecond)
 				}
-				// A beat that was on its way, or one answer, ends a silence, so it may be noticed a few times.
+				// A heartbeat in flight or a single response makes the node look responsive, so the pause may be
+				// detected several times.
 				if len(slow) > 8 || len(slow) > 0 && slices.Max(slow) > 6*config.Settings.HedgeDelay {
 					t.Errorf("these commands had to wait: %v", slow)
 				}

@@ -16,12 +16,12 @@ import (
 	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
-// isolation is a writer that changes many things at once, again and again, and a reader that has to find them all alike.
+// isolation is a writer that repeatedly changes many things at once, and a reader that must find them consistent.
 type isolation struct {
 	name string
 	// write and read are pipelines. K stands for each of the keys, and V for the number of the round: see spread.
 	write, read string
-	// alike judges the words of the reader's last reply.
+	// alike checks the words of the reader's last reply.
 	alike func(words []string) bool
 }
 
@@ -36,7 +36,7 @@ func noneOrEqual(words []string) bool {
 	return len(words) <= 1 || len(words) == isolatedKeys && allEqual(words)
 }
 
-// rising reports whether no read has found an older number than the one before.
+// rising reports whether no read returned an older number than the previous one.
 func rising(words []string) bool {
 	number := func(word string) int {
 		n, _ := strconv.Atoi(word)
@@ -51,7 +51,7 @@ func allOrNone(words []string) bool {
 
 func none(words []string) bool { return words[0] == "(integer) 0" }
 
-// wide is what makes the fields of a hash too many bytes for one row.
+// wide pads the fields of a hash so that they do not fit in one row.
 var wide = strings.Repeat("x", 200)
 
 var isolations = []isolation{
@@ -72,10 +72,10 @@ var isolations = []isolation{
 	{"other commands in a transaction", "multi;[set K V;unwatch;client id;script load return;]exec", "multi;mget [K];exec", allEqual},
 }
 
-// inOrder holds where one node coordinates all keys. Else the commands of a pipeline run side by side.
+// inOrder holds only if one node coordinates all keys. Otherwise the commands of a pipeline run concurrently.
 var inOrder = isolation{"GET after GET", "mset [K V]", "[get K;]echo 99999", rising}
 
-// spread makes commands of a pattern. What stands in brackets is repeated for each key.
+// spread expands a pattern into commands. Text in brackets is repeated for each key.
 func spread(pattern, tag string, round int) (commands [][]string) {
 	var text strings.Builder
 	for {
@@ -95,7 +95,7 @@ func spread(pattern, tag string, round int) (commands [][]string) {
 	return commands
 }
 
-// No reader sees half of what a command or a transaction does, whatever the slots and the nodes.
+// No reader sees a partial command or transaction, whatever the slots and nodes.
 func TestNobodySeesHalf(t *testing.T) {
 	for _, nodes := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -118,7 +118,7 @@ func TestNobodySeesHalf(t *testing.T) {
 	}
 }
 
-// run has the two work side by side. They meet now and then, for fake time to go on.
+// run runs the writer and the reader concurrently. They synchronize periodically so that fake time can advance.
 func (i isolation) run(t *testing.T, c *clients, tag string) {
 	const writes, reads = 4, 12
 	meetings := 30
@@ -145,7 +145,7 @@ func (i isolation) run(t *testing.T, c *clients, tag string) {
 	}
 }
 
-// Keys that nobody has written for a while are read in one round, and others in two. A removal counts as a write.
+// Keys without recent writes are read in one round, and others in two. A deletion counts as a write.
 func TestRoundsOfMGET(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -158,13 +158,13 @@ func TestRoundsOfMGET(t *testing.T) {
 				if got := c.rounds(1, "mget", "a", "b"); got != want {
 					t.Errorf("after %s: %d rounds, want %d", change, got, want)
 				}
-				time.Sleep(3 * time.Second) // of the bubble's fake clock
+				time.Sleep(3 * time.Second) // fake time
 			}
 		}
 	})
 }
 
-// rounds is how often a command has a node ask the cluster.
+// rounds returns how many times a command makes its node call the cluster.
 func (c *clients) rounds(node int, args ...string) int {
 	s := c.session(node)
 	defer s.handler.Closed(s.Session)

@@ -15,8 +15,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/rebalance"
 )
 
-// TestJoiningNodesLoseNothing lets two nodes join another that holds data, while clients write. Afterwards every quorum of
-// two must show every acknowledged write.
+// TestJoiningNodesLoseNothing lets two nodes join another that holds data, while clients write. Afterwards every quorum
+// of two must show every acknowledged write.
 func TestJoiningNodesLoseNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -58,7 +58,7 @@ func TestJoiningNodesLoseNothing(t *testing.T) {
 		if written < before+100 {
 			t.Fatalf("only %d writes were made while nodes joined", written-before)
 		}
-		// The first node, which alone had everything, is away: the two that joined must show it all.
+		// The first node, which had all the data, is down: the two that joined must serve all of it.
 		c.Crash(0)
 		for i := range written {
 			if got, err := get(c.Nodes[1+i%2], fmt.Sprint("k", i)); got != "v" || err != nil {
@@ -68,7 +68,7 @@ func TestJoiningNodesLoseNothing(t *testing.T) {
 	})
 }
 
-// A node that joins does not do without a primary that it has yet to connect with: this one has writes that no other has.
+// A joining node does not skip a primary that it has not connected to yet, which here has writes that no other has.
 func TestJoiningNodeWaitsForConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -95,7 +95,7 @@ func TestJoiningNodeWaitsForConnections(t *testing.T) {
 	})
 }
 
-// TestRestartedNodeIsStillAMember restarts a node that has joined: it must not be filled again.
+// TestRestartedNodeIsStillAMember restarts a node that has joined: it must not bootstrap again.
 func TestRestartedNodeIsStillAMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -120,7 +120,7 @@ func TestRestartedNodeIsStillAMember(t *testing.T) {
 	})
 }
 
-// The others refuse a node that has left, and it does not go on calling them until somebody stops it.
+// Peers refuse a node that has left, and it stops dialing them.
 func TestLeftNodesCallNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -133,9 +133,9 @@ func TestLeftNodesCallNobody(t *testing.T) {
 			_, known := c.Nodes[1].Ring().Index(c.Nodes[0].ID)
 			return !known
 		})
-		time.Sleep(5 * time.Second) // of the bubble's fake clock: it knows
+		time.Sleep(5 * time.Second) // fake time: it learns that it has left
 		slog.New(config.Log).Info("it has left")
-		time.Sleep(time.Minute) // of the bubble's fake clock
+		time.Sleep(time.Minute) // fake time
 		c.Close()
 		if _, after, _ := strings.Cut(log.String(), "it has left"); strings.Contains(after, "peer connected") {
 			t.Errorf("%d connections were made", strings.Count(after, "peer connected"))

@@ -20,8 +20,8 @@ func (c *clients) slowLinks(by time.Duration) {
 	}
 }
 
-// A write that takes several timeouts to get to its replicas, for so long are its bytes, is acknowledged as long as they flow. It is sent to
-// each replica once, and small commands meanwhile take no longer than on an idle network.
+// A write so large that replicating it takes several timeouts is acknowledged as long as its bytes keep flowing. It is
+// sent to each replica once, and concurrent small commands are as fast as on an idle network.
 func TestLargeWritesAreNotLate(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the race detector looks at every byte; the smaller values below go the same way")
@@ -36,7 +36,7 @@ func TestLargeWritesAreNotLate(t *testing.T) {
 				const size = 24 << 20
 				list := c.preferred("large")
 				c.slowLinks(50 * time.Millisecond)
-				time.Sleep(5 * time.Second) // of the bubble's fake clock: what is slow is known
+				time.Sleep(5 * time.Second) // fake time: nodes learn the latencies
 				for i := range 50 {
 					c.do(list[0], []string{"SET", fmt.Sprint("small", i), "v"})
 				}
@@ -58,7 +58,7 @@ func TestLargeWritesAreNotLate(t *testing.T) {
 				if reply := <-done; reply != "OK" || took < 2*config.Settings.Timeout {
 					t.Errorf("SET of %d bytes: %s after %v", size, reply, took)
 				}
-				time.Sleep(30 * time.Second) // of the bubble's fake clock: the other replica has it, too
+				time.Sleep(30 * time.Second) // fake time: it reaches the other replica too
 				copies := uint64(2)
 				if from > 0 {
 					copies++ // to the coordinator
@@ -79,8 +79,8 @@ func TestLargeWritesAreNotLate(t *testing.T) {
 	}
 }
 
-// Changes of a collection come behind a large change that is on its way, and a digest too: overtaking it they would have the whole
-// collection sent.
+// Deltas and digests of a collection queue behind a large delta that is in flight. If they overtook it, the whole
+// collection would have to be sent.
 func TestLargeChangesAreNotOvertaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -93,19 +93,19 @@ func TestLargeChangesAreNotOvertaken(t *testing.T) {
 		for i := range 4 {
 			c.do(first, []string{"HSET", "h", fmt.Sprint("field", i), value})
 		}
-		time.Sleep(time.Second) // of the bubble's fake clock: all has arrived
+		time.Sleep(time.Second) // fake time: let replication finish
 		c.slowLinks(50 * time.Millisecond)
 		before := c.Net.Sent()
 		done := make(chan []string, 3)
 		for i, args := range [][]string{{"HSET", "h", "large", value}, {"HSET", "h", "small", "w"}, {"HGET", "h", "small"}} {
-			time.Sleep(time.Duration(i) * 50 * time.Millisecond) // of the bubble's fake clock: the one before is on its way
+			time.Sleep(time.Duration(i) * 50 * time.Millisecond) // fake time: the previous one is in flight
 			go func() { done <- c.do(first, args) }()
 		}
 		got := []string{(<-done)[0], (<-done)[0], (<-done)[0]}
 		if slices.Sort(got); !slices.Equal(got, []string{"(integer) 1", "(integer) 1", "w"}) {
 			t.Errorf("%.100q", got)
 		}
-		time.Sleep(10 * time.Second) // of the bubble's fake clock
+		time.Sleep(10 * time.Second) // fake time
 		if sent := c.Net.Sent() - before; sent > 2*size+size/2 {
 			t.Errorf("%d bytes were sent for two copies of %d", sent, size)
 		}
@@ -120,7 +120,7 @@ func TestLargeValuesAreHinted(t *testing.T) {
 		list := c.preferred("k")
 		value := strings.Repeat("v", 5<<20)
 		c.Crash(list[1])
-		time.Sleep(5 * time.Second) // of the bubble's fake clock: the others know
+		time.Sleep(5 * time.Second) // fake time: the others notice
 		if got := c.do(list[3], []string{"SET", "k", value}); got[0] != "OK" {
 			t.Fatal(got)
 		}
@@ -132,7 +132,8 @@ func TestLargeValuesAreHinted(t *testing.T) {
 	})
 }
 
-// A string that one command sets, and those behind it in a pipeline change in parts, is one batch of the store. Each replica gets what they say.
+// A pipeline that sets a string and then modifies parts of it is one batch in the store. Each replica gets the correct
+// result.
 func TestPipelineOnALongString(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

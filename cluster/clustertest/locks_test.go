@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// Two clients ask for each of many locks at the same moment, through two nodes, again and again, while the third node dies and comes back. One of them has it at a
-// time: what it has written is there when it lets go.
+// Two clients repeatedly compete for each of many locks through two nodes, while the third node crashes and restarts.
+// Only one holds a lock at a time: its value is still there when it releases the lock.
 func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 	take := map[string]func(key, value string) []string{
 		"by SET NX": func(key, value string) []string { return []string{"set", key, value, "nx"} },
@@ -24,13 +24,15 @@ func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 	}
 	release := "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('del', KEYS[1])"
 	for name, take := range take {
-		for _, apart := range []time.Duration{time.Millisecond, 8 * time.Millisecond} { // with 8 ms a command takes longer than it takes to find the third node
+		// at 8 ms a command takes longer than reconnecting to the third node
+		for _, apart := range []time.Duration{time.Millisecond, 8 * time.Millisecond} {
 			t.Run(fmt.Sprint(name, ", at nodes ", apart, " apart"), func(t *testing.T) { locks(t, apart, take, release) })
 		}
 	}
 }
 
-// deaths is how often the third node dies. A broken rule costs a lock at some deaths only, so there are many where nodes are far apart and commands are few.
+// deaths returns how often the third node crashes. A broken rule loses a lock in only some crashes, so there are more
+// when latency is high and commands are few.
 func deaths(apart time.Duration) int {
 	if !testkit.Soak || apart == time.Millisecond {
 		return 4
@@ -76,7 +78,7 @@ func locks(t *testing.T, apart time.Duration, take func(key, value string) []str
 			time.Sleep(200 * time.Millisecond)
 			c.Crash(2)
 			time.Sleep(700 * time.Millisecond)
-			// One node is slower to find it.
+			// One node reconnects to it later than the other.
 			c.Net.Cut(c.Nodes[1].Host, c.Nodes[2].Host, memnet.Reset)
 			c.Start(2)
 			time.Sleep(20 * time.Millisecond)

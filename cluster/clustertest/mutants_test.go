@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// scenarios are rules that a scenario shows to be needed, where the simulation would seldom meet what they are for.
+// scenarios maps mutants to the tests that catch them, for rules that the simulation would rarely exercise.
 var scenarios = map[string]string{
 	"drops-uncovered":             "TestScripts/former_primaries$",
 	"accepts-other-rings":         "TestOldRingIsNoQuorum$",
@@ -31,7 +31,7 @@ var scenarios = map[string]string{
 	"takes-over-at-once":          "TestLocksWhileANodeDiesAndComesBack$",
 }
 
-// TestMutants breaks each rule by turns, in a process of its own: the scenario must fail, and not without.
+// TestMutants enables each mutant in a separate process. Its scenario must fail with the mutant and pass without it.
 func TestMutants(t *testing.T) {
 	exe, err := os.Executable()
 	if err != nil {

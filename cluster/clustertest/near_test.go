@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/resp/pipeline"
 )
 
-// primariesOf are the primaries of a key by their places among the nodes. The first is its coordinator.
+// primariesOf returns the node indexes of a key's primaries. The first is its coordinator.
 func (c *clients) primariesOf(key string) (nodes []int) {
 	for _, id := range c.Nodes[0].Ring().Primaries(object.Key{Name: key}.Slot()) {
 		nodes = append(nodes, c.index(id))
@@ -23,10 +23,11 @@ func (c *clients) primariesOf(key string) (nodes []int) {
 	return nodes
 }
 
-// nearHedgeDelay is so long that no node counts as late on the links of these tests. A read that goes past a late coordinator does not wait for turns.
+// followerHedgeDelay is long enough that no node counts as slow in these tests. A read that bypasses a slow coordinator
+// does not wait for locks.
 const nearHedgeDelay = 500 * time.Millisecond
 
-// amongLeading runs a test on nodes that all lead. Their clocks may differ by more than by default.
+// withCoordinators runs a test once all nodes coordinate their slots. It allows more clock drift than the default.
 func amongLeading(t *testing.T, nodes int, test func(t *testing.T, c *clients)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -34,12 +35,12 @@ func amongLeading(t *testing.T, nodes int, test func(t *testing.T, c *clients)) 
 		config.Nodes, config.Settings.HedgeDelay, config.MaxDrift = nodes, nearHedgeDelay, 45*time.Second
 		c := newClients(t, config)
 		defer c.Close()
-		time.Sleep(5 * time.Second) // of the bubble's fake clock
+		time.Sleep(5 * time.Second) // fake time
 		test(t, c)
 	})
 }
 
-// A replica answers a GET itself when its coordinator holds the same. In any other case the coordinator answers.
+// A replica answers a GET itself if its coordinator has the same version. Otherwise the coordinator answers.
 func TestNearReads(t *testing.T) {
 	get := []string{"GET", "k"}
 	for _, row := range []struct {
@@ -80,7 +81,7 @@ func TestNearReads(t *testing.T) {
 	}
 }
 
-// A GET goes on when its coordinator stands still before it has confirmed.
+// A GET completes even if its coordinator pauses before confirming the digest.
 func TestNearReadOfASilentCoordinator(t *testing.T) {
 	amongLeading(t, 3, func(t *testing.T, c *clients) {
 		primaries := c.primariesOf("k")
@@ -96,7 +97,7 @@ func TestNearReadOfASilentCoordinator(t *testing.T) {
 	})
 }
 
-// The coordinator evicts, so it has to know of the uses of its keys.
+// The coordinator decides on eviction, so it must learn of accesses to its keys.
 func TestNearReadsCountAtTheCoordinator(t *testing.T) {
 	amongLeading(t, 3, func(t *testing.T, c *clients) {
 		primaries := c.primariesOf("k")
@@ -104,7 +105,7 @@ func TestNearReadsCountAtTheCoordinator(t *testing.T) {
 		table := usage.New(usage.Recency, 100, time.Now().UnixMilli())
 		handler.(*pipeline.Handler).Usage.Use(table)
 		c.do(primaries[0], []string{"SET", "k", "v"})
-		time.Sleep(time.Minute) // of the bubble's fake clock
+		time.Sleep(time.Minute) // fake time
 		c.do(primaries[1], []string{"GET", "k"})
 		idle, _ := table.Idle(object.Key{Name: "k"}, time.Now().UnixMilli())
 		if forwarded := c.Nodes[primaries[1]].Stats().Forwarded; idle > time.Second || forwarded > 0 {
@@ -113,7 +114,8 @@ func TestNearReadsCountAtTheCoordinator(t *testing.T) {
 	})
 }
 
-// A client that has seen one key of an MSET sees the other, too, whichever replicas it asks. It takes keys with different primaries to tell.
+// A client that has seen one key of an MSET also sees the other, whichever replicas it reads from. This needs keys with
+// different primaries.
 func TestNearReadsSeeStepsWhole(t *testing.T) {
 	amongLeading(t, 5, func(t *testing.T, c *clients) {
 		rng := rand.New(rand.NewPCG(1, 2))
@@ -129,7 +131,7 @@ func TestNearReadsSeeStepsWhole(t *testing.T) {
 				order, pause := rng.Perm(len(keys)), time.Duration(rng.IntN(8000))*time.Microsecond
 				first, second := c.primariesOf(keys[order[0]])[rng.IntN(3)], c.primariesOf(keys[order[1]])[1+rng.IntN(2)]
 				all.Go(func() {
-					time.Sleep(pause) // of the bubble's fake clock
+					time.Sleep(pause) // fake time
 					one, _ := strconv.Atoi(c.do(first, []string{"GET", keys[order[0]]})[0])
 					if other, _ := strconv.Atoi(c.do(second, []string{"GET", keys[order[1]]})[0]); other < one {
 						t.Errorf("round %d: node %d shows the MSET, and then node %d does not", round, first, second)
@@ -143,9 +145,9 @@ func TestNearReadsSeeStepsWhole(t *testing.T) {
 	})
 }
 
-// trustAgain reads until all nodes try near reads again.
+// trustAgain reads until all nodes attempt follower reads again.
 func (c *clients) trustAgain(key string) {
-	time.Sleep(50 * time.Millisecond) // of the bubble's fake clock
+	time.Sleep(50 * time.Millisecond) // fake time
 	for node := range c.Nodes {
 		for i := range 60 {
 			c.do(node, []string{"GET", fmt.Sprint(key, "/", i)})

@@ -11,8 +11,9 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// What a client writes after an acknowledged write holds, however late nodes answer: no second run of the first undoes it. Links are slow now
-// and then, as between the processes of a machine that has too much to do. At times a node stalls for longer than writes wait for their coordinator.
+// A retry of an acknowledged write never undoes the client's next write, however slowly nodes respond. Links are
+// intermittently slow, as on an overloaded machine, and sometimes a node stalls for longer than writes wait for their
+// coordinator.
 func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 	rounds := 400
 	if !testkit.Soak {
@@ -76,7 +77,7 @@ func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 			want(round, []string{"(integer) 1"}, "HDEL", hash, "old")
 			c.do(at, []string{"HSET", hash, "new", "x"})
 			want(round, []string{"new"}, "HKEYS", hash)
-			time.Sleep(time.Second) // of fake time: what is on its way arrives
+			time.Sleep(time.Second) // fake time: messages in flight arrive
 			want(round, []string{"new"}, "HKEYS", hash)
 			if round%2 == 0 {
 				want(round, []string{"(nil)"}, "GET", key)

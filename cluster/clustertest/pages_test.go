@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Replies of walks over many elements come in pages, and are whole, whichever node is asked: the coordinator of the key, or another
-// that fetches them page by page.
+// Replies that scan many elements are paged and complete, both at the key's coordinator and at a node that fetches them
+// page by page.
 func TestLongRepliesAreWhole(t *testing.T) {
 	n := 8_000
 	if testing.Short() {
@@ -68,7 +68,7 @@ func TestLongRepliesAreWhole(t *testing.T) {
 	})
 }
 
-// A large string comes in pages from where it is, to the clients of any node, and leaves nothing behind at its coordinator.
+// A large string is paged to clients of any node, and leaves no state behind at its coordinator.
 func TestLargeStringsAreWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -89,7 +89,7 @@ func TestLargeStringsAreWhole(t *testing.T) {
 		for node := range c.Nodes {
 			c.Crash(node)
 			c.Start(node)
-			time.Sleep(5 * time.Second) // of the bubble's fake clock: the others know
+			time.Sleep(5 * time.Second) // fake time: the others notice
 		}
 		whole("when no node has it in memory")
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/ring"
 )
 
-// A node that joins an idle cluster of little data is a member within a second, by a clock that stands still while nodes compute.
+// A node that joins a small idle cluster becomes a member within a second of fake time, which excludes computation.
 func TestJoiningAnIdleClusterTakesNoTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -21,7 +21,7 @@ func TestJoiningAnIdleClusterTakesNoTime(t *testing.T) {
 		if err := set(c.Nodes[0], "k", "v"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(5 * time.Second) // of the bubble's fake clock: that the node began is long ago
+		time.Sleep(5 * time.Second) // fake time: the node is past its startup
 		for i := 1; i < 6; i++ {
 			start := time.Now()
 			c.Add()
@@ -34,7 +34,7 @@ func TestJoiningAnIdleClusterTakesNoTime(t *testing.T) {
 	})
 }
 
-// So is a node of which gossip tells no member but one, whichever of them that is.
+// A node joins as quickly if its gossip reaches only one member, whichever that is.
 func TestJoiningThoughGossipGetsToOneMember(t *testing.T) {
 	for hears := range 3 {
 		synctest.Test(t, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestJoiningThoughGossipGetsToOneMember(t *testing.T) {
 			config.Runner = func(*Node) cluster.Runner { return registers{} }
 			c := New(t, config)
 			defer c.Close()
-			time.Sleep(5 * time.Second) // of the bubble's fake clock: that the nodes began is long ago
+			time.Sleep(5 * time.Second) // fake time: the nodes are past their startup
 			for i := range 3 {
 				c.Deafen(i, i != hears)
 			}
@@ -60,7 +60,7 @@ func TestJoiningThoughGossipGetsToOneMember(t *testing.T) {
 	}
 }
 
-// Empty nodes that begin together are members at once, all of one cluster, whichever of them is up first.
+// Empty nodes that start together immediately become members of one cluster, whichever is up first.
 func TestNodesThatBeginTogetherTakeNoTime(t *testing.T) {
 	for _, nodes := range []int{2, 3, 6} {
 		synctest.Test(t, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestNodesThatBeginTogetherTakeNoTime(t *testing.T) {
 			start := time.Now()
 			for i := range nodes {
 				c.Start(i)
-				time.Sleep(20 * time.Millisecond) // of the bubble's fake clock
+				time.Sleep(20 * time.Millisecond) // fake time
 			}
 			c.Await("ready", func() bool {
 				return !slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.Ready() != nil || n.Ring().Changing() })

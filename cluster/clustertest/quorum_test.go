@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 )
 
-// TestQuorumArithmetic writes and reads with every R and W of three replicas: a read sees the last acknowledged write
-// whenever R+W > 3, with any one replica away that both can do without.
+// TestQuorumArithmetic tries every R and W with three replicas. A read sees the last acknowledged write whenever R+W >
+// 3, also with any one replica down if both quorums allow that.
 func TestQuorumArithmetic(t *testing.T) {
 	for r := 1; r <= 3; r++ {
 		for w := 1; w <= 3; w++ {
@@ -56,7 +56,7 @@ func TestQuorumArithmetic(t *testing.T) {
 	}
 }
 
-// position is where node j stands in the status of node i.
+// position returns the index of node j in the status of node i.
 func (c *clients) position(i, j int) int {
 	for at, n := range c.Nodes[i].Status().Nodes {
 		if n.ID == string(c.Nodes[j].ID) {

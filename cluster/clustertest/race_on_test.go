@@ -2,5 +2,5 @@
 
 package clustertest
 
-// underRace says that the race detector watches, which takes several times as long.
+// underRace reports that the race detector is on, which makes tests several times slower.
 const underRace = true

@@ -9,13 +9,14 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 )
 
-// has reports whether a node has a setting with a value; nil: whether it has none.
+// has reports whether a node has a setting with the value or, if value is nil, lacks the setting.
 func has(n *Node, name string, value []byte) bool {
 	got, ok := n.Register().Get(name)
 	return ok == (value != nil) && bytes.Equal(got, value)
 }
 
-// Settings are at all nodes when Set returns, outlive power cuts and lost disks, and stay deleted when a node returns that was away.
+// Settings are on all nodes when Set returns, survive power failures and lost disks, and stay deleted when a node that
+// was down returns.
 func TestSharedSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -57,7 +58,7 @@ func TestSharedSettings(t *testing.T) {
 
 		c.Crash(0)
 		c.Crash(1)
-		set(3, "user/bob", []byte("3")) // whichever nodes are there
+		set(3, "user/bob", []byte("3")) // whichever nodes are up
 		c.Start(0)
 		c.Start(1)
 		c.AwaitConnected()

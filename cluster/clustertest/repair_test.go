@@ -32,8 +32,8 @@ func (c *clients) flipTree(i int, slot object.Slot) {
 	}
 }
 
-// TestFlippedTreeIsMended flips a bit of a tree: the replicas look different, and no key differs. The node with the wrong tree
-// finds out and mends it.
+// TestFlippedTreeIsRepaired flips a bit of a Merkle tree, so that replicas appear to differ although no key does. The
+// node with the wrong tree detects and repairs it.
 func TestFlippedTreeIsMended(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -68,7 +68,7 @@ func TestFlippedTreeIsMended(t *testing.T) {
 	})
 }
 
-// TestRunByCommand pauses repair, lets a node miss writes, and asks for a run: it waits for the pause to end.
+// TestRunByCommand pauses repair, makes a node miss writes, and requests a run, which waits for the pause to end.
 func TestRunByCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -113,8 +113,8 @@ func (c *clients) touched(node, peer int) int {
 	return -1
 }
 
-// TestFaultsTouchSlots pauses repair and looks at what it would do at once: compare the slot of a change that a replica has
-// not confirmed in time, and all slots with a peer that comes back.
+// TestFaultsTouchSlots pauses repair and inspects its urgent work: the slot of a change that a replica did not confirm
+// in time, and all slots shared with a peer that returns.
 func TestFaultsTouchSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -130,7 +130,7 @@ func TestFaultsTouchSlots(t *testing.T) {
 		if n := c.touched(first, third); n != 0 {
 			t.Fatalf("%d slots are touched before anything happened", n)
 		}
-		// Far from so late that the connection is given up, but there and back it takes longer than a change may.
+		// Far too short to drop the connection, but the round trip exceeds the timeout of a change.
 		c.Net.SetDelay(c.Nodes[first].Host, c.Nodes[third].Host, 300*time.Millisecond)
 		c.Net.SetDelay(c.Nodes[third].Host, c.Nodes[first].Host, 300*time.Millisecond)
 		time.Sleep(5 * time.Second)
@@ -152,5 +152,5 @@ func TestFaultsTouchSlots(t *testing.T) {
 	})
 }
 
-// touchedSlotsWait is more than it takes to compare what the start of a cluster touches.
+// touchedSlotsWait is long enough to compare the slots that cluster startup touches.
 const touchedSlotsWait = 2 * time.Second

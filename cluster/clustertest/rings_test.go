@@ -23,8 +23,8 @@ func (c *Cluster) cutAllBut(node, friend int) {
 	}
 }
 
-// TestOldRingIsNoQuorum has a node that was cut off while two others joined, and reaches one other alone then. What the two hold of a key
-// that has moved is no quorum: a read by the present ring would not see it.
+// TestOldRingIsNoQuorum isolates a node while two others join, then lets it reach just one peer. For a key that has
+// moved, those two are not a quorum: a read under the current ring would miss their write.
 func TestOldRingIsNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -63,7 +63,7 @@ func (c *clients) reaches(from, to int) bool {
 	return slices.ContainsFunc(c.Nodes[from].Status().Nodes, func(n cluster.NodeStatus) bool { return n.ID == string(c.Nodes[to].ID) && n.Alive })
 }
 
-// keyWithout is a key of which, by the ring of one node, some others are no primaries.
+// keyWithout returns a key for which, in the ring of node at, none of the other nodes is a primary.
 func (c *clients) keyWithout(at int, others ...int) string {
 	for i := 0; ; i++ {
 		key := fmt.Sprint("k", i)
@@ -74,8 +74,8 @@ func (c *clients) keyWithout(at int, others ...int) string {
 	}
 }
 
-// TestWriterBehindCatchesUp keeps gossip from a node while the ring changes. It learns of the change from those that it writes
-// to, and its clients notice nothing.
+// TestStaleWriterCatchesUp blocks a node's gossip while the ring changes. It learns of the change from the nodes that
+// it writes to, and its clients notice nothing.
 func TestWriterBehindCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClients(t, DefaultConfig())

@@ -12,8 +12,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// Three nodes are killed and restarted one after the other, a second apart. The two survivors have then both started a
-// moment ago. Their clients see no error and no long wait, and each increment counts once.
+// Three nodes are killed and restarted in sequence, a second apart, so both survivors have only just started. Their
+// clients see no error and no long wait, and each increment counts once.
 func TestRollingRestartsInQuickSuccession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -30,7 +30,7 @@ func TestRollingRestartsInQuickSuccession(t *testing.T) {
 				node, key := (victim+1+i%2)%3, fmt.Sprint("counter", i/2)
 				clients.Go(func() {
 					for !over.Load() {
-						began := time.Now() // of the fake clock
+						began := time.Now() // fake time
 						reply := c.do(node, []string{"incr", key})[0]
 						took := time.Since(began)
 						if !strings.HasPrefix(reply, "(integer)") || took > 250*time.Millisecond {
@@ -60,7 +60,8 @@ func TestRollingRestartsInQuickSuccession(t *testing.T) {
 	})
 }
 
-// A restarted node that reaches only one of two peers has its quorums. It is not healthy, though: that peer must stay.
+// A restarted node that reaches only one of two peers has its quorums but is not healthy, because it cannot afford to
+// lose that peer.
 func TestNotHealthyUntilTheRestartIsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/cluster/keyspace"
 )
 
-// A node that was away coordinates its slots again as soon as it is back, and lacks what was written meanwhile. An iteration
-// still returns each key that exists, once, and none that was removed before it began.
+// A node that was down coordinates its slots as soon as it returns, although it missed writes. An iteration still
+// returns each existing key once, and none that was deleted before it began.
 func TestScanSeesWhatCoordinatorsMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -63,8 +63,8 @@ func TestScanSeesWhatCoordinatorsMissed(t *testing.T) {
 	})
 }
 
-// What is there during a whole iteration is given, while others write and remove at every node, each step is asked of another node, and one
-// of them is away for a while.
+// SCAN returns every key that exists throughout the iteration, while clients write and delete at every node, each call
+// goes to a different node, and one node is down for a while.
 func TestScanWhileOthersWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -119,8 +119,8 @@ func TestScanWhileOthersWrite(t *testing.T) {
 	})
 }
 
-// Of slots without a primary the fallbacks tell what they keep, where one store is enough to read a key; where it is not, nobody can
-// tell which keys there are, and the client hears so.
+// For slots without a reachable primary, fallbacks list the keys they hold if R=1. With a larger R the keys cannot be
+// determined, and the client gets an error.
 func TestKeysOfSlotsThatHaveOnlyFallbacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClients(t, DefaultConfig())
@@ -200,7 +200,7 @@ func TestKeysOfSlotsThatHaveOnlyFallbacks(t *testing.T) {
 	})
 }
 
-// Keys that were removed, or are of another database, do not make a client take more steps than there are keys for.
+// Deleted keys and keys of other databases do not cost a client extra SCAN calls.
 func TestScanOfFewKeysIsOneStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -224,7 +224,7 @@ func TestScanOfFewKeysIsOneStep(t *testing.T) {
 	})
 }
 
-// TestRandomKeyLikesAllKeys draws keys of a few slots and of many: each comes about as often as the others.
+// TestRandomKeyIsUniform checks that all keys are about equally likely, both in a few slots and in many.
 func TestRandomKeyLikesAllKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClients(t, DefaultConfig())

@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// preferred is the preference list of a key, as indices of nodes.
+// preferred returns the preference list of a key as node indexes.
 func (c *clients) preferred(key string) []int {
 	var out []int
 	for _, n := range c.Nodes {
@@ -31,7 +31,7 @@ func (c *clients) preferred(key string) []int {
 	return out
 }
 
-// raw is what a node's own store knows of a key.
+// raw returns the object that a node's own store holds for a key.
 func (c *clients) raw(node int, key string) *object.Object {
 	o, err := c.Nodes[node].Store.Get(object.Key{Name: key})
 	if err != nil {
@@ -43,7 +43,7 @@ func (c *clients) raw(node int, key string) *object.Object {
 	return o
 }
 
-// tombstones is how many the running nodes' stores have, each counted where it is.
+// tombstones returns the total number of tombstones in the stores of the running nodes.
 func (c *clients) tombstones() (n int64) {
 	for _, node := range c.Nodes {
 		if node.running {
@@ -53,7 +53,7 @@ func (c *clients) tombstones() (n int64) {
 	return n
 }
 
-// kept is the newest value of the hint that a node keeps of a string, "-" when it keeps none.
+// kept returns the newest value of a node's hint for a string, or "-" if it has none.
 func (c *clients) kept(node int, key string) string {
 	o, err := c.Nodes[node].Store.Hint(object.Key{Name: key})
 	if err != nil {

@@ -10,25 +10,26 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// ringEvent does an event of a script that changes the ring, or waits for a change. It reports whether it was one.
+// ringEvent runs a script event that changes the ring or waits for a change, and reports whether it was such an event.
 //
-//	join                            a node starts and joins; it has the next number
-//	member @k.1                     waits until the node is a member
-//	leave @1 @2 @0                  the nodes are to leave together, as the last is told
-//	remove @1 @0                    the second is told that the first is gone for good, and replace @1 @5 @0 that another
-//	                                takes its place
-//	standby                         like join, but the node waits until it is told to take part
-//	weigh @1 2 @0                   the last is told that the first is to have a weight
-//	together @0 leave @1 join @5 weigh @2 3     the first is told of several such changes, which take place together
-//	waitsfor @1 @4                  waits until the first says that the change under way waits for the second
-//	filling @1                      waits until the node fetches slots that it gains
-//	settling @1                     waits until the node sees a change that is settling
-//	rest                            waits until no change of the ring is under way
-//	refused @1                      waits until no running node has a connection with the node, in either direction
-//	left @1                         waits until the node has left and holds nothing, and stops it
-//	settled                         waits until no running node holds anything that it is no primary of
-//	handoffrate 0                   how many MB a second of what the nodes hand over are sent from now on
-//	deaf @1, hears @1               no gossip reaches the node or leaves it; it does again
+//	join                starts a node with the next number, which joins
+//	standby             like join, but the node waits to be told to join
+//	member @k.1         waits until the node is a member
+//	leave @1 @2 @0      tells the last node that the others leave together
+//	remove @1 @0        tells the last node that the first is permanently lost
+//	replace @1 @5 @0    tells the last node that the second replaces the first
+//	weigh @1 2 @0       tells the last node to set the weight of the first
+//	together @0 leave @1 join @5 weigh @2 3
+//	                    tells the first node to make several changes as one
+//	waitsfor @1 @4      waits until the first node reports that the current change waits for the second
+//	filling @1          waits until the node is bootstrapping slots that it gains
+//	settling @1         waits until the node sees a change that is settling
+//	rest                waits until no ring change is in progress
+//	refused @1          waits until no running node is connected to the node, in either direction
+//	left @1             waits until the node has left and holds nothing, then stops it
+//	settled             waits until no running node holds data of which it is not a primary
+//	handoffrate 0       sets the streaming rate in MB per second
+//	deaf @1, hears @1   blocks and unblocks the node's gossip
 func (s *script) ringEvent(words []string) bool {
 	switch words[0] {
 	case "join":
@@ -63,7 +64,7 @@ func (s *script) ringEvent(words []string) bool {
 		})
 	case "settling":
 		n := s.c.Nodes[s.node(words[1])]
-		for start := time.Now(); !n.Ring().Settling(); time.Sleep(time.Millisecond) { // it does not last for long
+		for start := time.Now(); !n.Ring().Settling(); time.Sleep(time.Millisecond) { // the state is brief
 			if time.Since(start) > awaitLimit {
 				s.t.Fatal("no change settles")
 			}
@@ -90,7 +91,7 @@ func (s *script) ringEvent(words []string) bool {
 	return true
 }
 
-// together is the changes that an event of that name has.
+// together parses the changes of a "together" event.
 func (s *script) together(words []string) (changes []rebalance.Change) {
 	kinds := map[string]rebalance.Kind{"leave": rebalance.Leave, "join": rebalance.Join, "weigh": rebalance.Weight}
 	for len(words) > 0 {
@@ -142,12 +143,13 @@ func (c *clients) settled() bool {
 	return true
 }
 
-// change asks a node for changes of the ring, until they are possible: it may have yet to hear of another.
+// change requests ring changes at a node and retries until it accepts them: it may not have heard of an earlier change
+// yet.
 func (s *script) change(at int, changes ...rebalance.Change) {
 	s.c.Await("asked for the change", func() bool { return s.c.Nodes[at].RingCommit(changes...) == nil })
 }
 
-// rest waits until no running node of the cluster sees a change under way, and all see the same ring.
+// rest waits until all running members see the same ring with no change in progress.
 func (s *script) rest() {
 	s.c.Await("at rest", func() bool {
 		version := uint64(0)
@@ -168,7 +170,7 @@ func (s *script) rest() {
 // id is the id of the node that a word names.
 func (s *script) id(word string) string { return string(s.c.Nodes[s.node(word)].ID) }
 
-// refused waits until nobody talks to a node.
+// refused waits until no node is connected to node i.
 func (s *script) refused(i int) {
 	gone := s.c.Nodes[i]
 	s.c.Await("refused", func() bool {

@@ -14,49 +14,49 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// TestScripts runs the scenarios in testdata. A script is a cluster and what happens to it, one event a line:
+// TestScripts runs the scenarios in testdata. A script describes a cluster and then one event per line:
 //
-//	cluster nodes=5 n=3 r=2 w=2     starts the cluster; it must come first. repair=1 sets the rate of repair, in MB a
-//	                                second, which is else paused, hintbytes=4000 and hintage=60 the bounds of hints, in bytes
-//	                                and seconds
-//	@k.1 SET k v                    a client of a node sends a command; the lines after it that begin with '>' are the
-//	                                reply as redis-cli shows it, one line for each element
-//	> OK
-//	go @k.1 SET k v                 the same, without waiting for the reply
-//	await                           waits for the first of the commands sent by go; its reply follows
-//	keep NAME                       keeps the first line of the last reply as $NAME
-//	partition @k.1 @4               cuts these nodes off all others, silently
-//	heal                            mends all cuts
-//	cut @k.1 @k.3                   holds back what the first sends to the second
-//	delay @k.1 50ms                 what the node sends takes so long
-//	crash @k.1                      the node loses its power, and what it had not synced
-//	stop @k.1, start @k.1           stops it in good order, starts it again
-//	copy @k.1, restore @k.1         copies the disk of a node that is down, puts the copy back
-//	failed @k.1                     waits until its store has failed, which ends the node
-//	damage @k.1 MANIFEST-           overwrites the beginning of files of its store whose names begin so
-//	lose @k.1 MANIFEST-             removes them
-//	aside @k.1                      its last start has set its store aside
-//	free @k.1 1                     its disk has so many MB free, as it learns when it starts
-//	wipe @k.1                       empties the disk of a node that is not running
-//	clock @k.1 -10s                 sets its clock back
-//	refuses @k.2 @k.1               the first has no connection to the second, since its clock is ahead
-//	forget @k.1 k                   its store drops the key, as after a handoff
-//	wait 3s                         lets time pass
-//	connected                       waits until all running nodes are connected
-//	holds @k.1 k value              the node's own store shows the value; '-' when it holds none
-//	equal k                         waits until all primaries of k hold the same
-//	kept @k.4 k value               the node keeps a hint of the key that shows the value; '-' when it keeps none
-//	hints @k.4 7                    the node keeps so many hints
-//	hintrate 0                      how many MB of hints a second nodes send from now on
-//	delivered                       waits until no running node keeps hints
-//	tombstones 7                    the stores of all running nodes have so many tombstones, together
-//	alike                           waits until all running nodes have equal trees of the slots they share
-//	fill @k.1 100 v                 sets key-0 to key-99 to v-0 to v-99 at a node; v of '-' deletes them; a number behind
-//	                                it is the W to do so with
-//	show @k.1 100 3                 reads what fill wrote last, at a node with R=3
-//	count 100                       every primary's own store that runs shows what fill wrote last
+//	cluster nodes=5 n=3 r=2 w=2   starts the cluster and must come first. repair=1 sets the repair rate in MB per
+//	                              second (default: paused); hintbytes=4000 and hintage=60 limit hints, in bytes
+//	                              and seconds
+//	@k.1 SET k v                  sends a command to a node; the following lines that begin with '>' are the
+//	> OK                          expected reply as redis-cli shows it, one line per element
+//	go @k.1 SET k v               sends a command without waiting for the reply
+//	await                         waits for the oldest command sent with go; its reply follows
+//	keep NAME                     saves the first line of the last reply as $NAME
+//	partition @k.1 @4             silently cuts these nodes off from all others
+//	heal                          heals all cuts
+//	cut @k.1 @k.3                 holds back traffic from the first node to the second
+//	delay @k.1 50ms               delays the node's outgoing traffic
+//	crash @k.1                    cuts the node's power, so that it loses unsynced data
+//	stop @k.1, start @k.1         shuts the node down cleanly; starts it again
+//	copy @k.1, restore @k.1       copies the disk of a stopped node; restores the copy
+//	failed @k.1                   waits until its store has failed, which ends the node
+//	damage @k.1 MANIFEST-         overwrites the beginning of the store files with this prefix
+//	lose @k.1 MANIFEST-           removes those files
+//	aside @k.1                    asserts that its last start quarantined its store
+//	free @k.1 1                   sets its free disk space in MB, which it notices when it starts
+//	wipe @k.1                     empties the disk of a stopped node
+//	clock @k.1 -10s               sets its clock offset
+//	refuses @k.2 @k.1             asserts that the first is not connected to the second, whose clock is ahead
+//	forget @k.1 k                 drops the key from its store, as after a handoff
+//	wait 3s                       lets time pass
+//	connected                     waits until all running nodes are connected
+//	holds @k.1 k value            asserts the value in the node's own store; '-' for none
+//	equal k                       waits until all primaries of k are equal
+//	kept @k.4 k value             asserts the value of the node's hint for the key; '-' for none
+//	hints @k.4 7                  asserts the node's number of hints
+//	hintrate 0                    sets the rate of hinted handoff in MB per second
+//	delivered                     waits until no running node has hints
+//	tombstones 7                  asserts the total number of tombstones on all running nodes
+//	alike                         waits until all running nodes have equal trees for the slots they share
+//	fill @k.1 100 v               sets key-0 to key-99 to v-0 to v-99 at a node, or deletes them if v is '-';
+//	                              an optional last number is the W to use
+//	show @k.1 100 3               reads back the last fill at a node with R=3
+//	count 100                     asserts that every running primary's own store has the last fill
 //
-// script_ring_test.go has the events that change the ring. A node is @ and its number, or @KEY.N, the Nth of the preference list of the key.
+// script_ring_test.go has the events that change the ring. A node is written as @ and its number, or as @KEY.N for the
+// Nth node of the key's preference list.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -81,7 +81,8 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// raced are the scripts for the race detector, each mechanism once: it sees which goroutines meet, whatever comes of it.
+// raced lists the scripts that run under the race detector. One per mechanism is enough, because it detects races
+// whatever their outcome.
 var raced = []string{
 	"anti_entropy", "blocked", "blocked_coordinator", "blocked_stream", "coordinator_killed", "expired_away", "failover", "flush_away", "hints",
 	"hints_restart", "join_dies", "leave_restarted", "leave_steward", "lost_and_gone", "read_repair", "removed_returns", "replace", "siblings", "swapdb",
@@ -129,7 +130,7 @@ func (s *script) run(lines []string) {
 	}
 }
 
-// match compares a reply with what is wanted; '*' at the end of a wanted line stands for anything.
+// match compares a reply with the expected one, in which '*' at the end of a line matches anything.
 func match(reply, want []string) bool {
 	if len(reply) != len(want) {
 		return false
@@ -262,7 +263,7 @@ func (s *script) event(words []string) {
 			s.fatalf("unknown event %q", name)
 		}
 		s.reply = s.c.do(s.node(name), words[1:])
-		synctest.Wait() // a read repairs nothing of a slot while a write of it is about to end
+		synctest.Wait() // read repair skips a slot while a write to it is finishing
 	}
 }
 
@@ -354,7 +355,7 @@ func (s *script) show(node, n int, r string) {
 	}
 }
 
-// count looks into the stores of the primaries of what fill wrote, without a read that could repair anything.
+// count checks the last fill directly in the primaries' stores, because a read could repair them.
 func (s *script) count(n int) {
 	for i := range n {
 		key, want := fmt.Sprint("key-", i), fmt.Sprint(s.fills, "-", i)
@@ -393,7 +394,7 @@ func (s *script) partition(words []string) {
 	s.c.Net.Partition(memnet.Silent, one, other)
 }
 
-// awaitEqual waits until all replicas of a key are equal, and tells what they hold if that never comes.
+// awaitEqual waits until all replicas of a key are equal, and reports their contents on timeout.
 func (s *script) awaitEqual(key string) {
 	defer func() {
 		if s.c.equal(key) {

@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// registers is a runner of the least commands: SET, GET, COUNT (siblings).
+// registers is a minimal runner with the commands SET, GET and COUNT (of siblings).
 type registers struct{}
 
 func (registers) Run(access *engine.Access, c *cluster.Command) {

@@ -11,17 +11,17 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Moment is a place in the work of a node at which its process may be stopped.
+// StallPoint is a point in a node's work at which its process can be paused.
 type Moment uint8
 
 const (
-	// Receiving: bytes have arrived that the process has not seen.
+	// Receiving means that bytes have arrived which the process has not seen yet.
 	Receiving Moment = iota
-	// Sending: the process is about to write to a connection.
+	// Sending means that the process is about to write to a connection.
 	Sending
-	// Running: it is about to run a command, or has just run one. The runner says so: see Stopping.
+	// Running is just before or just after a write command runs; see StallingRunner.
 	Running
-	// Moments is how many there are.
+	// StallPoints is the number of stall points.
 	Moments
 )
 
@@ -29,20 +29,21 @@ func (m Moment) String() string {
 	return [...]string{"receives", "sends", "runs a command"}[m]
 }
 
-// stall stops a process in the middle of its work, as SIGSTOP does, or a machine that has other things to do. What it has received, is about to
-// send, and has to run, waits until it goes on, and connections stay. Its timers go on, which those of a stopped process do not: they end late
-// there, and here what they have to say. Its disk takes what is on its way, for fake time stands still while somebody waits for a lock, and
-// some are held while a disk is written to.
+// stall pauses a process in the middle of its work, as SIGSTOP or an overloaded machine does. Receiving, sending and
+// running commands block until it resumes, and connections stay open.
+//
+// It differs from a real pause in two ways. Timers still fire on time, and only their effects are delayed. Disk writes
+// complete, because some locks are held across them and fake time cannot advance while a goroutine waits for a lock.
 type stall struct {
-	mu     sync.Mutex    // guards all below
-	armed  bool          // the process stops at the moment in question
-	at     Moment        // there
-	after  int           // when it has passed so many
-	lasts  time.Duration // for so long
-	resume chan struct{} // closed when the process goes on; nil while it runs
+	mu     sync.Mutex    // guards the fields below
+	armed  bool          // a pause is scheduled
+	at     Moment        // where it begins
+	after  int           // how many times that point is passed first
+	lasts  time.Duration // how long it lasts
+	resume chan struct{} // closed when the process resumes; nil while it runs
 }
 
-// pass waits while the process is stopped.
+// pass begins a pause that is scheduled for this point, and blocks while the process is paused.
 func (s *stall) pass(m Moment) {
 	s.mu.Lock()
 	if s.armed && m == s.at {
@@ -57,7 +58,7 @@ func (s *stall) pass(m Moment) {
 	}
 }
 
-// stop stops the process. mu is held.
+// stop pauses the process. The caller holds mu.
 func (s *stall) stop(lasts time.Duration) {
 	s.armed = false
 	if s.resume != nil {
@@ -73,7 +74,7 @@ func (s *stall) stop(lasts time.Duration) {
 	})
 }
 
-// StallAt stops the process of a node for a while when it has passed so many moments of a kind and comes to the next.
+// StallAt schedules a pause of a node's process: it passes the point `after` times and pauses the next time.
 func (c *Cluster) StallAt(i int, at Moment, after int, lasts time.Duration) {
 	s := &c.Nodes[i].stall
 	s.mu.Lock()
@@ -81,7 +82,7 @@ func (c *Cluster) StallAt(i int, at Moment, after int, lasts time.Duration) {
 	s.armed, s.at, s.after, s.lasts = true, at, after, lasts
 }
 
-// Stall stops the process of a node at once, for a while.
+// Stall pauses a node's process immediately.
 func (c *Cluster) Stall(i int, lasts time.Duration) {
 	s := &c.Nodes[i].stall
 	s.mu.Lock()
@@ -89,7 +90,7 @@ func (c *Cluster) Stall(i int, lasts time.Duration) {
 	s.stop(lasts)
 }
 
-// Unstall forgets a stop that has not come about.
+// Unstall cancels a scheduled pause that has not begun.
 func (c *Cluster) Unstall(i int) {
 	s := &c.Nodes[i].stall
 	s.mu.Lock()
@@ -97,7 +98,7 @@ func (c *Cluster) Unstall(i int) {
 	s.armed = false
 }
 
-// Stalled reports whether the process of a node is stopped.
+// Stalled reports whether a node's process is paused.
 func (c *Cluster) Stalled(i int) bool {
 	s := &c.Nodes[i].stall
 	s.mu.Lock()
@@ -105,16 +106,16 @@ func (c *Cluster) Stalled(i int) bool {
 	return s.resume != nil
 }
 
-// Pass waits while the process is stopped, and stops it there if it is to be.
+// Pass begins a pause that is scheduled for this point, and blocks while the process is paused.
 func (n *Node) Pass(m Moment) { n.stall.pass(m) }
 
-// Stopping is a runner whose process may be stopped just before it runs a write, and just after.
+// StallingRunner wraps a runner so that its process can be paused just before and just after a write.
 type Stopping struct {
 	Node   *Node
 	Runner cluster.Runner
 }
 
-// Run is the runner's.
+// Run implements cluster.Runner.
 func (s Stopping) Run(access *engine.Access, c *cluster.Command) {
 	if c.Mode&cluster.Write == 0 {
 		s.Runner.Run(access, c)
@@ -125,7 +126,7 @@ func (s Stopping) Run(access *engine.Access, c *cluster.Command) {
 	s.Node.Pass(Running)
 }
 
-// stalledListener and stalledConn are those of a process that may be stopped.
+// stalledListener and stalledConn block while their process is paused.
 type stalledListener struct {
 	net.Listener
 	stall *stall
@@ -155,7 +156,7 @@ func (c stalledConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Read passes the use of a key on.
+// Read reports an access to a key to the wrapped runner.
 func (s Stopping) Read(key object.Key) {
 	if users, ok := s.Runner.(coordinator.Users); ok {
 		users.Read(key)

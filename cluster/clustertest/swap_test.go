@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/transport/memnet"
 )
 
-// exchangeMany has nodes exchange databases at once, each pair a single time, and returns the errors by pairs.
+// exchangeMany swaps databases concurrently at several nodes, each pair once, and returns the error of each pair.
 func exchangeMany(c *clients, nodes []int, pairs int) []error {
 	errs := make([]error, pairs)
 	var all sync.WaitGroup
@@ -30,7 +30,7 @@ func exchangeMany(c *clients, nodes []int, pairs int) []error {
 	return errs
 }
 
-// checkExchanged checks that all nodes show every exchange that was acknowledged, and none that was refused.
+// checkExchanged checks that all nodes show every acknowledged swap and no refused one.
 func checkExchanged(t *testing.T, c *clients, errs []error) (done int) {
 	t.Helper()
 	c.Await("of one mind", func() bool {
@@ -75,7 +75,7 @@ func TestExchangesAtOnce(t *testing.T) {
 	})
 }
 
-// Two nodes that have lost each other, and reach the third, both take themselves for the steward.
+// Two nodes that cannot reach each other, but reach the third, both consider themselves the claimant.
 func TestExchangesOfTwoStewards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -97,7 +97,7 @@ func TestExchangesOfTwoStewards(t *testing.T) {
 	})
 }
 
-// A node that joins shows the databases as the others do from the first reply on.
+// A joining node reflects earlier database swaps from its first reply.
 func TestJoiningNodeShowsExchanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

@@ -12,7 +12,8 @@ import (
 	"testing/synctest"
 )
 
-// Transactions through all nodes move amounts between accounts of any slots. A client that reads all accounts at once finds what there was at the beginning: nothing.
+// Transactions through all nodes transfer amounts between accounts in any slots. A client that reads all accounts at
+// once always finds the initial sum, zero.
 func TestTransactionsKeepTheSum(t *testing.T) {
 	for _, nodes := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
@@ -74,7 +75,7 @@ func TestTransactionsKeepTheSum(t *testing.T) {
 	}
 }
 
-// What is done at one node between WATCH and EXEC at another is noticed, also when the value is the same again.
+// A write at one node between WATCH and EXEC at another is detected, even if it restores the same value.
 func TestWatchThroughAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -105,7 +106,7 @@ func TestWatchThroughAnyNode(t *testing.T) {
 	})
 }
 
-// Commands on keys of several slots work under any quorum, also through nodes that are primaries of none of them.
+// Cross-slot commands work under any quorum, even through nodes that are primaries of none of the keys.
 func TestStepsUnderAnyQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -130,8 +131,8 @@ func TestStepsUnderAnyQuorum(t *testing.T) {
 	})
 }
 
-// Many clients work on one queue, whose keys are in several slots: each command takes effect once, and at once with the others of its script or transaction. Steps
-// that run in company with another that has to begin again do so too.
+// Many clients work on one queue whose keys span several slots. Each command takes effect once, atomically with the
+// rest of its script or transaction. That also holds for transactions in a commit group with one that must restart.
 func TestManyClientsOfOneQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

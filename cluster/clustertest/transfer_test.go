@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// fullOne is a node with keys of 1 KB, and how fast another that joins it may be filled.
+// fullOne returns a one-node cluster with 1 KB keys and the given bootstrap rate.
 func fullOne(t *testing.T, keys int, rate int64) *Cluster {
 	config := DefaultConfig()
 	config.Nodes, config.HandoffRate = 1, rate
@@ -30,8 +30,8 @@ func fullOne(t *testing.T, keys int, rate int64) *Cluster {
 	return c
 }
 
-// A node that joins takes no more bytes a second than handoff-rate says. How far it is never goes back and ends with all slots, and the
-// time that is left is about right all along.
+// A joining node streams no faster than handoff-rate. Its progress is monotonic and ends at all slots, and its estimate
+// of the remaining time is roughly right throughout.
 func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, rate = 4000, 200_000
@@ -58,7 +58,7 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 					looks = append(looks, look{time.Since(begun), list[0]})
 				}
 			}
-			if time.Sleep(10 * time.Millisecond); len(looks) > 10_000 { // of the bubble's fake clock
+			if time.Sleep(10 * time.Millisecond); len(looks) > 10_000 { // fake time
 				t.Fatal("the node is not filled")
 			}
 		}
@@ -68,7 +68,7 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 			if i > 0 && (l.seen.Done < looks[i-1].seen.Done || l.seen.Bytes < looks[i-1].seen.Bytes || l.seen.Keys < looks[i-1].seen.Keys) {
 				t.Fatalf("after %+v comes %+v", looks[i-1], l)
 			}
-			// The first page is there when the clock starts, and what comes is paid for afterwards.
+			// The first page has arrived when the clock starts, and each page is throttled only after it arrives.
 			if most := 2*transfer.PageBytes + rate*l.at.Seconds(); float64(l.seen.Bytes) > most {
 				t.Fatalf("%d bytes came within %s", l.seen.Bytes, l.at)
 			}
@@ -94,7 +94,7 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 	})
 }
 
-// A node that ends in the middle of being filled goes on where it was when it is back.
+// A node that stops in the middle of its bootstrap resumes where it left off.
 func TestFillingGoesOnAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, rate = 4000, 200_000
@@ -127,7 +127,7 @@ func TestFillingGoesOnAfterARestart(t *testing.T) {
 	})
 }
 
-// A node that joins takes each object once, from one of the primaries, and of the others only what compares them.
+// A joining node fetches each object once, from one primary, and only what it needs for comparison from the others.
 func TestFillingTakesEachObjectOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, size = 2000, 4000

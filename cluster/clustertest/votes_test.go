@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A coordinator and a fallback, which have acknowledged a command between them, are heard by nobody. A node that is asked to run it in their place
-// cannot know that, and must not.
+// A coordinator and a fallback acknowledge a command and then become unreachable. A node that is asked to retry the
+// command cannot know whether it took effect, so it must not run it.
 func TestSilentStoresMayHoldTheEffect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -29,7 +29,7 @@ func TestSilentStoresMayHoldTheEffect(t *testing.T) {
 				}
 			}
 		}
-		reply := c.do(client, []string{"QUORUM", "R", "1", "--", "INCR", "k"}) // which asks nobody first
+		reply := c.do(client, []string{"QUORUM", "R", "1", "--", "INCR", "k"}) // which does not read first
 		c.Net.HealAll()
 		time.Sleep(30 * time.Second)
 		for i := range c.Nodes {
@@ -40,8 +40,9 @@ func TestSilentStoresMayHoldTheEffect(t *testing.T) {
 	})
 }
 
-// A coordinator stops in the middle of a command, and the replica that it has asked before lacks the key. When it goes on, that replica has been
-// asked to run the command in its place. Read repair must not bring it the first one's effect.
+// A coordinator pauses in the middle of a command, after reading from a replica that lacks the key. By the time it
+// resumes, that replica has been asked to retry the command. Read repair must not give it the effect of the first
+// attempt.
 func TestReadRepairTellsNothingUnsettled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -64,8 +65,8 @@ func TestReadRepairTellsNothingUnsettled(t *testing.T) {
 	})
 }
 
-// A pop that finds nothing leaves no mark at other stores. Its client has been answered when the node that was asked to run it in the first one's place
-// goes on, and hears nothing of that one. It must not pop what the client has pushed since.
+// A pop that finds nothing leaves no request id at other stores. The node that was asked to retry it resumes after the
+// client has its reply, and cannot reach the first coordinator. It must not pop what the client has pushed since.
 func TestLaterAttemptsAreAbandoned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
@@ -95,13 +96,13 @@ func TestLaterAttemptsAreAbandoned(t *testing.T) {
 	})
 }
 
-// index is the place of a node among all.
+// index returns the index of the node with the id.
 func (c *Cluster) index(id ring.NodeID) int {
 	return slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.ID == id })
 }
 
-// A coordinator is lost with a command, and the third replica answers late. The second runs the command in its place, and waits for that answer. Two of
-// three nodes are well, so the client gets its reply.
+// A coordinator dies during a command, and the third replica is slow. The second retries the command and waits for the
+// third. Two of three nodes are healthy, so the client gets its reply.
 func TestTheNextCoordinatorWaitsForALateReplica(t *testing.T) {
 	const link = 10 * time.Millisecond
 	for name, lost := range map[string]time.Duration{"before it got the command": link / 2, "after one store got the effect": 2*link + link/2} {
@@ -130,7 +131,8 @@ func TestTheNextCoordinatorWaitsForALateReplica(t *testing.T) {
 	}
 }
 
-// A step runs at a node that holds no replica of its key. While all primaries answer, that node's store is none of the W: a read may ask any R primaries.
+// A transaction runs at a node that is not a replica of its key. While all primaries respond, that node's store must
+// not count toward W, because a read may use any R primaries.
 func TestAStepIsAcknowledgedByPrimaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

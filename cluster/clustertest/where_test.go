@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// where is what a node finds out about key k, a word for each node of its preference list: role, type and whether it holds
-// what the first does, or the error.
+// where returns what a node reports about key k. There is one word per node of the preference list: its role, the type
+// and whether it matches the first node, or an error.
 func (c *clients) where(node int) string {
 	replicas := c.Nodes[node].Where(context.Background(), object.Key{Name: "k"})
 	var words []string
@@ -29,8 +29,8 @@ func (c *clients) where(node int) string {
 	return strings.Join(words, " ")
 }
 
-// TestWhere asks for a key while replicas are equal, while one is away, and while that one is back and behind. Nobody is
-// repaired by being asked.
+// TestWhere inspects a key while replicas are equal, while one is down, and after that one returns stale. Inspecting
+// repairs nothing.
 func TestWhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()

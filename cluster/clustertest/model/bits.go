@@ -1,6 +1,6 @@
 package model
 
-// Bits of strings, and the sketches that are kept in strings. A sketch of so few members counts them exactly.
+// Bit commands, and HyperLogLog commands, which count exactly with this few members.
 var bitRows = []row{
 	{name: "setbit", kind: text, draw: args(word("7"), one("0", "1")), run: func(c *call) string {
 		v := c.open(c.key())

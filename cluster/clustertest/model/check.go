@@ -11,24 +11,24 @@ import (
 type Outcome uint8
 
 const (
-	// Answered: it has a reply.
+	// Answered means that the client has a reply.
 	Answered Outcome = iota
-	// Doubtful: it may have happened, and may come to light later.
+	// InDoubt means that the command may have taken effect, and may become visible later.
 	Doubtful
-	// Refused: it has not happened, and never will.
+	// Refused means that the command has not taken effect and never will.
 	Refused
 )
 
 func (o Outcome) String() string { return [...]string{"answered", "in doubt", "refused"}[o] }
 
-// Step is one command of a script, with what came of it.
+// Op is one command of a script, with its result.
 type Step struct {
 	Args     []string // the name first, in lower case
 	From, To time.Duration
 	Outcome  Outcome
-	// Reply is what was answered, as Text has it.
+	// Reply is the reply, formatted by Text.
 	Reply string
-	// Node is where the client was, for the story.
+	// Node is the node that the client used, for the trace.
 	Node int
 }
 
@@ -36,10 +36,10 @@ func (s Step) String() string {
 	return fmt.Sprintf("%9.4fs–%.4fs node %d: %s → %s, %s", s.From.Seconds(), s.To.Seconds(), s.Node, strings.Join(s.Args, " "), s.Outcome, s.Reply)
 }
 
-// Check says what is wrong with the replies to a script; empty when each is that of a Redis. Steps are in order, and but for reads at the
-// end none began before the one before it had ended.
+// Check returns a description of the first reply that Redis could not have given, or "" if there is none. The
+// operations must be in order and, except for reads at the end, must not overlap.
 func Check(steps []Step) (wrong string) {
-	worlds := []keys{{}} // what the keys may hold: more than one thing once a write is in doubt
+	worlds := []keys{{}} // the possible states: more than one once a write is in doubt
 	for i, s := range steps {
 		row := find(s.Args[0])
 		switch {
@@ -70,7 +70,7 @@ func Check(steps []Step) (wrong string) {
 	return ""
 }
 
-// answer runs a step and returns the reply that Redis would give.
+// apply runs an operation on the model and returns the reply that Redis would give.
 func answer(k keys, s Step) (want string, unsure bool) {
 	c := &call{keys: k, args: s.Args, at: span{s.From, s.To}, got: s.Reply}
 	if s.Outcome == Doubtful {
@@ -83,7 +83,7 @@ func answer(k keys, s Step) (want string, unsure bool) {
 	return want, c.unsure
 }
 
-// possible is what the keys may hold when a step has happened, or has not; nil when that is not known.
+// possible returns the states that can result if the operation did or did not take effect, or nil if they are unknown.
 func possible(now keys, s Step) []keys {
 	out, replies := []keys{now.clone()}, []string{null}
 	if find(s.Args[0]).chooses {
@@ -103,10 +103,10 @@ func possible(now keys, s Step) []keys {
 	return out
 }
 
-// muchLater is how much later than it was given up a command may happen.
+// maxDelay is how long after its timeout a command may still take effect.
 const muchLater = time.Minute
 
-// canonical is a reply as the model gives it: of an error the first word, and where the order means nothing, in that of names.
+// canonical normalizes a reply to the model's form: an error is reduced to its code, and an unordered array is sorted.
 func (r *row) canonical(reply string) string {
 	if text, isError := strings.CutPrefix(reply, errorMark); isError {
 		code, _, _ := strings.Cut(text, " ")
@@ -125,7 +125,7 @@ func (r *row) canonical(reply string) string {
 	return array(groups...)
 }
 
-// Story is the steps, a line each.
+// Trace formats the operations, one per line.
 func Story(steps []Step) string {
 	var b strings.Builder
 	for i, s := range steps {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestCheck has histories made by hand: a line is a command and its reply.
+// TestCheck checks fixed histories, written as commands with their replies.
 func TestCheck(t *testing.T) {
 	for _, c := range []struct{ name, history, wrong string }{
 		{"as it should be", "set K 40 => OK; del K => 1; incr K => 1; get K => 1", ""},

@@ -1,9 +1,10 @@
-// Package model judges what a client is told of keys that it alone uses: whatever happens to the nodes, each reply is what a Redis
-// would give, for there is nobody else whose commands could come between.
+// Package model checks the replies that a client gets for keys that no other client uses. Whatever happens to the
+// nodes, each reply must be the one Redis would give, because no other commands can interleave.
 //
-// A Script draws commands that depend on each other. Check holds their replies against a small model of Redis: each command takes effect
-// once, when it was sent, or never. The package does no I/O, so a simulation and a test of real processes share it.
+// A Script generates commands that depend on each other. Check compares their replies with a small model of Redis in
+// which each command takes effect either once, when it was sent, or never. The package does no I/O, so the simulation
+// and the tests of real processes share it.
 //
-// A command that was answered CLUSTERDOWN has not happened. A command that was answered NOQUORUM, or not at all, may have happened, and may come to
-// light later. It is the last write of its keys: what is read from then on may show it or not.
+// A command that failed with CLUSTERDOWN has not taken effect. One that failed with NOQUORUM, or got no reply, is in
+// doubt and may become visible later. It must be the last write to its keys, and later reads may or may not reflect it.
 package model

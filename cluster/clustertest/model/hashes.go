@@ -48,7 +48,7 @@ var hashRows = []row{
 	}},
 }
 
-// item is a field, a score or a member.
+// item looks up a hash field, a score or a set member.
 func (c *call) item(name string) (string, bool) {
 	if c.value() == nil {
 		return "", false
@@ -57,7 +57,7 @@ func (c *call) item(name string) (string, bool) {
 	return item, there
 }
 
-// size is how many items the key has.
+// size returns the number of items in the key.
 func (c *call) size() string {
 	if c.value() == nil {
 		return "0"
@@ -65,7 +65,7 @@ func (c *call) size() string {
 	return integer(len(c.value().items))
 }
 
-// join adds members, and says how many are new.
+// join adds members and returns how many were new.
 func (c *call) join(members ...string) int {
 	v := c.open(c.key())
 	before := len(v.items)
@@ -75,7 +75,7 @@ func (c *call) join(members ...string) int {
 	return len(v.items) - before
 }
 
-// remove takes items out, and says how many there were.
+// remove removes items and returns how many existed.
 func (c *call) remove(names ...string) (n int) {
 	for _, name := range names {
 		if _, there := c.item(name); there {
@@ -98,7 +98,7 @@ func hSet(c *call) string {
 	return integer(len(v.items) - before)
 }
 
-// addTo adds to an item, which is 0 when it is missing.
+// addTo increments an item; a missing item counts as 0.
 func (c *call) addTo(name string, n int) string {
 	old, _ := c.item(name)
 	v := c.open(c.key())
@@ -167,10 +167,10 @@ func has(v *value, item string) bool {
 	return there
 }
 
-// combined are a key to store in, and both keys.
+// combined generates a destination key followed by both keys.
 func combined(s *Script) []string { return append([]string{s.key()}, both()(s)...) }
 
-// combine stores the members that are in enough of some sets.
+// combine stores the members that are in enough of the source sets.
 func combine(enough func(in, of int) bool) func(*call) string {
 	return func(c *call) string {
 		count := map[string]int{}
@@ -191,7 +191,7 @@ func combine(enough func(in, of int) bool) func(*call) string {
 	}
 }
 
-// store puts a collection in the key, and says how large it is.
+// store puts a collection in the key and returns its size.
 func (c *call) store(v *value) string {
 	c.keys[c.key()] = v
 	c.tidy(c.key())

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// far is a deadline that no run lives to see, in seconds.
+// far is a TTL, in seconds, that outlasts every run.
 const far = "100000"
 
-// Commands on keys that hold anything.
+// Commands on keys of any type.
 var keyRows = []row{
 	{name: "del", draw: func(s *Script) []string { return []string{s.a, s.b}[:1+s.rng.IntN(2)] }, run: del},
 	{name: "unlink", run: del},
@@ -86,12 +86,13 @@ func expire(unit time.Duration) func(*call) string {
 	}
 }
 
-// after is the moment so long after the command. Nodes read their clocks in whole milliseconds, so it may come one early.
+// after returns the interval in which a TTL of d that this command sets can expire. Nodes read their clocks in whole
+// milliseconds, so it can expire one millisecond early.
 func (c *call) after(d time.Duration) *span {
 	return &span{c.at.from + d - time.Millisecond, c.at.to + c.late + d + clocks}
 }
 
-// clocks is how much the clocks of nodes may differ.
+// maxSkew is the maximum difference between the nodes' clocks.
 const clocks = 20 * time.Millisecond
 
 func expireAt(c *call) string {
@@ -101,7 +102,7 @@ func expireAt(c *call) string {
 	return flag(c.value() != nil)
 }
 
-// Strings are numbers most often, and what is written behind one makes another.
+// String commands. Most values are numbers, and appending digits yields another number.
 var textRows = []row{
 	{name: "set", kind: text, draw: func(s *Script) []string {
 		out := []string{s.key(), s.small() + s.small()}

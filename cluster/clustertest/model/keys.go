@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// keys is what the keys of a script hold. A key that is missing holds nothing.
+// keys is the state of a script's keys. A key without an entry does not exist.
 type keys map[string]*value
 
 // value is what a key holds; a collection is never empty.
@@ -17,15 +17,15 @@ type value struct {
 	list []string
 	// items are the fields of a hash, the scores of a sorted set, the members of a set, and the entries of a stream.
 	items map[string]string
-	// brief are the fields of a hash that have a deadline.
+	// volatile is the set of hash fields that have a deadline.
 	brief map[string]bool
 	// group is the consumer group of a stream.
 	group *group
-	// expires is when the key does; nil for never.
+	// expires is the key's deadline, or nil if it has none.
 	expires *span
 }
 
-// span is when something happened, at some moment from the first to the second.
+// span is an interval that contains the unknown time of an event.
 type span struct{ from, to time.Duration }
 
 func (k keys) clone() keys {
@@ -45,18 +45,19 @@ func (v *value) clone() *value {
 	return &own
 }
 
-// call is one command on its way through the model.
+// call is one command being applied to the model.
 type call struct {
 	keys keys
 	args []string      // its name first
-	at   span          // from when it was sent to when it was answered
-	late time.Duration // how much later it may happen
-	got  string        // what was answered, for commands that may choose
-	// unsure says that the model cannot tell what the keys hold: a deadline has passed just then.
+	at   span          // from request to reply
+	late time.Duration // how much later it may take effect
+	got  string        // the actual reply, for nondeterministic commands
+	// unknown means that the model cannot determine the state, for example because a deadline passed during the
+	// command.
 	unsure bool
 }
 
-// expire forgets the keys whose deadline has passed.
+// expire removes the keys whose deadline has passed.
 func (c *call) expire() {
 	for name, v := range c.keys {
 		switch {
@@ -69,7 +70,7 @@ func (c *call) expire() {
 	}
 }
 
-// arg is an argument, empty when there are not so many.
+// arg returns argument n, or "" if there is none.
 func (c *call) arg(n int) string {
 	if n < len(c.args) {
 		return c.args[n]
@@ -87,7 +88,7 @@ func (c *call) key() string { return c.args[1] }
 
 func (c *call) value() *value { return c.keys[c.key()] }
 
-// open is what a key holds, made when it holds nothing.
+// open returns the value of a key, creating it if necessary.
 func (c *call) open(key string) *value {
 	v := c.keys[key]
 	if v == nil {
@@ -97,14 +98,14 @@ func (c *call) open(key string) *value {
 	return v
 }
 
-// tidy forgets a collection that is empty.
+// tidy removes a key that holds an empty collection.
 func (c *call) tidy(key string) {
 	if v := c.keys[key]; v != nil && len(v.list)+len(v.items) == 0 {
 		delete(c.keys, key)
 	}
 }
 
-// Replies, as Step has them.
+// Replies, in the format of Op.Reply.
 
 const (
 	null = "(nil)"
@@ -122,12 +123,12 @@ func flag(yes bool) string {
 
 func array(elements ...string) string { return "[" + strings.Join(elements, " ") + "]" }
 
-// failure is an error, of which only the first word is compared.
+// failure returns an error reply. Only its code is compared.
 func failure(code string) string { return errorMark + code }
 
 const errorMark = "(error) "
 
-// orNull is a reply, or null where there is nothing to tell.
+// orNull returns text if it exists, and the null reply otherwise.
 func orNull(text string, there bool) string {
 	if there {
 		return text

@@ -115,7 +115,7 @@ func (c *call) pop(end string) (element string, there bool) {
 	return element, true
 }
 
-// popList is LMPOP, whose number of keys is an argument.
+// popList implements LMPOP and BLMPOP; at is the index of the numkeys argument.
 func (c *call) popList(at int) string {
 	end := c.args[at+2]
 	c.args = []string{c.args[0], c.args[at+1]}
@@ -125,7 +125,7 @@ func (c *call) popList(at int) string {
 	return null
 }
 
-// Commands that move elements, or wait for some.
+// List commands that move elements or block.
 var listMoveRows = []row{
 	{name: "lmove", kind: list, draw: func(s *Script) []string { return both(s.pick("left", "right"), s.pick("left", "right"))(s) }, run: func(c *call) string {
 		return c.move(c.args[3], c.args[4])

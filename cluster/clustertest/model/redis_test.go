@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// TestModelIsRedis gives scripts to a redis-server, which must answer as the model does.
+// TestModelIsRedis runs scripts against redis-server, whose replies must match the model's.
 func TestModelIsRedis(t *testing.T) {
 	conn := startRedis(t)
 	rng := rand.New(rand.NewPCG(1, 0))
@@ -23,7 +23,7 @@ func TestModelIsRedis(t *testing.T) {
 		var steps []Step
 		do := func(command []string) {
 			if awaits(command) {
-				return // where there is nothing to take it would wait
+				return // it would block on an empty key
 			}
 			args := make([]any, len(command)-1)
 			for i := range args {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// kind is what a script's keys hold.
+// kind is the data type of a script's keys.
 type kind uint8
 
 const (
@@ -22,18 +22,18 @@ const (
 	kinds
 )
 
-// row is one command.
+// row describes one command.
 type row struct {
 	name string
 	kind kind
-	// draw gives the arguments behind the name; nil for the key alone.
+	// draw generates the arguments after the name. If it is nil, the only argument is a key.
 	draw func(*Script) []string
-	// run does to the keys what the command does, and returns Redis's reply.
+	// run applies the command to the model and returns Redis's reply.
 	run func(*call) string
-	// group is of how many words an element of the reply is, where their order means nothing; 0 where it means something.
+	// group is the number of words per element of an unordered reply, or 0 if the order matters.
 	group int
 	reads bool
-	// chooses says that the reply tells which member was taken.
+	// chooses means that the command picks a member at random, which only its reply identifies.
 	chooses bool
 }
 
@@ -57,7 +57,7 @@ func find(name string) *row {
 	return r
 }
 
-// Names are the commands that scripts have.
+// Names returns the commands that scripts use.
 func Names() []string {
 	var out []string
 	for _, r := range rows {
@@ -66,7 +66,7 @@ func Names() []string {
 	return out
 }
 
-// Script draws the commands of one client on two keys that nobody else uses.
+// Script generates the commands of one client on two keys that no other client uses.
 type Script struct {
 	rng   *rand.Rand
 	kind  kind
@@ -94,7 +94,7 @@ func NewScript(rng *rand.Rand, a, b string) *Script {
 	return s
 }
 
-// Next draws a command. It knows nothing of what the keys hold.
+// Next generates a command, regardless of the state of the keys.
 func (s *Script) Next() []string {
 	switch x := s.rng.IntN(100); {
 	case x < 20:
@@ -106,16 +106,16 @@ func (s *Script) Next() []string {
 	}
 }
 
-// Read draws a command that changes nothing.
+// Read generates a read-only command.
 func (s *Script) Read() []string { return s.of(s.reads) }
 
-// Last are the commands that show all that the keys hold.
+// Last returns the commands that read the complete state of both keys.
 func (s *Script) Last() [][]string {
 	show := showing[s.kind]
 	return [][]string{append([]string{show[0], s.a}, show[1:]...), append([]string{show[0], s.b}, show[1:]...), {"ttl", s.a}, {"ttl", s.b}}
 }
 
-// showing is, for each kind, the command that shows all of a key, with what stands behind the key.
+// readAll holds, for each kind, the command that reads a whole key and the arguments that follow the key.
 var showing = [kinds][]string{
 	text: {"get"}, hash: {"hgetall"}, set: {"smembers"}, scores: {"zrange", "0", "-1", "withscores"}, list: {"lrange", "0", "-1"},
 	sketch: {"pfcount"}, places: {"zcard"}, stream: {"xrange", "-", "+"},
@@ -130,7 +130,7 @@ func (s *Script) of(rows []*row) []string {
 	return append([]string{r.name}, r.draw(s)...)
 }
 
-// key is most often the first key.
+// key picks a key, usually the first.
 func (s *Script) key() string {
 	if s.rng.IntN(5) == 0 {
 		return s.b
@@ -140,15 +140,15 @@ func (s *Script) key() string {
 
 func (s *Script) pick(from ...string) string { return from[s.rng.IntN(len(from))] }
 
-// member is one of few, so that commands meet.
+// member picks one of a few members, so that commands interact.
 func (s *Script) member() string { return s.pick("a", "b", "c") }
 
 func (s *Script) small() string { return strconv.Itoa(1 + s.rng.IntN(9)) }
 
-// fresh is a word that no other command of the script has.
+// fresh returns a value that no other command of the script uses.
 func (s *Script) fresh() string { return "v" + strconv.Itoa(s.count) }
 
-// args draws the arguments behind a key.
+// args generates a key followed by the given arguments.
 func args(behind ...func(*Script) string) func(*Script) []string {
 	return func(s *Script) []string {
 		out := []string{s.key()}
@@ -159,7 +159,7 @@ func args(behind ...func(*Script) string) func(*Script) []string {
 	}
 }
 
-// both are two different keys, then what is behind them.
+// both generates the two keys in either order, followed by the given arguments.
 func both(behind ...string) func(*Script) []string {
 	return func(s *Script) []string {
 		a, b := s.a, s.b

@@ -42,7 +42,7 @@ var scoreRows = []row{
 	}},
 }
 
-// moment is how long a command waits for elements that nobody brings, in seconds.
+// blockTimeout is the timeout of blocking commands, in seconds.
 const moment = "0.05"
 
 func zAdd(c *call) string {
@@ -76,7 +76,7 @@ func isNumber(s string) bool {
 	return err == nil
 }
 
-// ranked are the members of a sorted set, in order.
+// ranked returns the members of a sorted set in order.
 func (c *call) ranked() []string {
 	if c.value() == nil {
 		return nil
@@ -91,7 +91,7 @@ func (c *call) ranked() []string {
 	return out
 }
 
-// scored are the members whose scores are within bounds.
+// scored returns the members whose scores are in the range.
 func (c *call) scored(from, to int) (out []string) {
 	for _, m := range c.ranked() {
 		if n, _ := strconv.Atoi(c.value().items[m]); n >= from && n <= to {
@@ -116,7 +116,7 @@ func (c *call) popScore(end string) []string {
 	return []string{m, score}
 }
 
-// awaited is the reply of a command that names the key it took something from.
+// awaited returns the reply of a blocking pop, which includes the key.
 func (c *call) awaited(taken []string) string {
 	if taken == nil {
 		return null
@@ -124,7 +124,7 @@ func (c *call) awaited(taken []string) string {
 	return array(append([]string{c.key()}, taken...)...)
 }
 
-// popMany is ZMPOP, whose number of keys is an argument.
+// popMany implements ZMPOP and BZMPOP; at is the index of the numkeys argument.
 func (c *call) popMany(at int) string {
 	end := c.args[at+2]
 	c.args = []string{c.args[0], c.args[at+1]}
@@ -134,7 +134,7 @@ func (c *call) popMany(at int) string {
 	return null
 }
 
-// Commands that store what they make of sorted sets; and places, which are kept in one.
+// Sorted set commands that store their result, and geo commands.
 var scoreStoreRows = []row{
 	{name: "zrangestore", kind: scores, draw: both("0", "0"), run: func(c *call) string {
 		from := &call{keys: c.keys, args: c.args[1:]}
@@ -169,10 +169,10 @@ var scoreStoreRows = []row{
 	{name: "zcount", kind: places, reads: true, draw: args(word("-inf"), word("+inf")), run: (*call).size},
 }
 
-// place is where members are, in longitude and latitude: all near to each other.
+// coordinate is each member's longitude and latitude. All members are close to each other.
 var place = map[string]string{"a": "1", "b": "2", "c": "3"}
 
-// near copies all members.
+// geoStore stores all members, since all are within the radius.
 func near(c *call) string {
 	out := &value{items: map[string]string{}, brief: map[string]bool{}}
 	if from := c.keys[c.args[2]]; from != nil {
@@ -183,7 +183,7 @@ func near(c *call) string {
 	return c.store(out)
 }
 
-// summed are a key to store in, and both keys with their number.
+// summed generates a destination key, numkeys and both keys.
 func summed(s *Script) []string { return append([]string{s.key(), "2"}, both()(s)...) }
 
 func zCombine(enough func(in, of int) bool) func(*call) string {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Entries have IDs that the client gives, each greater than those before it in either key.
+// Stream commands. The client chooses the entry IDs, which increase across both keys.
 var streamRows = []row{
 	{name: "xadd", kind: stream, draw: func(s *Script) []string { return []string{s.key(), entryID(s.count), "f", s.small()} }, run: func(c *call) string {
 		c.open(c.key()).items[c.args[2]] = c.args[4]
@@ -43,7 +43,7 @@ var streamRows = []row{
 
 func entryID(n int) string { return fmt.Sprint(n, "-1") }
 
-// earlier is an ID that an entry may have.
+// earlier generates a recent ID, which may or may not exist.
 func earlier(s *Script) string { return entryID(max(1, s.count-s.rng.IntN(5))) }
 
 // entries are the IDs of a stream, in order.
@@ -74,10 +74,10 @@ func (c *call) show(ids ...string) string {
 	return array(out...)
 }
 
-// group is what a consumer group knows.
+// group is the state of a consumer group.
 type group struct {
-	last    int               // the newest entry that it has given out
-	pending map[string]string // entries that were given out, and the consumers that have them
+	last    int               // the last delivered entry
+	pending map[string]string // the consumer of each pending entry
 }
 
 var noGroup = failure("NOGROUP")

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Text is a reply as a Step has it: of what a client library gives, a number, a string, nil, an error, or a slice of these.
+// Text formats a reply from a client library for Op.Reply. The reply is a number, a string, nil, an error, or a slice
+// of these.
 func Text(reply any) string {
 	switch r := reply.(type) {
 	case nil:
@@ -25,8 +26,8 @@ func Text(reply any) string {
 	}
 }
 
-// Judged is the outcome of a command that was answered with an error, and whether that is an answer of the cluster itself. Any other error is
-// an answer that Redis gives too.
+// OutcomeOf classifies a reply. Only the cluster's own errors mean refused or in doubt; any other error is a reply that
+// Redis gives too.
 func Judged(reply string) Outcome {
 	switch text, _ := strings.CutPrefix(reply, errorMark); {
 	case strings.HasPrefix(text, "CLUSTERDOWN"), strings.HasPrefix(text, "MISCONF"):

@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 )
 
-// value is what a key holds; absent when it does not exist.
+// value is the state of one key.
 type value struct {
 	text   string
 	exists bool
@@ -24,7 +24,7 @@ type value struct {
 
 type call struct{ args []string }
 
-// oneRedis is a key of one Redis, as porcupine wants it: what each command answers and leaves.
+// oneRedis is the porcupine model of one Redis key: the reply and resulting state of each command.
 var oneRedis = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		byKey := map[string][]porcupine.Operation{}
@@ -46,7 +46,7 @@ var oneRedis = porcupine.Model{
 	DescribeOperation: func(input, output any) string { return fmt.Sprint(input, " → ", output) },
 }
 
-// answer is the reply of Redis, and what the command leaves.
+// answer returns Redis's reply to a command and the resulting state.
 func answer(v value, args []string) (string, value) {
 	bulk := func(v value) string {
 		if !v.exists {
@@ -106,8 +106,7 @@ var aloneModes = map[string]cluster.Mode{
 	"incrby": changes,
 }
 
-// TestAloneIsLinearizable runs clients against one node that is alone, and asks porcupine whether one Redis could have
-// answered them all in some order that agrees with time.
+// TestStandaloneIsLinearizable runs concurrent clients against a standalone node and checks the history with porcupine.
 func TestAloneIsLinearizable(t *testing.T) {
 	for seed := range uint64(5) {
 		synctest.Test(t, func(t *testing.T) {
@@ -147,7 +146,7 @@ func (w *world) callsOf(clients, commands int) (history []porcupine.Operation) {
 	return history
 }
 
-// drawAlone draws a command: texts for even keys, numbers for odd ones.
+// drawStandalone generates a command: on strings for even keys, on numbers for odd ones.
 func (o *op) drawAlone(rng *rand.Rand, text string) {
 	names := []string{"get", "set", "getset", "getdel", "setnx", "append", "del"}
 	if int(o.key[1])%2 == 1 {

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// script makes a history by hand: the commands and changes of one key, and the object that is left.
+// script builds a fixed history: the commands and changes of one key.
 type script struct {
 	h    *history
 	key  string
@@ -69,7 +69,7 @@ func wrote(dot causal.Dot, value string, removed ...version) *change {
 	return c
 }
 
-// buried is a removal that leaves a cell of no type.
+// buried returns a deletion that leaves an untyped cell.
 func buried(dot causal.Dot, removed ...version) *change {
 	c := wrote(dot, "", removed...)
 	c.wrote[version{object.CellName("\x00+"), dot}] = 0
@@ -77,7 +77,7 @@ func buried(dot causal.Dot, removed ...version) *change {
 	return c
 }
 
-// deadline is a deadline that was set where the object covered some dots.
+// deadline returns a change that sets a deadline on an object whose context covers the given dots.
 func deadline(dot causal.Dot, covered ...causal.Dot) *change {
 	c := wrote(dot, "")
 	c.wrote[version{object.ExpiryCell, dot}] = 0
@@ -89,7 +89,7 @@ func deadline(dot causal.Dot, covered ...causal.Dot) *change {
 
 func valueAt(dot causal.Dot) version { return version{object.ValueCell, dot} }
 
-// left is an object with these values, whose context covers these dots too.
+// left returns a final object with these values, whose context also covers the given dots.
 func left(values map[causal.Dot]string, covers ...causal.Dot) *object.Object {
 	var o *object.Object
 	for dot, value := range values {
@@ -106,7 +106,7 @@ func left(values map[causal.Dot]string, covers ...causal.Dot) *object.Object {
 	return o
 }
 
-// expect demands that a check finds just the violations whose texts contain these.
+// expect asserts that a check found exactly the violations that contain the given texts.
 func expect(t *testing.T, got []violation, want ...string) {
 	t.Helper()
 	texts := fmt.Sprint(got)
@@ -270,7 +270,7 @@ func TestCheckMonotonic(t *testing.T) {
 	expect(t, checkMonotonic(s.h, f, time.Second))
 	s.read(b)
 	expect(t, checkMonotonic(s.h, f, time.Second), "went back")
-	s.read(a, b, at(2, 30)) // that was taken back
+	s.read(a, b, at(2, 30)) // that change was rolled back
 	s.read(a, b)
 	expect(t, checkMonotonic(s.h, f, time.Second), "went back", "went back")
 	patient := s.read(a, b, at(2, 30))
@@ -298,7 +298,7 @@ func TestCheckReads(t *testing.T) {
 	expect(t, checkReads(s.h), "missed a write", "missed a write")
 }
 
-// counterOf is a counter as actors leave it that add to it, one amount each.
+// counterOf returns a counter to which each actor has added one amount.
 func counterOf(amounts map[causal.Dot]int64) *object.Object {
 	var o *object.Object
 	for dot, amount := range amounts {
@@ -336,7 +336,7 @@ func TestCheckSums(t *testing.T) {
 	expect(t, check(counterOf(map[causal.Dot]int64{a: 3, b: 4})))
 	expect(t, check(counterOf(map[causal.Dot]int64{a: 3})))
 	expect(t, check(counterOf(map[causal.Dot]int64{a: 3, b: 5})), "counts 8")
-	// A value set in sight of the first addition takes it in; the second goes on top.
+	// A SET that has seen the first increment replaces it; the second increment applies on top.
 	set := wrote(c, "100", version{"\x01+", a})
 	s.op(acknowledged, cluster.Write, set)
 	o := object.Join(counterOf(map[causal.Dot]int64{b: 4}), left(map[causal.Dot]string{c: "100"}, a))
@@ -345,7 +345,7 @@ func TestCheckSums(t *testing.T) {
 	expect(t, check(object.Join(o, left(map[causal.Dot]string{at(4, 40): "200"}))))
 }
 
-// queueOf is a list as pushes leave it, each of one value.
+// queueOf returns the list that results from pushing each value.
 func queueOf(values map[causal.Dot]string) *object.Object {
 	var o *object.Object
 	for dot, value := range values {

@@ -7,22 +7,23 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// queueTally is what became of the elements of queues: lists to which each element is pushed once, by a command of its own, and from which
-// elements are only popped.
+// queueTally counts the outcomes of queue elements. A queue is a list that is only pushed to and popped from, with one
+// unique element per push.
 type queueTally struct {
 	pushed int // acknowledged
-	given  int // elements that some client was given
-	twice  int // how often one was given again
-	taken  int // popped by commands whose clients do not know, and given to nobody
+	given  int // returned to some client
+	twice  int // duplicate deliveries
+	taken  int // popped by an indeterminate command and returned to no client
 }
 
 func (q queueTally) String() string {
 	return fmt.Sprintf("%d elements pushed to queues, %d given out, %d of them again, %d taken by commands of unknown outcome", q.pushed, q.given, q.twice, q.taken)
 }
 
-// checkQueues checks that each element whose push was acknowledged is still there, or was given to a client, or was taken by a pop
-// whose client does not know its outcome, or that took effect twice; that a pop has removed what it gave and nothing else; and that what was given out is gone.
-// Elements that were given out twice are counted: the promise allows them where coordinators were apart.
+// checkQueues checks that each element whose push was acknowledged is still in the queue, was returned to a client, or
+// was removed by a pop that is indeterminate or took effect twice. It also checks that a pop removed only the element
+// it returned, and that returned elements are gone. Duplicate deliveries are only counted, because they are allowed
+// when coordinators are partitioned.
 func checkQueues(h *history, f final, queues func(key string) bool) (t queueTally, out []violation) {
 	pushes, values := map[string]*op{}, map[version]string{}
 	given, unknown := map[string]int{}, map[string]int{}

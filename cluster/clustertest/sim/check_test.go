@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/internal/redisint"
 )
 
-// violation is one way in which a history breaks the promise.
+// violation is one breach of an invariant.
 type violation struct {
 	key  string
 	text string
@@ -23,7 +23,7 @@ type violation struct {
 
 func (v violation) String() string { return v.key + ": " + v.text }
 
-// final is what all replicas of each key hold at the end; a key without an entry is held by none.
+// final is the converged state of each key; a key without an entry is on no replica.
 type final map[string]*object.Object
 
 func (f final) of(key string) *object.Object {
@@ -33,15 +33,15 @@ func (f final) of(key string) *object.Object {
 	return &object.Object{}
 }
 
-// checkPromise checks that nothing acknowledged is lost and nothing removed is back: the siblings at the end are the maximal
-// writes under their contexts. A change took effect when the final context covers its dot. Then
+// checkDurability checks that no acknowledged write is lost and no removed value is resurrected, so that the final
+// siblings are the causally maximal writes. A change took effect if the final context covers its dot. The rules are:
 //
-//   - an acknowledged command has a change that took effect, or a change that tombstones have let go of, see reaped;
-//   - what such a change wrote is alive, or was removed by a change that held it and took effect too;
-//   - what is alive was written, with that payload, by a change that took effect, and removed by none.
+//   - An acknowledged command has a change that took effect or was reaped with a tombstone (see reaped).
+//   - Every version that such a change wrote is alive, or was removed by a change that saw it and also took effect.
+//   - Every live version was written, with that payload, by a change that took effect, and was removed by none.
 //
-// Which command removed what is known from the objects that commands ran on, not from contexts: a store that wrongly seems to have seen
-// a write removes it without any command having held it.
+// Removals are derived from the objects that commands ran on, not from contexts: a store whose context wrongly covers a
+// write drops it without any command having seen it.
 func checkPromise(h *history, f final) (out []violation) {
 	gone := map[string]map[*change]bool{}
 	for key, changes := range h.changes {
@@ -105,11 +105,11 @@ func checkKey(key string, changes []*change, o *object.Object, gone map[*change]
 	return out
 }
 
-// reaped are the changes that the final context may not cover since all replicas have forgotten them with a tombstone: all
-// that such a change wrote was removed, by a change that is covered or by another that was forgotten. A removal of which the
-// client does not know the outcome explains that its victim is not there, and no more.
+// reaped returns the changes that the final context need not cover, because all replicas have reaped them with a
+// tombstone. Everything that such a change wrote was removed by a change that is covered or was itself reaped. An
+// indeterminate removal explains the absence of what it removed, and nothing more.
 //
-// Changes are looked at from the newest on. A removal has a newer time than what it removes: its store had seen it.
+// Changes are visited newest first. A removal is newer than what it removes, because its store had seen that.
 func reaped(changes []*change, o *object.Object) map[*change]bool {
 	out, removed := map[*change]bool{}, map[version]bool{}
 	changes = slices.Clone(changes)
@@ -133,8 +133,8 @@ func reaped(changes []*change, o *object.Object) map[*change]bool {
 	return out
 }
 
-// mayBeReaped reports whether the change has left nothing that was not removed. A tombstone may have cells of no type: a
-// deadline, settled totals. They go with it, unless the change was made on top of it.
+// mayBeReaped reports whether everything that the change wrote was removed. A tombstone can have untyped cells, such as
+// a deadline or settled totals. They are reaped with it, unless the change was made on top of it.
 func (c *change) mayBeReaped(removed map[version]bool, tombstones []*change) bool {
 	if c.refused() {
 		return false
@@ -151,7 +151,7 @@ func (c *change) mayBeReaped(removed map[version]bool, tombstones []*change) boo
 	return true
 }
 
-// checkOutcome checks what the client was told about one command.
+// checkOutcome checks the outcome that a client saw against the command's changes.
 func checkOutcome(o *op, at *object.Object, gone map[*change]bool) string {
 	if !o.writes() {
 		return ""
@@ -172,12 +172,12 @@ func checkOutcome(o *op, at *object.Object, gone map[*change]bool) string {
 	return ""
 }
 
-// checkMonotonic checks that what one run of a node shows a client of a key that it holds a replica of never goes back: each context
-// that it answers with covers those it answered with before. A fallback that answers under R=1, of what it keeps, promises no such
-// thing: the primaries get that and it goes, and the next write that they miss it keeps alone.
+// checkMonotonic checks monotonic reads: within one run of a replica, each context that a client reads covers those it
+// read before. A fallback that answers with R=1 gives no such guarantee, because it drops a hint once it is delivered,
+// and its next hint has only the next write.
 //
-// A node that does not know whether another has run a command in its place waits for so long before it shows the key. A read that has waited may have
-// seen a change that was taken back, and that the final context does not cover.
+// A node whose write is in doubt blocks reads of the key for the duration waits. A read that took that long may have
+// seen a change that was later rolled back, and that the final context does not cover.
 func checkMonotonic(h *history, f final, waits time.Duration) (out []violation) {
 	type view struct {
 		session, run int
@@ -197,7 +197,7 @@ func checkMonotonic(h *history, f final, waits time.Duration) (out []violation) 
 	return out
 }
 
-// lasting is the context of a read, without changes that it may have seen although they were taken back.
+// lasting returns the context of a read, without any rolled-back changes that it was allowed to see.
 func (o *op) lasting(f final, waits time.Duration) causal.Context {
 	if o.end-o.start < waits {
 		return o.context
@@ -219,8 +219,8 @@ func byStart(ops []*op) []*op {
 	return ops
 }
 
-// checkReads checks that a read has seen every write that was acknowledged before it began: what R + W > N promises while
-// no store is destroyed and nobody stands in for a primary.
+// checkReads checks that a read sees every write that was acknowledged before it began. R + W > N guarantees this as
+// long as no store is destroyed and no fallback replaces a primary.
 func checkReads(h *history) (out []violation) {
 	ends := slices.Clone(h.ops)
 	slices.SortStableFunc(ends, func(a, b *op) int { return cmp.Compare(a.end, b.end) })
@@ -268,7 +268,7 @@ func (f *floor) add(o *op) {
 	f.sure, f.newest = f.sure.With(o.changes[0].dot), o
 }
 
-// missing is a write that the context does not cover.
+// missing returns a write that the context does not cover, or nil.
 func (f *floor) missing(seen causal.Context) *op {
 	if !seen.CoversAll(f.sure) {
 		return f.newest
@@ -281,19 +281,19 @@ func (f *floor) missing(seen causal.Context) *op {
 	return nil
 }
 
-// reapsAfter is less than it takes until a tombstone is forgotten.
+// reapsAfter is a lower bound on the time until a tombstone is reaped.
 const reapsAfter = time.Second
 
-// mayHaveReaped reports whether a tombstone of the key may have been forgotten before a read ended, and with it all that
-// the read would have covered.
+// mayHaveReaped reports whether a tombstone of the key, and with it the context, may have been reaped before a read
+// ended.
 func (h *history) mayHaveReaped(read *op) bool {
 	return slices.ContainsFunc(h.changes[read.key], func(c *change) bool {
 		return c.buries && c.at+reapsAfter < read.end
 	})
 }
 
-// checkCounters checks that a counter is no less than the sum of what was acknowledged, and no more than that and what may
-// have been added, or been added again. A counter that is reset is checked by checkSums.
+// checkCounters checks that a counter is at least the sum of the acknowledged increments, and at most that sum plus the
+// indeterminate and repeated ones. checkSums checks counters that are reset.
 func checkCounters(h *history, f final, counters func(key string) bool) (out []violation) {
 	type bounds struct{ low, high int64 }
 	sums := map[string]bounds{}
@@ -321,8 +321,8 @@ func counted(o *object.Object) int64 {
 	return n
 }
 
-// checkSums checks each counter exactly: it is the newest base that is alive, and every addition that took effect and that
-// no change which took effect has removed.
+// checkSums checks each counter exactly: it is the newest live base value plus every increment that took effect and was
+// not removed by a change that took effect.
 func checkSums(h *history, f final, counters func(key string) bool) (out []violation) {
 	for key, changes := range h.changes {
 		if !counters(key) {
@@ -354,7 +354,7 @@ func checkSums(h *history, f final, counters func(key string) bool) (out []viola
 	return out
 }
 
-// story tells all that happened to a key.
+// trace formats the complete history of a key.
 func (h *history) story(key string, o *object.Object) string {
 	var b strings.Builder
 	for _, op := range byStart(h.ops) {

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// accountOf is an account with a balance, and the fields of transfers.
+// accountOf returns an account with a balance and the fields of the given transfers.
 func accountOf(amount int64, transfers ...int) *object.Object {
 	e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 10})
 	kind.SetField(e, []byte(balance), strconv.AppendInt(nil, amount, 10))
@@ -56,8 +56,8 @@ func TestCheckLooks(t *testing.T) {
 	const calm = 10 * time.Second
 	for name, c := range map[string]struct {
 		outcome  outcome
-		ends     time.Duration // the transfer, which begins at 2 s
-		from     time.Duration // when the look begins, which takes a second
+		ends     time.Duration // end of the transfer, which begins at 2 s
+		from     time.Duration // start of the audit, which takes a second
 		in       int
 		careless bool
 		lossy    bool // stores are destroyed

@@ -8,8 +8,9 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 )
 
-// checkTransfers checks what accounts hold at the end. A transfer is in all of its accounts or in none: in all when it was acknowledged, and in none when it was
-// refused. All balances make up nothing. Where no transfer can take effect twice, a balance is what the transfers of its account have brought.
+// checkTransfers checks the final state of the accounts. A transfer is in all of its accounts or in none: in all if it
+// was acknowledged, and in none if it was refused. The balances sum to zero. If no transfer can take effect twice, each
+// balance equals the sum of its transfers.
 func checkTransfers(transfers []*transfer, f final, once bool) (out []violation) {
 	balances := map[string]int64{}
 	for _, t := range transfers {
@@ -49,10 +50,12 @@ func checkTransfers(transfers []*transfer, f final, once bool) (out []violation)
 	return out
 }
 
-// checkLooks checks what transactions have read. None has seen anything of a transfer that was refused. Between careful movers, a look has seen a transfer
-// that was acknowledged before it began, unless stores were destroyed; and until the first fault strikes it has seen all of a transfer or nothing.
+// checkAudits checks what transactions read. None may see any part of a refused transfer. Between strict clients, an
+// audit sees every transfer that was acknowledged before it began, unless stores were destroyed; and until the first
+// fault it sees all of a transfer or nothing.
 //
-// Later, a transfer that is under way, or was interrupted, may be seen in part: nodes that have lost its coordinator do not wait for it.
+// After that, a transfer that is in progress or was interrupted may be partly visible, because nodes that have lost its
+// coordinator do not wait for it.
 func checkLooks(looks []*look, calm time.Duration, kept bool) (out []violation) {
 	for _, l := range looks {
 		for _, s := range l.seen {
@@ -74,7 +77,7 @@ func checkLooks(looks []*look, calm time.Duration, kept bool) (out []violation) 
 	return out
 }
 
-// transferTally says what became of transfers, and how often one was seen in part.
+// transferTally counts the outcomes of transfers, and how often one was partly visible.
 type transferTally struct {
 	outcomes     [3]int
 	looks, parts int

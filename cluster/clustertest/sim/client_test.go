@@ -23,7 +23,7 @@ const (
 	counter  = "c" // additions only
 	resets   = "n" // additions, numbers set over them, and removals
 	members  = "m" // sets: many cells, changed by deltas
-	expiring = "e" // deadlines, given, moved and taken away, against writes and removals
+	expiring = "e" // deadlines that are set, moved and removed, mixed with writes and deletions
 	fields   = "h" // hashes: values and additions
 	scores   = "z" // sorted sets
 	lists    = "l" // pushed and popped at both ends, changed, trimmed
@@ -36,7 +36,7 @@ var (
 	classes = append(slices.Clone(plain), fields, scores, lists, jobs, entries)
 )
 
-// Modes as the command table has them; cluster.Mode says what they mean.
+// Modes as in the command table; see cluster.Mode.
 const (
 	reads      = cluster.Read | cluster.Idempotent
 	sets       = cluster.Write | cluster.Idempotent
@@ -44,14 +44,14 @@ const (
 	repeatable = cluster.Read | cluster.Write | cluster.Idempotent
 )
 
-// client is one client: it sends a command, waits for its reply, thinks, and goes on.
+// client sends a command, waits for the reply, sleeps for its think time, and repeats.
 type client struct {
 	w      *world
 	number int
 	rng    *rand.Rand
 	node   int
 	tokens map[string]string // the newest token of each key
-	// delivered is by stream an entry that the client was given.
+	// delivered holds, for each stream, an entry that was delivered to the client.
 	delivered map[string]string
 }
 
@@ -103,7 +103,7 @@ func (o *op) command(mode cluster.Mode, name string, args ...string) {
 	o.mode, o.args = mode, append([]string{name, o.key}, args...)
 }
 
-// value is written by no other command.
+// value returns a value that no other command writes.
 func (o *op) value() string { return "v" + strconv.Itoa(o.id) }
 
 func (c *client) register(o *op) {
@@ -251,7 +251,7 @@ func (c *client) queue(o *op) {
 	}
 }
 
-// Streams have one group, which is made when it is not there.
+// Streams have one consumer group, which is created on demand.
 const group = "g"
 
 // cmdDeliver is what XREADGROUP sends to the coordinator of each stream: key group consumer id|> count noack.
@@ -276,7 +276,7 @@ func (c *client) entries(o *op) {
 	}
 }
 
-// keyAt is the place of the key in a command.
+// keyAt returns the position of the key in a command.
 func keyAt(name string) int {
 	if name == "xgroup" {
 		return 2
@@ -287,7 +287,7 @@ func keyAt(name string) int {
 // entryID finds the IDs of entries in a reply.
 var entryID = regexp.MustCompile(`[0-9]+-[0-9]+`)
 
-// do sends the command to the client's node, or the next that runs, and notes what becomes of it.
+// do sends the command to the client's node, or the next running one, and records the outcome.
 func (c *client) do(o *op) {
 	run := c.w.running(&c.node)
 	if run == nil {
@@ -326,7 +326,7 @@ func (c *client) do(o *op) {
 	c.w.record(o)
 }
 
-// bulkIn is the bulk string that a reply is, empty for another or null.
+// bulkIn returns the contents of a bulk string reply, or "" for null or any other reply.
 func bulkIn(reply []byte) string {
 	if parts := strings.Split(string(reply), "\r\n"); parts[0] != "$-1" && strings.HasPrefix(parts[0], "$") {
 		return parts[1]
@@ -336,7 +336,7 @@ func bulkIn(reply []byte) string {
 
 var errNodeDied = errors.New("the client's node died")
 
-// envelope is the command as it travels.
+// envelope wraps the command with its id for the observer.
 func (o *op) envelope(choice quorum.Choice) *cluster.Command {
 	first := envelopeArgs + keyAt(o.args[0])
 	c := &cluster.Command{FirstKey: first, LastKey: first, Step: 1, Mode: o.mode, Proto: 2, Slot: object.SlotOf(o.key), Quorum: choice}

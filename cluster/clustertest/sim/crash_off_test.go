@@ -2,8 +2,8 @@
 
 package sim
 
-// crashAtPoints crashes nodes at named points of the code, where they are compiled in.
+// crashAtPoints does nothing without the mutants build tag.
 func (w *world) crashAtPoints() {}
 
-// shape makes plans others for tests of broken rules, where these are compiled in.
+// shape does nothing without the mutants build tag.
 func shape(*plan) {}

@@ -16,14 +16,14 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// crashVariable names the point at which nodes of a simulation crash.
+// crashVariable is the environment variable that names the crash point.
 const crashVariable = "KINDRED_CRASH_POINT"
 
-// mutantsTried bounds how many seeds a mutant gets to be caught, and pointsTried how many a point gets to be hit. The mutants
-// that are hardest to catch are caught by one seed in ten of those that can.
+// mutantsTried limits the seeds tried to catch a mutant, and pointsTried is the minimum number run for a crash point.
+// The hardest mutants are caught by one eligible seed in ten.
 const mutantsTried, pointsTried = 200, 4
 
-// crashAtPoints crashes nodes at the point that the environment names, about one reach in so many.
+// crashAtPoints crashes nodes, at random, when they reach the point that the environment names.
 func (w *world) crashAtPoints() {
 	point := mutant.Point(os.Getenv(crashVariable))
 	if point == "" {
@@ -42,7 +42,7 @@ func (w *world) crashAtPoints() {
 		mu.Lock()
 		strikes, percent := rng.IntN(oneIn) == 0, pick(rng, 0, 50, 100)
 		if point == mutant.AfterForget {
-			percent = 0 // it must not need what it had not synced
+			percent = 0 // it must not depend on unsynced data
 		}
 		mu.Unlock()
 		if m := w.byStore(store); strikes && m != nil && (w.plan.sync == engine.SyncAlways || w.plan.mayBeDestroyed(m.index)) {
@@ -63,8 +63,8 @@ func (w *world) byStore(store uint64) *member {
 	return nil
 }
 
-// crashHere crashes a node on the goroutine that reached the point, which goes on as part of a dead process. Nothing is done
-// where something else is done to the node.
+// crashHere crashes a node on the goroutine that reached the point, which continues as part of a dead process. It does
+// nothing if another fault holds the node.
 func (w *world) crashHere(m *member, percent int, p mutant.Point) {
 	select {
 	case m.held <- struct{}{}:
@@ -88,17 +88,17 @@ func (w *world) crashHere(m *member, percent int, p mutant.Point) {
 	})
 }
 
-// shapeVariable names the rule for which a plan is made another.
+// shapeVariable is the environment variable that names the mutant for which the plan is adjusted.
 const shapeVariable = "KINDRED_SHAPE"
 
-// shape has the plan of a seed be able to show that a rule is broken.
+// shape adjusts a plan so that it can expose a mutant.
 func shape(p *plan) {
 	if m := mutations[os.Getenv(shapeVariable)]; m.shape != nil {
 		m.shape(p)
 	}
 }
 
-// TestMutants breaks each rule by turns: the simulation must notice within so many seeds, and not notice where the rule is kept.
+// TestMutants enables each mutant in turn. Some seed within mutantsTried must catch it, and must pass without it.
 func TestMutants(t *testing.T) {
 	for name, m := range mutations {
 		t.Run(name, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// TestCrashPoints crashes nodes at each point: the promise holds, and each point is hit.
+// TestCrashPoints crashes nodes at each point, and checks that the invariants hold and that each point is reached.
 func TestCrashPoints(t *testing.T) {
 	for _, point := range []mutant.Point{
 		mutant.BeforeCommit, mutant.AfterCommit, mutant.BeforeAcknowledgement, mutant.AfterAcknowledgement, mutant.AmidHandoff,

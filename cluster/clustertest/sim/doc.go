@@ -1,4 +1,4 @@
-// Package sim holds the simulation that Kindred's promise is proved by: whole clusters under faults and workloads drawn
-// from a seed, and checkers of what they leave behind. It is made of tests only; DESIGN.md tells how it works and how to
-// read a failure.
+// Package sim is a randomized simulation of Kindred's guarantees. It runs whole clusters under faults and workloads
+// generated from a seed, and checks the resulting histories. It consists only of tests; start at simulate in
+// run_test.go. DESIGN.md explains how it works and how to read a failure.
 package sim

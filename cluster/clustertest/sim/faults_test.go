@@ -14,9 +14,9 @@ import (
 
 // fault is one kind of fault.
 type fault struct {
-	// stops says that it takes a node down, so that nothing else may be done to the node meanwhile.
+	// stops means that the fault takes a node down, so no other such fault may hit the node meanwhile.
 	stops bool
-	// destroys says that a store may lose what it has acknowledged.
+	// destroys means that a store may lose acknowledged writes.
 	destroys bool
 	weight   int
 	victims  func(p *plan, rng *rand.Rand) []int
@@ -24,11 +24,12 @@ type fault struct {
 	run      func(w *world, e event)
 }
 
-// faultsOf are the faults that a plan may have, each as often as it weighs.
+// faultsOf returns the faults that a plan may use, each repeated according to its weight.
 func faultsOf(p *plan, rng *rand.Rand) []*fault {
 	var out []*fault
 	for _, f := range allFaults {
-		if f.destroys && len(p.destructible) == 0 || rng.IntN(3) == 0 { // a third of the kinds rests, so that others pile up
+		// omit a third of the kinds, so that the others pile up
+		if f.destroys && len(p.destructible) == 0 || rng.IntN(3) == 0 {
 			continue
 		}
 		for range f.weight {
@@ -58,7 +59,7 @@ func victim(p *plan, rng *rand.Rand) []int {
 	return []int{p.destructible[rng.IntN(len(p.destructible))]}
 }
 
-// crashable nodes lose nothing acknowledged when they crash, or are allowed to.
+// crashable picks a node that loses no acknowledged write in a crash, or is allowed to.
 func crashable(p *plan, rng *rand.Rand) []int {
 	if p.sync == engine.SyncAlways {
 		return anyNode(p, rng)
@@ -78,7 +79,7 @@ func nodesFor(format string) func(event) string {
 	return describe(format, func(e event) []any { return []any{e.nodes, e.lasts} })
 }
 
-// joinFault lets a node join. It is no fault, but strikes among them.
+// joinFault makes a node join. That is not a fault, but it is scheduled like one.
 var joinFault = &fault{
 	text: describe("node %d joins", func(e event) []any { return []any{e.nodes[0]} }),
 	run: func(w *world, e event) {
@@ -86,7 +87,7 @@ var joinFault = &fault{
 	},
 }
 
-// Faults that plans of broken rules have, too.
+// These faults are named because the plans for mutants use them too.
 var forgetsHalf = &fault{
 	weight: 3, destroys: true, victims: victim, text: nodeFor("node %d forgets half of its keys, again and again for %s"),
 	run: func(w *world, e event) {
@@ -227,13 +228,13 @@ var allFaults = []*fault{
 	},
 }
 
-// skew is within the drift that is allowed: clocks of two nodes differ by at most 5 s, and readings of a store that has
-// crashed, or whose clock has jumped back, are ahead of its own by no more than that.
+// skew returns a clock offset within the allowed drift. Two nodes' clocks differ by at most 5 s, and the timestamps of
+// a store that crashed, or whose clock jumped back, are no further ahead of its own clock.
 func skew(e event) time.Duration {
 	return time.Duration(e.seed%5001)*time.Millisecond - 2500*time.Millisecond
 }
 
-// pauseRepair keeps nodes from repairing and reaping. Those that start meanwhile do both.
+// pauseRepair pauses repair and reaping on some nodes. A node that restarts meanwhile is not paused.
 func pauseRepair(w *world, e event) {
 	pause := func(paused bool) {
 		for _, i := range e.nodes {
@@ -262,7 +263,7 @@ func rollBack(w *world, e event) {
 	}
 }
 
-// rollBackClean puts back a backup: a copy of the disk of a store that was closed in good order.
+// rollBackClean restores a backup that was taken after a clean shutdown.
 func rollBackClean(w *world, e event) {
 	m := w.members[e.nodes[0]]
 	var image clustertest.Image
@@ -279,7 +280,7 @@ func rollBackClean(w *world, e event) {
 	}
 }
 
-// putBack gives a node the copy of its disk. The others may notice, and have it set aside.
+// putBack restores a copy of a node's disk. Its peers may detect that and make it quarantine the store.
 func (w *world) putBack(e event, image clustertest.Image) {
 	w.down(event{nodes: e.nodes, lasts: 200 * time.Millisecond}, 0, func(m *member) {
 		m.damaged.Store(true)
@@ -368,7 +369,7 @@ func reorder(w *world, e event) {
 	})
 }
 
-// lossy breaks connections, as a network that loses too much does.
+// lossy breaks connections, as heavy packet loss does.
 func lossy(w *world, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
 	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {

@@ -10,12 +10,12 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// history is what happened: every command of a client, and every change that a coordinator made for one.
+// history records every client command and every change that a coordinator made.
 type history struct {
 	ops []*op
-	// changes are the changes of each key, those made for no client (expiry) included.
+	// changes holds the changes of each key, including those without a client (expiry).
 	changes map[string][]*change
-	// tokens are the versions that were alive in the object that a context token was given out for.
+	// tokens holds the versions that were alive when each context token was issued.
 	tokens map[string][]version
 }
 
@@ -23,7 +23,7 @@ type history struct {
 type outcome uint8
 
 const (
-	indeterminate outcome = iota // it may have run, and may come to light later
+	indeterminate outcome = iota // it may have run, and may become visible later
 	acknowledged
 	refused // it provably changed nothing
 )
@@ -44,13 +44,13 @@ type op struct {
 	start, end time.Duration // since the beginning of the simulation
 	outcome    outcome
 	err        error
-	context    causal.Context // what a read answered with
-	got        string         // what a pop of a queue, or a delivery, answered with; empty for nothing
+	context    causal.Context // the context that a read returned
+	got        string         // the element or entry that a pop or delivery returned, if any
 	run        int            // which run of a node answered a read; 0 when that is not known
-	atFallback bool           // it answered of what it keeps for replicas
-	mayRepeat  bool           // clients ask for W=1, so it can take effect twice: see Lost coordinators in ../../DESIGN.md
+	atFallback bool           // the read was answered from hints
+	mayRepeat  bool           // clients use W=1, so it can take effect twice; see cluster/coordinator/DESIGN.md
 
-	// changes are what coordinators made for it. More than one when it was taken over.
+	// changes are the changes that coordinators made for it; more than one if it was retried.
 	changes []*change
 }
 
@@ -93,7 +93,7 @@ func dotText(d causal.Dot) string {
 
 // change is one run of a command at a coordinator. Its dot is zero when it changed nothing.
 type change struct {
-	op     *op // nil for the product's own
+	op     *op // nil for an internal command
 	opID   int
 	key    string
 	name   string
@@ -103,11 +103,11 @@ type change struct {
 	amount int64
 	// base is the context of what it changed.
 	base causal.Context
-	// wrote are the versions it made, with hashes of their payloads, and killed those it found alive, or knew from its
-	// token, and removed.
+	// wrote holds the versions it created, with hashes of their payloads. killed holds the versions it removed, which
+	// it found alive or knew from its token.
 	wrote  map[version]uint64
 	killed []version
-	// buries says that it left a tombstone, atFallback that the node is no replica, and ran it on what it keeps for those.
+	// buries means that it left a tombstone. atFallback means that the node is not a replica and ran it on a hint.
 	buries, atFallback bool
 }
 
@@ -130,10 +130,10 @@ func (c *change) String() string {
 	return b.String()
 }
 
-// refused reports whether the client was told that the change is not made.
+// refused reports whether the client was told that the change was not made.
 func (c *change) refused() bool { return c.op != nil && c.op.outcome == refused }
 
-// acknowledged reports whether some client was told that the change is made: it is the only change of its command.
+// acknowledged reports whether a client was told of this very change: it is the only change of an acknowledged command.
 func (c *change) acknowledged() bool {
 	return c.op != nil && c.op.outcome == acknowledged && len(c.op.changes) == 1
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// mover is a client that moves amounts between accounts, and looks for what others have moved. It sends one transaction after the other.
+// bankClient sends one transaction at a time: it transfers amounts between accounts, and audits recent transfers.
 type mover struct {
 	w      *world
 	number int
@@ -22,7 +22,7 @@ type mover struct {
 	node   int
 }
 
-// leastPause is the mean pause of movers where clients have shorter ones: a transaction is as much work as ten commands.
+// minThinkTime is the minimum mean think time of bank clients: a transaction costs as much as ten commands.
 const leastPause = 20 * time.Millisecond
 
 // work sends transactions until the safety phase ends.
@@ -67,10 +67,10 @@ func (m *mover) move() outcome {
 	return got
 }
 
-// mostSought is how many transfers a look looks for.
+// maxAudited is how many transfers an audit looks for.
 const mostSought = 6
 
-// look reads which accounts have the latest transfers.
+// audit reads which accounts have the latest transfers.
 func (m *mover) look() outcome {
 	m.w.mu.Lock()
 	latest := slices.Clone(m.w.transfers[max(0, len(m.w.transfers)-mostSought):])
@@ -108,7 +108,8 @@ func (m *mover) look() outcome {
 	return got
 }
 
-// transact sends a transaction to the mover's node, or the next that runs, as a connection does. It returns what the commands have replied.
+// transact sends a transaction to the client's node, or the next running one, as a connection does. It returns the
+// outcome and the commands' replies.
 func (m *mover) transact(commands [][]string) (outcome, []any) {
 	r := m.w.running(&m.node)
 	if r == nil {
@@ -147,10 +148,11 @@ func (m *mover) transact(commands [][]string) (outcome, []any) {
 	return indeterminate, nil
 }
 
-// careful movers ask for quorums that overlap, of primaries alone. So they see all that other careful movers were told to be done.
+// strict reports whether the client uses overlapping strict quorums. Such clients see all of each other's acknowledged
+// transfers.
 func (m *mover) careful() bool { return m.number%2 == 0 }
 
-// quorum is the command that says what the mover asks for.
+// quorum returns the QUORUM command for the client's next transaction.
 func (m *mover) quorum() []string {
 	r, w, kind := m.w.plan.r, m.w.plan.w, "sloppy"
 	switch {

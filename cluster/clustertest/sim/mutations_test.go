@@ -11,17 +11,17 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// mutation is a rule to break. Only some plans can show that it is broken; some need a crash at a point, or faults that one
-// would wait for too long if they were drawn.
+// mutation describes how to catch a mutant. Only some plans can expose it. Some mutants also need a crash point, or a
+// combination of faults that random plans produce too rarely.
 type mutation struct {
 	promising func(*plan) bool
 	point     mutant.Point
 	shape     func(*plan)
-	// pauses says that the rule has each command take effect once: the small worlds of TestPause are to notice.
+	// pauses marks an exactly-once rule, whose mutant TestPause must catch.
 	pauses bool
 }
 
-// run runs a seed in a process of its own.
+// run runs a seed in a separate process.
 func (m mutation) run(seed uint64, env ...string) ([]byte, error) {
 	if m.pauses {
 		return runPauses(seed, 1, env...)
@@ -36,7 +36,7 @@ func (p *plan) sloppy() bool { return !p.strict }
 // changesRing reports whether the ring changes.
 func (p *plan) changesRing() bool { return p.joins+len(p.partings) > 0 }
 
-// reapsOften reports whether tombstones are likely to go while faults strike, and their keys to be written again.
+// reapsOften reports whether tombstones are likely to be reaped during the faults, and their keys to be rewritten.
 func (p *plan) reapsOften() bool {
 	return !p.changesRing() && p.reapPause < time.Second && p.timeout < time.Second && len(p.classes) == len(plain) && p.inline == 0
 }
@@ -64,17 +64,17 @@ var mutations = map[string]mutation{
 	"reaps-unsynced":              {promising: anyPlan, point: mutant.AfterForget, shape: (*plan).forgetsOften},
 }
 
-// losesNodes reports whether nodes are away now and then, so that some keys have too few replicas and others have not.
+// losesNodes reports whether nodes are sometimes down, so that some keys lack a quorum while others have one.
 func (p *plan) losesNodes() bool { return !p.changesRing() && len(p.events) > 4 && p.w > 1 }
 
-// movesAlone has transactions meet each other, and no faults.
+// onlyTransactions makes transactions contend, without faults.
 func (p *plan) movesAlone() {
 	p.joins, p.nodes, p.partings, p.destructible, p.events = 0, 5, nil, nil, nil
 	p.clients, p.movers, p.accounts, p.delay = 1, 6, 6, 2*time.Millisecond
 }
 
-// losesDeliveries makes hints the only copies there are, and has them lost on their way: with W=1 one node after the other is
-// alone, and each link that it gets back is slow, and breaks when hints have been sent.
+// losesDeliveries makes hints the only copies of writes and loses them in transit. With W=1, each node in turn is
+// isolated; its links come back slow, and break once hints have been sent.
 func (p *plan) losesDeliveries() {
 	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.destructible, p.events = 1, 1, false, engine.SyncAlways, 0, 5, nil, nil
 	p.partings, p.loose, p.movers, p.delay = nil, false, 0, 0
@@ -108,9 +108,9 @@ var aloneThenBreaking = &fault{
 	},
 }
 
-// joinsWithoutOne leaves the only copy of some writes at a node that is no primary any more when it is back. Without repair one
-// primary misses writes of the two others; then one of these is away, the other forgets, and a node joins that takes
-// slots of the absent one. W is 2, so it may be filled without one primary.
+// joinsWithoutOne leaves the only copy of some writes on a node that is not a primary when it returns. With repair
+// paused, one primary misses writes that the other two have. Then one of those goes down, the other forgets its keys,
+// and new nodes take slots from the absent one. With W=2 they may bootstrap without one primary.
 func (p *plan) joinsWithoutOne() {
 	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.keys = 2, 2, true, engine.SyncAlways, 2, 5, 20
 	p.timeout, p.safety, p.inline, p.movers, p.delay = 500*time.Millisecond, 6*time.Second, 0, 0, 0
@@ -132,8 +132,9 @@ func (p *plan) joinsWithoutOne() {
 	at(17, joinFault, 0, p.nodes+1)
 }
 
-// forgetsOften has tombstones go while one store syncs only now and then, by stopping in good order. It has then synced values whose
-// removal it has not, and crashes when it has forgotten that. There are many keys, so that few are written again before the end.
+// forgetsOften reaps tombstones while one store syncs only at occasional clean shutdowns. That store has synced values
+// but not their deletion, and crashes after reaping the tombstones. There are many keys, so that few are rewritten
+// before the end.
 func (p *plan) forgetsOften() {
 	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.partings, p.loose = 2, 2, true, engine.SyncNever, 0, 5, nil, false
 	p.keys, p.hot, p.inline, p.classes, p.reapPause = 60, false, 0, plain, 50*time.Millisecond

@@ -12,19 +12,19 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// parting is a node that ceases to be part of the cluster: it leaves, or dies for good and is removed or replaced. A node that dies is one
-// of the nodes that may be destroyed.
+// departure describes a node that exits the cluster: it leaves, or dies permanently and is removed or replaced. Only a
+// node whose store may be destroyed can die.
 type parting struct {
 	node  int
 	kind  rebalance.Kind
-	by    int // the node that takes its place; 0 for none
+	by    int // the replacement node; 0 for none
 	at    time.Duration
-	lasts time.Duration // from its death until somebody says that it is gone
+	lasts time.Duration // from its death until it is declared lost
 }
 
 func (d *parting) dies() bool { return d.kind != rebalance.Leave }
 
-// drawPartings has some nodes part. N stay at least.
+// drawDepartures picks nodes that depart. At least N stay.
 func (p *plan) drawPartings(rng *rand.Rand) {
 	for _, kind := range []rebalance.Kind{rebalance.Leave, rebalance.Leave, rebalance.Remove, rebalance.Replace} {
 		d := parting{kind: kind, node: rng.IntN(p.nodes), at: upTo(rng, p.safety*3/4), lasts: upTo(rng, 4*time.Second)}
@@ -44,7 +44,7 @@ func (p *plan) drawPartings(rng *rand.Rand) {
 	}
 }
 
-// drawEarlyDeaths has some nodes that join die for good, about while they do.
+// drawEarlyDeaths makes some joining nodes die permanently at about the time they join.
 func (p *plan) drawEarlyDeaths(rng *rand.Rand) {
 	for node := p.nodes; node < p.nodes+p.joins; node++ {
 		if !slices.Contains(p.destructible, node) || rng.IntN(4) == 0 {
@@ -58,7 +58,7 @@ func (p *plan) drawEarlyDeaths(rng *rand.Rand) {
 	}
 }
 
-// parts is how a node parts, nil for a node that stays.
+// departureOf returns a node's departure, or nil if it stays.
 func (p *plan) parts(node int) *parting {
 	for i := range p.partings {
 		if p.partings[i].node == node {
@@ -79,7 +79,7 @@ func (d *parting) fault() *fault {
 	}
 }
 
-// begin has a node part: it dies, if it does, and in the end somebody is told.
+// begin starts a departure: the node dies, if it is to, and then the ring change is requested.
 func (w *world) begin(d *parting) {
 	if d.by > 0 {
 		w.members[d.by].hold(func(m *member) { w.start(m) })
@@ -96,7 +96,7 @@ func (w *world) begin(d *parting) {
 	}
 }
 
-// change is what is asked for.
+// change returns the ring change for a departure.
 func (w *world) change(d *parting) rebalance.Change {
 	c := rebalance.Change{Kind: d.kind, Node: string(w.c.Nodes[d.node].ID)}
 	if d.by > 0 {
@@ -105,7 +105,7 @@ func (w *world) change(d *parting) rebalance.Change {
 	return c
 }
 
-// commit asks some node for the change. It reports whether the node has taken it.
+// commit requests the change at some node, and reports whether the node accepted it.
 func (w *world) commit(d *parting) bool {
 	for _, i := range rand.New(rand.NewPCG(w.plan.seed, uint64(w.now()))).Perm(len(w.members)) {
 		if r := w.members[i].running(); r != nil && w.plan.parts(i) == nil {
@@ -117,7 +117,7 @@ func (w *world) commit(d *parting) bool {
 	return false
 }
 
-// staying are the nodes that are there at the end.
+// staying returns the nodes that remain at the end.
 func (w *world) staying() (out []*member) {
 	for i, m := range w.members {
 		if w.plan.parts(i) == nil {
@@ -127,8 +127,8 @@ func (w *world) staying() (out []*member) {
 	return out
 }
 
-// part insists on partings that faults have kept from coming about, of two that were asked for at once one is lost, and says which
-// have not. A node that has left, and holds nothing, is stopped.
+// finishDepartures retries departures that were prevented by faults or lost to a concurrent request, and describes one
+// that is still incomplete. It stops a node that has left and holds nothing.
 func (w *world) part() (open string) {
 	r := w.staying()[0].running()
 	if r == nil {
@@ -142,7 +142,8 @@ func (w *world) part() (open string) {
 		d := &w.plan.partings[i]
 		state, known := states[string(w.c.Nodes[d.node].ID)]
 		if d.by > 0 && !known && states[string(w.c.Nodes[d.by].ID)] == ring.Joining.String() {
-			_ = r.node.RingCommit(rebalance.Change{Kind: rebalance.Join, Node: string(w.c.Nodes[d.by].ID)}) // it may be under way
+			// it may be in progress already
+			_ = r.node.RingCommit(rebalance.Change{Kind: rebalance.Join, Node: string(w.c.Nodes[d.by].ID)})
 		}
 		if state == ring.Member.String() || state == ring.Joining.String() && d.dies() {
 			w.commit(d)
@@ -157,7 +158,7 @@ func (w *world) part() (open string) {
 	return open
 }
 
-// left stops a node that has left.
+// left stops a node that has left, unless it still holds data, and reports whether it is stopped.
 func (w *world) left(m *member) (left bool) {
 	m.hold(func(m *member) {
 		if r := m.running(); r != nil {

@@ -9,23 +9,24 @@ import (
 	"github.com/kindredkv/kindred/cluster/clustertest"
 )
 
-// pausePlan is a small world: some nodes whose processes stop for moments in the middle of a command, and some clients with keys of their own.
+// pausePlan describes a small simulation in which nodes pause in the middle of commands, and each client has its own
+// keys.
 type pausePlan struct {
 	seed   uint64
-	nodes  int // as many as replicas, or more: then there are fallbacks, and hints
+	nodes  int // at least N; with more there are fallbacks and hints
 	hedge  time.Duration
 	delay  time.Duration // of each link
-	repair int64         // bytes a second of anti-entropy, 0 for none
+	repair int64         // anti-entropy rate in bytes per second; 0 for none
 	rounds []round
 }
 
-// round is some clients that each play a few scripts, while one node is stopped, or two.
+// round is a set of clients that each run a few scripts while one or two nodes are paused.
 type round struct {
 	clients int
 	stops   []stop
 }
 
-// stop is one pause of a process: it begins when the node has passed so many moments of a kind.
+// stop is one pause of a process. It begins once the node has passed a stall point a given number of times.
 type stop struct {
 	node  int
 	at    clustertest.Moment
@@ -39,11 +40,11 @@ func (s stop) String() string {
 
 const (
 	pauseRounds = 20
-	// scripts is how many a client plays in a round at most.
+	// scripts is the maximum number of scripts that a client runs in a round.
 	scripts = 3
 )
 
-// moments are those at which processes stop, each as often as it is promising.
+// stallPoints lists where processes pause, weighted by how likely each point is to expose a bug.
 var moments = []clustertest.Moment{
 	clustertest.Running, clustertest.Running, clustertest.Running, clustertest.Sending, clustertest.Receiving,
 }
@@ -52,12 +53,13 @@ func drawPauses(seed uint64) *pausePlan {
 	rng := rand.New(rand.NewPCG(seed, 4))
 	nodes := pick(rand.New(rand.NewPCG(seed, 6)), 3, 3, 4, 5, 6)
 	p := &pausePlan{seed: seed, nodes: nodes, hedge: milliseconds(rng, 5, 20), delay: time.Duration(pick(rng, 0, 200, 200, 1000)) * time.Microsecond}
-	// Most of what a seed costs goes by fake time, and half of that is anti-entropy. So few seeds have long pauses, and few have repair.
+	// The cost of a seed is mostly proportional to fake time, and half of it is anti-entropy. So only a few seeds have
+	// long pauses or repair.
 	longest := []int{100, 400, 400, 400}
 	if rng.IntN(8) == 0 {
 		longest = []int{400, 1000, 5000, 20000}
 		if nodes > replicas {
-			longest = longest[:2] // nodes that lose each other write to fallbacks, and reads may miss that
+			longest = longest[:2] // disconnected nodes write to fallbacks, which reads may miss
 		}
 	}
 	if rng.IntN(4) == 0 {
@@ -67,7 +69,7 @@ func drawPauses(seed uint64) *pausePlan {
 		r := round{clients: 1 + rng.IntN(12)}
 		stopping := pick(rng, 1, 1, 1, 1, 2)
 		if nodes > replicas {
-			stopping = 2 // what one coordinator did can be known to the other alone
+			stopping = 2 // so that one coordinator's write can be known only to the other
 		}
 		for _, node := range rng.Perm(p.nodes)[:stopping] {
 			r.stops = append(r.stops, stop{

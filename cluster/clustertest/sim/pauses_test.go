@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	// shortPauses is how many small worlds a plain go test runs, and together how many have one process.
+	// shortPauses is how many seeds a plain go test runs, and together is how many share a process.
 	shortPauses = 20
 	together    = 20
-	// pausesLimit is how long these may take, in true time. Then they hang.
+	// pausesLimit is the real time after which such a process is considered hung.
 	pausesLimit = 5 * time.Minute
 )
 
-// TestPauses simulates small worlds whose processes stop in the middle of commands. Some share a process, which is what makes them cheap.
+// TestPauses runs small simulations whose processes pause in the middle of commands. Several seeds share a process,
+// which makes them cheap.
 func TestPauses(t *testing.T) {
 	if !*once {
 		t.Skip("without -once nobody asks that commands take effect once")
@@ -62,17 +63,17 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-// runPauses runs some small worlds in a process of their own.
+// runPauses runs a range of seeds in a separate process.
 func runPauses(from, n uint64, env ...string) ([]byte, error) {
 	return runAlone("TestPause", []string{
 		"-first=" + strconv.FormatUint(from, 10), "-seeds=" + strconv.FormatUint(n, 10), "-once", "-test.timeout=" + pausesLimit.String(),
 	}, env...)
 }
 
-// failedSeed begins the line that tells of a seed that failed.
+// failedSeed is the prefix of the output line that reports a failed seed.
 const failedSeed = "failed: seed "
 
-// TestPause runs the seeds that it is told, in this process.
+// TestPause runs the given seeds in this process.
 func TestPause(t *testing.T) {
 	if !*once || *first == 0 {
 		t.Skip("no seeds")
@@ -82,7 +83,7 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestWithoutPauses holds the model against the product where nothing goes wrong.
+// TestWithoutPauses compares the model with Kindred when there are no faults.
 func TestWithoutPauses(t *testing.T) {
 	for seed := range uint64(5) {
 		p := drawPauses(seed)

@@ -25,7 +25,7 @@ import (
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
-// pauseWorld is one small world under way. Its clients speak to the product's own command table, as connections do.
+// pauseHarness runs a pausePlan. Its clients use the real command table, as connections do.
 type pauseWorld struct {
 	plan     *pausePlan
 	c        *clustertest.Cluster
@@ -36,7 +36,7 @@ type pauseWorld struct {
 	scripts []*played
 }
 
-// played is a script with what came of it.
+// played is a script with its results.
 type played struct {
 	*model.Script
 	round int
@@ -74,12 +74,12 @@ func (w *pauseWorld) runner(n *clustertest.Node) cluster.Runner {
 
 func (w *pauseWorld) now() time.Duration { return time.Since(w.began) }
 
-// simulate runs the plan, and returns the scripts whose replies are not Redis's, with what is wrong.
+// simulate runs the plan and describes each script whose replies differ from Redis's.
 func (w *pauseWorld) simulate() (out []string) {
 	for i := range w.plan.rounds {
 		w.round(i, &w.plan.rounds[i])
 	}
-	time.Sleep(settled) // what was held back arrives
+	time.Sleep(settled) // let delayed messages arrive
 	rng := rand.New(rand.NewPCG(w.plan.seed, 5))
 	for _, s := range w.scripts {
 		for _, last := range s.Last() {
@@ -92,7 +92,7 @@ func (w *pauseWorld) simulate() (out []string) {
 	return out
 }
 
-// round lets clients play while nodes stop, and ends when all nodes run.
+// round runs clients while nodes pause, and returns when all nodes have resumed.
 func (w *pauseWorld) round(number int, r *round) {
 	for _, s := range r.stops {
 		w.c.StallAt(s.node, s.at, s.after, s.lasts)
@@ -132,7 +132,7 @@ func (w *pauseWorld) play(rng *rand.Rand, s *played) {
 	for range 3 + rng.IntN(10) {
 		node := rng.IntN(w.plan.nodes)
 		for try := 0; w.c.Stalled(node) && try < 3; try++ {
-			node = (node + 1) % w.plan.nodes // as clients do whose node does not answer
+			node = (node + 1) % w.plan.nodes // fail over, as a client does when its node is unresponsive
 		}
 		next := s.Next()
 		if doubt {
@@ -153,7 +153,7 @@ func (w *pauseWorld) play(rng *rand.Rand, s *played) {
 // settled is how long after the last pause the end state is read.
 const settled = 3 * time.Second
 
-// tally says how much was done.
+// tally summarizes the run.
 func (w *pauseWorld) tally() string {
 	commands, doubtful := 0, 0
 	for _, s := range w.scripts {
@@ -167,7 +167,7 @@ func (w *pauseWorld) tally() string {
 	return fmt.Sprintf("%d scripts of %d commands, %d not answered, in %s", len(w.scripts), commands, doubtful, w.now())
 }
 
-// do gives a node a command.
+// do sends a command to a node.
 func (w *pauseWorld) do(node int, args []string) model.Step {
 	step := model.Step{Args: args, Node: node, From: w.now()}
 	batch := make([][]byte, len(args))

@@ -10,53 +10,53 @@ import (
 	"github.com/kindredkv/kindred/engine"
 )
 
-// plan is all that a seed determines: the cluster, its clients, and when which fault strikes which node.
+// plan is everything that a seed determines: the cluster, its clients, and the schedule of faults.
 type plan struct {
 	seed         uint64
 	nodes        int // at the start
-	joins        int // nodes that come later
+	joins        int // nodes that join later
 	partings     []parting
 	r, w         int
 	strict       bool
-	loose        bool // half of the writes ask for W=1, so no store may be destroyed
+	loose        bool // half of the writes use W=1, so no store may be destroyed
 	sync         engine.SyncPolicy
 	timeout      time.Duration
 	hedge        time.Duration
-	delay        time.Duration // that each message takes where no fault makes it longer
-	repairRate   int64         // bytes a second
+	delay        time.Duration // message latency in the absence of faults
+	repairRate   int64         // bytes per second
 	reapPause    time.Duration
-	inline       int      // bytes of cells that are with their object
-	long         int      // bytes from which on a row is in pieces
-	backlog      int64    // bytes of the latest changes of large collections
+	inline       int      // Config.InlineBytes
+	long         int      // Config.RowBytes
+	backlog      int64    // Config.Backlog
 	classes      []string // of the keys that clients use
 	clients      int
 	think        time.Duration // mean pause of a client between two commands
 	keys         int           // of each class
 	hot          bool          // half of the commands go to one key of each class
-	movers       int           // clients that move amounts between accounts, in transactions
+	movers       int           // clients that transfer amounts between accounts in transactions
 	accounts     int
-	safety       time.Duration // how long faults strike
+	safety       time.Duration // duration of the safety phase
 	destructible []int         // nodes whose stores may be destroyed, fewer than W
 	events       []event
 }
 
 const replicas = 3
 
-// event is one fault: it strikes at a time and ends after a while.
+// event is one scheduled fault.
 type event struct {
 	at, lasts time.Duration
 	fault     *fault
 	nodes     []int
 	percent   int
 	delay     time.Duration
-	seed      uint64 // for what the fault itself draws
+	seed      uint64 // for the fault's own random choices
 }
 
 func (e event) String() string {
 	return fmt.Sprintf("%6.2fs %s", e.at.Seconds(), e.fault.text(e))
 }
 
-// sizes bound what a plan may be.
+// sizes limits the size of a plan.
 type sizes struct {
 	safety time.Duration // at least, and up to twice as much
 	events int           // at most
@@ -92,7 +92,7 @@ func drawPlan(seed uint64, size sizes) *plan {
 	}
 	p.destructible = rng.Perm(p.nodes + p.joins)[:p.w-1]
 	if p.joins > 0 && p.w > 1 && rng.IntN(2) == 0 && !slices.Contains(p.destructible, p.nodes) {
-		p.destructible[0] = p.nodes // a joining node is seldom among few
+		p.destructible[0] = p.nodes // a joining node would rarely be picked otherwise
 	}
 	slices.Sort(p.destructible)
 	if p.loose = p.sync == engine.SyncAlways && rng.IntN(4) == 0; p.loose {
@@ -102,7 +102,7 @@ func drawPlan(seed uint64, size sizes) *plan {
 	p.drawEarlyDeaths(rng)
 	p.repairRate, p.reapPause = pick[int64](rng, 64<<10, 1<<20, 16<<20), milliseconds(rng, 50, 500, 5000)
 	p.drawEvents(rng, size)
-	// Half of the plans leave out the classes of collections, so that the others have more to do with each key.
+	// Half of the plans omit the collection classes, so that each remaining key gets more commands.
 	p.inline, p.classes = pick(rng, 0, 0, 100, -1), classes
 	if rng.IntN(2) == 0 {
 		p.classes = plain
@@ -120,7 +120,7 @@ func milliseconds(rng *rand.Rand, from ...int) time.Duration {
 
 func pick[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))] }
 
-// drawEvents draws the faults, in the order of time. A node has one thing done to it at a time.
+// drawEvents generates the faults in time order. Faults that stop a node do not overlap on that node.
 func (p *plan) drawEvents(rng *rand.Rand, size sizes) {
 	kinds := faultsOf(p, rng)
 	busy := make([]time.Duration, p.all())
@@ -129,7 +129,7 @@ func (p *plan) drawEvents(rng *rand.Rand, size sizes) {
 		p.events = append(p.events, event{at: at, fault: joinFault, nodes: []int{p.nodes + i}})
 		busy[p.nodes+i] = at + time.Second
 		if d := p.parts(p.nodes + i); d != nil {
-			d.at = at + upTo(rng, 3*p.timeout) // a change fills and settles for a timeout at least, each
+			d.at = at + upTo(rng, 3*p.timeout) // bootstrapping and settling each take at least one timeout
 		}
 	}
 	for _, d := range p.partings {
@@ -166,7 +166,7 @@ func (p *plan) destroys() bool {
 	return slices.ContainsFunc(p.events, func(e event) bool { return e.fault.destroys || e.fault.stops && p.sync != engine.SyncAlways })
 }
 
-// calm is when the first fault strikes, or the ring changes.
+// calm returns the time of the first fault or ring change.
 func (p *plan) calm() time.Duration {
 	if len(p.events) == 0 {
 		return p.safety
@@ -174,7 +174,7 @@ func (p *plan) calm() time.Duration {
 	return p.events[0].at
 }
 
-// all is how many nodes there are, whenever they come.
+// all returns the number of nodes, including those that start later.
 func (p *plan) all() int {
 	n := p.nodes + p.joins
 	for _, d := range p.partings {
@@ -197,7 +197,7 @@ func (p *plan) String() string {
 	return b.String()
 }
 
-// upTo is a duration from 0 to below limit.
+// upTo returns a random duration in [0, limit).
 func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
 	return time.Duration(rng.Int64N(int64(limit)))
 }

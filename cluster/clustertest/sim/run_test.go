@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// simulate runs a plan and returns what it broke.
+// simulate runs the plan and returns the violations.
 func (w *world) simulate() []violation {
 	w.safety()
 	w.calm()
@@ -43,7 +43,7 @@ func (w *world) simulate() []violation {
 	return broken
 }
 
-// checkFinal checks what the replicas have come to.
+// checkFinal checks the converged state.
 func (w *world) checkFinal(h *history, f final) []violation {
 	var queues []violation
 	w.queues, queues = checkQueues(h, f, classOf(jobs))
@@ -53,7 +53,7 @@ func (w *world) checkFinal(h *history, f final) []violation {
 	)
 }
 
-// reap waits until tombstones are forgotten, and checks that all else is as it was.
+// reap waits until tombstones are reaped, then repeats the final checks.
 func (w *world) reap(before final) (final, []violation) {
 	for start := time.Now(); w.tombstones() > 0; time.Sleep(500 * time.Millisecond) {
 		if time.Since(start) > convergeLimit {
@@ -78,7 +78,7 @@ func (w *world) tombstones() (n int64) {
 	return n
 }
 
-// heldBack tells, for each node, how many tombstones it has and why it holds how many back.
+// heldBack reports each node's number of tombstones and the reasons why they are not reaped.
 func (w *world) heldBack() string {
 	var b strings.Builder
 	for i, m := range w.members {
@@ -109,7 +109,7 @@ func classOf(of ...string) func(string) bool {
 	}
 }
 
-// safety lets clients work while faults strike.
+// safety runs the clients while faults are injected.
 func (w *world) safety() {
 	for _, e := range w.plan.events {
 		w.striking.Go(func() {
@@ -134,7 +134,7 @@ func (w *world) safety() {
 	clients.Wait()
 }
 
-// calm ends the faults: everything is mended, and every node runs.
+// calm ends all faults and starts every node.
 func (w *world) calm() {
 	w.striking.Wait()
 	w.c.Net.HealAll()
@@ -147,19 +147,20 @@ func (w *world) calm() {
 			}
 		})
 	}
-	// A store that was put back at the very end is noticed by its peers when they connect, and set aside: the node goes down once more.
+	// Peers detect a store that was restored at the very end when they connect. The node then restarts once more to
+	// quarantine it.
 	time.Sleep(noticed)
 	w.log("the faults are over")
 }
 
-// noticed is by when peers that are connected have noticed an old store.
+// noticed is the time within which connected peers detect a restored store.
 const noticed = 5 * time.Second
 
 // convergeLimit is how long, without faults, the replicas may take to become equal.
 const convergeLimit = 2 * time.Minute
 
-// converge waits until the replicas of every key are equal, and returns what they hold; or what is still different after
-// convergeLimit.
+// converge waits until the replicas of every key are equal and returns their state. After convergeLimit it returns a
+// description of what still differs.
 func (w *world) converge() (f final, differing string) {
 	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		if differing = w.unsettled(); differing == "" {
@@ -173,7 +174,7 @@ func (w *world) converge() (f final, differing string) {
 	}
 }
 
-// unsettled says why the cluster is not yet whole.
+// unsettled returns the reason why the cluster has not settled yet, or "".
 func (w *world) unsettled() string {
 	if away := w.part(); away != "" {
 		return away
@@ -210,7 +211,7 @@ func (w *world) unsettled() string {
 	return ""
 }
 
-// leftover is a slot that a node holds something of and is no primary of.
+// unownedSlot finds a slot for which a node holds data without being a primary.
 func leftover(r *run) (object.Slot, bool) {
 	table, self := r.node.Ring(), ring.NodeID(r.node.ID())
 	for slot := range object.Slot(object.Slots) {
@@ -269,7 +270,7 @@ func (w *world) primaries(slot object.Slot) (out []*member) {
 	return out
 }
 
-// checkTrees checks that every node's trees are those of its data, and that those of a slot's replicas are equal.
+// checkTrees checks that every node's Merkle trees match its data, and that a slot's replicas have equal trees.
 func (w *world) checkTrees() (out []violation) {
 	var all engine.SlotSet
 	for slot := range object.Slot(object.Slots) {
@@ -324,7 +325,7 @@ func (w *world) checkEqualTrees() (out []violation) {
 // deliveriesLine is in the output of a seed in which XREADGROUP has delivered entries.
 const deliveriesLine = "deliveries to consumer groups"
 
-// tell prints what was broken, with the story of the first keys concerned.
+// report prints a summary, the violations, and the traces of the first affected keys.
 func (w *world) tell(h *history, f final, broken []violation) {
 	count, deliveries := map[outcome]int{}, 0
 	for _, o := range h.ops {

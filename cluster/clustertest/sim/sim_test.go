@@ -28,7 +28,7 @@ var (
 // shortSeeds is how many seeds a plain go test runs, and soakSeeds how many `make soak` runs.
 const shortSeeds, soakSeeds = 20, 100
 
-// TestSeeds runs simulations, each in a process of its own: this binary again.
+// TestSeeds runs each simulation in a separate process, by running this binary again.
 func TestSeeds(t *testing.T) {
 	n, brief := *seeds, false
 	if n == 0 {
@@ -85,11 +85,11 @@ func again(seed uint64, brief bool) string {
 	return command
 }
 
-// seedLimit is how long, in true time, a seed may take. A seed that takes longer hangs, or its process was stopped for so long.
+// seedLimit is the real time after which a seed is considered hung.
 const seedLimit = 20 * time.Minute
 
-// runSeed runs a seed in a process of its own. One processor makes the order of goroutines as repeatable as it can be. It lives for a
-// second or two, so memory is cheaper than its collection.
+// runSeed runs a seed in a separate process. A single processor makes goroutine scheduling as repeatable as possible.
+// The process lives for only a second or two, so it trades memory for less garbage collection.
 func runSeed(seed uint64, brief bool, env ...string) ([]byte, error) {
 	args := []string{"-seed=" + strconv.FormatUint(seed, 10)}
 	if brief {
@@ -98,7 +98,7 @@ func runSeed(seed uint64, brief bool, env ...string) ([]byte, error) {
 	return runAlone("TestSeed", args, env...)
 }
 
-// runAlone runs a test in a process of its own.
+// runInSubprocess runs a test in a separate process.
 func runAlone(test string, args []string, env ...string) ([]byte, error) {
 	exe, err := os.Executable()
 	if err != nil {
@@ -116,7 +116,7 @@ func runAlone(test string, args []string, env ...string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// TestSeed runs the one seed that it is told. It ends the process: what crashed nodes leave behind is not cleaned up.
+// TestSeed runs the seed given by -seed. It exits the process, because crashed nodes are not cleaned up.
 func TestSeed(t *testing.T) {
 	if *one == "" {
 		t.Skip("no seed")

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Accounts are hashes that only transactions change. A transfer adds amounts to the balances of some, which make up nothing together, and leaves a field of
-// its own in each. So it is known exactly which accounts have it.
+// Accounts are hashes that only transactions change. A transfer adds amounts that sum to zero to the balances of some
+// accounts, and writes its own field in each, which shows exactly which accounts have it.
 const (
 	account = "a" // the class of their keys
 	balance = "balance"
@@ -17,23 +17,23 @@ const (
 // transfer is a transaction that moves amounts between accounts.
 type transfer struct {
 	id, mover, node int
-	careful         bool             // see mover.careful
+	careful         bool             // see bankClient.strict
 	amounts         map[string]int64 // by account
 	start, end      time.Duration
 	outcome         outcome
 }
 
-// never is the end of a transfer that is under way.
+// never is the end time of a transfer in progress.
 const never time.Duration = math.MaxInt64
 
-// field is what the transfer leaves.
+// field returns the hash field that the transfer writes.
 func (t *transfer) field() string { return strconv.Itoa(t.id) }
 
 func (t *transfer) String() string {
 	return fmt.Sprintf("%s–%s mover %d at node %d: #%d %v → %s", t.start, t.end, t.mover, t.node, t.id, t.amounts, t.outcome)
 }
 
-// look is a transaction that has read which accounts have some transfers.
+// audit is a transaction that read which accounts have some transfers.
 type look struct {
 	mover, node int
 	careful     bool
@@ -41,7 +41,7 @@ type look struct {
 	seen        []sighting
 }
 
-// sighting is what a look has seen of a transfer: so many of its accounts have it.
+// sighting records in how many of its accounts an audit saw a transfer.
 type sighting struct {
 	of *transfer
 	in int
@@ -51,11 +51,11 @@ func (l *look) String() string {
 	return fmt.Sprintf("%s–%s mover %d at node %d", l.start, l.end, l.mover, l.node)
 }
 
-// lasts is how many transfers there are for each account before new accounts take the place of all. A node that holds no replica of an account fetches the
-// whole of it for each transaction.
+// transfersPerAccount is the number of transfers per account after which all accounts are replaced by new ones. That
+// keeps them small: a node that is not a replica of an account fetches all of it for each transaction.
 const lasts = 10
 
-// accounts are those that the next transfer may be between.
+// accounts returns the accounts that the next transfer may use.
 func (w *world) accounts() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,12 +63,12 @@ func (w *world) accounts() []string {
 	return accountKeys(before, before+w.plan.accounts)
 }
 
-// accountsBefore is how many accounts others have taken the place of. mu is held.
+// accountsBefore returns the number of retired accounts. The caller holds mu.
 func (w *world) accountsBefore() int {
 	return len(w.transfers) / (lasts * w.plan.accounts) * w.plan.accounts
 }
 
-// accountKeys are the keys of some accounts. Two and two are in one slot.
+// accountKeys returns the keys of a range of accounts. Each pair shares a slot.
 func accountKeys(from, to int) (out []string) {
 	for i := from; i < to; i++ {
 		out = append(out, fmt.Sprintf("%s{%d}%d", account, i/2, i))

@@ -15,8 +15,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// witness sees every command run, at whichever coordinator, and notes what it changed and what it knew. It wraps the
-// product's runner, so it sees objects as the command does and takes nobody's word for what a context covers.
+// observer records every run of a command at any coordinator: what it changed and what it had seen. It wraps the real
+// runner, so it sees objects as the command does and does not rely on what contexts claim to cover.
 type witness struct {
 	start time.Time
 
@@ -34,13 +34,13 @@ func newWitness() *witness {
 	}
 }
 
-// A client's command travels as "sim", its number, and the command itself: coordinators then tell for which client they run it.
+// A client's command is sent as "sim", its id and the command itself, so that the observer can attribute each run.
 const (
 	envelope     = "sim"
 	envelopeArgs = 2
 )
 
-// Commands of the simulation's own, on members of a set as the engine has them.
+// Simulation-only commands that work directly on the cells of a set.
 const (
 	cmdAdd    = "sim.add"    // key member ...
 	cmdRemove = "sim.remove" // key member ...
@@ -54,7 +54,7 @@ type runner struct {
 	product cluster.Runner
 }
 
-// Run runs a command and notes it.
+// Run runs a command and records it.
 func (r runner) Run(access *engine.Access, c *cluster.Command) {
 	if strings.HasPrefix(string(c.Args[c.FirstKey]), account) {
 		r.product.Run(access, c) // see checkTransfers
@@ -108,8 +108,8 @@ func removeMembers(access *engine.Access, key object.Key, members [][]byte) {
 	}
 }
 
-// drop forgets the run of a command that had no effect: the store has stopped it, and may run it again. A client that gives a command to a node once more gives
-// it another copy.
+// drop discards the record of a run that had no effect: the store aborted it and may run it again. A client that
+// resends a command uses a new copy of it.
 func (w *witness) drop(sent *cluster.Command) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -124,7 +124,7 @@ func (w *witness) drop(sent *cluster.Command) {
 	w.changes[ch.key], w.byOp[ch.opID] = without(w.changes[ch.key]), without(w.byOp[ch.opID])
 }
 
-// note notes what a run has done; sent is the command as it came.
+// note records the effect of a run; sent is the command in its envelope.
 func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, key object.Key, before *object.Object) {
 	r.w.drop(sent)
 	w := r.w
@@ -135,7 +135,7 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if edit := access.Edited(key); edit != nil {
-		edit.KeepRevision() // as the store does when the body has returned
+		edit.KeepRevision() // as the store does when the txn function returns
 		ch.compare(before, edit)
 		if token := tokenOf(c.Args); token != "" {
 			ch.killed = append(ch.killed, w.tokens[token]...)
@@ -152,7 +152,7 @@ func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, ke
 	}
 }
 
-// compare finds what the edit wrote and what it removed of the object as it was before.
+// compare determines which versions the edit wrote and which it removed from before.
 func (c *change) compare(before *object.Object, edit *object.Edit) {
 	c.dot, c.wrote = edit.Dot(), map[version]uint64{}
 	after := edit.Object()
@@ -220,7 +220,7 @@ func tokenIn(reply []byte) string {
 	return ""
 }
 
-// history joins what was seen with what the clients know.
+// history combines the observed changes with the outcomes that the clients saw.
 func (w *witness) history(ops []*op) *history {
 	w.mu.Lock()
 	defer w.mu.Unlock()

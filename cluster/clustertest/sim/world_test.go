@@ -24,7 +24,7 @@ import (
 	"github.com/kindredkv/kindred/resp/redis"
 )
 
-// world is one simulation under way.
+// harness is one running simulation.
 type world struct {
 	t       testing.TB
 	plan    *plan
@@ -34,30 +34,30 @@ type world struct {
 	began   time.Time
 	verbose bool
 
-	striking sync.WaitGroup // faults and repairs
+	striking sync.WaitGroup // faults and recoveries in progress
 	runs     atomic.Int64
 	ops      atomic.Int64
 
 	queues queueTally // at the end
 
-	mu        sync.Mutex                              // guards the rest
+	mu        sync.Mutex                              // guards the fields below
 	handlers  map[*clustertest.Node]*pipeline.Handler // of the latest runs
 	recorded  []*op
-	transfers []*transfer // in the order in which they began
+	transfers []*transfer // in start order
 	looks     []*look
-	broken    []violation // what was seen to be wrong before the end
+	broken    []violation // violations found before the final checks
 }
 
-// member is one node through all its runs.
+// member is one node across all its restarts.
 type member struct {
 	index   int
-	held    chan struct{} // has an element while something is done to the node
+	held    chan struct{} // a lock, held while a fault acts on the node
 	current atomic.Pointer[run]
-	damaged atomic.Bool // bits of its disk have flipped, or it was put back to an old copy
-	gone    bool        // it is no part of the cluster any more and is not started again; under held
+	damaged atomic.Bool // its disk has flipped bits or was restored from an old copy
+	gone    bool        // it has departed and is not restarted; guarded by held
 }
 
-// hold does something to the node when nobody else does.
+// hold calls f with the node's lock held.
 func (m *member) hold(f func(*member)) {
 	m.held <- struct{}{}
 	defer func() { <-m.held }()
@@ -70,18 +70,19 @@ func (m *member) running() *run { return m.current.Load() }
 type run struct {
 	number  int
 	node    *cluster.Node
-	handler *pipeline.Handler // for those that speak to it as connections do
+	handler *pipeline.Handler // for clients that act as connections
 	store   *engine.Store
 	died    chan struct{}
-	atWork  atomic.Int64 // clients' commands
+	atWork  atomic.Int64 // client commands in flight
 }
 
-// execute runs commands and reports whether the node lived to see their ends.
+// execute runs commands and reports whether the node survived until they completed.
 func (r *run) execute(commands []*cluster.Command) bool {
 	return r.lives(func(done func()) bool { return r.node.Execute(commands, done) })
 }
 
-// lives starts something that returns true or calls done when it is over, and reports whether the node lived to see that.
+// lives calls start, which either returns true or calls done on completion, and reports whether the node survived until
+// then.
 func (r *run) lives(start func(done func()) bool) bool {
 	r.atWork.Add(1)
 	defer r.atWork.Add(-1)
@@ -95,7 +96,7 @@ func (r *run) lives(start func(done func()) bool) bool {
 		return false
 	}
 	select {
-	case <-r.died: // an acknowledgement that nobody heard
+	case <-r.died: // the client never received the acknowledgement
 		return false
 	default:
 		return true
@@ -118,7 +119,7 @@ func newWorld(t testing.TB, p *plan, verbose bool) *world {
 	}
 	config.Runner = w.runner
 	config.Failed = func(n *clustertest.Node, err error) {
-		w.striking.Add(1) // a simulation that is over is not waited for
+		w.striking.Add(1) // nothing waits for this once the simulation is over
 		go func() {
 			defer w.striking.Done()
 			w.failed(n, err)
@@ -143,7 +144,7 @@ func newWorld(t testing.TB, p *plan, verbose bool) *world {
 	return w
 }
 
-// runner is the product's runner of a node about to run, with the witness around it.
+// runner returns the real runner for a starting node, wrapped by the observer.
 func (w *world) runner(n *clustertest.Node) cluster.Runner {
 	settings := &command.Settings{
 		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: w.plan.r, WriteQuorum: w.plan.w,
@@ -198,7 +199,7 @@ func (w *world) wrong(format string, args ...any) {
 	w.broken = append(w.broken, violation{"cluster", fmt.Sprintf(format, args...)})
 }
 
-// running is the run of a node, or of the next that runs.
+// running returns the current run of a node, or of the next node that is running.
 func (w *world) running(node *int) *run {
 	for range w.members {
 		if r := w.members[*node].running(); r != nil {
@@ -209,7 +210,7 @@ func (w *world) running(node *int) *run {
 	return nil
 }
 
-// start starts a node that is held. The node sets a store that is broken aside, which must be a store that may be lost.
+// start starts a held node. It may quarantine its store only if a fault damaged the disk.
 func (w *world) start(m *member) {
 	if err := w.c.TryStart(m.index); err != nil {
 		if m.gone = errors.Is(err, membership.ErrRemoved) && w.plan.parts(m.index) != nil; m.gone {
@@ -228,7 +229,7 @@ func (w *world) start(m *member) {
 	m.current.Store(w.newRun(m.index))
 }
 
-// kill ends a node that is held.
+// kill kills a held node.
 func (w *world) kill(m *member, percent int) bool {
 	r := m.running()
 	if r == nil {
@@ -241,7 +242,7 @@ func (w *world) kill(m *member, percent int) bool {
 	return true
 }
 
-// down kills a node, does something to it, and starts it again.
+// down kills a node, calls meanwhile, and restarts the node after the event's duration.
 func (w *world) down(e event, percent int, meanwhile func(*member)) {
 	w.members[e.nodes[0]].hold(func(m *member) {
 		if w.kill(m, percent) {
@@ -252,7 +253,7 @@ func (w *world) down(e event, percent int, meanwhile func(*member)) {
 	})
 }
 
-// stop stops a node in good order: no new commands come, and those under way end.
+// stop shuts a node down cleanly: it gets no new commands, and those in flight complete.
 func (w *world) stop(m *member) bool {
 	r := m.running()
 	if r == nil {
@@ -271,7 +272,7 @@ func (w *world) stop(m *member) bool {
 	return true
 }
 
-// failDisk makes a node's disk fail for a while. The store gives up when it notices, see failed.
+// failDisk makes a node's disk fail for a while. The store fails when it notices; see failed.
 func (w *world) failDisk(e event, err error) {
 	i := e.nodes[0]
 	w.members[i].hold(func(m *member) {
@@ -283,7 +284,7 @@ func (w *world) failDisk(e event, err error) {
 	w.members[i].hold(func(m *member) { w.c.FailDisk(i, nil) })
 }
 
-// failed takes down a node whose store has failed, mends its disk, and starts it again.
+// failed kills a node whose store has failed, and restarts it on a working disk.
 func (w *world) failed(n *clustertest.Node, err error) {
 	i := slices.Index(w.c.Nodes, n)
 	w.log("the store of node %d has failed: %v", i, err)
@@ -292,13 +293,13 @@ func (w *world) failed(n *clustertest.Node, err error) {
 		if !n.Failed() || !w.kill(m, 100) {
 			return
 		}
-		go func() { _ = r.store.Close() }() // it may be at a compaction that never succeeds
+		go func() { _ = r.store.Close() }() // it may be stuck in a compaction that never succeeds
 		time.Sleep(300 * time.Millisecond)
 		w.start(m)
 	})
 }
 
-// forget drops half of what a node holds without a trace.
+// forget drops half of a node's keys without leaving tombstones.
 func (w *world) forget(m *member, rng *rand.Rand) {
 	r := m.running()
 	if r == nil {
@@ -325,7 +326,7 @@ type forgetting struct{ key object.Key }
 
 func (f forgetting) Run(access *engine.Access) { access.Forget(f.key) }
 
-// keys are all keys that clients use.
+// keys returns all keys that clients use.
 func (w *world) keys() []string {
 	var out []string
 	for _, class := range classes {
