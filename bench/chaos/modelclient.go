@@ -34,7 +34,7 @@ type modelClient struct {
 type played struct {
 	*model.Script
 	name  string
-	steps []model.Step
+	steps []model.Op
 }
 
 func newModelClient(w *harness, index int) *modelClient {
@@ -62,23 +62,23 @@ func (c *modelClient) run(ctx context.Context, index int) {
 				break
 			}
 			s.steps = append(s.steps, step)
-			inDoubt = inDoubt || step.Outcome == model.Doubtful
+			inDoubt = inDoubt || step.Outcome == model.InDoubt
 		}
 		time.Sleep(time.Duration(c.rng.Int64N(int64(2 * thinkTime))))
 	}
 }
 
 // do sends a command to a random node that is not paused. It returns false if no node accepts connections.
-func (c *modelClient) do(args []string) (model.Step, bool) {
+func (c *modelClient) do(args []string) (model.Op, bool) {
 	n, conn := c.connect()
 	if conn == nil {
-		return model.Step{}, false
+		return model.Op{}, false
 	}
 	rest := make([]any, len(args)-1)
 	for i := range rest {
 		rest[i] = args[i+1]
 	}
-	step := model.Step{Args: args, Node: n.index, From: c.w.elapsed()}
+	step := model.Op{Args: args, Node: n.index, From: c.w.elapsed()}
 	reply, err := conn.Do(args[0], rest...)
 	step.To = c.w.elapsed()
 	var answer redis.Error
@@ -87,11 +87,11 @@ func (c *modelClient) do(args []string) (model.Step, bool) {
 		step.Reply = model.Text(reply)
 	case errors.As(err, &answer):
 		step.Reply = model.Text(err)
-		step.Outcome = model.Judged(step.Reply)
+		step.Outcome = model.OutcomeOf(step.Reply)
 	default:
 		_ = conn.Close() // it is broken
 		c.conns[n.index] = nil
-		step.Reply, step.Outcome = err.Error(), model.Doubtful
+		step.Reply, step.Outcome = err.Error(), model.InDoubt
 	}
 	return step, true
 }
@@ -130,7 +130,7 @@ func (c *modelClient) verify() {
 		}
 		if wrong := model.Check(s.steps); wrong != "" {
 			c.w.violate(violation{
-				Rule: "replies differ from the Redis model", Text: s.name + ": " + wrong + "\n" + model.Story(s.steps),
+				Rule: "replies differ from the Redis model", Text: s.name + ": " + wrong + "\n" + model.Trace(s.steps),
 			})
 		}
 	}

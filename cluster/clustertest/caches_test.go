@@ -156,7 +156,7 @@ func TestCachesAmongFaults(t *testing.T) {
 }
 
 // A client caches nothing whose invalidation it could miss. With W=1, that requires updates from every store.
-func TestNothingIsKeptUnheard(t *testing.T) {
+func TestNothingIsCachedWithoutInvalidation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCaching(t, 3, quorum.Choice{R: 1, W: 1})
 		defer c.Close()

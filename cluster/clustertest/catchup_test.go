@@ -120,7 +120,7 @@ func TestCoordinatorCatchesUp(t *testing.T) {
 
 // A replica that lost its store serves no reads until it has bootstrapped, but accepts writes: first the whole
 // collection, then its deltas.
-func TestCollectionsOfAStoreThatIsFilled(t *testing.T) {
+func TestCollectionsDuringBootstrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, primaries := collection(t, DefaultConfig())
 		defer c.Close()

@@ -40,9 +40,9 @@ func newClients(t testing.TB, config Config) *clients {
 			Now:     n.now, Logger: slog.New(slog.DiscardHandler),
 		})
 		c.handlers.Store(n, h)
-		return Stopping{n, h}
+		return StallingRunner{n, h}
 	}
-	config.Errand = func(n *Node, commands []byte) ([]byte, error) {
+	config.Forwarded = func(n *Node, commands []byte) ([]byte, error) {
 		s := c.sessionOf(n)
 		defer s.handler.Closed(s.Session)
 		s.RemoteAddr = command.PeerAddress

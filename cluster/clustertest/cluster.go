@@ -58,7 +58,7 @@ type Config struct {
 	// Runner creates a node's runner each time the node starts.
 	Runner func(*Node) cluster.Runner
 	// Forwarded runs the commands that another node forwards to n. If it is nil, they are refused.
-	Errand func(n *Node, commands []byte) ([]byte, error)
+	Forwarded func(n *Node, commands []byte) ([]byte, error)
 	// Deliveries receives the messages published to the nodes' subscribers.
 	Deliveries cluster.Deliveries
 	// Caches, if not nil, returns a node's client-side caches each time the node starts.
@@ -107,19 +107,19 @@ type Node struct {
 	Host  string
 	ID    ring.NodeID
 
-	c       *Cluster
-	state   ring.State // used when it starts without member records
-	disk    *faultyDisk
-	gate    *gate
-	stall   stall
-	offset  atomic.Int64 // clock offset, a time.Duration
-	deaf    atomic.Bool  // gossip is blocked in both directions
-	failed  *atomic.Bool // the store of the current run has failed
-	aside   string
-	started atomic.Bool // it is, or was, part of the cluster
-	running bool
-	standby bool // it joins only when told to
-	founder bool // its seeds include the nodes that have not started yet
+	c             *Cluster
+	state         ring.State // used when it starts without member records
+	disk          *faultyDisk
+	gate          *gate
+	stall         stall
+	offset        atomic.Int64 // clock offset, a time.Duration
+	gossipBlocked atomic.Bool  // gossip is blocked in both directions
+	failed        *atomic.Bool // the store of the current run has failed
+	quarantined   string
+	started       atomic.Bool // it is, or was, part of the cluster
+	running       bool
+	standby       bool // it joins only when told to
+	founder       bool // its seeds include the nodes that have not started yet
 }
 
 const (
@@ -187,14 +187,14 @@ func (c *Cluster) Start(i int) {
 }
 
 // errOpenAborted means that the storage engine ended the goroutine that was opening it, as it does on corrupt files.
-var errGaveUp = errors.New("the store gave up")
+var errOpenAborted = errors.New("the storage engine aborted while opening")
 
 // TryStart is like Start but returns the error, for a node whose disk may be corrupt.
 func (c *Cluster) TryStart(i int) error {
 	n := c.Nodes[i]
 	started := make(chan error, 1)
 	go func() {
-		err := errGaveUp
+		err := errOpenAborted
 		defer func() { started <- err }()
 		err = n.start()
 	}()
@@ -238,7 +238,7 @@ func (n *Node) start() error {
 		}
 	}
 	var err error
-	if n.Store, n.aside, err = engine.OpenOrSetAside(o); err != nil {
+	if n.Store, n.quarantined, err = engine.OpenOrSetAside(o); err != nil {
 		return err
 	}
 	n.Node, err = n.join(log)
@@ -251,14 +251,14 @@ func (n *Node) now() time.Time { return time.Now().Add(time.Duration(n.offset.Lo
 func (n *Node) Failed() bool { return n.failed != nil && n.failed.Load() }
 
 // Quarantined returns the directory to which the last start moved a corrupt store, or "" if it moved none.
-func (n *Node) Aside() string { return n.aside }
+func (n *Node) Quarantined() string { return n.quarantined }
 
 // Running reports whether the node is running.
 func (n *Node) Running() bool { return n.running }
 
 func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	c := n.c
-	g, err := newGossip(n.gate, &n.deaf, n.Host, gossipPort)
+	g, err := newGossip(n.gate, &n.gossipBlocked, n.Host, gossipPort)
 	if err != nil {
 		return nil, err
 	}
@@ -272,13 +272,15 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 	if c.config.Caches != nil {
 		caches = c.config.Caches(n)
 	}
-	var errand func(string, []byte, time.Duration) ([]byte, error)
-	if c.config.Errand != nil {
-		errand = func(_ string, commands []byte, _ time.Duration) ([]byte, error) { return c.config.Errand(n, commands) }
+	var forwarded func(string, []byte, time.Duration) ([]byte, error)
+	if c.config.Forwarded != nil {
+		forwarded = func(_ string, commands []byte, _ time.Duration) ([]byte, error) {
+			return c.config.Forwarded(n, commands)
+		}
 	}
 	return cluster.Start(cluster.Options{
 		Store:       n.Store,
-		Errand:      errand,
+		Errand:      forwarded,
 		Runner:      c.config.Runner(n),
 		Deliveries:  c.config.Deliveries,
 		Caches:      caches,
@@ -375,7 +377,7 @@ func (c *Cluster) Sever(i, percent int) {
 func (c *Cluster) SetClock(i int, offset time.Duration) { c.Nodes[i].offset.Store(int64(offset)) }
 
 // BlockGossip blocks or unblocks a node's gossip. Its data connections are not affected.
-func (c *Cluster) Deafen(i int, deaf bool) { c.Nodes[i].deaf.Store(deaf) }
+func (c *Cluster) BlockGossip(i int, blocked bool) { c.Nodes[i].gossipBlocked.Store(blocked) }
 
 // Close stops all nodes.
 func (c *Cluster) Close() {

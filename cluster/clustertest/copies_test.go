@@ -68,7 +68,7 @@ func (c *clients) awaitSame(key string, elements int64) {
 
 // A joining node, a node that lost its store and a replacement node each receive a collection that is too large for one
 // message, while clients write to it.
-func TestLargeCollectionsFillNodes(t *testing.T) {
+func TestLargeCollectionsBootstrap(t *testing.T) {
 	for _, how := range []string{"join", "lost store", "replace"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -110,7 +110,7 @@ func TestLargeCollectionsFillNodes(t *testing.T) {
 
 // A collection that is too large for one message reaches a replica that was down for longer than the backlog covers,
 // and a leaving node hands it over.
-func TestLargeCollectionsReachWhoLacksThem(t *testing.T) {
+func TestLargeCollectionsReachStaleReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := largeConfig()
 		config.Backlog, config.RepairRate = 0, 8<<20
@@ -163,7 +163,7 @@ func TestLargeCollectionsAreHandedOver(t *testing.T) {
 
 // With N=1, data that only a leaving node has goes to the nodes that will own it once the dead nodes are removed,
 // although they are not primaries yet. only_replica_dies.txt tests the same with small objects.
-func TestLargeCollectionsReachTheHeirs(t *testing.T) {
+func TestLargeCollectionsReachFutureOwners(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := largeConfig()
 		config.Nodes, config.Replicas = 4, 1
@@ -202,7 +202,7 @@ func TestLargeCollectionsReachTheHeirs(t *testing.T) {
 }
 
 // A bootstrap completes even if its source dies in the middle of a large collection, or the node itself is killed.
-func TestLargeCollectionsBreakOff(t *testing.T) {
+func TestLargeCollectionsSurviveInterruptedBootstrap(t *testing.T) {
 	for _, who := range []string{"source", "filled"} {
 		t.Run(who, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -84,7 +84,7 @@ func TestFullDiskAnswersOnce(t *testing.T) {
 
 // TestFullDiskForwardsTransactions checks that transactions, scripts and cross-slot commands behave the same through a
 // node with a full disk as through any other.
-func TestFullDiskHasOthersRunSteps(t *testing.T) {
+func TestFullDiskForwardsTransactions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const full = 1
 		c := newClients(t, DefaultConfig())

@@ -16,7 +16,7 @@ import (
 // cut link delays or drops them as it does connection data.
 type gossip struct {
 	host    *gate
-	deaf    *atomic.Bool // drop all traffic
+	blocked *atomic.Bool // drop all traffic
 	ip      net.IP
 	port    int
 	listen  net.Listener
@@ -27,9 +27,9 @@ type gossip struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	mu    sync.Mutex // guards queues and conns
-	lines map[string]chan []byte
-	conns map[net.Conn]bool
+	mu     sync.Mutex // guards queues and conns
+	queues map[string]chan []byte
+	conns  map[net.Conn]bool
 }
 
 // The first byte of a connection identifies what it carries.
@@ -40,16 +40,16 @@ const (
 
 const queuedPackets = 256
 
-func newGossip(host *gate, deaf *atomic.Bool, ip string, port int) (*gossip, error) {
+func newGossip(host *gate, blocked *atomic.Bool, ip string, port int) (*gossip, error) {
 	l, err := host.Listen(net.JoinHostPort(ip, itoa(port)))
 	if err != nil {
 		return nil, err
 	}
 	g := &gossip{
-		host: host, deaf: deaf, ip: net.ParseIP(ip), port: port, listen: l,
+		host: host, blocked: blocked, ip: net.ParseIP(ip), port: port, listen: l,
 		packets: make(chan *memberlist.Packet, queuedPackets),
 		streams: make(chan net.Conn),
-		lines:   map[string]chan []byte{},
+		queues:  map[string]chan []byte{},
 		conns:   map[net.Conn]bool{},
 	}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
@@ -76,7 +76,7 @@ func (g *gossip) serve(c net.Conn) {
 		g.drop(c)
 		return
 	}
-	if g.deaf.Load() {
+	if g.blocked.Load() {
 		g.drop(c)
 		return
 	}
@@ -99,7 +99,7 @@ func (g *gossip) serve(c net.Conn) {
 		if _, err := io.ReadFull(c, b); err != nil {
 			return
 		}
-		if g.deaf.Load() {
+		if g.blocked.Load() {
 			continue
 		}
 		select {
@@ -135,14 +135,14 @@ func (g *gossip) drop(c net.Conn) {
 func (g *gossip) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return g.ip, g.port, nil }
 
 func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {
-	if g.deaf.Load() {
+	if g.blocked.Load() {
 		return time.Now(), nil
 	}
 	g.mu.Lock()
-	line := g.lines[addr]
+	line := g.queues[addr]
 	if line == nil && g.ctx.Err() == nil {
 		line = make(chan []byte, queuedPackets)
-		g.lines[addr] = line
+		g.queues[addr] = line
 		g.running.Go(func() { g.send(addr, line) })
 	}
 	g.mu.Unlock()
@@ -169,7 +169,8 @@ func (g *gossip) send(addr string, line chan []byte) {
 			return
 		}
 		if c == nil {
-			if c = g.dial(addr, carriesPackets, time.Second); c == nil {
+			c = g.dial(addr, carriesPackets, time.Second)
+			if c == nil {
 				continue
 			}
 		}
@@ -181,7 +182,7 @@ func (g *gossip) send(addr string, line chan []byte) {
 }
 
 func (g *gossip) dial(addr string, kind byte, timeout time.Duration) net.Conn {
-	if g.deaf.Load() {
+	if g.blocked.Load() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, timeout)

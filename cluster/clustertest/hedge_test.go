@@ -74,7 +74,7 @@ func TestHedgingKeepsTheOrderOfAPipeline(t *testing.T) {
 
 // Slow primaries are no reason to read from a fallback: it holds only hints, so with R=1 it would report the key as
 // missing.
-func TestLateReadsAskNoFallback(t *testing.T) {
+func TestSlowReadsUseNoFallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 5

@@ -80,7 +80,8 @@ func spread(pattern, tag string, round int) (commands [][]string) {
 	var text strings.Builder
 	for {
 		before, rest, more := strings.Cut(pattern, "[")
-		if text.WriteString(before); !more {
+		text.WriteString(before)
+		if !more {
 			break
 		}
 		var each string
@@ -96,7 +97,7 @@ func spread(pattern, tag string, round int) (commands [][]string) {
 }
 
 // No reader sees a partial command or transaction, whatever the slots and nodes.
-func TestNobodySeesHalf(t *testing.T) {
+func TestNoPartialReads(t *testing.T) {
 	for _, nodes := range []int{1, 3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -110,7 +111,8 @@ func TestNobodySeesHalf(t *testing.T) {
 						i.run(t, c, tag)
 					}
 				}
-				if inOrder.run(t, c, "{ordered}"); nodes == 1 {
+				inOrder.run(t, c, "{ordered}")
+				if nodes == 1 {
 					inOrder.run(t, c, "any")
 				}
 			})
@@ -137,7 +139,8 @@ func (i isolation) run(t *testing.T, c *clients, tag string) {
 		})
 		for round := 0; round < reads && !failed; round++ {
 			got := c.pipeline(round%len(c.Nodes), read)
-			if failed = !i.alike(slices.Clone(got)); failed {
+			failed = !i.alike(slices.Clone(got))
+			if failed {
 				t.Errorf("%s, keys %skey…: the reader got %.6q", i.name, tag, got[max(0, len(got)-isolatedKeys):])
 			}
 		}

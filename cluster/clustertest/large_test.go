@@ -22,7 +22,7 @@ func (c *clients) slowLinks(by time.Duration) {
 
 // A write so large that replicating it takes several timeouts is acknowledged as long as its bytes keep flowing. It is
 // sent to each replica once, and concurrent small commands are as fast as on an idle network.
-func TestLargeWritesAreNotLate(t *testing.T) {
+func TestLargeWritesDoNotTimeOut(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the race detector looks at every byte; the smaller values below go the same way")
 	}
@@ -81,7 +81,7 @@ func TestLargeWritesAreNotLate(t *testing.T) {
 
 // Deltas and digests of a collection queue behind a large delta that is in flight. If they overtook it, the whole
 // collection would have to be sent.
-func TestLargeChangesAreNotOvertaken(t *testing.T) {
+func TestLargeChangesStayInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3
@@ -102,7 +102,8 @@ func TestLargeChangesAreNotOvertaken(t *testing.T) {
 			go func() { done <- c.do(first, args) }()
 		}
 		got := []string{(<-done)[0], (<-done)[0], (<-done)[0]}
-		if slices.Sort(got); !slices.Equal(got, []string{"(integer) 1", "(integer) 1", "w"}) {
+		slices.Sort(got)
+		if !slices.Equal(got, []string{"(integer) 1", "(integer) 1", "w"}) {
 			t.Errorf("%.100q", got)
 		}
 		time.Sleep(10 * time.Second) // fake time

@@ -14,7 +14,7 @@ import (
 // A retry of an acknowledged write never undoes the client's next write, however slowly nodes respond. Links are
 // intermittently slow, as on an overloaded machine, and sometimes a node stalls for longer than writes wait for their
 // coordinator.
-func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
+func TestSlowCoordinatorsDoNotUndoLaterWrites(t *testing.T) {
 	rounds := 400
 	if !testkit.Soak {
 		rounds = 60
@@ -53,7 +53,8 @@ func TestLateCoordinatorsDoNotUndoWhatFollows(t *testing.T) {
 				moved += c.Nodes[at].Stats().Failovers - failovers
 			}
 			if !slices.Equal(got, reply) {
-				if wrong++; wrong < 10 {
+				wrong++
+				if wrong < 10 {
 					t.Errorf("round %d: %s answers %q, want %q", round, args, got, reply)
 				}
 			}

@@ -45,7 +45,7 @@ func TestJoiningThoughGossipGetsToOneMember(t *testing.T) {
 			defer c.Close()
 			time.Sleep(5 * time.Second) // fake time: the nodes are past their startup
 			for i := range 3 {
-				c.Deafen(i, i != hears)
+				c.BlockGossip(i, i != hears)
 			}
 			start := time.Now()
 			c.Add()
@@ -54,7 +54,7 @@ func TestJoiningThoughGossipGetsToOneMember(t *testing.T) {
 				t.Errorf("the node is a member after %s", took)
 			}
 			for i := range 3 {
-				c.Deafen(i, false)
+				c.BlockGossip(i, false)
 			}
 		})
 	}

@@ -34,7 +34,7 @@ func (c *clients) flipTree(i int, slot object.Slot) {
 
 // TestFlippedTreeIsRepaired flips a bit of a Merkle tree, so that replicas appear to differ although no key does. The
 // node with the wrong tree detects and repairs it.
-func TestFlippedTreeIsMended(t *testing.T) {
+func TestFlippedTreeIsRepaired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes, config.RepairRate = 3, 8<<20

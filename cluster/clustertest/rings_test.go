@@ -32,7 +32,7 @@ func TestOldRingIsNoQuorum(t *testing.T) {
 		c := newClients(t, config)
 		defer c.Close()
 		const behind, friend, other = 0, 1, 2
-		c.Deafen(behind, true)
+		c.BlockGossip(behind, true)
 		c.cutAllBut(behind, behind)
 		time.Sleep(4 * time.Second)
 		for range 2 {
@@ -76,12 +76,12 @@ func (c *clients) keyWithout(at int, others ...int) string {
 
 // TestStaleWriterCatchesUp blocks a node's gossip while the ring changes. It learns of the change from the nodes that
 // it writes to, and its clients notice nothing.
-func TestWriterBehindCatchesUp(t *testing.T) {
+func TestStaleWriterCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClients(t, DefaultConfig())
 		defer c.Close()
 		const behind = 0
-		c.Deafen(behind, true)
+		c.BlockGossip(behind, true)
 		c.Add()
 		joined := c.Nodes[len(c.Nodes)-1]
 		written := 0

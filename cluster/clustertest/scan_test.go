@@ -91,7 +91,8 @@ func TestScanWhileOthersWrite(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, name := range r.Keys {
-				if seen[name] = true; name[0] == 'c' && !there[name] {
+				seen[name] = true
+				if name[0] == 'c' && !there[name] {
 					t.Errorf("step %d gives %s, which is not there", step, name)
 				}
 			}
@@ -201,7 +202,7 @@ func TestKeysOfSlotsThatHaveOnlyFallbacks(t *testing.T) {
 }
 
 // Deleted keys and keys of other databases do not cost a client extra SCAN calls.
-func TestScanOfFewKeysIsOneStep(t *testing.T) {
+func TestScanOfFewKeysIsOneCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3
@@ -225,7 +226,7 @@ func TestScanOfFewKeysIsOneStep(t *testing.T) {
 }
 
 // TestRandomKeyIsUniform checks that all keys are about equally likely, both in a few slots and in many.
-func TestRandomKeyLikesAllKeys(t *testing.T) {
+func TestRandomKeyIsUniform(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClients(t, DefaultConfig())
 		defer c.Close()

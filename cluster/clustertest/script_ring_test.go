@@ -82,7 +82,7 @@ func (s *script) ringEvent(words []string) bool {
 	case "handoffrate":
 		s.c.handoffRate.Store(int64(s.number(words[1])) << 20)
 	case "deaf", "hears":
-		s.c.Deafen(s.node(words[1]), words[0] == "deaf")
+		s.c.BlockGossip(s.node(words[1]), words[0] == "deaf")
 	case "settled":
 		s.c.Await("settled", s.c.settled)
 	default:
@@ -100,7 +100,8 @@ func (s *script) together(words []string) (changes []rebalance.Change) {
 			s.fatalf("unknown change %q", words)
 		}
 		change := rebalance.Change{Kind: kind, Node: s.id(words[1])}
-		if words = words[2:]; kind == rebalance.Weight {
+		words = words[2:]
+		if kind == rebalance.Weight {
 			change.Weight, words = s.number(words[0]), words[1:]
 		}
 		changes = append(changes, change)

@@ -89,12 +89,12 @@ var raced = []string{
 }
 
 type script struct {
-	t     *testing.T
-	c     *clients
-	line  int
-	reply []string
-	kept  map[string]string
-	away  []chan []string // the replies to the commands sent by go
+	t       *testing.T
+	c       *clients
+	line    int
+	reply   []string
+	kept    map[string]string
+	pending []chan []string // the replies to the commands sent by go
 
 	copied Image
 	fills  string // what fill wrote last
@@ -160,13 +160,13 @@ func (s *script) event(words []string) {
 		s.start(words[1:])
 	case "go":
 		node, away := s.node(words[1]), make(chan []string, 1)
-		s.away = append(s.away, away)
+		s.pending = append(s.pending, away)
 		go func() { away <- s.c.do(node, words[2:]) }()
 		synctest.Wait()
 	case "await":
 		select {
-		case s.reply = <-s.away[0]:
-			s.away = s.away[1:]
+		case s.reply = <-s.pending[0]:
+			s.pending = s.pending[1:]
 		case <-time.After(awaitLimit):
 			s.fatalf("no reply")
 		}
@@ -205,7 +205,7 @@ func (s *script) event(words []string) {
 			s.fatalf("there is no such file")
 		}
 	case "aside":
-		if s.c.Nodes[s.node(words[1])].Aside() == "" {
+		if s.c.Nodes[s.node(words[1])].Quarantined() == "" {
 			s.fatalf("nothing was set aside")
 		}
 	case "free":

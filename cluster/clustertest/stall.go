@@ -12,20 +12,20 @@ import (
 )
 
 // StallPoint is a point in a node's work at which its process can be paused.
-type Moment uint8
+type StallPoint uint8
 
 const (
 	// Receiving means that bytes have arrived which the process has not seen yet.
-	Receiving Moment = iota
+	Receiving StallPoint = iota
 	// Sending means that the process is about to write to a connection.
 	Sending
 	// Running is just before or just after a write command runs; see StallingRunner.
 	Running
 	// StallPoints is the number of stall points.
-	Moments
+	StallPoints
 )
 
-func (m Moment) String() string {
+func (m StallPoint) String() string {
 	return [...]string{"receives", "sends", "runs a command"}[m]
 }
 
@@ -37,17 +37,18 @@ func (m Moment) String() string {
 type stall struct {
 	mu     sync.Mutex    // guards the fields below
 	armed  bool          // a pause is scheduled
-	at     Moment        // where it begins
+	at     StallPoint    // where it begins
 	after  int           // how many times that point is passed first
 	lasts  time.Duration // how long it lasts
 	resume chan struct{} // closed when the process resumes; nil while it runs
 }
 
 // pass begins a pause that is scheduled for this point, and blocks while the process is paused.
-func (s *stall) pass(m Moment) {
+func (s *stall) pass(m StallPoint) {
 	s.mu.Lock()
 	if s.armed && m == s.at {
-		if s.after--; s.after < 0 {
+		s.after--
+		if s.after < 0 {
 			s.stop(s.lasts)
 		}
 	}
@@ -75,7 +76,7 @@ func (s *stall) stop(lasts time.Duration) {
 }
 
 // StallAt schedules a pause of a node's process: it passes the point `after` times and pauses the next time.
-func (c *Cluster) StallAt(i int, at Moment, after int, lasts time.Duration) {
+func (c *Cluster) StallAt(i int, at StallPoint, after int, lasts time.Duration) {
 	s := &c.Nodes[i].stall
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,16 +108,16 @@ func (c *Cluster) Stalled(i int) bool {
 }
 
 // Pass begins a pause that is scheduled for this point, and blocks while the process is paused.
-func (n *Node) Pass(m Moment) { n.stall.pass(m) }
+func (n *Node) Pass(m StallPoint) { n.stall.pass(m) }
 
 // StallingRunner wraps a runner so that its process can be paused just before and just after a write.
-type Stopping struct {
+type StallingRunner struct {
 	Node   *Node
 	Runner cluster.Runner
 }
 
 // Run implements cluster.Runner.
-func (s Stopping) Run(access *engine.Access, c *cluster.Command) {
+func (s StallingRunner) Run(access *engine.Access, c *cluster.Command) {
 	if c.Mode&cluster.Write == 0 {
 		s.Runner.Run(access, c)
 		return
@@ -157,7 +158,7 @@ func (c stalledConn) Write(b []byte) (int, error) {
 }
 
 // Read reports an access to a key to the wrapped runner.
-func (s Stopping) Read(key object.Key) {
+func (s StallingRunner) Read(key object.Key) {
 	if users, ok := s.Runner.(coordinator.Users); ok {
 		users.Read(key)
 	}

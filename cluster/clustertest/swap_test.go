@@ -62,7 +62,7 @@ func checkExchanged(t *testing.T, c *clients, errs []error) (done int) {
 	return done
 }
 
-func TestExchangesAtOnce(t *testing.T) {
+func TestConcurrentSwaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3
@@ -76,7 +76,7 @@ func TestExchangesAtOnce(t *testing.T) {
 }
 
 // Two nodes that cannot reach each other, but reach the third, both consider themselves the claimant.
-func TestExchangesOfTwoStewards(t *testing.T) {
+func TestSwapsWithTwoClaimants(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3
@@ -98,7 +98,7 @@ func TestExchangesOfTwoStewards(t *testing.T) {
 }
 
 // A joining node reflects earlier database swaps from its first reply.
-func TestJoiningNodeShowsExchanges(t *testing.T) {
+func TestJoiningNodeShowsSwaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3

@@ -107,7 +107,7 @@ func TestWatchThroughAnyNode(t *testing.T) {
 }
 
 // Cross-slot commands work under any quorum, even through nodes that are primaries of none of the keys.
-func TestStepsUnderAnyQuorum(t *testing.T) {
+func TestCrossSlotCommandsUnderAnyQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 5

@@ -32,7 +32,7 @@ func fullOne(t *testing.T, keys int, rate int64) *Cluster {
 
 // A joining node streams no faster than handoff-rate. Its progress is monotonic and ends at all slots, and its estimate
 // of the remaining time is roughly right throughout.
-func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
+func TestBootstrapRateAndProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, rate = 4000, 200_000
 		c := fullOne(t, keys, rate)
@@ -58,7 +58,8 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 					looks = append(looks, look{time.Since(begun), list[0]})
 				}
 			}
-			if time.Sleep(10 * time.Millisecond); len(looks) > 10_000 { // fake time
+			time.Sleep(10 * time.Millisecond)
+			if len(looks) > 10_000 { // fake time
 				t.Fatal("the node is not filled")
 			}
 		}
@@ -72,7 +73,8 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 			if most := 2*transfer.PageBytes + rate*l.at.Seconds(); float64(l.seen.Bytes) > most {
 				t.Fatalf("%d bytes came within %s", l.seen.Bytes, l.at)
 			}
-			if total = l.seen.Bytes; took == 0 && l.seen.Done == l.seen.Slots {
+			total = l.seen.Bytes
+			if took == 0 && l.seen.Done == l.seen.Slots {
 				took = l.at
 			}
 		}
@@ -95,7 +97,7 @@ func TestFillingKeepsToItsRateAndTellsHowFarItIs(t *testing.T) {
 }
 
 // A node that stops in the middle of its bootstrap resumes where it left off.
-func TestFillingGoesOnAfterARestart(t *testing.T) {
+func TestBootstrapResumesAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, rate = 4000, 200_000
 		c := fullOne(t, keys, rate)
@@ -128,7 +130,7 @@ func TestFillingGoesOnAfterARestart(t *testing.T) {
 }
 
 // A joining node fetches each object once, from one primary, and only what it needs for comparison from the others.
-func TestFillingTakesEachObjectOnce(t *testing.T) {
+func TestBootstrapFetchesEachObjectOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys, size = 2000, 4000
 		config := DefaultConfig()

@@ -22,7 +22,8 @@ var bitRows = []row{
 	}},
 	{name: "bitop", kind: text, draw: func(s *Script) []string { return append([]string{"or"}, both()(s)...) }, run: func(c *call) string {
 		from := c.keys[c.args[3]]
-		if delete(c.keys, c.args[2]); from == nil {
+		delete(c.keys, c.args[2])
+		if from == nil {
 			return "0"
 		}
 		c.keys[c.args[2]] = &value{text: from.text}

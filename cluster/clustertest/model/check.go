@@ -14,7 +14,7 @@ const (
 	// Answered means that the client has a reply.
 	Answered Outcome = iota
 	// InDoubt means that the command may have taken effect, and may become visible later.
-	Doubtful
+	InDoubt
 	// Refused means that the command has not taken effect and never will.
 	Refused
 )
@@ -22,7 +22,7 @@ const (
 func (o Outcome) String() string { return [...]string{"answered", "in doubt", "refused"}[o] }
 
 // Op is one command of a script, with its result.
-type Step struct {
+type Op struct {
 	Args     []string // the name first, in lower case
 	From, To time.Duration
 	Outcome  Outcome
@@ -32,31 +32,32 @@ type Step struct {
 	Node int
 }
 
-func (s Step) String() string {
+func (s Op) String() string {
 	return fmt.Sprintf("%9.4fs–%.4fs node %d: %s → %s, %s", s.From.Seconds(), s.To.Seconds(), s.Node, strings.Join(s.Args, " "), s.Outcome, s.Reply)
 }
 
 // Check returns a description of the first reply that Redis could not have given, or "" if there is none. The
 // operations must be in order and, except for reads at the end, must not overlap.
-func Check(steps []Step) (wrong string) {
-	worlds := []keys{{}} // the possible states: more than one once a write is in doubt
-	for i, s := range steps {
+func Check(ops []Op) (wrong string) {
+	states := []keys{{}} // the possible states: more than one once a write is in doubt
+	for i, s := range ops {
 		row := find(s.Args[0])
 		switch {
-		case s.Outcome == Refused || s.Outcome == Doubtful && row.reads:
+		case s.Outcome == Refused || s.Outcome == InDoubt && row.reads:
 			continue
-		case len(worlds) > 1 && !row.reads:
+		case len(states) > 1 && !row.reads:
 			return "" // the client should have stopped writing
-		case s.Outcome == Doubtful:
-			if worlds = possible(worlds[0], s); worlds == nil {
+		case s.Outcome == InDoubt:
+			states = possible(states[0], s)
+			if states == nil {
 				return ""
 			}
 			continue
 		}
 		var wants []string
-		for _, w := range worlds {
-			want, unsure := answer(w, s)
-			if unsure {
+		for _, w := range states {
+			want, unknown := apply(w, s)
+			if unknown {
 				return ""
 			}
 			if !slices.Contains(wants, want) {
@@ -71,20 +72,21 @@ func Check(steps []Step) (wrong string) {
 }
 
 // apply runs an operation on the model and returns the reply that Redis would give.
-func answer(k keys, s Step) (want string, unsure bool) {
+func apply(k keys, s Op) (want string, unknown bool) {
 	c := &call{keys: k, args: s.Args, at: span{s.From, s.To}, got: s.Reply}
-	if s.Outcome == Doubtful {
-		c.late = muchLater
+	if s.Outcome == InDoubt {
+		c.delay = maxDelay
 	}
-	if c.expire(); c.unsure {
+	c.expire()
+	if c.unknown {
 		return "", true
 	}
 	want = find(s.Args[0]).run(c)
-	return want, c.unsure
+	return want, c.unknown
 }
 
 // possible returns the states that can result if the operation did or did not take effect, or nil if they are unknown.
-func possible(now keys, s Step) []keys {
+func possible(now keys, s Op) []keys {
 	out, replies := []keys{now.clone()}, []string{null}
 	if find(s.Args[0]).chooses {
 		replies = nil
@@ -95,7 +97,7 @@ func possible(now keys, s Step) []keys {
 	for _, reply := range replies {
 		s.Reply = reply
 		with := now.clone()
-		if _, unsure := answer(with, s); unsure {
+		if _, unknown := apply(with, s); unknown {
 			return nil
 		}
 		out = append(out, with)
@@ -104,11 +106,11 @@ func possible(now keys, s Step) []keys {
 }
 
 // maxDelay is how long after its timeout a command may still take effect.
-const muchLater = time.Minute
+const maxDelay = time.Minute
 
 // canonical normalizes a reply to the model's form: an error is reduced to its code, and an unordered array is sorted.
 func (r *row) canonical(reply string) string {
-	if text, isError := strings.CutPrefix(reply, errorMark); isError {
+	if text, isError := strings.CutPrefix(reply, errorPrefix); isError {
 		code, _, _ := strings.Cut(text, " ")
 		return failure(code)
 	}
@@ -126,9 +128,9 @@ func (r *row) canonical(reply string) string {
 }
 
 // Trace formats the operations, one per line.
-func Story(steps []Step) string {
+func Trace(ops []Op) string {
 	var b strings.Builder
-	for i, s := range steps {
+	for i, s := range ops {
 		fmt.Fprintf(&b, "    %2d. %s\n", i+1, s)
 	}
 	return b.String()

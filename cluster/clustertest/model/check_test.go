@@ -31,13 +31,13 @@ func TestCheck(t *testing.T) {
 		{"a deadline that passes", "psetex K 3000 1 => OK; get K => 1; get K => 1; get K => (nil); get K => (nil); get K => (nil)", ""},
 		{"a deadline that is lost", "psetex K 1500 1 => OK; get K => 1; strlen K => 1", "command 3"},
 	} {
-		var steps []Step
+		var ops []Op
 		for i, line := range strings.Split(c.history, "; ") {
 			command, reply, _ := strings.Cut(line, " => ")
 			at := time.Duration(i) * time.Second
-			steps = append(steps, Step{Args: strings.Fields(command), From: at, To: at + time.Millisecond, Reply: reply, Outcome: Judged(reply)})
+			ops = append(ops, Op{Args: strings.Fields(command), From: at, To: at + time.Millisecond, Reply: reply, Outcome: OutcomeOf(reply)})
 		}
-		if wrong := Check(steps); !strings.HasPrefix(wrong, c.wrong) || (wrong == "") != (c.wrong == "") {
+		if wrong := Check(ops); !strings.HasPrefix(wrong, c.wrong) || (wrong == "") != (c.wrong == "") {
 			t.Errorf("%s: %q, want %q", c.name, wrong, c.wrong)
 		}
 	}

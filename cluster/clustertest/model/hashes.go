@@ -12,7 +12,7 @@ var hashRows = []row{
 		return ok
 	}},
 	{name: "hsetnx", kind: hash, draw: args(member, small), run: func(c *call) string {
-		if _, there := c.item(c.args[2]); there {
+		if _, exists := c.item(c.args[2]); exists {
 			return "0"
 		}
 		return hSet(c)
@@ -26,11 +26,11 @@ var hashRows = []row{
 	{name: "hpexpireat", kind: hash, draw: args(word("60000000000000"), word("fields"), word("1"), member), run: hExpire},
 	{name: "hpersist", kind: hash, draw: args(word("fields"), word("1"), member), run: func(c *call) string {
 		field := c.args[4]
-		if _, there := c.item(field); !there {
+		if _, exists := c.item(field); !exists {
 			return array("-2")
 		}
-		if v := c.value(); v.brief[field] {
-			delete(v.brief, field)
+		if v := c.value(); v.volatile[field] {
+			delete(v.volatile, field)
 			return array("1")
 		}
 		return array("-1")
@@ -53,8 +53,8 @@ func (c *call) item(name string) (string, bool) {
 	if c.value() == nil {
 		return "", false
 	}
-	item, there := c.value().items[name]
-	return item, there
+	item, exists := c.value().items[name]
+	return item, exists
 }
 
 // size returns the number of items in the key.
@@ -78,9 +78,9 @@ func (c *call) join(members ...string) int {
 // remove removes items and returns how many existed.
 func (c *call) remove(names ...string) (n int) {
 	for _, name := range names {
-		if _, there := c.item(name); there {
+		if _, exists := c.item(name); exists {
 			delete(c.value().items, name)
-			delete(c.value().brief, name)
+			delete(c.value().volatile, name)
 			n++
 		}
 	}
@@ -93,7 +93,7 @@ func hSet(c *call) string {
 	before := len(v.items)
 	for i := 2; i < len(c.args); i += 2 {
 		v.items[c.args[i]] = c.args[i+1]
-		delete(v.brief, c.args[i])
+		delete(v.volatile, c.args[i])
 	}
 	return integer(len(v.items) - before)
 }
@@ -109,10 +109,10 @@ func (c *call) addTo(name string, n int) string {
 
 func hExpire(c *call) string {
 	field := c.args[5]
-	if _, there := c.item(field); !there {
+	if _, exists := c.item(field); !exists {
 		return array("-2")
 	}
-	c.value().brief[field] = true
+	c.value().volatile[field] = true
 	return array("1")
 }
 
@@ -139,7 +139,7 @@ var setRows = []row{
 	{name: "sunionstore", kind: set, draw: combined, run: combine(func(in, of int) bool { return in > 0 })},
 	{name: "sinterstore", kind: set, draw: combined, run: combine(func(in, of int) bool { return in == of })},
 	{name: "sdiffstore", kind: set, draw: combined, run: func(c *call) string {
-		out := &value{items: map[string]string{}, brief: map[string]bool{}}
+		out := &value{items: map[string]string{}, volatile: map[string]bool{}}
 		if first := c.keys[c.args[2]]; first != nil {
 			for m := range first.items {
 				if other := c.keys[c.args[3]]; other == nil || !has(other, m) {
@@ -151,8 +151,8 @@ var setRows = []row{
 	}},
 	{name: "scard", kind: set, reads: true, run: (*call).size},
 	{name: "sismember", kind: set, reads: true, draw: args(member), run: func(c *call) string {
-		_, there := c.item(c.args[2])
-		return flag(there)
+		_, exists := c.item(c.args[2])
+		return flag(exists)
 	}},
 	{name: "smembers", kind: set, reads: true, group: 1, run: func(c *call) string {
 		if c.value() == nil {
@@ -163,8 +163,8 @@ var setRows = []row{
 }
 
 func has(v *value, item string) bool {
-	_, there := v.items[item]
-	return there
+	_, exists := v.items[item]
+	return exists
 }
 
 // combined generates a destination key followed by both keys.
@@ -181,7 +181,7 @@ func combine(enough func(in, of int) bool) func(*call) string {
 				}
 			}
 		}
-		out := &value{items: map[string]string{}, brief: map[string]bool{}}
+		out := &value{items: map[string]string{}, volatile: map[string]bool{}}
 		for m, in := range count {
 			if enough(in, len(c.args)-2) {
 				out.items[m] = ""

@@ -89,11 +89,11 @@ func expire(unit time.Duration) func(*call) string {
 // after returns the interval in which a TTL of d that this command sets can expire. Nodes read their clocks in whole
 // milliseconds, so it can expire one millisecond early.
 func (c *call) after(d time.Duration) *span {
-	return &span{c.at.from + d - time.Millisecond, c.at.to + c.late + d + clocks}
+	return &span{c.at.from + d - time.Millisecond, c.at.to + c.delay + d + maxSkew}
 }
 
 // maxSkew is the maximum difference between the nodes' clocks.
-const clocks = 20 * time.Millisecond
+const maxSkew = 20 * time.Millisecond
 
 func expireAt(c *call) string {
 	if c.value() != nil {
@@ -153,7 +153,7 @@ var textRows = []row{
 	{name: "decrby", kind: text, draw: args(small), run: func(c *call) string { return c.add(-c.number(2)) }},
 	{name: "incrbyfloat", kind: text, draw: args(small), run: func(c *call) string {
 		if len(c.text()) > 15 { // it would be rounded
-			c.unsure = true
+			c.unknown = true
 		}
 		if n, err := strconv.Atoi(c.text()); err == nil { // 03 is a float, and no integer
 			c.value().text = integer(n)
@@ -221,7 +221,7 @@ func setText(c *call) string {
 	if strings.Contains(options, " get") {
 		reply = old
 	}
-	if there := c.value() != nil; strings.Contains(options, " nx") && there || strings.Contains(options, " xx") && !there {
+	if exists := c.value() != nil; strings.Contains(options, " nx") && exists || strings.Contains(options, " xx") && !exists {
 		if strings.Contains(options, " get") {
 			return old
 		}

@@ -18,7 +18,7 @@ type value struct {
 	// items are the fields of a hash, the scores of a sorted set, the members of a set, and the entries of a stream.
 	items map[string]string
 	// volatile is the set of hash fields that have a deadline.
-	brief map[string]bool
+	volatile map[string]bool
 	// group is the consumer group of a stream.
 	group *group
 	// expires is the key's deadline, or nil if it has none.
@@ -38,7 +38,7 @@ func (k keys) clone() keys {
 
 func (v *value) clone() *value {
 	own := *v
-	own.list, own.items, own.brief = slices.Clone(v.list), maps.Clone(v.items), maps.Clone(v.brief)
+	own.list, own.items, own.volatile = slices.Clone(v.list), maps.Clone(v.items), maps.Clone(v.volatile)
 	if v.group != nil {
 		own.group = &group{v.group.last, maps.Clone(v.group.pending)}
 	}
@@ -47,14 +47,14 @@ func (v *value) clone() *value {
 
 // call is one command being applied to the model.
 type call struct {
-	keys keys
-	args []string      // its name first
-	at   span          // from request to reply
-	late time.Duration // how much later it may take effect
-	got  string        // the actual reply, for nondeterministic commands
+	keys  keys
+	args  []string      // its name first
+	at    span          // from request to reply
+	delay time.Duration // how much later it may take effect
+	got   string        // the actual reply, for nondeterministic commands
 	// unknown means that the model cannot determine the state, for example because a deadline passed during the
 	// command.
-	unsure bool
+	unknown bool
 }
 
 // expire removes the keys whose deadline has passed.
@@ -65,7 +65,7 @@ func (c *call) expire() {
 		case c.at.from > v.expires.to:
 			delete(c.keys, name)
 		default:
-			c.unsure = true
+			c.unknown = true
 		}
 	}
 }
@@ -92,7 +92,7 @@ func (c *call) value() *value { return c.keys[c.key()] }
 func (c *call) open(key string) *value {
 	v := c.keys[key]
 	if v == nil {
-		v = &value{items: map[string]string{}, brief: map[string]bool{}}
+		v = &value{items: map[string]string{}, volatile: map[string]bool{}}
 		c.keys[key] = v
 	}
 	return v
@@ -124,13 +124,13 @@ func flag(yes bool) string {
 func array(elements ...string) string { return "[" + strings.Join(elements, " ") + "]" }
 
 // failure returns an error reply. Only its code is compared.
-func failure(code string) string { return errorMark + code }
+func failure(code string) string { return errorPrefix + code }
 
-const errorMark = "(error) "
+const errorPrefix = "(error) "
 
 // orNull returns text if it exists, and the null reply otherwise.
-func orNull(text string, there bool) string {
-	if there {
+func orNull(text string, exists bool) string {
+	if exists {
 		return text
 	}
 	return null

@@ -101,7 +101,7 @@ func (c *call) push(end string, elements ...string) string {
 	return integer(len(v.list))
 }
 
-func (c *call) pop(end string) (element string, there bool) {
+func (c *call) pop(end string) (element string, exists bool) {
 	v := c.value()
 	if v == nil {
 		return "", false
@@ -119,7 +119,7 @@ func (c *call) pop(end string) (element string, there bool) {
 func (c *call) popList(at int) string {
 	end := c.args[at+2]
 	c.args = []string{c.args[0], c.args[at+1]}
-	if e, there := c.pop(end); there {
+	if e, exists := c.pop(end); exists {
 		return array(c.key(), array(e))
 	}
 	return null
@@ -131,29 +131,29 @@ var listMoveRows = []row{
 		return c.move(c.args[3], c.args[4])
 	}},
 	{name: "rpoplpush", kind: list, draw: both(), run: func(c *call) string { return c.move("right", "left") }},
-	{name: "blmove", kind: list, draw: both("left", "right", moment), run: func(c *call) string { return c.move("left", "right") }},
-	{name: "brpoplpush", kind: list, draw: both(moment), run: func(c *call) string { return c.move("right", "left") }},
-	{name: "blpop", kind: list, draw: args(word(moment)), run: func(c *call) string {
-		if e, there := c.pop("left"); there {
+	{name: "blmove", kind: list, draw: both("left", "right", blockTimeout), run: func(c *call) string { return c.move("left", "right") }},
+	{name: "brpoplpush", kind: list, draw: both(blockTimeout), run: func(c *call) string { return c.move("right", "left") }},
+	{name: "blpop", kind: list, draw: args(word(blockTimeout)), run: func(c *call) string {
+		if e, exists := c.pop("left"); exists {
 			return array(c.key(), e)
 		}
 		return null
 	}},
-	{name: "brpop", kind: list, draw: args(word(moment)), run: func(c *call) string {
-		if e, there := c.pop("right"); there {
+	{name: "brpop", kind: list, draw: args(word(blockTimeout)), run: func(c *call) string {
+		if e, exists := c.pop("right"); exists {
 			return array(c.key(), e)
 		}
 		return null
 	}},
-	{name: "blmpop", kind: list, draw: func(s *Script) []string { return []string{moment, "1", s.a, s.pick("left", "right")} }, run: func(c *call) string {
+	{name: "blmpop", kind: list, draw: func(s *Script) []string { return []string{blockTimeout, "1", s.a, s.pick("left", "right")} }, run: func(c *call) string {
 		return c.popList(2)
 	}},
 }
 
 func (c *call) move(from, to string) string {
-	e, there := c.pop(from)
-	if there {
+	e, exists := c.pop(from)
+	if exists {
 		(&call{keys: c.keys, args: c.args[1:]}).push(to, e)
 	}
-	return orNull(e, there)
+	return orNull(e, exists)
 }

@@ -20,7 +20,7 @@ func TestModelIsRedis(t *testing.T) {
 	start := time.Now()
 	for n := range 1000 {
 		s := NewScript(rng, fmt.Sprint(n, "a"), fmt.Sprint(n, "b"))
-		var steps []Step
+		var ops []Op
 		do := func(command []string) {
 			if awaits(command) {
 				return // it would block on an empty key
@@ -29,17 +29,17 @@ func TestModelIsRedis(t *testing.T) {
 			for i := range args {
 				args[i] = command[i+1]
 			}
-			step := Step{Args: command, From: time.Since(start)}
+			op := Op{Args: command, From: time.Since(start)}
 			reply, err := conn.Do(command[0], args...)
 			if err != nil {
 				reply = err
 			}
-			step.To, step.Reply = time.Since(start), Text(reply)
-			if strings.Contains(step.Reply, "unknown command") {
+			op.To, op.Reply = time.Since(start), Text(reply)
+			if strings.Contains(op.Reply, "unknown command") {
 				return
 			}
 			known[command[0]] = true
-			steps = append(steps, step)
+			ops = append(ops, op)
 		}
 		for range 20 {
 			do(s.Next())
@@ -47,8 +47,8 @@ func TestModelIsRedis(t *testing.T) {
 		for _, command := range s.Last() {
 			do(command)
 		}
-		if wrong := Check(steps); wrong != "" {
-			t.Errorf("%s\n%s", wrong, Story(steps))
+		if wrong := Check(ops); wrong != "" {
+			t.Errorf("%s\n%s", wrong, Trace(ops))
 			return
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	scores
 	list
 	sketch
-	places
+	geo
 	stream
 	kinds
 )
@@ -52,7 +52,7 @@ func index() map[string]*row {
 func find(name string) *row {
 	r := byName[name]
 	if r == nil {
-		panic("solo: no row for " + name)
+		panic("model: no row for " + name)
 	}
 	return r
 }
@@ -111,14 +111,14 @@ func (s *Script) Read() []string { return s.of(s.reads) }
 
 // Last returns the commands that read the complete state of both keys.
 func (s *Script) Last() [][]string {
-	show := showing[s.kind]
+	show := readAll[s.kind]
 	return [][]string{append([]string{show[0], s.a}, show[1:]...), append([]string{show[0], s.b}, show[1:]...), {"ttl", s.a}, {"ttl", s.b}}
 }
 
 // readAll holds, for each kind, the command that reads a whole key and the arguments that follow the key.
-var showing = [kinds][]string{
+var readAll = [kinds][]string{
 	text: {"get"}, hash: {"hgetall"}, set: {"smembers"}, scores: {"zrange", "0", "-1", "withscores"}, list: {"lrange", "0", "-1"},
-	sketch: {"pfcount"}, places: {"zcard"}, stream: {"xrange", "-", "+"},
+	sketch: {"pfcount"}, geo: {"zcard"}, stream: {"xrange", "-", "+"},
 }
 
 func (s *Script) of(rows []*row) []string {
@@ -149,10 +149,10 @@ func (s *Script) small() string { return strconv.Itoa(1 + s.rng.IntN(9)) }
 func (s *Script) fresh() string { return "v" + strconv.Itoa(s.count) }
 
 // args generates a key followed by the given arguments.
-func args(behind ...func(*Script) string) func(*Script) []string {
+func args(after ...func(*Script) string) func(*Script) []string {
 	return func(s *Script) []string {
 		out := []string{s.key()}
-		for _, f := range behind {
+		for _, f := range after {
 			out = append(out, f(s))
 		}
 		return out
@@ -160,13 +160,13 @@ func args(behind ...func(*Script) string) func(*Script) []string {
 }
 
 // both generates the two keys in either order, followed by the given arguments.
-func both(behind ...string) func(*Script) []string {
+func both(after ...string) func(*Script) []string {
 	return func(s *Script) []string {
 		a, b := s.a, s.b
 		if s.rng.IntN(3) == 0 {
 			a, b = b, a
 		}
-		return append([]string{a, b}, behind...)
+		return append([]string{a, b}, after...)
 	}
 }
 

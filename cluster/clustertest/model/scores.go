@@ -18,9 +18,9 @@ var scoreRows = []row{
 	{name: "zmpop", kind: scores, draw: func(s *Script) []string { return []string{"1", s.a, s.pick("min", "max")} }, run: func(c *call) string {
 		return c.popMany(1)
 	}},
-	{name: "bzpopmin", kind: scores, draw: args(word(moment)), run: func(c *call) string { return c.awaited(c.popScore("min")) }},
-	{name: "bzpopmax", kind: scores, draw: args(word(moment)), run: func(c *call) string { return c.awaited(c.popScore("max")) }},
-	{name: "bzmpop", kind: scores, draw: func(s *Script) []string { return []string{moment, "1", s.a, s.pick("min", "max")} }, run: func(c *call) string {
+	{name: "bzpopmin", kind: scores, draw: args(word(blockTimeout)), run: func(c *call) string { return c.awaited(c.popScore("min")) }},
+	{name: "bzpopmax", kind: scores, draw: args(word(blockTimeout)), run: func(c *call) string { return c.awaited(c.popScore("max")) }},
+	{name: "bzmpop", kind: scores, draw: func(s *Script) []string { return []string{blockTimeout, "1", s.a, s.pick("min", "max")} }, run: func(c *call) string {
 		return c.popMany(2)
 	}},
 	{name: "zremrangebyrank", kind: scores, draw: args(word("0"), one("0", "1")), run: func(c *call) string {
@@ -43,7 +43,7 @@ var scoreRows = []row{
 }
 
 // blockTimeout is the timeout of blocking commands, in seconds.
-const moment = "0.05"
+const blockTimeout = "0.05"
 
 func zAdd(c *call) string {
 	rest, options := c.args[2:], ""
@@ -52,14 +52,14 @@ func zAdd(c *call) string {
 	}
 	added, changed := 0, 0
 	for i := 0; i < len(rest); i += 2 {
-		old, there := c.item(rest[i+1])
+		old, exists := c.item(rest[i+1])
 		n, _ := strconv.Atoi(rest[i])
 		before, _ := strconv.Atoi(old)
-		if options == "nx" && there || options == "xx" && !there || options == "gtch" && there && n <= before {
+		if options == "nx" && exists || options == "xx" && !exists || options == "gtch" && exists && n <= before {
 			continue
 		}
 		c.open(c.key()).items[rest[i+1]] = rest[i]
-		if !there {
+		if !exists {
 			added++
 		} else if n != before {
 			changed++
@@ -138,7 +138,7 @@ func (c *call) popMany(at int) string {
 var scoreStoreRows = []row{
 	{name: "zrangestore", kind: scores, draw: both("0", "0"), run: func(c *call) string {
 		from := &call{keys: c.keys, args: c.args[1:]}
-		out := &value{items: map[string]string{}, brief: map[string]bool{}}
+		out := &value{items: map[string]string{}, volatile: map[string]bool{}}
 		if members := from.ranked(); len(members) > 0 {
 			out.items[members[0]] = from.value().items[members[0]]
 		}
@@ -147,7 +147,7 @@ var scoreStoreRows = []row{
 	{name: "zunionstore", kind: scores, draw: summed, run: zCombine(func(in, of int) bool { return in > 0 })},
 	{name: "zinterstore", kind: scores, draw: summed, run: zCombine(func(in, of int) bool { return in == of })},
 	{name: "zdiffstore", kind: scores, draw: summed, run: func(c *call) string {
-		out := &value{items: map[string]string{}, brief: map[string]bool{}}
+		out := &value{items: map[string]string{}, volatile: map[string]bool{}}
 		if first := c.keys[c.args[3]]; first != nil {
 			for m, score := range first.items {
 				if other := c.keys[c.args[4]]; other == nil || !has(other, m) {
@@ -157,24 +157,24 @@ var scoreStoreRows = []row{
 		}
 		return c.store(out)
 	}},
-	{name: "geoadd", kind: places, draw: func(s *Script) []string {
+	{name: "geoadd", kind: geo, draw: func(s *Script) []string {
 		m := s.member()
-		return []string{s.key(), place[m], place[m], m}
+		return []string{s.key(), coordinate[m], coordinate[m], m}
 	}, run: func(c *call) string { return integer(c.join(c.args[4])) }},
-	{name: "geosearchstore", kind: places, draw: both("fromlonlat", "1", "1", "byradius", "1000", "km"), run: near},
-	{name: "georadius", kind: places, draw: func(s *Script) []string { return []string{s.a, "1", "1", "1000", "km", "store", s.b} }, run: func(c *call) string {
+	{name: "geosearchstore", kind: geo, draw: both("fromlonlat", "1", "1", "byradius", "1000", "km"), run: geoStore},
+	{name: "georadius", kind: geo, draw: func(s *Script) []string { return []string{s.a, "1", "1", "1000", "km", "store", s.b} }, run: func(c *call) string {
 		c.args = []string{c.args[0], c.args[7], c.args[1]}
-		return near(c)
+		return geoStore(c)
 	}},
-	{name: "zcount", kind: places, reads: true, draw: args(word("-inf"), word("+inf")), run: (*call).size},
+	{name: "zcount", kind: geo, reads: true, draw: args(word("-inf"), word("+inf")), run: (*call).size},
 }
 
 // coordinate is each member's longitude and latitude. All members are close to each other.
-var place = map[string]string{"a": "1", "b": "2", "c": "3"}
+var coordinate = map[string]string{"a": "1", "b": "2", "c": "3"}
 
 // geoStore stores all members, since all are within the radius.
-func near(c *call) string {
-	out := &value{items: map[string]string{}, brief: map[string]bool{}}
+func geoStore(c *call) string {
+	out := &value{items: map[string]string{}, volatile: map[string]bool{}}
 	if from := c.keys[c.args[2]]; from != nil {
 		for m := range from.items {
 			out.items[m] = ""
@@ -198,7 +198,7 @@ func zCombine(enough func(in, of int) bool) func(*call) string {
 				}
 			}
 		}
-		out := &value{items: map[string]string{}, brief: map[string]bool{}}
+		out := &value{items: map[string]string{}, volatile: map[string]bool{}}
 		for m, in := range count {
 			if enough(in, 2) {
 				out.items[m] = integer(sum[m])

@@ -15,11 +15,11 @@ var streamRows = []row{
 		return c.args[2]
 	}},
 	{name: "xdel", kind: stream, draw: args(earlier), run: func(c *call) string {
-		_, there := c.item(c.args[2])
-		if there {
+		_, exists := c.item(c.args[2])
+		if exists {
 			delete(c.value().items, c.args[2])
 		}
-		return flag(there)
+		return flag(exists)
 	}},
 	{name: "xtrim", kind: stream, draw: args(word("maxlen"), word("1")), run: func(c *call) string {
 		ids := c.entries()
@@ -136,7 +136,7 @@ var groupRows = []row{
 		if g.pending[id] == "" {
 			return array()
 		}
-		if _, there := c.item(id); !there {
+		if _, exists := c.item(id); !exists {
 			delete(g.pending, id)
 			return array()
 		}
@@ -148,17 +148,17 @@ var groupRows = []row{
 		if g == nil {
 			return noGroup
 		}
-		var there, gone []string
+		var exists, gone []string
 		for _, id := range inOrder(g.pending) {
 			if _, ok := c.item(id); ok {
 				g.pending[id] = c.args[3]
-				there = append(there, id)
+				exists = append(exists, id)
 			} else {
 				delete(g.pending, id)
 				gone = append(gone, id)
 			}
 		}
-		return array("0-0", c.show(there...), array(gone...))
+		return array("0-0", c.show(exists...), array(gone...))
 	}},
 	{name: "xpending", kind: stream, reads: true, draw: args(word("g")), run: func(c *call) string {
 		g := c.groupOf(c.key())

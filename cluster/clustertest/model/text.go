@@ -12,7 +12,7 @@ func Text(reply any) string {
 	case nil:
 		return null
 	case error:
-		return errorMark + r.Error()
+		return errorPrefix + r.Error()
 	case []byte:
 		return string(r)
 	case []any:
@@ -28,12 +28,12 @@ func Text(reply any) string {
 
 // OutcomeOf classifies a reply. Only the cluster's own errors mean refused or in doubt; any other error is a reply that
 // Redis gives too.
-func Judged(reply string) Outcome {
-	switch text, _ := strings.CutPrefix(reply, errorMark); {
+func OutcomeOf(reply string) Outcome {
+	switch text, _ := strings.CutPrefix(reply, errorPrefix); {
 	case strings.HasPrefix(text, "CLUSTERDOWN"), strings.HasPrefix(text, "MISCONF"):
 		return Refused
 	case strings.HasPrefix(text, "NOQUORUM"):
-		return Doubtful
+		return InDoubt
 	default:
 		return Answered
 	}

@@ -42,7 +42,7 @@ func (f final) of(key string) *object.Object {
 //
 // Removals are derived from the objects that commands ran on, not from contexts: a store whose context wrongly covers a
 // write drops it without any command having seen it.
-func checkPromise(h *history, f final) (out []violation) {
+func checkDurability(h *history, f final) (out []violation) {
 	gone := map[string]map[*change]bool{}
 	for key, changes := range h.changes {
 		gone[key] = reaped(changes, f.of(key))
@@ -355,7 +355,7 @@ func checkSums(h *history, f final, counters func(key string) bool) (out []viola
 }
 
 // trace formats the complete history of a key.
-func (h *history) story(key string, o *object.Object) string {
+func (h *history) trace(key string, o *object.Object) string {
 	var b strings.Builder
 	for _, op := range byStart(h.ops) {
 		if op.key == key {

@@ -40,7 +40,8 @@ func checkTransfers(transfers []*transfer, f final, once bool) (out []violation)
 	for key, want := range balances {
 		text, _ := kind.Field(f[key], []byte(balance))
 		have, _ := strconv.ParseInt(string(text), 10, 64)
-		if sum += have; once && have != want {
+		sum += have
+		if once && have != want {
 			out = append(out, violation{key, fmt.Sprintf("the balance is %d, and its transfers have brought %d", have, want)})
 		}
 	}
@@ -56,14 +57,14 @@ func checkTransfers(transfers []*transfer, f final, once bool) (out []violation)
 //
 // After that, a transfer that is in progress or was interrupted may be partly visible, because nodes that have lost its
 // coordinator do not wait for it.
-func checkLooks(looks []*look, calm time.Duration, kept bool) (out []violation) {
-	for _, l := range looks {
+func checkAudits(audits []*audit, calm time.Duration, kept bool) (out []violation) {
+	for _, l := range audits {
 		for _, s := range l.seen {
 			t, what := s.of, ""
 			switch {
 			case t.outcome == refused && s.in > 0:
 				what = "a refused transfer"
-			case !l.careful || !t.careful || s.in == len(t.amounts):
+			case !l.strict || !t.strict || s.in == len(t.amounts):
 			case kept && t.outcome == acknowledged && t.end < l.start:
 				what = "not all of an acknowledged transfer"
 			case l.end < calm && s.in > 0:
@@ -79,18 +80,18 @@ func checkLooks(looks []*look, calm time.Duration, kept bool) (out []violation) 
 
 // transferTally counts the outcomes of transfers, and how often one was partly visible.
 type transferTally struct {
-	outcomes     [3]int
-	looks, parts int
+	outcomes      [3]int
+	audits, parts int
 }
 
-func tallyOf(transfers []*transfer, looks []*look) (t transferTally) {
+func tallyOf(transfers []*transfer, audits []*audit) (t transferTally) {
 	for _, one := range transfers {
 		t.outcomes[one.outcome]++
 	}
-	t.looks = len(looks)
-	for _, l := range looks {
+	t.audits = len(audits)
+	for _, l := range audits {
 		for _, s := range l.seen {
-			if l.careful && s.of.careful && s.in > 0 && s.in < len(s.of.amounts) {
+			if l.strict && s.of.strict && s.in > 0 && s.in < len(s.of.amounts) {
 				t.parts++
 			}
 		}
@@ -99,6 +100,6 @@ func tallyOf(transfers []*transfer, looks []*look) (t transferTally) {
 }
 
 func (t transferTally) String() string {
-	return fmt.Sprintf("%d transfers acknowledged, %d indeterminate, %d refused; %d looks, which have seen one in part %d times",
-		t.outcomes[acknowledged], t.outcomes[indeterminate], t.outcomes[refused], t.looks, t.parts)
+	return fmt.Sprintf("%d transfers acknowledged, %d indeterminate, %d refused; %d audits, which saw a partial transfer %d times",
+		t.outcomes[acknowledged], t.outcomes[indeterminate], t.outcomes[refused], t.audits, t.parts)
 }

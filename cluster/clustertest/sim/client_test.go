@@ -46,7 +46,7 @@ const (
 
 // client sends a command, waits for the reply, sleeps for its think time, and repeats.
 type client struct {
-	w      *world
+	w      *harness
 	number int
 	rng    *rand.Rand
 	node   int

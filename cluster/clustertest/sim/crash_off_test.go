@@ -3,7 +3,7 @@
 package sim
 
 // crashAtPoints does nothing without the mutants build tag.
-func (w *world) crashAtPoints() {}
+func (w *harness) crashAtPoints() {}
 
 // shape does nothing without the mutants build tag.
 func shape(*plan) {}

@@ -24,7 +24,7 @@ const crashVariable = "KINDRED_CRASH_POINT"
 const mutantsTried, pointsTried = 200, 4
 
 // crashAtPoints crashes nodes, at random, when they reach the point that the environment names.
-func (w *world) crashAtPoints() {
+func (w *harness) crashAtPoints() {
 	point := mutant.Point(os.Getenv(crashVariable))
 	if point == "" {
 		return
@@ -54,7 +54,7 @@ func (w *world) crashAtPoints() {
 // mayBeDestroyed reports whether the plan may destroy a node's store.
 func (p *plan) mayBeDestroyed(node int) bool { return slices.Contains(p.destructible, node) }
 
-func (w *world) byStore(store uint64) *member {
+func (w *harness) byStore(store uint64) *member {
 	for _, m := range w.members {
 		if r := m.running(); r != nil && uint64(r.store.Node()) == store {
 			return m
@@ -65,7 +65,7 @@ func (w *world) byStore(store uint64) *member {
 
 // crashHere crashes a node on the goroutine that reached the point, which continues as part of a dead process. It does
 // nothing if another fault holds the node.
-func (w *world) crashHere(m *member, percent int, p mutant.Point) {
+func (w *harness) crashHere(m *member, percent int, p mutant.Point) {
 	select {
 	case m.held <- struct{}{}:
 	default:
@@ -80,7 +80,7 @@ func (w *world) crashHere(m *member, percent int, p mutant.Point) {
 	close(r.died)
 	w.c.Sever(m.index, percent)
 	fmt.Printf("  %9s node %d crashes at %s\n", w.now(), m.index, p)
-	w.striking.Go(func() {
+	w.injecting.Go(func() {
 		_ = r.node.Close()
 		time.Sleep(300 * time.Millisecond)
 		w.start(m)

@@ -21,7 +21,7 @@ type fault struct {
 	weight   int
 	victims  func(p *plan, rng *rand.Rand) []int
 	text     func(e event) string
-	run      func(w *world, e event)
+	run      func(w *harness, e event)
 }
 
 // faultsOf returns the faults that a plan may use, each repeated according to its weight.
@@ -82,7 +82,7 @@ func nodesFor(format string) func(event) string {
 // joinFault makes a node join. That is not a fault, but it is scheduled like one.
 var joinFault = &fault{
 	text: describe("node %d joins", func(e event) []any { return []any{e.nodes[0]} }),
-	run: func(w *world, e event) {
+	run: func(w *harness, e event) {
 		w.members[e.nodes[0]].hold(func(m *member) { w.start(m) })
 	},
 }
@@ -90,7 +90,7 @@ var joinFault = &fault{
 // These faults are named because the plans for mutants use them too.
 var forgetsHalf = &fault{
 	weight: 3, destroys: true, victims: victim, text: nodeFor("node %d forgets half of its keys, again and again for %s"),
-	run: func(w *world, e event) {
+	run: func(w *harness, e event) {
 		rng := rand.New(rand.NewPCG(e.seed, 0))
 		for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 			w.forget(w.members[e.nodes[0]], rng)
@@ -99,17 +99,17 @@ var forgetsHalf = &fault{
 }
 
 var cutByResets = &fault{
-	weight: 2, victims: someNodes, text: nodesFor("nodes %v are cut off the others by resets, for %s"),
-	run: func(w *world, e event) { w.cut(e, memnet.Reset, true, true) },
+	weight: 2, victims: someNodes, text: nodesFor("nodes %v are cut off from the others by resets, for %s"),
+	run: func(w *harness, e event) { w.cut(e, memnet.Reset, true, true) },
 }
 
 var repairPaused = &fault{
 	weight: 2, victims: someNodes, text: nodesFor("the repair of nodes %v is paused for %s"), run: pauseRepair,
 }
 
-var stopsInOrder = &fault{
-	weight: 2, stops: true, victims: anyNode, text: nodeFor("node %d stops in good order for %s"),
-	run: func(w *world, e event) {
+var stopsCleanly = &fault{
+	weight: 2, stops: true, victims: anyNode, text: nodeFor("node %d shuts down cleanly for %s"),
+	run: func(w *harness, e event) {
 		w.members[e.nodes[0]].hold(func(m *member) {
 			if w.stop(m) {
 				time.Sleep(e.lasts)
@@ -124,17 +124,17 @@ var allFaults = []*fault{
 		weight: 6, stops: true, victims: crashable,
 		text: describe("node %d crashes and keeps %d %% of what it had not synced, for %s",
 			func(e event) []any { return []any{e.nodes[0], e.percent, e.lasts} }),
-		run: func(w *world, e event) { w.down(e, e.percent, func(*member) {}) },
+		run: func(w *harness, e event) { w.down(e, e.percent, func(*member) {}) },
 	},
-	stopsInOrder,
+	stopsCleanly,
 	{
-		weight: 3, stops: true, destroys: true, victims: victim, text: nodeFor("node %d loses its disk, and is away for %s"),
-		run: func(w *world, e event) { w.down(e, 0, func(m *member) { w.c.Wipe(m.index) }) },
+		weight: 3, stops: true, destroys: true, victims: victim, text: nodeFor("node %d loses its disk, and is down for %s"),
+		run: func(w *harness, e event) { w.down(e, 0, func(m *member) { w.c.Wipe(m.index) }) },
 	},
 	{
 		weight: 3, stops: true, destroys: true, victims: victim,
 		text: nodeFor("what node %d sends is held back, and it loses its disk %s later"),
-		run: func(w *world, e event) {
+		run: func(w *harness, e event) {
 			go w.cut(e, memnet.Silent, true, false)
 			time.Sleep(e.lasts)
 			w.down(event{nodes: e.nodes, lasts: 300 * time.Millisecond}, 0, func(m *member) { w.c.Wipe(m.index) })
@@ -142,20 +142,20 @@ var allFaults = []*fault{
 	},
 	{
 		weight: 3, stops: true, destroys: true, victims: victim,
-		text: describe("node %d's disk is copied, and %s later it is put back to that",
+		text: describe("node %d's disk is copied, and %s later the copy is restored",
 			func(e event) []any { return []any{e.nodes[0], e.lasts} }),
 		run: rollBack,
 	},
 	{
 		weight: 2, stops: true, destroys: true, victims: victim,
-		text: describe("node %d stops in good order and its disk is copied; it goes on, and %s later it is put back to that",
+		text: describe("node %d shuts down cleanly and its disk is copied; it restarts, and %s later the copy is restored",
 			func(e event) []any { return []any{e.nodes[0], e.lasts} }),
 		run: rollBackClean,
 	},
 	forgetsHalf,
 	{
-		weight: 2, stops: true, destroys: true, victims: victim, text: nodeFor("bits flip on node %d's disk, which crashes and is away for %s"),
-		run: func(w *world, e event) {
+		weight: 2, stops: true, destroys: true, victims: victim, text: nodeFor("bits flip on node %d's disk, which crashes and is down for %s"),
+		run: func(w *harness, e event) {
 			rng := rand.New(rand.NewPCG(e.seed, 0))
 			w.down(e, 100, func(m *member) {
 				m.damaged.Store(true)
@@ -166,25 +166,25 @@ var allFaults = []*fault{
 		},
 	},
 	{
-		weight: 2, stops: true, victims: crashable, text: nodeFor("node %d's disk fails, and is mended after %s"),
-		run: func(w *world, e event) { w.failDisk(e, syscall.EIO) },
+		weight: 2, stops: true, victims: crashable, text: nodeFor("node %d's disk fails, and recovers after %s"),
+		run: func(w *harness, e event) { w.failDisk(e, syscall.EIO) },
 	},
 	{
 		weight: 2, stops: true, victims: crashable, text: nodeFor("node %d's disk is full for %s"),
-		run: func(w *world, e event) { w.failDisk(e, syscall.ENOSPC) },
+		run: func(w *harness, e event) { w.failDisk(e, syscall.ENOSPC) },
 	},
 	{
-		weight: 3, victims: someNodes, text: nodesFor("nodes %v are cut off the others, silently, for %s"),
-		run: func(w *world, e event) { w.cut(e, memnet.Silent, true, true) },
+		weight: 3, victims: someNodes, text: nodesFor("nodes %v are cut off from the others, silently, for %s"),
+		run: func(w *harness, e event) { w.cut(e, memnet.Silent, true, true) },
 	},
 	cutByResets,
 	{
 		weight: 2, victims: someNodes, text: nodesFor("what nodes %v send to the others is held back for %s"),
-		run: func(w *world, e event) { w.cut(e, memnet.Silent, true, false) },
+		run: func(w *harness, e event) { w.cut(e, memnet.Silent, true, false) },
 	},
 	{
-		weight: 2, victims: twoNodes, text: nodesFor("the way from the first to the second of %v is cut for %s"),
-		run: func(w *world, e event) {
+		weight: 2, victims: twoNodes, text: nodesFor("the link from the first to the second of %v is cut for %s"),
+		run: func(w *harness, e event) {
 			from, to := w.host(e.nodes[0]), w.host(e.nodes[1])
 			w.c.Net.Cut(from, to, memnet.Silent)
 			time.Sleep(e.lasts)
@@ -196,7 +196,7 @@ var allFaults = []*fault{
 	},
 	{
 		weight: 2, victims: someNodes, text: nodesFor("the links of nodes %v flap for %s"),
-		run: func(w *world, e event) {
+		run: func(w *harness, e event) {
 			for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(70 * time.Millisecond) {
 				part := e
 				part.lasts = 50 * time.Millisecond
@@ -214,7 +214,7 @@ var allFaults = []*fault{
 	},
 	{
 		weight: 2, victims: someNodes,
-		text: describe("links of nodes %v delay by up to %s, ever anew, for %s", func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
+		text: describe("links of nodes %v have random delays of up to %s for %s", func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
 		run:  reorder,
 	},
 	{
@@ -223,8 +223,8 @@ var allFaults = []*fault{
 	repairPaused,
 	{
 		weight: 2, victims: anyNode,
-		text: describe("node %d's clock jumps to %s beside the true time", func(e event) []any { return []any{e.nodes[0], skew(e)} }),
-		run:  func(w *world, e event) { w.c.SetClock(e.nodes[0], skew(e)) },
+		text: describe("node %d's clock jumps to an offset of %s", func(e event) []any { return []any{e.nodes[0], skew(e)} }),
+		run:  func(w *harness, e event) { w.c.SetClock(e.nodes[0], skew(e)) },
 	},
 }
 
@@ -235,7 +235,7 @@ func skew(e event) time.Duration {
 }
 
 // pauseRepair pauses repair and reaping on some nodes. A node that restarts meanwhile is not paused.
-func pauseRepair(w *world, e event) {
+func pauseRepair(w *harness, e event) {
 	pause := func(paused bool) {
 		for _, i := range e.nodes {
 			if r := w.members[i].running(); r != nil {
@@ -248,7 +248,7 @@ func pauseRepair(w *world, e event) {
 	pause(false)
 }
 
-func rollBack(w *world, e event) {
+func rollBack(w *harness, e event) {
 	m := w.members[e.nodes[0]]
 	var image clustertest.Image
 	copied := false
@@ -264,7 +264,7 @@ func rollBack(w *world, e event) {
 }
 
 // rollBackClean restores a backup that was taken after a clean shutdown.
-func rollBackClean(w *world, e event) {
+func rollBackClean(w *harness, e event) {
 	m := w.members[e.nodes[0]]
 	var image clustertest.Image
 	copied := false
@@ -281,17 +281,17 @@ func rollBackClean(w *world, e event) {
 }
 
 // putBack restores a copy of a node's disk. Its peers may detect that and make it quarantine the store.
-func (w *world) putBack(e event, image clustertest.Image) {
+func (w *harness) putBack(e event, image clustertest.Image) {
 	w.down(event{nodes: e.nodes, lasts: 200 * time.Millisecond}, 0, func(m *member) {
 		m.damaged.Store(true)
 		w.c.Restore(m.index, image)
 	})
 }
 
-func (w *world) host(node int) string { return w.c.Nodes[node].Host }
+func (w *harness) host(node int) string { return w.c.Nodes[node].Host }
 
 // links calls visit with every link from one of the nodes to one of the others.
-func (w *world) links(nodes []int, visit func(from, to string)) {
+func (w *harness) links(nodes []int, visit func(from, to string)) {
 	for i := range w.c.Nodes {
 		if slices.Contains(nodes, i) {
 			continue
@@ -302,7 +302,7 @@ func (w *world) links(nodes []int, visit func(from, to string)) {
 	}
 }
 
-func (w *world) cut(e event, mode memnet.Mode, out, in bool) {
+func (w *harness) cut(e event, mode memnet.Mode, out, in bool) {
 	w.links(e.nodes, func(from, to string) {
 		if out {
 			w.c.Net.Cut(from, to, mode)
@@ -315,7 +315,7 @@ func (w *world) cut(e event, mode memnet.Mode, out, in bool) {
 	w.links(e.nodes, w.c.Net.HealBoth)
 }
 
-func bridge(w *world, e event) {
+func bridge(w *harness, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
 	var halves [2][]string
 	for n, i := range rng.Perm(len(w.c.Nodes)) {
@@ -332,7 +332,7 @@ func bridge(w *world, e event) {
 	}
 }
 
-func swizzle(w *world, e event) {
+func swizzle(w *harness, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
 	pause := e.lasts / time.Duration(2*len(e.nodes))
 	for _, i := range rng.Perm(len(e.nodes)) {
@@ -345,7 +345,7 @@ func swizzle(w *world, e event) {
 	}
 }
 
-func slow(w *world, e event) {
+func slow(w *harness, e event) {
 	set := func(d time.Duration) {
 		w.links(e.nodes, func(from, to string) { w.c.Net.SetDelay(from, to, d) })
 	}
@@ -355,7 +355,7 @@ func slow(w *world, e event) {
 }
 
 // reorder lets messages on different links overtake each other.
-func reorder(w *world, e event) {
+func reorder(w *harness, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
 	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		w.links(e.nodes, func(from, to string) {
@@ -370,7 +370,7 @@ func reorder(w *world, e event) {
 }
 
 // lossy breaks connections, as heavy packet loss does.
-func lossy(w *world, e event) {
+func lossy(w *harness, e event) {
 	rng := rand.New(rand.NewPCG(e.seed, 0))
 	for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		w.links(e.nodes, func(from, to string) {

@@ -34,7 +34,7 @@ func anyPlan(*plan) bool { return true }
 func (p *plan) sloppy() bool { return !p.strict }
 
 // changesRing reports whether the ring changes.
-func (p *plan) changesRing() bool { return p.joins+len(p.partings) > 0 }
+func (p *plan) changesRing() bool { return p.joins+len(p.departures) > 0 }
 
 // reapsOften reports whether tombstones are likely to be reaped during the faults, and their keys to be rewritten.
 func (p *plan) reapsOften() bool {
@@ -57,8 +57,8 @@ var mutations = map[string]mutation{
 	"shows-doubtful":              {promising: anyPlan, pauses: true},
 	"keeps-overtaken-hints":       {promising: anyPlan, pauses: true},
 	"claims-primaries-only":       {promising: anyPlan, pauses: true},
-	"skips-turns":                 {promising: anyPlan, shape: (*plan).movesAlone},
-	"steps-ask-nobody":            {promising: anyPlan, shape: (*plan).movesAlone},
+	"skips-turns":                 {promising: anyPlan, shape: (*plan).onlyTransactions},
+	"steps-ask-nobody":            {promising: anyPlan, shape: (*plan).onlyTransactions},
 	"runs-in-part":                {promising: (*plan).losesNodes},
 	"reaps-early":                 {promising: (*plan).reapsOften},
 	"reaps-unsynced":              {promising: anyPlan, point: mutant.AfterForget, shape: (*plan).forgetsOften},
@@ -68,27 +68,27 @@ var mutations = map[string]mutation{
 func (p *plan) losesNodes() bool { return !p.changesRing() && len(p.events) > 4 && p.w > 1 }
 
 // onlyTransactions makes transactions contend, without faults.
-func (p *plan) movesAlone() {
-	p.joins, p.nodes, p.partings, p.destructible, p.events = 0, 5, nil, nil, nil
-	p.clients, p.movers, p.accounts, p.delay = 1, 6, 6, 2*time.Millisecond
+func (p *plan) onlyTransactions() {
+	p.joins, p.nodes, p.departures, p.destructible, p.events = 0, 5, nil, nil, nil
+	p.clients, p.bankClients, p.accounts, p.delay = 1, 6, 6, 2*time.Millisecond
 }
 
 // losesDeliveries makes hints the only copies of writes and loses them in transit. With W=1, each node in turn is
 // isolated; its links come back slow, and break once hints have been sent.
 func (p *plan) losesDeliveries() {
 	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.destructible, p.events = 1, 1, false, engine.SyncAlways, 0, 5, nil, nil
-	p.partings, p.loose, p.movers, p.delay = nil, false, 0, 0
+	p.departures, p.loose, p.bankClients, p.delay = nil, false, 0, 0
 	for i := range p.nodes {
 		p.events = append(p.events, event{
 			at: time.Duration(i) * 600 * time.Millisecond, lasts: 400 * time.Millisecond, nodes: []int{i}, delay: 50 * time.Millisecond,
-			fault: aloneThenBreaking,
+			fault: isolatedThenFlaky,
 		})
 	}
 }
 
-var aloneThenBreaking = &fault{
+var isolatedThenFlaky = &fault{
 	text: nodeFor("node %d is cut off by resets for %s, and then its links are slow and break when they are up"),
-	run: func(w *world, e event) {
+	run: func(w *harness, e event) {
 		w.cut(e, memnet.Reset, true, true)
 		self := w.host(e.nodes[0])
 		for _, n := range w.c.Nodes {
@@ -113,7 +113,7 @@ var aloneThenBreaking = &fault{
 // and new nodes take slots from the absent one. With W=2 they may bootstrap without one primary.
 func (p *plan) joinsWithoutOne() {
 	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.keys = 2, 2, true, engine.SyncAlways, 2, 5, 20
-	p.timeout, p.safety, p.inline, p.movers, p.delay = 500*time.Millisecond, 6*time.Second, 0, 0, 0
+	p.timeout, p.safety, p.inline, p.bankClients, p.delay = 500*time.Millisecond, 6*time.Second, 0, 0, 0
 	nodes := rand.New(rand.NewPCG(p.seed, 3)).Perm(p.nodes)
 	away, misses, forgets := nodes[0], nodes[1], nodes[2]
 	p.destructible = []int{forgets}
@@ -123,7 +123,7 @@ func (p *plan) joinsWithoutOne() {
 			fault: f, nodes: nodes, seed: p.seed,
 		})
 	}
-	p.events, p.partings, p.loose = nil, nil, false
+	p.events, p.departures, p.loose = nil, nil, false
 	at(0, repairPaused, 60, nodes...)
 	at(5, cutByResets, 10, misses)
 	at(15, cutByResets, 45, away)
@@ -136,13 +136,13 @@ func (p *plan) joinsWithoutOne() {
 // but not their deletion, and crashes after reaping the tombstones. There are many keys, so that few are rewritten
 // before the end.
 func (p *plan) forgetsOften() {
-	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.partings, p.loose = 2, 2, true, engine.SyncNever, 0, 5, nil, false
+	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.departures, p.loose = 2, 2, true, engine.SyncNever, 0, 5, nil, false
 	p.keys, p.hot, p.inline, p.classes, p.reapPause = 60, false, 0, plain, 50*time.Millisecond
-	p.movers, p.delay = 0, 0
+	p.bankClients, p.delay = 0, 0
 	p.timeout, p.hedge, p.think, p.safety = 200*time.Millisecond, 5*time.Millisecond, 60*time.Millisecond, 8*time.Second
 	forgets := int(p.seed) % p.nodes
 	p.destructible, p.events = []int{forgets}, nil
 	for _, at := range []time.Duration{2 * time.Second, 5 * time.Second} {
-		p.events = append(p.events, event{at: at, lasts: 50 * time.Millisecond, fault: stopsInOrder, nodes: []int{forgets}})
+		p.events = append(p.events, event{at: at, lasts: 50 * time.Millisecond, fault: stopsCleanly, nodes: []int{forgets}})
 	}
 }

@@ -29,13 +29,13 @@ type round struct {
 // stop is one pause of a process. It begins once the node has passed a stall point a given number of times.
 type stop struct {
 	node  int
-	at    clustertest.Moment
+	at    clustertest.StallPoint
 	after int
 	lasts time.Duration
 }
 
 func (s stop) String() string {
-	return fmt.Sprintf("node %d stops when it %s for the %d. time, for %s", s.node, s.at, s.after+1, s.lasts)
+	return fmt.Sprintf("node %d pauses when it %s (occurrence %d), for %s", s.node, s.at, s.after+1, s.lasts)
 }
 
 const (
@@ -45,7 +45,7 @@ const (
 )
 
 // stallPoints lists where processes pause, weighted by how likely each point is to expose a bug.
-var moments = []clustertest.Moment{
+var stallPoints = []clustertest.StallPoint{
 	clustertest.Running, clustertest.Running, clustertest.Running, clustertest.Sending, clustertest.Receiving,
 }
 
@@ -73,7 +73,7 @@ func drawPauses(seed uint64) *pausePlan {
 		}
 		for _, node := range rng.Perm(p.nodes)[:stopping] {
 			r.stops = append(r.stops, stop{
-				node: node, at: pick(rng, moments...), after: rng.IntN(4 * r.clients),
+				node: node, at: pick(rng, stallPoints...), after: rng.IntN(4 * r.clients),
 				lasts: 20*time.Millisecond + upTo(rng, milliseconds(rng, longest...)),
 			})
 		}

@@ -65,7 +65,7 @@ func TestPauses(t *testing.T) {
 
 // runPauses runs a range of seeds in a separate process.
 func runPauses(from, n uint64, env ...string) ([]byte, error) {
-	return runAlone("TestPause", []string{
+	return runInSubprocess("TestPause", []string{
 		"-first=" + strconv.FormatUint(from, 10), "-seeds=" + strconv.FormatUint(n, 10), "-once", "-test.timeout=" + pausesLimit.String(),
 	}, env...)
 }
@@ -96,7 +96,7 @@ func TestWithoutPauses(t *testing.T) {
 
 func simulatePauses(t *testing.T, p *pausePlan) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newPauseWorld(t, p)
+		w := newPauseHarness(t, p)
 		wrong := w.simulate()
 		if *verbose {
 			fmt.Printf("%s  %s\n", p, w.tally())

@@ -15,7 +15,7 @@ type plan struct {
 	seed         uint64
 	nodes        int // at the start
 	joins        int // nodes that join later
-	partings     []parting
+	departures   []departure
 	r, w         int
 	strict       bool
 	loose        bool // half of the writes use W=1, so no store may be destroyed
@@ -33,7 +33,7 @@ type plan struct {
 	think        time.Duration // mean pause of a client between two commands
 	keys         int           // of each class
 	hot          bool          // half of the commands go to one key of each class
-	movers       int           // clients that transfer amounts between accounts in transactions
+	bankClients  int           // clients that transfer amounts between accounts in transactions
 	accounts     int
 	safety       time.Duration // duration of the safety phase
 	destructible []int         // nodes whose stores may be destroyed, fewer than W
@@ -95,10 +95,11 @@ func drawPlan(seed uint64, size sizes) *plan {
 		p.destructible[0] = p.nodes // a joining node would rarely be picked otherwise
 	}
 	slices.Sort(p.destructible)
-	if p.loose = p.sync == engine.SyncAlways && rng.IntN(4) == 0; p.loose {
+	p.loose = p.sync == engine.SyncAlways && rng.IntN(4) == 0
+	if p.loose {
 		p.destructible = nil
 	}
-	p.drawPartings(rng)
+	p.drawDepartures(rng)
 	p.drawEarlyDeaths(rng)
 	p.repairRate, p.reapPause = pick[int64](rng, 64<<10, 1<<20, 16<<20), milliseconds(rng, 50, 500, 5000)
 	p.drawEvents(rng, size)
@@ -109,7 +110,7 @@ func drawPlan(seed uint64, size sizes) *plan {
 	}
 	p.backlog = pick[int64](rng, 0, 8<<10, 4<<20)
 	p.long = pick(rng, 0, 0, 0, 150)
-	p.movers, p.accounts = pick(rng, 2, 4), pick(rng, 2, 6, 12)
+	p.bankClients, p.accounts = pick(rng, 2, 4), pick(rng, 2, 6, 12)
 	p.delay = pick(rng, 0, 200*time.Microsecond, 2*time.Millisecond)
 	return p
 }
@@ -128,11 +129,11 @@ func (p *plan) drawEvents(rng *rand.Rand, size sizes) {
 		at := upTo(rng, p.safety/2)
 		p.events = append(p.events, event{at: at, fault: joinFault, nodes: []int{p.nodes + i}})
 		busy[p.nodes+i] = at + time.Second
-		if d := p.parts(p.nodes + i); d != nil {
+		if d := p.departureOf(p.nodes + i); d != nil {
 			d.at = at + upTo(rng, 3*p.timeout) // bootstrapping and settling each take at least one timeout
 		}
 	}
-	for _, d := range p.partings {
+	for _, d := range p.departures {
 		p.events = append(p.events, event{at: d.at, lasts: d.lasts, fault: d.fault(), nodes: []int{d.node}})
 		if d.by > 0 {
 			busy[d.by] = d.at + d.lasts + time.Second
@@ -177,7 +178,7 @@ func (p *plan) calm() time.Duration {
 // all returns the number of nodes, including those that start later.
 func (p *plan) all() int {
 	n := p.nodes + p.joins
-	for _, d := range p.partings {
+	for _, d := range p.departures {
 		n = max(n, d.by+1)
 	}
 	return n
@@ -187,10 +188,10 @@ func (p *plan) String() string {
 	var b strings.Builder
 	sync := map[engine.SyncPolicy]string{engine.SyncAlways: "always", engine.SyncEverySecond: "everysec", engine.SyncNever: "no"}[p.sync]
 	strict := map[bool]string{true: "strict", false: "sloppy"}[p.strict] + map[bool]string{true: " and often W=1"}[p.loose]
-	fmt.Fprintf(&b, "seed %d: %d nodes, %d that join and %d that part, N=%d R=%d W=%d %s, appendfsync %s, timeout %s, hedge-delay %s, messages take %s, repair-rate %d KB, reaping every %s, %d bytes of cells with an object, rows of %d bytes, backlog %d KB\n",
-		p.seed, p.nodes, p.joins, len(p.partings), replicas, p.r, p.w, strict, sync, p.timeout, p.hedge, p.delay, p.repairRate>>10, p.reapPause, p.inline, p.long, p.backlog>>10)
-	fmt.Fprintf(&b, "  %d clients with pauses of %s, %d keys of each class, hot %v, %d movers among %d accounts; faults for %s; may be destroyed: %v\n",
-		p.clients, p.think, p.keys, p.hot, p.movers, p.accounts, p.safety.Round(time.Millisecond), p.destructible)
+	fmt.Fprintf(&b, "seed %d: %d nodes, %d that join and %d that depart, N=%d R=%d W=%d %s, appendfsync %s, timeout %s, hedge-delay %s, messages take %s, repair-rate %d KB, reaping every %s, %d bytes of cells with an object, rows of %d bytes, backlog %d KB\n",
+		p.seed, p.nodes, p.joins, len(p.departures), replicas, p.r, p.w, strict, sync, p.timeout, p.hedge, p.delay, p.repairRate>>10, p.reapPause, p.inline, p.long, p.backlog>>10)
+	fmt.Fprintf(&b, "  %d clients with pauses of %s, %d keys of each class, hot %v, %d bank clients on %d accounts; faults for %s; may be destroyed: %v\n",
+		p.clients, p.think, p.keys, p.hot, p.bankClients, p.accounts, p.safety.Round(time.Millisecond), p.destructible)
 	for _, e := range p.events {
 		fmt.Fprintf(&b, "  %s\n", e)
 	}

@@ -17,11 +17,11 @@ import (
 )
 
 // simulate runs the plan and returns the violations.
-func (w *world) simulate() []violation {
+func (w *harness) simulate() []violation {
 	w.safety()
 	w.calm()
 	f, differing := w.converge()
-	h := w.witness.history(w.recorded)
+	h := w.observer.history(w.recorded)
 	broken := w.broken
 	switch {
 	case differing != "":
@@ -35,26 +35,26 @@ func (w *world) simulate() []violation {
 			broken = append(broken, checkReads(h)...)
 		}
 	}
-	broken = append(broken, checkLooks(w.looks, w.plan.calm(), !w.plan.destroys())...)
+	broken = append(broken, checkAudits(w.audits, w.plan.calm(), !w.plan.destroys())...)
 	if len(broken) == 0 {
 		f, broken = w.reap(f)
 	}
-	w.tell(h, f, broken)
+	w.report(h, f, broken)
 	return broken
 }
 
 // checkFinal checks the converged state.
-func (w *world) checkFinal(h *history, f final) []violation {
+func (w *harness) checkFinal(h *history, f final) []violation {
 	var queues []violation
 	w.queues, queues = checkQueues(h, f, classOf(jobs))
 	return slices.Concat(
-		checkPromise(h, f), checkCounters(h, f, classOf(counter)), checkSums(h, f, classOf(counter, resets)), queues,
+		checkDurability(h, f), checkCounters(h, f, classOf(counter)), checkSums(h, f, classOf(counter, resets)), queues,
 		checkTransfers(w.transfers, f, !w.plan.loose && w.plan.w > 1), w.checkTrees(),
 	)
 }
 
 // reap waits until tombstones are reaped, then repeats the final checks.
-func (w *world) reap(before final) (final, []violation) {
+func (w *harness) reap(before final) (final, []violation) {
 	for start := time.Now(); w.tombstones() > 0; time.Sleep(500 * time.Millisecond) {
 		if time.Since(start) > convergeLimit {
 			w.wrong("after %s without faults %d tombstones are still there: %s", convergeLimit, w.tombstones(), w.heldBack())
@@ -63,13 +63,13 @@ func (w *world) reap(before final) (final, []violation) {
 	}
 	f, differing := w.converge()
 	if differing != "" {
-		w.wrong("after tombstones were forgotten: %s", differing)
+		w.wrong("after tombstones were reaped: %s", differing)
 		return before, w.broken
 	}
-	return f, append(w.broken, w.checkFinal(w.witness.history(w.recorded), f)...)
+	return f, append(w.broken, w.checkFinal(w.observer.history(w.recorded), f)...)
 }
 
-func (w *world) tombstones() (n int64) {
+func (w *harness) tombstones() (n int64) {
 	for _, m := range w.members {
 		if r := m.running(); r != nil {
 			n += r.node.RepairStatus().Tombstones
@@ -79,7 +79,7 @@ func (w *world) tombstones() (n int64) {
 }
 
 // heldBack reports each node's number of tombstones and the reasons why they are not reaped.
-func (w *world) heldBack() string {
+func (w *harness) heldBack() string {
 	var b strings.Builder
 	for i, m := range w.members {
 		r := m.running()
@@ -110,9 +110,9 @@ func classOf(of ...string) func(string) bool {
 }
 
 // safety runs the clients while faults are injected.
-func (w *world) safety() {
+func (w *harness) safety() {
 	for _, e := range w.plan.events {
-		w.striking.Go(func() {
+		w.injecting.Go(func() {
 			time.Sleep(time.Until(w.began.Add(e.at)))
 			w.log("begins: %s", e.fault.text(e))
 			e.fault.run(w, e)
@@ -126,8 +126,8 @@ func (w *world) safety() {
 		c.node = c.rng.IntN(len(w.members))
 		clients.Go(c.work)
 	}
-	for i := range w.plan.movers {
-		m := &mover{w: w, number: i, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(200+i)))}
+	for i := range w.plan.bankClients {
+		m := &bankClient{w: w, number: i, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(200+i)))}
 		m.node = m.rng.IntN(len(w.members))
 		clients.Go(m.work)
 	}
@@ -135,8 +135,8 @@ func (w *world) safety() {
 }
 
 // calm ends all faults and starts every node.
-func (w *world) calm() {
-	w.striking.Wait()
+func (w *harness) calm() {
+	w.injecting.Wait()
 	w.c.Net.HealAll()
 	w.delay(0)
 	for i := range w.members {
@@ -161,10 +161,12 @@ const convergeLimit = 2 * time.Minute
 
 // converge waits until the replicas of every key are equal and returns their state. After convergeLimit it returns a
 // description of what still differs.
-func (w *world) converge() (f final, differing string) {
+func (w *harness) converge() (f final, differing string) {
 	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {
-		if differing = w.unsettled(); differing == "" {
-			if f, differing = w.compare(); differing == "" {
+		differing = w.unsettled()
+		if differing == "" {
+			f, differing = w.compare()
+			if differing == "" {
 				return f, ""
 			}
 		}
@@ -175,8 +177,8 @@ func (w *world) converge() (f final, differing string) {
 }
 
 // unsettled returns the reason why the cluster has not settled yet, or "".
-func (w *world) unsettled() string {
-	if away := w.part(); away != "" {
+func (w *harness) unsettled() string {
+	if away := w.finishDepartures(); away != "" {
 		return away
 	}
 	version := uint64(0)
@@ -204,7 +206,7 @@ func (w *world) unsettled() string {
 		if n := r.store.HintStats().Keys; n > 0 {
 			return fmt.Sprintf("node %d has %d hints that were not delivered: %+v", i, n, r.node.HintStatus().Owners)
 		}
-		if slot, ok := leftover(r); ok {
+		if slot, ok := unownedSlot(r); ok {
 			return fmt.Sprintf("node %d has a copy of slot %d that it has not handed over", i, slot)
 		}
 	}
@@ -212,7 +214,7 @@ func (w *world) unsettled() string {
 }
 
 // unownedSlot finds a slot for which a node holds data without being a primary.
-func leftover(r *run) (object.Slot, bool) {
+func unownedSlot(r *run) (object.Slot, bool) {
 	table, self := r.node.Ring(), ring.NodeID(r.node.ID())
 	for slot := range object.Slot(object.Slots) {
 		if r.store.Tree(slot) != (merkle.Tree{}) && !slices.Contains(table.Primaries(slot), self) {
@@ -223,7 +225,7 @@ func leftover(r *run) (object.Slot, bool) {
 }
 
 // compare compares the replicas of every key.
-func (w *world) compare() (f final, differing string) {
+func (w *harness) compare() (f final, differing string) {
 	f = final{}
 	for _, key := range w.keys() {
 		k := object.Key{Name: key}
@@ -254,7 +256,7 @@ func (w *world) compare() (f final, differing string) {
 
 func showObject(o *object.Object) string { return fmt.Sprintf("    %+v", *o) }
 
-func (w *world) primaries(slot object.Slot) (out []*member) {
+func (w *harness) primaries(slot object.Slot) (out []*member) {
 	node := 0
 	r := w.running(&node)
 	if r == nil {
@@ -271,7 +273,7 @@ func (w *world) primaries(slot object.Slot) (out []*member) {
 }
 
 // checkTrees checks that every node's Merkle trees match its data, and that a slot's replicas have equal trees.
-func (w *world) checkTrees() (out []violation) {
+func (w *harness) checkTrees() (out []violation) {
 	var all engine.SlotSet
 	for slot := range object.Slot(object.Slots) {
 		all.Add(slot)
@@ -293,7 +295,7 @@ func (w *world) checkTrees() (out []violation) {
 			return append(out, violation{"cluster", fmt.Sprintf("node %d: %v", i, err)})
 		}
 		if n := r.node.RepairStatus().Mended; n > 0 {
-			out = append(out, violation{"cluster", fmt.Sprintf("node %d: %d trees were wrong and have been mended", i, n)})
+			out = append(out, violation{"cluster", fmt.Sprintf("node %d: %d trees were wrong and have been repaired", i, n)})
 		}
 		for slot := range object.Slot(object.Slots) {
 			have, tree := r.store.Tree(slot), want[slot]
@@ -308,7 +310,7 @@ func (w *world) checkTrees() (out []violation) {
 	return append(out, w.checkEqualTrees()...)
 }
 
-func (w *world) checkEqualTrees() (out []violation) {
+func (w *harness) checkEqualTrees() (out []violation) {
 	for _, key := range w.keys() {
 		slot := object.SlotOf(key)
 		replicas := w.primaries(slot)
@@ -326,7 +328,7 @@ func (w *world) checkEqualTrees() (out []violation) {
 const deliveriesLine = "deliveries to consumer groups"
 
 // report prints a summary, the violations, and the traces of the first affected keys.
-func (w *world) tell(h *history, f final, broken []violation) {
+func (w *harness) report(h *history, f final, broken []violation) {
 	count, deliveries := map[outcome]int{}, 0
 	for _, o := range h.ops {
 		count[o.outcome]++
@@ -341,7 +343,7 @@ func (w *world) tell(h *history, f final, broken []violation) {
 			repaired, reaped = repaired+s.Pulled+s.Pushed, reaped+s.Reaped
 		}
 	}
-	fmt.Printf("  %d commands: %d acknowledged, %d indeterminate, %d refused; %d keys repaired, %d tombstones forgotten; %d violations\n",
+	fmt.Printf("  %d commands: %d acknowledged, %d indeterminate, %d refused; %d keys repaired, %d tombstones reaped; %d violations\n",
 		len(h.ops), count[acknowledged], count[indeterminate], count[refused], repaired, reaped, len(broken))
 	if w.queues.pushed > 0 {
 		fmt.Printf("  %s\n", w.queues)
@@ -349,7 +351,7 @@ func (w *world) tell(h *history, f final, broken []violation) {
 	if deliveries > 0 {
 		fmt.Printf("  %d %s\n", deliveries, deliveriesLine)
 	}
-	fmt.Printf("  %s\n", tallyOf(w.transfers, w.looks))
+	fmt.Printf("  %s\n", tallyOf(w.transfers, w.audits))
 	told := map[string]bool{}
 	for i, v := range broken {
 		if i == 20 {
@@ -359,7 +361,7 @@ func (w *world) tell(h *history, f final, broken []violation) {
 		fmt.Printf("  BROKEN %s\n", v)
 		if len(told) < 2 && !told[v.key] && h.changes[v.key] != nil {
 			told[v.key] = true
-			defer fmt.Printf("  the story of %s:\n%s", v.key, h.story(v.key, f.of(v.key)))
+			defer fmt.Printf("  trace of %s:\n%s", v.key, h.trace(v.key, f.of(v.key)))
 		}
 	}
 }

@@ -16,12 +16,12 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("seeds", 0, "how many seeds TestSeeds runs; 0: some short ones")
-	first   = flag.Uint64("first", 1, "the first of them")
+	seeds   = flag.Uint64("seeds", 0, "number of seeds to run; 0 runs a few short ones")
+	first   = flag.Uint64("first", 1, "the first seed")
 	workers = flag.Int("workers", 2, "how many processes TestSeeds runs at a time")
 	one     = flag.String("seed", "", "the seed that TestSeed runs")
-	short   = flag.Bool("brief", false, "runs of the length that make test has")
-	verbose = flag.Bool("tell", false, "print what is done to the nodes")
+	short   = flag.Bool("brief", false, "use short runs, as make test does")
+	verbose = flag.Bool("tell", false, "print each fault as it is injected")
 	once    = flag.Bool("once", true, "check that each command takes effect once, even when processes are paused")
 )
 
@@ -95,11 +95,11 @@ func runSeed(seed uint64, brief bool, env ...string) ([]byte, error) {
 	if brief {
 		args = append(args, "-brief")
 	}
-	return runAlone("TestSeed", args, env...)
+	return runInSubprocess("TestSeed", args, env...)
 }
 
 // runInSubprocess runs a test in a separate process.
-func runAlone(test string, args []string, env ...string) ([]byte, error) {
+func runInSubprocess(test string, args []string, env ...string) ([]byte, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -133,7 +133,7 @@ func TestSeed(t *testing.T) {
 	shape(p)
 	fmt.Print(p)
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, p, *verbose)
+		w := newHarness(t, p, *verbose)
 		broken := w.simulate()
 		code := 0
 		if len(broken) > 0 {

@@ -16,11 +16,11 @@ const (
 
 // transfer is a transaction that moves amounts between accounts.
 type transfer struct {
-	id, mover, node int
-	careful         bool             // see bankClient.strict
-	amounts         map[string]int64 // by account
-	start, end      time.Duration
-	outcome         outcome
+	id, client, node int
+	strict           bool             // see bankClient.strict
+	amounts          map[string]int64 // by account
+	start, end       time.Duration
+	outcome          outcome
 }
 
 // never is the end time of a transfer in progress.
@@ -30,15 +30,15 @@ const never time.Duration = math.MaxInt64
 func (t *transfer) field() string { return strconv.Itoa(t.id) }
 
 func (t *transfer) String() string {
-	return fmt.Sprintf("%s–%s mover %d at node %d: #%d %v → %s", t.start, t.end, t.mover, t.node, t.id, t.amounts, t.outcome)
+	return fmt.Sprintf("%s–%s bank client %d at node %d: #%d %v → %s", t.start, t.end, t.client, t.node, t.id, t.amounts, t.outcome)
 }
 
 // audit is a transaction that read which accounts have some transfers.
-type look struct {
-	mover, node int
-	careful     bool
-	start, end  time.Duration
-	seen        []sighting
+type audit struct {
+	client, node int
+	strict       bool
+	start, end   time.Duration
+	seen         []sighting
 }
 
 // sighting records in how many of its accounts an audit saw a transfer.
@@ -47,16 +47,16 @@ type sighting struct {
 	in int
 }
 
-func (l *look) String() string {
-	return fmt.Sprintf("%s–%s mover %d at node %d", l.start, l.end, l.mover, l.node)
+func (l *audit) String() string {
+	return fmt.Sprintf("%s–%s bank client %d at node %d", l.start, l.end, l.client, l.node)
 }
 
 // transfersPerAccount is the number of transfers per account after which all accounts are replaced by new ones. That
 // keeps them small: a node that is not a replica of an account fetches all of it for each transaction.
-const lasts = 10
+const transfersPerAccount = 10
 
 // accounts returns the accounts that the next transfer may use.
-func (w *world) accounts() []string {
+func (w *harness) accounts() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	before := w.accountsBefore()
@@ -64,8 +64,8 @@ func (w *world) accounts() []string {
 }
 
 // accountsBefore returns the number of retired accounts. The caller holds mu.
-func (w *world) accountsBefore() int {
-	return len(w.transfers) / (lasts * w.plan.accounts) * w.plan.accounts
+func (w *harness) accountsBefore() int {
+	return len(w.transfers) / (transfersPerAccount * w.plan.accounts) * w.plan.accounts
 }
 
 // accountKeys returns the keys of a range of accounts. Each pair shares a slot.

@@ -52,38 +52,38 @@ func TestCheckTransfers(t *testing.T) {
 	expect(t, checkTransfers([]*transfer{move(1, acknowledged)}, twice, true), "the balance is 10", "the balance is -10")
 }
 
-func TestCheckLooks(t *testing.T) {
+func TestCheckAudits(t *testing.T) {
 	const calm = 10 * time.Second
 	for name, c := range map[string]struct {
-		outcome  outcome
-		ends     time.Duration // end of the transfer, which begins at 2 s
-		from     time.Duration // start of the audit, which takes a second
-		in       int
-		careless bool
-		lossy    bool // stores are destroyed
-		want     string
+		outcome outcome
+		ends    time.Duration // end of the transfer, which begins at 2 s
+		from    time.Duration // start of the audit, which takes a second
+		in      int
+		sloppy  bool
+		lossy   bool // stores are destroyed
+		want    string
 	}{
 		"all":                                {outcome: acknowledged, ends: 3 * time.Second, from: 4 * time.Second, in: 2},
 		"nothing yet":                        {outcome: acknowledged, ends: 5 * time.Second, from: 4 * time.Second},
 		"nothing of one that was refused":    {outcome: refused, ends: 3 * time.Second, from: 4 * time.Second},
 		"part while it is under way":         {outcome: acknowledged, ends: 5 * time.Second, from: 4 * time.Second, in: 1, want: "part of"},
 		"the same among faults":              {outcome: acknowledged, ends: 25 * time.Second, from: 24 * time.Second, in: 1},
-		"the same by one who does not care":  {outcome: acknowledged, ends: 5 * time.Second, from: 4 * time.Second, in: 1, careless: true},
+		"the same by one who does not care":  {outcome: acknowledged, ends: 5 * time.Second, from: 4 * time.Second, in: 1, sloppy: true},
 		"part after it was acknowledged":     {outcome: acknowledged, ends: 13 * time.Second, from: 14 * time.Second, in: 1, want: "not all of"},
 		"nothing after it was acknowledged":  {outcome: acknowledged, ends: 13 * time.Second, from: 14 * time.Second, want: "not all of"},
 		"the same where stores lose data":    {outcome: acknowledged, ends: 13 * time.Second, from: 14 * time.Second, lossy: true},
 		"part of one of unknown outcome":     {outcome: indeterminate, ends: 13 * time.Second, from: 14 * time.Second, in: 1},
 		"all of one that was refused":        {outcome: refused, ends: 13 * time.Second, from: 14 * time.Second, in: 2, want: "a refused"},
-		"the same, by one who does not care": {outcome: refused, ends: 13 * time.Second, from: 14 * time.Second, in: 2, careless: true, want: "a refused"},
+		"the same, by one who does not care": {outcome: refused, ends: 13 * time.Second, from: 14 * time.Second, in: 2, sloppy: true, want: "a refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			of := &transfer{careful: true, outcome: c.outcome, start: 2 * time.Second, end: c.ends, amounts: map[string]int64{"a0": 5, "a1": -5}}
-			l := &look{careful: !c.careless, start: c.from, end: c.from + time.Second, seen: []sighting{{of, c.in}}}
+			of := &transfer{strict: true, outcome: c.outcome, start: 2 * time.Second, end: c.ends, amounts: map[string]int64{"a0": 5, "a1": -5}}
+			l := &audit{strict: !c.sloppy, start: c.from, end: c.from + time.Second, seen: []sighting{{of, c.in}}}
 			var want []string
 			if c.want != "" {
 				want = append(want, c.want)
 			}
-			expect(t, checkLooks([]*look{l}, calm, !c.lossy), want...)
+			expect(t, checkAudits([]*audit{l}, calm, !c.lossy), want...)
 		})
 	}
 }

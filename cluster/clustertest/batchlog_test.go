@@ -19,7 +19,7 @@ import (
 
 // A transaction is applied completely even if its node dies after sending only some of the changes. No store has all
 // the keys here, so another node must replay the rest from the batch log.
-func TestATransactionIsWholeThoughItsNodeIsLost(t *testing.T) {
+func TestTransactionIsAtomicWhenItsNodeDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 7
@@ -52,7 +52,7 @@ func TestATransactionIsWholeThoughItsNodeIsLost(t *testing.T) {
 
 // A transaction without a quorum stays in another node's batch log for a while. Keys that are deleted meanwhile stay
 // deleted, even though the node that ran it dies.
-func TestWhatIsRemovedStaysAwayThoughANodeHasABundle(t *testing.T) {
+func TestBatchLogDoesNotResurrectKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes, config.RepairRate, config.ReapPause = 7, 8<<20, 500*time.Millisecond

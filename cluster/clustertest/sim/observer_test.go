@@ -17,7 +17,7 @@ import (
 
 // observer records every run of a command at any coordinator: what it changed and what it had seen. It wraps the real
 // runner, so it sees objects as the command does and does not rely on what contexts claim to cover.
-type witness struct {
+type observer struct {
 	start time.Time
 
 	mu      sync.Mutex // guards the fields below
@@ -27,8 +27,8 @@ type witness struct {
 	tokens  map[string][]version
 }
 
-func newWitness() *witness {
-	return &witness{
+func newObserver() *observer {
+	return &observer{
 		start: time.Now(), changes: map[string][]*change{}, byOp: map[int][]*change{}, latest: map[*cluster.Command]*change{},
 		tokens: map[string][]version{},
 	}
@@ -49,7 +49,7 @@ const (
 
 // runner is the runner of one run of a node.
 type runner struct {
-	w       *witness
+	w       *observer
 	run     int
 	product cluster.Runner
 }
@@ -110,7 +110,7 @@ func removeMembers(access *engine.Access, key object.Key, members [][]byte) {
 
 // drop discards the record of a run that had no effect: the store aborted it and may run it again. A client that
 // resends a command uses a new copy of it.
-func (w *witness) drop(sent *cluster.Command) {
+func (w *observer) drop(sent *cluster.Command) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	ch := w.latest[sent]
@@ -221,7 +221,7 @@ func tokenIn(reply []byte) string {
 }
 
 // history combines the observed changes with the outcomes that the clients saw.
-func (w *witness) history(ops []*op) *history {
+func (w *observer) history(ops []*op) *history {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	h := &history{ops: ops, changes: map[string][]*change{}, tokens: w.tokens}

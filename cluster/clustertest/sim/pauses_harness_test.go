@@ -26,7 +26,7 @@ import (
 )
 
 // pauseHarness runs a pausePlan. Its clients use the real command table, as connections do.
-type pauseWorld struct {
+type pauseHarness struct {
 	plan     *pausePlan
 	c        *clustertest.Cluster
 	handlers map[*clustertest.Node]*pipeline.Handler
@@ -40,11 +40,11 @@ type pauseWorld struct {
 type played struct {
 	*model.Script
 	round int
-	steps []model.Step
+	ops   []model.Op
 }
 
-func newPauseWorld(t testing.TB, p *pausePlan) *pauseWorld {
-	w := &pauseWorld{plan: p, handlers: map[*clustertest.Node]*pipeline.Handler{}}
+func newPauseHarness(t testing.TB, p *pausePlan) *pauseHarness {
+	w := &pauseHarness{plan: p, handlers: map[*clustertest.Node]*pipeline.Handler{}}
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Seed, config.Sync, config.RepairRate = p.nodes, p.seed, engine.SyncAlways, p.repair
 	config.Settings.HedgeDelay = p.hedge
@@ -59,7 +59,7 @@ func newPauseWorld(t testing.TB, p *pausePlan) *pauseWorld {
 	return w
 }
 
-func (w *pauseWorld) runner(n *clustertest.Node) cluster.Runner {
+func (w *pauseHarness) runner(n *clustertest.Node) cluster.Runner {
 	settings := &command.Settings{
 		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1,
 	}
@@ -69,13 +69,13 @@ func (w *pauseWorld) runner(n *clustertest.Node) cluster.Runner {
 		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
 	})
 	w.handlers[n] = h
-	return clustertest.Stopping{Node: n, Runner: h}
+	return clustertest.StallingRunner{Node: n, Runner: h}
 }
 
-func (w *pauseWorld) now() time.Duration { return time.Since(w.began) }
+func (w *pauseHarness) now() time.Duration { return time.Since(w.began) }
 
 // simulate runs the plan and describes each script whose replies differ from Redis's.
-func (w *pauseWorld) simulate() (out []string) {
+func (w *pauseHarness) simulate() (out []string) {
 	for i := range w.plan.rounds {
 		w.round(i, &w.plan.rounds[i])
 	}
@@ -83,17 +83,17 @@ func (w *pauseWorld) simulate() (out []string) {
 	rng := rand.New(rand.NewPCG(w.plan.seed, 5))
 	for _, s := range w.scripts {
 		for _, last := range s.Last() {
-			s.steps = append(s.steps, w.do(rng.IntN(w.plan.nodes), last))
+			s.ops = append(s.ops, w.do(rng.IntN(w.plan.nodes), last))
 		}
-		if wrong := model.Check(s.steps); wrong != "" {
-			out = append(out, fmt.Sprintf("round %d: %s\n%s", s.round+1, wrong, model.Story(s.steps)))
+		if wrong := model.Check(s.ops); wrong != "" {
+			out = append(out, fmt.Sprintf("round %d: %s\n%s", s.round+1, wrong, model.Trace(s.ops)))
 		}
 	}
 	return out
 }
 
 // round runs clients while nodes pause, and returns when all nodes have resumed.
-func (w *pauseWorld) round(number int, r *round) {
+func (w *pauseHarness) round(number int, r *round) {
 	for _, s := range r.stops {
 		w.c.StallAt(s.node, s.at, s.after, s.lasts)
 	}
@@ -115,7 +115,7 @@ func (w *pauseWorld) round(number int, r *round) {
 	}
 }
 
-func (w *pauseWorld) script(rng *rand.Rand, round int, name string) *played {
+func (w *pauseHarness) script(rng *rand.Rand, round int, name string) *played {
 	a, b := name+"a", name+"b"
 	if rng.IntN(2) == 0 {
 		a, b = "{"+name+"}a", "{"+name+"}b" // in one slot
@@ -127,20 +127,20 @@ func (w *pauseWorld) script(rng *rand.Rand, round int, name string) *played {
 	return s
 }
 
-func (w *pauseWorld) play(rng *rand.Rand, s *played) {
-	doubt := false
+func (w *pauseHarness) play(rng *rand.Rand, s *played) {
+	inDoubt := false
 	for range 3 + rng.IntN(10) {
 		node := rng.IntN(w.plan.nodes)
 		for try := 0; w.c.Stalled(node) && try < 3; try++ {
 			node = (node + 1) % w.plan.nodes // fail over, as a client does when its node is unresponsive
 		}
 		next := s.Next()
-		if doubt {
+		if inDoubt {
 			next = s.Read()
 		}
-		step := w.do(node, next)
-		s.steps = append(s.steps, step)
-		doubt = doubt || step.Outcome == model.Doubtful
+		result := w.do(node, next)
+		s.ops = append(s.ops, result)
+		inDoubt = inDoubt || result.Outcome == model.InDoubt
 		switch rng.IntN(20) {
 		case 0:
 			time.Sleep(upTo(rng, 200*time.Millisecond))
@@ -154,22 +154,22 @@ func (w *pauseWorld) play(rng *rand.Rand, s *played) {
 const settled = 3 * time.Second
 
 // tally summarizes the run.
-func (w *pauseWorld) tally() string {
-	commands, doubtful := 0, 0
+func (w *pauseHarness) tally() string {
+	commands, unanswered := 0, 0
 	for _, s := range w.scripts {
-		commands += len(s.steps)
-		for _, step := range s.steps {
-			if step.Outcome != model.Answered {
-				doubtful++
+		commands += len(s.ops)
+		for _, result := range s.ops {
+			if result.Outcome != model.Answered {
+				unanswered++
 			}
 		}
 	}
-	return fmt.Sprintf("%d scripts of %d commands, %d not answered, in %s", len(w.scripts), commands, doubtful, w.now())
+	return fmt.Sprintf("%d scripts of %d commands, %d not answered, in %s", len(w.scripts), commands, unanswered, w.now())
 }
 
 // do sends a command to a node.
-func (w *pauseWorld) do(node int, args []string) model.Step {
-	step := model.Step{Args: args, Node: node, From: w.now()}
+func (w *pauseHarness) do(node int, args []string) model.Op {
+	result := model.Op{Args: args, Node: node, From: w.now()}
 	batch := make([][]byte, len(args))
 	for i := range args {
 		batch[i] = []byte(args[i])
@@ -183,16 +183,16 @@ func (w *pauseWorld) do(node int, args []string) model.Step {
 		<-done
 	}
 	n.Pass(clustertest.Sending)
-	step.To, step.Reply = w.now(), model.Text(decode(bufio.NewReader(bytes.NewReader(s.Out.Buf))))
-	step.Outcome = model.Judged(step.Reply)
-	return step
+	result.To, result.Reply = w.now(), model.Text(decode(bufio.NewReader(bytes.NewReader(s.Out.Buf))))
+	result.Outcome = model.OutcomeOf(result.Reply)
+	return result
 }
 
 // decode reads a reply as a client library does.
 func decode(r *bufio.Reader) any {
 	line, err := r.ReadString('\n')
 	if err != nil {
-		return fmt.Errorf("a reply that is none: %q", line)
+		return fmt.Errorf("malformed reply: %q", line)
 	}
 	text := strings.TrimSuffix(line[1:], "\r\n")
 	n, _ := strconv.Atoi(text)

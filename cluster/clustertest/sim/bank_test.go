@@ -15,23 +15,23 @@ import (
 )
 
 // bankClient sends one transaction at a time: it transfers amounts between accounts, and audits recent transfers.
-type mover struct {
-	w      *world
+type bankClient struct {
+	w      *harness
 	number int
 	rng    *rand.Rand
 	node   int
 }
 
 // minThinkTime is the minimum mean think time of bank clients: a transaction costs as much as ten commands.
-const leastPause = 20 * time.Millisecond
+const minThinkTime = 20 * time.Millisecond
 
 // work sends transactions until the safety phase ends.
-func (m *mover) work() {
+func (m *bankClient) work() {
 	for time.Since(m.w.began) < m.w.plan.safety {
-		time.Sleep(upTo(m.rng, 2*max(m.w.plan.think, leastPause)))
+		time.Sleep(upTo(m.rng, 2*max(m.w.plan.think, minThinkTime)))
 		next := m.move
 		if m.rng.IntN(2) == 0 {
-			next = m.look
+			next = m.audit
 		}
 		if next() != acknowledged || m.rng.IntN(5) == 0 {
 			m.node = m.rng.IntN(len(m.w.members))
@@ -40,8 +40,8 @@ func (m *mover) work() {
 }
 
 // move makes a transfer between two to four accounts.
-func (m *mover) move() outcome {
-	t := &transfer{id: m.w.nextOp(), mover: m.number, careful: m.careful(), amounts: map[string]int64{}, start: m.w.now(), end: never}
+func (m *bankClient) move() outcome {
+	t := &transfer{id: m.w.nextOp(), client: m.number, strict: m.strict(), amounts: map[string]int64{}, start: m.w.now(), end: never}
 	accounts := m.w.accounts()
 	m.rng.Shuffle(len(accounts), func(i, j int) { accounts[i], accounts[j] = accounts[j], accounts[i] })
 	accounts = accounts[:min(len(accounts), 2+m.rng.IntN(3))]
@@ -68,12 +68,12 @@ func (m *mover) move() outcome {
 }
 
 // maxAudited is how many transfers an audit looks for.
-const mostSought = 6
+const maxAudited = 6
 
 // audit reads which accounts have the latest transfers.
-func (m *mover) look() outcome {
+func (m *bankClient) audit() outcome {
 	m.w.mu.Lock()
-	latest := slices.Clone(m.w.transfers[max(0, len(m.w.transfers)-mostSought):])
+	latest := slices.Clone(m.w.transfers[max(0, len(m.w.transfers)-maxAudited):])
 	all := map[string]int64{}
 	fields := make([]string, len(latest))
 	for i, t := range latest {
@@ -88,9 +88,10 @@ func (m *mover) look() outcome {
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		commands = append(commands, append([]string{"hmget", key}, fields...))
 	}
-	l := &look{mover: m.number, careful: m.careful(), start: m.w.now()}
+	l := &audit{client: m.number, strict: m.strict(), start: m.w.now()}
 	got, replies := m.transact(commands)
-	if l.node, l.end = m.node, m.w.now(); got != acknowledged {
+	l.node, l.end = m.node, m.w.now()
+	if got != acknowledged {
 		return got
 	}
 	for i, t := range latest {
@@ -104,13 +105,13 @@ func (m *mover) look() outcome {
 	}
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	m.w.looks = append(m.w.looks, l)
+	m.w.audits = append(m.w.audits, l)
 	return got
 }
 
 // transact sends a transaction to the client's node, or the next running one, as a connection does. It returns the
 // outcome and the commands' replies.
-func (m *mover) transact(commands [][]string) (outcome, []any) {
+func (m *bankClient) transact(commands [][]string) (outcome, []any) {
 	r := m.w.running(&m.node)
 	if r == nil {
 		return refused, nil
@@ -150,13 +151,13 @@ func (m *mover) transact(commands [][]string) (outcome, []any) {
 
 // strict reports whether the client uses overlapping strict quorums. Such clients see all of each other's acknowledged
 // transfers.
-func (m *mover) careful() bool { return m.number%2 == 0 }
+func (m *bankClient) strict() bool { return m.number%2 == 0 }
 
 // quorum returns the QUORUM command for the client's next transaction.
-func (m *mover) quorum() []string {
+func (m *bankClient) quorum() []string {
 	r, w, kind := m.w.plan.r, m.w.plan.w, "sloppy"
 	switch {
-	case m.careful():
+	case m.strict():
 		r, w, kind = max(r, 2), max(w, 2), "strict"
 	case m.w.plan.loose && m.rng.IntN(2) == 0:
 		w = 1

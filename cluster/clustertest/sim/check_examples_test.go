@@ -120,7 +120,7 @@ func expect(t *testing.T, got []violation, want ...string) {
 	}
 }
 
-func TestCheckPromise(t *testing.T) {
+func TestCheckDurability(t *testing.T) {
 	a, b := at(1, 10), at(2, 20)
 	const write = cluster.Write
 	for name, c := range map[string]struct {
@@ -251,10 +251,10 @@ func TestCheckPromise(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScript("r0")
 			c.history(s)
-			expect(t, checkPromise(s.h, final{"r0": c.final}), c.want...)
+			expect(t, checkDurability(s.h, final{"r0": c.final}), c.want...)
 		})
 	}
-	expect(t, checkPromise(newScript("r0").h, final{"r0": left(nil, a)}), "never written")
+	expect(t, checkDurability(newScript("r0").h, final{"r0": left(nil, a)}), "never written")
 }
 
 func TestCheckMonotonic(t *testing.T) {

@@ -25,14 +25,14 @@ func (c *clients) primariesOf(key string) (nodes []int) {
 
 // followerHedgeDelay is long enough that no node counts as slow in these tests. A read that bypasses a slow coordinator
 // does not wait for locks.
-const nearHedgeDelay = 500 * time.Millisecond
+const followerHedgeDelay = 500 * time.Millisecond
 
 // withCoordinators runs a test once all nodes coordinate their slots. It allows more clock drift than the default.
-func amongLeading(t *testing.T, nodes int, test func(t *testing.T, c *clients)) {
+func withCoordinators(t *testing.T, nodes int, test func(t *testing.T, c *clients)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
-		config.Nodes, config.Settings.HedgeDelay, config.MaxDrift = nodes, nearHedgeDelay, 45*time.Second
+		config.Nodes, config.Settings.HedgeDelay, config.MaxDrift = nodes, followerHedgeDelay, 45*time.Second
 		c := newClients(t, config)
 		defer c.Close()
 		time.Sleep(5 * time.Second) // fake time
@@ -41,7 +41,7 @@ func amongLeading(t *testing.T, nodes int, test func(t *testing.T, c *clients)) 
 }
 
 // A replica answers a GET itself if its coordinator has the same version. Otherwise the coordinator answers.
-func TestNearReads(t *testing.T) {
+func TestFollowerReads(t *testing.T) {
 	get := []string{"GET", "k"}
 	for _, row := range []struct {
 		name      string
@@ -65,7 +65,7 @@ func TestNearReads(t *testing.T) {
 		}, get, "v", 1},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			amongLeading(t, 3, func(t *testing.T, c *clients) {
+			withCoordinators(t, 3, func(t *testing.T, c *clients) {
 				primaries := c.primariesOf("k")
 				lead, near := primaries[0], primaries[2]
 				c.do(lead, []string{"SET", "k", "v"})
@@ -82,8 +82,8 @@ func TestNearReads(t *testing.T) {
 }
 
 // A GET completes even if its coordinator pauses before confirming the digest.
-func TestNearReadOfASilentCoordinator(t *testing.T) {
-	amongLeading(t, 3, func(t *testing.T, c *clients) {
+func TestFollowerReadWithUnresponsiveCoordinator(t *testing.T) {
+	withCoordinators(t, 3, func(t *testing.T, c *clients) {
 		primaries := c.primariesOf("k")
 		c.do(primaries[0], []string{"SET", "k", "v"})
 		synctest.Wait()
@@ -91,15 +91,15 @@ func TestNearReadOfASilentCoordinator(t *testing.T) {
 		defer c.Unstall(primaries[0])
 		begun := time.Now()
 		got := c.do(primaries[2], []string{"GET", "k"})
-		if took := time.Since(begun); got[0] != "v" || took > 2*nearHedgeDelay {
+		if took := time.Since(begun); got[0] != "v" || took > 2*followerHedgeDelay {
 			t.Errorf("the reply is %q after %s of the fake clock", got, took)
 		}
 	})
 }
 
 // The coordinator decides on eviction, so it must learn of accesses to its keys.
-func TestNearReadsCountAtTheCoordinator(t *testing.T) {
-	amongLeading(t, 3, func(t *testing.T, c *clients) {
+func TestFollowerReadsCountAtTheCoordinator(t *testing.T) {
+	withCoordinators(t, 3, func(t *testing.T, c *clients) {
 		primaries := c.primariesOf("k")
 		handler, _ := c.handlers.Load(c.Nodes[primaries[0]])
 		table := usage.New(usage.Recency, 100, time.Now().UnixMilli())
@@ -116,8 +116,8 @@ func TestNearReadsCountAtTheCoordinator(t *testing.T) {
 
 // A client that has seen one key of an MSET also sees the other, whichever replicas it reads from. This needs keys with
 // different primaries.
-func TestNearReadsSeeStepsWhole(t *testing.T) {
-	amongLeading(t, 5, func(t *testing.T, c *clients) {
+func TestFollowerReadsSeeWholeTransactions(t *testing.T) {
+	withCoordinators(t, 5, func(t *testing.T, c *clients) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		for round := 0; round < 150 && !t.Failed(); round++ {
 			for _, from := range c.Nodes {

@@ -13,7 +13,7 @@ import (
 
 // A coordinator and a fallback acknowledge a command and then become unreachable. A node that is asked to retry the
 // command cannot know whether it took effect, so it must not run it.
-func TestSilentStoresMayHoldTheEffect(t *testing.T) {
+func TestUnresponsiveStoresMayHoldTheEffect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 6
@@ -43,7 +43,7 @@ func TestSilentStoresMayHoldTheEffect(t *testing.T) {
 // A coordinator pauses in the middle of a command, after reading from a replica that lacks the key. By the time it
 // resumes, that replica has been asked to retry the command. Read repair must not give it the effect of the first
 // attempt.
-func TestReadRepairTellsNothingUnsettled(t *testing.T) {
+func TestReadRepairSkipsInDoubtWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		config.Nodes = 3
@@ -103,7 +103,7 @@ func (c *Cluster) index(id ring.NodeID) int {
 
 // A coordinator dies during a command, and the third replica is slow. The second retries the command and waits for the
 // third. Two of three nodes are healthy, so the client gets its reply.
-func TestTheNextCoordinatorWaitsForALateReplica(t *testing.T) {
+func TestNextCoordinatorWaitsForSlowReplica(t *testing.T) {
 	const link = 10 * time.Millisecond
 	for name, lost := range map[string]time.Duration{"before it got the command": link / 2, "after one store got the effect": 2*link + link/2} {
 		t.Run(name, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestTheNextCoordinatorWaitsForALateReplica(t *testing.T) {
 
 // A transaction runs at a node that is not a replica of its key. While all primaries respond, that node's store must
 // not count toward W, because a read may use any R primaries.
-func TestAStepIsAcknowledgedByPrimaries(t *testing.T) {
+func TestTransactionIsAcknowledgedByPrimaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := DefaultConfig()
 		c := newClients(t, config)

@@ -25,18 +25,18 @@ import (
 )
 
 // harness is one running simulation.
-type world struct {
-	t       testing.TB
-	plan    *plan
-	c       *clustertest.Cluster
-	members []*member
-	witness *witness
-	began   time.Time
-	verbose bool
+type harness struct {
+	t        testing.TB
+	plan     *plan
+	c        *clustertest.Cluster
+	members  []*member
+	observer *observer
+	began    time.Time
+	verbose  bool
 
-	striking sync.WaitGroup // faults and recoveries in progress
-	runs     atomic.Int64
-	ops      atomic.Int64
+	injecting sync.WaitGroup // faults and recoveries in progress
+	runs      atomic.Int64
+	ops       atomic.Int64
 
 	queues queueTally // at the end
 
@@ -44,7 +44,7 @@ type world struct {
 	handlers  map[*clustertest.Node]*pipeline.Handler // of the latest runs
 	recorded  []*op
 	transfers []*transfer // in start order
-	looks     []*look
+	audits    []*audit
 	broken    []violation // violations found before the final checks
 }
 
@@ -68,12 +68,12 @@ func (m *member) running() *run { return m.current.Load() }
 
 // run is one run of a node's process.
 type run struct {
-	number  int
-	node    *cluster.Node
-	handler *pipeline.Handler // for clients that act as connections
-	store   *engine.Store
-	died    chan struct{}
-	atWork  atomic.Int64 // client commands in flight
+	number   int
+	node     *cluster.Node
+	handler  *pipeline.Handler // for clients that act as connections
+	store    *engine.Store
+	died     chan struct{}
+	inFlight atomic.Int64 // client commands in flight
 }
 
 // execute runs commands and reports whether the node survived until they completed.
@@ -84,8 +84,8 @@ func (r *run) execute(commands []*cluster.Command) bool {
 // lives calls start, which either returns true or calls done on completion, and reports whether the node survived until
 // then.
 func (r *run) lives(start func(done func()) bool) bool {
-	r.atWork.Add(1)
-	defer r.atWork.Add(-1)
+	r.inFlight.Add(1)
+	defer r.inFlight.Add(-1)
 	done := make(chan struct{})
 	if start(func() { close(done) }) {
 		close(done)
@@ -103,9 +103,9 @@ func (r *run) lives(start func(done func()) bool) bool {
 	}
 }
 
-func newWorld(t testing.TB, p *plan, verbose bool) *world {
-	w := &world{
-		t: t, plan: p, witness: newWitness(), verbose: verbose, began: time.Now(), handlers: map[*clustertest.Node]*pipeline.Handler{},
+func newHarness(t testing.TB, p *plan, verbose bool) *harness {
+	w := &harness{
+		t: t, plan: p, observer: newObserver(), verbose: verbose, began: time.Now(), handlers: map[*clustertest.Node]*pipeline.Handler{},
 	}
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Replicas, config.Seed, config.Sync, config.MaxSiblings = p.nodes, replicas, p.seed, p.sync, 0
@@ -119,9 +119,9 @@ func newWorld(t testing.TB, p *plan, verbose bool) *world {
 	}
 	config.Runner = w.runner
 	config.Failed = func(n *clustertest.Node, err error) {
-		w.striking.Add(1) // nothing waits for this once the simulation is over
+		w.injecting.Add(1) // nothing waits for this once the simulation is over
 		go func() {
-			defer w.striking.Done()
+			defer w.injecting.Done()
 			w.failed(n, err)
 		}()
 	}
@@ -129,7 +129,7 @@ func newWorld(t testing.TB, p *plan, verbose bool) *world {
 	for range p.all() - p.nodes {
 		w.c.Reserve()
 	}
-	for _, d := range p.partings {
+	for _, d := range p.departures {
 		if d.by > 0 {
 			w.c.Standby(d.by)
 		}
@@ -139,13 +139,13 @@ func newWorld(t testing.TB, p *plan, verbose bool) *world {
 		w.members[i].current.Store(w.newRun(i))
 	}
 	w.delay(p.delay)
-	w.witness.start = w.began
+	w.observer.start = w.began
 	w.crashAtPoints()
 	return w
 }
 
 // runner returns the real runner for a starting node, wrapped by the observer.
-func (w *world) runner(n *clustertest.Node) cluster.Runner {
+func (w *harness) runner(n *clustertest.Node) cluster.Runner {
 	settings := &command.Settings{
 		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: w.plan.r, WriteQuorum: w.plan.w,
 		SlowlogSlowerThan: -1,
@@ -158,10 +158,10 @@ func (w *world) runner(n *clustertest.Node) cluster.Runner {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.handlers[n] = product
-	return runner{w: w.witness, run: int(w.runs.Add(1)), product: product}
+	return runner{w: w.observer, run: int(w.runs.Add(1)), product: product}
 }
 
-func (w *world) newRun(i int) *run {
+func (w *harness) newRun(i int) *run {
 	n := w.c.Nodes[i]
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -169,7 +169,7 @@ func (w *world) newRun(i int) *run {
 }
 
 // delay sets how long each message takes.
-func (w *world) delay(d time.Duration) {
+func (w *harness) delay(d time.Duration) {
 	for _, a := range w.c.Nodes {
 		for _, b := range w.c.Nodes {
 			w.c.Net.SetDelay(a.Host, b.Host, d)
@@ -177,30 +177,30 @@ func (w *world) delay(d time.Duration) {
 	}
 }
 
-func (w *world) now() time.Duration { return time.Since(w.began) }
+func (w *harness) now() time.Duration { return time.Since(w.began) }
 
-func (w *world) nextOp() int { return int(w.ops.Add(1)) }
+func (w *harness) nextOp() int { return int(w.ops.Add(1)) }
 
-func (w *world) log(format string, args ...any) {
+func (w *harness) log(format string, args ...any) {
 	if w.verbose {
 		fmt.Printf("  %9s %s\n", w.now(), fmt.Sprintf(format, args...))
 	}
 }
 
-func (w *world) record(o *op) {
+func (w *harness) record(o *op) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recorded = append(w.recorded, o)
 }
 
-func (w *world) wrong(format string, args ...any) {
+func (w *harness) wrong(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.broken = append(w.broken, violation{"cluster", fmt.Sprintf(format, args...)})
 }
 
 // running returns the current run of a node, or of the next node that is running.
-func (w *world) running(node *int) *run {
+func (w *harness) running(node *int) *run {
 	for range w.members {
 		if r := w.members[*node].running(); r != nil {
 			return r
@@ -211,18 +211,18 @@ func (w *world) running(node *int) *run {
 }
 
 // start starts a held node. It may quarantine its store only if a fault damaged the disk.
-func (w *world) start(m *member) {
+func (w *harness) start(m *member) {
 	if err := w.c.TryStart(m.index); err != nil {
-		if m.gone = errors.Is(err, membership.ErrRemoved) && w.plan.parts(m.index) != nil; m.gone {
+		if m.gone = errors.Is(err, membership.ErrRemoved) && w.plan.departureOf(m.index) != nil; m.gone {
 			return
 		}
 		w.wrong("node %d does not start: %v", m.index, err)
 		return
 	}
-	if aside := w.c.Nodes[m.index].Aside(); aside != "" {
-		w.log("node %d has set its store aside", m.index)
+	if aside := w.c.Nodes[m.index].Quarantined(); aside != "" {
+		w.log("node %d has quarantined its store", m.index)
 		if !m.damaged.Swap(false) {
-			w.wrong("node %d has set its store aside, though nothing damaged its disk", m.index)
+			w.wrong("node %d has quarantined its store, though nothing damaged its disk", m.index)
 		}
 	}
 	w.log("node %d runs", m.index)
@@ -230,7 +230,7 @@ func (w *world) start(m *member) {
 }
 
 // kill kills a held node.
-func (w *world) kill(m *member, percent int) bool {
+func (w *harness) kill(m *member, percent int) bool {
 	r := m.running()
 	if r == nil {
 		return false
@@ -243,7 +243,7 @@ func (w *world) kill(m *member, percent int) bool {
 }
 
 // down kills a node, calls meanwhile, and restarts the node after the event's duration.
-func (w *world) down(e event, percent int, meanwhile func(*member)) {
+func (w *harness) down(e event, percent int, meanwhile func(*member)) {
 	w.members[e.nodes[0]].hold(func(m *member) {
 		if w.kill(m, percent) {
 			meanwhile(m)
@@ -254,14 +254,14 @@ func (w *world) down(e event, percent int, meanwhile func(*member)) {
 }
 
 // stop shuts a node down cleanly: it gets no new commands, and those in flight complete.
-func (w *world) stop(m *member) bool {
+func (w *harness) stop(m *member) bool {
 	r := m.running()
 	if r == nil {
 		return false
 	}
 	m.current.Store(nil)
 	for range 100 {
-		if r.atWork.Load() == 0 {
+		if r.inFlight.Load() == 0 {
 			break
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -273,7 +273,7 @@ func (w *world) stop(m *member) bool {
 }
 
 // failDisk makes a node's disk fail for a while. The store fails when it notices; see failed.
-func (w *world) failDisk(e event, err error) {
+func (w *harness) failDisk(e event, err error) {
 	i := e.nodes[0]
 	w.members[i].hold(func(m *member) {
 		if m.running() != nil {
@@ -285,7 +285,7 @@ func (w *world) failDisk(e event, err error) {
 }
 
 // failed kills a node whose store has failed, and restarts it on a working disk.
-func (w *world) failed(n *clustertest.Node, err error) {
+func (w *harness) failed(n *clustertest.Node, err error) {
 	i := slices.Index(w.c.Nodes, n)
 	w.log("the store of node %d has failed: %v", i, err)
 	w.members[i].hold(func(m *member) {
@@ -300,7 +300,7 @@ func (w *world) failed(n *clustertest.Node, err error) {
 }
 
 // forget drops half of a node's keys without leaving tombstones.
-func (w *world) forget(m *member, rng *rand.Rand) {
+func (w *harness) forget(m *member, rng *rand.Rand) {
 	r := m.running()
 	if r == nil {
 		return
@@ -327,7 +327,7 @@ type forgetting struct{ key object.Key }
 func (f forgetting) Run(access *engine.Access) { access.Forget(f.key) }
 
 // keys returns all keys that clients use.
-func (w *world) keys() []string {
+func (w *harness) keys() []string {
 	var out []string
 	for _, class := range classes {
 		for n := range w.plan.keys {

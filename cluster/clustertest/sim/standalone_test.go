@@ -101,17 +101,17 @@ func TestRedisModel(t *testing.T) {
 	}
 }
 
-var aloneModes = map[string]cluster.Mode{
+var standaloneModes = map[string]cluster.Mode{
 	"get": reads, "set": sets, "getset": changes, "getdel": changes, "setnx": changes, "append": changes, "del": repeatable,
 	"incrby": changes,
 }
 
 // TestStandaloneIsLinearizable runs concurrent clients against a standalone node and checks the history with porcupine.
-func TestAloneIsLinearizable(t *testing.T) {
+func TestStandaloneIsLinearizable(t *testing.T) {
 	for seed := range uint64(5) {
 		synctest.Test(t, func(t *testing.T) {
 			p := &plan{seed: seed, nodes: 1, r: 2, w: 2, timeout: time.Second, hedge: 20 * time.Millisecond}
-			w := newWorld(t, p, false)
+			w := newHarness(t, p, false)
 			history := w.callsOf(6, 150)
 			w.c.Close()
 			if !porcupine.CheckOperations(oneRedis, history) {
@@ -122,7 +122,7 @@ func TestAloneIsLinearizable(t *testing.T) {
 }
 
 // callsOf runs clients that send commands on a few keys as fast as they can.
-func (w *world) callsOf(clients, commands int) (history []porcupine.Operation) {
+func (w *harness) callsOf(clients, commands int) (history []porcupine.Operation) {
 	var mu sync.Mutex // guards history
 	var clock atomic.Int64
 	var working sync.WaitGroup
@@ -131,7 +131,7 @@ func (w *world) callsOf(clients, commands int) (history []porcupine.Operation) {
 		working.Go(func() {
 			for n := range commands {
 				o := &op{id: w.nextOp(), key: "k" + strconv.Itoa(rng.IntN(4))}
-				o.drawAlone(rng, fmt.Sprint(i, n))
+				o.drawStandalone(rng, fmt.Sprint(i, n))
 				entry := porcupine.Operation{ClientId: i, Input: call{o.args}, Call: clock.Add(1)}
 				c := o.envelope(quorum.Choice{})
 				w.members[0].running().execute([]*cluster.Command{c})
@@ -147,13 +147,13 @@ func (w *world) callsOf(clients, commands int) (history []porcupine.Operation) {
 }
 
 // drawStandalone generates a command: on strings for even keys, on numbers for odd ones.
-func (o *op) drawAlone(rng *rand.Rand, text string) {
+func (o *op) drawStandalone(rng *rand.Rand, text string) {
 	names := []string{"get", "set", "getset", "getdel", "setnx", "append", "del"}
 	if int(o.key[1])%2 == 1 {
 		names, text = []string{"get", "incrby", "incrby", "del", "set"}, strconv.Itoa(rng.IntN(100))
 	}
 	name := names[rng.IntN(len(names))]
-	o.command(aloneModes[name], name)
+	o.command(standaloneModes[name], name)
 	if name != "get" && name != "getdel" && name != "del" {
 		o.args = append(o.args, text)
 	}

@@ -14,7 +14,7 @@ import (
 
 // departure describes a node that exits the cluster: it leaves, or dies permanently and is removed or replaced. Only a
 // node whose store may be destroyed can die.
-type parting struct {
+type departure struct {
 	node  int
 	kind  rebalance.Kind
 	by    int // the replacement node; 0 for none
@@ -22,25 +22,25 @@ type parting struct {
 	lasts time.Duration // from its death until it is declared lost
 }
 
-func (d *parting) dies() bool { return d.kind != rebalance.Leave }
+func (d *departure) dies() bool { return d.kind != rebalance.Leave }
 
 // drawDepartures picks nodes that depart. At least N stay.
-func (p *plan) drawPartings(rng *rand.Rand) {
+func (p *plan) drawDepartures(rng *rand.Rand) {
 	for _, kind := range []rebalance.Kind{rebalance.Leave, rebalance.Leave, rebalance.Remove, rebalance.Replace} {
-		d := parting{kind: kind, node: rng.IntN(p.nodes), at: upTo(rng, p.safety*3/4), lasts: upTo(rng, 4*time.Second)}
+		d := departure{kind: kind, node: rng.IntN(p.nodes), at: upTo(rng, p.safety*3/4), lasts: upTo(rng, 4*time.Second)}
 		drawn := rng.IntN(5) == 0
 		if d.dies() && len(p.destructible) > 0 {
 			d.node = pick(rng, p.destructible...)
 		}
 		switch {
-		case !drawn || d.dies() && len(p.destructible) == 0 || d.node >= p.nodes || p.parts(d.node) != nil:
+		case !drawn || d.dies() && len(p.destructible) == 0 || d.node >= p.nodes || p.departureOf(d.node) != nil:
 			continue
-		case p.nodes-len(p.partings) <= replicas:
+		case p.nodes-len(p.departures) <= replicas:
 			return
 		case kind == rebalance.Replace:
 			d.by = p.all()
 		}
-		p.partings = append(p.partings, d)
+		p.departures = append(p.departures, d)
 	}
 }
 
@@ -50,37 +50,37 @@ func (p *plan) drawEarlyDeaths(rng *rand.Rand) {
 		if !slices.Contains(p.destructible, node) || rng.IntN(4) == 0 {
 			continue
 		}
-		d := parting{kind: rebalance.Remove, node: node, lasts: upTo(rng, 4*time.Second)}
+		d := departure{kind: rebalance.Remove, node: node, lasts: upTo(rng, 4*time.Second)}
 		if rng.IntN(3) == 0 {
 			d.kind, d.by = rebalance.Replace, p.all()
 		}
-		p.partings = append(p.partings, d)
+		p.departures = append(p.departures, d)
 	}
 }
 
 // departureOf returns a node's departure, or nil if it stays.
-func (p *plan) parts(node int) *parting {
-	for i := range p.partings {
-		if p.partings[i].node == node {
-			return &p.partings[i]
+func (p *plan) departureOf(node int) *departure {
+	for i := range p.departures {
+		if p.departures[i].node == node {
+			return &p.departures[i]
 		}
 	}
 	return nil
 }
 
-func (d *parting) fault() *fault {
+func (d *departure) fault() *fault {
 	does := map[rebalance.Kind]string{
-		rebalance.Leave: "leaves", rebalance.Remove: "dies and is removed", rebalance.Replace: fmt.Sprintf("dies, and node %d takes its place", d.by),
+		rebalance.Leave: "leaves", rebalance.Remove: "dies and is removed", rebalance.Replace: fmt.Sprintf("dies and is replaced by node %d", d.by),
 	}
 	return &fault{
 		destroys: d.dies(),
 		text:     describe("node %d %s", func(e event) []any { return []any{e.nodes[0], does[d.kind]} }),
-		run:      func(w *world, e event) { w.begin(d) },
+		run:      func(w *harness, e event) { w.begin(d) },
 	}
 }
 
 // begin starts a departure: the node dies, if it is to, and then the ring change is requested.
-func (w *world) begin(d *parting) {
+func (w *harness) begin(d *departure) {
 	if d.by > 0 {
 		w.members[d.by].hold(func(m *member) { w.start(m) })
 	}
@@ -97,7 +97,7 @@ func (w *world) begin(d *parting) {
 }
 
 // change returns the ring change for a departure.
-func (w *world) change(d *parting) rebalance.Change {
+func (w *harness) change(d *departure) rebalance.Change {
 	c := rebalance.Change{Kind: d.kind, Node: string(w.c.Nodes[d.node].ID)}
 	if d.by > 0 {
 		c.By = string(w.c.Nodes[d.by].ID)
@@ -106,11 +106,11 @@ func (w *world) change(d *parting) rebalance.Change {
 }
 
 // commit requests the change at some node, and reports whether the node accepted it.
-func (w *world) commit(d *parting) bool {
+func (w *harness) commit(d *departure) bool {
 	for _, i := range rand.New(rand.NewPCG(w.plan.seed, uint64(w.now()))).Perm(len(w.members)) {
-		if r := w.members[i].running(); r != nil && w.plan.parts(i) == nil {
+		if r := w.members[i].running(); r != nil && w.plan.departureOf(i) == nil {
 			err := r.node.RingCommit(w.change(d))
-			w.log("node %d is told of the parting of node %d: %v", i, d.node, err)
+			w.log("node %d is told of the departure of node %d: %v", i, d.node, err)
 			return err == nil
 		}
 	}
@@ -118,9 +118,9 @@ func (w *world) commit(d *parting) bool {
 }
 
 // staying returns the nodes that remain at the end.
-func (w *world) staying() (out []*member) {
+func (w *harness) staying() (out []*member) {
 	for i, m := range w.members {
-		if w.plan.parts(i) == nil {
+		if w.plan.departureOf(i) == nil {
 			out = append(out, m)
 		}
 	}
@@ -129,7 +129,7 @@ func (w *world) staying() (out []*member) {
 
 // finishDepartures retries departures that were prevented by faults or lost to a concurrent request, and describes one
 // that is still incomplete. It stops a node that has left and holds nothing.
-func (w *world) part() (open string) {
+func (w *harness) finishDepartures() (open string) {
 	r := w.staying()[0].running()
 	if r == nil {
 		return "a node does not run"
@@ -138,8 +138,8 @@ func (w *world) part() (open string) {
 	for _, n := range r.node.Status().Nodes {
 		states[n.ID] = n.State
 	}
-	for i := range w.plan.partings {
-		d := &w.plan.partings[i]
+	for i := range w.plan.departures {
+		d := &w.plan.departures[i]
 		state, known := states[string(w.c.Nodes[d.node].ID)]
 		if d.by > 0 && !known && states[string(w.c.Nodes[d.by].ID)] == ring.Joining.String() {
 			// it may be in progress already
@@ -150,7 +150,7 @@ func (w *world) part() (open string) {
 		}
 		switch {
 		case known:
-			open = fmt.Sprintf("node %d has yet to part, it is %s", d.node, state)
+			open = fmt.Sprintf("node %d has yet to depart, it is %s", d.node, state)
 		case !w.left(w.members[d.node]):
 			open = fmt.Sprintf("node %d holds something, and has left", d.node)
 		}
@@ -159,7 +159,7 @@ func (w *world) part() (open string) {
 }
 
 // left stops a node that has left, unless it still holds data, and reports whether it is stopped.
-func (w *world) left(m *member) (left bool) {
+func (w *harness) left(m *member) (left bool) {
 	m.hold(func(m *member) {
 		if r := m.running(); r != nil {
 			all := &engine.SlotSet{}
