@@ -43,7 +43,8 @@ func TestTransactionIsAtomicWhenItsNodeDies(t *testing.T) {
 			return !slices.ContainsFunc(others, func(i int) bool { return c.holds(i, two) != "new" })
 		})
 		for i := 1; i < config.Nodes; i++ {
-			if got := c.pipeline(i, [][]string{{"get", one}, {"get", two}}); !slices.Equal(got, []string{"new", "new"}) {
+			got := c.pipeline(i, [][]string{{"get", one}, {"get", two}})
+			if !slices.Equal(got, []string{"new", "new"}) {
 				t.Errorf("node %d: %q", i, got)
 			}
 		}
@@ -62,7 +63,8 @@ func TestBatchLogDoesNotResurrectKeys(t *testing.T) {
 		one, two, stores, _ := keysOfOthers(c.Cluster, lost)
 		last := c.Nodes[stores[2]].Host
 		c.Net.CutBoth(c.Nodes[lost].Host, last, memnet.Silent)
-		got := c.pipeline(lost, [][]string{{"quorum", "w", "3", "strict"}, {"multi"}, {"set", one, "old"}, {"set", two, "old"}, {"exec"}})
+		got := c.pipeline(lost,
+			[][]string{{"quorum", "w", "3", "strict"}, {"multi"}, {"set", one, "old"}, {"set", two, "old"}, {"exec"}})
 		if !strings.Contains(got[4], "NOQUORUM") {
 			t.Fatalf("without a quorum: %q", got)
 		}
@@ -76,7 +78,8 @@ func TestBatchLogDoesNotResurrectKeys(t *testing.T) {
 		c.Crash(lost)
 		time.Sleep(10 * time.Second) // fake time
 		for i := 1; i < config.Nodes; i++ {
-			if got := c.pipeline(i, [][]string{{"get", one}, {"get", two}}); !slices.Equal(got, []string{"(nil)", "(nil)"}) {
+			got := c.pipeline(i, [][]string{{"get", one}, {"get", two}})
+			if !slices.Equal(got, []string{"(nil)", "(nil)"}) {
 				t.Errorf("node %d: %q", i, got)
 			}
 		}
@@ -143,7 +146,9 @@ func TestTransactionsKeepTheSumAmongFaults(t *testing.T) {
 						}
 						up[node].RUnlock()
 						amount := fmt.Sprint(1 + r.IntN(9))
-						got := c.pipeline(node, [][]string{{"multi"}, {"decrby", names[from], amount}, {"incrby", names[to], amount}, {"exec"}})
+						got := c.pipeline(node, [][]string{
+							{"multi"}, {"decrby", names[from], amount}, {"incrby", names[to], amount}, {"exec"},
+						})
 						if len(got) > 3 && !strings.HasPrefix(got[3], "(error)") {
 							done.Add(1)
 						}
@@ -163,7 +168,8 @@ func TestTransactionsKeepTheSumAmongFaults(t *testing.T) {
 			group.Wait()
 			c.AwaitConnected()
 			sum := func(node int) (sum int) {
-				for _, reply := range c.pipeline(node, [][]string{{"quorum", "r", "3"}, slices.Concat([]string{"mget"}, names)})[1:] {
+				for _, reply := range c.pipeline(node,
+					[][]string{{"quorum", "r", "3"}, slices.Concat([]string{"mget"}, names)})[1:] {
 					n, err := strconv.Atoi(strings.TrimSpace(reply))
 					if err != nil && strings.TrimSpace(reply) != "(nil)" {
 						return -1

@@ -144,7 +144,8 @@ func TestCachesAmongFaults(t *testing.T) {
 				k := c.caches[n]
 				for key, had := range k.read {
 					if now := c.do(i, []string{"GET", key})[0]; now != had {
-						t.Errorf("seed %d: the client of node %d still has %s of %s, which is %s", seed, i, had, key, now)
+						t.Errorf("seed %d: the client of node %d still has %s of %s, which is %s",
+							seed, i, had, key, now)
 					}
 				}
 			}

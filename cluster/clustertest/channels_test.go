@@ -79,7 +79,10 @@ func (c *listening) post(node int, done func(int64)) {
 	if c.published%8 == 0 {
 		payload = append(payload, bytes.Repeat([]byte(" "), 2*transport.Short)...)
 	}
-	if n, all := c.Nodes[node].Channels().Publish(pubsub.Message{Kind: subscription.Channel, Channel: []byte("news"), Payload: payload}, done); all {
+	n, all := c.Nodes[node].Channels().Publish(pubsub.Message{
+		Kind: subscription.Channel, Channel: []byte("news"), Payload: payload,
+	}, done)
+	if all {
 		done(n)
 	}
 }

@@ -78,7 +78,10 @@ func (c *clients) session(node int) *client { return c.sessionOf(c.Nodes[node]) 
 
 func (c *clients) sessionOf(n *Node) *client {
 	handler, _ := c.handlers.Load(n)
-	s := &client{&frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}}, handler.(*pipeline.Handler)}
+	s := &client{
+		&frontend.Session{Authenticated: true, User: "default", Out: resp.Writer{Proto: 2}},
+		handler.(*pipeline.Handler),
+	}
 	s.handler.Opened(s.Session)
 	return s
 }

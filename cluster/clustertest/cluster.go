@@ -298,12 +298,14 @@ func (n *Node) join(log *slog.Logger) (*cluster.Node, error) {
 		Logger:  log,
 		Transport: transport.Options{
 			ID: string(n.ID), Cluster: "test", Secret: []byte("secret"),
-			Listen: net.JoinHostPort(n.Host, itoa(peerPort)), Network: n.gate, Logger: log, MaxClockDrift: c.config.MaxDrift,
+			Listen: net.JoinHostPort(n.Host, itoa(peerPort)), Network: n.gate, Logger: log,
+			MaxClockDrift: c.config.MaxDrift,
 		},
 		Membership: membership.Options{
 			Self: membership.Record{
-				ID: n.ID, Store: n.Store.Node(), Host: n.Host, Port: clientPort, PeerPort: peerPort, GossipPort: gossipPort,
-				Weight: 1, State: n.state, Replicas: uint16(c.config.Replicas), Vnodes: 16,
+				ID: n.ID, Store: n.Store.Node(), Host: n.Host, Port: clientPort, PeerPort: peerPort,
+				GossipPort: gossipPort,
+				Weight:     1, State: n.state, Replicas: uint16(c.config.Replicas), Vnodes: 16,
 			},
 			Cluster: "test", Secret: []byte("secret"), Join: seeds, Transport: g,
 			Storage: storage{n.Store, n.state == ring.Joining}, Logger: log,

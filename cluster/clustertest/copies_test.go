@@ -92,7 +92,9 @@ func TestLargeCollectionsBootstrap(t *testing.T) {
 					c.AwaitConnected()
 					c.Crash(primaries[2])
 					time.Sleep(5 * time.Second) // fake time: the others notice that it is down
-					change := rebalance.Change{Kind: rebalance.Replace, Node: string(c.Nodes[primaries[2]].ID), By: string(c.Nodes[3].ID)}
+					change := rebalance.Change{
+						Kind: rebalance.Replace, Node: string(c.Nodes[primaries[2]].ID), By: string(c.Nodes[3].ID),
+					}
 					(&script{c: c}).change(primaries[0], change)
 					c.Nodes[primaries[2]].started.Store(false)
 				}

@@ -32,7 +32,8 @@ func TestClientsOfOthersDoNotMeetAFailedStore(t *testing.T) {
 				pipeline := func(name string) (commands [][]string) {
 					for i := 0; len(commands) < 20; i++ {
 						if key := fmt.Sprint(name, i); c.preferred(key)[0] == 1 {
-							commands = append(commands, map[string][]string{"INCR": {"INCR", key}, "SET": {"SET", key, "v"}}[row.command])
+							commands = append(commands,
+								map[string][]string{"INCR": {"INCR", key}, "SET": {"SET", key, "v"}}[row.command])
 						}
 					}
 					return commands

@@ -99,7 +99,8 @@ func (s *counting) count(t *testing.T, session *client, key string, first, n int
 		bit := int64(1) << (first + 2*i)
 		s.sent |= bit
 		r := strconv.Itoa(1 + rng.IntN(2))
-		if reply := session.do(t, "QUORUM", "R", r, "--", "INCRBY", key, fmt.Sprint(bit)); strings.HasPrefix(reply[0], "(integer)") {
+		reply := session.do(t, "QUORUM", "R", r, "--", "INCRBY", key, fmt.Sprint(bit))
+		if strings.HasPrefix(reply[0], "(integer)") {
 			s.acknowledged |= bit
 		}
 		begun := time.Now()
@@ -120,7 +121,8 @@ func TestReadsDoNotWaitForAcknowledgedWrites(t *testing.T) {
 		c := newClients(t, config)
 		defer c.Close()
 		for _, write := range []string{
-			"SADD {k}a m", "SUNIONSTORE {k}a {k}b {k}a", "SMOVE {k}a {k}a m", "DEL {k}b {k}a {k}a", "MSET {k}a 1 {k}b 2 {k}a 3", "SETNX {k}a 4",
+			"SADD {k}a m", "SUNIONSTORE {k}a {k}b {k}a",
+			"SMOVE {k}a {k}a m", "DEL {k}b {k}a {k}a", "MSET {k}a 1 {k}b 2 {k}a 3", "SETNX {k}a 4",
 			"RENAME {k}a {k}b", "RPUSH {k}a x y", "LMOVE {k}a {k}a LEFT RIGHT", "LREM {k}a 0 none", "INCR {k}a",
 		} {
 			for node := range c.Nodes {

@@ -53,8 +53,10 @@ func TestFollowerReads(t *testing.T) {
 		{"both hold the same", func(*clients, int, int) {}, get, "v", 0},
 		{"the replica lacks the key", func(c *clients, _, near int) { c.forget(near, "k") }, get, "v", 1},
 		{"the coordinator lacks it", func(c *clients, lead, _ int) { c.forget(lead, "k") }, get, "v", 1},
-		{"one replica is the quorum", func(*clients, int, int) {}, []string{"QUORUM", "R", "1", "--", "GET", "k"}, "v", 1},
-		{"the deadline is far", func(c *clients, lead, _ int) { c.do(lead, []string{"EXPIRE", "k", "60"}) }, get, "v", 0},
+		{"one replica is the quorum",
+			func(*clients, int, int) {}, []string{"QUORUM", "R", "1", "--", "GET", "k"}, "v", 1},
+		{"the deadline is far", func(c *clients, lead, _ int) { c.do(lead, []string{"EXPIRE", "k", "60"}) }, get,
+			"v", 0},
 		{"the replica's clock is past the deadline", func(c *clients, lead, near int) {
 			c.do(lead, []string{"EXPIRE", "k", "3"})
 			c.SetClock(near, 5*time.Second)
@@ -73,8 +75,10 @@ func TestFollowerReads(t *testing.T) {
 				row.before(c, lead, near)
 				synctest.Wait()
 				got := c.do(near, row.read)
-				if forwarded := c.Nodes[near].Stats().Forwarded; !slices.Equal(got, []string{row.want}) || forwarded != row.forwarded {
-					t.Errorf("the reply is %q after %d commands were forwarded, want %q after %d", got, forwarded, row.want, row.forwarded)
+				forwarded := c.Nodes[near].Stats().Forwarded
+				if !slices.Equal(got, []string{row.want}) || forwarded != row.forwarded {
+					t.Errorf("the reply is %q after %d commands were forwarded, want %q after %d",
+						got, forwarded, row.want, row.forwarded)
 				}
 			})
 		})
@@ -129,7 +133,8 @@ func TestFollowerReadsSeeWholeTransactions(t *testing.T) {
 			var all sync.WaitGroup
 			for range 12 {
 				order, pause := rng.Perm(len(keys)), time.Duration(rng.IntN(8000))*time.Microsecond
-				first, second := c.primariesOf(keys[order[0]])[rng.IntN(3)], c.primariesOf(keys[order[1]])[1+rng.IntN(2)]
+				first, second := c.primariesOf(keys[order[0]])[rng.IntN(3)],
+					c.primariesOf(keys[order[1]])[1+rng.IntN(2)]
 				all.Go(func() {
 					time.Sleep(pause) // fake time
 					one, _ := strconv.Atoi(c.do(first, []string{"GET", keys[order[0]]})[0])

@@ -38,7 +38,9 @@ func TestFullDiskCostsTheOthersNothing(t *testing.T) {
 		}
 		for at := range c.Nodes {
 			for _, key := range keys {
-				commands := [][]string{{"SET", key, "old"}, {"DEL", key}, {"GET", key}, {"SET", key, "new"}, {"GET", key}}
+				commands := [][]string{
+					{"SET", key, "old"}, {"DEL", key}, {"GET", key}, {"SET", key, "new"}, {"GET", key},
+				}
 				want := []string{"OK", "(integer) 1", "(nil)", "OK", "new"}
 				if got := c.pipeline(at, commands); !slices.Equal(got, want) {
 					t.Errorf("node %d, %s: %q", at, key, got)
@@ -98,9 +100,11 @@ func TestFullDiskForwardsTransactions(t *testing.T) {
 				args []string
 				want []string
 			}{
-				{s, []string{"EVAL", "redis.call('set', KEYS[1], 'x') return redis.call('append', KEYS[2], ARGV[1])", "2", a, b, "yz"}, []string{"(integer) 2"}},
+				{s, []string{"EVAL", "redis.call('set', KEYS[1], 'x') return redis.call('append', KEYS[2], ARGV[1])",
+					"2", a, b, "yz"}, []string{"(integer) 2"}},
 				{other, []string{"MGET", a, b}, []string{"x", "yz"}},
-				{s, []string{"EVAL", "redis.call('incr', KEYS[1]) return redis.error_reply('NOPERM says the script')", "1", a + "n"}, []string{"(error) NOPERM says the script"}},
+				{s, []string{"EVAL", "redis.call('incr', KEYS[1]) return redis.error_reply('NOPERM says the script')",
+					"1", a + "n"}, []string{"(error) NOPERM says the script"}},
 				{other, []string{"GET", a + "n"}, []string{"1"}},
 				{s, []string{"RENAME", a, b}, []string{"OK"}},
 				{s, []string{"MSETNX", a, "1", b, "2"}, []string{"(integer) 0"}},

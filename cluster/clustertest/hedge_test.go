@@ -63,7 +63,8 @@ func TestHedgingKeepsTheOrderOfAPipeline(t *testing.T) {
 		var want []string
 		for i := range 60 {
 			key := fmt.Sprint("p", i%10)
-			pipeline = append(pipeline, []string{"SET", key, fmt.Sprint(i)}, []string{"GET", key}, []string{"INCR", key}, []string{"GET", key})
+			pipeline = append(pipeline, []string{"SET", key, fmt.Sprint(i)}, []string{"GET", key},
+				[]string{"INCR", key}, []string{"GET", key})
 			want = append(want, "OK", fmt.Sprint(i), fmt.Sprintf("(integer) %d", i+1), fmt.Sprint(i+1))
 		}
 		if got := c.pipeline(0, pipeline); !slices.Equal(got, want) {
@@ -120,7 +121,9 @@ func TestAPausedNodeDoesNotSlowTheClientsOfOthers(t *testing.T) {
 				c.Net.Partition(memnet.Silent, []string{c.Nodes[list[paused]].Host}, others)
 				var slow []time.Duration
 				for i, begun := 0, time.Now(); time.Since(begun) < time.Second; i++ {
-					for _, args := range [][]string{{"GET", "k"}, {"SET", "k", fmt.Sprint("v", i)}, {"GET", "k"}, {"INCR", "{k}n"}} {
+					for _, args := range [][]string{
+						{"GET", "k"}, {"SET", "k", fmt.Sprint("v", i)}, {"GET", "k"}, {"INCR", "{k}n"},
+					} {
 						if args[0] == "INCR" && i == 0 {
 							continue // its outcome would be in doubt
 						}

@@ -69,7 +69,8 @@ var isolations = []isolation{
 	{"PUBLISH in a transaction", "multi;[set K V;publish c m;]exec", "multi;mget [K];exec", allEqual},
 	{"FLUSHDB in a transaction", "multi;[set K V;]flushdb;exec", "exists [K]", none},
 	{"FLUSHALL amid a transaction", "multi;[set K V;]flushall;set other V;exec", "exists [K]", none},
-	{"other commands in a transaction", "multi;[set K V;unwatch;client id;script load return;]exec", "multi;mget [K];exec", allEqual},
+	{"other commands in a transaction", "multi;[set K V;unwatch;client id;script load return;]exec",
+		"multi;mget [K];exec", allEqual},
 }
 
 // inOrder holds only if one node coordinates all keys. Otherwise the commands of a pipeline run concurrently.
@@ -132,7 +133,8 @@ func (i isolation) run(t *testing.T, c *clients, tag string) {
 		var writer sync.WaitGroup
 		writer.Go(func() {
 			for round := meeting * writes; round < (meeting+1)*writes; round++ {
-				if got := c.pipeline(round%len(c.Nodes), spread(i.write, tag, round)); strings.Contains(strings.Join(got, " "), "(error)") {
+				got := c.pipeline(round%len(c.Nodes), spread(i.write, tag, round))
+				if strings.Contains(strings.Join(got, " "), "(error)") {
 					t.Errorf("%s, keys %skey…: the writer got %q", i.name, tag, got)
 				}
 			}
@@ -173,7 +175,8 @@ func (c *clients) rounds(node int, args ...string) int {
 	defer s.handler.Closed(s.Session)
 	counted := &countedCluster{Cluster: s.handler.Cluster}
 	h := pipeline.New(command.Options{
-		Table: s.handler.Table(), Cluster: counted, Settings: s.handler.Settings, Clients: s.handler.Clients, Now: s.handler.Now, Logger: s.handler.Logger,
+		Table: s.handler.Table(), Cluster: counted, Settings: s.handler.Settings, Clients: s.handler.Clients,
+		Now: s.handler.Now, Logger: s.handler.Logger,
 	})
 	(&client{s.Session, h}).do(c.t, args...)
 	return counted.batches

@@ -97,7 +97,9 @@ func TestLargeChangesStayInOrder(t *testing.T) {
 		c.slowLinks(50 * time.Millisecond)
 		before := c.Net.Sent()
 		done := make(chan []string, 3)
-		for i, args := range [][]string{{"HSET", "h", "large", value}, {"HSET", "h", "small", "w"}, {"HGET", "h", "small"}} {
+		for i, args := range [][]string{
+			{"HSET", "h", "large", value}, {"HSET", "h", "small", "w"}, {"HGET", "h", "small"},
+		} {
 			time.Sleep(time.Duration(i) * 50 * time.Millisecond) // fake time: the previous one is in flight
 			go func() { done <- c.do(first, args) }()
 		}
@@ -128,7 +130,8 @@ func TestLargeValuesAreHinted(t *testing.T) {
 		c.Start(list[1])
 		c.Await("the hint's delivery", func() bool { return c.holds(list[1], "k") == value })
 		for i, n := range c.Nodes {
-			c.Await(fmt.Sprint("the end of the hints of node ", i), func() bool { return n.Store.HintStats().Keys == 0 })
+			c.Await(fmt.Sprint("the end of the hints of node ", i),
+				func() bool { return n.Store.HintStats().Keys == 0 })
 		}
 	})
 }

@@ -19,14 +19,18 @@ func TestLocksWhileANodeDiesAndComesBack(t *testing.T) {
 	take := map[string]func(key, value string) []string{
 		"by SET NX": func(key, value string) []string { return []string{"set", key, value, "nx"} },
 		"by a script": func(key, value string) []string {
-			return []string{"eval", "if redis.call('exists', KEYS[1]) == 1 then return false end return redis.call('set', KEYS[1], ARGV[1])", "1", key, value}
+			return []string{
+				"eval", "if redis.call('exists', KEYS[1]) == 1 then return false end return redis.call('set', " +
+					"KEYS[1], ARGV[1])", "1", key, value,
+			}
 		},
 	}
 	release := "if redis.call('get', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('del', KEYS[1])"
 	for name, take := range take {
 		// at 8 ms a command takes longer than reconnecting to the third node
 		for _, apart := range []time.Duration{time.Millisecond, 8 * time.Millisecond} {
-			t.Run(fmt.Sprint(name, ", at nodes ", apart, " apart"), func(t *testing.T) { locks(t, apart, take, release) })
+			t.Run(fmt.Sprint(name, ", at nodes ", apart, " apart"),
+				func(t *testing.T) { locks(t, apart, take, release) })
 		}
 	}
 }
@@ -67,7 +71,8 @@ func locks(t *testing.T, apart time.Duration, take func(key, value string) []str
 						}
 						taken.Add(1)
 						time.Sleep(time.Millisecond)
-						if got := c.do(node, []string{"eval", release, "1", key, value}); !slices.Equal(got, []string{"(integer) 1"}) {
+						if got := c.do(node,
+							[]string{"eval", release, "1", key, value}); !slices.Equal(got, []string{"(integer) 1"}) {
 							lost.Add(1)
 						}
 					}
@@ -87,7 +92,8 @@ func locks(t *testing.T, apart time.Duration, take func(key, value string) []str
 		over.Store(true)
 		all.Wait()
 		if lost.Load() > 0 || taken.Load() < 300 {
-			t.Errorf("of %d locks that were taken, %d had another owner when they were released", taken.Load(), lost.Load())
+			t.Errorf("of %d locks that were taken, %d had another owner when they were released",
+				taken.Load(), lost.Load())
 		}
 	})
 }

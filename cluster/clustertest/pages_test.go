@@ -25,11 +25,13 @@ func TestLongRepliesAreWhole(t *testing.T) {
 		defer c.Close()
 		name := func(i int) string { return fmt.Sprintf("element-%032d", i) }
 		for i := 0; i < n; {
-			hset, sadd, rpush, zadd := []string{"HSET", "{k}h"}, []string{"SADD", "{k}s"}, []string{"RPUSH", "{k}l"}, []string{"ZADD", "{k}z"}
+			hset, sadd, rpush, zadd := []string{"HSET", "{k}h"}, []string{"SADD", "{k}s"}, []string{"RPUSH", "{k}l"},
+				[]string{"ZADD", "{k}z"}
 			var stream [][]string
 			for range 500 {
 				e := name(i)
-				hset, sadd, rpush, zadd = append(hset, e, "v"+e), append(sadd, e), append(rpush, e), append(zadd, fmt.Sprint(i), e)
+				hset, sadd, rpush, zadd = append(hset, e, "v"+e), append(sadd, e), append(rpush, e),
+					append(zadd, fmt.Sprint(i), e)
 				stream = append(stream, []string{"XADD", "{k}x", fmt.Sprint(i+1, "-1"), "f", e})
 				i++
 			}
@@ -45,12 +47,14 @@ func TestLongRepliesAreWhole(t *testing.T) {
 			return node.ID == node.Ring().Primaries(object.SlotOf("{k}h"))[0]
 		})
 		for _, command := range [][]string{
-			{"HGETALL", "{k}h"}, {"HKEYS", "{k}h"}, {"HVALS", "{k}h"}, {"SMEMBERS", "{k}s"}, {"SUNION", "{k}s", "{k}none"},
+			{"HGETALL", "{k}h"}, {"HKEYS", "{k}h"}, {"HVALS", "{k}h"}, {"SMEMBERS", "{k}s"},
+			{"SUNION", "{k}s", "{k}none"},
 			{"LRANGE", "{k}l", "0", "-1"}, {"LRANGE", "{k}l", "1000", "-1001"}, {"ZRANGE", "{k}z", "0", "-1"},
 			{"ZRANGE", "{k}z", "0", "-1", "REV", "WITHSCORES"}, {"XRANGE", "{k}x", "-", "+"},
 		} {
 			at := func(node int) []string {
-				return c.pipeline(node, [][]string{{"ECHO", "before"}, command, {"GET", "{k}none"}, command, {"ECHO", "behind"}})
+				return c.pipeline(node,
+					[][]string{{"ECHO", "before"}, command, {"GET", "{k}none"}, command, {"ECHO", "behind"}})
 			}
 			got := at(first)
 			if len(got) < n/2 {
@@ -61,7 +65,8 @@ func TestLongRepliesAreWhole(t *testing.T) {
 			}
 			for node := range c.Nodes {
 				if other := at(node); !slices.Equal(other, got) {
-					t.Errorf("%v: node %d replies with %d values, the coordinator with %d", command, node, len(other), len(got))
+					t.Errorf("%v: node %d replies with %d values, the coordinator with %d",
+						command, node, len(other), len(got))
 				}
 			}
 		}
@@ -79,8 +84,10 @@ func TestLargeStringsAreWhole(t *testing.T) {
 		c.do(0, []string{"SET", "k", value})
 		whole := func(when string) {
 			for node := range c.Nodes {
-				got := c.pipeline(node, [][]string{{"GET", "k"}, {"GETRANGE", "k", "5", "-6"}, {"STRLEN", "k"}, {"MGET", "k", "none"}})
-				if want := []string{value, value[5 : len(value)-5], fmt.Sprint("(integer) ", len(value)), value, "(nil)"}; !slices.Equal(got, want) {
+				got := c.pipeline(node,
+					[][]string{{"GET", "k"}, {"GETRANGE", "k", "5", "-6"}, {"STRLEN", "k"}, {"MGET", "k", "none"}})
+				want := []string{value, value[5 : len(value)-5], fmt.Sprint("(integer) ", len(value)), value, "(nil)"}
+				if !slices.Equal(got, want) {
 					t.Errorf("%s, node %d: %d replies, the first of %d bytes", when, node, len(got), len(got[0]))
 				}
 			}

@@ -78,7 +78,10 @@ func TestNodesThatBeginTogetherTakeNoTime(t *testing.T) {
 				time.Sleep(20 * time.Millisecond) // fake time
 			}
 			c.Await("ready", func() bool {
-				return !slices.ContainsFunc(c.Nodes, func(n *Node) bool { return n.Ready() != nil || n.Ring().Changing() })
+				return !slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+					return n.Ready() != nil ||
+						n.Ring().Changing()
+				})
 			})
 			took := time.Since(start)
 			t.Logf("%d nodes are ready after %s", nodes, took)

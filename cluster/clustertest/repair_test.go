@@ -27,7 +27,8 @@ func (c *clients) flipTree(i int, slot object.Slot) {
 	}
 	flipped[len(flipped)/2] ^= 1 << 5
 	b := store.NewBatch()
-	if err := errors.Join(b.Set(row.SummaryKey(slot), flipped), store.ApplySynced(b), b.Close(), store.Close()); err != nil {
+	if err := errors.Join(b.Set(row.SummaryKey(slot), flipped), store.ApplySynced(b), b.Close(),
+		store.Close()); err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -58,7 +58,8 @@ func TestReadRepairSkipsInDoubtWrites(t *testing.T) {
 		reply := c.do(client, []string{"INCR", "k"})
 		time.Sleep(30 * time.Second)
 		for i := range c.Nodes {
-			if got := c.do(i, []string{"GET", "k"}); !slices.Equal(reply, []string{"(integer) 2"}) || !slices.Equal(got, []string{"2"}) {
+			got := c.do(i, []string{"GET", "k"})
+			if !slices.Equal(reply, []string{"(integer) 2"}) || !slices.Equal(got, []string{"2"}) {
 				t.Errorf("INCR of 1 was answered %q, and GET at node %d %q", reply, i, got)
 			}
 		}
@@ -105,7 +106,9 @@ func (c *Cluster) index(id ring.NodeID) int {
 // third. Two of three nodes are healthy, so the client gets its reply.
 func TestNextCoordinatorWaitsForSlowReplica(t *testing.T) {
 	const link = 10 * time.Millisecond
-	for name, lost := range map[string]time.Duration{"before it got the command": link / 2, "after one store got the effect": 2*link + link/2} {
+	for name, lost := range map[string]time.Duration{
+		"before it got the command": link / 2, "after one store got the effect": 2*link + link/2,
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				config := DefaultConfig()
@@ -143,7 +146,8 @@ func TestTransactionIsAcknowledgedByPrimaries(t *testing.T) {
 		for _, id := range primaries[1:] {
 			c.Net.SetDelay(c.Nodes[client].Host, c.Nodes[c.index(id)].Host, config.Settings.HedgeDelay/20)
 		}
-		if reply := c.do(client, []string{"MSETNX", "k", "v", "other", "v"}); !slices.Equal(reply, []string{"(integer) 1"}) {
+		reply := c.do(client, []string{"MSETNX", "k", "v", "other", "v"})
+		if !slices.Equal(reply, []string{"(integer) 1"}) {
 			t.Fatalf("MSETNX: %q", reply)
 		}
 		holders := 0

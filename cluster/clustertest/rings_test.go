@@ -42,7 +42,8 @@ func TestOldRingIsNoQuorum(t *testing.T) {
 			c.Await("a member", func() bool { return !joined.Joining() && !c.Nodes[other].Ring().Changing() })
 		}
 		c.Net.HealBoth(c.Nodes[behind].Host, c.Nodes[friend].Host)
-		c.Await("a connection to the friend", func() bool { return c.reaches(behind, friend) && c.reaches(friend, behind) })
+		c.Await("a connection to the friend",
+			func() bool { return c.reaches(behind, friend) && c.reaches(friend, behind) })
 		key := c.keyWithout(other, behind, friend)
 		if reply := c.do(other, []string{"SET", key, "old"})[0]; reply != "OK" {
 			t.Fatal(reply)
@@ -60,7 +61,8 @@ func TestOldRingIsNoQuorum(t *testing.T) {
 
 // reaches reports whether a node has a connection to another.
 func (c *clients) reaches(from, to int) bool {
-	return slices.ContainsFunc(c.Nodes[from].Status().Nodes, func(n cluster.NodeStatus) bool { return n.ID == string(c.Nodes[to].ID) && n.Alive })
+	return slices.ContainsFunc(c.Nodes[from].Status().Nodes,
+		func(n cluster.NodeStatus) bool { return n.ID == string(c.Nodes[to].ID) && n.Alive })
 }
 
 // keyWithout returns a key for which, in the ring of node at, none of the other nodes is a primary.

@@ -50,7 +50,8 @@ func (s *script) ringEvent(words []string) bool {
 		s.change(s.node(words[3]), rebalance.Change{Kind: rebalance.Replace, Node: s.id(words[1]), By: s.id(words[2])})
 		s.c.Nodes[s.node(words[1])].started.Store(false)
 	case "weigh":
-		s.change(s.node(words[3]), rebalance.Change{Kind: rebalance.Weight, Node: s.id(words[1]), Weight: s.number(words[2])})
+		s.change(s.node(words[3]),
+			rebalance.Change{Kind: rebalance.Weight, Node: s.id(words[1]), Weight: s.number(words[2])})
 	case "together":
 		s.change(s.node(words[1]), s.together(words[2:])...)
 	case "standby":
@@ -71,7 +72,8 @@ func (s *script) ringEvent(words []string) bool {
 		}
 	case "waitsfor":
 		s.c.Await("said to be waited for", func() bool {
-			return slices.ContainsFunc(s.c.Nodes[s.node(words[1])].RingStatus().Waits, func(w rebalance.Wait) bool { return w.Node == s.id(words[2]) })
+			return slices.ContainsFunc(s.c.Nodes[s.node(words[1])].RingStatus().Waits,
+				func(w rebalance.Wait) bool { return w.Node == s.id(words[2]) })
 		})
 	case "rest":
 		s.rest()
@@ -136,7 +138,8 @@ func (c *clients) settled() bool {
 		}
 		ring := n.Ring()
 		for slot := range object.Slot(object.Slots) {
-			if n.Store.Tree(slot) != (merkle.Tree{}) && (ring.Changing() || !slices.Contains(ring.Primaries(slot), n.ID)) {
+			if n.Store.Tree(slot) != (merkle.Tree{}) &&
+				(ring.Changing() || !slices.Contains(ring.Primaries(slot), n.ID)) {
 				return false
 			}
 		}

@@ -84,8 +84,10 @@ func TestScripts(t *testing.T) {
 // raced lists the scripts that run under the race detector. One per mechanism is enough, because it detects races
 // whatever their outcome.
 var raced = []string{
-	"anti_entropy", "blocked", "blocked_coordinator", "blocked_stream", "coordinator_killed", "expired_away", "failover", "flush_away", "hints",
-	"hints_restart", "join_dies", "leave_restarted", "leave_steward", "lost_and_gone", "read_repair", "removed_returns", "replace", "siblings", "swapdb",
+	"anti_entropy", "blocked", "blocked_coordinator", "blocked_stream", "coordinator_killed", "expired_away",
+	"failover", "flush_away", "hints",
+	"hints_restart", "join_dies", "leave_restarted", "leave_steward", "lost_and_gone", "read_repair", "removed_returns",
+	"replace", "siblings", "swapdb",
 }
 
 type script struct {

@@ -48,7 +48,8 @@ func checkExchanged(t *testing.T, c *clients, errs []error) (done int) {
 		one, other := uint8(2*i), uint8(2*i+1)
 		exchanged := databases.Stored(one) == other
 		if databases.Shown(databases.Stored(one)) != one || exchanged != (databases.Stored(other) == one) {
-			t.Errorf("databases %d and %d are stored as %d and %d", one, other, databases.Stored(one), databases.Stored(other))
+			t.Errorf("databases %d and %d are stored as %d and %d",
+				one, other, databases.Stored(one), databases.Stored(other))
 		}
 		switch {
 		case err == nil && !exchanged:

@@ -52,7 +52,9 @@ func TestTransactionsKeepTheSum(t *testing.T) {
 								continue
 							}
 							amount := fmt.Sprint(1 + r.IntN(9))
-							got := c.pipeline(node, [][]string{{"multi"}, {"decrby", names[from], amount}, {"incrby", names[to], amount}, {"exec"}})
+							got := c.pipeline(node, [][]string{
+								{"multi"}, {"decrby", names[from], amount}, {"incrby", names[to], amount}, {"exec"},
+							})
 							if strings.HasPrefix(got[3], "(error)") {
 								t.Errorf("through node %d: %q", node, got)
 								continue
@@ -113,12 +115,15 @@ func TestCrossSlotCommandsUnderAnyQuorum(t *testing.T) {
 		config.Nodes = 5
 		c := newClients(t, config)
 		defer c.Close()
-		for i, choice := range []string{"r 2 w 2 strict", "r 1 w 3", "r 1 w 3 strict", "r 3 w 1 strict", "r 2 w 2 sloppy"} {
+		for i, choice := range []string{
+			"r 2 w 2 strict", "r 1 w 3", "r 1 w 3 strict", "r 3 w 1 strict", "r 2 w 2 sloppy",
+		} {
 			quorum := append([]string{"quorum"}, strings.Fields(choice)...)
 			for node := range config.Nodes {
 				value, copied := fmt.Sprint(i, "-", node), fmt.Sprint("copy", i, node)
 				got := c.pipeline(node, [][]string{
-					quorum, {"mset", "a", value, "b", value, "c", value, "d", value}, {"copy", "a", copied}, {"multi"}, {"mget", "a", "b", "c", "d", copied}, {"exec"},
+					quorum, {"mset", "a", value, "b", value, "c", value, "d", value}, {"copy", "a", copied}, {"multi"},
+					{"mget", "a", "b", "c", "d", copied}, {"exec"},
 				})
 				for _, reply := range got[len(got)-5:] {
 					if strings.TrimSpace(reply) != value {
@@ -140,8 +145,11 @@ func TestManyClientsOfOneQueue(t *testing.T) {
 		c := newClients(t, config)
 		defer c.Close()
 		const clients, rounds = 24, 5
-		both := []string{"eval", "return redis.call('incr', KEYS[1])..' '..redis.call('incr', KEYS[2])", "2", "added", "taken"}
-		undeclared := []string{"eval", "return redis.call('incr', 'added')..' '..redis.call('incr', 'taken')", "1", "added"}
+		both := []string{"eval", "return redis.call('incr', KEYS[1])..' '..redis.call('incr', KEYS[2])",
+			"2", "added", "taken"}
+		undeclared := []string{
+			"eval", "return redis.call('incr', 'added')..' '..redis.call('incr', 'taken')", "1", "added",
+		}
 		var mu sync.Mutex
 		seen := map[string]int{}
 		var group sync.WaitGroup
@@ -153,7 +161,8 @@ func TestManyClientsOfOneQueue(t *testing.T) {
 					case 0:
 						got = c.pipeline(client%2, [][]string{both, both, undeclared})
 					case 1:
-						got = c.pipeline(client%2, [][]string{{"multi"}, {"incr", "added"}, {"incr", "taken"}, {"exec"}})
+						got = c.pipeline(client%2,
+							[][]string{{"multi"}, {"incr", "added"}, {"incr", "taken"}, {"exec"}})
 						got = []string{strings.ReplaceAll(strings.Join(got[len(got)-2:], " "), "(integer) ", "")}
 					case 2:
 						got = c.pipeline(client%2, [][]string{undeclared})

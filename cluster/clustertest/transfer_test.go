@@ -66,7 +66,8 @@ func TestBootstrapRateAndProgress(t *testing.T) {
 		var took time.Duration // until all slots were done
 		var total int64
 		for i, l := range looks {
-			if i > 0 && (l.seen.Done < looks[i-1].seen.Done || l.seen.Bytes < looks[i-1].seen.Bytes || l.seen.Keys < looks[i-1].seen.Keys) {
+			if i > 0 && (l.seen.Done < looks[i-1].seen.Done || l.seen.Bytes < looks[i-1].seen.Bytes ||
+				l.seen.Keys < looks[i-1].seen.Keys) {
 				t.Fatalf("after %+v comes %+v", looks[i-1], l)
 			}
 			// The first page has arrived when the clock starts, and each page is throttled only after it arrives.
@@ -82,7 +83,8 @@ func TestBootstrapRateAndProgress(t *testing.T) {
 		if last.Done != last.Slots || last.Keys != keys || last.Left != 0 {
 			t.Errorf("in the end: %+v", last)
 		}
-		if least := float64(total-2*transfer.PageBytes) / rate; took.Seconds() < least || took.Seconds() > 1.2*float64(total)/rate+1 {
+		least := float64(total-2*transfer.PageBytes) / rate
+		if took.Seconds() < least || took.Seconds() > 1.2*float64(total)/rate+1 {
 			t.Errorf("%d bytes at %d a second took %s", total, rate, took)
 		}
 		for _, l := range looks {
@@ -122,7 +124,8 @@ func TestBootstrapResumesAfterRestart(t *testing.T) {
 			t.Errorf("both took %.0f bytes for %d keys of 1,000", all, keys)
 		}
 		for i := range keys {
-			if o, err := c.Nodes[1].Store.Get(object.Key{Name: fmt.Sprint("k", i)}); o == nil || o.Tombstone() || err != nil {
+			o, err := c.Nodes[1].Store.Get(object.Key{Name: fmt.Sprint("k", i)})
+			if o == nil || o.Tombstone() || err != nil {
 				t.Fatalf("k%d is not there: %v", i, err)
 			}
 		}

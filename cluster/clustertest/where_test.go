@@ -23,7 +23,8 @@ func (c *clients) where(node int) string {
 		case r.Err != nil:
 			words = append(words, fmt.Sprintf("%s:%v", r.Role, r.Err))
 		default:
-			words = append(words, fmt.Sprintf("%s:%s:%v", r.Role, r.Holding.Kind, r.Holding.Context.Equal(replicas[0].Holding.Context)))
+			words = append(words,
+				fmt.Sprintf("%s:%s:%v", r.Role, r.Holding.Kind, r.Holding.Context.Equal(replicas[0].Holding.Context)))
 		}
 	}
 	return strings.Join(words, " ")
@@ -50,9 +51,12 @@ func TestWhere(t *testing.T) {
 		want(p[3], "primary:string:true primary:string:true primary:string:true fallback:none:false")
 
 		c.Stop(p[2])
-		c.Await("lost", func() bool { return strings.Contains(c.where(p[0]), string(keyspace.Primary)+":request was not sent") })
+		c.Await("lost", func() bool {
+			return strings.Contains(c.where(p[0]), string(keyspace.Primary)+":request was not sent")
+		})
 		c.do(p[0], []string{"QUORUM", "STRICT", "--", "DEL", "k"})
-		want(p[1], "primary:none:true primary:none:true primary:request was not sent: no connection fallback:none:false")
+		want(p[1],
+			"primary:none:true primary:none:true primary:request was not sent: no connection fallback:none:false")
 
 		c.Start(p[2])
 		c.AwaitConnected()

@@ -11,24 +11,26 @@ var bitRows = []row{
 		v.text = string([]byte{first&^1 | bit}) + v.text[1:]
 		return integer(int(first & 1))
 	}},
-	{name: "bitfield", kind: text, draw: args(word("set"), word("u8"), word("0"), one("51", "52")), run: func(c *call) string {
-		v := c.open(c.key())
-		if v.text == "" {
-			v.text = "\x00"
-		}
-		first := v.text[0]
-		v.text = string([]byte{byte(c.number(5))}) + v.text[1:]
-		return array(integer(int(first)))
-	}},
-	{name: "bitop", kind: text, draw: func(s *Script) []string { return append([]string{"or"}, both()(s)...) }, run: func(c *call) string {
-		from := c.keys[c.args[3]]
-		delete(c.keys, c.args[2])
-		if from == nil {
-			return "0"
-		}
-		c.keys[c.args[2]] = &value{text: from.text}
-		return integer(len(from.text))
-	}},
+	{name: "bitfield", kind: text, draw: args(word("set"), word("u8"), word("0"), one("51", "52")),
+		run: func(c *call) string {
+			v := c.open(c.key())
+			if v.text == "" {
+				v.text = "\x00"
+			}
+			first := v.text[0]
+			v.text = string([]byte{byte(c.number(5))}) + v.text[1:]
+			return array(integer(int(first)))
+		}},
+	{name: "bitop", kind: text, draw: func(s *Script) []string { return append([]string{"or"}, both()(s)...) },
+		run: func(c *call) string {
+			from := c.keys[c.args[3]]
+			delete(c.keys, c.args[2])
+			if from == nil {
+				return "0"
+			}
+			c.keys[c.args[2]] = &value{text: from.text}
+			return integer(len(from.text))
+		}},
 }
 
 var sketchRows = []row{

@@ -33,7 +33,8 @@ type Op struct {
 }
 
 func (s Op) String() string {
-	return fmt.Sprintf("%9.4fs–%.4fs node %d: %s → %s, %s", s.From.Seconds(), s.To.Seconds(), s.Node, strings.Join(s.Args, " "), s.Outcome, s.Reply)
+	return fmt.Sprintf("%9.4fs–%.4fs node %d: %s → %s, %s",
+		s.From.Seconds(), s.To.Seconds(), s.Node, strings.Join(s.Args, " "), s.Outcome, s.Reply)
 }
 
 // Check returns a description of the first reply that Redis could not have given, or "" if there is none. The
@@ -65,7 +66,8 @@ func Check(ops []Op) (wrong string) {
 			}
 		}
 		if !slices.Contains(wants, row.canonical(s.Reply)) {
-			return fmt.Sprintf("command %d: %s → %s, where Redis says %s", i+1, strings.Join(s.Args, " "), s.Reply, strings.Join(wants, " or "))
+			return fmt.Sprintf("command %d: %s → %s, where Redis says %s",
+				i+1, strings.Join(s.Args, " "), s.Reply, strings.Join(wants, " or "))
 		}
 	}
 	return ""

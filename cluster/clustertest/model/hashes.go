@@ -17,13 +17,25 @@ var hashRows = []row{
 		}
 		return hSet(c)
 	}},
-	{name: "hincrby", kind: hash, draw: args(member, small), run: func(c *call) string { return c.addTo(c.args[2], c.number(3)) }},
-	{name: "hincrbyfloat", kind: hash, draw: args(member, small), run: func(c *call) string { return c.addTo(c.args[2], c.number(3)) }},
-	{name: "hdel", kind: hash, draw: args(member, member), run: func(c *call) string { return integer(c.remove(c.args[2:]...)) }},
+	{
+		name: "hincrby", kind: hash, draw: args(member, small),
+		run: func(c *call) string { return c.addTo(c.args[2], c.number(3)) },
+	},
+	{
+		name: "hincrbyfloat", kind: hash, draw: args(member, small),
+		run: func(c *call) string { return c.addTo(c.args[2], c.number(3)) },
+	},
+	{
+		name: "hdel", kind: hash, draw: args(member, member),
+		run: func(c *call) string { return integer(c.remove(c.args[2:]...)) },
+	},
 	{name: "hexpire", kind: hash, draw: args(word(far), word("fields"), word("1"), member), run: hExpire},
 	{name: "hpexpire", kind: hash, draw: args(word(far+"000"), word("fields"), word("1"), member), run: hExpire},
 	{name: "hexpireat", kind: hash, draw: args(word("60000000000"), word("fields"), word("1"), member), run: hExpire},
-	{name: "hpexpireat", kind: hash, draw: args(word("60000000000000"), word("fields"), word("1"), member), run: hExpire},
+	{
+		name: "hpexpireat", kind: hash, draw: args(word("60000000000000"), word("fields"), word("1"), member),
+		run: hExpire,
+	},
 	{name: "hpersist", kind: hash, draw: args(word("fields"), word("1"), member), run: func(c *call) string {
 		field := c.args[4]
 		if _, exists := c.item(field); !exists {
@@ -35,7 +47,10 @@ var hashRows = []row{
 		}
 		return array("-1")
 	}},
-	{name: "hget", kind: hash, reads: true, draw: args(member), run: func(c *call) string { return orNull(c.item(c.args[2])) }},
+	{
+		name: "hget", kind: hash, reads: true, draw: args(member),
+		run: func(c *call) string { return orNull(c.item(c.args[2])) },
+	},
 	{name: "hlen", kind: hash, reads: true, run: (*call).size},
 	{name: "hgetall", kind: hash, reads: true, group: 2, run: func(c *call) string {
 		var out []string
@@ -117,8 +132,14 @@ func hExpire(c *call) string {
 }
 
 var setRows = []row{
-	{name: "sadd", kind: set, draw: args(member, member), run: func(c *call) string { return integer(c.join(c.args[2:]...)) }},
-	{name: "srem", kind: set, draw: args(member, member), run: func(c *call) string { return integer(c.remove(c.args[2:]...)) }},
+	{
+		name: "sadd", kind: set, draw: args(member, member),
+		run: func(c *call) string { return integer(c.join(c.args[2:]...)) },
+	},
+	{
+		name: "srem", kind: set, draw: args(member, member),
+		run: func(c *call) string { return integer(c.remove(c.args[2:]...)) },
+	},
 	{name: "spop", kind: set, chooses: true, run: func(c *call) string {
 		if c.value() == nil {
 			return null
@@ -129,13 +150,14 @@ var setRows = []row{
 		}
 		return c.got
 	}},
-	{name: "smove", kind: set, draw: func(s *Script) []string { return both(s.member())(s) }, run: func(c *call) string {
-		if c.remove(c.args[3]) == 0 {
-			return "0"
-		}
-		c.open(c.args[2]).items[c.args[3]] = ""
-		return "1"
-	}},
+	{name: "smove", kind: set, draw: func(s *Script) []string { return both(s.member())(s) },
+		run: func(c *call) string {
+			if c.remove(c.args[3]) == 0 {
+				return "0"
+			}
+			c.open(c.args[2]).items[c.args[3]] = ""
+			return "1"
+		}},
 	{name: "sunionstore", kind: set, draw: combined, run: combine(func(in, of int) bool { return in > 0 })},
 	{name: "sinterstore", kind: set, draw: combined, run: combine(func(in, of int) bool { return in == of })},
 	{name: "sdiffstore", kind: set, draw: combined, run: func(c *call) string {

@@ -44,13 +44,14 @@ var keyRows = []row{
 		delete(c.keys, c.key())
 		return "1"
 	}},
-	{name: "copy", draw: func(s *Script) []string { return append(both()(s), []string{"replace"}[:s.rng.IntN(2)]...) }, run: func(c *call) string {
-		if c.value() == nil || c.keys[c.args[2]] != nil && c.arg(3) == "" {
-			return "0"
-		}
-		c.keys[c.args[2]] = c.value().clone()
-		return "1"
-	}},
+	{name: "copy", draw: func(s *Script) []string { return append(both()(s), []string{"replace"}[:s.rng.IntN(2)]...) },
+		run: func(c *call) string {
+			if c.value() == nil || c.keys[c.args[2]] != nil && c.arg(3) == "" {
+				return "0"
+			}
+			c.keys[c.args[2]] = c.value().clone()
+			return "1"
+		}},
 	{name: "exists", reads: true, run: func(c *call) string { return flag(c.value() != nil) }},
 	{name: "ttl", reads: true, run: func(c *call) string {
 		switch v := c.value(); {
@@ -106,7 +107,8 @@ func expireAt(c *call) string {
 var textRows = []row{
 	{name: "set", kind: text, draw: func(s *Script) []string {
 		out := []string{s.key(), s.small() + s.small()}
-		return append(out, strings.Fields(s.pick("", "", "", "nx", "xx", "get", "keepttl", "ex "+far, "px 100", "nx get"))...)
+		return append(out,
+			strings.Fields(s.pick("", "", "", "nx", "xx", "get", "keepttl", "ex "+far, "px 100", "nx get"))...)
 	}, run: setText},
 	{name: "setnx", kind: text, draw: args(small), run: func(c *call) string {
 		if c.value() != nil {
@@ -160,23 +162,25 @@ var textRows = []row{
 		}
 		return c.add(c.number(2))
 	}},
-	{name: "mset", kind: text, draw: func(s *Script) []string { return []string{s.a, s.small(), s.b, s.small()} }, run: func(c *call) string {
-		for i := 1; i < len(c.args); i += 2 {
-			c.keys[c.args[i]] = &value{text: c.args[i+1]}
-		}
-		return ok
-	}},
-	{name: "msetnx", kind: text, draw: func(s *Script) []string { return []string{s.a, s.small(), s.b, s.small()} }, run: func(c *call) string {
-		for i := 1; i < len(c.args); i += 2 {
-			if c.keys[c.args[i]] != nil {
-				return "0"
+	{name: "mset", kind: text, draw: func(s *Script) []string { return []string{s.a, s.small(), s.b, s.small()} },
+		run: func(c *call) string {
+			for i := 1; i < len(c.args); i += 2 {
+				c.keys[c.args[i]] = &value{text: c.args[i+1]}
 			}
-		}
-		for i := 1; i < len(c.args); i += 2 {
-			c.keys[c.args[i]] = &value{text: c.args[i+1]}
-		}
-		return "1"
-	}},
+			return ok
+		}},
+	{name: "msetnx", kind: text, draw: func(s *Script) []string { return []string{s.a, s.small(), s.b, s.small()} },
+		run: func(c *call) string {
+			for i := 1; i < len(c.args); i += 2 {
+				if c.keys[c.args[i]] != nil {
+					return "0"
+				}
+			}
+			for i := 1; i < len(c.args); i += 2 {
+				c.keys[c.args[i]] = &value{text: c.args[i+1]}
+			}
+			return "1"
+		}},
 	{name: "get", kind: text, reads: true, run: (*call).read},
 	{name: "strlen", kind: text, reads: true, run: func(c *call) string { return integer(len(c.text())) }},
 }
@@ -221,7 +225,8 @@ func setText(c *call) string {
 	if strings.Contains(options, " get") {
 		reply = old
 	}
-	if exists := c.value() != nil; strings.Contains(options, " nx") && exists || strings.Contains(options, " xx") && !exists {
+	exists := c.value() != nil
+	if strings.Contains(options, " nx") && exists || strings.Contains(options, " xx") && !exists {
 		if strings.Contains(options, " get") {
 			return old
 		}

@@ -5,8 +5,14 @@ import (
 )
 
 var listRows = []row{
-	{name: "rpush", kind: list, draw: args(member), run: func(c *call) string { return c.push("right", c.args[2:]...) }},
-	{name: "lpush", kind: list, draw: args(member, fresh), run: func(c *call) string { return c.push("left", c.args[2:]...) }},
+	{
+		name: "rpush", kind: list, draw: args(member),
+		run: func(c *call) string { return c.push("right", c.args[2:]...) },
+	},
+	{
+		name: "lpush", kind: list, draw: args(member, fresh),
+		run: func(c *call) string { return c.push("left", c.args[2:]...) },
+	},
 	{name: "rpushx", kind: list, draw: args(fresh), run: func(c *call) string {
 		if c.value() == nil {
 			return "0"
@@ -21,9 +27,10 @@ var listRows = []row{
 	}},
 	{name: "lpop", kind: list, run: func(c *call) string { return orNull(c.pop("left")) }},
 	{name: "rpop", kind: list, run: func(c *call) string { return orNull(c.pop("right")) }},
-	{name: "lmpop", kind: list, draw: func(s *Script) []string { return []string{"1", s.a, s.pick("left", "right")} }, run: func(c *call) string {
-		return c.popList(1)
-	}},
+	{name: "lmpop", kind: list, draw: func(s *Script) []string { return []string{"1", s.a, s.pick("left", "right")} },
+		run: func(c *call) string {
+			return c.popList(1)
+		}},
 	{name: "linsert", kind: list, draw: args(one("before", "after"), member, fresh), run: func(c *call) string {
 		if c.value() == nil {
 			return "0"
@@ -127,12 +134,20 @@ func (c *call) popList(at int) string {
 
 // List commands that move elements or block.
 var listMoveRows = []row{
-	{name: "lmove", kind: list, draw: func(s *Script) []string { return both(s.pick("left", "right"), s.pick("left", "right"))(s) }, run: func(c *call) string {
+	{name: "lmove", kind: list, draw: func(s *Script) []string {
+		return both(s.pick("left", "right"), s.pick("left", "right"))(s)
+	}, run: func(c *call) string {
 		return c.move(c.args[3], c.args[4])
 	}},
 	{name: "rpoplpush", kind: list, draw: both(), run: func(c *call) string { return c.move("right", "left") }},
-	{name: "blmove", kind: list, draw: both("left", "right", blockTimeout), run: func(c *call) string { return c.move("left", "right") }},
-	{name: "brpoplpush", kind: list, draw: both(blockTimeout), run: func(c *call) string { return c.move("right", "left") }},
+	{
+		name: "blmove", kind: list, draw: both("left", "right", blockTimeout),
+		run: func(c *call) string { return c.move("left", "right") },
+	},
+	{
+		name: "brpoplpush", kind: list, draw: both(blockTimeout),
+		run: func(c *call) string { return c.move("right", "left") },
+	},
 	{name: "blpop", kind: list, draw: args(word(blockTimeout)), run: func(c *call) string {
 		if e, exists := c.pop("left"); exists {
 			return array(c.key(), e)
@@ -145,7 +160,9 @@ var listMoveRows = []row{
 		}
 		return null
 	}},
-	{name: "blmpop", kind: list, draw: func(s *Script) []string { return []string{blockTimeout, "1", s.a, s.pick("left", "right")} }, run: func(c *call) string {
+	{name: "blmpop", kind: list, draw: func(s *Script) []string {
+		return []string{blockTimeout, "1", s.a, s.pick("left", "right")}
+	}, run: func(c *call) string {
 		return c.popList(2)
 	}},
 }

@@ -37,7 +37,8 @@ type row struct {
 	chooses bool
 }
 
-var rows = slices.Concat(keyRows, textRows, bitRows, hashRows, setRows, scoreRows, scoreStoreRows, listRows, listMoveRows, sketchRows, streamRows, groupRows)
+var rows = slices.Concat(keyRows, textRows, bitRows, hashRows, setRows, scoreRows, scoreStoreRows, listRows,
+	listMoveRows, sketchRows, streamRows, groupRows)
 
 var byName = index()
 
@@ -112,12 +113,16 @@ func (s *Script) Read() []string { return s.of(s.reads) }
 // Last returns the commands that read the complete state of both keys.
 func (s *Script) Last() [][]string {
 	show := readAll[s.kind]
-	return [][]string{append([]string{show[0], s.a}, show[1:]...), append([]string{show[0], s.b}, show[1:]...), {"ttl", s.a}, {"ttl", s.b}}
+	return [][]string{
+		append([]string{show[0], s.a}, show[1:]...), append([]string{show[0], s.b}, show[1:]...),
+		{"ttl", s.a}, {"ttl", s.b},
+	}
 }
 
 // readAll holds, for each kind, the command that reads a whole key and the arguments that follow the key.
 var readAll = [kinds][]string{
-	text: {"get"}, hash: {"hgetall"}, set: {"smembers"}, scores: {"zrange", "0", "-1", "withscores"}, list: {"lrange", "0", "-1"},
+	text: {"get"}, hash: {"hgetall"}, set: {"smembers"}, scores: {"zrange", "0", "-1", "withscores"},
+	list:   {"lrange", "0", "-1"},
 	sketch: {"pfcount"}, geo: {"zcard"}, stream: {"xrange", "-", "+"},
 }
 

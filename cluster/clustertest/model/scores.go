@@ -11,16 +11,31 @@ var scoreRows = []row{
 		out := append([]string{s.key()}, strings.Fields(s.pick("", "", "nx", "xx", "gt ch", "ch"))...)
 		return append(out, s.small(), s.member(), s.small(), s.member())
 	}, run: zAdd},
-	{name: "zincrby", kind: scores, draw: args(small, member), run: func(c *call) string { return c.addTo(c.args[3], c.number(2)) }},
-	{name: "zrem", kind: scores, draw: args(member, member), run: func(c *call) string { return integer(c.remove(c.args[2:]...)) }},
+	{
+		name: "zincrby", kind: scores, draw: args(small, member),
+		run: func(c *call) string { return c.addTo(c.args[3], c.number(2)) },
+	},
+	{
+		name: "zrem", kind: scores, draw: args(member, member),
+		run: func(c *call) string { return integer(c.remove(c.args[2:]...)) },
+	},
 	{name: "zpopmin", kind: scores, run: func(c *call) string { return array(c.popScore("min")...) }},
 	{name: "zpopmax", kind: scores, run: func(c *call) string { return array(c.popScore("max")...) }},
-	{name: "zmpop", kind: scores, draw: func(s *Script) []string { return []string{"1", s.a, s.pick("min", "max")} }, run: func(c *call) string {
-		return c.popMany(1)
-	}},
-	{name: "bzpopmin", kind: scores, draw: args(word(blockTimeout)), run: func(c *call) string { return c.awaited(c.popScore("min")) }},
-	{name: "bzpopmax", kind: scores, draw: args(word(blockTimeout)), run: func(c *call) string { return c.awaited(c.popScore("max")) }},
-	{name: "bzmpop", kind: scores, draw: func(s *Script) []string { return []string{blockTimeout, "1", s.a, s.pick("min", "max")} }, run: func(c *call) string {
+	{name: "zmpop", kind: scores, draw: func(s *Script) []string { return []string{"1", s.a, s.pick("min", "max")} },
+		run: func(c *call) string {
+			return c.popMany(1)
+		}},
+	{
+		name: "bzpopmin", kind: scores, draw: args(word(blockTimeout)),
+		run: func(c *call) string { return c.awaited(c.popScore("min")) },
+	},
+	{
+		name: "bzpopmax", kind: scores, draw: args(word(blockTimeout)),
+		run: func(c *call) string { return c.awaited(c.popScore("max")) },
+	},
+	{name: "bzmpop", kind: scores, draw: func(s *Script) []string {
+		return []string{blockTimeout, "1", s.a, s.pick("min", "max")}
+	}, run: func(c *call) string {
 		return c.popMany(2)
 	}},
 	{name: "zremrangebyrank", kind: scores, draw: args(word("0"), one("0", "1")), run: func(c *call) string {
@@ -30,16 +45,23 @@ var scoreRows = []row{
 	{name: "zremrangebyscore", kind: scores, draw: args(word("1"), small), run: func(c *call) string {
 		return integer(c.remove(c.scored(1, c.number(3))...))
 	}},
-	{name: "zremrangebylex", kind: scores, draw: args(word("-"), word("+")), run: func(c *call) string { return integer(c.remove(c.ranked()...)) }},
+	{
+		name: "zremrangebylex", kind: scores, draw: args(word("-"), word("+")),
+		run: func(c *call) string { return integer(c.remove(c.ranked()...)) },
+	},
 	{name: "zcard", kind: scores, reads: true, run: (*call).size},
-	{name: "zscore", kind: scores, reads: true, draw: args(member), run: func(c *call) string { return orNull(c.item(c.args[2])) }},
-	{name: "zrange", kind: scores, reads: true, draw: args(word("0"), word("-1"), word("withscores")), run: func(c *call) string {
-		var out []string
-		for _, m := range c.ranked() {
-			out = append(out, m, c.value().items[m])
-		}
-		return array(out...)
-	}},
+	{
+		name: "zscore", kind: scores, reads: true, draw: args(member),
+		run: func(c *call) string { return orNull(c.item(c.args[2])) },
+	},
+	{name: "zrange", kind: scores, reads: true, draw: args(word("0"), word("-1"), word("withscores")),
+		run: func(c *call) string {
+			var out []string
+			for _, m := range c.ranked() {
+				out = append(out, m, c.value().items[m])
+			}
+			return array(out...)
+		}},
 }
 
 // blockTimeout is the timeout of blocking commands, in seconds.
@@ -162,7 +184,9 @@ var scoreStoreRows = []row{
 		return []string{s.key(), coordinate[m], coordinate[m], m}
 	}, run: func(c *call) string { return integer(c.join(c.args[4])) }},
 	{name: "geosearchstore", kind: geo, draw: both("fromlonlat", "1", "1", "byradius", "1000", "km"), run: geoStore},
-	{name: "georadius", kind: geo, draw: func(s *Script) []string { return []string{s.a, "1", "1", "1000", "km", "store", s.b} }, run: func(c *call) string {
+	{name: "georadius", kind: geo, draw: func(s *Script) []string {
+		return []string{s.a, "1", "1", "1000", "km", "store", s.b}
+	}, run: func(c *call) string {
 		c.args = []string{c.args[0], c.args[7], c.args[1]}
 		return geoStore(c)
 	}},

@@ -10,7 +10,9 @@ import (
 
 // Stream commands. The client chooses the entry IDs, which increase across both keys.
 var streamRows = []row{
-	{name: "xadd", kind: stream, draw: func(s *Script) []string { return []string{s.key(), entryID(s.count), "f", s.small()} }, run: func(c *call) string {
+	{name: "xadd", kind: stream, draw: func(s *Script) []string {
+		return []string{s.key(), entryID(s.count), "f", s.small()}
+	}, run: func(c *call) string {
 		c.open(c.key()).items[c.args[2]] = c.args[4]
 		return c.args[2]
 	}},
@@ -33,12 +35,13 @@ var streamRows = []row{
 	{name: "xrange", kind: stream, reads: true, draw: args(word("-"), word("+")), run: func(c *call) string {
 		return c.show(c.entries()...)
 	}},
-	{name: "xsetid", kind: stream, draw: func(s *Script) []string { return []string{s.key(), entryID(s.count)} }, run: func(c *call) string {
-		if c.value() == nil {
-			return failure("ERR")
-		}
-		return ok
-	}},
+	{name: "xsetid", kind: stream, draw: func(s *Script) []string { return []string{s.key(), entryID(s.count)} },
+		run: func(c *call) string {
+			if c.value() == nil {
+				return failure("ERR")
+			}
+			return ok
+		}},
 }
 
 func entryID(n int) string { return fmt.Sprint(n, "-1") }
@@ -143,23 +146,24 @@ var groupRows = []row{
 		g.pending[id] = c.args[3]
 		return c.show(id)
 	}},
-	{name: "xautoclaim", kind: stream, draw: args(word("g"), one("x", "y"), word("0"), word("0")), run: func(c *call) string {
-		g := c.groupOf(c.key())
-		if g == nil {
-			return noGroup
-		}
-		var exists, gone []string
-		for _, id := range inOrder(g.pending) {
-			if _, ok := c.item(id); ok {
-				g.pending[id] = c.args[3]
-				exists = append(exists, id)
-			} else {
-				delete(g.pending, id)
-				gone = append(gone, id)
+	{name: "xautoclaim", kind: stream, draw: args(word("g"), one("x", "y"), word("0"), word("0")),
+		run: func(c *call) string {
+			g := c.groupOf(c.key())
+			if g == nil {
+				return noGroup
 			}
-		}
-		return array("0-0", c.show(exists...), array(gone...))
-	}},
+			var exists, gone []string
+			for _, id := range inOrder(g.pending) {
+				if _, ok := c.item(id); ok {
+					g.pending[id] = c.args[3]
+					exists = append(exists, id)
+				} else {
+					delete(g.pending, id)
+					gone = append(gone, id)
+				}
+			}
+			return array("0-0", c.show(exists...), array(gone...))
+		}},
 	{name: "xpending", kind: stream, reads: true, draw: args(word("g")), run: func(c *call) string {
 		g := c.groupOf(c.key())
 		if g == nil {

@@ -41,7 +41,10 @@ func (m *bankClient) work() {
 
 // move makes a transfer between two to four accounts.
 func (m *bankClient) move() outcome {
-	t := &transfer{id: m.w.nextOp(), client: m.number, strict: m.strict(), amounts: map[string]int64{}, start: m.w.now(), end: never}
+	t := &transfer{
+		id: m.w.nextOp(), client: m.number, strict: m.strict(), amounts: map[string]int64{},
+		start: m.w.now(), end: never,
+	}
 	accounts := m.w.accounts()
 	m.rng.Shuffle(len(accounts), func(i, j int) { accounts[i], accounts[j] = accounts[j], accounts[i] })
 	accounts = accounts[:min(len(accounts), 2+m.rng.IntN(3))]

@@ -153,7 +153,8 @@ func TestCheckDurability(t *testing.T) {
 			func(s *script) { s.op(indeterminate, write, wrote(a, "one")) }, left(nil), nil,
 		},
 		"one of two runs is lost": {
-			func(s *script) { s.op(acknowledged, write, wrote(a, "one"), wrote(b, "one")) }, left(map[causal.Dot]string{b: "one"}), nil,
+			func(s *script) { s.op(acknowledged, write, wrote(a, "one"), wrote(b, "one")) },
+			left(map[causal.Dot]string{b: "one"}), nil,
 		},
 		"a removal found nothing": {
 			func(s *script) { s.op(acknowledged, write, &change{}) }, left(nil), nil,

@@ -17,7 +17,8 @@ type queueTally struct {
 }
 
 func (q queueTally) String() string {
-	return fmt.Sprintf("%d elements pushed to queues, %d given out, %d of them again, %d taken by commands of unknown outcome", q.pushed, q.given, q.twice, q.taken)
+	return fmt.Sprintf("%d elements pushed to queues, %d given out, %d of them again, %d taken by commands of "+
+		"unknown outcome", q.pushed, q.given, q.twice, q.taken)
 }
 
 // checkQueues checks that each element whose push was acknowledged is still in the queue, was returned to a client, or
@@ -53,7 +54,8 @@ func checkQueues(h *history, f final, queues func(key string) bool) (t queueTall
 				case o.outcome != acknowledged, o.repeats(f.of(o.key)) > 0 && value != o.got:
 					unknown[value]++
 				case isElement && c.acknowledged() && value != o.got:
-					out = append(out, violation{o.key, fmt.Sprintf("%s was removed by who was given %q: %s", value, o.got, o)})
+					out = append(out,
+						violation{o.key, fmt.Sprintf("%s was removed by who was given %q: %s", value, o.got, o)})
 				}
 			}
 		}
@@ -72,7 +74,8 @@ func checkQueues(h *history, f final, queues func(key string) bool) (t queueTall
 		case unknown[value] > 0:
 			t.taken++
 		case p.outcome == acknowledged && !left:
-			out = append(out, violation{p.key, fmt.Sprintf("%s was pushed, is not there, and was given to nobody: %s", value, p)})
+			out = append(out,
+				violation{p.key, fmt.Sprintf("%s was pushed, is not there, and was given to nobody: %s", value, p)})
 		}
 	}
 	return t, out

@@ -348,7 +348,9 @@ func checkSums(h *history, f final, counters func(key string) bool) (out []viola
 			}
 		}
 		if n := counted(o); n != want {
-			out = append(out, violation{key, fmt.Sprintf("counts %d, the additions that took effect and were not removed are %d", n, want)})
+			out = append(out, violation{
+				key, fmt.Sprintf("counts %d, the additions that took effect and were not removed are %d", n, want),
+			})
 		}
 	}
 	return out

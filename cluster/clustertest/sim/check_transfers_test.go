@@ -42,7 +42,8 @@ func checkTransfers(transfers []*transfer, f final, once bool) (out []violation)
 		have, _ := strconv.ParseInt(string(text), 10, 64)
 		sum += have
 		if once && have != want {
-			out = append(out, violation{key, fmt.Sprintf("the balance is %d, and its transfers have brought %d", have, want)})
+			out = append(out,
+				violation{key, fmt.Sprintf("the balance is %d, and its transfers have brought %d", have, want)})
 		}
 	}
 	if sum != 0 {
@@ -71,7 +72,9 @@ func checkAudits(audits []*audit, calm time.Duration, kept bool) (out []violatio
 				what = "part of a transfer"
 			}
 			if what != "" {
-				out = append(out, violation{"accounts", fmt.Sprintf("%s has seen %s, %d of %d accounts: %s", l, what, s.in, len(t.amounts), t)})
+				out = append(out, violation{
+					"accounts", fmt.Sprintf("%s has seen %s, %d of %d accounts: %s", l, what, s.in, len(t.amounts), t),
+				})
 			}
 		}
 	}
@@ -100,6 +103,7 @@ func tallyOf(transfers []*transfer, audits []*audit) (t transferTally) {
 }
 
 func (t transferTally) String() string {
-	return fmt.Sprintf("%d transfers acknowledged, %d indeterminate, %d refused; %d audits, which saw a partial transfer %d times",
+	return fmt.Sprintf(
+		"%d transfers acknowledged, %d indeterminate, %d refused; %d audits, which saw a partial transfer %d times",
 		t.outcomes[acknowledged], t.outcomes[indeterminate], t.outcomes[refused], t.audits, t.parts)
 }

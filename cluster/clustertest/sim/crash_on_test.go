@@ -45,7 +45,8 @@ func (w *harness) crashAtPoints() {
 			percent = 0 // it must not depend on unsynced data
 		}
 		mu.Unlock()
-		if m := w.byStore(store); strikes && m != nil && (w.plan.sync == engine.SyncAlways || w.plan.mayBeDestroyed(m.index)) {
+		m := w.byStore(store)
+		if strikes && m != nil && (w.plan.sync == engine.SyncAlways || w.plan.mayBeDestroyed(m.index)) {
 			w.crashHere(m, percent, p)
 		}
 	})
@@ -108,7 +109,8 @@ func TestMutants(t *testing.T) {
 					continue
 				}
 				tried++
-				out, err := m.run(seed, "KINDRED_MUTANT="+name, shapeVariable+"="+name, crashVariable+"="+string(m.point))
+				out, err := m.run(seed, "KINDRED_MUTANT="+name, shapeVariable+"="+name,
+					crashVariable+"="+string(m.point))
 				if err == nil {
 					continue
 				}
@@ -131,7 +133,8 @@ func TestMutants(t *testing.T) {
 // TestCrashPoints crashes nodes at each point, and checks that the invariants hold and that each point is reached.
 func TestCrashPoints(t *testing.T) {
 	for _, point := range []mutant.Point{
-		mutant.BeforeCommit, mutant.AfterCommit, mutant.BeforeAcknowledgement, mutant.AfterAcknowledgement, mutant.AmidHandoff,
+		mutant.BeforeCommit, mutant.AfterCommit, mutant.BeforeAcknowledgement,
+		mutant.AfterAcknowledgement, mutant.AmidHandoff,
 		mutant.AfterForget,
 	} {
 		t.Run(string(point), func(t *testing.T) {

@@ -27,7 +27,9 @@ func (d *departure) dies() bool { return d.kind != rebalance.Leave }
 // drawDepartures picks nodes that depart. At least N stay.
 func (p *plan) drawDepartures(rng *rand.Rand) {
 	for _, kind := range []rebalance.Kind{rebalance.Leave, rebalance.Leave, rebalance.Remove, rebalance.Replace} {
-		d := departure{kind: kind, node: rng.IntN(p.nodes), at: upTo(rng, p.safety*3/4), lasts: upTo(rng, 4*time.Second)}
+		d := departure{
+			kind: kind, node: rng.IntN(p.nodes), at: upTo(rng, p.safety*3/4), lasts: upTo(rng, 4*time.Second),
+		}
 		drawn := rng.IntN(5) == 0
 		if d.dies() && len(p.destructible) > 0 {
 			d.node = pick(rng, p.destructible...)
@@ -70,7 +72,8 @@ func (p *plan) departureOf(node int) *departure {
 
 func (d *departure) fault() *fault {
 	does := map[rebalance.Kind]string{
-		rebalance.Leave: "leaves", rebalance.Remove: "dies and is removed", rebalance.Replace: fmt.Sprintf("dies and is replaced by node %d", d.by),
+		rebalance.Leave: "leaves", rebalance.Remove: "dies and is removed",
+		rebalance.Replace: fmt.Sprintf("dies and is replaced by node %d", d.by),
 	}
 	return &fault{
 		destroys: d.dies(),

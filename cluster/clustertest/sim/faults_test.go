@@ -89,7 +89,8 @@ var joinFault = &fault{
 
 // These faults are named because the plans for mutants use them too.
 var forgetsHalf = &fault{
-	weight: 3, destroys: true, victims: victim, text: nodeFor("node %d forgets half of its keys, again and again for %s"),
+	weight: 3, destroys: true, victims: victim,
+	text: nodeFor("node %d forgets half of its keys, again and again for %s"),
 	run: func(w *harness, e event) {
 		rng := rand.New(rand.NewPCG(e.seed, 0))
 		for end := time.Now().Add(e.lasts); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
@@ -128,8 +129,9 @@ var allFaults = []*fault{
 	},
 	stopsCleanly,
 	{
-		weight: 3, stops: true, destroys: true, victims: victim, text: nodeFor("node %d loses its disk, and is down for %s"),
-		run: func(w *harness, e event) { w.down(e, 0, func(m *member) { w.c.Wipe(m.index) }) },
+		weight: 3, stops: true, destroys: true, victims: victim,
+		text: nodeFor("node %d loses its disk, and is down for %s"),
+		run:  func(w *harness, e event) { w.down(e, 0, func(m *member) { w.c.Wipe(m.index) }) },
 	},
 	{
 		weight: 3, stops: true, destroys: true, victims: victim,
@@ -148,13 +150,15 @@ var allFaults = []*fault{
 	},
 	{
 		weight: 2, stops: true, destroys: true, victims: victim,
-		text: describe("node %d shuts down cleanly and its disk is copied; it restarts, and %s later the copy is restored",
+		text: describe(
+			"node %d shuts down cleanly and its disk is copied; it restarts, and %s later the copy is restored",
 			func(e event) []any { return []any{e.nodes[0], e.lasts} }),
 		run: rollBackClean,
 	},
 	forgetsHalf,
 	{
-		weight: 2, stops: true, destroys: true, victims: victim, text: nodeFor("bits flip on node %d's disk, which crashes and is down for %s"),
+		weight: 2, stops: true, destroys: true, victims: victim,
+		text: nodeFor("bits flip on node %d's disk, which crashes and is down for %s"),
 		run: func(w *harness, e event) {
 			rng := rand.New(rand.NewPCG(e.seed, 0))
 			w.down(e, 100, func(m *member) {
@@ -192,7 +196,8 @@ var allFaults = []*fault{
 		},
 	},
 	{
-		weight: 2, victims: anyNode, text: nodeFor("all but node %d, the bridge, are in two halves for %s"), run: bridge,
+		weight: 2, victims: anyNode, text: nodeFor("all but node %d, the bridge, are in two halves for %s"),
+		run: bridge,
 	},
 	{
 		weight: 2, victims: someNodes, text: nodesFor("the links of nodes %v flap for %s"),
@@ -205,26 +210,31 @@ var allFaults = []*fault{
 		},
 	},
 	{
-		weight: 2, victims: someNodes, text: nodesFor("the links of nodes %v stop one by one and come back in another order, within %s"), run: swizzle,
+		weight: 2, victims: someNodes, text: nodesFor(
+			"the links of nodes %v stop one by one and come back in another order, within %s"), run: swizzle,
 	},
 	{
 		weight: 2, victims: someNodes,
-		text: describe("what nodes %v send takes %s, for %s", func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
-		run:  slow,
+		text: describe("what nodes %v send takes %s, for %s",
+			func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
+		run: slow,
 	},
 	{
 		weight: 2, victims: someNodes,
-		text: describe("links of nodes %v have random delays of up to %s for %s", func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
-		run:  reorder,
+		text: describe("links of nodes %v have random delays of up to %s for %s",
+			func(e event) []any { return []any{e.nodes, e.delay, e.lasts} }),
+		run: reorder,
 	},
 	{
-		weight: 2, victims: someNodes, text: nodesFor("links of nodes %v are reset again and again, for %s"), run: lossy,
+		weight: 2, victims: someNodes, text: nodesFor("links of nodes %v are reset again and again, for %s"),
+		run: lossy,
 	},
 	repairPaused,
 	{
 		weight: 2, victims: anyNode,
-		text: describe("node %d's clock jumps to an offset of %s", func(e event) []any { return []any{e.nodes[0], skew(e)} }),
-		run:  func(w *harness, e event) { w.c.SetClock(e.nodes[0], skew(e)) },
+		text: describe("node %d's clock jumps to an offset of %s",
+			func(e event) []any { return []any{e.nodes[0], skew(e)} }),
+		run: func(w *harness, e event) { w.c.SetClock(e.nodes[0], skew(e)) },
 	},
 }
 

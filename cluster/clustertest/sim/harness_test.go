@@ -105,7 +105,8 @@ func (r *run) lives(start func(done func()) bool) bool {
 
 func newHarness(t testing.TB, p *plan, verbose bool) *harness {
 	w := &harness{
-		t: t, plan: p, observer: newObserver(), verbose: verbose, began: time.Now(), handlers: map[*clustertest.Node]*pipeline.Handler{},
+		t: t, plan: p, observer: newObserver(), verbose: verbose, began: time.Now(),
+		handlers: map[*clustertest.Node]*pipeline.Handler{},
 	}
 	config := clustertest.DefaultConfig()
 	config.Nodes, config.Replicas, config.Seed, config.Sync, config.MaxSiblings = p.nodes, replicas, p.seed, p.sync, 0
@@ -153,7 +154,8 @@ func (w *harness) runner(n *clustertest.Node) cluster.Runner {
 	product := pipeline.New(command.Options{
 		Table:   redis.Table(),
 		Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,
-		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
+		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
+		Logger:  slog.New(slog.DiscardHandler),
 	})
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -165,7 +167,9 @@ func (w *harness) newRun(i int) *run {
 	n := w.c.Nodes[i]
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return &run{number: int(w.runs.Load()), node: n.Node, handler: w.handlers[n], store: n.Store, died: make(chan struct{})}
+	return &run{
+		number: int(w.runs.Load()), node: n.Node, handler: w.handlers[n], store: n.Store, died: make(chan struct{}),
+	}
 }
 
 // delay sets how long each message takes.

@@ -38,7 +38,8 @@ func (p *plan) changesRing() bool { return p.joins+len(p.departures) > 0 }
 
 // reapsOften reports whether tombstones are likely to be reaped during the faults, and their keys to be rewritten.
 func (p *plan) reapsOften() bool {
-	return !p.changesRing() && p.reapPause < time.Second && p.timeout < time.Second && len(p.classes) == len(plain) && p.inline == 0
+	return !p.changesRing() && p.reapPause < time.Second && p.timeout < time.Second &&
+		len(p.classes) == len(plain) && p.inline == 0
 }
 
 var mutations = map[string]mutation{
@@ -76,11 +77,14 @@ func (p *plan) onlyTransactions() {
 // losesDeliveries makes hints the only copies of writes and loses them in transit. With W=1, each node in turn is
 // isolated; its links come back slow, and break once hints have been sent.
 func (p *plan) losesDeliveries() {
-	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.destructible, p.events = 1, 1, false, engine.SyncAlways, 0, 5, nil, nil
+	p.r, p.w, p.strict, p.sync, p.joins, p.nodes, p.destructible, p.events = 1, 1, false,
+		engine.SyncAlways, 0, 5, nil, nil
 	p.departures, p.loose, p.bankClients, p.delay = nil, false, 0, 0
 	for i := range p.nodes {
 		p.events = append(p.events, event{
-			at: time.Duration(i) * 600 * time.Millisecond, lasts: 400 * time.Millisecond, nodes: []int{i}, delay: 50 * time.Millisecond,
+			at: time.Duration(i) * 600 * time.Millisecond, lasts: 400 * time.Millisecond, nodes: []int{
+				i,
+			}, delay: 50 * time.Millisecond,
 			fault: isolatedThenFlaky,
 		})
 	}
@@ -143,6 +147,7 @@ func (p *plan) forgetsOften() {
 	forgets := int(p.seed) % p.nodes
 	p.destructible, p.events = []int{forgets}, nil
 	for _, at := range []time.Duration{2 * time.Second, 5 * time.Second} {
-		p.events = append(p.events, event{at: at, lasts: 50 * time.Millisecond, fault: stopsCleanly, nodes: []int{forgets}})
+		p.events = append(p.events,
+			event{at: at, lasts: 50 * time.Millisecond, fault: stopsCleanly, nodes: []int{forgets}})
 	}
 }

@@ -29,7 +29,8 @@ type observer struct {
 
 func newObserver() *observer {
 	return &observer{
-		start: time.Now(), changes: map[string][]*change{}, byOp: map[int][]*change{}, latest: map[*cluster.Command]*change{},
+		start: time.Now(), changes: map[string][]*change{}, byOp: map[int][]*change{},
+		latest: map[*cluster.Command]*change{},
 		tokens: map[string][]version{},
 	}
 }
@@ -128,7 +129,10 @@ func (w *observer) drop(sent *cluster.Command) {
 func (r runner) note(access *engine.Access, id int, sent, c *cluster.Command, key object.Key, before *object.Object) {
 	r.w.drop(sent)
 	w := r.w
-	ch := &change{opID: id, key: key.Name, name: string(c.Args[0]), at: time.Since(w.start), run: r.run, atFallback: access.StandsIn()}
+	ch := &change{
+		opID: id, key: key.Name, name: string(c.Args[0]), at: time.Since(w.start), run: r.run,
+		atFallback: access.StandsIn(),
+	}
 	if before != nil {
 		ch.base = before.Context
 	}

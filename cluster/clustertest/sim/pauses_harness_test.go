@@ -61,12 +61,14 @@ func newPauseHarness(t testing.TB, p *pausePlan) *pauseHarness {
 
 func (w *pauseHarness) runner(n *clustertest.Node) cluster.Runner {
 	settings := &command.Settings{
-		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1,
+		Databases: 16, ProtoMaxBulkLen: 512 << 20, Replicas: replicas, ReadQuorum: 2, WriteQuorum: 2,
+		SlowlogSlowerThan: -1,
 	}
 	h := pipeline.New(command.Options{
 		Table:   redis.Table(),
 		Cluster: n, Settings: func() *command.Settings { return settings }, Now: time.Now,
-		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}), Logger: slog.New(slog.DiscardHandler),
+		Clients: frontend.NewServer(frontend.Options{Limits: frontend.DefaultLimits()}),
+		Logger:  slog.New(slog.DiscardHandler),
 	})
 	w.handlers[n] = h
 	return clustertest.StallingRunner{Node: n, Runner: h}
@@ -164,7 +166,8 @@ func (w *pauseHarness) tally() string {
 			}
 		}
 	}
-	return fmt.Sprintf("%d scripts of %d commands, %d not answered, in %s", len(w.scripts), commands, unanswered, w.now())
+	return fmt.Sprintf("%d scripts of %d commands, %d not answered, in %s",
+		len(w.scripts), commands, unanswered, w.now())
 }
 
 // do sends a command to a node.

@@ -52,7 +52,10 @@ var stallPoints = []clustertest.StallPoint{
 func drawPauses(seed uint64) *pausePlan {
 	rng := rand.New(rand.NewPCG(seed, 4))
 	nodes := pick(rand.New(rand.NewPCG(seed, 6)), 3, 3, 4, 5, 6)
-	p := &pausePlan{seed: seed, nodes: nodes, hedge: milliseconds(rng, 5, 20), delay: time.Duration(pick(rng, 0, 200, 200, 1000)) * time.Microsecond}
+	p := &pausePlan{
+		seed: seed, nodes: nodes, hedge: milliseconds(rng, 5, 20),
+		delay: time.Duration(pick(rng, 0, 200, 200, 1000)) * time.Microsecond,
+	}
 	// The cost of a seed is mostly proportional to fake time, and half of it is anti-entropy. So only a few seeds have
 	// long pauses or repair.
 	longest := []int{100, 400, 400, 400}
@@ -84,7 +87,8 @@ func drawPauses(seed uint64) *pausePlan {
 
 func (p *pausePlan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %d nodes, hedge-delay %s, links of %s, repair-rate %d KB\n", p.seed, p.nodes, p.hedge, p.delay, p.repair>>10)
+	fmt.Fprintf(&b, "seed %d: %d nodes, hedge-delay %s, links of %s, repair-rate %d KB\n",
+		p.seed, p.nodes, p.hedge, p.delay, p.repair>>10)
 	for i, r := range p.rounds {
 		fmt.Fprintf(&b, "  round %d, %d clients", i+1, r.clients)
 		for _, s := range r.stops {

@@ -59,14 +59,16 @@ func TestPauses(t *testing.T) {
 	}
 	if len(failed) > 0 {
 		t.Logf("%d of %d seeds failed: %s", len(failed), n, strings.Join(failed, " "))
-		t.Logf("to repeat one: go test ./cluster/clustertest/sim -run 'TestPause$' -once -first=%s -count=1 -v", failed[0])
+		t.Logf("to repeat one: go test ./cluster/clustertest/sim -run 'TestPause$' -once -first=%s -count=1 -v",
+			failed[0])
 	}
 }
 
 // runPauses runs a range of seeds in a separate process.
 func runPauses(from, n uint64, env ...string) ([]byte, error) {
 	return runInSubprocess("TestPause", []string{
-		"-first=" + strconv.FormatUint(from, 10), "-seeds=" + strconv.FormatUint(n, 10), "-once", "-test.timeout=" + pausesLimit.String(),
+		"-first=" + strconv.FormatUint(from, 10), "-seeds=" + strconv.FormatUint(n, 10),
+		"-once", "-test.timeout=" + pausesLimit.String(),
 	}, env...)
 }
 

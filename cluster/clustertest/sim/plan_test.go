@@ -71,7 +71,8 @@ var (
 func drawPlan(seed uint64, size sizes) *plan {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	p := &plan{
-		seed: seed, nodes: 5 + rng.IntN(3), r: pick(rng, 1, 2, 2, 2, 3), w: pick(rng, 1, 2, 2, 2, 3), strict: rng.IntN(2) == 0,
+		seed: seed, nodes: 5 + rng.IntN(3), r: pick(rng, 1, 2, 2, 2, 3), w: pick(rng, 1, 2, 2, 2, 3),
+		strict:  rng.IntN(2) == 0,
 		timeout: pick(rng, 500*time.Millisecond, time.Second, 2*time.Second), hedge: milliseconds(rng, 5, 20, 100),
 		clients: 3 + rng.IntN(6), think: milliseconds(rng, 5, 20, 60), keys: pick(rng, 1, 3, 8, 20),
 		hot: rng.IntN(2) == 0, safety: size.safety + upTo(rng, size.safety),
@@ -164,7 +165,10 @@ func (p *plan) drawEvents(rng *rand.Rand, size sizes) {
 
 // destroys reports whether some store is destroyed, or loses what it has acknowledged.
 func (p *plan) destroys() bool {
-	return slices.ContainsFunc(p.events, func(e event) bool { return e.fault.destroys || e.fault.stops && p.sync != engine.SyncAlways })
+	return slices.ContainsFunc(p.events, func(e event) bool {
+		return e.fault.destroys ||
+			e.fault.stops && p.sync != engine.SyncAlways
+	})
 }
 
 // calm returns the time of the first fault or ring change.
@@ -186,11 +190,18 @@ func (p *plan) all() int {
 
 func (p *plan) String() string {
 	var b strings.Builder
-	sync := map[engine.SyncPolicy]string{engine.SyncAlways: "always", engine.SyncEverySecond: "everysec", engine.SyncNever: "no"}[p.sync]
-	strict := map[bool]string{true: "strict", false: "sloppy"}[p.strict] + map[bool]string{true: " and often W=1"}[p.loose]
-	fmt.Fprintf(&b, "seed %d: %d nodes, %d that join and %d that depart, N=%d R=%d W=%d %s, appendfsync %s, timeout %s, hedge-delay %s, messages take %s, repair-rate %d KB, reaping every %s, %d bytes of cells with an object, rows of %d bytes, backlog %d KB\n",
-		p.seed, p.nodes, p.joins, len(p.departures), replicas, p.r, p.w, strict, sync, p.timeout, p.hedge, p.delay, p.repairRate>>10, p.reapPause, p.inline, p.long, p.backlog>>10)
-	fmt.Fprintf(&b, "  %d clients with pauses of %s, %d keys of each class, hot %v, %d bank clients on %d accounts; faults for %s; may be destroyed: %v\n",
+	sync := map[engine.SyncPolicy]string{
+		engine.SyncAlways: "always", engine.SyncEverySecond: "everysec", engine.SyncNever: "no",
+	}[p.sync]
+	strict := map[bool]string{true: "strict", false: "sloppy"}[p.strict] +
+		map[bool]string{true: " and often W=1"}[p.loose]
+	fmt.Fprintf(&b, "seed %d: %d nodes, %d that join and %d that depart, N=%d R=%d W=%d %s, appendfsync %s, timeout "+
+		"%s, hedge-delay %s, messages take %s, repair-rate %d KB, reaping every %s, %d bytes of cells with an "+
+		"object, rows of %d bytes, backlog %d KB\n",
+		p.seed, p.nodes, p.joins, len(p.departures), replicas, p.r, p.w, strict, sync, p.timeout, p.hedge, p.delay,
+		p.repairRate>>10, p.reapPause, p.inline, p.long, p.backlog>>10)
+	fmt.Fprintf(&b, "  %d clients with pauses of %s, %d keys of each class, hot %v, %d bank clients on %d accounts; "+
+		"faults for %s; may be destroyed: %v\n",
 		p.clients, p.think, p.keys, p.hot, p.bankClients, p.accounts, p.safety.Round(time.Millisecond), p.destructible)
 	for _, e := range p.events {
 		fmt.Fprintf(&b, "  %s\n", e)

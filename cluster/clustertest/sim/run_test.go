@@ -25,7 +25,8 @@ func (w *harness) simulate() []violation {
 	broken := w.broken
 	switch {
 	case differing != "":
-		broken = append(broken, violation{"cluster", fmt.Sprintf("after %s without faults: %s", convergeLimit, differing)})
+		broken = append(broken,
+			violation{"cluster", fmt.Sprintf("after %s without faults: %s", convergeLimit, differing)})
 	default:
 		broken = append(broken, w.checkFinal(h, f)...)
 	}
@@ -57,7 +58,8 @@ func (w *harness) checkFinal(h *history, f final) []violation {
 func (w *harness) reap(before final) (final, []violation) {
 	for start := time.Now(); w.tombstones() > 0; time.Sleep(500 * time.Millisecond) {
 		if time.Since(start) > convergeLimit {
-			w.wrong("after %s without faults %d tombstones are still there: %s", convergeLimit, w.tombstones(), w.heldBack())
+			w.wrong("after %s without faults %d tombstones are still there: %s",
+				convergeLimit, w.tombstones(), w.heldBack())
 			break
 		}
 	}
@@ -121,7 +123,8 @@ func (w *harness) safety() {
 	var clients sync.WaitGroup
 	for i := range w.plan.clients {
 		c := &client{
-			w: w, number: i, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(100+i))), tokens: map[string]string{}, delivered: map[string]string{},
+			w: w, number: i, rng: rand.New(rand.NewPCG(w.plan.seed, uint64(100+i))), tokens: map[string]string{},
+			delivered: map[string]string{},
 		}
 		c.node = c.rng.IntN(len(w.members))
 		clients.Go(c.work)
@@ -244,7 +247,8 @@ func (w *harness) compare() (f final, differing string) {
 			if n == 0 {
 				f[key] = o
 			} else if !bytes.Equal(object.Append(nil, f[key]), object.Append(nil, o)) {
-				return nil, fmt.Sprintf("%s differs on node %d\n%s\n%s", key, m.index, showObject(f[key]), showObject(o))
+				return nil, fmt.Sprintf("%s differs on node %d\n%s\n%s",
+					key, m.index, showObject(f[key]), showObject(o))
 			}
 			if !o.Tombstone() && o.Expired(time.Now().UnixMilli()) {
 				return nil, fmt.Sprintf("%s has expired and is still there", key)
@@ -295,7 +299,8 @@ func (w *harness) checkTrees() (out []violation) {
 			return append(out, violation{"cluster", fmt.Sprintf("node %d: %v", i, err)})
 		}
 		if n := r.node.RepairStatus().Mended; n > 0 {
-			out = append(out, violation{"cluster", fmt.Sprintf("node %d: %d trees were wrong and have been repaired", i, n)})
+			out = append(out,
+				violation{"cluster", fmt.Sprintf("node %d: %d trees were wrong and have been repaired", i, n)})
 		}
 		for slot := range object.Slot(object.Slots) {
 			have, tree := r.store.Tree(slot), want[slot]
@@ -303,7 +308,8 @@ func (w *harness) checkTrees() (out []violation) {
 				tree = &merkle.Tree{}
 			}
 			if have != *tree {
-				out = append(out, violation{"cluster", fmt.Sprintf("node %d: the tree of slot %d is not that of its data", i, slot)})
+				out = append(out,
+					violation{"cluster", fmt.Sprintf("node %d: the tree of slot %d is not that of its data", i, slot)})
 			}
 		}
 	}
@@ -317,7 +323,10 @@ func (w *harness) checkEqualTrees() (out []violation) {
 		first := replicas[0].running().store.Tree(slot)
 		for _, m := range replicas[1:] {
 			if tree := m.running().store.Tree(slot); tree.Root() != first.Root() {
-				out = append(out, violation{key, fmt.Sprintf("nodes %d and %d have different trees of slot %d", replicas[0].index, m.index, slot)})
+				out = append(out, violation{
+					key, fmt.Sprintf("nodes %d and %d have different trees of slot %d",
+						replicas[0].index, m.index, slot),
+				})
 			}
 		}
 	}
@@ -343,7 +352,8 @@ func (w *harness) report(h *history, f final, broken []violation) {
 			repaired, reaped = repaired+s.Pulled+s.Pushed, reaped+s.Reaped
 		}
 	}
-	fmt.Printf("  %d commands: %d acknowledged, %d indeterminate, %d refused; %d keys repaired, %d tombstones reaped; %d violations\n",
+	fmt.Printf("  %d commands: %d acknowledged, %d indeterminate, %d refused; %d keys repaired, %d tombstones "+
+		"reaped; %d violations\n",
 		len(h.ops), count[acknowledged], count[indeterminate], count[refused], repaired, reaped, len(broken))
 	if w.queues.pushed > 0 {
 		fmt.Printf("  %s\n", w.queues)

@@ -102,7 +102,8 @@ func TestRedisModel(t *testing.T) {
 }
 
 var standaloneModes = map[string]cluster.Mode{
-	"get": reads, "set": sets, "getset": changes, "getdel": changes, "setnx": changes, "append": changes, "del": repeatable,
+	"get": reads, "set": sets, "getset": changes, "getdel": changes, "setnx": changes,
+	"append": changes, "del": repeatable,
 	"incrby": changes,
 }
 

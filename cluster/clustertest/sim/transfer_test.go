@@ -30,7 +30,8 @@ const never time.Duration = math.MaxInt64
 func (t *transfer) field() string { return strconv.Itoa(t.id) }
 
 func (t *transfer) String() string {
-	return fmt.Sprintf("%s–%s bank client %d at node %d: #%d %v → %s", t.start, t.end, t.client, t.node, t.id, t.amounts, t.outcome)
+	return fmt.Sprintf("%s–%s bank client %d at node %d: #%d %v → %s",
+		t.start, t.end, t.client, t.node, t.id, t.amounts, t.outcome)
 }
 
 // audit is a transaction that read which accounts have some transfers.
