@@ -11,8 +11,9 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// BACKUP is what `kindred backup` and `kindred restore` say to nodes. A copy is made of what every node holds at one moment: clients are paused at all nodes, each
-// node waits for what is under way and holds on to what its store has, and the clients go on.
+// backupSpec is BACKUP, which `kindred backup` and `kindred restore` send to nodes. A backup reads a consistent
+// snapshot of all nodes: clients are paused everywhere, each node waits for its in-flight writes and takes a snapshot
+// of its store, and then clients resume.
 
 func backupSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
@@ -26,19 +27,22 @@ func backupSpec() command.Spec {
 		Subcommands: append([]command.Spec{
 			sub(command.Spec{
 				Name: "hold", Arity: 3, Usage: "<milliseconds>", Complexity: "O(N) where N is the number of slots",
-				Summary: "Waits until no write is under way, so long at most, and holds on to what this node has.", MayWait: backupHold,
+				Summary: "Waits up to a timeout for in-flight writes, then takes a snapshot of this node.",
+				MayWait: backupHold,
 			}),
 			sub(command.Spec{
 				Name: "held", Arity: 3, Usage: "<moment>", Complexity: "O(N) where N is the number of slots and hints",
-				Summary: "Returns hashes of what there is at a moment.", MayWait: backupHeld,
+				Summary: "Returns hashes of the contents of a snapshot.", MayWait: backupHeld,
 			}),
 			sub(command.Spec{
-				Name: "page", Arity: 6, Usage: "<moment> <place> (OBJECTS|HINTS) <buckets>", Complexity: "O(N) where N is the number of objects returned",
-				Summary: "Returns objects of a moment.", MayWait: backupPage,
+				Name: "page", Arity: 6, Usage: "<moment> <place> (OBJECTS|HINTS) <buckets>",
+				Complexity: "O(N) where N is the number of objects returned",
+				Summary:    "Returns objects of a snapshot.", MayWait: backupPage,
 			}),
 			sub(command.Spec{
-				Name: "part", Arity: 8, Usage: "<moment> <db> <key> (OBJECTS|HINTS) <from> <end>", Complexity: "O(N) where N is the size of the part",
-				Summary: "Returns a part of a large object of a moment.", MayWait: backupPart,
+				Name: "part", Arity: 8, Usage: "<moment> <db> <key> (OBJECTS|HINTS) <from> <end>",
+				Complexity: "O(N) where N is the size of the part",
+				Summary:    "Returns a part of a large object of a snapshot.", MayWait: backupPart,
 			}),
 			sub(command.Spec{
 				Name: "piece", Arity: 4, Usage: "<moment> <offset>", Complexity: "O(1)",
@@ -46,22 +50,24 @@ func backupSpec() command.Spec {
 			}),
 			sub(command.Spec{
 				Name: "keep", Arity: 3, Usage: "<moment>", Complexity: "O(1)",
-				Summary: "Has a moment stay for another minute.", MayWait: backupKeep,
+				Summary: "Keeps a snapshot for another minute.", MayWait: backupKeep,
 			}),
 			sub(command.Spec{
-				Name: "drop", Arity: 3, Usage: "<moment>", Complexity: "O(1)", Summary: "Gives a moment up.", MayWait: backupDrop,
+				Name: "drop", Arity: 3, Usage: "<moment>", Complexity: "O(1)",
+				Summary: "Releases a snapshot.", MayWait: backupDrop,
 			}),
 			command.HelpSpec(command.Kindred, "cluster", 0),
 		}, restoreSpecs(sub)...),
 	}
 }
 
-// quietInterval is how often a node looks whether writes are under way.
+// quietInterval is how often a node checks for in-flight writes.
 const quietInterval = time.Millisecond
 
 // BACKUP HOLD milliseconds → {moment, quiet, time, databases}
 //
-// quiet is 0 when writes were under way still. databases has a byte for each: the number under which clients know it.
+// moment is the snapshot's id. quiet is 0 if writes were still in flight. databases has one byte per stored database:
+// the number by which clients know it.
 func backupHold(r *command.Request) {
 	ms, ok := r.Int(2)
 	if !ok {
@@ -90,9 +96,9 @@ func backupHold(r *command.Request) {
 	w.Bulk(names)
 }
 
-// BACKUP HELD moment → as backup.Moment.Held has it
+// BACKUP HELD moment → hashes of the snapshot's contents, in the encoding of package backup
 func backupHeld(r *command.Request) {
-	m, ok := moment(r)
+	m, ok := snapshotArg(r)
 	if !ok {
 		return
 	}
@@ -104,7 +110,7 @@ func backupHeld(r *command.Request) {
 	r.Reply.Bulk(held)
 }
 
-// replicated are the slots that this node is a primary of.
+// replicated returns the slots that this node is a primary of.
 func replicated(h *command.Handler) *object.SlotSet {
 	s := h.Cluster.Status()
 	self, out := s.Nodes[s.Self].ID, &object.SlotSet{}
@@ -116,9 +122,9 @@ func replicated(h *command.Handler) *object.SlotSet {
 	return out
 }
 
-// awaitQuiet waits until this node has no write under way.
-func awaitQuiet(r *command.Request, most time.Duration) bool {
-	ctx, cancel := context.WithTimeout(r.Ctx, most)
+// awaitQuiet waits until this node has no write in flight, and reports false on timeout.
+func awaitQuiet(r *command.Request, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(r.Ctx, limit)
 	defer cancel()
 	ticker := time.NewTicker(quietInterval)
 	defer ticker.Stop()
@@ -132,8 +138,8 @@ func awaitQuiet(r *command.Request, most time.Duration) bool {
 	return true
 }
 
-// moment is that of argument 2. Without ok the error is the reply.
-func moment(r *command.Request) (m *backup.Moment, ok bool) {
+// snapshotArg returns the snapshot that argument 2 names. On failure it writes the error reply.
+func snapshotArg(r *command.Request) (m *backup.Moment, ok bool) {
 	id, ok := r.Int(2)
 	if !ok {
 		return nil, false
@@ -147,7 +153,8 @@ func moment(r *command.Request) (m *backup.Moment, ok bool) {
 
 // hints reads OBJECTS or HINTS.
 func hints(r *command.Request, i int) (hints, ok bool) {
-	if hints = r.Is(i, "hints"); !hints && !r.Is(i, "objects") {
+	hints = r.Is(i, "hints")
+	if !hints && !r.Is(i, "objects") {
 		r.FailSubcommand()
 		return false, false
 	}
@@ -156,7 +163,7 @@ func hints(r *command.Request, i int) (hints, ok bool) {
 
 // BACKUP PAGE moment place (OBJECTS | HINTS) buckets → [next, records]
 //
-// buckets has 4 bytes for each, in order. next is 0 behind the last.
+// buckets has 4 bytes per bucket, in order. next is 0 after the last page.
 func backupPage(r *command.Request) {
 	from, ok := r.Int(3)
 	if !ok {
@@ -166,7 +173,7 @@ func backupPage(r *command.Request) {
 	if !ok {
 		return
 	}
-	m, ok := moment(r)
+	m, ok := snapshotArg(r)
 	if !ok {
 		return
 	}
@@ -198,7 +205,7 @@ func backupPart(r *command.Request) {
 	if !ok {
 		return
 	}
-	m, ok := moment(r)
+	m, ok := snapshotArg(r)
 	if !ok {
 		return
 	}
@@ -220,7 +227,7 @@ func backupPiece(r *command.Request) {
 	if !ok {
 		return
 	}
-	m, ok := moment(r)
+	m, ok := snapshotArg(r)
 	if !ok {
 		return
 	}
@@ -234,14 +241,14 @@ func backupPiece(r *command.Request) {
 
 // BACKUP KEEP moment
 func backupKeep(r *command.Request) {
-	if _, ok := moment(r); ok {
+	if _, ok := snapshotArg(r); ok {
 		r.OK()
 	}
 }
 
 // BACKUP DROP moment
 func backupDrop(r *command.Request) {
-	m, ok := moment(r)
+	m, ok := snapshotArg(r)
 	if !ok {
 		return
 	}

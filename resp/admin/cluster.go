@@ -14,15 +14,15 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// On cluster-port a node looks like a Redis Cluster in which every node is a master without replicas. A slot is listed
-// under the node that coordinates it at the moment, the first of its preference list that this node can reach, so the
-// map is the same on all nodes that see the same peers, and a client that refreshes its map after an error is led past a
-// dead node. Nobody is ever redirected: any node takes any key, and an outdated map costs a hop and nothing else. Nodes
-// that are away stay listed, as masters without slots that have failed, and so do nodes that have not yet been given data.
+// On cluster-port, Kindred looks like a Redis Cluster in which every node is a master without replicas. A slot is
+// listed under its current coordinator: the first node of its preference list that this node can reach. The map is
+// therefore the same on all nodes that see the same peers, and a client that refreshes it after an error avoids a dead
+// node. Clients are never redirected: any node accepts any key, and a stale map only costs a hop. Nodes that are down
+// stay listed as failed masters without slots, and nodes that have no data yet are listed without slots.
 
 const ErrNoCluster = "ERR This instance has cluster support disabled"
 
-// ClusterSpecs are CLUSTER and the commands that cluster clients send beside it.
+// ClusterSpecs returns CLUSTER and the other commands that cluster clients send.
 func ClusterSpecs() []command.Spec {
 	sub := func(s command.Spec) command.Spec {
 		s.Flags |= command.Stale
@@ -33,7 +33,8 @@ func ClusterSpecs() []command.Spec {
 	changing := []string{"nondeterministic_output"}
 	mode := func(name, summary string, flags command.Flags) command.Spec {
 		return command.Spec{
-			Name: name, Arity: 1, Flags: command.Fast | flags, Category: command.CatConnection, Group: "cluster", Since: "3.0.0",
+			Name: name, Arity: 1, Flags: command.Fast | flags, Category: command.CatConnection,
+			Group: "cluster", Since: "3.0.0",
 			Complexity: "O(1)", Summary: summary, Local: onCluster((*command.Request).OK),
 		}
 	}
@@ -49,9 +50,10 @@ func ClusterSpecs() []command.Spec {
 			Summary: "A container for commands about the cluster.",
 			Subcommands: []command.Spec{
 				sub(command.Spec{
-					Name: "count-failure-reports", Arity: 3, Flags: command.Admin, Tips: changing, Since: "3.0.0", Usage: "<node-id>",
+					Name: "count-failure-reports", Arity: 3, Flags: command.Admin, Tips: changing,
+					Since: "3.0.0", Usage: "<node-id>",
 					Complexity: "O(N) where N is the number of failure reports",
-					Summary:    "Returns 0: nodes judge for themselves which others are away.", MayWait: clusterFailureReports,
+					Summary:    "Returns 0: each node detects failures independently.", MayWait: clusterFailureReports,
 				}),
 				sub(command.Spec{
 					Name: "countkeysinslot", Arity: 3, Since: "3.0.0", Usage: "<slot>", Complexity: "O(1)",
@@ -90,7 +92,8 @@ func ClusterSpecs() []command.Spec {
 					Summary:    "Returns the nodes and their slots, a line each.", MayWait: clusterNodes,
 				}),
 				sub(command.Spec{
-					Name: "replicas", Arity: 3, Flags: command.Admin, Tips: changing, Since: "5.0.0", Usage: "<node-id>",
+					Name: "replicas", Arity: 3, Flags: command.Admin, Tips: changing,
+					Since: "5.0.0", Usage: "<node-id>",
 					Complexity: "O(N) where N is the number of replicas.",
 					Summary:    "Returns nothing: every node is a master.", MayWait: clusterReplicas,
 				}),
@@ -123,7 +126,7 @@ func ClusterSpecs() []command.Spec {
 	return specs
 }
 
-// onCluster makes a command of cluster-port answer on port as a Redis without cluster support does.
+// onCluster restricts a command to cluster-port. On port it fails as on a Redis without cluster support.
 func onCluster(run func(*command.Request)) func(*command.Request) {
 	if run == nil {
 		return nil
@@ -143,7 +146,7 @@ type rangeOf struct {
 	node *cluster.NodeStatus
 }
 
-// slotRanges are the ranges of all nodes by slot.
+// slotRanges returns the ranges of all nodes, sorted by slot.
 func slotRanges(s *cluster.Status) []rangeOf {
 	var out []rangeOf
 	for i := range s.Nodes {
@@ -236,7 +239,7 @@ func clusterNodes(r *command.Request) {
 		if e.hostname != "" {
 			address += "," + e.hostname
 		}
-		// The epoch is distinct for each node, as tools expect: its place in the order of ids.
+		// Tools expect distinct epochs, so each node's is its rank in id order.
 		fmt.Fprintf(&b, "%s %s %s - 0 0 %d %s", n.ID, address, flags, i+1, link)
 		for _, slots := range n.Slots {
 			if slots.First == slots.Last {
@@ -250,10 +253,10 @@ func clusterNodes(r *command.Request) {
 	r.Reply.Verbatim("txt", b.String())
 }
 
-func clusterInfo(r *command.Request) { r.Reply.Verbatim("txt", clusterFigures(r.Handler)) }
+func clusterInfo(r *command.Request) { r.Reply.Verbatim("txt", clusterInfoText(r.Handler)) }
 
-// clusterFigures is the text of CLUSTER INFO.
-func clusterFigures(h *command.Handler) string {
+// clusterInfoText returns the text of CLUSTER INFO.
+func clusterInfoText(h *command.Handler) string {
 	s := h.Cluster.Status()
 	covered, size := 0, 0
 	for i := range s.Nodes {
@@ -326,7 +329,9 @@ func clusterGetKeys(r *command.Request) {
 		return
 	}
 	var keys []string
-	request := keyspace.ScanRequest{DB: r.StoredDB(), Scope: keyspace.OneSlot, Slot: object.Slot(slot), Quorum: r.Quorum}
+	request := keyspace.ScanRequest{
+		DB: r.StoredDB(), Scope: keyspace.OneSlot, Slot: object.Slot(slot), Quorum: r.Quorum,
+	}
 	for int64(len(keys)) < count {
 		request.Count = int(min(count-int64(len(keys)), data.ScanStep))
 		result, err := r.Handler.Cluster.Scan(r.Ctx, request)
@@ -335,7 +340,8 @@ func clusterGetKeys(r *command.Request) {
 			return
 		}
 		keys = append(keys, result.Keys...)
-		if request.Cursor = result.Next; request.Cursor == 0 {
+		request.Cursor = result.Next
+		if request.Cursor == 0 {
 			break
 		}
 	}
@@ -346,7 +352,7 @@ func clusterGetKeys(r *command.Request) {
 	}
 }
 
-// knownNode reports whether argument 2 is the id of a node. When it is not the error is the reply.
+// knownNode reports whether argument 2 is the id of a node, and writes the error reply if not.
 func knownNode(r *command.Request) bool {
 	s := r.Handler.Cluster.Status()
 	if slices.ContainsFunc(s.Nodes, func(n cluster.NodeStatus) bool { return n.ID == string(r.Args[2]) }) {

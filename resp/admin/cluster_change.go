@@ -6,24 +6,27 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// The subcommands by which a Redis Cluster is changed. Here slots follow from the ring, so most are refused, and say what does it.
+// clusterChangeSpecs returns the subcommands that reconfigure a Redis Cluster. Here the ring determines the slots, so
+// most fail with an error that names the alternative.
 
 func clusterChangeSpecs() []command.Spec {
 	const (
 		ring    = "ERR slots follow from the ring of nodes: RING STAGE and RING COMMIT change it"
-		refused = "Is refused, and tells what to use."
+		refused = "Not supported. The error names the alternative."
 	)
 	row := func(name string, arity int, since, usage string, run func(*command.Request)) command.Spec {
 		return command.Spec{
-			Name: name, Arity: arity, Flags: command.NoAsyncLoading | command.Admin | command.Stale, Since: since, Usage: usage, Complexity: "O(1)",
+			Name: name, Arity: arity, Flags: command.NoAsyncLoading | command.Admin | command.Stale, Since: since,
+			Usage: usage, Complexity: "O(1)",
 			Summary: refused, Local: run,
 		}
 	}
 	no := func(text string) func(*command.Request) { return func(r *command.Request) { r.Fail(text) } }
 	same := func(s command.Spec, summary string) command.Spec { s.Summary = summary; return s }
-	reset := row("reset", -2, "3.0.0", "[HARD|SOFT]", no("ERR use RING LEAVE to take a node out of the cluster: it hands over what it holds"))
+	reset := row("reset", -2,
+		"3.0.0", "[HARD|SOFT]", no("ERR use RING LEAVE to take a node out of the cluster: it hands over what it holds"))
 	reset.Flags = command.Admin | command.Stale | command.NoScript
-	epoch := same(row("bumpepoch", 2, "3.0.0", "", clusterBumpEpoch), "Returns the node's epoch, which stays as it is.")
+	epoch := same(row("bumpepoch", 2, "3.0.0", "", clusterBumpEpoch), "Returns the node's epoch without changing it.")
 	epoch.Tips = []string{"nondeterministic_output"}
 	return []command.Spec{
 		row("addslots", -3, "3.0.0", "<slot> ...", no(ring)),
@@ -34,16 +37,22 @@ func clusterChangeSpecs() []command.Spec {
 		row("setslot", -4, "3.0.0", "<slot> (IMPORTING <node-id>|MIGRATING <node-id>|NODE <node-id>|STABLE)", no(ring)),
 		row("meet", -4, "3.0.0", "<ip> <port> [<cluster-bus-port>]",
 			no("ERR nodes meet by the directive join: start the new one with --join and the address of any other")),
-		row("forget", 3, "3.0.0", "<node-id>", no("ERR use RING REMOVE for a node that is gone for good, and RING LEAVE for one that answers")),
-		row("replicate", 3, "3.0.0", "<node-id>", no("ERR every node is a master and has replicas of others' slots: the directive replicas says how many there are")),
-		row("failover", -2, "3.0.0", "[FORCE|TAKEOVER]", no("ERR You should send CLUSTER FAILOVER to a replica: there is none, and others take over from a node by themselves")),
-		same(row("saveconfig", 2, "3.0.0", "", (*command.Request).OK), "Does nothing: a node keeps what it knows of the cluster as it changes."),
+		row("forget", 3, "3.0.0", "<node-id>",
+			no("ERR use RING REMOVE for a node that is gone for good, and RING LEAVE for one that answers")),
+		row("replicate", 3, "3.0.0", "<node-id>",
+			no("ERR every node is a master and has replicas of others' slots: the directive replicas says how many "+
+				"there are")),
+		row("failover", -2, "3.0.0", "[FORCE|TAKEOVER]",
+			no("ERR You should send CLUSTER FAILOVER to a replica: there is none, and others take over from a node "+
+				"by themselves")),
+		same(row("saveconfig", 2, "3.0.0", "", (*command.Request).OK),
+			"Does nothing: a node saves the cluster's state whenever it changes."),
 		row("set-config-epoch", 3, "3.0.0", "<config-epoch>", no("ERR Node config epoch is already non-zero")),
 		epoch, reset,
 	}
 }
 
-// CLUSTER BUMPEPOCH → STILL epoch, as the node with the highest one answers
+// CLUSTER BUMPEPOCH → STILL epoch, as on the Redis node with the highest epoch
 func clusterBumpEpoch(r *command.Request) {
 	r.Reply.SimpleString(fmt.Sprintf("STILL %d", r.Handler.Cluster.Status().Self+1))
 }

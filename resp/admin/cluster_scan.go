@@ -13,9 +13,9 @@ import (
 	"github.com/kindredkv/kindred/resp/data"
 )
 
-// A cursor of CLUSTERSCAN is FINGERPRINT-{TAG}-POSITION. The hash tag stands for the slot in which the scan goes on, so
-// that clients route the command like one on a key. POSITION is a cursor of SCAN, or 0 for the start of the slot. It
-// is valid on every node, so the fingerprint, by which Valkey notices a cursor of another server, is always 0.
+// A cursor of CLUSTERSCAN is FINGERPRINT-{TAG}-POSITION. The hash tag maps to the slot in which the scan continues, so
+// that clients route the command as if the cursor were a key. POSITION is a cursor of SCAN, or 0 for the start of the
+// slot. It is valid on every node, so the fingerprint, by which Valkey detects another server's cursor, is always 0.
 
 func clusterScanSpec() command.Spec {
 	return command.Spec{
@@ -28,10 +28,10 @@ func clusterScanSpec() command.Spec {
 	}
 }
 
-// maxScanCount bounds how many keys one step looks at, as for SCAN.
+// maxScanCount caps COUNT, as for SCAN.
 const maxScanCount = 100_000
 
-// scanOptions are those of CLUSTERSCAN.
+// scanOptions are the options of CLUSTERSCAN.
 type scanOptions struct {
 	keyspace.ScanRequest
 	pattern []byte // nil without MATCH
@@ -55,14 +55,14 @@ func clusterScan(r *command.Request) {
 		return
 	}
 	only, restricted := slotOfPattern(o.pattern)
-	if restricted && (o.Scope == keyspace.OneSlot && only != o.Slot || !begins && only < slot) {
+	if restricted && ((o.Scope == keyspace.OneSlot && only != o.Slot) || (!begins && only < slot)) {
 		writeScan(r, "0", nil)
 		return
 	}
 	if restricted {
 		o.Scope, o.Slot = keyspace.OneSlot, only
 	}
-	if begins || restricted && slot < only {
+	if begins || (restricted && slot < only) {
 		writeScan(r, scanCursor(o.Slot, 0), nil)
 		return
 	}
@@ -141,8 +141,8 @@ func slotOfPattern(pattern []byte) (slot object.Slot, ok bool) {
 	if wildcard < 0 {
 		return object.SlotOf(pattern), pattern != nil
 	}
-	_, behind, _ := bytes.Cut(pattern[:wildcard], []byte("{"))
-	return object.SlotOf(pattern[:wildcard]), bytes.IndexByte(behind, '}') > 0
+	_, afterBrace, _ := bytes.Cut(pattern[:wildcard], []byte("{"))
+	return object.SlotOf(pattern[:wildcard]), bytes.IndexByte(afterBrace, '}') > 0
 }
 
 func parseScanCursor(cursor []byte) (slot object.Slot, position uint64, ok bool) {

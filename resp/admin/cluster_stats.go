@@ -23,7 +23,7 @@ func slotStatsSpec() command.Spec {
 // slotMetrics are those of CLUSTER SLOT-STATS. All but the first need cluster-slot-stats-enabled.
 var slotMetrics = [...]string{"key-count", "cpu-usec", "network-bytes-in", "network-bytes-out"}
 
-// slotQuery is what CLUSTER SLOT-STATS is asked.
+// slotQuery holds the arguments of CLUSTER SLOT-STATS.
 type slotQuery struct {
 	first, last object.Slot
 	orderBy     int // index of the metric; -1: by slot
@@ -148,7 +148,7 @@ func parseSlot(arg []byte) (slot object.Slot, ok bool) {
 	return object.Slot(n), ok && n >= 0 && n < object.Slots
 }
 
-// ownSlots are the slots that a client takes this node to serve: all on port, and its own on cluster-port.
+// ownSlots returns the slots that this node appears to serve: all on port, and its own on cluster-port.
 func ownSlots(r *command.Request) *object.SlotSet {
 	set := &object.SlotSet{}
 	if !r.OnClusterPort() {

@@ -21,7 +21,7 @@ func configSpec() command.Spec {
 			},
 			{
 				Name: "resetstat", Arity: 2, Flags: flags, Tips: everywhere, Group: "server", Since: "2.0.0",
-				Complexity: "O(1)", Summary: "Begins the statistics anew.", Local: configResetStat,
+				Complexity: "O(1)", Summary: "Resets the statistics.", Local: configResetStat,
 			},
 			{
 				Name: "rewrite", Arity: 2, Flags: flags, Tips: everywhere, Group: "server", Since: "2.8.0",
@@ -61,7 +61,7 @@ func configGet(r *command.Request) {
 
 // CONFIG SET directive value [directive value ...]
 //
-// requirepass is the password of the default user, and so that user's at all nodes.
+// requirepass sets the password of the default user, on all nodes.
 func configSet(r *command.Request) {
 	pairs := command.Texts(r.Args[2:])
 	if err := r.Handler.Config.Set(pairs...); err != nil {

@@ -10,15 +10,17 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-const errDebug = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it " +
-	"from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."
+const errDebug = "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can " +
+	"run it " +
+	"from a local connection, otherwise you need to set this option in the configuration file, and then restart the " +
+	"server."
 
-// DEBUG has what the tests of client libraries ask for: SLEEP seconds, of this connection only, ERROR text, and PROTOCOL type.
-// SET-ACTIVE-EXPIRE is accepted and does nothing.
+// DEBUG implements what the tests of client libraries need: SLEEP seconds, which blocks only this connection, ERROR
+// text, and PROTOCOL type. SET-ACTIVE-EXPIRE is accepted and ignored.
 func debug(r *command.Request) {
 	mode := r.Settings().EnableDebugCommand
 	switch {
-	case mode == "no" || mode == "local" && !loopback(r.Session.RemoteAddr):
+	case mode == "no" || (mode == "local" && !loopback(r.Session.RemoteAddr)):
 		r.Fail(errDebug)
 	case len(r.Args) != 3:
 		r.Fail(command.SubcommandFault(r.Spec(), r.Args))
@@ -46,7 +48,7 @@ func loopback(address string) bool {
 	return err == nil && a.Addr().Unmap().IsLoopback()
 }
 
-// debugProtocol answers with a value of the type that is asked for, the same as Redis's.
+// debugProtocol replies with the same value of the requested type as Redis.
 func debugProtocol(r *command.Request) {
 	w := r.Reply
 	three := func(value func(n int)) {

@@ -1,2 +1,3 @@
-// Package admin has the commands on the node and the cluster, such as INFO, CONFIG, CLUSTER, RING and REPAIR.
+// Package admin implements the commands on the node and the cluster, such as INFO, CONFIG, CLUSTER, RING and REPAIR.
+// ServerSpecs, ClusterSpecs and OwnSpecs list them, and each has a file named after it.
 package admin

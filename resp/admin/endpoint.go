@@ -9,13 +9,13 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// endpoint is where a cluster client is told to reach a node.
+// endpoint is the address of a node that is announced to a cluster client.
 type endpoint struct {
 	ip, hostname string
 	port         int
 }
 
-// endpointOf depends on how the client is connected: by which version of IP, and whether with TLS.
+// endpointOf returns a node's endpoint for the client's IP version and use of TLS.
 func endpointOf(n *cluster.NodeStatus, r *command.Request) endpoint {
 	a, client := r.Handler.Cluster.Presence(n.ID).Announced, r.Session
 	ip, port := a.IPv4, a.ClusterPort
@@ -34,7 +34,8 @@ const (
 	byUnknown  = "unknown-endpoint"
 )
 
-// preferred is what the client is to connect to. Empty means the host that it has asked, and "?" that it is unknown.
+// preferred returns the host that the client should connect to. Empty means the host that it queried, and "?" means
+// unknown.
 func (e endpoint) preferred(kind string) string {
 	switch kind {
 	case byHostname:

@@ -10,10 +10,12 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Facts is what INFO and CLUSTER INFO tell of a node, for callers without a connection. Keys are counted of the slots that the node coordinates, so the
-// numbers of all nodes add up.
+// Facts returns the text of INFO and CLUSTER INFO for callers without a connection. It counts the keys of the slots
+// that the node coordinates, so the counts of all nodes add up.
 func Facts(ctx context.Context, h *command.Handler) string {
-	r := &command.Request{Ctx: ctx, Handler: h, Session: &frontend.Session{Persona: frontend.Single}, Databases: h.Cluster.Databases()}
+	r := &command.Request{
+		Ctx: ctx, Handler: h, Session: &frontend.Session{Persona: frontend.Single}, Databases: h.Cluster.Databases(),
+	}
 	w := &infoWriter{r: r, h: h}
 	for _, s := range infoSections {
 		if s.name != "keyspace" && s.name != "kindred" {
@@ -24,28 +26,28 @@ func Facts(ctx context.Context, h *command.Handler) string {
 	for db := range r.Settings().Databases {
 		n, err := h.Cluster.Count(ctx, r.Databases.Stored(uint8(db)), keyspace.Own, 0, quorum.Choice{})
 		if err != nil {
-			break // too few nodes can be reached to tell
+			break // too few nodes are reachable
 		}
 		if n.Keys > 0 {
 			w.database(db, n)
 		}
 	}
 	w.section("Cluster Info")
-	w.b.WriteString(clusterFigures(h))
+	w.b.WriteString(clusterInfoText(h))
 	return w.b.String()
 }
 
-// Latency is how long calls of a command took.
+// Latency is the latency histogram of a command.
 type Latency struct {
 	Command string
 	Calls   uint64
-	// Micros is what all took together.
+	// Micros is the total time of all calls.
 	Micros float64
-	// Within has how many took no longer than so many microseconds.
+	// Within maps a bound in microseconds to the number of calls that took at most that long.
 	Within map[float64]uint64
 }
 
-// Latencies are those of the commands that were run, as LATENCY HISTOGRAM has them.
+// Latencies returns the histograms of the commands that have run, as in LATENCY HISTOGRAM.
 func Latencies(h *command.Handler) (out []Latency) {
 	for _, spec := range h.Table().All {
 		s := &h.Stats.Commands[spec.ID]
@@ -53,7 +55,10 @@ func Latencies(h *command.Handler) (out []Latency) {
 		if len(counts) == 0 {
 			continue
 		}
-		l := Latency{Command: spec.FullName(), Calls: uint64(counts[len(counts)-1].calls), Micros: float64(s.Nanos.Load()) / 1000, Within: map[float64]uint64{}}
+		l := Latency{
+			Command: spec.FullName(), Calls: uint64(counts[len(counts)-1].calls),
+			Micros: float64(s.Nanos.Load()) / 1000, Within: map[float64]uint64{},
+		}
 		for _, c := range counts {
 			l.Within[float64(c.micros)] = uint64(c.calls)
 		}

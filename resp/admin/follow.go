@@ -12,11 +12,13 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// FOLLOW has the cluster follow a running Redis: see package follow. REPLICAOF is its short form.
+// followSpec is FOLLOW, which makes the cluster follow a running Redis; see package replication. REPLICAOF is its short
+// form.
 
 func followSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
-		s.Flags, s.Group, s.Since = command.Admin|command.NoScript|command.NoMulti|command.Stale, "server", command.Kindred
+		s.Flags, s.Group, s.Since = command.Admin|command.NoScript|command.NoMulti|command.Stale,
+			"server", command.Kindred
 		return s
 	}
 	return command.Spec{
@@ -27,19 +29,20 @@ func followSpec() command.Spec {
 				Name: "start", Arity: -4, Complexity: "O(1)", Waits: true,
 				Usage: "<host> <port> [AUTH <password>|AUTH2 (<username> <password>)] [TLS] [INSECURE] " +
 					"[CACERT <pem>] [CERT (<pem> <key>)] [REPLACE] [FORCE]",
-				Summary: "Has the cluster become a copy of a running Redis, and take every change.", MayWait: followStart,
+				Summary: "Makes the cluster copy a running Redis and apply all its changes.", MayWait: followStart,
 			}),
 			sub(command.Spec{
 				Name: "stop", Arity: -2, Usage: "[FORCE]", Complexity: "O(1)", MayWait: stopFollowing,
-				Summary: "Ends following, and keeps the keys. An incomplete copy needs FORCE.",
+				Summary: "Stops following and keeps the keys. An incomplete copy needs FORCE.",
 			}),
 			sub(command.Spec{
 				Name: "wait", Arity: 3, Usage: "<milliseconds>", Complexity: "O(N) where N is the number of masters",
-				Summary: "Returns 1 when all that the Redis has written so far is applied in time, else 0.",
+				Summary: "Returns 1 if all writes of the Redis so far are applied before the timeout, else 0.",
 				Waits:   true, MayWait: followWait,
 			}),
 			sub(command.Spec{
-				Name: "status", Arity: 2, Complexity: "O(N) where N is the number of masters", Summary: "Returns how far the copy of each master is.", MayWait: followStatus,
+				Name: "status", Arity: 2, Complexity: "O(N) where N is the number of masters",
+				Summary: "Returns the progress of replication from each master.", MayWait: followStatus,
 			}),
 			command.HelpSpec(command.Kindred, "server", 0),
 		},
@@ -163,7 +166,8 @@ func followStatus(r *command.Request) {
 		}{
 			{"address", p.Address}, {"node", p.Node}, {"phase", p.ShownPhase()}, {"offset", p.Offset},
 			{"received", max(p.Received, p.Offset)}, {"lag", p.Lag},
-			{"last-io", p.LastIO}, {"read", p.Read}, {"size", p.Size}, {"applied", p.Units}, {"refused", p.Refused}, {"reasons", p.Reasons}, {"error", p.Error},
+			{"last-io", p.LastIO}, {"read", p.Read}, {"size", p.Size}, {"applied", p.Units}, {"refused", p.Refused},
+			{"reasons", p.Reasons}, {"error", p.Error},
 		}
 		r.Reply.Map(len(fields))
 		for _, f := range fields {
@@ -201,7 +205,7 @@ func replicaOfTarget(r *command.Request) (t following.Target, err error) {
 	}, nil
 }
 
-// followed is the Redis that the cluster follows, nil for none, and how far its copy is.
+// followed returns the Redis that the cluster follows, or nil, and the progress of its slowest master.
 func followed(h *command.Handler) (t *following.Target, p following.Progress) {
 	if h.Follower == nil {
 		return nil, p
@@ -210,37 +214,38 @@ func followed(h *command.Handler) (t *following.Target, p following.Progress) {
 	if t != nil && len(all) == 1 { // a failover changes the address
 		if host, port, err := net.SplitHostPort(all[0].Address); err == nil {
 			t.Host = host
-			t.Port, _ = strconv.Atoi(port) // it was written from a number
+			t.Port, _ = strconv.Atoi(port) // it was formatted from a number
 		}
 	}
 	p.Phase = following.Connecting
 	for i, other := range all {
-		if i == 0 || other.Phase != following.Stream || p.Phase == following.Stream && other.Lag > p.Lag {
+		if i == 0 || other.Phase != following.Stream || (p.Phase == following.Stream && other.Lag > p.Lag) {
 			p = other
 		}
 	}
 	return t, p
 }
 
-// writeMaster writes what INFO tells of the Redis that the cluster follows, as a replica does. Of several masters it is that furthest behind.
+// writeMaster writes the INFO fields of a replica for the Redis that the cluster follows. Of several masters it shows
+// the one that lags most.
 func writeMaster(w *infoWriter) {
 	t, p := followed(w.h)
 	if t == nil {
 		w.field("role", "master")
 		return
 	}
-	status, silent := "down", int64(-1)
+	status, idle := "down", int64(-1)
 	if p.Phase == following.Stream {
 		status = "up"
 	}
 	if p.LastIO > 0 {
-		silent = max(0, w.h.Now().UnixMilli()-p.LastIO) / 1000
+		idle = max(0, w.h.Now().UnixMilli()-p.LastIO) / 1000
 	}
 	w.field("role", "slave")
 	w.field("master_host", t.Host)
 	w.field("master_port", t.Port)
 	w.field("master_link_status", status)
-	w.field("master_last_io_seconds_ago", silent)
+	w.field("master_last_io_seconds_ago", idle)
 	w.field("master_sync_in_progress", flag(p.Phase == following.Snapshot))
 	w.field("slave_read_repl_offset", max(p.Received, p.Offset))
 	w.field("slave_repl_offset", p.Offset)
@@ -249,7 +254,7 @@ func writeMaster(w *infoWriter) {
 		w.field("master_sync_read_bytes", p.Read)
 		w.field("master_sync_left_bytes", max(0, p.Size-p.Read))
 	}
-	w.field("slave_priority", 0) // Sentinel does not make it a master
+	w.field("slave_priority", 0) // so that Sentinel never promotes it
 	w.field("slave_read_only", 0)
 	w.field("replica_announced", 1)
 }

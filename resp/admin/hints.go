@@ -12,15 +12,15 @@ func hintsSpec() command.Spec {
 	return command.Spec{
 		Name: "hints", Arity: 1, Flags: command.Admin | command.Stale, Group: "cluster", Since: command.Kindred,
 		Complexity: "O(N) where N is the number of seconds in which the oldest hints of each owner were written",
-		Summary:    "Returns what this node keeps for primaries that were away.",
+		Summary:    "Returns the hints that this node holds for primaries that were down.",
 		MayWait:    hintsCommand,
 	}
 }
 
 // HINTS → [{owner, keys, bytes, oldest-seconds, replaying, last-error} ...]
 //
-// One map for each node that is owed hints, by id. oldest-seconds is the age of the oldest; last-error is empty unless the last
-// way through them failed, and then says when the next is.
+// There is one map for each node that is owed hints, sorted by id. oldest-seconds is the age of the oldest hint.
+// last-error is empty unless the last replay failed, and then includes the time until the retry.
 func hintsCommand(r *command.Request) {
 	s := r.Handler.Cluster.HintStatus()
 	w := r.Reply

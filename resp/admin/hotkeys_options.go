@@ -39,10 +39,10 @@ func parseProfile(r *command.Request) (p *usage.Profile, failure string) {
 	return p, failure
 }
 
-// upTo reads a number from 1 to most. For anything else it returns the given failure.
-func upTo(arg []byte, most int64, otherwise string) (n int64, failure string) {
+// upTo parses a number from 1 to limit. For anything else it returns the given failure.
+func upTo(arg []byte, limit int64, otherwise string) (n int64, failure string) {
 	n, ok := command.ParseInt(arg)
-	if !ok || n < 1 || n > most {
+	if !ok || n < 1 || n > limit {
 		return 0, otherwise
 	}
 	return n, ""
@@ -77,7 +77,7 @@ func parseMetrics(p *usage.Profile, args [][]byte) (rest [][]byte, failure strin
 	return args[count:], ""
 }
 
-// parseProfileSlots reads what stands behind SLOTS.
+// parseProfileSlots parses the arguments after SLOTS.
 func parseProfileSlots(r *command.Request, p *usage.Profile, count []byte, args [][]byte) ([][]byte, string) {
 	n, failure := upTo(count, object.Slots, "SLOTS count must be between 1 and 16384")
 	switch {

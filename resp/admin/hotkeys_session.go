@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// hotkeysSessionSpecs are the subcommands of Redis's HOTKEYS. They are about the commands of this node's clients.
+// hotkeysSessionSpecs returns the subcommands of Redis's HOTKEYS. They are about the commands of this node's clients.
 func hotkeysSessionSpecs() []command.Spec {
 	sub := func(name string, arity int, usage, summary string, run func(*command.Request)) command.Spec {
 		return command.Spec{
@@ -23,7 +23,7 @@ func hotkeysSessionSpecs() []command.Spec {
 	return []command.Spec{
 		sub("start", -2, "[METRICS <count> [CPU] [NET]] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] "+
 			"[SLOTS <count> <slot> ...]",
-			"Begins to track time and traffic by key. METRICS is required.", hotkeysStart),
+			"Starts tracking time and traffic by key. METRICS is required.", hotkeysStart),
 		sub("stop", 2, "", "Stops tracking, and keeps the results.", hotkeysStop),
 		sub("reset", 2, "", "Drops the results.", hotkeysReset),
 		get, command.HelpSpec("8.6.1", "server", 0),

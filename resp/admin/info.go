@@ -23,12 +23,13 @@ func infoSpec() command.Spec {
 		Name: "info", Usage: "[<section> ...]",
 		Arity: -1, Flags: command.Loading | command.Stale, Category: command.CatDangerous,
 		Tips:  []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
-		Group: "server", Since: "1.0.0", Complexity: "O(1)", Summary: "Returns facts and statistics of the node.", MayWait: info,
+		Group: "server", Since: "1.0.0", Complexity: "O(1)",
+		Summary: "Returns information and statistics about the node.", MayWait: info,
 	}
 }
 
-// infoSections are the sections in the order in which INFO prints them. Sections and fields have Redis's names; fields
-// about what Kindred has no part of are 0 where tools look for them, and left out elsewhere.
+// infoSections are the sections in the order in which INFO prints them. Sections and fields have Redis's names. Fields
+// without a counterpart in Kindred are 0 if tools expect them, and omitted otherwise.
 var infoSections = [...]struct {
 	name string
 	// extra says that the section is not among those of INFO without arguments.
@@ -62,12 +63,13 @@ func info(r *command.Request) {
 	r.Reply.Verbatim("txt", w.b.String())
 }
 
-func infoWants(asked [][]byte, name string, extra bool) bool {
-	if len(asked) == 0 {
+func infoWants(requested [][]byte, name string, extra bool) bool {
+	if len(requested) == 0 {
 		return !extra
 	}
-	return slices.ContainsFunc(asked, func(arg []byte) bool {
-		return command.EqualFold(arg, name) || command.EqualFold(arg, "all") || command.EqualFold(arg, "everything") || command.EqualFold(arg, "default") && !extra
+	return slices.ContainsFunc(requested, func(arg []byte) bool {
+		return command.EqualFold(arg, name) || command.EqualFold(arg, "all") || command.EqualFold(arg, "everything") ||
+			(command.EqualFold(arg, "default") && !extra)
 	})
 }
 
@@ -127,7 +129,7 @@ func infoServer(w *infoWriter) {
 		w.field("hz", hz[1])
 		w.field("configured_hz", hz[1])
 	}
-	w.field("lru_clock", now.Unix()&(1<<24-1)) // what Redis counts idle time by
+	w.field("lru_clock", now.Unix()&(1<<24-1)) // Redis's clock for idle times
 	w.field("executable", p.Executable)
 	w.field("config_file", p.ConfigFile)
 	w.field("io_threads_active", 0)
@@ -181,10 +183,10 @@ func infoMemory(w *infoWriter) {
 	w.field("number_of_cached_scripts", scripts.Scripts)
 	w.field("number_of_functions", scripts.Functions)
 	w.field("number_of_libraries", scripts.Libraries)
-	w.zeros("used_memory_vm_eval", "used_memory_vm_functions") // each run has its own, and lets go of it
+	w.zeros("used_memory_vm_eval", "used_memory_vm_functions") // each run has its own VM memory, and releases it
 	both("maxmemory", store.MaxMemory)
 	w.field("maxmemory_policy", store.Policy)
-	// What is resident is all the allocator's: it has the whole of the process.
+	// The allocator owns all resident memory of the process.
 	for _, f := range []struct {
 		ratio, bytes string
 		part, of     int64
@@ -197,7 +199,8 @@ func infoMemory(w *infoWriter) {
 		w.field(f.ratio, fmt.Sprintf("%.2f", float64(f.part)/float64(max(1, f.of))))
 		w.field(f.bytes, f.part-f.of)
 	}
-	w.zeros("mem_not_counted_for_evict", "mem_replication_backlog", "mem_total_replication_buffers", "mem_clients_slaves")
+	w.zeros("mem_not_counted_for_evict", "mem_replication_backlog",
+		"mem_total_replication_buffers", "mem_clients_slaves")
 	w.field("mem_clients_normal", w.h.Clients.Stats().Memory)
 	w.zeros("mem_cluster_links", "mem_aof_buffer")
 	w.field("mem_allocator", "go")
@@ -209,11 +212,13 @@ func infoPersistence(w *infoWriter) {
 	w.section("Persistence")
 	w.field("loading", flag(w.h.Loading()))
 	w.zeros("async_loading",
-		"rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded", "current_cow_peak", "current_cow_size",
+		"rdb_last_cow_size", "rdb_last_load_keys_expired", "rdb_last_load_keys_loaded",
+		"current_cow_peak", "current_cow_size",
 		"current_cow_size_age", "current_fork_perc", "current_save_keys_processed", "current_save_keys_total")
 	writeSaves(&w.h.Saves, w)
 	w.field("aof_enabled", flag(!store.InMemory))
-	w.zeros("aof_rewrite_in_progress", "aof_rewrite_scheduled", "aof_rewrites", "aof_rewrites_consecutive_failures", "aof_last_cow_size",
+	w.zeros("aof_rewrite_in_progress", "aof_rewrite_scheduled", "aof_rewrites", "aof_rewrites_consecutive_failures",
+		"aof_last_cow_size",
 		"module_fork_in_progress", "module_fork_last_cow_size")
 	w.field("aof_last_rewrite_time_sec", -1)
 	w.field("aof_current_rewrite_time_sec", -1)
@@ -226,7 +231,8 @@ func infoPersistence(w *infoWriter) {
 	if !store.InMemory {
 		w.field("aof_current_size", store.DiskBytes)
 		w.field("aof_base_size", store.DiskBytes)
-		w.zeros("aof_pending_rewrite", "aof_buffer_length", "aof_pending_bio_fsync", "aof_delayed_fsync") // a reply waits for its write
+		// a reply waits for its write
+		w.zeros("aof_pending_rewrite", "aof_buffer_length", "aof_pending_bio_fsync", "aof_delayed_fsync")
 	}
 }
 
@@ -249,7 +255,7 @@ func infoStats(w *infoWriter) {
 	w.field("sync_partial_ok", syncs.PartialOK)
 	w.field("sync_partial_err", syncs.PartialErr)
 	w.field("expired_keys", keys.Expired)
-	w.field("expired_stale_perc", "0.00") // keys that have expired are found by their deadlines, not by samples
+	w.field("expired_stale_perc", "0.00") // expired keys are found by their deadlines, not by sampling
 	w.zeros("expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds")
 	w.field("evicted_keys", keys.Evicted)
 	w.field("evicted_clients", c.Evicted)
@@ -263,8 +269,10 @@ func infoStats(w *infoWriter) {
 	w.field("tracking_total_items", tracked.Items)
 	w.field("tracking_total_prefixes", tracked.Prefixes)
 	w.zeros("latest_fork_usec", "total_forks",
-		"migrate_cached_sockets", "slave_expires_tracked_keys", "unexpected_error_replies", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
-		"active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time", "io_threaded_reads_processed",
+		"migrate_cached_sockets", "slave_expires_tracked_keys", "unexpected_error_replies",
+		"active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
+		"active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time",
+		"io_threaded_reads_processed",
 		"io_threaded_writes_processed")
 	w.field("total_error_replies", s.ErrorReplies())
 	w.field("total_reads_processed", c.Reads)
@@ -285,7 +293,8 @@ func infoReplication(w *infoWriter) {
 	state := replicasOf(w.h)
 	w.field("connected_slaves", len(state.Replicas))
 	for i, s := range state.Replicas {
-		w.field(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", s.Host, s.Port, s.State, s.Offset, s.Lag))
+		w.field(fmt.Sprintf("slave%d", i),
+			fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d", s.Host, s.Port, s.State, s.Offset, s.Lag))
 	}
 	w.field("master_failover_state", "no-failover")
 	w.field("master_replid", state.ReplID)
@@ -315,8 +324,9 @@ func infoCommandStats(w *infoWriter) {
 		if calls == 0 && rejected == 0 && failed == 0 {
 			continue
 		}
-		w.field("cmdstat_"+spec.FullName(), fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			calls, usec, float64(usec)/float64(max(1, calls)), rejected, failed))
+		w.field("cmdstat_"+spec.FullName(),
+			fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+				calls, usec, float64(usec)/float64(max(1, calls)), rejected, failed))
 	}
 }
 
@@ -350,7 +360,7 @@ func infoCluster(w *infoWriter) {
 	w.field("cluster_enabled", flag(w.r.Session.Persona == frontend.Cluster))
 }
 
-// infoKeyspace counts the keys of the cluster, or of this node's slots on cluster-port. The time they have left is not known.
+// infoKeyspace counts the keys of the cluster, or of this node's slots on cluster-port. The average TTL is not known.
 func infoKeyspace(w *infoWriter) {
 	w.section("Keyspace")
 	databases := w.r.Settings().Databases
@@ -360,7 +370,7 @@ func infoKeyspace(w *infoWriter) {
 	for db := range databases {
 		n, err := w.h.Cluster.Count(w.r.Ctx, w.r.Databases.Stored(uint8(db)), w.r.Scope(), 0, w.r.Quorum)
 		if err != nil {
-			return // too few nodes can be reached to tell
+			return // too few nodes are reachable
 		}
 		if n.Keys > 0 {
 			w.database(db, n)
@@ -417,7 +427,7 @@ func infoKindred(w *infoWriter) {
 	w.field("hints_dropped", s.Stats.HintsDropped)
 	repair := w.h.Cluster.RepairStatus()
 	w.field("repair_paused", flag(repair.Paused))
-	for _, f := range repairFigures(&repair) {
+	for _, f := range repairCounters(&repair) {
 		w.field("repair_"+strings.ReplaceAll(f.name, "-", "_"), f.value)
 	}
 	for _, reason := range antientropy.Reasons() {

@@ -12,33 +12,38 @@ func latencySpec() command.Spec {
 	}
 	return command.Spec{
 		Name: "latency", Arity: -2, Group: "server", Since: "2.8.13", Complexity: "Depends on subcommand.",
-		Summary: "A container for commands about latencies: those of commands are kept, events are not.",
+		Summary: "A container for commands about latency. Command latencies are recorded, events are not.",
 		Subcommands: []command.Spec{
 			{
-				Name: "doctor", Arity: 2, Flags: flags, Tips: nodes("special"), Group: "server", Since: "2.8.13", Complexity: "O(1)",
-				Summary: "Says where latencies are to be found.", Local: latencyDoctor,
+				Name: "doctor", Arity: 2, Flags: flags, Tips: nodes("special"), Group: "server",
+				Since: "2.8.13", Complexity: "O(1)",
+				Summary: "Explains where to find latency statistics.", Local: latencyDoctor,
 			},
 			{
-				Name: "graph", Arity: 3, Flags: flags, Tips: nodes("special"), Group: "server", Since: "2.8.13", Usage: "<event>",
-				Complexity: "O(1)", Summary: "Is refused: no events are kept.", Local: latencyGraph,
+				Name: "graph", Arity: 3, Flags: flags, Tips: nodes("special"), Group: "server",
+				Since: "2.8.13", Usage: "<event>",
+				Complexity: "O(1)", Summary: "Not supported: no events are recorded.", Local: latencyGraph,
 			},
 			{
-				Name: "histogram", Arity: -2, Flags: flags, Tips: nodes("special"), Group: "server", Since: "7.0.0", Usage: "[<command> ...]",
+				Name: "histogram", Arity: -2, Flags: flags, Tips: nodes("special"), Group: "server", Since: "7.0.0",
+				Usage:      "[<command> ...]",
 				Complexity: "O(N) where N is the number of commands with latency information being retrieved.",
-				Summary:    "Returns how often commands took how long.", Local: latencyHistogram,
+				Summary:    "Returns cumulative latency histograms of commands.", Local: latencyHistogram,
 			},
 			{
-				Name: "history", Arity: 3, Flags: flags, Tips: nodes("special"), Group: "server", Since: "2.8.13", Usage: "<event>",
-				Complexity: "O(1)", Summary: "Returns nothing: no events are kept.", Local: emptyArray,
+				Name: "history", Arity: 3, Flags: flags, Tips: nodes("special"), Group: "server",
+				Since: "2.8.13", Usage: "<event>",
+				Complexity: "O(1)", Summary: "Returns nothing: no events are recorded.", Local: emptyArray,
 			},
 			{
 				Name: "latest", Arity: 2, Flags: flags, Tips: nodes("special"), Group: "server", Since: "2.8.13",
-				Complexity: "O(1)", Summary: "Returns nothing: no events are kept.", Local: emptyArray,
+				Complexity: "O(1)", Summary: "Returns nothing: no events are recorded.", Local: emptyArray,
 			},
 			{
-				Name: "reset", Arity: -2, Flags: flags, Tips: []string{"request_policy:all_nodes", "response_policy:agg_sum"},
+				Name: "reset", Arity: -2, Flags: flags,
+				Tips:  []string{"request_policy:all_nodes", "response_policy:agg_sum"},
 				Group: "server", Since: "2.8.13", Usage: "[<event> ...]", Complexity: "O(1)",
-				Summary: "Returns 0: no events are kept.", Local: latencyReset,
+				Summary: "Returns 0: no events are recorded.", Local: latencyReset,
 			},
 			command.HelpSpec("2.8.13", "server", 0),
 		},
@@ -55,25 +60,25 @@ func latencyGraph(r *command.Request) {
 
 func latencyReset(r *command.Request) { r.Reply.Int(0) }
 
-// LATENCY HISTOGRAM [command ...] → {command: {calls: n, histogram_usec: {microseconds: calls that took no longer ...}} ...}
+// LATENCY HISTOGRAM [command ...] → {command: {calls: n, histogram_usec: {microseconds: cumulative calls ...}} ...}
 //
-// A container stands for its subcommands. Commands that were not run are left out.
+// A container command includes its subcommands. Commands that have not run are omitted.
 func latencyHistogram(r *command.Request) {
-	asked := r.Handler.Table().All
+	requested := r.Handler.Table().All
 	if len(r.Args) > 2 {
-		asked = nil
+		requested = nil
 		for _, name := range r.Args[2:] {
 			if spec, ok := r.Handler.Table().Lookup(string(name)); ok {
-				asked = append(asked, spec)
+				requested = append(requested, spec)
 				for i := range spec.Subcommands {
-					asked = append(asked, &spec.Subcommands[i])
+					requested = append(requested, &spec.Subcommands[i])
 				}
 			}
 		}
 	}
 	of := map[*command.Spec][]latencyCount{}
 	var ran []*command.Spec
-	for _, spec := range asked {
+	for _, spec := range requested {
 		if counts := cumulative(&r.Handler.Stats.Commands[spec.ID]); len(counts) > 0 {
 			ran, of[spec] = append(ran, spec), counts
 		}
@@ -97,11 +102,10 @@ func writeHistogram(w *resp.Writer, name string, counts []latencyCount) {
 	}
 }
 
-// latencyCount is how many calls took no longer than so many microseconds.
+// latencyCount is the number of calls that took at most micros microseconds.
 type latencyCount struct{ micros, calls int64 }
 
-// cumulative are the calls of a command by their durations, which double from one to the next, as Redis has them. Where none is
-// longer than the one before there is no entry.
+// cumulative returns a command's cumulative histogram. As in Redis, bucket bounds double and empty buckets are omitted.
 func cumulative(s *command.CommandStats) (counts []latencyCount) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
@@ -115,7 +119,8 @@ func cumulative(s *command.CommandStats) (counts []latencyCount) {
 			sum, bars = sum+bars[0].Count, bars[1:]
 		}
 		if sum > last {
-			counts = append(counts, latencyCount{(bound + bound>>7 - 1) / 1000, sum}) // the end of the bar, of 128 to the next
+			// the upper end of the bound's bar, which is 1/128 of it wide
+			counts = append(counts, latencyCount{(bound + bound>>7 - 1) / 1000, sum})
 			last = sum
 		}
 	}

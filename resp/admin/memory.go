@@ -20,33 +20,38 @@ func memorySpec() command.Spec {
 		Subcommands: []command.Spec{
 			{
 				Name: "doctor", Arity: 2, Tips: shards("special"), Group: "server", Since: "4.0.0", Complexity: "O(1)",
-				Summary: "Returns what is to be said of the node's memory.", Local: memoryDoctor,
+				Summary: "Returns a report on the node's memory.", Local: memoryDoctor,
 			},
 			{
-				Name: "malloc-stats", Arity: 2, Tips: shards("special"), Group: "server", Since: "4.0.0", Complexity: "O(1)",
-				Summary: "Returns what Go's runtime tells of its memory.", Local: memoryMallocStats,
+				Name: "malloc-stats", Arity: 2, Tips: shards("special"), Group: "server",
+				Since: "4.0.0", Complexity: "O(1)",
+				Summary: "Returns the memory statistics of the Go runtime.", Local: memoryMallocStats,
 			},
 			{
-				Name: "purge", Arity: 2, Tips: []string{"request_policy:all_shards", "response_policy:all_succeeded"}, Group: "server", Since: "4.0.0",
-				Complexity: "O(N) where N is the memory that is in use", Summary: "Gives memory that is free back to the system.", MayWait: memoryPurge,
+				Name: "purge", Arity: 2, Tips: []string{"request_policy:all_shards", "response_policy:all_succeeded"},
+				Group: "server", Since: "4.0.0",
+				Complexity: "O(N) where N is the memory that is in use",
+				Summary:    "Returns free memory to the operating system.", MayWait: memoryPurge,
 			},
 			{
 				Name: "stats", Arity: 2, Tips: shards("special"), Group: "server", Since: "4.0.0", Complexity: "O(1)",
 				Summary: "Returns what the node's memory is used for.", Local: memoryStats,
 			},
 			{
-				Name: "usage", Arity: -3, Flags: command.ReadOnly, FirstKey: 2, LastKey: 2, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO},
-				Group: "server", Since: "4.0.0", Usage: "<key> [SAMPLES <count>]",
-				Complexity: "O(N) where N is the number of samples.", Summary: "Estimates the bytes that a key takes in memory.",
-				Mode: data.Looks, Run: memoryUsage,
+				Name: "usage", Arity: -3, Flags: command.ReadOnly, FirstKey: 2, LastKey: 2, Step: 1,
+				KeyFlags: []command.KeyFlags{command.KeyRO},
+				Group:    "server", Since: "4.0.0", Usage: "<key> [SAMPLES <count>]",
+				Complexity: "O(N) where N is the number of samples.",
+				Summary:    "Estimates the bytes that a key takes in memory.",
+				Mode:       data.Looks, Run: memoryUsage,
 			},
 			command.HelpSpec("4.0.0", "server", 0),
 		},
 	}
 }
 
-// MEMORY USAGE key [SAMPLES count] → bytes, or null when there is no such key. Nothing is sampled: the sum is exact in
-// what it adds up, the parts of the decoded object.
+// MEMORY USAGE key [SAMPLES count] → bytes, or null if the key does not exist. Nothing is sampled: the result is the
+// sum of all parts of the decoded object.
 func memoryUsage(c *command.Call) {
 	for i := 3; i < len(c.Args); i += 2 {
 		if !c.Is(i, "samples") || i+1 == len(c.Args) {
@@ -84,7 +89,8 @@ func memoryDoctor(r *command.Request) {
 	case store.MaxMemory == 0:
 		text = "maxmemory is not set: the hot cache has its default size."
 	case store.Policy != "noeviction":
-		text = "The store is on disk: maxmemory bounds what is in memory, and maxmemory-policy evicts nothing. A cache of a fixed size has dir \"\"."
+		text = "The store is on disk: maxmemory bounds what is in memory, and maxmemory-policy evicts nothing. A " +
+			"cache of a fixed size has dir \"\"."
 	}
 	r.Reply.Verbatim("txt", text+"\n")
 }
@@ -110,11 +116,12 @@ func memoryStats(r *command.Request) {
 	}
 }
 
-// MEMORY MALLOC-STATS → a line for each figure, as package runtime/metrics names them
+// MEMORY MALLOC-STATS → one line per metric of package runtime/metrics
 func memoryMallocStats(r *command.Request) {
 	var samples []metrics.Sample
 	for _, d := range metrics.All() {
-		if d.Kind == metrics.KindUint64 && (strings.HasPrefix(d.Name, "/memory/") || strings.HasPrefix(d.Name, "/gc/")) {
+		if d.Kind == metrics.KindUint64 &&
+			(strings.HasPrefix(d.Name, "/memory/") || strings.HasPrefix(d.Name, "/gc/")) {
 			samples = append(samples, metrics.Sample{Name: d.Name})
 		}
 	}
@@ -131,7 +138,7 @@ func memoryPurge(r *command.Request) {
 	r.OK()
 }
 
-// human is a number of bytes as INFO shows it beside the exact one.
+// human formats a number of bytes for the _human fields of INFO.
 func human(n int64) string {
 	f := float64(n)
 	for _, unit := range []string{"B", "K", "M", "G", "T"} {

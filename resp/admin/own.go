@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/resp/connection"
 )
 
-// OwnSpecs are the commands that a server of Redis 7 does not have, but for those on keys.
+// OwnSpecs returns the commands that Redis 7 does not have, except those on keys.
 func OwnSpecs() []command.Spec {
 	return []command.Spec{
 		connection.QuorumSpec(), ringSpec(), repairSpec(), hintsSpec(), hotkeysSpec(), followSpec(), backupSpec(),

@@ -10,9 +10,9 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Replicas that have come apart are made equal by anti-entropy, all the time and without being asked. REPAIR shows what it
-// does, pauses it, and asks for more. It is about the node that gets it: what that node compares with its peers, in both
-// directions. A repair of the whole cluster is one at every node.
+// repairSpec is REPAIR. Anti-entropy continuously reconciles replicas that have diverged; REPAIR shows its status,
+// pauses it, and starts extra runs. It applies to the node that receives it, which compares its data with its peers' in
+// both directions. To repair the whole cluster, run it on every node.
 
 func repairSpec() command.Spec {
 	sub := func(s command.Spec) command.Spec {
@@ -26,20 +26,20 @@ func repairSpec() command.Spec {
 			sub(command.Spec{
 				Name: "start", Arity: -3, Usage: "full|incremental [<first-slot> [<last-slot>]]",
 				Complexity: "O(1); the work is done in the background",
-				Summary: "Begins a run at this node: full compares all slots with every peer and verifies this node's trees, " +
-					"incremental compares those that a fault has touched.",
+				Summary: "Starts a run on this node: full compares all slots with every peer and verifies this " +
+					"node's trees, incremental compares those affected by a failure.",
 				MayWait: repairStart,
 			}),
 			sub(command.Spec{
 				Name: "status", Arity: 2, Complexity: "O(N) where N is the number of peers",
-				Summary: "Returns what this node's repair is doing and has done.", MayWait: repairStatus,
+				Summary: "Returns the state and counters of this node's repair.", MayWait: repairStatus,
 			}),
 			sub(command.Spec{
 				Name: "pause", Arity: 2, Complexity: "O(1)",
-				Summary: "Pauses what this node's repair begins, until RESUME or a restart.", MayWait: repairPause,
+				Summary: "Stops this node from starting repair work, until RESUME or a restart.", MayWait: repairPause,
 			}),
 			sub(command.Spec{
-				Name: "resume", Arity: 2, Complexity: "O(1)", Summary: "Ends a pause.", MayWait: repairResume,
+				Name: "resume", Arity: 2, Complexity: "O(1)", Summary: "Resumes repair.", MayWait: repairResume,
 			}),
 			command.HelpSpec(command.Kindred, "cluster", 0),
 		},
@@ -48,10 +48,10 @@ func repairSpec() command.Spec {
 
 // REPAIR START full|incremental [first-slot [last-slot]] → OK
 //
-// The run takes place in the background, at repair-rate. One can be under way at a time.
+// The run proceeds in the background, throttled to repair-rate. Only one can be in progress.
 func repairStart(r *command.Request) {
 	full := r.Is(2, "full")
-	if !full && !r.Is(2, "incremental") || len(r.Args) > 5 {
+	if (!full && !r.Is(2, "incremental")) || len(r.Args) > 5 {
 		r.FailSubcommand()
 		return
 	}
@@ -97,13 +97,14 @@ func repairResume(r *command.Request) {
 
 // REPAIR STATUS → {state, rate, run, counters …, tombstones-held, peers}
 //
-// tombstones-held says how many tombstones of the slots that this node is the first primary of cannot go yet, by why.
-// state is active or paused, rate in bytes a second, run null before the first. Times are Unix milliseconds, 0 for never.
+// tombstones-held counts, by reason, the tombstones that cannot be reaped yet in the slots whose first primary is this
+// node. state is active or paused, rate is in bytes per second, and run is null before the first. Times are Unix
+// milliseconds, or 0 for never.
 func repairStatus(r *command.Request) {
 	s := r.Handler.Cluster.RepairStatus()
-	figures := repairFigures(&s)
+	counters := repairCounters(&s)
 	w := r.Reply
-	w.Map(5 + len(figures))
+	w.Map(5 + len(counters))
 	w.BulkString("state")
 	if s.Paused {
 		w.BulkString("paused")
@@ -114,7 +115,7 @@ func repairStatus(r *command.Request) {
 	w.Int(s.Rate)
 	w.BulkString("run")
 	writeRun(r, s.Run)
-	for _, f := range figures {
+	for _, f := range counters {
 		w.BulkString(f.name)
 		w.Int(int64(f.value))
 	}
@@ -131,15 +132,15 @@ func repairStatus(r *command.Request) {
 	}
 }
 
-// figure is a number with its name.
-type figure struct {
+// counter is a named number.
+type counter struct {
 	name  string
 	value uint64
 }
 
-// repairFigures are the counters that STATUS shows, and INFO too, as repair_ and with underscores.
-func repairFigures(s *cluster.RepairStatus) []figure {
-	return []figure{
+// repairCounters returns the counters of REPAIR STATUS. INFO shows them with underscores and the prefix repair_.
+func repairCounters(s *cluster.RepairStatus) []counter {
+	return []counter{
 		{"exchanges", s.Exchanges}, {"exchanges-failed", s.Failed}, {"keys-compared", s.Compared},
 		{"keys-pulled", s.Pulled}, {"keys-pushed", s.Pushed}, {"keys-received", s.Received}, {"bytes", s.Bytes},
 		{"trees-verified", s.Verified}, {"trees-mended", s.Mended},

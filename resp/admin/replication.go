@@ -5,7 +5,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Redis's commands about masters and replicas. No node follows another: the cluster may follow a Redis.
+// replicationSpecs returns Redis's replication commands. They apply between the cluster and a Redis, never between
+// nodes.
 
 func replicationSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
@@ -16,7 +17,7 @@ func replicationSpecs() []command.Spec {
 	follows := func(name, since string) command.Spec {
 		return row(command.Spec{
 			Name: name, Arity: 3, Flags: command.NoAsyncLoading | command.Stale, Since: since,
-			Summary: "Has the cluster follow a running Redis, or NO ONE.", MayWait: replicaOf,
+			Summary: "Makes the cluster follow a running Redis. NO ONE stops following.", MayWait: replicaOf,
 		})
 	}
 	slaveOf := follows("slaveof", "1.0.0").Taking("<host> <port>")
@@ -26,21 +27,21 @@ func replicationSpecs() []command.Spec {
 		row(command.Spec{
 			Name: "failover", Usage: "[TO <host> <port> [FORCE]] [ABORT] [TIMEOUT <milliseconds>]",
 			Arity: -1, Flags: command.Stale, Since: "6.2.0",
-			Summary: "Is refused: others take over from a node by themselves.", Local: failover,
+			Summary: "Not supported: failover between nodes is automatic.", Local: failover,
 		}),
 		row(command.Spec{
 			Name: "replconf", Usage: "[(<option> <value>) ...]",
 			Arity: -1, Flags: command.Loading | command.Stale | command.AllowBusy, Since: "3.0.0",
-			Summary: "Takes what a replica of Redis says of itself.", Local: replConf,
+			Summary: "Receives the options and acknowledgements of a Redis replica.", Local: replConf,
 		}),
 		row(command.Spec{
 			Name: "psync", Usage: "<replicationid> <offset>",
 			Arity: -3, Flags: command.NoAsyncLoading | command.NoMulti, Since: "2.8.0",
-			Summary: "Sends a replica all keys, and then what changes.", MayWait: syncReplica, Waits: true,
+			Summary: "Sends a replica a snapshot, and then all changes.", MayWait: syncReplica, Waits: true,
 		}),
 		row(command.Spec{
 			Name: "sync", Arity: 1, Flags: command.NoAsyncLoading | command.NoMulti, Since: "1.0.0",
-			Summary: "Sends a replica all keys, and then what changes.", MayWait: syncReplica, Waits: true,
+			Summary: "Sends a replica a snapshot, and then all changes.", MayWait: syncReplica, Waits: true,
 		}),
 	}
 }

@@ -13,24 +13,26 @@ import (
 func restoreSpecs(sub func(command.Spec) command.Spec) []command.Spec {
 	return []command.Spec{
 		sub(command.Spec{
-			Name: "write", Arity: -4, Usage: "(KEEP|REPLACE) <records> [<more> ...]", Flags: command.WriteFlag | command.DenyOOM, Complexity: "O(N) with the size of the objects",
+			Name: "write", Arity: -4, Usage: "(KEEP|REPLACE) <records> [<more> ...]",
+			Flags: command.WriteFlag | command.DenyOOM, Complexity: "O(N) with the size of the objects",
 			Summary: "Writes objects of a backup. With KEEP keys that exist stay as they are.", MayWait: backupWrite,
 		}),
 		sub(command.Spec{
 			Name: "settings", Arity: -2, Usage: "[<name> <value> ...]", Complexity: "O(N) with the number of settings",
-			Summary: "Returns what the cluster shares: users, functions and directives. Or ends a restore by changing them.", MayWait: backupSettings,
+			Summary: "Returns the cluster-wide users, functions and directives, or sets them to end a restore.",
+			MayWait: backupSettings,
 		}),
 		sub(command.Spec{
 			Name: "progress", Arity: -2, Usage: "[<text>]", Complexity: "O(1)",
-			Summary: "Returns or notes how far a restore has come; an empty text ends that.", MayWait: backupProgress,
+			Summary: "Returns or records the progress of a restore. An empty text clears it.", MayWait: backupProgress,
 		}),
 	}
 }
 
 // BACKUP WRITE (KEEP | REPLACE) records [more …] → [written, kept, refused, error]
 //
-// Databases are named as clients know them. Keys are counted, and not their parts. Of those that were refused error says why, for the first. More arguments go on with the last record:
-// an object can be longer than an argument.
+// Databases have the numbers that clients know. The counts are of keys, not of their parts. error is the reason for the
+// first refusal. Further arguments continue the last record, because an object can be longer than an argument.
 func backupWrite(r *command.Request) {
 	keep := r.Is(2, "keep")
 	if !keep && !r.Is(2, "replace") {
@@ -45,7 +47,7 @@ func backupWrite(r *command.Request) {
 		}
 	}
 	var commands []*cluster.Command
-	var goesOn []bool // of what makes no key
+	var continues []bool // the record continues a key
 	for len(all) > 0 {
 		record, rest, err := backup.Next(all)
 		if err != nil || len(record.Object) < record.Size || record.Form == backup.Large || record.Form == backup.Rest {
@@ -56,20 +58,22 @@ func backupWrite(r *command.Request) {
 			r.Fail(command.ErrDatabase)
 			return
 		}
-		c := r.Command(importing(&record, keep)...)
+		c := r.Command(importCommand(&record, keep)...)
 		c.DB, c.Silent = r.Databases.Stored(record.Key.DB), true
-		commands, goesOn, all = append(commands, c), append(goesOn, record.Form == backup.More || record.Form == backup.Last), rest
+		commands, continues, all = append(commands, c),
+			append(continues, record.Form == backup.More || record.Form == backup.Last), rest
 	}
 	r.Execute(commands...)
 	written, kept, refused := int64(0), int64(0), int64(0)
-	fault := ""
+	failure := ""
 	for i, c := range commands {
 		switch {
 		case command.Failed(c):
-			if refused++; refused == 1 {
-				fault = command.FaultOf(c)
+			refused++
+			if refused == 1 {
+				failure = command.FaultOf(c)
 			}
-		case goesOn[i]:
+		case continues[i]:
 		case string(c.Reply) == ":0\r\n":
 			kept++
 		default:
@@ -81,11 +85,11 @@ func backupWrite(r *command.Request) {
 	w.Int(written)
 	w.Int(kept)
 	w.Int(refused)
-	w.BulkString(fault)
+	w.BulkString(failure)
 }
 
-// importing is the command that writes a record.
-func importing(record *backup.Record, keep bool) [][]byte {
+// importCommand returns the command that writes a record.
+func importCommand(record *backup.Record, keep bool) [][]byte {
 	args := [][]byte{[]byte("kindred.import"), []byte(record.Key.Name), record.Object}
 	switch record.Form {
 	case backup.More:
@@ -101,7 +105,7 @@ func importing(record *backup.Record, keep bool) [][]byte {
 	return args
 }
 
-// progressName is the setting that tells of a restore under way.
+// progressName is the setting that holds the progress of a restore.
 const progressName = "restore/progress"
 
 // BACKUP SETTINGS [name value …] → [name, value …], or OK
@@ -121,7 +125,8 @@ func backupSettings(r *command.Request) {
 		r.FailSubcommand()
 		return
 	}
-	changes := []metadata.Change{{Name: progressName, Deleted: true}} // they come last, and may change the password of the user that brings them
+	// Settings are restored last, because they may change the password of the restoring user.
+	changes := []metadata.Change{{Name: progressName, Deleted: true}}
 	for i := 2; i < len(r.Args); i += 2 {
 		changes = append(changes, metadata.Change{Name: string(r.Args[i]), Value: append([]byte{}, r.Args[i+1]...)})
 	}

@@ -35,7 +35,7 @@ func ringSpec() command.Spec {
 			}),
 			sub(command.Spec{
 				Name: "where", Arity: 3, Usage: "<key>", Complexity: "O(N) where N is the number of nodes",
-				Summary: "Asks every node of a key's preference list what it holds, and tells whether the primaries hold the same.",
+				Summary: "Returns a key's state on each node of its preference list, and whether the primaries agree.",
 				MayWait: ringWhere,
 			}),
 			help,
@@ -72,12 +72,11 @@ func ringLookup(r *command.Request) {
 	command.WriteStrings(r, fallbacks)
 }
 
-// RING NODES → [{id, self, host, port, cluster-port, peer-port, http-port, weight, replicates, coordinates, zone, state, alive, clock-ahead,
-// version, store}
-// ...]
+// RING NODES → [{id, self, host, port, cluster-port, peer-port, http-port, weight, replicates, coordinates, zone,
+// state, alive, clock-ahead, version, store} ...]
 //
-// clock-ahead is by how many milliseconds the node's clock is ahead when it is refused for that, else 0.
-// store is the number that dots of the node's writes carry, 16 hexadecimal digits.
+// clock-ahead is the node's clock skew in milliseconds if it is rejected for that, and otherwise 0. store is the id in
+// the dots of the node's writes, as 16 hexadecimal digits.
 func ringNodes(r *command.Request) {
 	s := r.Handler.Cluster.Status()
 	w := r.Reply
@@ -99,7 +98,8 @@ func ringNodes(r *command.Request) {
 			name  string
 			value int
 		}{
-			{"port", n.Port}, {"cluster-port", n.ClusterPort}, {"peer-port", n.PeerPort}, {"http-port", n.HTTPPort}, {"weight", n.Weight},
+			{"port", n.Port}, {"cluster-port", n.ClusterPort}, {"peer-port", n.PeerPort},
+			{"http-port", n.HTTPPort}, {"weight", n.Weight},
 			{"replicates", n.Replicated}, {"coordinates", coordinates},
 		} {
 			w.BulkString(f.name)

@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Changes of the ring. What is to be done together is staged and shown by PLAN first, and begun by COMMIT; LEAVE, REMOVE and
-// REPLACE begin a single one at once. All of it takes place in the background; STATUS and TRANSFERS tell how far it is. Nodes
-// are named by their id, or by its beginning where that is unique. Staged changes are kept by the node that got them.
+// Ring changes that belong together are staged, previewed with PLAN, and started with COMMIT. LEAVE, REMOVE and REPLACE
+// start a single change at once. Changes run in the background, and STATUS and TRANSFERS show their progress. A node is
+// named by its id or a unique prefix of it. Staged changes are kept on the node that received them.
 
-// ringChangeSpecs are the subcommands of RING that change it. sub makes one of them part of RING.
+// ringChangeSpecs returns the subcommands of RING that change it. sub makes one of them part of RING.
 func ringChangeSpecs(sub func(command.Spec) command.Spec) []command.Spec {
 	admin := func(s command.Spec) command.Spec {
 		s = sub(s)
@@ -23,39 +23,45 @@ func ringChangeSpecs(sub func(command.Spec) command.Spec) []command.Spec {
 	return []command.Spec{
 		admin(command.Spec{
 			Name: "plan", Arity: 2, Complexity: nodes,
-			Summary: "Returns what the staged changes would come to: the shares of all nodes, and how much would be moved.", MayWait: ringPlan,
+			Summary: "Previews the staged changes: each node's share, and how much data would move.", MayWait: ringPlan,
 		}),
 		admin(command.Spec{
 			Name: "stage", Arity: -4,
-			Usage:      "JOIN <node>|LEAVE <node>|REMOVE <node> [FORCE]|REPLACE <old> <new> [FORCE]|WEIGHT <node> <weight>|ZONE <node> <zone>",
-			Complexity: nodes, Summary: "Adds a change to those that COMMIT begins together.", MayWait: ringStage,
+			Usage: "JOIN <node>|LEAVE <node>|REMOVE <node> [FORCE]|REPLACE <old> <new> [FORCE]|WEIGHT <node> " +
+				"<weight>|ZONE <node> <zone>",
+			Complexity: nodes, Summary: "Stages a change for the next COMMIT.", MayWait: ringStage,
 		}),
-		admin(command.Spec{Name: "commit", Arity: 2, Complexity: nodes, Summary: "Begins the staged changes.", MayWait: ringCommit}),
-		admin(command.Spec{Name: "clear", Arity: 2, Complexity: "O(1)", Summary: "Forgets the staged changes.", MayWait: ringClear}),
+		admin(command.Spec{
+			Name: "commit", Arity: 2, Complexity: nodes, Summary: "Starts the staged changes.", MayWait: ringCommit,
+		}),
+		admin(command.Spec{
+			Name: "clear", Arity: 2, Complexity: "O(1)", Summary: "Discards the staged changes.", MayWait: ringClear,
+		}),
 		admin(command.Spec{
 			Name: "leave", Arity: 3, Usage: "<node>", Complexity: nodes,
-			Summary: "Has a node hand over what it holds and drop out of the cluster.", MayWait: ringAtOnce,
+			Summary: "Makes a node hand off its data and leave the cluster.", MayWait: ringAtOnce,
 		}),
 		admin(command.Spec{
 			Name: "remove", Arity: -3, Usage: "<node> [FORCE]", Complexity: nodes,
-			Summary: "Has others take over from a node that is gone for good.", MayWait: ringAtOnce,
+			Summary: "Removes a permanently lost node. Others take over its slots.", MayWait: ringAtOnce,
 		}),
 		admin(command.Spec{
 			Name: "replace", Arity: -4, Usage: "<old> <new> [FORCE]", Complexity: nodes,
-			Summary: "Has a node that waits to join take the place of a node that is gone for good.", MayWait: ringAtOnce,
+			Summary: "Replaces a permanently lost node with one that is waiting to join.", MayWait: ringAtOnce,
 		}),
 		sub(command.Spec{
 			Name: "status", Arity: 2, Complexity: nodes,
-			Summary: "Returns how far the change of the ring under way has come.", MayWait: ringStatus,
+			Summary: "Returns the progress of the current ring change.", MayWait: ringStatus,
 		}),
 		sub(command.Spec{
 			Name: "transfers", Arity: 2, Complexity: nodes,
-			Summary: "Returns how far this node is filled with slots that it gains.", MayWait: ringTransfers,
+			Summary: "Returns the progress of this node's bootstrap of the slots that it gains.",
+			MayWait: ringTransfers,
 		}),
 	}
 }
 
-// changeOf reads a change from the argument that names it on; false, with the reply given, when there is none.
+// changeOf parses a change, starting at the argument that names it. On failure it writes the error reply.
 func changeOf(r *command.Request, at int) (change rebalance.Change, ok bool) {
 	args := r.Args[at+1:]
 	word := func(i int) string { return string(args[i]) }
@@ -89,8 +95,8 @@ func changeOf(r *command.Request, at int) (change rebalance.Change, ok bool) {
 	return change, true
 }
 
-// answerChange replies to a change that was asked for.
-func answerChange(r *command.Request, err error) {
+// replyChange replies with the result of a change.
+func replyChange(r *command.Request, err error) {
 	if err != nil {
 		r.Fail("ERR " + err.Error())
 		return
@@ -101,12 +107,12 @@ func answerChange(r *command.Request, err error) {
 // RING STAGE change … → OK
 func ringStage(r *command.Request) {
 	if change, ok := changeOf(r, 2); ok {
-		answerChange(r, r.Handler.Cluster.RingStage(change))
+		replyChange(r, r.Handler.Cluster.RingStage(change))
 	}
 }
 
 // RING COMMIT → OK
-func ringCommit(r *command.Request) { answerChange(r, r.Handler.Cluster.RingCommit()) }
+func ringCommit(r *command.Request) { replyChange(r, r.Handler.Cluster.RingCommit()) }
 
 // RING CLEAR → OK
 func ringClear(r *command.Request) {
@@ -119,13 +125,14 @@ func ringClear(r *command.Request) {
 // They are refused while changes are staged.
 func ringAtOnce(r *command.Request) {
 	if change, ok := changeOf(r, 1); ok {
-		answerChange(r, r.Handler.Cluster.RingCommit(change))
+		replyChange(r, r.Handler.Cluster.RingCommit(change))
 	}
 }
 
 // RING PLAN → {staged, moves, bytes, nodes: [{id, state, weight, zone, slots-before, slots-after, slots-gained} …]}
 //
-// before is now, after is when all changes under way and staged are done. moves counts copies of slots.
+// before is the current ring, and after is the ring once all running and staged changes are done. moves counts slot
+// replicas.
 func ringPlan(r *command.Request) {
 	plan, err := r.Handler.Cluster.RingPlan()
 	if err != nil {
@@ -149,8 +156,8 @@ func ringPlan(r *command.Request) {
 		n := &plan.Nodes[i]
 		w.Map(7)
 		writeTexts(r, "id", n.ID, "state", n.State, "zone", n.Zone)
-		writeInts(r, figureOf("weight", n.Weight), figureOf("slots-before", n.Before),
-			figureOf("slots-after", n.After), figureOf("slots-gained", n.Gains))
+		writeInts(r, counterOf("weight", n.Weight), counterOf("slots-before", n.Before),
+			counterOf("slots-after", n.After), counterOf("slots-gained", n.Gains))
 	}
 }
 
@@ -176,11 +183,11 @@ func describeChange(c *rebalance.Change) string {
 	}
 }
 
-// RING STATUS → {version, phase, leftover-slots, keys-dropped, nodes: [{id, state, slots-gained, ready, waits, alive} …],
-// waits-for: [{node, why} …]}
+// RING STATUS → {version, phase, leftover-slots, keys-dropped, nodes: [{id, state, slots-gained, ready, waits, alive}
+// …], waits-for: [{node, why} …]}
 //
-// phase is filling, settling or rest. leftover-slots are those that this node has yet to drop its copies of. waits-for are the nodes
-// without which the change under way does not go on.
+// phase is filling, settling or rest. leftover-slots counts the slots whose copies this node has yet to drop. waits-for
+// lists the nodes that block the current change.
 func ringStatus(r *command.Request) {
 	s := r.Handler.Cluster.RingStatus()
 	if s.Phase == "" {
@@ -189,14 +196,14 @@ func ringStatus(r *command.Request) {
 	w := r.Reply
 	w.Map(6)
 	writeTexts(r, "version", fmt.Sprintf("%016x", s.Version), "phase", s.Phase)
-	writeInts(r, figureOf("leftover-slots", s.Leftover), figure{"keys-dropped", s.Dropped})
+	writeInts(r, counterOf("leftover-slots", s.Leftover), counter{"keys-dropped", s.Dropped})
 	w.BulkString("nodes")
 	w.Array(len(s.Nodes))
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		w.Map(6)
 		writeTexts(r, "id", n.ID, "state", n.State)
-		writeInts(r, figureOf("slots-gained", n.Gains))
+		writeInts(r, counterOf("slots-gained", n.Gains))
 		for _, f := range []struct {
 			name  string
 			value bool
@@ -223,24 +230,25 @@ func ringTransfers(r *command.Request) {
 		t := &list[i]
 		r.Reply.Map(7)
 		writeTexts(r, "from", t.From)
-		writeInts(r, figureOf("slots", t.Slots), figureOf("slots-done", t.Done), figure{"keys", uint64(t.Keys)},
-			figure{"bytes", uint64(t.Bytes)}, figure{"bytes-per-second", uint64(t.Rate)}, figureOf("seconds-left", int(math.Ceil(t.Left.Seconds()))))
+		writeInts(r, counterOf("slots", t.Slots), counterOf("slots-done", t.Done), counter{"keys", uint64(t.Keys)},
+			counter{"bytes", uint64(t.Bytes)}, counter{"bytes-per-second", uint64(t.Rate)},
+			counterOf("seconds-left", int(math.Ceil(t.Left.Seconds()))))
 	}
 }
 
-// figureOf is a number with its name.
-func figureOf(name string, value int) figure { return figure{name, uint64(max(0, value))} }
+// counterOf makes a counter, clamping a negative value to 0.
+func counterOf(name string, value int) counter { return counter{name, uint64(max(0, value))} }
 
-// writeTexts writes names and texts of a map by turns.
+// writeTexts writes alternating names and strings of a map.
 func writeTexts(r *command.Request, pairs ...string) {
 	for _, text := range pairs {
 		r.Reply.BulkString(text)
 	}
 }
 
-// writeInts writes figures of a map.
-func writeInts(r *command.Request, figures ...figure) {
-	for _, f := range figures {
+// writeInts writes counters as entries of a map.
+func writeInts(r *command.Request, counters ...counter) {
+	for _, f := range counters {
 		r.Reply.BulkString(f.name)
 		r.Reply.Int(int64(f.value))
 	}

@@ -8,18 +8,17 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// RING WHERE key → {key, slot, equal, replicas}, each of the replicas {node, role, error, kind, deadline, cells, versions, bytes,
-// digest, dots, context}
+// RING WHERE key → {key, slot, equal, replicas: [{node, role, error, kind, deadline, cells, versions, bytes, digest,
+// dots, context} …]}
 //
-// equal says that all primaries answered and hold the same. role is primary, pending (of a change of the ring that is under
-// way) or fallback; primaries come first. error is empty when the node answered, and what is behind it null when it did
-// not. kind is none when the key does not exist there, was removed or has expired; deadline is in Unix milliseconds, 0
-// for none. digest is a hash of the context, zeros when the node knows nothing of the key. dots names the live versions, at
-// most 100, the newest first, and context all that was seen, each as store-birth-time in hexadecimal digits; times are
-// Unix milliseconds times 65536.
+// equal is true if all primaries replied and hold the same. role is primary, pending (during a ring change) or
+// fallback; primaries come first. error is empty if the node replied, and otherwise the fields after it are null. kind
+// is none if the key is missing, deleted or expired there. deadline is in Unix milliseconds, or 0. digest is a hash of
+// the context, or zeros if the node knows nothing of the key. dots lists up to 100 live versions, newest first, and
+// context everything seen, each as store-epoch-time in hexadecimal; times are Unix milliseconds times 65536.
 //
-// Nodes are asked at one moment: a write under way makes them differ, and so does a tombstone that one has let go of
-// before another. Nothing is repaired.
+// Each node is queried once, so replicas can differ because of an in-flight write, or a tombstone that only some have
+// reaped. Nothing is repaired.
 func ringWhere(r *command.Request) {
 	key := r.Key(2)
 	replicas := r.Handler.Cluster.Where(r.Ctx, key)
@@ -65,7 +64,9 @@ func writeReplica(r *command.Request, replica *keyspace.Replica) {
 	w.BulkString("error")
 	if replica.Err != nil {
 		w.BulkString(replica.Err.Error())
-		for _, name := range [...]string{"kind", "deadline", "cells", "versions", "bytes", "digest", "dots", "context"} {
+		for _, name := range [...]string{
+			"kind", "deadline", "cells", "versions", "bytes", "digest", "dots", "context",
+		} {
 			w.BulkString(name)
 			w.Null()
 		}

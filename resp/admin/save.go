@@ -14,8 +14,8 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// SAVE and BGSAVE write what this node holds, as of one moment, to an RDB file that a Redis can start with. A node does not need it: it keeps its data in any
-// case.
+// saveSpecs returns SAVE, BGSAVE and related commands. They write a snapshot of this node's data to an RDB file that a
+// Redis can load. The node itself does not need the file for durability.
 
 func saveSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
@@ -25,22 +25,28 @@ func saveSpecs() []command.Spec {
 	}
 	return []command.Spec{
 		row(command.Spec{
-			Name: "save", Arity: 1, Flags: command.NoMulti, Complexity: "O(N) where N is the total number of keys in all databases",
-			Summary: "Writes what this node holds to an RDB file. Other clients go on meanwhile.", MayWait: save, Waits: true,
+			Name: "save", Arity: 1, Flags: command.NoMulti,
+			Complexity: "O(N) where N is the total number of keys in all databases",
+			Summary:    "Writes this node's data to an RDB file, without blocking other clients.",
+			MayWait:    save, Waits: true,
 		}),
 		row(command.Spec{
 			Name: "bgsave", Usage: "[SCHEDULE]",
 			Arity: -1, Complexity: "O(1)",
-			Summary: "Begins to write what this node holds to an RDB file. LASTSAVE tells when that is done.", Local: bgSave,
+			Summary: "Writes this node's data to an RDB file in the background. LASTSAVE shows when it is done.",
+			Local:   bgSave,
 		}),
 		row(command.Spec{
-			Name: "bgrewriteaof", Arity: 1, Complexity: "O(1)", Summary: "Does nothing: a node rewrites its files as it goes.",
-			Local: func(r *command.Request) { r.Reply.SimpleString("Background append only file rewriting started") },
+			Name: "bgrewriteaof", Arity: 1, Complexity: "O(1)",
+			Summary: "Does nothing: a node compacts its files continuously.",
+			Local:   func(r *command.Request) { r.Reply.SimpleString("Background append only file rewriting started") },
 		}),
 		{
-			Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Category: command.CatAdmin | command.CatDangerous, Tips: []string{"nondeterministic_output"},
+			Name: "lastsave", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,
+			Category: command.CatAdmin | command.CatDangerous, Tips: []string{"nondeterministic_output"},
 			Group: "server", Since: "1.0.0", Complexity: "O(1)",
-			Summary: "Returns when SAVE or BGSAVE has last written a file, or else when the node started.", Local: lastSave,
+			Summary: "Returns when SAVE or BGSAVE has last written a file, or else when the node started.",
+			Local:   lastSave,
 		},
 	}
 }
@@ -67,7 +73,7 @@ func save(r *command.Request) {
 
 // BGSAVE [SCHEDULE]
 func bgSave(r *command.Request) {
-	if len(r.Args) > 2 || len(r.Args) == 2 && !r.Is(1, "schedule") {
+	if len(r.Args) > 2 || (len(r.Args) == 2 && !r.Is(1, "schedule")) {
 		r.Fail(command.ErrSyntax)
 		return
 	}
@@ -76,7 +82,7 @@ func bgSave(r *command.Request) {
 	}
 }
 
-// beginSave begins to write a file. Without ok the error is the reply.
+// beginSave starts writing a file. On failure it writes the error reply.
 func beginSave(r *command.Request, done func(error)) (ok bool) {
 	h := r.Handler
 	if h.Dumps == nil {
@@ -95,7 +101,7 @@ func beginSave(r *command.Request, done func(error)) (ok bool) {
 	h.Dumps.Go(func(stop context.Context) {
 		err := h.Dumps.Write(func(w io.Writer) error { return dump(h, stop, w, libraries) })
 		if err != nil {
-			h.Logger.Error("no RDB file was written", "error", err)
+			h.Logger.Error("failed to write the RDB file", "error", err)
 		}
 		endSave(s, h.Now(), changes, err)
 		done(err)
@@ -115,7 +121,7 @@ func endSave(s *command.Saves, now time.Time, changes uint64, err error) {
 
 var errStopping = errors.New("the node stops")
 
-// dump writes a file of what the store holds now.
+// dump writes a snapshot of the store as an RDB file.
 func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []string) error {
 	began, databases := h.Now(), h.Cluster.Databases()
 	now := began.UnixMilli()
@@ -127,10 +133,12 @@ func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []str
 			return errStopping
 		case h.Short():
 			return errors.New("the disk is nearly full")
-		case o.Tombstone() || o.Expired(now) || int(databases.Shown(key.DB)) >= h.Settings().Databases: // clients do not see it, and no Redis would load it
+		case o.Tombstone() || o.Expired(now) || int(databases.Shown(key.DB)) >= h.Settings().Databases:
+			// invisible to clients, and no Redis would load it
 			return nil
 		}
-		if o = kind.Shown(o, now); o.Tombstone() {
+		o = kind.Shown(o, now)
+		if o.Tombstone() {
 			return nil
 		}
 		return f.Add(int(databases.Shown(key.DB)), key.Name, o.Deadline(), data.Dumped(o))
@@ -143,7 +151,8 @@ func dump(h *command.Handler, stop context.Context, w io.Writer, libraries []str
 
 func lastSave(r *command.Request) { r.Reply.Int(savedAt(r.Handler)) }
 
-// savedAt is when a file was last written, in Unix seconds. Before the first time it is when the node started, as in Redis.
+// savedAt is when a file was last written, in Unix seconds. Before the first time it is when the node started, as in
+// Redis.
 func savedAt(h *command.Handler) int64 {
 	h.Saves.Mu.Lock()
 	defer h.Saves.Mu.Unlock()
@@ -153,7 +162,7 @@ func savedAt(h *command.Handler) int64 {
 	return h.Process.Started.Unix()
 }
 
-// writeSaves writes what INFO tells of the files.
+// writeSaves writes the rdb_ fields of INFO.
 func writeSaves(s *command.Saves, w *infoWriter) {
 	last := savedAt(w.h)
 	s.Mu.Lock()

@@ -40,7 +40,7 @@ func sentinelSpec() command.Spec {
 		master  = "Describes that node as a master."
 		masters = "Describes that node as a master, once for each name."
 		none    = "Returns nothing: every node is a master."
-		refused = "Is refused, and tells what to use."
+		refused = "Not supported. The error names the alternative."
 	)
 	return command.Spec{
 		Name: "sentinel", Arity: -2, Group: "sentinel", Since: command.Kindred,
@@ -54,8 +54,8 @@ func sentinelSpec() command.Spec {
 			named("replicas", none, emptyArray), named("slaves", none, emptyArray),
 			named("sentinels", "Describes the other nodes as Sentinels.", sentinelSentinels),
 			row("myid", 2, "", "Returns the id of this node.", clusterMyID),
-			named("ckquorum", "Tells whether this node reaches enough others to serve.", sentinelCheckQuorum),
-			named("failover", "Is refused: others take over from a node by themselves.", func(r *command.Request) {
+			named("ckquorum", "Reports whether this node reaches enough others to serve.", sentinelCheckQuorum),
+			named("failover", "Not supported: failover between nodes is automatic.", func(r *command.Request) {
 				r.Fail("NOGOODSLAVE No suitable replica to promote")
 			}),
 			row("reset", 3, "<pattern>", "Returns how many names match. There is nothing to reset.", sentinelReset),
@@ -73,7 +73,7 @@ func knowsMaster(r *command.Request) bool {
 	return slices.Contains(r.Settings().MasterNames, string(r.Args[2]))
 }
 
-// SENTINEL GET-MASTER-ADDR-BY-NAME name → [host, port], or null, on which clients ask their next Sentinel
+// SENTINEL GET-MASTER-ADDR-BY-NAME name → [host, port], or null, which makes clients try their next Sentinel
 func sentinelMasterAddress(r *command.Request) {
 	status := r.Handler.Cluster.Status()
 	master, up := sentinelMaster(r.Handler, &status)

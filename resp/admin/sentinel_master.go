@@ -14,11 +14,11 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Any node serves any key, so the master that Sentinel clients are told is only an address to connect to. It needs no
-// election, and nodes that name different ones for a moment do no harm. Each names the reachable member that has run
-// for longest: all agree on that, and a node that restarts does not draw the clients back.
+// Any node serves any key, so the master announced to Sentinel clients is only an address to connect to. It needs no
+// election, and it is harmless if nodes briefly disagree. Each names the reachable member with the longest uptime: all
+// agree on that, and a node that restarts does not draw the clients back.
 
-// instance is a node as Sentinel clients are told of it.
+// instance is a node as described to Sentinel clients.
 type instance struct {
 	*cluster.NodeStatus
 	cluster.Presence
@@ -44,7 +44,7 @@ func sentinelMaster(h *command.Handler, s *cluster.Status) (master *instance, up
 	return master, s.Serves
 }
 
-// sentinelAddress is where a Sentinel client is told to reach a node.
+// sentinelAddress returns the address of a node that is announced to a Sentinel client.
 func sentinelAddress(n *instance, client *frontend.Session) (host, port string) {
 	number := n.Announced.Port
 	if client.TLS {
@@ -54,11 +54,11 @@ func sentinelAddress(n *instance, client *frontend.Session) (host, port string) 
 }
 
 // PublishSwitches sends +switch-master to this node's subscribers whenever it names another master, until ctx ends.
-// news returns a channel that is closed when the cluster has changed.
-func PublishSwitches(ctx context.Context, h *command.Handler, news func() <-chan struct{}) {
+// updates returns a channel that is closed when the cluster changes.
+func PublishSwitches(ctx context.Context, h *command.Handler, updates func() <-chan struct{}) {
 	var last *instance
 	for {
-		changed := news()
+		changed := updates()
 		status := h.Cluster.Status()
 		if master, up := sentinelMaster(h, &status); up {
 			if last != nil {
@@ -76,7 +76,7 @@ func PublishSwitches(ctx context.Context, h *command.Handler, news func() <-chan
 
 func publishSwitch(h *command.Handler, from, to *instance) {
 	for _, name := range h.Settings().MasterNames {
-		// An application's PSUBSCRIBE * does not expect such messages where nobody uses the node as a Sentinel.
+		// An application's PSUBSCRIBE * does not expect such messages unless the node is used as a Sentinel.
 		connection.Of(h).PushHere("+switch-master", usedAsSentinel(h), func(client *frontend.Session) string {
 			oldHost, oldPort := sentinelAddress(from, client)
 			host, port := sentinelAddress(to, client)

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// ServerSpecs are the commands about the server and its data as a whole.
+// ServerSpecs returns the commands about the server and its data as a whole.
 func ServerSpecs() []command.Spec {
 	flush := func(name, complexity, summary string, run func(*command.Request)) command.Spec {
 		return command.Spec{
@@ -68,7 +68,7 @@ func ServerSpecs() []command.Spec {
 			Arity: -2, Flags: command.Admin | command.NoScript | command.Loading | command.Stale,
 			Group: "server", Since: "1.0.0",
 			Complexity: "Depends on subcommand.",
-			Summary:    "DEBUG SLEEP, ERROR and PROTOCOL give clients something to be tested with.", MayWait: debug,
+			Summary:    "Provides SLEEP, ERROR and PROTOCOL for testing clients.", MayWait: debug,
 		},
 		{
 			Name: "shutdown", Usage: "[NOSAVE|SAVE] [NOW] [FORCE] [ABORT]",
@@ -94,14 +94,14 @@ func dbSize(r *command.Request) {
 	r.Reply.Int(n.Keys)
 }
 
-// FLUSHALL [ASYNC | SYNC], on either port, is about the whole cluster. Both words mean that it is done when answered.
+// FLUSHALL [ASYNC | SYNC] flushes the whole cluster, on either port. It is synchronous with either option.
 func flushAll(r *command.Request) { flush(r, -1) }
 
 // FLUSHDB [ASYNC | SYNC]
 func flushDB(r *command.Request) { flush(r, int(r.StoredDB())) }
 
 func flush(r *command.Request, db int) {
-	if len(r.Args) > 2 || len(r.Args) == 2 && !r.Is(1, "async") && !r.Is(1, "sync") {
+	if len(r.Args) > 2 || (len(r.Args) == 2 && !r.Is(1, "async") && !r.Is(1, "sync")) {
 		r.Fail(command.ErrSyntax)
 		return
 	}
@@ -112,7 +112,7 @@ func flush(r *command.Request, db int) {
 	r.OK()
 }
 
-// SWAPDB index1 index2. When the reply is OK, all nodes that can be reached show it.
+// SWAPDB index1 index2. After OK, the swap is visible on all reachable nodes.
 func swapDB(r *command.Request) {
 	first, ok := command.ParseInt(r.Args[1])
 	second, also := command.ParseInt(r.Args[2])
@@ -177,9 +177,9 @@ func role(r *command.Request) {
 	}
 }
 
-// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] has no reply when the node stops: the connection is closed. The data
-// is kept in any case, as with Redis's append-only file. Commands that are running are waited for, up to
-// shutdown-timeout, unless it is to be NOW; until then ABORT from another connection calls it off.
+// SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT] closes the connection without a reply when the node stops. Data is
+// always kept, as with Redis's append-only file. Without NOW, the node waits up to shutdown-timeout for running
+// commands, and meanwhile ABORT from another connection cancels the shutdown.
 func shutdown(r *command.Request) {
 	var mode command.ShutdownMode
 	var save, noSave, abort bool
@@ -203,13 +203,17 @@ func shutdown(r *command.Request) {
 	switch {
 	case save && noSave, abort && (save || noSave || mode != command.ShutdownMode{}):
 		r.Fail(command.ErrSyntax)
-	case abort && r.Handler.Stopper.AbortShutdown():
-		r.OK()
 	case abort:
-		r.Fail("ERR No shutdown in progress.")
-	case r.Handler.Stopper.Shutdown(r.Ctx, r.Session, mode) != nil:
-		r.Fail("ERR Errors trying to SHUTDOWN. Check logs.")
+		if !r.Handler.Stopper.AbortShutdown() {
+			r.Fail("ERR No shutdown in progress.")
+			return
+		}
+		r.OK()
 	default:
+		if err := r.Handler.Stopper.Shutdown(r.Ctx, r.Session, mode); err != nil {
+			r.Fail("ERR Errors trying to SHUTDOWN. Check logs.")
+			return
+		}
 		r.Session.Close = true
 	}
 }

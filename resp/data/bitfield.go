@@ -16,16 +16,16 @@ const (
 	bitAdd
 )
 
-// bitStep is one operation of BITFIELD.
-type bitStep struct {
-	what   int
+// bitFieldOp is one operation of BITFIELD.
+type bitFieldOp struct {
+	opcode int
 	number kind.BitNumber
 	at     int64
 	value  int64
 	over   kind.Overflow
 }
 
-// bitFieldMode: what only reads is a read.
+// bitFieldMode returns reads unless there is a SET or INCRBY.
 func bitFieldMode(args [][]byte) cluster.Mode {
 	for _, arg := range args[2:] {
 		if command.EqualFold(arg, "set") || command.EqualFold(arg, "incrby") {
@@ -35,19 +35,20 @@ func bitFieldMode(args [][]byte) cluster.Mode {
 	return reads
 }
 
-// bitSteps reads the operations from argument 2 on. Without ok the error is the reply.
-func bitSteps(c *command.Call) (steps []bitStep, ok bool) {
+// parseBitFieldOps parses the operations from argument 2 on. On failure it writes the error reply.
+func parseBitFieldOps(c *command.Call) (ops []bitFieldOp, ok bool) {
 	over := kind.Wrap
 	for i := 2; i < len(c.Args); {
-		step, size, more := bitStep{over: over}, 3, len(c.Args)-i-1
+		op, size, more := bitFieldOp{over: over}, 3, len(c.Args)-i-1
 		switch {
 		case c.Is(i, "get") && more >= 2:
 		case c.Is(i, "set") && more >= 3:
-			step.what, size = bitSet, 4
+			op.opcode, size = bitSet, 4
 		case c.Is(i, "incrby") && more >= 3:
-			step.what, size = bitAdd, 4
+			op.opcode, size = bitAdd, 4
 		case c.Is(i, "overflow") && more >= 1:
-			if over, ok = overflowOf(c.Args[i+1]); !ok {
+			over, ok = overflowOf(c.Args[i+1])
+			if !ok {
 				c.Fail("ERR Invalid OVERFLOW type specified")
 				return nil, false
 			}
@@ -57,22 +58,25 @@ func bitSteps(c *command.Call) (steps []bitStep, ok bool) {
 			c.Fail(command.ErrSyntax)
 			return nil, false
 		}
-		if step.number, ok = bitNumber(c.Args[i+1]); !ok {
+		op.number, ok = bitNumber(c.Args[i+1])
+		if !ok {
 			c.Fail(errBitType)
 			return nil, false
 		}
-		if step.at, ok = bitOffset(c, i+2, int64(step.number.Bits)); !ok {
+		op.at, ok = bitOffset(c, i+2, int64(op.number.Bits))
+		if !ok {
 			return nil, false
 		}
-		if step.what != bitGet {
-			if step.value, ok = c.Int(i + 3); !ok {
+		if op.opcode != bitGet {
+			op.value, ok = c.Int(i + 3)
+			if !ok {
 				return nil, false
 			}
 		}
-		steps = append(steps, step)
+		ops = append(ops, op)
 		i += size
 	}
-	return steps, true
+	return ops, true
 }
 
 func overflowOf(arg []byte) (kind.Overflow, bool) {
@@ -88,12 +92,12 @@ func overflowOf(arg []byte) (kind.Overflow, bool) {
 
 // bitNumber reads a type such as i16 or u8.
 func bitNumber(arg []byte) (n kind.BitNumber, ok bool) {
-	if len(arg) == 0 || arg[0] != 'i' && arg[0] != 'u' {
+	if len(arg) == 0 || (arg[0] != 'i' && arg[0] != 'u') {
 		return n, false
 	}
 	n.Signed = arg[0] == 'i'
 	width, ok := command.ParseInt(arg[1:])
-	if !ok || width < 1 || width > 64 || width == 64 && !n.Signed {
+	if !ok || width < 1 || width > 64 || (width == 64 && !n.Signed) {
 		return n, false
 	}
 	n.Bits = uint8(width)
@@ -107,21 +111,22 @@ func bitFieldKeyFlags(args [][]byte) command.KeyFlags {
 	return command.KeyRW | command.KeyAccess | command.KeyUpdate
 }
 
-// BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type offset increment ...]
+// BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type offset increment
+// ...]
 func bitField(c *command.Call) {
-	steps, ok := bitSteps(c)
+	ops, ok := parseBitFieldOps(c)
 	if !ok {
 		return
 	}
 	last := int64(-1)
-	for _, s := range steps {
-		if s.what != bitGet {
+	for _, s := range ops {
+		if s.opcode != bitGet {
 			last = max(last, s.at+int64(s.number.Bits)-1)
 		}
 	}
 	if last < 0 {
 		if o, ok := readString(c, c.Key(1)); ok {
-			getBits(c, o, steps)
+			getBits(c, o, ops)
 		}
 		return
 	}
@@ -132,12 +137,12 @@ func bitField(c *command.Call) {
 	}
 	changed, untouched := !hasBit(o, last), touches(c, key)
 	e := c.Access.Edit(key)
-	bits, start := window(o, last, last) // the string grows also where no number fits
+	bits, start := window(o, last, last) // the string grows even if every operation overflows
 	kind.Overwrite(e, int(start>>3), bits)
-	c.Reply.Array(len(steps))
-	for _, s := range steps {
+	c.Reply.Array(len(ops))
+	for _, s := range ops {
 		bits, start := s.window(e.Object())
-		if takeBitStep(c, bits, s, s.at-start) {
+		if runBitFieldOp(c, bits, s, s.at-start) {
 			kind.Overwrite(e, int(start>>3), bits)
 			changed = true
 		}
@@ -147,17 +152,17 @@ func bitField(c *command.Call) {
 	}
 }
 
-// window is the bytes that have the number of an operation.
-func (s *bitStep) window(o *object.Object) (bits []byte, start int64) {
+// window returns the bytes that hold the operation's integer.
+func (s *bitFieldOp) window(o *object.Object) (bits []byte, start int64) {
 	return window(o, s.at, s.at+int64(s.number.Bits)-1)
 }
 
-// takeBitStep replies with what an operation gives: the number, the one before SET, the sum, or null when it was refused. It
-// reports whether the bits have changed.
-func takeBitStep(c *command.Call, bits []byte, s bitStep, at int64) bool {
+// runBitFieldOp runs an operation and replies with the integer, the old value for SET, the sum, or null for a rejected
+// overflow. It reports whether the bits changed.
+func runBitFieldOp(c *command.Call, bits []byte, s bitFieldOp, at int64) bool {
 	before := s.number.Get(bits, at)
 	after, shown, ok := before, before, true
-	switch s.what {
+	switch s.opcode {
 	case bitSet:
 		after, ok = s.number.Fit(s.value, s.over)
 	case bitAdd:
@@ -173,9 +178,9 @@ func takeBitStep(c *command.Call, bits []byte, s bitStep, at int64) bool {
 	return after != before
 }
 
-func getBits(c *command.Call, o *object.Object, steps []bitStep) {
-	c.Reply.Array(len(steps))
-	for _, s := range steps {
+func getBits(c *command.Call, o *object.Object, ops []bitFieldOp) {
+	c.Reply.Array(len(ops))
+	for _, s := range ops {
 		bits, start := s.window(o)
 		c.Reply.Int(s.number.Get(bits, s.at-start))
 	}
@@ -183,17 +188,17 @@ func getBits(c *command.Call, o *object.Object, steps []bitStep) {
 
 // BITFIELD_RO key [GET type offset ...]
 func bitFieldRO(c *command.Call) {
-	steps, ok := bitSteps(c)
+	ops, ok := parseBitFieldOps(c)
 	if !ok {
 		return
 	}
-	for _, s := range steps {
-		if s.what != bitGet {
+	for _, s := range ops {
+		if s.opcode != bitGet {
 			c.Fail("ERR BITFIELD_RO only supports the GET subcommand")
 			return
 		}
 	}
 	if o, ok := readString(c, c.Key(1)); ok {
-		getBits(c, o, steps)
+		getBits(c, o, ops)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// BitmapSpecs are the commands on the bits of strings.
+// BitmapSpecs returns the commands on the bits of strings.
 func BitmapSpecs() []command.Spec {
 	access := []command.KeyFlags{command.KeyRO | command.KeyAccess}
 	specs := []command.Spec{
@@ -18,21 +18,27 @@ func BitmapSpecs() []command.Spec {
 			Run: bitCount, Summary: "Counts the bits that are 1 in a string or a part of it.",
 		},
 		{
-			Name: "bitfield", Usage: "<key> [GET <encoding> <offset>|[OVERFLOW (WRAP|SAT|FAIL)] (SET <encoding> <offset> <value>|INCRBY <encoding> <offset> <increment>) ...]",
+			Name: "bitfield", Usage: "<key> [GET <encoding> <offset>|[OVERFLOW (WRAP|SAT|FAIL)] (SET <encoding> " +
+				"<offset> <value>|INCRBY <encoding> <offset> <increment>) ...]",
 			Arity: -2, Flags: command.WriteFlag | command.DenyOOM, Since: "3.2.0", ModeOf: bitFieldMode, Run: bitField,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags}, KeyFlagsOf: bitFieldKeyFlags,
+			KeyFlags: []command.KeyFlags{
+				command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags,
+			}, KeyFlagsOf: bitFieldKeyFlags,
 			Complexity: "O(1) for each operation",
 			Summary:    "Reads and changes integers of any width at any bit of a string.",
 		},
 		{
 			Name: "bitfield_ro", Usage: "<key> [GET (<encoding> <offset>) ...]",
-			Arity: -2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.0.0", Mode: reads, Run: bitFieldRO,
+			Arity: -2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.0.0",
+			Mode: reads, Run: bitFieldRO,
 			Complexity: "O(1) for each operation", Summary: "Reads integers of any width at any bit of a string.",
 		},
 		{
 			Name: "bitop", Usage: "(AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE) <destkey> <key> ...",
-			Arity: -4, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 2, LastKey: -1, Step: 1, Since: "2.6.0", Complexity: "O(N)",
-			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess}, Mode: changes, Run: bitOp,
+			Arity: -4, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 2, LastKey: -1, Step: 1,
+			Since: "2.6.0", Complexity: "O(N)",
+			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
+			Mode:     changes, Run: bitOp,
 			Summary: "Combines strings bit by bit and stores the result.",
 		},
 		{
@@ -42,12 +48,14 @@ func BitmapSpecs() []command.Spec {
 		},
 		{
 			Name: "getbit", Usage: "<key> <offset>",
-			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "2.2.0", Complexity: "O(1)", Mode: reads, Run: getBit,
+			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "2.2.0", Complexity: "O(1)",
+			Mode: reads, Run: getBit,
 			Summary: "Returns a bit of a string.",
 		},
 		{
 			Name: "setbit", Usage: "<key> <offset> <value>",
-			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Since: "2.2.0",
+			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}, Since: "2.2.0",
 			Complexity: "O(1)", Mode: changes, Run: setBit,
 			Summary: "Sets or clears a bit of a string. Creates the key if it doesn't exist.",
 		},
@@ -58,8 +66,8 @@ func BitmapSpecs() []command.Spec {
 	return specs
 }
 
-// bitOffset reads argument i as the place of a bit. With width it may be "#n", the place of the nth integer of so many bits.
-// Without ok the error is the reply.
+// bitOffset parses argument i as a bit offset. If width is positive, "#n" means the offset of the nth integer of that
+// width. On failure it writes the error reply.
 func bitOffset(c *command.Call, i int, width int64) (at int64, ok bool) {
 	arg, times := c.Args[i], int64(1)
 	if width > 0 && len(arg) > 0 && arg[0] == '#' {
@@ -73,8 +81,8 @@ func bitOffset(c *command.Call, i int, width int64) (at int64, ok bool) {
 	return at * times, true
 }
 
-// window is a copy of the bytes of a string that have the bits from one up to another, as zeros where the string does not reach. start is the first
-// bit of the window.
+// window returns a copy of the bytes that hold the bits from first to last, padded with zeros beyond the string's end.
+// start is the offset of the window's first bit.
 func window(o *object.Object, first, last int64) (bits []byte, start int64) {
 	from, to := int(first>>3), int(last>>3)+1
 	bits = make([]byte, to-from)
@@ -124,14 +132,14 @@ func getBit(c *command.Call) {
 	}
 }
 
-// bitRange is a part of a string as arguments give it: in bytes or in bits, with ends that may count from the end.
+// bitRange is a range argument, in bytes or in bits. Negative indexes count from the end.
 type bitRange struct {
 	start, End int64
 	inBits     bool
 }
 
-// of is the first and the last bit of the part, within a string of so many bytes; false when it is empty. The end is only
-// clipped when the first is not: Redis gives BITPOS that way.
+// of returns the first and last bit of the range in a string of size bytes, and false if the range is empty. As in
+// Redis's BITPOS, only the end is clamped to the string's length.
 func (r bitRange) of(size int64) (first, last int64, ok bool) {
 	unit := int64(8)
 	if r.inBits {
@@ -141,9 +149,10 @@ func (r bitRange) of(size int64) (first, last int64, ok bool) {
 	return start * unit, (end+1)*unit - 1, start <= end
 }
 
-// unitOfRange reads BYTE or BIT. Without ok the error is the reply.
+// unitOfRange parses BYTE or BIT. On failure it writes the error reply.
 func unitOfRange(c *command.Call, i int, r *bitRange) bool {
-	if r.inBits = c.Is(i, "bit"); !r.inBits && !c.Is(i, "byte") {
+	r.inBits = c.Is(i, "bit")
+	if !r.inBits && !c.Is(i, "byte") {
 		c.Fail(command.ErrSyntax)
 		return false
 	}
@@ -152,7 +161,7 @@ func unitOfRange(c *command.Call, i int, r *bitRange) bool {
 
 // BITCOUNT key [start end [BYTE | BIT]]
 //
-// Of a key that does not exist the range is not looked at, as in Redis 7.2.
+// As in Redis 7.2, the range is not parsed if the key does not exist.
 func bitCount(c *command.Call) {
 	o, ok := readString(c, c.Key(1))
 	if !ok {
@@ -166,10 +175,12 @@ func bitCount(c *command.Call) {
 	switch len(c.Args) {
 	case 2:
 	case 4, 5:
-		if part.start, ok = c.Int(2); !ok {
+		part.start, ok = c.Int(2)
+		if !ok {
 			return
 		}
-		if part.End, ok = c.Int(3); !ok {
+		part.End, ok = c.Int(3)
+		if !ok {
 			return
 		}
 		if part.start < 0 && part.End < 0 && part.start > part.End {
@@ -189,15 +200,15 @@ func bitCount(c *command.Call) {
 		return
 	}
 	start, bits := first&^7, kind.Substring(o, int(first>>3), int(last>>3)+1)
-	if c.Access.Refused() == nil { // else they are read elsewhere, and the command begins again
+	if c.Access.Refused() == nil { // otherwise the command is retried on the slow path
 		c.Reply.Int(kind.CountBits(bits, first-start, last-start))
 	}
 }
 
 // BITPOS key bit [start [end [BYTE | BIT]]]
 //
-// Without an end the string counts as followed by zeros: the first 0 behind a string of ones is found there. Of a key that does not
-// exist the range is not looked at, as in Redis 7.2.
+// Without an end, the string is treated as padded with zeros, so the first 0 of a string of ones is just past its end.
+// As in Redis 7.2, the range is not parsed if the key does not exist.
 func bitPos(c *command.Call) {
 	bit, ok := c.Int(2)
 	if !ok {
@@ -221,7 +232,8 @@ func bitPos(c *command.Call) {
 		return
 	}
 	if len(c.Args) > 3 {
-		if part.start, ok = c.Int(3); !ok {
+		part.start, ok = c.Int(3)
+		if !ok {
 			return
 		}
 	}
@@ -229,7 +241,8 @@ func bitPos(c *command.Call) {
 		return
 	}
 	if len(c.Args) > 4 {
-		if part.End, ok = c.Int(4); !ok {
+		part.End, ok = c.Int(4)
+		if !ok {
 			return
 		}
 	}
@@ -243,7 +256,7 @@ func findBit(c *command.Call, o *object.Object, bit byte, part bitRange, ended b
 		return -1
 	}
 	start, bits := first&^7, kind.Substring(o, int(first>>3), int(last>>3)+1)
-	if c.Access.Refused() != nil { // they are read elsewhere, and the command begins again
+	if c.Access.Refused() != nil { // the command is retried on the slow path
 		return -1
 	}
 	at := kind.FindBit(bits, bit, first-start, last-start)
@@ -262,8 +275,8 @@ var bitOperations = map[string]kind.BitOperation{
 	"DIFF": kind.BitDiff, "DIFF1": kind.BitDiff1, "ANDOR": kind.BitAndOr, "ONE": kind.BitOne,
 }
 
-// bitOperation reads the name of an operation and checks how many strings it is for. Empty when all is well.
-func bitOperation(args [][]byte) (how kind.BitOperation, fault string) {
+// bitOperation parses the name of an operation and checks its number of source keys.
+func bitOperation(args [][]byte) (how kind.BitOperation, failure string) {
 	name, sources := strings.ToUpper(command.Quoted(args[1])), len(args)-3
 	how, known := bitOperations[name]
 	switch {
@@ -280,9 +293,9 @@ func bitOperation(args [][]byte) (how kind.BitOperation, fault string) {
 
 // BITOP operation destkey key [key ...] in one slot.
 func bitOp(c *command.Call) {
-	how, fault := bitOperation(c.Args)
-	if fault != "" {
-		c.Fail(fault)
+	how, failure := bitOperation(c.Args)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	var values [][]byte

@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// BlockSpecs are the commands that wait until there is something to take.
+// BlockSpecs returns the blocking pop and move commands.
 func BlockSpecs() []command.Spec {
 	take := []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete}
 	move := []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyInsert}
@@ -22,60 +22,78 @@ func BlockSpecs() []command.Spec {
 		sorted = "O(log(N)) with N being the number of elements in the sorted set."
 		many   = "O(N+M) where N is the number of provided keys and M is the number of elements returned."
 	)
-	// first takes from the first of its keys that has something, the timeout stands behind them.
+	// first builds a command that pops from the first non-empty key. Its last argument is the timeout.
 	first := func(name, pop string, k object.Kind, since, complexity, summary string) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -3, Flags: command.WriteFlag | command.NoScript | command.Blocking, FirstKey: 1, LastKey: -2, Step: 1, KeyFlags: take,
+			Name: name, Arity: -3, Flags: command.WriteFlag | command.NoScript | command.Blocking, FirstKey: 1,
+			LastKey: -2, Step: 1, KeyFlags: take,
 			Since: since, Complexity: complexity, Summary: summary,
 			Block: &command.Block{Kind: k, Read: readPop, Attempt: popOf(pop), Reply: withKey(k), Undo: unpop(pop)},
 		}
 	}
 	min := first("bzpopmin", "zpopmin", object.ZSet, "5.0.0", sorted,
-		"Removes and returns the member with the lowest score from one or more sorted sets. Waits until there is one.").Taking("<key> ... <timeout>")
+		"Removes and returns the member with the lowest score from one or more sorted sets. Blocks until one is "+
+			"available.").Taking("<key> ... <timeout>")
 	max := first("bzpopmax", "zpopmax", object.ZSet, "5.0.0", sorted,
-		"Removes and returns the member with the highest score from one or more sorted sets. Waits until there is one.").Taking("<key> ... <timeout>")
+		"Removes and returns the member with the highest score from one or more sorted sets. Blocks until one is "+
+			"available.").Taking("<key> ... <timeout>")
 	min.Flags |= command.Fast
 	max.Flags |= command.Fast
 	specs := []command.Spec{
 		min, max,
 		{
 			Name: "bzmpop", Usage: "<timeout> <numkeys> <key> ... (MIN|MAX) [COUNT <count>]",
-			Arity: -5, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, NumKeys: 2, KeyFlags: take, Since: "7.0.0",
-			Complexity: "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.",
-			Summary:    "Removes and returns members from one of several sorted sets, the first that has some. Waits until one has.",
-			Block:      &command.Block{Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: sortedMPop, Reply: prefixedPairs, Undo: unzpop},
+			Arity: -5, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, NumKeys: 2,
+			KeyFlags: take, Since: "7.0.0",
+			Complexity: "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements " +
+				"in the sorted set, and M being the number of elements popped.",
+			Summary: "Removes and returns members from the first non-empty sorted set. Blocks until one is " +
+				"available.",
+			Block: &command.Block{
+				Kind: object.ZSet, Read: readMPop(scoreSides), Attempt: sortedMPop, Reply: prefixedPairs, Undo: unzpop,
+			},
 		},
 		first("blpop", "lpop", object.List, "2.0.0", list,
-			"Removes and returns the first element in a list. Waits until there is one. Deletes the list if the last element was popped.").Taking("<key> ... <timeout>"),
+			"Removes and returns the first element in a list. Blocks until one is available. Deletes the list if the "+
+				"last element was popped.").Taking("<key> ... <timeout>"),
 		first("brpop", "rpop", object.List, "2.0.0", list,
-			"Removes and returns the last element in a list. Waits until there is one. Deletes the list if the last element was popped.").Taking("<key> ... <timeout>"),
+			"Removes and returns the last element in a list. Blocks until one is available. Deletes the list if the "+
+				"last element was popped.").Taking("<key> ... <timeout>"),
 		{
 			Name: "blmpop", Usage: "<timeout> <numkeys> <key> ... (LEFT|RIGHT) [COUNT <count>]",
-			Arity: -5, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, NumKeys: 2, KeyFlags: take, Since: "7.0.0", Complexity: many,
-			Summary: "Pops elements from the first of several lists that has some. Waits until one has.",
-			Block:   &command.Block{Kind: object.List, Read: readMPop(listSides), Attempt: listMPop, Reply: prefixed, Undo: unmpop},
+			Arity: -5, Flags: command.WriteFlag | command.Blocking | command.MovableKeys, NumKeys: 2, KeyFlags: take,
+			Since: "7.0.0", Complexity: many,
+			Summary: "Pops elements from the first non-empty list. Blocks until one is available.",
+			Block: &command.Block{
+				Kind: object.List, Read: readMPop(listSides), Attempt: listMPop, Reply: prefixed, Undo: unmpop,
+			},
 		},
 		{
 			Name: "blmove", Usage: "<source> <destination> (LEFT|RIGHT) (LEFT|RIGHT) <timeout>",
-			Arity: 6, Flags: command.WriteFlag | command.DenyOOM | command.NoScript | command.Blocking, FirstKey: 1, LastKey: 2, Step: 1, KeyFlags: move,
-			Since: "6.2.0", Complexity: "O(1)", Summary: "Pops an element from a list and pushes it to another list. Waits until there is one.",
-			Block: &command.Block{Kind: object.List, Read: readMove, Attempt: listMove},
+			Arity: 6, Flags: command.WriteFlag | command.DenyOOM | command.NoScript | command.Blocking, FirstKey: 1,
+			LastKey: 2, Step: 1, KeyFlags: move,
+			Since: "6.2.0", Complexity: "O(1)",
+			Summary: "Pops an element from a list and pushes it to another list. Blocks until one is available.",
+			Block:   &command.Block{Kind: object.List, Read: readMove, Attempt: listMove},
 		},
 		{
 			Name: "brpoplpush", Usage: "<source> <destination> <timeout>",
-			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.NoScript | command.Blocking, FirstKey: 1, LastKey: 2, Step: 1, KeyFlags: move,
-			Since: "2.2.0", Complexity: "O(1)", Deprecated: "`BLMOVE` with the `RIGHT` and `LEFT` arguments", DeprecatedSince: "6.2.0",
-			Summary: "Pops the last element of a list and pushes it to the front of another list. Waits until there is one.",
-			Block:   &command.Block{Kind: object.List, Read: readPopPush, Attempt: listPopPush},
+			Arity: 4, Flags: command.WriteFlag | command.DenyOOM | command.NoScript | command.Blocking, FirstKey: 1,
+			LastKey: 2, Step: 1, KeyFlags: move,
+			Since: "2.2.0", Complexity: "O(1)", Deprecated: "`BLMOVE` with the `RIGHT` and `LEFT` arguments",
+			DeprecatedSince: "6.2.0",
+			Summary: "Pops the last element of a list and pushes it to the front of another list. Blocks until one " +
+				"is available.",
+			Block: &command.Block{Kind: object.List, Read: readPopPush, Attempt: listPopPush},
 		},
 	}
 	for i := range specs {
 		s := &specs[i]
-		if s.Category, s.Group = command.CatList, "list"; s.Block.Kind == object.ZSet {
+		s.Category, s.Group = command.CatList, "list"
+		if s.Block.Kind == object.ZSet {
 			s.Category, s.Group = command.CatSortedSet, "sorted-set"
 		}
 	}
-	_ = sorted
 	return specs
 }
 
@@ -87,8 +105,8 @@ const (
 	errCount           = "ERR count should be greater than 0"
 )
 
-// WaitTime reads argument i as seconds, which may have a fraction. What is less than a millisecond counts as one, and 0 means
-// for ever. When it is none the error is the reply.
+// WaitTime parses argument i as fractional seconds, rounded up to a millisecond. 0 means forever. On failure it writes
+// the error reply.
 func WaitTime(r *command.Request, i int) (time.Duration, bool) {
 	seconds, ok := kind.ParseFloat(r.Args[i])
 	if !ok {
@@ -147,9 +165,9 @@ func listPopPush(args [][]byte, _ *command.Wanted, _ []byte) [][]byte {
 // readMPop reads timeout numkeys key [key ...] side [COUNT count].
 func readMPop(sides [2]string) func(r *command.Request) (command.Wanted, bool) {
 	return func(r *command.Request) (w command.Wanted, ok bool) {
-		q, fault := parseMultiPop(r.Args[2:], sides)
-		if fault != "" {
-			r.Fail(fault)
+		q, failure := parseMultiPop(r.Args[2:], sides)
+		if failure != "" {
+			r.Fail(failure)
 			return w, false
 		}
 		w.First, w.Last = 3, 2+q.keys
@@ -159,7 +177,7 @@ func readMPop(sides [2]string) func(r *command.Request) (command.Wanted, bool) {
 	}
 }
 
-// popOf is an attempt by a command that takes a key alone.
+// popOf returns an attempt that runs a command whose only argument is the key.
 func popOf(name string) func([][]byte, *command.Wanted, []byte) [][]byte {
 	return func(_ [][]byte, _ *command.Wanted, key []byte) [][]byte { return [][]byte{[]byte(name), key} }
 }
@@ -202,7 +220,7 @@ func prefixedPairs(w *resp.Writer, key, reply []byte) {
 	}
 }
 
-// withKey replies with the key and what a pop has answered, as one array.
+// withKey replies with the key and the pop's reply, as one array.
 func withKey(k object.Kind) func(w *resp.Writer, key, reply []byte) {
 	if k == object.List {
 		return prefixed
@@ -222,7 +240,7 @@ func prefixed(w *resp.Writer, key, reply []byte) {
 	w.Raw(reply)
 }
 
-// unpop puts back what a pop took, at the end that it took it from.
+// unpop returns the rollback of a pop, which pushes the element back on the same end.
 func unpop(pop string) func(args [][]byte, key, reply []byte) [][]byte {
 	push := map[string]string{"lpop": "lpush", "rpop": "rpush"}[pop]
 	if push == "" {
@@ -233,7 +251,7 @@ func unpop(pop string) func(args [][]byte, key, reply []byte) [][]byte {
 	}
 }
 
-// unmpop puts back what BLMPOP took. The last that was taken was the farthest from the end.
+// unmpop rolls back a BLMPOP, pushing the elements back in reverse order.
 func unmpop(args [][]byte, key, reply []byte) [][]byte {
 	n, _ := strconv.Atoi(string(args[2]))
 	push := "lpush"
@@ -248,7 +266,7 @@ func unmpop(args [][]byte, key, reply []byte) [][]byte {
 	return undo
 }
 
-// unzpop puts back members with their scores, but where they were added again since.
+// unzpop restores popped members with their scores, unless they have been added again.
 func unzpop(_ [][]byte, key, reply []byte) [][]byte {
 	elements := elementsOf(reply)
 	undo := [][]byte{[]byte("zadd"), key, []byte("nx")}

@@ -13,21 +13,21 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// What the commands on hashes and sets have in common.
+// Helpers shared by the commands on collections.
 
 const (
 	errOutOfRange = "ERR value is out of range"
-	errLeast      = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
+	errMinInt64   = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
 )
 
-// read looks a key up for a read of a type. o is nil when it does not exist; without ok the error is the reply.
+// read looks up a key of a type for reading. o is nil if the key does not exist. On failure it writes the error reply.
 func read(c *command.Call, key object.Key, k object.Kind) (o *object.Object, ok bool) {
 	o = c.Lookup(key)
 	return o, isKind(c, o, k)
 }
 
-// truth replies with 1 or 0.
-func truth(c *command.Call, yes bool) {
+// replyFlag replies with 1 or 0.
+func replyFlag(c *command.Call, yes bool) {
 	if yes {
 		c.Reply.Int(1)
 		return
@@ -35,8 +35,8 @@ func truth(c *command.Call, yes bool) {
 	c.Reply.Int(0)
 }
 
-// look is read for a command that looks in order to change the key.
-func look(c *command.Call, key object.Key, k object.Kind) (o *object.Object, ok bool) {
+// readForUpdate is read for a command that goes on to change the key.
+func readForUpdate(c *command.Call, key object.Key, k object.Kind) (o *object.Object, ok bool) {
 	o = c.Access.Object(key)
 	return o, isKind(c, o, k)
 }
@@ -49,14 +49,14 @@ func isKind(c *command.Call, o *object.Object, k object.Kind) bool {
 	return true
 }
 
-// begin is the edit that adds to a collection, or makes one.
+// begin returns the edit that adds to a collection or creates it.
 func begin(c *command.Call, key object.Key) *object.Edit {
 	e := c.Access.Edit(key)
 	kind.Begin(e)
 	return e
 }
 
-// End ends the removal of elements: with the last of them the key goes, its deadline too.
+// End finishes a removal of elements. If none is left, the key and its deadline are deleted.
 func End(c *command.Call, key object.Key) {
 	if e := c.Access.Edited(key); e != nil {
 		kind.End(e)
@@ -71,12 +71,12 @@ func count(o *object.Object, k object.Kind) int64 {
 	return o.Count(k)
 }
 
-// scanOf is a step of HSCAN or SSCAN: the elements from the cursor, which is the place of the first of them. Elements at one
-// place belong to one step. A small collection is one step, as it is in Redis.
+// scanOf runs one call of HSCAN, SSCAN or ZSCAN. The cursor is the position of the first element to return. Elements
+// with the same position are returned together, and as in Redis a small collection is returned in one call.
 //
-// An element that is there during a whole iteration is given in it, for its place never changes.
+// An element's position never changes, so a full iteration returns every element that exists throughout it.
 //
-// with replies with an element, in so many values, or in one when only names are asked for.
+// with writes an element as the given number of values, or as one if only names are requested.
 func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Object, el *kind.Element, named bool)) {
 	cursor, ok := parseCursor(c.Args[2])
 	if !ok {
@@ -89,7 +89,8 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 	}
 	s := fieldScan{}
 	if o != nil {
-		if s, ok = parseFieldScan(c, k); !ok {
+		s, ok = parseFieldScan(c, k)
+		if !ok {
 			return
 		}
 	}
@@ -111,7 +112,8 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 			}
 		}
 		for el := range elements {
-			if s.limit--; s.limit < 0 && uint64(el.Place) != next {
+			s.limit--
+			if s.limit < 0 && uint64(el.Place) != next {
 				next = uint64(el.Place)
 				return
 			}
@@ -129,10 +131,10 @@ func scanOf(c *command.Call, k object.Kind, values int, with func(o *object.Obje
 	c.Reply.Raw(found)
 }
 
-// replyList replies with what body appends, behind a header that tells how often body calls add. known is how often that is, or
-// negative where it is found out: body is then called twice when the reply is long. Both times it must do the same.
+// replyList writes a header and then the elements that body appends. body calls add once per element. known is their
+// number, or negative if unknown: body may then be called twice, and must do the same both times.
 //
-// A reply that takes a walk over many rows is not made in memory: it goes out while the walk goes on.
+// A reply that scans many rows is not built in memory. It is sent in pages during the scan.
 func replyList(c *command.Call, known int64, header func(n int), body func(add func())) {
 	if !c.Command.Pageable() || c.Gathering > 0 {
 		listInPlace(c, max(0, int(known)), header, body)
@@ -147,24 +149,25 @@ func replyList(c *command.Call, known int64, header func(n int), body func(add f
 		n--
 		if len(c.Reply.Buf) >= cluster.PageBytes {
 			c.Command.Page(c.Reply.Buf)
-			c.Reply.Buf = frontend.Grow(nil, pageRoom)
+			c.Reply.Buf = frontend.Grow(nil, pageCapacity)
 		}
 	})
 	if n != 0 && c.Access.Failed() == nil {
-		panic("command: a list is not as long as it was said to be")
+		panic("data: a list reply differs from its announced length")
 	}
 }
 
-// listInPlace appends the elements behind the header that is expected. When there are more or fewer, for others write meanwhile,
-// the header is made anew and the elements are moved.
+// listInPlace appends the elements after a header for the expected count. If concurrent writes have changed the count,
+// it rewrites the header and moves the elements.
 func listInPlace(c *command.Call, expected int, header func(n int), body func(add func())) {
 	start := len(c.Reply.Buf)
 	header(expected)
 	at, n := len(c.Reply.Buf), 0
 	c.Gathering++
 	body(func() {
-		if n++; n == 1 && expected > 1 {
-			// The others are about as long as the first.
+		n++
+		if n == 1 && expected > 1 {
+			// Assume that the other elements are about as long as the first.
 			c.Reply.Buf = frontend.Grow(c.Reply.Buf, min(expected*(len(c.Reply.Buf)-at), maxExpected))
 		}
 	})
@@ -177,13 +180,13 @@ func listInPlace(c *command.Call, expected int, header func(n int), body func(ad
 	}
 }
 
-// pageRoom is a page and the element that goes beyond it.
-const pageRoom = cluster.PageBytes + cluster.PageBytes/8
+// pageCapacity is a page plus space for the element that overflows it.
+const pageCapacity = cluster.PageBytes + cluster.PageBytes/8
 
-// maxExpected bounds the memory that is taken for elements before they are read.
+// maxExpected bounds the memory preallocated for elements.
 const maxExpected = 64 << 10
 
-// counted is how often body calls add. What it replies with is dropped.
+// counted returns how often body calls add, and discards what it writes.
 func counted(c *command.Call, body func(add func())) (n int) {
 	before := c.Reply.Buf
 	c.Reply.Buf = nil
@@ -199,16 +202,17 @@ func counted(c *command.Call, body func(add func())) (n int) {
 	return n
 }
 
-// exactly is how many elements a walk over all of a type shows, negative when that takes the walk: some may be hidden.
-func exactly(o *object.Object, k object.Kind) int64 {
+// exactCount returns the number of elements that a full scan yields, or -1 if some may be hidden and only the scan can
+// count them.
+func exactCount(o *object.Object, k object.Kind) int64 {
 	if o != nil && o.HasAttributes(k) {
 		return -1
 	}
 	return count(o, k)
 }
 
-// gather returns what body appends to the reply, for something to go before it, and how often body calls add. How many
-// elements there are is known when all were read, for others may write meanwhile.
+// gather captures what body appends to the reply and counts its calls of add, so that the caller can write a header
+// first. Because of concurrent writes, the count is only known after all elements are read.
 func gather(c *command.Call, body func(add func())) (n int, found []byte) {
 	before := c.Reply.Buf
 	c.Reply.Buf = nil
@@ -219,31 +223,31 @@ func gather(c *command.Call, body func(add func())) (n int, found []byte) {
 	return n, found
 }
 
-// gatherDrawn is gather for elements that may be drawn again and again; body ends when add reports false. Without ok they have become too
-// long a reply, and the error is the reply.
+// gatherDrawn is gather for random elements, which may repeat. body must stop when add reports false. If the reply is
+// too long, it writes the error reply and ok is false.
 func gatherDrawn(c *command.Call, body func(add func() (more bool))) (n int, found []byte, ok bool) {
-	most := min(c.LongestReply(), c.Handler.LongestReply/8) // nobody needs that much at random
+	maximum := min(c.LongestReply(), c.Handler.LongestReply/8) // ample for a random sample
 	n, found = gather(c, func(add func()) {
 		body(func() bool {
 			add()
-			return len(c.Reply.Buf) <= most
+			return len(c.Reply.Buf) <= maximum
 		})
 	})
-	if len(found) > most {
+	if len(found) > maximum {
 		c.Fail(command.ErrReplyTooLong)
 		return 0, nil, false
 	}
 	return n, found, true
 }
 
-// fieldScan is what stands behind the cursor of HSCAN, SSCAN or ZSCAN.
+// fieldScan holds the options of HSCAN, SSCAN or ZSCAN.
 type fieldScan struct {
 	limit   int
 	pattern string
-	named   bool // the names alone are asked for
+	named   bool // return names only
 }
 
-// parseFieldScan reads it. Without ok the error is the reply.
+// parseFieldScan parses those options. On failure it writes the error reply.
 func parseFieldScan(c *command.Call, k object.Kind) (s fieldScan, ok bool) {
 	s.limit, s.pattern = 10, "*"
 	for i := 3; i < len(c.Args); i++ {
@@ -283,17 +287,18 @@ func parseFieldScan(c *command.Call, k object.Kind) (s fieldScan, ok bool) {
 	return s, true
 }
 
-// maxRandom bounds how many elements a command draws, which may be more than there are.
+// maxRandom bounds the size of a random sample, which may exceed the collection's.
 const maxRandom = 16 << 20
 
-// popCount reads the count of a command that pops elements, which may be left out: alone, one is popped. Without ok the error is the
+// popCount parses the optional count of a pop. Without it, single is set and n is 1. On failure it writes the error
 // reply.
-func popCount(c *command.Call) (n int64, alone, ok bool) {
+func popCount(c *command.Call) (n int64, single, ok bool) {
 	switch len(c.Args) {
 	case 2:
 		return 1, true, true
 	case 3:
-		if n, ok = command.ParseInt(c.Args[2]); ok && n >= 0 {
+		n, ok = command.ParseInt(c.Args[2])
+		if ok && n >= 0 {
 			return n, false, true
 		}
 		c.Fail(command.ErrPositive)
@@ -303,13 +308,13 @@ func popCount(c *command.Call) (n int64, alone, ok bool) {
 	return 0, false, false
 }
 
-// randomCount reads the count of a command that draws elements. Without ok the error is the reply.
+// randomCount parses the count of a command that draws elements. On failure it writes the error reply.
 func randomCount(c *command.Call, i int) (n int64, ok bool) {
 	n, ok = c.Int(i)
 	switch {
 	case !ok:
 	case n == math.MinInt64:
-		c.Fail(errLeast)
+		c.Fail(errMinInt64)
 		return 0, false
 	case n < -maxRandom:
 		c.Fail(errOutOfRange)

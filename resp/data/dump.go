@@ -12,32 +12,36 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// DumpSpecs are DUMP and RESTORE, by which values come from a Redis and go to one.
+// DumpSpecs returns DUMP, RESTORE and MIGRATE, which exchange values with a Redis.
 func DumpSpecs() []command.Spec {
 	restoring := command.Spec{
-		Name: "restore", Usage: "<key> <ttl> <serialized-value> [REPLACE] [ABSTTL] [IDLETIME <seconds>] [FREQ <frequency>]",
+		Name:  "restore",
+		Usage: "<key> <ttl> <serialized-value> [REPLACE] [ABSTTL] [IDLETIME <seconds>] [FREQ <frequency>]",
 		Arity: -4, Flags: command.WriteFlag | command.DenyOOM, Category: command.CatKeyspace | command.CatDangerous,
-		FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate}, Group: "generic", Since: "2.6.0",
+		FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
+		Group: "generic", Since: "2.6.0",
 		Complexity: "O(N) with the size of the value", ModeOf: restoreMode, Run: restore,
-		Summary: "Makes a key the value that DUMP has given, here or of a Redis up to 8.0.",
+		Summary: "Creates a key from a DUMP payload of Kindred, Redis or Valkey.",
 	}
 	asking := restoring
-	asking.Name, asking.Flags, asking.Group, asking.Since = "restore-asking", restoring.Flags|command.Asking, "server", "3.0.0"
-	asking.Summary = "Is RESTORE, as MIGRATE of a Redis Cluster sends it."
+	asking.Name, asking.Flags, asking.Group, asking.Since = "restore-asking", restoring.Flags|command.Asking,
+		"server", "3.0.0"
+	asking.Summary = "An alias of RESTORE, sent by MIGRATE in a Redis Cluster."
 	return []command.Spec{
 		{
 			Name: "dump", Usage: "<key>",
 			Arity: 2, Flags: command.ReadOnly, Category: command.CatKeyspace, Tips: []string{"nondeterministic_output"},
-			FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Group: "generic", Since: "2.6.0",
+			FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Group: "generic", Since: "2.6.0",
 			Complexity: "O(N) with the size of the value", Mode: reads, Run: dump,
-			Summary: "Returns the value of a key as Redis writes it to RDB files, without the deadline of the key.",
+			Summary: "Returns the value of a key in RDB format, without its TTL.",
 		},
 		restoring, asking, migrateSpec(),
 	}
 }
 
-// DUMP key. Redis 5 and later read what it gives; of a stream, 7.0 and later; of a hash with deadlines of fields, 7.4 and later. Of several
-// values that concurrent writes have left it is that which is shown, and of several entries of one ID the newest.
+// DUMP key. Redis 5 and later can read the payload; streams need 7.0, and hashes with field TTLs 7.4. Of sibling values
+// it has the visible one, and of stream entries with the same ID the newest.
 func dump(c *command.Call) {
 	o := c.Lookup(c.Key(1))
 	if o == nil {
@@ -50,7 +54,7 @@ func dump(c *command.Call) {
 	c.Reply.Bulk(rdb.Encode(Dumped(o)))
 }
 
-// Dumped is the value that an object shows.
+// Dumped returns the visible value of an object.
 func Dumped(o *object.Object) *rdb.Value {
 	v := &rdb.Value{}
 	switch of := o.Kind(); of {
@@ -95,10 +99,10 @@ func dumpFields(v *rdb.Value, o *object.Object) {
 	}
 }
 
-// restoreOptions are those of RESTORE.
+// restoreOptions are the options of RESTORE.
 type restoreOptions struct{ replace, absTTL bool }
 
-// restoreMode: without REPLACE a key that RESTORE has made itself would be in its way when it runs again.
+// restoreMode: without REPLACE, a second run would fail on the key that the first created.
 func restoreMode(args [][]byte) cluster.Mode {
 	for _, arg := range args[min(4, len(args)):] {
 		if command.EqualFold(arg, "replace") {
@@ -108,8 +112,7 @@ func restoreMode(args [][]byte) cluster.Mode {
 	return changes
 }
 
-// parseRestore reads the options. IDLETIME and FREQ are checked and have no effect: when a key was used is told by its use.
-// Without ok the error is the reply.
+// parseRestore parses the options. IDLETIME and FREQ are validated and ignored. On failure it writes the error reply.
 func parseRestore(c *command.Call) (o restoreOptions, ok bool) {
 	idle, freq := false, false
 	for i := 4; i < len(c.Args); i++ {
@@ -180,7 +183,8 @@ func restore(c *command.Call) {
 	}
 	at := object.NoDeadline
 	if ttl > 0 {
-		if at, ok = deadline(c, ttl, unit); !ok {
+		at, ok = deadline(c, ttl, unit)
+		if !ok {
 			failExpireTime(c)
 			return
 		}
@@ -189,9 +193,9 @@ func restore(c *command.Call) {
 	c.Reply.SimpleString("OK")
 }
 
-// restoreValue makes a key a value with a deadline. When that has passed the key is gone, as in Redis.
+// restoreValue sets a key to a value with a deadline. As in Redis, a past deadline deletes the key.
 func restoreValue(c *command.Call, key object.Key, v *rdb.Value, at int64) {
-	passed := at != object.NoDeadline && at <= c.Access.ExpiryTime() || v.Passed(c.Access.ExpiryTime())
+	passed := (at != object.NoDeadline && at <= c.Access.ExpiryTime()) || v.Passed(c.Access.ExpiryTime())
 	if passed && c.Access.Object(key) == nil {
 		return
 	}
@@ -226,7 +230,7 @@ func restoreValue(c *command.Call, key object.Key, v *rdb.Value, at int64) {
 	}
 }
 
-// restoreFields leaves out those whose deadlines have passed.
+// restoreFields restores the fields that have not expired.
 func restoreFields(c *command.Call, e *object.Edit, v *rdb.Value) {
 	for i := 0; i < len(v.Elements); i += 2 {
 		at := object.NoDeadline

@@ -8,7 +8,8 @@ import (
 	"github.com/kindredkv/kindred/resp/rdb"
 )
 
-// dumpedStream is a stream as Redis has them: one entry to an ID, and each owner of a pending entry is a consumer of the group.
+// dumpedStream converts a stream to Redis's model: one entry per ID, and every owner of a pending entry is a consumer
+// of the group.
 func dumpedStream(o *object.Object) *rdb.Stream {
 	h := kind.HeadOf(o)
 	s := &rdb.Stream{Last: rdb.ID(h.Last), MaxDeleted: rdb.ID(h.MaxDeleted)}
@@ -85,7 +86,8 @@ func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
 		case !ok:
 			n = len(out.Consumers)
 			at[p.Consumer] = n
-			out.Consumers = append(out.Consumers, rdb.Consumer{Name: []byte(p.Consumer), Seen: p.Delivered, Active: p.Delivered})
+			out.Consumers = append(out.Consumers,
+				rdb.Consumer{Name: []byte(p.Consumer), Seen: p.Delivered, Active: p.Delivered})
 		}
 		out.Pending = append(out.Pending,
 			rdb.Pending{ID: rdb.ID(id), Delivered: p.DeliveredAt(), Deliveries: p.Deliveries, Consumer: n})
@@ -96,9 +98,12 @@ func dumpedGroup(o *object.Object, name string, g *kind.StreamGroup) rdb.Group {
 	return out
 }
 
-// restoreStream makes a key that does not exist a stream. Automatic IDs go on behind its last, as they do for a stream that was copied.
+// restoreStream creates a stream at a key that does not exist. As after a copy, automatic IDs continue after its last
+// ID.
 func restoreStream(e *object.Edit, s *rdb.Stream) {
-	kind.FillStream(e, kind.StreamID(s.Last), kind.StreamID(s.MaxDeleted), s.Added, func(yield func(kind.StreamID, [][][]byte) bool) {
+	kind.FillStream(e, kind.StreamID(s.Last), kind.StreamID(s.MaxDeleted), s.Added, func(yield func(
+		kind.StreamID, [][][]byte,
+	) bool) {
 		for i := range s.Entries {
 			if !yield(kind.StreamID(s.Entries[i].ID), [][][]byte{s.Entries[i].Values}) {
 				return

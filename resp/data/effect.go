@@ -18,8 +18,8 @@ import (
 // until they are removed, as they do in a Redis replica.
 
 const (
-	// maxWholeEffect bounds the value that an applier encodes as a whole, and maxPartialEffect the commands for the
-	// parts of one. Beyond them the change log has no effect, and its reader asks for the value.
+	// maxWholeEffect bounds a value that a shard encodes whole, and maxPartialEffect the commands of a partial change.
+	// Beyond them the change log records no effect, and its reader fetches the value.
 	maxWholeEffect   = 8 << 20
 	maxPartialEffect = 32 << 20
 )
@@ -36,7 +36,7 @@ func Effect(name string, before, after *object.Object, d *object.Delta) (command
 			return nil, false
 		}
 		return e.w.Buf, true
-	case after.Size() > maxWholeEffect || after.Outline != nil && changelog.IsLarge(after):
+	case after.Size() > maxWholeEffect || (after.Outline != nil && changelog.IsLarge(after)):
 		return nil, false
 	default:
 		e.w.Buf = e.w.Buf[:0]

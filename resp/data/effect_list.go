@@ -90,7 +90,7 @@ func (e *effect) listMiddle(touched []kind.TouchedItem) {
 	}
 	pivot, gone := []byte(rand.Text()), []byte(rand.Text())
 	removed := 0
-	lastIndex, lastValue := int64(-1), []byte(nil) // what the previous step has left at an index
+	lastIndex, lastValue := int64(-1), []byte(nil) // what the previous iteration left at an index
 	for _, item := range slices.Backward(touched) {
 		index := kind.RankOf(e.before, object.List, item.Spot)
 		next, existed := e.itemFrom(item.Spot)

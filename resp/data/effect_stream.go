@@ -27,7 +27,7 @@ func (e *effect) streamParts(t kind.TouchedStream) bool {
 		e.command("XADD", append([][]byte{idText(id)}, values[len(values)-1]...)...)
 		replica.last, replica.added = id, replica.added+1
 	}
-	if !e.counters(&replica) { // first, for Redis 8 limits the entries that a group has read to those added
+	if !e.counters(&replica) { // first, because Redis 8 caps a group's entries read at the entries added
 		return false
 	}
 	if !e.producers(t.Messages) {
@@ -58,7 +58,7 @@ func (e *effect) counters(replica *streamCounters) bool {
 		return true
 	}
 	if want.last.Before(replica.last) || want.added < replica.added ||
-		want.maxDeleted == (kind.StreamID{}) && want.maxDeleted != replica.maxDeleted {
+		(want.maxDeleted == (kind.StreamID{}) && want.maxDeleted != replica.maxDeleted) {
 		return false
 	}
 	e.command("XSETID", idText(want.last), []byte("ENTRIESADDED"), strconv.AppendUint(nil, want.added, 10),
@@ -78,7 +78,7 @@ func (e *effect) producers(added []kind.Message) bool {
 	}
 	for _, m := range added {
 		old, known := before.Recall(e.before, m.Producer, m.IID, 0)
-		if known && old != m.ID || !kind.HasEntry(e.after, m.ID) {
+		if (known && old != m.ID) || !kind.HasEntry(e.after, m.ID) {
 			return false
 		}
 		e.command("XIDMPRECORD", m.Producer, m.IID, idText(m.ID))

@@ -12,12 +12,12 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// geoForm is what the name of a command says of the search that it makes.
+// geoForm describes the syntax of one search command.
 type geoForm struct {
-	// options is the number of arguments, the key's included, before the options: 5 for a position, a radius and a unit, 4 for a
-	// member in place of the position, 1 when the shape is given by options.
+	// options is the number of arguments, the key's included, before the options: 5 for a position, a radius and a
+	// unit, 4 for a member in place of the position, 1 when the shape is given by options.
 	options int
-	// mayStore says that STORE and STOREDIST with a key are options, stores that there is a key to store in already.
+	// mayStore allows the options STORE key and STOREDIST key. stores is set if the destination is a fixed argument.
 	mayStore, stores bool
 }
 
@@ -32,15 +32,15 @@ var geoForms = map[string]geoForm{
 
 // geoQuery is a search.
 type geoQuery struct {
-	shape                     geo.Shape
-	distances, hashes, places bool
-	any                       bool
-	order                     int // 1 from the center outwards, -1 from the outside inwards, 0 as they are found
-	count                     int64
-	stores                    bool // the result goes to a key
-	storesDistances           bool
+	shape                          geo.Shape
+	distances, hashes, coordinates bool
+	any                            bool
+	order                          int // 1 nearest first, -1 farthest first, 0 unsorted
+	count                          int64
+	stores                         bool // the result goes to a key
+	storesDistances                bool
 
-	fromMember, fromPlace, byRadius, byBox, byPolygon bool
+	fromMember, fromLonLat, byRadius, byBox, byPolygon bool
 }
 
 // geoArgs reads the arguments of a search one after the other.
@@ -51,36 +51,39 @@ type geoArgs struct {
 	o    *object.Object
 }
 
-// parse reads a search of a sorted set, nil for a key that does not exist. The error is empty when all is well.
-func (g *geoArgs) parse() (q geoQuery, fault string) {
+// parse parses a search. g.o is nil if the key does not exist.
+func (g *geoArgs) parse() (q geoQuery, failure string) {
 	q.shape.Unit, q.stores = 1, g.form.stores
 	switch at := g.args; {
 	case g.form.options == 5:
-		if q.shape.Center, fault = parsePosition(at[1], at[2]); fault == "" {
-			q.shape.Radius, q.shape.Unit, fault = parseRadius(at[3], at[4])
+		q.shape.Center, failure = parsePosition(at[1], at[2])
+		if failure == "" {
+			q.shape.Radius, q.shape.Unit, failure = parseRadius(at[3], at[4])
 		}
 	case g.form.options == 4 && g.o != nil:
-		if q.shape.Center, fault = g.member(at[1]); fault == "" {
-			q.shape.Radius, q.shape.Unit, fault = parseRadius(at[2], at[3])
+		q.shape.Center, failure = g.member(at[1])
+		if failure == "" {
+			q.shape.Radius, q.shape.Unit, failure = parseRadius(at[2], at[3])
 		}
 	}
-	for rest := g.args[min(g.form.options, len(g.args)):]; fault == "" && len(rest) > 0; {
+	for rest := g.args[min(g.form.options, len(g.args)):]; failure == "" && len(rest) > 0; {
 		used := 0
-		if used, fault = g.option(&q, rest); fault == "" {
+		used, failure = g.option(&q, rest)
+		if failure == "" {
 			rest = rest[used:]
 		}
 	}
-	if fault == "" {
-		fault = g.check(&q)
+	if failure == "" {
+		failure = g.check(&q)
 	}
 	if q.count != 0 && q.order == 0 && !q.any {
 		q.order = 1
 	}
-	return q, fault
+	return q, failure
 }
 
 // option reads one option and returns the number of its arguments.
-func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, fault string) {
+func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, failure string) {
 	word, more, searches := rest[0], len(rest)-1, g.form.options == 1
 	switch {
 	case command.EqualFold(word, "withdist"):
@@ -88,7 +91,7 @@ func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, fault string) {
 	case command.EqualFold(word, "withhash"):
 		q.hashes = true
 	case command.EqualFold(word, "withcoord"):
-		q.places = true
+		q.coordinates = true
 	case command.EqualFold(word, "any"):
 		q.any = true
 	case command.EqualFold(word, "asc"):
@@ -97,7 +100,8 @@ func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, fault string) {
 		q.order = -1
 	case command.EqualFold(word, "count") && more >= 1:
 		var ok bool
-		if q.count, ok = command.ParseInt(rest[1]); !ok {
+		q.count, ok = command.ParseInt(rest[1])
+		if !ok {
 			return 0, command.ErrNotInteger
 		}
 		if q.count <= 0 {
@@ -118,32 +122,33 @@ func (g *geoArgs) option(q *geoQuery, rest [][]byte) (used int, fault string) {
 }
 
 // shapeOption reads an option that says where to search.
-func (g *geoArgs) shapeOption(q *geoQuery, rest [][]byte) (used int, fault string) {
+func (g *geoArgs) shapeOption(q *geoQuery, rest [][]byte) (used int, failure string) {
 	word, more := rest[0], len(rest)-1
 	switch {
 	case q.byPolygon: // it has its own center
 		return 0, command.ErrSyntax
-	case command.EqualFold(word, "bypolygon") && more >= 2 && !q.fromMember && !q.fromPlace && !q.byRadius && !q.byBox:
-		vertices, fault := parseVertices(rest[1:])
+	case command.EqualFold(word, "bypolygon") && more >= 2 && !q.fromMember && !q.fromLonLat && !q.byRadius && !q.byBox:
+		vertices, failure := parseVertices(rest[1:])
 		q.byPolygon, q.shape = true, geo.Polygon(vertices)
-		return 2 + 2*len(vertices), fault
-	case command.EqualFold(word, "frommember") && more >= 1 && !q.fromPlace:
-		if q.fromMember = true; g.o != nil {
-			q.shape.Center, fault = g.member(rest[1])
+		return 2 + 2*len(vertices), failure
+	case command.EqualFold(word, "frommember") && more >= 1 && !q.fromLonLat:
+		q.fromMember = true
+		if g.o != nil {
+			q.shape.Center, failure = g.member(rest[1])
 		}
-		return 2, fault
+		return 2, failure
 	case command.EqualFold(word, "fromlonlat") && more >= 2 && !q.fromMember:
-		q.fromPlace = true
-		q.shape.Center, fault = parsePosition(rest[1], rest[2])
-		return 3, fault
+		q.fromLonLat = true
+		q.shape.Center, failure = parsePosition(rest[1], rest[2])
+		return 3, failure
 	case command.EqualFold(word, "byradius") && more >= 2 && !q.byBox:
 		q.byRadius = true
-		q.shape.Radius, q.shape.Unit, fault = parseRadius(rest[1], rest[2])
-		return 3, fault
+		q.shape.Radius, q.shape.Unit, failure = parseRadius(rest[1], rest[2])
+		return 3, failure
 	case command.EqualFold(word, "bybox") && more >= 3 && !q.byRadius:
 		q.byBox, q.shape.Box = true, true
-		q.shape.Width, q.shape.Height, q.shape.Unit, fault = parseBox(rest[1], rest[2], rest[3])
-		return 4, fault
+		q.shape.Width, q.shape.Height, q.shape.Unit, failure = parseBox(rest[1], rest[2], rest[3])
+		return 4, failure
 	default:
 		return 0, command.ErrSyntax
 	}
@@ -153,13 +158,13 @@ func (g *geoArgs) shapeOption(q *geoQuery, rest [][]byte) (used int, fault strin
 func (g *geoArgs) check(q *geoQuery) string {
 	searches := g.form.options == 1 && !q.byPolygon
 	switch {
-	case q.stores && (q.distances || q.hashes || q.places):
+	case q.stores && (q.distances || q.hashes || q.coordinates):
 		with := "STORE option in GEORADIUS"
 		if g.form.stores {
 			with = "GEOSEARCHSTORE"
 		}
 		return "ERR " + with + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
-	case searches && !q.fromMember && !q.fromPlace:
+	case searches && !q.fromMember && !q.fromLonLat:
 		return "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + command.Quoted(g.name)
 	case searches && !q.byRadius && !q.byBox:
 		return "ERR exactly one of BYRADIUS and BYBOX can be specified for " + command.Quoted(g.name)
@@ -177,7 +182,7 @@ func (g *geoArgs) member(name []byte) (geo.Position, string) {
 	return geo.At(score), ""
 }
 
-func parsePosition(longitude, latitude []byte) (p geo.Position, fault string) {
+func parsePosition(longitude, latitude []byte) (p geo.Position, failure string) {
 	var ok, also bool
 	p.Longitude, ok = kind.ParseScore(longitude)
 	p.Latitude, also = kind.ParseScore(latitude)
@@ -203,14 +208,15 @@ func parseVertices(args [][]byte) (vertices []geo.Position, failure string) {
 	}
 	vertices = make([]geo.Position, n)
 	for i := range vertices {
-		if vertices[i], failure = parsePosition(args[1+2*i], args[2+2*i]); failure != "" {
+		vertices[i], failure = parsePosition(args[1+2*i], args[2+2*i])
+		if failure != "" {
 			return nil, failure
 		}
 	}
 	return vertices, ""
 }
 
-func parseRadius(radius, unit []byte) (n, meters float64, fault string) {
+func parseRadius(radius, unit []byte) (n, meters float64, failure string) {
 	n, ok := kind.ParseScore(radius)
 	switch {
 	case !ok:
@@ -218,11 +224,11 @@ func parseRadius(radius, unit []byte) (n, meters float64, fault string) {
 	case n < 0:
 		return 0, 0, "ERR radius cannot be negative"
 	}
-	meters, fault = parseUnit(unit)
-	return n, meters, fault
+	meters, failure = parseUnit(unit)
+	return n, meters, failure
 }
 
-func parseBox(width, height, unit []byte) (w, h, meters float64, fault string) {
+func parseBox(width, height, unit []byte) (w, h, meters float64, failure string) {
 	var ok, also bool
 	w, ok = kind.ParseScore(width)
 	h, also = kind.ParseScore(height)
@@ -234,12 +240,12 @@ func parseBox(width, height, unit []byte) (w, h, meters float64, fault string) {
 	case w < 0 || h < 0:
 		return 0, 0, 0, "ERR height or width cannot be negative"
 	}
-	meters, fault = parseUnit(unit)
-	return w, h, meters, fault
+	meters, failure = parseUnit(unit)
+	return w, h, meters, failure
 }
 
 // parseUnit is the number of meters that a unit has.
-func parseUnit(unit []byte) (meters float64, fault string) {
+func parseUnit(unit []byte) (meters float64, failure string) {
 	switch {
 	case command.EqualFold(unit, "m"):
 		return 1, ""
@@ -253,16 +259,16 @@ func parseUnit(unit []byte) (meters float64, fault string) {
 	return 0, "ERR unsupported unit provided. please use M, KM, FT, MI"
 }
 
-// found is a member that a search has found.
-type found struct {
+// geoMatch is a member that a search has found.
+type geoMatch struct {
 	member   string
 	score    float64
 	distance float64 // in the unit
-	place    geo.Position
+	position geo.Position
 }
 
-// in is what the search finds in a sorted set.
-func (q *geoQuery) in(o *object.Object) []found {
+// in runs the search on a sorted set.
+func (q *geoQuery) in(o *object.Object) []geoMatch {
 	if o == nil {
 		return nil
 	}
@@ -270,13 +276,13 @@ func (q *geoQuery) in(o *object.Object) []found {
 	if q.any {
 		enough = q.count
 	}
-	var out []found
+	var out []geoMatch
 	for _, r := range q.shape.Ranges() {
 		spots := kind.RangeOfScores(kind.Reach[float64]{At: r.From}, kind.Reach[float64]{At: r.Below, Excluded: true})
 		for s := range kind.Between(o, object.ZSet, spots, false, 0) {
-			place := geo.At(s.Score())
-			if d, ok := q.shape.Distance(place); ok {
-				out = append(out, found{s.Member(), s.Score(), d / q.shape.Unit, place})
+			pos := geo.At(s.Score())
+			if d, ok := q.shape.Distance(pos); ok {
+				out = append(out, geoMatch{s.Member(), s.Score(), d / q.shape.Unit, pos})
 			}
 			if enough > 0 && int64(len(out)) == enough {
 				return q.ordered(out)
@@ -286,9 +292,9 @@ func (q *geoQuery) in(o *object.Object) []found {
 	return q.ordered(out)
 }
 
-func (q *geoQuery) ordered(list []found) []found {
+func (q *geoQuery) ordered(list []geoMatch) []geoMatch {
 	if q.order != 0 {
-		slices.SortStableFunc(list, func(a, b found) int { return q.order * cmp.Compare(a.distance, b.distance) })
+		slices.SortStableFunc(list, func(a, b geoMatch) int { return q.order * cmp.Compare(a.distance, b.distance) })
 	}
 	if q.count > 0 && q.count < int64(len(list)) {
 		list = list[:q.count]

@@ -12,23 +12,23 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Positions are members of sorted sets, their scores geohashes. A search whose result is stored runs at one coordinator when both
-// keys are in one slot: by kindred.geostore, where STORE is an option, for that has both keys together. Else the source is
-// searched by kindred.geofind, and the result stored by kindred.ranked.
+// Positions are members of sorted sets, with geohashes as scores. If a search with STORE has both keys in one slot, it
+// runs on one coordinator as kindred.geostore, whose keys are adjacent arguments. Otherwise kindred.geofind searches
+// the source and kindred.ranked stores the result.
 
 // GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]
 func geoAdd(c *command.Call) {
 	rules := geoAddRules(c.Args)
 	rest := c.Args[rules.pairs:]
-	if len(rest)%3 != 0 || len(rest) == 0 || rules.nx && rules.xx {
+	if len(rest)%3 != 0 || len(rest) == 0 || (rules.nx && rules.xx) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
 	var list []scoreOf
 	for ; len(rest) > 0; rest = rest[3:] {
-		p, fault := parsePosition(rest[0], rest[1])
-		if fault != "" {
-			c.Fail(fault)
+		p, failure := parsePosition(rest[0], rest[1])
+		if failure != "" {
+			c.Fail(failure)
 			return
 		}
 		list = append(list, scoreOf{rest[2], p.Score()})
@@ -53,7 +53,7 @@ func geoAddRules(args [][]byte) additionRules {
 	return r
 }
 
-// geoAddMode: with NX the reply tells what was there before.
+// geoAddMode: with NX the reply depends on the previous state.
 func geoAddMode(args [][]byte) cluster.Mode {
 	if geoAddRules(args).nx {
 		return changes
@@ -64,13 +64,14 @@ func geoAddMode(args [][]byte) cluster.Mode {
 // GEODIST key member1 member2 [M | KM | FT | MI]
 func geoDist(c *command.Call) {
 	unit := 1.0
-	switch fault := ""; {
+	switch failure := ""; {
 	case len(c.Args) > 5:
 		c.Fail(command.ErrSyntax)
 		return
 	case len(c.Args) == 5:
-		if unit, fault = parseUnit(c.Args[4]); fault != "" {
-			c.Fail(fault)
+		unit, failure = parseUnit(c.Args[4])
+		if failure != "" {
+			c.Fail(failure)
 			return
 		}
 	}
@@ -78,9 +79,9 @@ func geoDist(c *command.Call) {
 	if !ok {
 		return
 	}
-	from, there := kind.Score(o, c.Args[2])
+	from, present := kind.Score(o, c.Args[2])
 	to, also := kind.Score(o, c.Args[3])
-	if !there || !also {
+	if !present || !also {
 		c.Reply.Null()
 		return
 	}
@@ -111,7 +112,7 @@ func positions(c *command.Call, with func(geo.Position), none func()) {
 	}
 	c.Reply.Array(len(c.Args) - 2)
 	for _, member := range c.Args[2:] {
-		if score, there := kind.Score(o, member); there {
+		if score, present := kind.Score(o, member); present {
 			with(geo.At(score))
 		} else {
 			none()
@@ -139,25 +140,25 @@ func degrees(c *command.Call, x float64) {
 	c.Reply.BulkString(text)
 }
 
-// searchPositions makes the search that args ask for, from the key on, which is argument i of the call. Without ok the error is the
-// reply.
-func searchPositions(c *command.Call, i int, name []byte, args [][]byte) (q geoQuery, list []found, ok bool) {
+// searchPositions runs a search. args begin with the key, which is argument i of the call. On failure it writes the
+// error reply.
+func searchPositions(c *command.Call, i int, name []byte, args [][]byte) (q geoQuery, list []geoMatch, ok bool) {
 	form := geoForms[strings.ToLower(string(name))]
 	o, ok := read(c, c.Key(i), object.ZSet)
 	if !ok {
 		return q, nil, false
 	}
 	g := geoArgs{name: name, form: form, args: args, o: o}
-	q, fault := g.parse()
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := g.parse()
+	if failure != "" {
+		c.Fail(failure)
 		return q, nil, false
 	}
 	return q, q.in(o), true
 }
 
-// GEORADIUS key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC],
-// GEORADIUSBYMEMBER key member radius …, and GEOSEARCH key FROMMEMBER member | FROMLONLAT longitude latitude
+// GEORADIUS key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC |
+// DESC], GEORADIUSBYMEMBER key member radius …, and GEOSEARCH key FROMMEMBER member | FROMLONLAT longitude latitude
 // BYRADIUS radius unit | BYBOX width height unit …
 func geoSearch(c *command.Call) {
 	q, list, ok := searchPositions(c, 1, c.Args[0], c.Args[1:])
@@ -165,7 +166,7 @@ func geoSearch(c *command.Call) {
 		return
 	}
 	fields := 1
-	for _, with := range []bool{q.distances, q.hashes, q.places} {
+	for _, with := range []bool{q.distances, q.hashes, q.coordinates} {
 		if with {
 			fields++
 		}
@@ -183,14 +184,14 @@ func geoSearch(c *command.Call) {
 		if q.hashes {
 			c.Reply.Int(int64(f.score))
 		}
-		if q.places {
-			position(c, f.place)
+		if q.coordinates {
+			position(c, f.position)
 		}
 	}
 }
 
 // scored is what a search stores.
-func (q *geoQuery) scored(list []found) []scoredMember {
+func (q *geoQuery) scored(list []geoMatch) []scoredMember {
 	out := make([]scoredMember, len(list))
 	for i, f := range list {
 		out[i] = scoredMember{f.member, f.score}
@@ -208,7 +209,8 @@ func geoSearchStore(c *command.Call) {
 	}
 }
 
-// geoStore searches a key in another slot than the one it stores the result in. args begin with the key that is searched.
+// geoStore searches a key in another slot than the one it stores the result in. args begin with the key that is
+// searched.
 func geoStore(r *command.Request, to []byte, args [][]byte) {
 	read := r.Command(append([][]byte{[]byte("kindred.geofind"), args[0], r.Args[0]}, args[1:]...)...)
 	if !r.ExecuteAll([]*cluster.Command{read}) {
@@ -221,8 +223,8 @@ func geoStore(r *command.Request, to []byte, args [][]byte) {
 	}
 }
 
-// geoTarget is the argument that names the key in which GEORADIUS or GEORADIUSBYMEMBER stores what it finds, 0 when it stores
-// nothing.
+// geoTarget is the argument that names the key in which GEORADIUS or GEORADIUSBYMEMBER stores what it finds, 0 when it
+// stores nothing.
 func geoTarget(args [][]byte) (at int) {
 	for i := 1 + geoForms[strings.ToLower(string(args[0]))].options; i+1 < len(args); i++ {
 		switch {
@@ -251,7 +253,7 @@ func geoRadiusStore(r *command.Request) {
 	}
 }
 
-// searchNamed is search for a step of another command: the name of that stands behind the key, which is argument i.
+// searchNamed runs a search on behalf of another command, whose name follows the key at argument i.
 func searchNamed(c *command.Call, i int) (list []scoredMember, ok bool) {
 	name := c.Args[i+1]
 	form, known := geoForms[strings.ToLower(string(name))]

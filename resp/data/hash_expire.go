@@ -7,19 +7,19 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// The commands of Redis 7.4 on deadlines of fields. Their replies have a number for each field.
+// Per-field reply codes of Redis 7.4's field TTL commands.
 const (
 	noField     = -2 // there is no such field, or no such key
 	noDeadline  = -1 // the field does not expire
 	unmet       = 0  // the condition is not met
-	deadlineSet = 1  // or taken away
+	deadlineSet = 1  // or removed
 	fieldGone   = 2  // the time has passed, and the field is removed
 )
 
 // maxFieldDeadline is the latest time that Redis takes, a Unix millisecond.
 const maxFieldDeadline = 1<<46 - 1
 
-// hashExpireSpecs are the commands on deadlines of fields.
+// hashExpireSpecs returns the commands on deadlines of fields.
 func hashExpireSpecs() []command.Spec {
 	const linear = "O(N) where N is the number of fields named"
 	expire := func(name, summary string, unit timeUnit) command.Spec {
@@ -31,30 +31,44 @@ func hashExpireSpecs() []command.Spec {
 	}
 	show := func(name, summary string, show func(c *command.Call, at int64) int64) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -5, Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: linear, Since: "7.4.0",
+			Name: name, Arity: -5, Flags: command.ReadOnly | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: linear, Since: "7.4.0",
 			Mode: readsCells, Run: hDeadlines(show), Summary: summary,
 		}
 	}
 	return []command.Spec{
-		expire("hexpire", "Sets the time after which fields expire, in seconds.", inSeconds).Taking("<key> <seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
-		expire("hpexpire", "Sets the time after which fields expire, in milliseconds.", inMilliseconds).Taking("<key> <milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
-		expire("hexpireat", "Sets the Unix time at which fields expire, in seconds.", atSecond).Taking("<key> <unix-time-seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
-		expire("hpexpireat", "Sets the Unix time at which fields expire, in milliseconds.", atMillisecond).Taking("<key> <unix-time-milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
-		show("httl", "Returns after how many seconds fields expire.", func(c *command.Call, at int64) int64 { return upToSeconds(at - c.Access.Now()) }).Taking("<key> FIELDS <numfields> <field> ..."),
-		show("hpttl", "Returns after how many milliseconds fields expire.", func(c *command.Call, at int64) int64 { return at - c.Access.Now() }).Taking("<key> FIELDS <numfields> <field> ..."),
-		show("hexpiretime", "Returns the Unix time at which fields expire, in seconds.", func(_ *command.Call, at int64) int64 { return upToSeconds(at) }).Taking("<key> FIELDS <numfields> <field> ..."),
-		show("hpexpiretime", "Returns the Unix time at which fields expire, in milliseconds.", func(_ *command.Call, at int64) int64 { return at }).Taking("<key> FIELDS <numfields> <field> ..."),
+		expire("hexpire", "Sets the time after which fields expire, in seconds.", inSeconds).
+			Taking("<key> <seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+		expire("hpexpire", "Sets the time after which fields expire, in milliseconds.", inMilliseconds).
+			Taking("<key> <milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+		expire("hexpireat", "Sets the Unix time at which fields expire, in seconds.", atSecond).
+			Taking("<key> <unix-time-seconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+		expire("hpexpireat", "Sets the Unix time at which fields expire, in milliseconds.", atMillisecond).
+			Taking("<key> <unix-time-milliseconds> [NX|XX|GT|LT] FIELDS <numfields> <field> ..."),
+		show("httl", "Returns the TTL of fields in seconds.", func(c *command.Call, at int64) int64 {
+			return upToSeconds(at - c.Access.Now())
+		}).Taking("<key> FIELDS <numfields> <field> ..."),
+		show("hpttl", "Returns the TTL of fields in milliseconds.", func(c *command.Call, at int64) int64 {
+			return at - c.Access.Now()
+		}).Taking("<key> FIELDS <numfields> <field> ..."),
+		show("hexpiretime", "Returns the Unix time at which fields expire, in seconds.",
+			func(_ *command.Call, at int64) int64 {
+				return upToSeconds(at)
+			}).Taking("<key> FIELDS <numfields> <field> ..."),
+		show("hpexpiretime", "Returns the Unix time at which fields expire, in milliseconds.",
+			func(_ *command.Call, at int64) int64 { return at }).Taking("<key> FIELDS <numfields> <field> ..."),
 		{
 			Name: "hpersist", Usage: "<key> FIELDS <numfields> <field> ...",
-			Arity: -5, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Complexity: linear,
-			Since: "7.4.0", Mode: repeatable, Run: hPersist, Summary: "Takes the times away at which fields expire.",
+			Arity: -5, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Complexity: linear,
+			Since: "7.4.0", Mode: repeatable, Run: hPersist, Summary: "Removes the expiration time of fields.",
 		},
 	}
 }
 
 func upToSeconds(ms int64) int64 { return (ms + 999) / 1000 }
 
-// hExpireMode: with a condition, HEXPIRE would judge by its own effect when run again.
+// hExpireMode: a second run would test the condition against the effect of the first.
 func hExpireMode(args [][]byte) cluster.Mode {
 	if options, _, _ := fieldCondition(args); options == (expireOptions{}) {
 		return repeatable
@@ -62,25 +76,27 @@ func hExpireMode(args [][]byte) cluster.Mode {
 	return changes
 }
 
-// fieldCondition reads the condition of HEXPIRE and the like, which stands before FIELDS or behind the last field. What
-// is left of the arguments lies between from and to.
+// fieldCondition parses the condition of the HEXPIRE family, which precedes FIELDS or follows the last field. The
+// remaining arguments are args[from:to].
 func fieldCondition(args [][]byte) (options expireOptions, from, to int) {
 	condition := func(arg []byte) expireOptions {
 		is := func(word string) bool { return command.EqualFold(arg, word) }
 		return expireOptions{nx: is("nx"), xx: is("xx"), gt: is("gt"), lt: is("lt")}
 	}
 	last := len(args) - 1
-	if options = condition(args[3]); options != (expireOptions{}) {
+	options = condition(args[3])
+	if options != (expireOptions{}) {
 		return options, 4, len(args)
 	}
 	n, _ := command.ParseInt(args[4])
-	if options = condition(args[last]); options != (expireOptions{}) && n > 0 && n == int64(last-5) {
+	options = condition(args[last])
+	if options != (expireOptions{}) && n > 0 && n == int64(last-5) {
 		return options, 3, last
 	}
 	return expireOptions{}, 3, len(args)
 }
 
-// namedFields reads FIELDS numfields field [field ...] from argument i on. Without ok the error is the reply.
+// namedFields parses FIELDS numfields field [field ...] from argument i on. On failure it writes the error reply.
 func namedFields(c *command.Call, i int) (fields [][]byte, ok bool) {
 	return fieldsWithin(c, i, len(c.Args))
 }
@@ -94,7 +110,7 @@ func fieldsWithin(c *command.Call, i, end int) (fields [][]byte, ok bool) {
 	n, ok := command.ParseInt(c.Args[i+1])
 	fields = c.Args[i+2 : end]
 	switch {
-	case (!ok || n < 1) && i == 2: // of all but HEXPIRE and its like
+	case (!ok || n < 1) && i == 2: // all commands except the HEXPIRE family
 		c.Fail("ERR Number of fields must be a positive integer")
 	case !ok || n < 1:
 		c.Fail("ERR Parameter `numFields` should be greater than 0")
@@ -106,7 +122,7 @@ func fieldsWithin(c *command.Call, i, end int) (fields [][]byte, ok bool) {
 	return nil, false
 }
 
-// fieldDeadline reads the time of HEXPIRE and the like as a Unix millisecond. Without ok the error is the reply.
+// fieldDeadline parses the time of HEXPIRE and the like as a Unix millisecond. On failure it writes the error reply.
 func fieldDeadline(c *command.Call, unit timeUnit) (at int64, ok bool) {
 	at, failure := parseFieldDeadline(c.Spec().FullName(), c.Args[2], unit, c.Access.Now())
 	if failure != "" {
@@ -115,11 +131,12 @@ func fieldDeadline(c *command.Call, unit timeUnit) (at int64, ok bool) {
 	return at, failure == ""
 }
 
-// hExpireIn is HEXPIRE, HPEXPIRE, HEXPIREAT or HPEXPIREAT key time [NX | XX | GT | LT] FIELDS numfields field [field ...].
+// hExpireIn is HEXPIRE, HPEXPIRE, HEXPIREAT or HPEXPIREAT key time [NX | XX | GT | LT] FIELDS numfields field [field
+// ...].
 func hExpireIn(unit timeUnit) func(*command.Call) {
 	return func(c *command.Call) {
 		key := c.Key(1)
-		o, ok := look(c, key, object.Hash)
+		o, ok := readForUpdate(c, key, object.Hash)
 		if !ok {
 			return
 		}
@@ -140,8 +157,8 @@ func hExpireIn(unit timeUnit) func(*command.Call) {
 	}
 }
 
-// deadlineNow is the deadline of a field, and whether it is there. o is the hash before the command, which may have named the
-// field before.
+// deadlineNow returns the current deadline of a field, and whether the field exists. o is the hash before the command,
+// which may name a field twice.
 func deadlineNow(c *command.Call, key object.Key, o *object.Object, field []byte) (at int64, ok bool) {
 	e := c.Access.Edited(key)
 	switch {
@@ -154,8 +171,10 @@ func deadlineNow(c *command.Call, key object.Key, o *object.Object, field []byte
 	}
 }
 
-// expireField gives one field a deadline, if it is there and the condition is met.
-func expireField(c *command.Call, key object.Key, o *object.Object, field []byte, at int64, options expireOptions) int64 {
+// expireField gives one field a deadline, if it exists and the condition is met.
+func expireField(
+	c *command.Call, key object.Key, o *object.Object, field []byte, at int64, options expireOptions,
+) int64 {
 	before, ok := deadlineNow(c, key, o, field)
 	switch {
 	case !ok:
@@ -176,7 +195,7 @@ func expireField(c *command.Call, key object.Key, o *object.Object, field []byte
 // HPERSIST key FIELDS numfields field [field ...]
 func hPersist(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.Hash)
+	o, ok := readForUpdate(c, key, object.Hash)
 	if !ok {
 		return
 	}
@@ -199,7 +218,8 @@ func hPersist(c *command.Call) {
 	}
 }
 
-// hDeadlines is HTTL and the like key FIELDS numfields field [field ...]: of each field what show makes of its deadline.
+// hDeadlines implements the HTTL family: key FIELDS numfields field [field ...]. show converts each deadline for the
+// reply.
 func hDeadlines(show func(c *command.Call, at int64) int64) func(*command.Call) {
 	return func(c *command.Call) {
 		o, ok := read(c, c.Key(1), object.Hash)

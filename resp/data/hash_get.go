@@ -17,9 +17,10 @@ func hGet(c *command.Call) {
 
 const ErrFieldConflict = "CONFLICT the field has concurrent values: see SIBLINGS … FIELD, settle with RESOLVE … FIELD"
 
-// readField is read of a hash for some fields. Where one of them has several values the reply may be the error.
+// readField is read for some fields of a hash. It may fail with a conflict if one of them has siblings.
 func readField(c *command.Call, key object.Key, fields ...[]byte) (o *object.Object, ok bool) {
-	if o, ok = read(c, key, object.Hash); ok {
+	o, ok = read(c, key, object.Hash)
+	if ok {
 		ok = settledFields(c, o, fields...)
 	}
 	return o, ok
@@ -70,7 +71,7 @@ func hMGet(c *command.Call) {
 // HEXISTS key field
 func hExists(c *command.Call) {
 	if o, ok := read(c, c.Key(1), object.Hash); ok {
-		truth(c, kind.HasField(o, c.Args[2]))
+		replyFlag(c, kind.HasField(o, c.Args[2]))
 	}
 }
 
@@ -122,7 +123,7 @@ func fields(c *command.Call, names, values bool, header func(n int)) {
 			}
 		}
 	}
-	replyList(c, exactly(o, object.Hash), header, func(add func()) {
+	replyList(c, exactCount(o, object.Hash), header, func(add func()) {
 		for el := range kind.All(o, object.Hash) {
 			field(c, o, &el, names, values)
 			add()
@@ -130,7 +131,7 @@ func fields(c *command.Call, names, values bool, header func(n int)) {
 	})
 }
 
-// conflicted reports whether a field must not be shown, since it has several values.
+// conflicted reports whether a field has siblings and must be reported as a conflict.
 func conflicted(c *command.Call, o *object.Object, el *kind.Element) bool {
 	return c.Settings.ConflictError && el.Conflicted(o)
 }
@@ -148,7 +149,7 @@ func field(c *command.Call, o *object.Object, el *kind.Element, names, values bo
 func hScan(c *command.Call) {
 	start, conflict := len(c.Reply.Buf), false
 	scanOf(c, object.Hash, 2, func(o *object.Object, el *kind.Element, named bool) {
-		conflict = conflict || !named && conflicted(c, o, el)
+		conflict = conflict || (!named && conflicted(c, o, el))
 		field(c, o, el, true, !named)
 	})
 	if conflict {
@@ -188,7 +189,7 @@ func hRandField(c *command.Call) {
 	randomFields(c, n, values)
 }
 
-// randomFields replies with n fields, -n with some perhaps more than once.
+// randomFields replies with n distinct random fields, or with -n fields that may repeat.
 func randomFields(c *command.Call, n int64, values bool) {
 	o, ok := read(c, c.Key(1), object.Hash)
 	if !ok {
@@ -201,7 +202,8 @@ func randomFields(c *command.Call, n int64, values bool) {
 			return
 		}
 		for el := range kind.Draw(o, object.Hash, max(n, -n), n < 0) {
-			if conflict = values && conflicted(c, o, &el); conflict {
+			conflict = values && conflicted(c, o, &el)
+			if conflict {
 				return
 			}
 			if pairs {

@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// fieldOptions are the arguments of HSETEX or HGETEX behind the key. They may come in any order.
+// fieldOptions are the options of HSETEX or HGETEX, which may come in any order.
 type fieldOptions struct {
 	fields [][]byte // of HSETEX, each followed by its value
 
@@ -23,7 +23,7 @@ type fieldOptions struct {
 type fieldSyntax struct {
 	name   string
 	sets   bool   // fields have values, and there are conditions
-	noTime string // the option that stands instead of a time
+	noTime string // the option that excludes an expiry time
 }
 
 var (
@@ -31,12 +31,13 @@ var (
 	hGetExSyntax = fieldSyntax{name: "hgetex", noTime: "PERSIST"}
 )
 
-// parse reads the options of a command that runs at a Unix millisecond. The error is empty when all is well.
+// parse parses the options. now is the command's time in Unix milliseconds.
 func (s fieldSyntax) parse(args [][]byte, now int64) (o fieldOptions, failure string) {
 	o.at = object.NoDeadline
 	for rest := args[2:]; len(rest) > 0; {
 		var used int
-		if used, failure = s.option(&o, rest, now); failure != "" {
+		used, failure = s.option(&o, rest, now)
+		if failure != "" {
 			return o, failure
 		}
 		rest = rest[used:]
@@ -103,8 +104,7 @@ func (s fieldSyntax) fields(o *fieldOptions, args [][]byte) (used int, failure s
 	return 2 + int(n), ""
 }
 
-// parseFieldDeadline reads the time at which a command has fields expire, as a Unix millisecond. The error is empty
-// when all is well.
+// parseFieldDeadline parses an expiry time of fields into Unix milliseconds.
 func parseFieldDeadline(name string, arg []byte, unit timeUnit, now int64) (at int64, failure string) {
 	n, ok := command.ParseInt(arg)
 	switch {

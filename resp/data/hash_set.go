@@ -28,7 +28,8 @@ func setFields(c *command.Call) (added int64, ok bool) {
 		return 0, false
 	}
 	key := c.Key(1)
-	if _, ok = look(c, key, object.Hash); !ok {
+	_, ok = readForUpdate(c, key, object.Hash)
+	if !ok {
 		return 0, false
 	}
 	e := begin(c, key)
@@ -52,7 +53,7 @@ func beginField(c *command.Call, key object.Key, field []byte) *object.Edit {
 // HSETNX key field value
 func hSetNX(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.Hash)
+	o, ok := readForUpdate(c, key, object.Hash)
 	if !ok {
 		return
 	}
@@ -60,20 +61,23 @@ func hSetNX(c *command.Call) {
 	if !taken {
 		kind.SetField(beginField(c, key, c.Args[2]), c.Args[2], c.Args[3])
 	}
-	truth(c, !taken)
+	replyFlag(c, !taken)
 }
 
-// HDEL key field [field ...]: the number of fields that were there.
+// HDEL key field [field ...]: the number of fields removed.
 func hDel(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.Hash)
+	o, ok := readForUpdate(c, key, object.Hash)
 	if !ok {
 		return
 	}
 	removed := int64(0)
 	for _, field := range c.Args[2:] {
-		// The edit begins with the first field that is there: it must not be empty.
-		if kind.HasField(o, field) && kind.RemoveField(c.Access.Edit(key), field) {
+		// Start the edit only for an existing field, because an edit must not be empty.
+		if !kind.HasField(o, field) {
+			continue
+		}
+		if kind.RemoveField(c.Access.Edit(key), field) {
 			removed++
 		}
 	}
@@ -89,7 +93,7 @@ func hIncrBy(c *command.Call) {
 		return
 	}
 	key, field := c.Key(1), c.Args[2]
-	o, ok := look(c, key, object.Hash)
+	o, ok := readForUpdate(c, key, object.Hash)
 	if !ok {
 		return
 	}
@@ -117,7 +121,7 @@ func hIncrByFloat(c *command.Call) {
 		return
 	}
 	key, field := c.Key(1), c.Args[2]
-	o, ok := look(c, key, object.Hash)
+	o, ok := readForUpdate(c, key, object.Hash)
 	if !ok {
 		return
 	}
@@ -133,7 +137,7 @@ func hIncrByFloat(c *command.Call) {
 	c.Reply.Bulk(shown)
 }
 
-// failField makes the reply of what is wrong with the value of a field.
+// failField writes the error reply for an invalid field value.
 func failField(c *command.Call, err error) {
 	switch {
 	case errors.Is(err, kind.ErrNotInteger):

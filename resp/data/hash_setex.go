@@ -8,7 +8,8 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// hashSetExSpecs are the commands of Redis 8 and Valkey 9 that use fields and change their lifetime in one step.
+// hashSetExSpecs returns the commands of Redis 8 and Valkey 9 that access fields and atomically change their TTLs or
+// delete them.
 func hashSetExSpecs() []command.Spec {
 	const linear = "O(N) where N is the number of fields named"
 	return []command.Spec{
@@ -37,7 +38,7 @@ func hashSetExSpecs() []command.Spec {
 	}
 }
 
-// hSetExMode: when run again, a condition would judge the command's own effect.
+// hSetExMode: a second run would test a condition against the effect of the first.
 func hSetExMode(args [][]byte) cluster.Mode {
 	if o, _ := hSetExSyntax.parse(args, 0); o.nx || o.xx || o.fnx || o.fxx {
 		return changes
@@ -53,7 +54,7 @@ func hSetEx(c *command.Call) {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.Hash)
+	o, ok := readForUpdate(c, key, object.Hash)
 	if !ok {
 		return
 	}
@@ -83,7 +84,7 @@ func hSetEx(c *command.Call) {
 
 // allow reports whether a hash, nil for a missing key, meets the conditions of HSETEX.
 func (o *fieldOptions) allow(hash *object.Object) bool {
-	if o.nx && hash != nil || o.xx && hash == nil {
+	if (o.nx && hash != nil) || (o.xx && hash == nil) {
 		return false
 	}
 	for i := 0; i < len(o.fields) && (o.fnx || o.fxx); i += 2 {
@@ -94,10 +95,10 @@ func (o *fieldOptions) allow(hash *object.Object) bool {
 	return true
 }
 
-// removeFields removes every step-th of the arguments from the command's hash, which is o.
-func removeFields(c *command.Call, o *object.Object, args [][]byte, step int) {
+// removeFields removes every stride-th argument from the command's hash, which is o.
+func removeFields(c *command.Call, o *object.Object, args [][]byte, stride int) {
 	key := c.Key(1)
-	for i := 0; i < len(args); i += step {
+	for i := 0; i < len(args); i += stride {
 		if kind.HasField(o, args[i]) { // an edit must not be empty
 			if e := c.Access.Edit(key); kind.RemoveField(e, args[i]) {
 				e.Count(1)
@@ -108,7 +109,7 @@ func removeFields(c *command.Call, o *object.Object, args [][]byte, step int) {
 }
 
 func noteHSetEx(n *command.Notes) {
-	if !answered(n, ":1") {
+	if !replied(n, ":1") {
 		return
 	}
 	n.Tell(0, events.Hash, "hset")
@@ -151,7 +152,7 @@ func hGetEx(c *command.Call) {
 	case replyFields(c, o, options.fields, nil):
 		for _, field := range options.fields {
 			at, exists := deadlineNow(c, key, o, field)
-			if exists && (options.expires || options.persist && at != object.NoDeadline) {
+			if exists && (options.expires || (options.persist && at != object.NoDeadline)) {
 				kind.SetFieldDeadline(c.Access.Edit(key), field, options.at)
 				countChanges(c, key, 1)
 			}

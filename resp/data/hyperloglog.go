@@ -14,36 +14,42 @@ const (
 	ErrBrokenSketch = "INVALIDOBJ Corrupted HLL object detected"
 )
 
-// HyperloglogSpecs are the commands on HyperLogLogs, which are strings as in Redis.
+// HyperloglogSpecs returns the commands on HyperLogLogs, which are strings as in Redis.
 func HyperloglogSpecs() []command.Spec {
 	specs := []command.Spec{
 		{
 			Name: "pfadd", Usage: "<key> [<element> ...]",
 			Arity: -2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, FirstKey: 1, LastKey: 1, Step: 1,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Complexity: "O(1) to add every element", Mode: repeatable, Run: pfAdd,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Complexity: "O(1) to add every element",
+			Mode: repeatable, Run: pfAdd,
 			Summary: "Adds elements to a HyperLogLog. Creates the key if it doesn't exist.",
 		},
 		{
 			Name: "pfcount", Usage: "<key> ...",
-			Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess},
+			Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, Step: 1,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess},
 			Complexity: "O(N) where N is the number of keys", Mode: reads, Run: pfCount,
-			Summary: "Returns about how many distinct elements HyperLogLogs have counted together.",
+			Summary: "Returns the approximate number of distinct elements in the union of HyperLogLogs.",
 		},
 		{
 			Name: "pfmerge", Usage: "<destkey> [<sourcekey> ...]",
 			Arity: -2, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 1,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyInsert, command.KeyRO | command.KeyAccess}, Complexity: "O(N) where N is the number of keys",
-			Mode: repeatable, Run: pfMerge, Summary: "Takes HyperLogLogs into one. Creates the key if it doesn't exist.",
+			KeyFlags: []command.KeyFlags{
+				command.KeyRW | command.KeyAccess | command.KeyInsert, command.KeyRO | command.KeyAccess,
+			}, Complexity: "O(N) where N is the number of keys",
+			Mode: repeatable, Run: pfMerge,
+			Summary: "Merges HyperLogLogs into one. Creates the key if it doesn't exist.",
 		},
 		{
 			Name: "pfdebug", Usage: "<subcommand> <key>",
 			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Admin, FirstKey: 2, LastKey: 2, Step: 1,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess}, Complexity: "O(N) with the size of the value", Mode: repeatable, Run: pfDebug,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess},
+			Complexity: "O(N) with the size of the value", Mode: repeatable, Run: pfDebug,
 			Summary: "Shows the registers or the encoding of a HyperLogLog, or changes the encoding.",
 		},
 		{
 			Name: "pfselftest", Arity: 1, Flags: command.Admin, Complexity: "O(1)", MayWait: pfSelfTest,
-			Summary: "Checks that HyperLogLogs count well.",
+			Summary: "Tests the accuracy of HyperLogLogs.",
 		},
 	}
 	for i := range specs {
@@ -53,8 +59,8 @@ func HyperloglogSpecs() []command.Spec {
 	return specs
 }
 
-// sketchFault is the reply of an error of a sketch.
-func sketchFault(err error) string {
+// sketchError returns the error reply for an invalid sketch.
+func sketchError(err error) string {
 	if errors.Is(err, hyperloglog.ErrCorrupt) {
 		return ErrBrokenSketch
 	}
@@ -63,7 +69,7 @@ func sketchFault(err error) string {
 
 // PFADD key [element ...]
 //
-// As with SADD an element is written anew that has been counted: it must win over a removal that does not know of it.
+// As with SADD, an element that was already counted is written again, so that it wins over a concurrent deletion.
 func pfAdd(c *command.Call) {
 	key := c.Key(1)
 	o, ok := changeString(c, key)
@@ -76,7 +82,7 @@ func pfAdd(c *command.Call) {
 	}
 	text, changed, err := hyperloglog.Add(text, c.Args[2:])
 	if err != nil {
-		c.Fail(sketchFault(err))
+		c.Fail(sketchError(err))
 		return
 	}
 	before := touches(c, key)
@@ -86,10 +92,10 @@ func pfAdd(c *command.Call) {
 	if !changed && o != nil {
 		markRedundant(c, key, before)
 	}
-	truth(c, changed || o == nil)
+	replyFlag(c, changed || o == nil)
 }
 
-// sketches are those of the keys from argument i on that exist. Without ok the error is the reply.
+// sketches returns the sketches of the existing keys from argument i on. On failure it writes the error reply.
 func sketches(c *command.Call, i int) (texts [][]byte, ok bool) {
 	for ; i < len(c.Args); i++ {
 		o, ok := readString(c, c.Key(i))
@@ -100,9 +106,9 @@ func sketches(c *command.Call, i int) (texts [][]byte, ok bool) {
 			continue
 		}
 		text := kind.Value(o)
-		if i+1 < len(c.Args) { // the merge finds the fault of the last
+		if i+1 < len(c.Args) { // the merge validates the last one
 			if err := hyperloglog.Fault(text); err != nil {
-				c.Fail(sketchFault(err))
+				c.Fail(sketchError(err))
 				return nil, false
 			}
 		}
@@ -119,7 +125,7 @@ func pfCount(c *command.Call) {
 	}
 	n, err := hyperloglog.Count(texts...)
 	if err != nil {
-		c.Fail(sketchFault(err))
+		c.Fail(sketchError(err))
 		return
 	}
 	c.Reply.Int(n)
@@ -132,11 +138,11 @@ func pfMerge(c *command.Call) {
 	}
 }
 
-// mergeSketches sets a key to what sketches come to, its own among them.
+// mergeSketches sets a key to the union of sketches, which include its own.
 func mergeSketches(c *command.Call, key object.Key, texts [][]byte) {
 	joined, err := hyperloglog.Join(texts...)
 	if err != nil {
-		c.Fail(sketchFault(err))
+		c.Fail(sketchError(err))
 		return
 	}
 	kind.Set(c.Access.Edit(key), joined, true)
@@ -173,7 +179,7 @@ func pfDebug(c *command.Call) {
 	isDense := err == nil && hyperloglog.IsDense(text)
 	switch {
 	case err != nil:
-		c.Fail(sketchFault(err))
+		c.Fail(sketchError(err))
 	case c.Is(1, "getreg"):
 		c.Reply.Array(len(ranks))
 		for _, rank := range ranks {
@@ -192,7 +198,7 @@ func pfDebug(c *command.Call) {
 			text, _ = hyperloglog.Dense(text) // Ranks has read it without an error
 			kind.Set(c.Access.Edit(key), text, true)
 		}
-		truth(c, !isDense)
+		replyFlag(c, !isDense)
 	default:
 		c.Fail("ERR Unknown PFDEBUG subcommand '" + command.Quoted(c.Args[1]) + "'")
 	}

@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// KeySpecs are the commands on keys of any type.
+// KeySpecs returns the commands on keys of any type.
 func KeySpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
 		s.Category |= command.CatKeyspace
@@ -30,13 +30,17 @@ func KeySpecs() []command.Spec {
 	}
 	expire := func(name, since, summary string, run func(*command.Call)) command.Spec {
 		return one(command.Spec{
-			Name: name, Arity: -3, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: since,
-			ModeOf: expireMode, Run: run, Summary: summary,
+			Name: name, Arity: -3, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
+			Since:    since,
+			ModeOf:   expireMode, Run: run, Summary: summary,
 		})
 	}
 	ttl := func(name, since, summary string, changing bool, run func(*command.Call)) command.Spec {
 		s := one(command.Spec{
-			Name: name, Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Since: since, Mode: Looks,
+			Name: name, Arity: 2, Flags: command.ReadOnly | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Since:    since, Mode: Looks,
 			Run: run, Summary: summary,
 		})
 		if changing {
@@ -47,77 +51,106 @@ func KeySpecs() []command.Spec {
 	return []command.Spec{
 		many(command.Spec{
 			Name: "del", Usage: "<key> ...",
-			Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete}, Since: "1.0.0", Mode: repeatable, Run: del,
+			Flags:    command.WriteFlag,
+			KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete},
+			Since:    "1.0.0", Mode: repeatable, Run: del,
 			Complexity: "O(N) where N is the number of keys that will be removed", Summary: "Deletes one or more keys.",
 		}),
 		many(command.Spec{
 			Name: "unlink", Usage: "<key> ...",
-			Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete}, Since: "4.0.0", Mode: repeatable,
-			Run: del, Complexity: "O(1) for each key removed regardless of its size", Summary: "Deletes one or more keys, as DEL.",
+			Flags:    command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete},
+			Since:    "4.0.0", Mode: repeatable,
+			Run: del, Complexity: "O(1) for each key removed regardless of its size",
+			Summary: "Deletes one or more keys, as DEL.",
 		}),
 		many(command.Spec{
 			Name: "exists", Usage: "<key> ...",
-			Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "1.0.0", Mode: Looks, Run: exists,
-			Complexity: "O(N) where N is the number of keys to check.", Summary: "Determines whether one or more keys exist.",
+			Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "1.0.0",
+			Mode: Looks, Run: exists,
+			Complexity: "O(N) where N is the number of keys to check.",
+			Summary:    "Determines whether one or more keys exist.",
 		}),
 		many(command.Spec{
 			Name: "touch", Usage: "<key> ...",
-			Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "3.2.1", Mode: reads, Run: exists,
+			Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "3.2.1",
+			Mode: reads, Run: exists,
 			Complexity: "O(N) where N is the number of keys that will be touched.",
 			Summary:    "Returns the number of existing keys out of those specified.",
 		}),
 		one(command.Spec{
 			Name: "type", Usage: "<key>",
-			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "1.0.0", Mode: Looks, Run: typeOf,
+			Arity: 2, Flags: command.ReadOnly | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRO},
+			Since:    "1.0.0", Mode: Looks, Run: typeOf,
 			Summary: "Determines the type of value stored at a key.",
 		}),
-		expire("expire", "1.0.0", "Sets the expiration time of a key in seconds.", expireIn(inSeconds)).Taking("<key> <seconds> [NX|XX|GT|LT]"),
-		expire("pexpire", "2.6.0", "Sets the expiration time of a key in milliseconds.", expireIn(inMilliseconds)).Taking("<key> <milliseconds> [NX|XX|GT|LT]"),
-		expire("expireat", "1.2.0", "Sets the expiration time of a key to a Unix timestamp.", expireIn(atSecond)).Taking("<key> <unix-time-seconds> [NX|XX|GT|LT]"),
-		expire("pexpireat", "2.6.0", "Sets the expiration time of a key to a Unix milliseconds timestamp.", expireIn(atMillisecond)).Taking("<key> <unix-time-milliseconds> [NX|XX|GT|LT]"),
+		expire("expire", "1.0.0", "Sets the expiration time of a key in seconds.", expireIn(inSeconds)).
+			Taking("<key> <seconds> [NX|XX|GT|LT]"),
+		expire("pexpire", "2.6.0", "Sets the expiration time of a key in milliseconds.", expireIn(inMilliseconds)).
+			Taking("<key> <milliseconds> [NX|XX|GT|LT]"),
+		expire("expireat", "1.2.0", "Sets the expiration time of a key to a Unix timestamp.", expireIn(atSecond)).
+			Taking("<key> <unix-time-seconds> [NX|XX|GT|LT]"),
+		expire("pexpireat", "2.6.0", "Sets the expiration time of a key to a Unix milliseconds timestamp.",
+			expireIn(atMillisecond)).Taking("<key> <unix-time-milliseconds> [NX|XX|GT|LT]"),
 		ttl("ttl", "1.0.0", "Returns the expiration time in seconds of a key.", true, ttlSeconds).Taking("<key>"),
-		ttl("pttl", "2.6.0", "Returns the expiration time in milliseconds of a key.", true, ttlMilliseconds).Taking("<key>"),
-		ttl("expiretime", "7.0.0", "Returns the expiration time of a key as a Unix timestamp.", false, expireTimeSeconds).Taking("<key>"),
-		ttl("pexpiretime", "7.0.0", "Returns the expiration time of a key as a Unix milliseconds timestamp.", false, expireTimeMilliseconds).Taking("<key>"),
+		ttl("pttl", "2.6.0", "Returns the expiration time in milliseconds of a key.", true, ttlMilliseconds).
+			Taking("<key>"),
+		ttl("expiretime", "7.0.0", "Returns the expiration time of a key as a Unix timestamp.",
+			false, expireTimeSeconds).Taking("<key>"),
+		ttl("pexpiretime", "7.0.0", "Returns the expiration time of a key as a Unix milliseconds timestamp.",
+			false, expireTimeMilliseconds).Taking("<key>"),
 		one(command.Spec{
 			Name: "persist", Usage: "<key>",
-			Arity: 2, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "2.2.0",
-			Mode: repeatable, Run: persist, Summary: "Removes the expiration time of a key.",
+			Arity: 2, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
+			Since:    "2.2.0",
+			Mode:     repeatable, Run: persist, Summary: "Removes the expiration time of a key.",
 		}),
 		two(command.Spec{
 			Name: "rename", Usage: "<key> <newkey>",
 			Arity: 3, Flags: command.WriteFlag, Since: "1.0.0", Mode: changes, Run: rename,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyOW | command.KeyUpdate}, Summary: "Renames a key and overwrites the destination.",
+			KeyFlags: []command.KeyFlags{
+				command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyOW | command.KeyUpdate,
+			}, Summary: "Renames a key and overwrites the destination.",
 		}),
 		two(command.Spec{
 			Name: "renamenx", Usage: "<key> <newkey>",
 			Arity: 3, Flags: command.WriteFlag | command.Fast, Since: "1.0.0", Mode: changes, Run: renameNX,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyOW | command.KeyInsert},
-			Summary:  "Renames a key only when the target key name doesn't exist.",
+			KeyFlags: []command.KeyFlags{
+				command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyOW | command.KeyInsert,
+			},
+			Summary: "Renames a key only when the target key name doesn't exist.",
 		}),
 		two(command.Spec{
 			Name: "copy", Usage: "<source> <destination> [DB <destination-db>] [REPLACE]",
-			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "6.2.0", Mode: changes, Run: copyKey, MayWait: copyAcross,
-			WaitsOf: copiesToDatabase, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess, command.KeyOW | command.KeyUpdate},
-			Complexity: "O(N) worst case for collections, where N is the number of nested items. O(1) for string values.",
-			Summary:    "Copies the value of a key to a new key.",
+			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "6.2.0", Mode: changes,
+			Run: copyKey, MayWait: copyAcross,
+			WaitsOf:  copiesToDatabase,
+			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess, command.KeyOW | command.KeyUpdate},
+			Complexity: "O(N) worst case for collections, where N is the number of nested items. O(1) for string " +
+				"values.",
+			Summary: "Copies the value of a key to a new key.",
 		}),
 		one(command.Spec{
 			Name: "move", Usage: "<key> <db>",
-			Arity: 3, Flags: command.WriteFlag | command.Fast, Since: "1.0.0", KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
-			MayWait: move, Summary: "Moves a key to another database.",
+			Arity: 3, Flags: command.WriteFlag | command.Fast, Since: "1.0.0",
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
+			MayWait:  move, Summary: "Moves a key to another database.",
 		}),
 		row(command.Spec{
 			Name: "keys", Usage: "<pattern>",
 			Arity: 2, Flags: command.ReadOnly, Category: command.CatDangerous, Since: "1.0.0", MayWait: keys,
 			Tips:       []string{"request_policy:all_shards", "nondeterministic_output_order"},
-			Complexity: "O(N) with N being the number of keys in the database", Summary: "Returns all key names that match a pattern.",
+			Complexity: "O(N) with N being the number of keys in the database",
+			Summary:    "Returns all key names that match a pattern.",
 		}),
 		row(command.Spec{
 			Name: "scan", Usage: "<cursor> [MATCH <pattern>] [COUNT <count>] [TYPE <type>]",
 			Arity: -2, Flags: command.ReadOnly, Since: "2.8.0", MayWait: scan,
 			Tips:       []string{"nondeterministic_output", "request_policy:special"},
-			Complexity: "O(1) for every call. O(N) for a complete iteration.", Summary: "Iterates over the key names in the database.",
+			Complexity: "O(1) for every call. O(N) for a complete iteration.",
+			Summary:    "Iterates over the key names in the database.",
 		}),
 		row(command.Spec{
 			Name: "randomkey", Arity: 1, Flags: command.ReadOnly, Since: "1.0.0", MayWait: randomKey,
@@ -128,8 +161,7 @@ func KeySpecs() []command.Spec {
 	}
 }
 
-// DEL key [key ...], and UNLINK: removing takes no longer for a large value. The reply is the number of keys that were
-// there.
+// DEL key [key ...] and UNLINK: the number of keys removed. The cost does not depend on the size of a value.
 func del(c *command.Call) {
 	keys := make([]object.Key, 0, len(c.Args)-1)
 	for i := 1; i < len(c.Args); i++ {

@@ -24,7 +24,7 @@ func (u timeUnit) absolute() bool { return u == atSecond || u == atMillisecond }
 
 func (u timeUnit) seconds() bool { return u == inSeconds || u == atSecond }
 
-// unitOf is the unit that an option of SET stands for, noUnit for any other word.
+// unitOf returns the unit of an option of SET, or noUnit for any other word.
 func unitOf(arg []byte) timeUnit {
 	switch {
 	case command.EqualFold(arg, "ex"):
@@ -40,22 +40,23 @@ func unitOf(arg []byte) timeUnit {
 	}
 }
 
-// setDeadline reads the time of a command that sets a value, as a Unix millisecond. It must not be 0 or negative.
-// Otherwise the error is the reply.
+// setDeadline parses the expiry time of a SET-like command into Unix milliseconds. It must be positive. On failure it
+// writes the error reply.
 func setDeadline(c *command.Call, arg []byte, unit timeUnit) (at int64, ok bool) {
 	n, ok := command.ParseInt(arg)
 	if !ok {
 		c.Fail(command.ErrNotInteger)
 		return 0, false
 	}
-	if at, ok = deadline(c, n, unit); !ok || n <= 0 {
+	at, ok = deadline(c, n, unit)
+	if !ok || n <= 0 {
 		failExpireTime(c)
 		return 0, false
 	}
 	return at, true
 }
 
-// deadline makes a time the Unix millisecond that it means. It reports false when that does not fit 64 bits.
+// deadline converts a time to Unix milliseconds. It reports false on overflow.
 func deadline(c *command.Call, n int64, unit timeUnit) (at int64, ok bool) {
 	if unit.seconds() {
 		if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
@@ -76,7 +77,7 @@ func failExpireTime(c *command.Call) {
 	c.Fail("ERR invalid expire time in '" + c.Spec().FullName() + "' command")
 }
 
-// expireMode: with a condition, EXPIRE would judge by its own effect when run again.
+// expireMode: a second run would test the condition against the effect of the first.
 func expireMode(args [][]byte) cluster.Mode {
 	if len(args) > 3 {
 		return changes
@@ -115,7 +116,7 @@ func parseExpire(c *command.Call) (o expireOptions, ok bool) {
 	}
 }
 
-// allow reports whether a key with one deadline may be given another. Having none is the latest.
+// allow reports whether the conditions allow changing a deadline from now to next. No deadline counts as infinite.
 func (o expireOptions) allow(now, next int64) bool {
 	if now == object.NoDeadline {
 		return !o.xx && !o.gt
@@ -123,7 +124,8 @@ func (o expireOptions) allow(now, next int64) bool {
 	return !o.nx && (!o.gt || next > now) && (!o.lt || next < now)
 }
 
-// expireIn is EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT key time [NX | XX | GT | LT]. A time that has passed removes the key.
+// expireIn is EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT key time [NX | XX | GT | LT]. A time that has passed removes the
+// key.
 func expireIn(unit timeUnit) func(*command.Call) {
 	return func(c *command.Call) {
 		options, ok := parseExpire(c)
@@ -165,8 +167,8 @@ func persist(c *command.Call) {
 	c.Reply.Int(1)
 }
 
-// writeDeadline replies -2 for a key that does not exist, -1 for a key that does not expire, else what show makes of the
-// deadline.
+// writeDeadline replies -2 for a key that does not exist, -1 for a key that does not expire, else what show makes of
+// the deadline.
 func writeDeadline(c *command.Call, show func(at int64) int64) {
 	o := c.Lookup(c.Key(1))
 	switch {

@@ -13,7 +13,7 @@ import (
 )
 
 // RENAME and COPY are one keyed command within a slot, and a transaction on both keys across slots or databases. They
-// take along all siblings, and all types of a key that has several.
+// carry all siblings, and all types of a key that has several.
 //
 // Nodes of protocol version 4 send a move as three commands: kindred.export, kindred.import and kindred.forget.
 // Restored keys also arrive by kindred.import.
@@ -23,10 +23,11 @@ const (
 	ErrSameObject = "ERR source and destination objects are the same"
 )
 
-// InternalSpecs are the commands that others are made of.
+// InternalSpecs returns the internal commands from which others are composed.
 func InternalSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
-		s.Name, s.Group, s.Since, s.Category = "kindred."+s.Name, "generic", command.Kindred, command.CatKeyspace|command.CatDangerous // they take encoded objects
+		s.Name, s.Group, s.Since = "kindred."+s.Name, "generic", command.Kindred
+		s.Category = command.CatKeyspace | command.CatDangerous // they take encoded objects
 		if s.NumKeys == 0 {
 			s.FirstKey, s.LastKey, s.Step = 1, cmp.Or(s.LastKey, 1), 1
 		}
@@ -35,108 +36,164 @@ func InternalSpecs() []command.Spec {
 	return []command.Spec{
 		row(command.MarkSpec(command.Spec{Mode: sets})),
 		row(command.Spec{
-			Name: "export", Arity: 2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: "O(N) with the size of the object",
-			Mode: reads, Run: exportKey, Summary: "A step of RENAME, COPY and MOVE: returns a context token and the encoded object of a key.",
+			Name: "export", Arity: 2, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(N) with the size of the object",
+			Mode:       reads, Run: exportKey,
+			Summary: "Used internally by RENAME, COPY and MOVE: returns a context token " +
+				"and the encoded object of a key.",
 		}),
 		row(command.Spec{
 			Name: "replicate", Arity: 2, Flags: command.ReadOnly, Complexity: "O(N) with the size of the value",
 			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Mode: reads, Run: replicate,
-			Summary: "A step of PSYNC: returns the version and the value of a key.",
+			Summary: "Used internally by PSYNC: returns the version and the value of a key.",
 		}),
 		row(command.Spec{
-			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
-			Complexity: "Depends on commands in the transaction", Mode: changes, Run: transaction.ExecInSlot, WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
+			Name: "exec", Arity: -5, Flags: command.WriteFlag | command.MovableKeys, NumKeys: 1,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate},
+			Complexity: "Depends on commands in the transaction", Mode: changes, Run: transaction.ExecInSlot,
+			WaitsOf: command.Misnumbered(1), MayWait: misnumberedKeys(1),
 			Summary: "EXEC of a transaction on keys of one slot.",
 		}),
 		row(command.Spec{
-			Name: "glance", Arity: -3, Flags: command.ReadOnly, LastKey: -2, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Name: "glance", Arity: -3, Flags: command.ReadOnly, LastKey: -2,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Complexity: "O(N) with the number of keys", Mode: reads, Run: command.Glance,
-			Summary: "A step of MGET, EXISTS and TOUCH: runs the command on keys of one slot, and tells whether they have changed.",
+			Summary: "Used internally by MGET, EXISTS and TOUCH: runs the command on keys of one slot, and reports " +
+				"whether they have changed.",
 		}),
 		row(command.Spec{
-			Name: "version", Arity: 2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO}, Complexity: "O(1)",
-			Mode: reads, Run: transaction.KeyVersion, Summary: "A step of WATCH: returns what tells whether a key has changed.",
+			Name: "version", Arity: 2, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO},
+			Complexity: "O(1)",
+			Mode:       reads, Run: transaction.KeyVersion,
+			Summary: "Used internally by WATCH: returns the version of a key.",
 		}),
 		row(command.Spec{
-			Name: "import", Arity: -3, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
+			Name: "import", Arity: -3, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate},
 			Complexity: "O(N) with the size of the object", ModeOf: importMode, Run: importKey,
-			Summary: "A step of RENAME, COPY, MOVE and BACKUP WRITE: makes a key an encoded object.",
+			Summary: "Used internally by RENAME, COPY, MOVE and BACKUP WRITE: stores an encoded object in a key.",
 		}),
 		row(command.Spec{
-			Name: "forget", Arity: 3, Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete}, Complexity: "O(N) with the size of the object",
-			Mode: sets, Run: forgetKey, Summary: "A step of RENAME and MOVE: removes what a context token covers.",
+			Name: "forget", Arity: 3, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRM | command.KeyDelete},
+			Complexity: "O(N) with the size of the object",
+			Mode:       sets, Run: forgetKey,
+			Summary: "Used internally by RENAME and MOVE: removes what a context token covers.",
 		}),
 		row(command.Spec{
-			Name: "move", Arity: 3, Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete}, Complexity: "O(1)",
-			Mode: changes, Run: moveHere, Summary: "MOVE at a node that is alone: gives a key to another database.",
+			Name: "move", Arity: 3, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete},
+			Complexity: "O(1)",
+			Mode:       changes, Run: moveHere, Summary: "MOVE on a standalone node: moves a key to another database.",
 		}),
 		row(command.Spec{
-			Name: "members", Arity: -2, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate}, Complexity: "O(N) with the number of members",
-			Mode: repeatable, Run: storeMembers, Summary: "A step of SUNIONSTORE, SINTERSTORE and SDIFFSTORE: makes a key a set.",
+			Name: "members", Arity: -2, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate},
+			Complexity: "O(N) with the number of members",
+			Mode:       repeatable, Run: storeMembers,
+			Summary: "Used internally by SUNIONSTORE, SINTERSTORE and SDIFFSTORE: stores a set in a key.",
 		}),
 		row(command.Spec{
-			Name: "scores", Arity: -2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: "O(N) with the number of members",
-			Mode: reads, Run: exportScores, Summary: "A step of ZUNION and other commands: returns the members of a sorted set or set, with scores.",
+			Name: "scores", Arity: -2, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(N) with the number of members",
+			Mode:       reads, Run: exportScores,
+			Summary: "Used internally by ZUNION and other commands: returns the " +
+				"members of a sorted set or set, with scores.",
 		}),
 		row(command.Spec{
-			Name: "ranked", Arity: -2, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
+			Name: "ranked", Arity: -2, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate},
 			Complexity: "O(N) with the number of members", Mode: repeatable, Run: storeRanked,
-			Summary: "A step of ZUNIONSTORE and other commands: makes a key a sorted set.",
+			Summary: "Used internally by ZUNIONSTORE and other commands: stores a sorted set in a key.",
 		}),
 		row(command.Spec{
-			Name: "geofind", Arity: -3, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: "O(N) with the number of members searched",
-			Mode: reads, Run: exportSearch, Summary: "A step of GEOSEARCHSTORE and GEORADIUS: returns what a search finds, with scores.",
+			Name: "geofind", Arity: -3, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(N) with the number of members searched",
+			Mode:       reads, Run: exportSearch,
+			Summary: "Used internally by GEOSEARCHSTORE and GEORADIUS: returns what a search finds, with scores.",
 		}),
 		row(command.Spec{
-			Name: "geostore", Arity: -4, Flags: command.WriteFlag | command.DenyOOM, LastKey: 2, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
+			Name: "geostore", Arity: -4, Flags: command.WriteFlag | command.DenyOOM, LastKey: 2,
+			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate, command.KeyRO | command.KeyAccess},
 			Complexity: "O(N) with the number of members searched", Mode: changes, Run: storeSearch,
-			Summary: "A step of GEORADIUS: stores what a search of a key in the same slot finds.",
+			Summary: "Used internally by GEORADIUS: stores what a search of a key in the same slot finds.",
 		}),
 		row(command.Spec{
-			Name: "combine", Arity: -5, Flags: command.WriteFlag | command.DenyOOM | command.MovableKeys, NumKeys: 2, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
-			Complexity: "O(N) with the number of members", ModeOf: combineMode, Run: combineScores, WaitsOf: command.Misnumbered(2), MayWait: misnumberedKeys(2),
-			Summary: "A step of ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE: stores a combination of sorted sets of one slot.",
+			Name: "combine", Arity: -5, Flags: command.WriteFlag | command.DenyOOM | command.MovableKeys, NumKeys: 2,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyUpdate},
+			Complexity: "O(N) with the number of members", ModeOf: combineMode, Run: combineScores,
+			WaitsOf: command.Misnumbered(2), MayWait: misnumberedKeys(2),
+			Summary: "Used internally by ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE: stores a combination of sorted " +
+				"sets of one slot.",
 		}),
 		row(command.Spec{
-			Name: "xlast", Arity: -2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO}, Complexity: "O(1)", Mode: reads, Run: xLast,
-			Summary: "A step of XREAD and XREADGROUP: returns the last ID of a stream.",
+			Name: "xlast", Arity: -2, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO},
+			Complexity: "O(1)", Mode: reads, Run: xLast,
+			Summary: "Used internally by XREAD and XREADGROUP: returns the last ID of a stream.",
 		}),
 		row(command.Spec{
-			Name: "xread", Arity: 4, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: "O(N) with the number of entries",
-			Mode: reads, Run: xReadOne, Summary: "A step of XREAD: returns entries of one stream.",
+			Name: "xread", Arity: 4, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(N) with the number of entries",
+			Mode:       reads, Run: xReadOne, Summary: "Used internally by XREAD: returns entries of one stream.",
 		}),
 		row(command.Spec{
-			Name: "xreadgroup", Arity: 7, Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Name: "xreadgroup", Arity: 7, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
 			Complexity: "O(N) with the number of entries", Mode: changes, Run: xReadGroupOne,
-			Summary: "A step of XREADGROUP: delivers entries of one stream to a consumer.",
+			Summary: "Used internally by XREADGROUP: delivers entries of one stream to a consumer.",
 		}),
 		row(command.Spec{
-			Name: "end", Arity: 3, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: "O(1)",
-			Mode: reads, Run: endOfList, Summary: "A step of LMOVE: returns the element at an end of a list, and its spot.",
+			Name: "end", Arity: 3, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(1)",
+			Mode:       reads, Run: endOfList,
+			Summary: "Used internally by LMOVE: returns the element at an end of a list, and its position.",
 		}),
 		row(command.Spec{
-			Name: "push", Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Complexity: "O(1)",
-			Mode: changes, Run: pushForMove, Summary: "A step of LMOVE: adds an element to a list, and returns its spot.",
+			Name: "push", Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyInsert},
+			Complexity: "O(1)",
+			Mode:       changes, Run: pushForMove,
+			Summary: "Used internally by LMOVE: adds an element to a list, and returns its position.",
 		}),
 		row(command.Spec{
-			Name: "take", Arity: 3, Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Complexity: "O(1)",
-			Mode: changes, Run: takeFromList, Summary: "A step of LMOVE: removes the element at a spot of a list.",
+			Name: "take", Arity: 3, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyDelete},
+			Complexity: "O(1)",
+			Mode:       changes, Run: takeFromList,
+			Summary: "Used internally by LMOVE: removes the element at a position of a list.",
 		}),
 		row(command.Spec{
-			Name: "elements", Arity: 2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Complexity: "O(N) with the number of elements",
-			Mode: reads, Run: exportElements, Summary: "A step of SORT: returns the elements of a list, set or sorted set.",
+			Name: "elements", Arity: 2, Flags: command.ReadOnly,
+			KeyFlags:   []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Complexity: "O(N) with the number of elements",
+			Mode:       reads, Run: exportElements,
+			Summary: "Used internally by SORT: returns the elements of a list, set or sorted set.",
 		}),
 		row(command.Spec{
-			Name: "items", Arity: -2, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyUpdate},
-			Complexity: "O(N) with the number of elements", Mode: repeatable, Run: storeItems, Summary: "A step of SORT: makes a key a list.",
+			Name: "items", Arity: -2, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyUpdate},
+			Complexity: "O(N) with the number of elements", Mode: repeatable, Run: storeItems,
+			Summary: "Used internally by SORT: stores a list in a key.",
 		}),
 		row(command.Spec{
-			Name: "count", Arity: 3, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Complexity: "O(1)",
-			Mode: repeatable, Run: storeSketch, Summary: "A step of PFMERGE: takes a HyperLogLog into one.",
+			Name: "count", Arity: 3, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags:   []command.KeyFlags{command.KeyRW | command.KeyInsert},
+			Complexity: "O(1)",
+			Mode:       repeatable, Run: storeSketch,
+			Summary: "Used internally by PFMERGE: merges a HyperLogLog into a key.",
 		}),
 		row(command.Spec{
-			Name: "expire", Arity: 2, Flags: command.WriteFlag, KeyFlags: []command.KeyFlags{command.KeyRM | command.KeyDelete}, Complexity: "O(N) with the size of the object",
-			Mode: repeatable, Run: removeExpired, Summary: "Removes a key whose deadline has passed, or fields.",
+			Name: "expire", Arity: 2, Flags: command.WriteFlag,
+			KeyFlags:   []command.KeyFlags{command.KeyRM | command.KeyDelete},
+			Complexity: "O(N) with the size of the object",
+			Mode:       repeatable, Run: removeExpired, Summary: "Removes an expired key, or its expired fields.",
 		}),
 	}
 }
@@ -161,10 +218,11 @@ func importMode(args [][]byte) cluster.Mode {
 	return sets
 }
 
-// importOptions are those of kindred.import. Of an object that comes in parts the first is given with PART, further ones with MORE, and the last without PART.
+// importOptions are the options of kindred.import. If an object comes in parts, all but the last have PART, and all but
+// the first have MORE.
 type importOptions struct{ nx, more, part bool }
 
-// parseImport reads the options. Without ok the error is the reply.
+// parseImport parses the options. On failure it writes the error reply.
 func parseImport(c *command.Call) (o importOptions, ok bool) {
 	for i := 3; i < len(c.Args); i++ {
 		switch {
@@ -182,27 +240,28 @@ func parseImport(c *command.Call) (o importOptions, ok bool) {
 	return o, true
 }
 
-// kindred.import key object [NX | MORE] [PART] → 1, or 0 when NX holds it back, or the key is not what MORE goes on with
+// kindred.import key object [NX | MORE] [PART] → 1, or 0 if NX fails or MORE finds no unfinished import
 func importKey(c *command.Call) {
 	options, ok := parseImport(c)
 	if !ok {
 		return
 	}
 	o, err := object.Decode(append([]byte(nil), c.Args[2]...))
-	if err != nil || o.Tombstone() && !options.more {
+	if err != nil || (o.Tombstone() && !options.more) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
 	key := c.Key(1)
 	if options.nx || options.more {
-		there := c.Access.Object(key)
-		if unfinished := kind.Unfinished(there); options.more && !unfinished || options.nx && there != nil && !unfinished {
+		present := c.Access.Object(key)
+		unfinished := kind.Unfinished(present)
+		if (options.more && !unfinished) || (options.nx && present != nil && !unfinished) {
 			c.Reply.Int(0)
 			return
 		}
 	}
-	// The positions of a list's elements are times: what is pushed here from now on is to be beyond them. A context from
-	// too far ahead is no reason to refuse the object.
+	// List positions are timestamps, so later pushes must get later times than the imported elements. A context too far
+	// in the future is no reason to reject the object.
 	_ = c.Access.Observe(o.Context)
 	e, later := c.Access.Edit(key), func() { c.Access.Later(key) }
 	if options.more {
@@ -214,9 +273,8 @@ func importKey(c *command.Call) {
 	c.Reply.Int(1)
 }
 
-// kindred.expire key: removes the key when its deadline has passed, else those of its fields whose deadlines have. 1 when the
-// key is gone by that, else 0. It asks R stores first:
-// another node may have been given a later deadline.
+// kindred.expire key: removes the key if it has expired, and otherwise its expired fields. It replies 1 if the key is
+// deleted as a result, else 0. It reads R replicas first, because another node may have a later deadline.
 func removeExpired(c *command.Call) {
 	key := c.Key(1)
 	raw := c.Access.Raw(key)
@@ -224,16 +282,16 @@ func removeExpired(c *command.Call) {
 	case c.Access.Expired(key):
 		kind.Clear(c.Access.Edit(key))
 	case next != object.NoDeadline && next <= c.Access.Now():
-		kind.RemoveDueFields(c.Access.Edit(key), c.Access.Now(), maxDueFields)
+		kind.RemoveDueFields(c.Access.Edit(key), c.Access.Now(), maxExpiredFields)
 	default:
 		c.Reply.Int(0)
 		return
 	}
-	truth(c, c.Access.Raw(key).Tombstone())
+	replyFlag(c, c.Access.Raw(key).Tombstone())
 }
 
-// maxDueFields bounds how many fields of a key are removed at once, for all of them are one message to each replica.
-const maxDueFields = 4096
+// maxExpiredFields bounds the fields of a key that are removed at once, because they form one message to each replica.
+const maxExpiredFields = 4096
 
 // kindred.forget key token
 func forgetKey(c *command.Call) {
@@ -265,7 +323,7 @@ func renameNX(c *command.Call) {
 	}
 }
 
-// transfer is what became of an attempt to copy a key.
+// transfer is the outcome of an attempt to copy a key.
 type transfer uint8
 
 const (
@@ -274,7 +332,7 @@ const (
 	taken            // the target exists and must not be overwritten
 )
 
-// copyTo makes a key of the transaction another, and removes the first when it is moved.
+// copyTo copies one key of the transaction to another, and deletes the source if moves is set.
 func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 	o := c.Access.Object(from)
 	switch {
@@ -284,7 +342,14 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 		return taken
 	case from == to:
 		return copied
-	case moves && c.Access.Rename(from, to), !moves && c.Access.Duplicate(from, to):
+	}
+	var done bool
+	if moves {
+		done = c.Access.Rename(from, to)
+	} else {
+		done = c.Access.Duplicate(from, to)
+	}
+	if done {
 		return copied
 	}
 	kind.Copy(c.Access.Edit(to), o, func() { c.Access.Later(to) })
@@ -295,7 +360,7 @@ func copyTo(c *command.Call, from, to object.Key, nx, moves bool) transfer {
 	return copied
 }
 
-// beginTransfer makes a key of a database what the request's first key is, and removes that when it moves, as part of the request's step.
+// beginTransfer copies or moves the request's first key to a key of a database, within the request's transaction.
 func beginTransfer(r *command.Request, db uint8, name []byte, nx, moves bool) (result transfer) {
 	keys := []object.Key{r.Key(1), {DB: r.Databases.Stored(db), Name: string(name)}}
 	transaction.Of(r).Call(r, keys, func(c *command.Call) {
@@ -312,7 +377,7 @@ func beginTransfer(r *command.Request, db uint8, name []byte, nx, moves bool) (r
 	return result
 }
 
-// copyOptions are those of COPY.
+// copyOptions are the options of COPY.
 type copyOptions struct {
 	replace   bool
 	databases [][]byte // the last counts, and all must exist
@@ -333,7 +398,7 @@ func parseCopy(args [][]byte) (o copyOptions, ok bool) {
 	return o, true
 }
 
-// copiesToDatabase reports whether COPY names a database: even the same name has another coordinator's view there.
+// copiesToDatabase reports whether COPY has a DB option, which takes it off the single-slot path.
 func copiesToDatabase(args [][]byte) bool {
 	o, _ := parseCopy(args)
 	return len(o.databases) > 0
@@ -360,7 +425,8 @@ func copyAcross(r *command.Request) {
 	o, parsed := parseCopy(r.Args)
 	db, ok := r.Session.DB, true
 	for _, arg := range o.databases {
-		if db, ok = database(r, arg); !ok {
+		db, ok = database(r, arg)
+		if !ok {
 			return
 		}
 	}
@@ -379,8 +445,8 @@ func copyAcross(r *command.Request) {
 	}
 }
 
-// kindred.move key db: 1, 0 when there is no such key or one in the other database, and -1 where it takes the steps of transfer. The
-// database is named as it is stored.
+// kindred.move key db: 1 if moved, 0 if the source is missing or the target exists, and -1 if the move needs a
+// transaction. db is the stored database number.
 func moveHere(c *command.Call) {
 	db, ok := c.Int(2)
 	if !ok || db < 0 || db > math.MaxUint8 {
@@ -409,9 +475,10 @@ func renameNoted(c *command.Call, from, to object.Key) (moved bool) {
 	return moved
 }
 
-// moveAlone is MOVE of a node that is alone. It reports false where there are others.
-func moveAlone(r *command.Request, db uint8) (done bool) {
-	if primaries, fallbacks := r.Handler.Cluster.Preference(object.SlotOf(r.Args[1])); len(primaries)+len(fallbacks) != 1 {
+// moveStandalone is the fast path of MOVE on a standalone node. It reports false if a transaction is needed.
+func moveStandalone(r *command.Request, db uint8) (done bool) {
+	primaries, fallbacks := r.Handler.Cluster.Preference(object.SlotOf(r.Args[1]))
+	if len(primaries)+len(fallbacks) != 1 {
 		return false
 	}
 	c := r.Command([]byte("kindred.move"), r.Args[1], strconv.AppendInt(nil, int64(r.Databases.Stored(db)), 10))
@@ -440,7 +507,7 @@ func move(r *command.Request) {
 		return
 	}
 	if r.Step == nil {
-		if !moveAlone(r, db) {
+		if !moveStandalone(r, db) {
 			transaction.AtOnce(r)
 		}
 		return
@@ -452,7 +519,7 @@ func move(r *command.Request) {
 	}
 }
 
-// database reads the number of a database. When it is none the error is the reply.
+// database parses a database number. On failure it writes the error reply.
 func database(r *command.Request, arg []byte) (db uint8, ok bool) {
 	n, ok := command.ParseInt(arg)
 	switch {

@@ -9,13 +9,15 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// objectSpec is OBJECT, which tells what Redis would do with a value.
+// objectSpec is OBJECT, which reports how Redis would store a value.
 func objectSpec() command.Spec {
-	sub := func(name, since, summary string, answer func(*command.Call, *object.Object)) command.Spec {
+	sub := func(name, since, summary string, reply func(*command.Call, *object.Object)) command.Spec {
 		return command.Spec{
-			Name: name, Arity: 3, Flags: command.ReadOnly, Category: command.CatKeyspace, Tips: []string{"nondeterministic_output"},
-			FirstKey: 2, LastKey: 2, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO}, Group: "generic", Since: since, Usage: "<key>",
-			Complexity: "O(1)", Summary: summary, Mode: Looks, Run: objectOf(answer),
+			Name: name, Arity: 3, Flags: command.ReadOnly, Category: command.CatKeyspace,
+			Tips:     []string{"nondeterministic_output"},
+			FirstKey: 2, LastKey: 2, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO}, Group: "generic",
+			Since: since, Usage: "<key>",
+			Complexity: "O(1)", Summary: summary, Mode: Looks, Run: objectOf(reply),
 		}
 	}
 	help := command.HelpSpec("6.2.0", "generic", command.CatKeyspace)
@@ -24,19 +26,20 @@ func objectSpec() command.Spec {
 		Summary: "A container for object introspection commands.",
 		Subcommands: []command.Spec{
 			sub("encoding", "2.2.3", "Returns the encoding that Redis would give the value.", objectEncoding),
-			sub("freq", "4.0.0", "Returns how often a key was used, where maxmemory-policy asks for it.", objectFreq),
-			sub("idletime", "2.2.3", "Returns the time since the latest use of a key, or where reads are not tracked its latest write, in seconds.", objectIdleTime),
+			sub("freq", "4.0.0", "Returns the access frequency of a key, under an LFU maxmemory-policy.", objectFreq),
+			sub("idletime", "2.2.3", "Returns the seconds since a key's last use, or its last write if reads are not "+
+				"tracked.", objectIdleTime),
 			sub("refcount", "2.2.3", "Returns the reference count that Redis would give the value.", objectRefCount),
 			help,
 		},
 	}
 }
 
-// objectOf answers about a key that exists, and null about any other.
-func objectOf(answer func(*command.Call, *object.Object)) func(*command.Call) {
+// objectOf calls reply for a key that exists, and replies null otherwise.
+func objectOf(reply func(*command.Call, *object.Object)) func(*command.Call) {
 	return func(c *command.Call) {
 		if o := c.Access.Object(c.Key(2)); o != nil {
-			answer(c, o)
+			reply(c, o)
 			return
 		}
 		c.Reply.Null()
@@ -46,8 +49,8 @@ func objectOf(answer func(*command.Call, *object.Object)) func(*command.Call) {
 // embeddedMax is the longest string that Redis keeps in one piece with its header.
 const embeddedMax = 44
 
-// OBJECT ENCODING key, by the value alone: Redis keeps the larger encoding of what has been large before, and says raw of a
-// short string that APPEND or SETRANGE has made.
+// OBJECT ENCODING key. The reply depends only on the value, whereas Redis keeps the larger encoding of a value that has
+// shrunk, and reports raw for a short string made by APPEND or SETRANGE.
 func objectEncoding(c *command.Call, o *object.Object) {
 	switch o.Kind() {
 	case object.String:
@@ -69,7 +72,8 @@ const (
 func listEncoding(o *object.Object) string {
 	size := 0
 	for it := range kind.Items(o, kind.Left, "") {
-		if size += listEntrySize + len(it.Value()); size > maxListBytes {
+		size += listEntrySize + len(it.Value())
+		if size > maxListBytes {
 			return "quicklist"
 		}
 	}
@@ -95,17 +99,17 @@ func collectionEncoding(o *object.Object) string {
 		return "stream"
 	}
 	n := o.Count(shown)
-	table, most := "hashtable", int64(kind.MaxListpack)
+	table, maximum := "hashtable", int64(kind.MaxListpack)
 	switch shown {
 	case object.ZSet:
 		table = "skiplist"
 	case object.Hash:
-		most = kind.MaxHashListpack
+		maximum = kind.MaxHashListpack
 	}
-	if n > max(most, kind.MaxIntset) {
+	if n > max(maximum, kind.MaxIntset) {
 		return table
 	}
-	integers, short := shown == object.Set, n <= most
+	integers, short := shown == object.Set, n <= maximum
 	for el := range kind.Elements(o, shown, 0) {
 		_, isInt := command.ParseInt([]byte(el.Name))
 		integers = integers && isInt
@@ -123,10 +127,10 @@ func collectionEncoding(o *object.Object) string {
 }
 
 const (
-	errNotLFU = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching " +
+	errNotLFU = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when " +
+		"switching between policies at runtime LRU and LFU data will take some time to adjust."
+	errLFU = "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching " +
 		"between policies at runtime LRU and LFU data will take some time to adjust."
-	errLFU = "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between " +
-		"policies at runtime LRU and LFU data will take some time to adjust."
 )
 
 // frequencies is the table that counts uses, nil where maxmemory-policy asks for none.
@@ -163,7 +167,7 @@ func objectIdleTime(c *command.Call, o *object.Object) {
 	c.Reply.Int(idle)
 }
 
-// sharedIntegers are those that Redis has one object of, which it says has all references that can be.
+// sharedIntegers bounds the integers that Redis shares, for which it reports the maximum reference count.
 const sharedIntegers = 10000
 
 // OBJECT REFCOUNT key

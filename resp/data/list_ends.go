@@ -10,17 +10,17 @@ import (
 func pushed(side kind.Side) func(*command.Call) {
 	return func(c *command.Call) {
 		key := c.Key(1)
-		if o, ok := look(c, key, object.List); ok {
+		if o, ok := readForUpdate(c, key, object.List); ok {
 			push(c, key, o, side, c.Args[2:]...)
 		}
 	}
 }
 
-// LPUSHX and RPUSHX key element [element ...]: the length of the list, 0 when there is none.
-func pushedIfThere(side kind.Side) func(*command.Call) {
+// LPUSHX and RPUSHX key element [element ...]: the length of the list, or 0 if it does not exist.
+func pushedIfExists(side kind.Side) func(*command.Call) {
 	return func(c *command.Call) {
 		key := c.Key(1)
-		o, ok := look(c, key, object.List)
+		o, ok := readForUpdate(c, key, object.List)
 		switch {
 		case !ok:
 		case o == nil:
@@ -41,28 +41,29 @@ func push(c *command.Call, key object.Key, o *object.Object, side kind.Side, val
 // LPOP and RPOP key [count]: an element, or with a count an array of them.
 func popped(side kind.Side) func(*command.Call) {
 	return func(c *command.Call) {
-		n, alone := int64(1), len(c.Args) == 2
+		n, single := int64(1), len(c.Args) == 2
 		if len(c.Args) > 3 {
 			c.Fail(command.WrongArity(c.Spec()))
 			return
 		}
-		if !alone {
+		if !single {
 			var ok bool
-			if n, ok = command.ParseInt(c.Args[2]); !ok || n < 0 {
+			n, ok = command.ParseInt(c.Args[2])
+			if !ok || n < 0 {
 				c.Fail(command.ErrPositive)
 				return
 			}
 			c.Access.Far()
 		}
 		key := c.Key(1)
-		o, ok := look(c, key, object.List)
+		o, ok := readForUpdate(c, key, object.List)
 		switch {
 		case !ok:
-		case o == nil && alone:
+		case o == nil && single:
 			c.Reply.Null()
 		case o == nil:
 			c.Reply.NullArray()
-		case alone:
+		case single:
 			for _, value := range popEnd(c, key, side, 1) {
 				c.Reply.Bulk(value)
 			}
@@ -99,16 +100,17 @@ func lLen(c *command.Call) {
 	}
 }
 
-// LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count], all keys in one slot: the first key that is a list, and elements of it.
+// LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count], all keys in one slot: the first key that is a list, and
+// elements of it.
 func lMPop(c *command.Call) {
-	q, fault := parseMultiPop(c.Args[1:], listSides)
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := parseMultiPop(c.Args[1:], listSides)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	for i := 2; i < 2+q.keys; i++ {
 		key := c.Key(i)
-		o, ok := look(c, key, object.List)
+		o, ok := readForUpdate(c, key, object.List)
 		if !ok {
 			return
 		}

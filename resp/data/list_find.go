@@ -22,7 +22,7 @@ func lInsert(c *command.Call) {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.List)
+	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
 		return
 	}
@@ -44,7 +44,7 @@ func lInsert(c *command.Call) {
 	c.Reply.Int(o.Count(object.List) + 1)
 }
 
-// lRemMode: to remove all elements of a value twice does no harm.
+// lRemMode: removing all occurrences of a value is idempotent.
 func lRemMode(args [][]byte) cluster.Mode {
 	if string(args[2]) == "0" {
 		return repeatable
@@ -52,7 +52,8 @@ func lRemMode(args [][]byte) cluster.Mode {
 	return changes
 }
 
-// LREM key count element: the number of elements that were removed, at most count from the left, or -count from the right.
+// LREM key count element: the number of elements that were removed, at most count from the left, or -count from the
+// right.
 func lRem(c *command.Call) {
 	c.Access.Far()
 	limit, ok := c.Int(2)
@@ -60,7 +61,7 @@ func lRem(c *command.Call) {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.List)
+	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
 		return
 	}
@@ -83,12 +84,12 @@ func lRem(c *command.Call) {
 const errNoRank = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
 	"or use negative to start from the end of the list"
 
-// search is what LPOS looks for.
+// search holds the options of LPOS.
 type search struct {
-	rank   int64 // which match is the first to be given, from the right when negative
-	count  int64 // how many are given, 0: all
+	rank   int64 // the first match to return, counted from the right if negative
+	count  int64 // matches to return; 0: all
 	many   bool  // the reply is an array
-	maxLen int64 // how many elements are looked at, 0: all
+	maxLen int64 // elements to compare; 0: all
 }
 
 // LPOS key element [RANK rank] [COUNT count] [MAXLEN len]: an index, or with COUNT an array of them.
@@ -112,18 +113,19 @@ func lPos(c *command.Call) {
 	}
 }
 
-// parseSearch reads the options of LPOS. Without ok the error is the reply.
+// parseSearch parses the options of LPOS. On failure it writes the error reply.
 func parseSearch(c *command.Call) (s search, ok bool) {
 	s = search{rank: 1, count: 1}
 	for i := 3; i < len(c.Args); i += 2 {
 		more := i+1 < len(c.Args)
 		switch {
 		case more && c.Is(i, "rank"):
-			if s.rank, ok = c.Int(i + 1); !ok {
+			s.rank, ok = c.Int(i + 1)
+			if !ok {
 				return s, false
 			}
 			if s.rank == math.MinInt64 {
-				c.Fail(errLeast)
+				c.Fail(errMinInt64)
 				return s, false
 			}
 			if s.rank == 0 {
@@ -132,11 +134,13 @@ func parseSearch(c *command.Call) (s search, ok bool) {
 			}
 		case more && c.Is(i, "count"):
 			s.many = true
-			if s.count, ok = positive(c, i+1, "ERR COUNT can't be negative"); !ok {
+			s.count, ok = positive(c, i+1, "ERR COUNT can't be negative")
+			if !ok {
 				return s, false
 			}
 		case more && c.Is(i, "maxlen"):
-			if s.maxLen, ok = positive(c, i+1, "ERR MAXLEN can't be negative"); !ok {
+			s.maxLen, ok = positive(c, i+1, "ERR MAXLEN can't be negative")
+			if !ok {
 				return s, false
 			}
 		default:
@@ -147,10 +151,11 @@ func parseSearch(c *command.Call) (s search, ok bool) {
 	return s, true
 }
 
-// positive reads argument i as an integer that is not negative. Else the error is the reply.
-func positive(c *command.Call, i int, fault string) (n int64, ok bool) {
-	if n, ok = command.ParseInt(c.Args[i]); !ok || n < 0 {
-		c.Fail(fault)
+// positive parses argument i as a non-negative integer. Otherwise it replies with failure.
+func positive(c *command.Call, i int, failure string) (n int64, ok bool) {
+	n, ok = command.ParseInt(c.Args[i])
+	if !ok || n < 0 {
+		c.Fail(failure)
 		return 0, false
 	}
 	return n, true
@@ -158,15 +163,16 @@ func positive(c *command.Call, i int, fault string) (n int64, ok bool) {
 
 // in returns the indexes of the matches.
 func (s search) in(o *object.Object, value []byte) (found []int64) {
-	side, skip, first, step := kind.Left, s.rank-1, int64(0), int64(1)
+	side, skip, first, stride := kind.Left, s.rank-1, int64(0), int64(1)
 	if s.rank < 0 {
-		side, skip, first, step = kind.Right, -s.rank-1, count(o, object.List)-1, -1
+		side, skip, first, stride = kind.Right, -s.rank-1, count(o, object.List)-1, -1
 	}
 	for before := range kind.Search(o, side, value, s.maxLen) {
-		if skip--; skip >= 0 {
+		skip--
+		if skip >= 0 {
 			continue
 		}
-		found = append(found, first+step*before)
+		found = append(found, first+stride*before)
 		if s.count > 0 && int64(len(found)) == s.count {
 			break
 		}

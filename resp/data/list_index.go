@@ -53,14 +53,15 @@ func lRange(c *command.Call) {
 		for it := range kind.ItemsFrom(o, start) {
 			c.Reply.Bulk(it.Value())
 			add()
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return
 			}
 		}
 	})
 }
 
-// span is where a range with negative indexes counted from the end begins, and the number of elements in it.
+// span returns the first index and the length of a range whose negative indexes count from the end.
 func span(length, start, stop int64) (first, n int64) {
 	if start < 0 {
 		start = max(0, start+length)
@@ -68,7 +69,8 @@ func span(length, start, stop int64) (first, n int64) {
 	if stop < 0 {
 		stop += length
 	}
-	if stop = min(stop, length-1); start > stop {
+	stop = min(stop, length-1)
+	if start > stop {
 		return start, 0
 	}
 	return start, stop - start + 1
@@ -78,7 +80,7 @@ func span(length, start, stop int64) (first, n int64) {
 func lSet(c *command.Call) {
 	c.Access.Far()
 	key := c.Key(1)
-	o, ok := look(c, key, object.List)
+	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
 		return
 	}
@@ -111,7 +113,7 @@ func lTrim(c *command.Call) {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.List)
+	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
 		return
 	}

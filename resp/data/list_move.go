@@ -9,7 +9,7 @@ import (
 // LMOVE and RPOPLPUSH are one keyed command within a slot, and a transaction on both lists across slots. Only nodes of
 // protocol version 4 send kindred.end, kindred.push and kindred.take, the three parts of a move.
 
-// ends reads which end a command takes from and which it adds to. Without ok the arguments are none.
+// ends returns the ends that a command pops from and pushes to. ok is false for invalid arguments.
 func ends(args [][]byte) (from, to kind.Side, ok bool) {
 	if len(args) == 3 { // RPOPLPUSH
 		return kind.Right, kind.Left, true
@@ -40,7 +40,7 @@ func lMove(c *command.Call) {
 		return
 	}
 	source, target := c.Key(1), c.Key(2)
-	o, ok := look(c, source, object.List)
+	o, ok := readForUpdate(c, source, object.List)
 	if !ok {
 		return
 	}
@@ -48,12 +48,13 @@ func lMove(c *command.Call) {
 		c.Reply.Null()
 		return
 	}
-	if _, ok = look(c, target, object.List); !ok {
+	_, ok = readForUpdate(c, target, object.List)
+	if !ok {
 		return
 	}
 	e := c.Access.Edit(source)
 	for _, value := range kind.Pop(e, from, 1) {
-		if source == target { // its deadline stays, though it may be empty for a moment
+		if source == target { // keeps its deadline, although it may be briefly empty
 			kind.Push(e, to, value)
 		} else {
 			kind.End(e)
@@ -94,23 +95,23 @@ func pushForMove(c *command.Call) {
 		return
 	}
 	key := c.Key(1)
-	if _, ok := look(c, key, object.List); ok {
+	if _, ok := readForUpdate(c, key, object.List); ok {
 		spot := kind.Push(begin(c, key), side, c.Args[3])
 		c.Reply.BulkString(string(spot))
 	}
 }
 
-// kindred.take key spot → 1, or 0 when nothing is there
+// kindred.take key spot → 1, or 0 if no element has that position
 func takeFromList(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.List)
+	o, ok := readForUpdate(c, key, object.List)
 	if !ok {
 		return
 	}
-	there := kind.HasItem(o, kind.Spot(c.Args[2]))
-	if there {
+	present := kind.HasItem(o, kind.Spot(c.Args[2]))
+	if present {
 		kind.RemoveItem(c.Access.Edit(key), kind.Spot(c.Args[2]))
 		End(c, key)
 	}
-	truth(c, there)
+	replyFlag(c, present)
 }

@@ -17,20 +17,26 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// MIGRATE sends keys to a Redis, or to another cluster. No key is held meanwhile: a key that a client has changed since it was read is sent again, and
-// only what is here as it was sent is removed.
+// MIGRATE sends keys to a Redis or to another cluster, without locking them. A key that a client has changed since it
+// was read is sent again, and a key is only deleted if it still equals what was sent.
 
 func migrateSpec() command.Spec {
 	return command.Spec{
-		Name: "migrate", Usage: "<host> <port> <key> <destination-db> <timeout> [COPY] [REPLACE] [AUTH <password>|AUTH2 (<username> <password>)] [KEYS <key> ...]",
-		Arity: -6, Flags: command.WriteFlag | command.MovableKeys, Category: command.CatKeyspace | command.CatDangerous, Tips: []string{"nondeterministic_output"},
-		FirstKey: 3, LastKey: 3, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyAccess | command.KeyDelete | command.KeyIncomplete}, Group: "generic", Since: "2.6.0",
-		Complexity: "O(N) with the size of the values", Summary: "Sends keys to a Redis, and removes them here unless it is to COPY.",
-		MayWait: migrate, Waits: true,
+		Name: "migrate", Usage: "<host> <port> <key> <destination-db> <timeout> [COPY] [REPLACE] [AUTH " +
+			"<password>|AUTH2 (<username> <password>)] [KEYS <key> ...]",
+		Arity: -6, Flags: command.WriteFlag | command.MovableKeys, Category: command.CatKeyspace | command.CatDangerous,
+		Tips:     []string{"nondeterministic_output"},
+		FirstKey: 3, LastKey: 3, Step: 1, KeyFlags: []command.KeyFlags{
+			command.KeyRW | command.KeyAccess | command.KeyDelete,
+			command.KeyRW | command.KeyAccess | command.KeyDelete | command.KeyIncomplete,
+		}, Group: "generic", Since: "2.6.0",
+		Complexity: "O(N) with the size of the values",
+		Summary:    "Sends keys to a Redis, and deletes them here unless COPY is given.",
+		MayWait:    migrate, Waits: true,
 	}
 }
 
-// migration is a MIGRATE as it was asked for.
+// migration holds the arguments of a MIGRATE.
 type migration struct {
 	r             *command.Request
 	address       string
@@ -41,7 +47,7 @@ type migration struct {
 	keys          [][]byte
 }
 
-// readMigration reads the arguments. Without ok the error is the reply.
+// readMigration parses the arguments. On failure it writes the error reply.
 func readMigration(r *command.Request) (m *migration, ok bool) {
 	m = &migration{r: r, address: net.JoinHostPort(string(r.Args[1]), string(r.Args[2])), database: string(r.Args[4])}
 	timeout, isTimeout := command.ParseInt(r.Args[5])
@@ -84,10 +90,11 @@ func readMigration(r *command.Request) (m *migration, ok bool) {
 	return m, true
 }
 
-// migrateRounds is how often keys are sent that change all the time.
+// migrateRounds bounds how often a key that keeps changing is sent again.
 const migrateRounds = 10
 
-// MIGRATE host port key|"" destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key ...]
+// MIGRATE host port key|"" destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] [KEYS key
+// ...]
 func migrate(r *command.Request) {
 	if r.InStep() {
 		r.Fail("ERR MIGRATE is not possible in transactions")
@@ -110,7 +117,7 @@ func migrate(r *command.Request) {
 				return
 			}
 			if to, err = m.dial(); err != nil {
-				r.Fail(migrationFault(err))
+				r.Fail(migrationError(err))
 				return
 			}
 			defer to.Close()
@@ -124,7 +131,7 @@ func migrate(r *command.Request) {
 		}
 		switch {
 		case refused != nil:
-			r.Fail(migrationFault(refused))
+			r.Fail(migrationError(refused))
 			return
 		case m.copy || len(m.keys) == 0:
 			r.OK()
@@ -133,21 +140,21 @@ func migrate(r *command.Request) {
 			r.Fail("ERR keys change all the time: they are here still, and earlier values of them at the target")
 			return
 		}
-		m.replace = true // what was sent before is in the way
+		m.replace = true // overwrite what the previous round sent
 	}
 }
 
-// sentKey is a key on its way.
+// sentKey is a key being migrated.
 type sentKey struct {
 	name, dump []byte
 	expires    int64 // the Unix millisecond; 0: never
 	taken      bool  // by the target
 }
 
-// read returns the keys that exist, as they are at one moment.
+// read returns the keys that exist, from one snapshot.
 func (m *migration) read() (found []sentKey, err error) {
 	dumpRow, expiryRow := m.r.Handler.Table().ByName["dump"], m.r.Handler.Table().ByName["pexpiretime"]
-	err = transaction.Atomically(m.r, m.places(m.keys), true, func(s *transaction.Txn) {
+	err = transaction.Atomically(m.r, m.objectKeys(m.keys), true, func(s *transaction.Txn) {
 		found = found[:0]
 		for _, name := range m.keys {
 			payload := readBulk(s, dumpRow, name)
@@ -156,7 +163,8 @@ func (m *migration) read() (found []sentKey, err error) {
 			}
 			out := resp.Writer{Proto: 2}
 			s.Do(&out, expiryRow, [][]byte{[]byte(expiryRow.Name), name})
-			at, _ := strconv.ParseInt(strings.Trim(string(out.Buf), ":\r\n"), 10, 64) // -1 for a key that does not expire
+			// -1 for a key that does not expire
+			at, _ := strconv.ParseInt(strings.Trim(string(out.Buf), ":\r\n"), 10, 64)
 			found = append(found, sentKey{name: name, dump: payload, expires: max(0, at)})
 		}
 	})
@@ -174,14 +182,14 @@ func readBulk(s *transaction.Txn, spec *command.Spec, key []byte) []byte {
 	return nil
 }
 
-func (m *migration) places(names [][]byte) (keys []object.Key) {
+func (m *migration) objectKeys(names [][]byte) (keys []object.Key) {
 	for _, name := range names {
 		keys = append(keys, object.Key{DB: m.r.StoredDB(), Name: string(name)})
 	}
 	return keys
 }
 
-// remove removes the keys that the target has taken, if they are as they were sent. It returns the others.
+// remove deletes the keys that the target has accepted, unless they have changed. It returns the changed ones.
 func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 	var names [][]byte
 	for _, k := range sent {
@@ -193,7 +201,7 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 		return nil, nil
 	}
 	dumpRow, delRow := m.r.Handler.Table().ByName["dump"], m.r.Handler.Table().ByName["del"]
-	err = transaction.Atomically(m.r, m.places(names), false, func(s *transaction.Txn) {
+	err = transaction.Atomically(m.r, m.objectKeys(names), false, func(s *transaction.Txn) {
 		changed = nil
 		for _, k := range sent {
 			switch {
@@ -208,13 +216,13 @@ func (m *migration) remove(sent []sentKey) (changed [][]byte, err error) {
 	return changed, err
 }
 
-// target is the connection to where keys go.
+// target is the connection to the destination.
 type target struct {
 	net.Conn
 	replies *bufio.Reader
 }
 
-// refusedByTarget is an error that the target has answered.
+// refusedByTarget is an error reply from the target.
 type refusedByTarget string
 
 func (e refusedByTarget) Error() string { return string(e) }
@@ -222,8 +230,8 @@ func (e refusedByTarget) Error() string { return string(e) }
 // errNoTarget says that there is no connection to the target.
 var errNoTarget = errors.New("no connection")
 
-// migrationFault is the reply for an error, as Redis words it.
-func migrationFault(err error) string {
+// migrationError returns Redis's error reply for an error.
+func migrationError(err error) string {
 	var refused refusedByTarget
 	switch {
 	case errors.As(err, &refused):
@@ -244,10 +252,10 @@ func (m *migration) dial() (*target, error) {
 	}
 	to := &target{conn, bufio.NewReader(conn)}
 	if len(m.auth) > 0 {
-		err = to.ask(m.timeout, append([][]byte{[]byte("AUTH")}, m.auth...))
+		err = to.call(m.timeout, append([][]byte{[]byte("AUTH")}, m.auth...))
 	}
 	if err == nil {
-		err = to.ask(m.timeout, [][]byte{[]byte("SELECT"), []byte(m.database)})
+		err = to.call(m.timeout, [][]byte{[]byte("SELECT"), []byte(m.database)})
 	}
 	if err != nil {
 		conn.Close()
@@ -256,7 +264,7 @@ func (m *migration) dial() (*target, error) {
 	return to, nil
 }
 
-// send restores keys at the target, and notes which it has taken. The error is the first.
+// send restores keys on the target, and records which it has accepted. It returns the first error.
 func (m *migration) send(to *target, keys []sentKey) (first error) {
 	restore := []byte("RESTORE")
 	if m.r.OnClusterPort() {
@@ -272,21 +280,21 @@ func (m *migration) send(to *target, keys []sentKey) (first error) {
 		if m.replace {
 			args = append(args, []byte("REPLACE"))
 		}
-		err := to.ask(m.timeout, args)
+		err := to.call(m.timeout, args)
 		k.taken = err == nil
 		if first == nil {
 			first = err
 		}
 		var refused refusedByTarget
 		if err != nil && !errors.As(err, &refused) {
-			return first // nothing more can be said to it
+			return first // the connection is broken
 		}
 	}
 	return first
 }
 
-// ask sends a command that is answered by a line.
-func (t *target) ask(timeout time.Duration, args [][]byte) error {
+// call sends a command that has a single-line reply.
+func (t *target) call(timeout time.Duration, args [][]byte) error {
 	if err := t.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}

@@ -12,15 +12,15 @@ var (
 	scoreSides = [2]string{"min", "max"}
 )
 
-// multiPop is what LMPOP and ZMPOP ask for, and what BLMPOP and BZMPOP wait for.
+// multiPop holds the arguments of LMPOP, ZMPOP, BLMPOP and BZMPOP.
 type multiPop struct {
 	keys  int
 	last  bool // from the second of the sides
 	count int64
 }
 
-// parseMultiPop reads numkeys key [key ...] side [COUNT count]. The error is empty when all is well.
-func parseMultiPop(args [][]byte, sides [2]string) (q multiPop, fault string) {
+// parseMultiPop reads numkeys key [key ...] side [COUNT count].
+func parseMultiPop(args [][]byte, sides [2]string) (q multiPop, failure string) {
 	n, ok := command.ParseInt(args[0])
 	switch {
 	case !ok || n < 1:
@@ -30,14 +30,16 @@ func parseMultiPop(args [][]byte, sides [2]string) (q multiPop, fault string) {
 	}
 	q.keys = int(n)
 	rest := args[1+n:]
-	if q.last = command.EqualFold(rest[0], sides[1]); !q.last && !command.EqualFold(rest[0], sides[0]) {
+	q.last = command.EqualFold(rest[0], sides[1])
+	if !q.last && !command.EqualFold(rest[0], sides[0]) {
 		return q, command.ErrSyntax
 	}
 	for rest = rest[1:]; len(rest) > 0; rest = rest[2:] {
 		if q.count > 0 || len(rest) < 2 || !command.EqualFold(rest[0], "count") {
 			return q, command.ErrSyntax
 		}
-		if q.count, ok = command.ParseInt(rest[1]); !ok || q.count < 1 {
+		q.count, ok = command.ParseInt(rest[1])
+		if !ok || q.count < 1 {
 			return q, errCount
 		}
 	}
@@ -45,10 +47,10 @@ func parseMultiPop(args [][]byte, sides [2]string) (q multiPop, fault string) {
 	return q, ""
 }
 
-// misnumberedPop replies to LMPOP or ZMPOP with a number of keys that cannot be.
+// misnumberedPop replies to LMPOP or ZMPOP with an invalid numkeys.
 func misnumberedPop(sides [2]string) func(*command.Request) {
 	return func(r *command.Request) {
-		_, fault := parseMultiPop(r.Args[1:], sides)
-		r.Fail(cmp.Or(fault, command.ErrSyntax))
+		_, failure := parseMultiPop(r.Args[1:], sides)
+		r.Fail(cmp.Or(failure, command.ErrSyntax))
 	}
 }

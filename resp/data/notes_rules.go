@@ -8,13 +8,13 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// WithEvents gives rows the rules that tell what the events of their commands are.
+// WithEvents attaches the keyspace notification rules to specs.
 func WithEvents(specs []command.Spec) []command.Spec {
 	rules := eventRules()
 	for i := range specs {
 		s := &specs[i]
 		s.NotesOf = slowRules[s.Name]
-		if s.Notes == nil { // a row may name its own rule
+		if s.Notes == nil { // a spec may have its own rule
 			s.Notes = rules[s.Name]
 		}
 		for j := range s.Subcommands {
@@ -24,47 +24,61 @@ func WithEvents(specs []command.Spec) []command.Spec {
 	return specs
 }
 
-// eventRules tell what the events of a command are, in the order of Redis 8, by what it did to its keys. A command
-// without one has none.
+// eventRules returns, by command name, the rules that derive keyspace notifications from what a command did to its
+// keys, in Redis 8's order. A command without a rule emits none.
 func eventRules() map[string]func(*command.Notes) {
 	rules := map[string]func(*command.Notes){
-		"set": noteSet, "setex": noteSetWithin, "psetex": noteSetWithin, "mset": noteEachSet, "msetnx": noteEachSet, "getex": noteGetEx,
-		"pfadd": noteAdded(events.String, "pfadd"), "setbit": noteBits, "bitfield": noteBitField, "bitop": noteStored(events.String, "set"),
-		"del": noteRemoved, "unlink": noteRemoved, "getdel": noteRemoved,
+		"set": noteSet, "setex": noteSetWithin, "psetex": noteSetWithin, "mset": noteEachSet,
+		"msetnx": noteEachSet, "getex": noteGetEx,
+		"pfadd": noteAdded(events.String, "pfadd"), "setbit": noteBits, "bitfield": noteBitField,
+		"bitop": noteStored(events.String, "set"),
+		"del":   noteRemoved, "unlink": noteRemoved, "getdel": noteRemoved,
 		"expire": noteExpire, "pexpire": noteExpire, "expireat": noteExpire, "pexpireat": noteExpire,
 		"rename": noteRename, "renamenx": noteRename, "copy": noteMade(1, "copy_to"),
 		"restore": noteMade(0, "restore"), "restore-asking": noteMade(0, "restore"),
 		"setnx": noteEachSet, "getset": noteEachSet,
-		"lmove": noteListMove, "rpoplpush": noteListMove, "lmpop": notePops(events.List, "lpop", "rpop", listSides), "ltrim": noteTrim,
-		"sadd": noteAdded(events.Set, "sadd"), "smove": noteSetMove, "sunionstore": noteStored(events.Set, "sunionstore"), "sinterstore": noteStored(events.Set, "sinterstore"),
+		"lmove": noteListMove, "rpoplpush": noteListMove, "lmpop": notePops(events.List, "lpop", "rpop", listSides),
+		"ltrim": noteTrim,
+		"sadd":  noteAdded(events.Set, "sadd"), "smove": noteSetMove,
+		"sunionstore": noteStored(events.Set, "sunionstore"), "sinterstore": noteStored(events.Set, "sinterstore"),
 		"sdiffstore": noteStored(events.Set, "sdiffstore"),
-		"zadd":       noteScores, "zincrby": noteScores, "zmpop": notePops(events.SortedSet, "zpopmin", "zpopmax", scoreSides),
-		"zrangestore": noteStored(events.SortedSet, "zrangestore"), "geosearchstore": noteStored(events.SortedSet, "geosearchstore"),
+		"zadd":       noteScores, "zincrby": noteScores,
+		"zmpop":            notePops(events.SortedSet, "zpopmin", "zpopmax", scoreSides),
+		"zrangestore":      noteStored(events.SortedSet, "zrangestore"),
+		"geosearchstore":   noteStored(events.SortedSet, "geosearchstore"),
 		"kindred.geostore": noteStored(events.SortedSet, "georadiusstore"), "kindred.combine": noteCombined,
 		"xadd": noteAddition, "kindred.xreadgroup": noteConsumer, "xclaim": noteConsumer, "xautoclaim": noteConsumer,
-		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes, "hpexpireat": noteFieldTimes,
-		"kindred.ranked": noteSteps, "kindred.items": noteSteps,
+		"hexpire": noteFieldTimes, "hpexpire": noteFieldTimes, "hexpireat": noteFieldTimes,
+		"hpexpireat":     noteFieldTimes,
+		"kindred.ranked": noteInternal, "kindred.items": noteInternal,
 		"kindred.expire": noteExpired,
 	}
-	// These have one name for whatever they do to their key.
+	// These commands always emit the same event.
 	for class, names := range map[events.Class]map[string][]string{
 		events.String: {
 			"append": {"append"}, "setrange": {"setrange"}, "incrby": {"incr", "decr", "incrby", "decrby"},
 			"incrbyfloat": {"incrbyfloat"}, "pfadd": {"pfmerge"},
 		},
 		events.List: {
-			"lpush": {"lpush", "lpushx"}, "rpush": {"rpush", "rpushx"}, "lpop": {"lpop"}, "rpop": {"rpop"}, "linsert": {"linsert"}, "lset": {"lset"},
+			"lpush": {"lpush", "lpushx"}, "rpush": {"rpush", "rpushx"}, "lpop": {"lpop"}, "rpop": {"rpop"},
+			"linsert": {"linsert"}, "lset": {"lset"},
 			"lrem": {"lrem"},
 		},
-		events.Set:  {"srem": {"srem"}, "spop": {"spop"}},
-		events.Hash: {"hset": {"hset", "hmset", "hsetnx"}, "hincrby": {"hincrby"}, "hincrbyfloat": {"hincrbyfloat"}, "hdel": {"hdel"}, "hpersist": {"hpersist"}},
+		events.Set: {"srem": {"srem"}, "spop": {"spop"}},
+		events.Hash: {
+			"hset": {"hset", "hmset", "hsetnx"}, "hincrby": {"hincrby"}, "hincrbyfloat": {"hincrbyfloat"},
+			"hdel": {"hdel"}, "hpersist": {"hpersist"},
+		},
 		events.SortedSet: {
 			"zadd": {"geoadd"}, "zrem": {"zrem"}, "zpopmin": {"zpopmin"}, "zpopmax": {"zpopmax"},
-			"zremrangebyrank": {"zremrangebyrank"}, "zremrangebyscore": {"zremrangebyscore"}, "zremrangebylex": {"zremrangebylex"},
+			"zremrangebyrank": {"zremrangebyrank"}, "zremrangebyscore": {"zremrangebyscore"},
+			"zremrangebylex": {"zremrangebylex"},
 		},
 		events.Stream: {
-			"xdel": {"xdel"}, "xtrim": {"xtrim"}, "xsetid": {"xsetid"}, "xgroup-create": {"xgroup|create"}, "xgroup-setid": {"xgroup|setid"},
-			"xgroup-destroy": {"xgroup|destroy"}, "xgroup-createconsumer": {"xgroup|createconsumer"}, "xgroup-delconsumer": {"xgroup|delconsumer"},
+			"xdel": {"xdel"}, "xtrim": {"xtrim"}, "xsetid": {"xsetid"}, "xgroup-create": {"xgroup|create"},
+			"xgroup-setid":   {"xgroup|setid"},
+			"xgroup-destroy": {"xgroup|destroy"}, "xgroup-createconsumer": {"xgroup|createconsumer"},
+			"xgroup-delconsumer": {"xgroup|delconsumer"},
 		},
 		events.Generic: {"persist": {"persist"}},
 	} {
@@ -77,7 +91,7 @@ func eventRules() map[string]func(*command.Notes) {
 	return rules
 }
 
-// noteChange is the rule of a command that has one name for whatever it does to its first key, which it may remove.
+// noteChange is the rule for a command that emits one event for any change to its first key, which it may delete.
 func noteChange(class events.Class, name string) func(*command.Notes) {
 	return func(n *command.Notes) {
 		if n.Changed(0) {
@@ -87,7 +101,7 @@ func noteChange(class events.Class, name string) func(*command.Notes) {
 	}
 }
 
-// noteStored is for commands that make their first key a result, or remove it when there is none.
+// noteStored is the rule for commands that store a result in their first key, or delete the key if the result is empty.
 func noteStored(class events.Class, name string) func(*command.Notes) {
 	return func(n *command.Notes) {
 		if n.There(0) {
@@ -99,11 +113,11 @@ func noteStored(class events.Class, name string) func(*command.Notes) {
 	}
 }
 
-// noteMade is for commands that say by 1, or OK, that they have made one of their keys.
+// noteMade is the rule for commands that reply 1 or OK if they have created key i.
 func noteMade(i int, name string) func(*command.Notes) {
 	return func(n *command.Notes) {
 		switch {
-		case answered(n, ":0"):
+		case replied(n, ":0"):
 		case n.There(i):
 			noteArrival(n, i, name)
 		default: // its deadline has passed
@@ -112,20 +126,21 @@ func noteMade(i int, name string) func(*command.Notes) {
 	}
 }
 
-// noteArrival notes that a key has been given a value from elsewhere. What was there is removed first, so it is new.
+// noteArrival emits the events of a key that was copied, moved or restored. Any old value is deleted first, so the key
+// counts as new.
 func noteArrival(n *command.Notes, i int, name string) {
 	n.Keys[i].Was = false
 	n.Tell(i, events.Generic, name)
 	n.Replaced(i)
 }
 
-// answered reports whether the reply is a line.
-func answered(n *command.Notes, line string) bool { return string(n.Text()) == line+"\r\n" }
+// replied reports whether the reply is the given line.
+func replied(n *command.Notes, line string) bool { return string(n.Text()) == line+"\r\n" }
 
-// noteAdded is for commands that answer how many elements are new.
+// noteAdded is the rule for commands that reply with the number of new elements.
 func noteAdded(class events.Class, name string) func(*command.Notes) {
 	return func(n *command.Notes) {
-		if !answered(n, ":0") {
+		if !replied(n, ":0") {
 			n.Tell(0, class, name)
 		}
 	}
@@ -188,12 +203,12 @@ func noteBits(n *command.Notes) {
 	}
 }
 
-// noteBitField: where all steps have met an overflow the string may have grown, and nothing is told.
+// noteBitField emits no setbit event if every write overflowed, although the string may have grown.
 func noteBitField(n *command.Notes) {
-	steps, _ := bitSteps(n.Call)
+	ops, _ := parseBitFieldOps(n.Call)
 	writes := 0
-	for _, s := range steps {
-		if s.what != bitGet {
+	for _, s := range ops {
+		if s.opcode != bitGet {
 			writes++
 		}
 	}
@@ -201,13 +216,13 @@ func noteBitField(n *command.Notes) {
 	case writes > bytes.Count(n.Text(), []byte("$-1\r\n"))+bytes.Count(n.Text(), []byte("_\r\n")):
 		noteBits(n)
 	case n.Changed(0):
-		n.Begin(0) // the key is made even when nothing fits
+		n.Begin(0) // the key is created even if every write overflows
 	}
 }
 
 func noteExpire(n *command.Notes) {
 	switch {
-	case !answered(n, ":1"):
+	case !replied(n, ":1"):
 	case n.There(0):
 		n.Tell(0, events.Generic, "expire")
 	default:
@@ -216,10 +231,10 @@ func noteExpire(n *command.Notes) {
 }
 
 func noteRename(n *command.Notes) {
-	if answered(n, ":0") || n.Keys[0].Key == n.Keys[1].Key {
+	if replied(n, ":0") || n.Keys[0].Key == n.Keys[1].Key {
 		return
 	}
-	n.Keys[1].Was = false // what was there is removed first
+	n.Keys[1].Was = false // any old value is deleted first
 	n.Begin(1)
 	n.Tell(0, events.Generic, "rename_from")
 	noteArrival(n, 1, "rename_to")
@@ -247,7 +262,7 @@ var (
 	popNames  = map[kind.Side]string{kind.Left: "lpop", kind.Right: "rpop"}
 )
 
-// notePops is for LMPOP and ZMPOP, which take from the first key that has something.
+// notePops is the rule for LMPOP and ZMPOP, which pop from the first non-empty key.
 func notePops(class events.Class, first, last string, sides [2]string) func(*command.Notes) {
 	return func(n *command.Notes) {
 		name := first
@@ -264,7 +279,7 @@ func notePops(class events.Class, first, last string, sides [2]string) func(*com
 	}
 }
 
-// noteTrim: LTRIM tells of every list, though nothing may have gone.
+// noteTrim emits ltrim for any existing list, even if nothing was removed.
 func noteTrim(n *command.Notes) {
 	if n.Keys[0].Was {
 		n.Tell(0, events.List, "ltrim")
@@ -315,16 +330,18 @@ func noteEntry(n *command.Notes) {
 	}
 }
 
-// noteConsumer is for commands that make the consumer of a group, arguments 2 and 3, when it is not there.
+// noteConsumer is the rule for commands that create a missing consumer. Arguments 2 and 3 are the group and the
+// consumer.
 func noteConsumer(n *command.Notes) {
 	group, name := n.Args[2], n.Args[3]
-	if n.There(0) && kind.ConsumerOf(n.Keys[0].Before, group, name) == nil && kind.ConsumerOf(n.Access.Object(n.Keys[0].Key), group, name) != nil {
+	if n.There(0) && kind.ConsumerOf(n.Keys[0].Before, group, name) == nil &&
+		kind.ConsumerOf(n.Access.Object(n.Keys[0].Key), group, name) != nil {
 		n.Tell(0, events.Stream, "xgroup-createconsumer")
 	}
 }
 
-// noteSteps is for what other commands are made of.
-func noteSteps(n *command.Notes) {
+// noteInternal is the rule for internal commands that store another command's result.
+func noteInternal(n *command.Notes) {
 	if n.Changed(0) {
 		n.Replaced(0)
 		n.Emptied(0)
@@ -339,10 +356,10 @@ func noteFieldTimes(n *command.Notes) {
 	noteChange(events.Hash, name)(n)
 }
 
-// noteExpired is for what removes keys whose time is up, and fields.
+// noteExpired is the rule for the removal of expired keys and fields.
 func noteExpired(n *command.Notes) {
 	switch {
-	case !n.Changed(0) && !answered(n, ":1"):
+	case !n.Changed(0) && !replied(n, ":1"):
 	case n.Keys[0].Expired || n.Keys[0].Lapsed:
 		n.Begin(0)
 	default:

@@ -5,10 +5,10 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// slowRules have the name and the key of that event.
+// slowRules derive the event of a command that stores its result with an internal command.
 var slowRules = map[string]func(r *command.Request, reply string) []events.Event{
 	"sort": func(r *command.Request, reply string) []events.Event {
-		if at := sortTarget(r.Args); at > 0 && made(reply) {
+		if at := sortTarget(r.Args); at > 0 && storedAny(reply) {
 			return []events.Event{{Class: events.List, Name: "sortstore", Key: r.Key(at)}}
 		}
 		return nil
@@ -17,19 +17,19 @@ var slowRules = map[string]func(r *command.Request, reply string) []events.Event
 	"georadius": searchedEvent, "georadiusbymember": searchedEvent,
 }
 
-// made reports whether a reply is a number of elements, and not 0.
-func made(reply string) bool { return len(reply) > 0 && reply[0] == ':' && reply != ":0" }
+// storedAny reports whether a reply is a non-zero count.
+func storedAny(reply string) bool { return len(reply) > 0 && reply[0] == ':' && reply != ":0" }
 
-// mergedEvent: with all keys in one slot a single command does it, and notes it.
+// mergedEvent emits nothing if all keys are in one slot, because kindred.combine then emits the event.
 func mergedEvent(r *command.Request, reply string) []events.Event {
-	if keys, _ := command.ParseInt(r.Args[2]); !made(reply) || command.SlotOfAll(r.Args[1], r.Args[3:3+keys]) {
+	if keys, _ := command.ParseInt(r.Args[2]); !storedAny(reply) || command.SlotOfAll(r.Args[1], r.Args[3:3+keys]) {
 		return nil
 	}
 	return []events.Event{{Class: events.SortedSet, Name: r.Spec().Name, Key: r.Key(1)}}
 }
 
 func searchedEvent(r *command.Request, reply string) []events.Event {
-	if at := geoTarget(r.Args); at > 0 && made(reply) && !command.SlotOfAll(r.Args[at], r.Args[1:2]) {
+	if at := geoTarget(r.Args); at > 0 && storedAny(reply) && !command.SlotOfAll(r.Args[at], r.Args[1:2]) {
 		return []events.Event{{Class: events.SortedSet, Name: "georadiusstore", Key: r.Key(at)}}
 	}
 	return nil

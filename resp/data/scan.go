@@ -10,10 +10,11 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// ScanStep is how many keys commands that walk many ask for at a time.
+// ScanStep is the number of keys that commands request per scan call.
 const ScanStep = 1000
 
-// KEYS pattern: of the whole cluster on port, of this node's slots on cluster-port, where clients ask every node.
+// KEYS pattern. On port it covers the whole cluster. On cluster-port, where clients query every node, it covers this
+// node's slots.
 func keys(r *command.Request) {
 	names := map[string]bool{} // a scan may name a key twice
 	request := keyspace.ScanRequest{DB: r.StoredDB(), Count: ScanStep, Scope: r.Scope(), Quorum: r.Quorum}
@@ -26,7 +27,8 @@ func keys(r *command.Request) {
 		for _, name := range result.Keys {
 			names[name] = true
 		}
-		if request.Cursor = result.Next; request.Cursor == 0 {
+		request.Cursor = result.Next
+		if request.Cursor == 0 {
 			break
 		}
 	}
@@ -36,7 +38,8 @@ func keys(r *command.Request) {
 	}
 }
 
-// ScanFor is a step of a scan for a pattern. To Scan an empty pattern means all names, but to a client the empty name.
+// ScanFor runs one scan call with a pattern. An empty pattern matches all names in Scan, but only the empty name for a
+// client.
 func ScanFor(r *command.Request, request keyspace.ScanRequest, pattern []byte) (keyspace.ScanResult, error) {
 	request.Match = string(pattern)
 	if err := glob.Check(request.Match); err != nil {
@@ -64,7 +67,7 @@ func KindOf(name []byte) object.Kind {
 
 const ErrCursor = "ERR invalid cursor"
 
-// parseCursor reads a cursor as Redis does: an empty one begins, and one with a minus is counted from the end.
+// parseCursor parses a cursor as Redis does: an empty one is 0, and a negative one wraps around.
 func parseCursor(arg []byte) (cursor uint64, ok bool) {
 	if len(arg) == 0 {
 		return 0, true
@@ -80,14 +83,15 @@ func parseCursor(arg []byte) (cursor uint64, ok bool) {
 	return cursor, err == nil
 }
 
-// lastCursor is the greatest that is looked at. A client that comes with another is at the end.
+// lastCursor is the greatest valid cursor. A greater one ends the iteration.
 const lastCursor = 1<<63 - 1
 
 // SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]
 func scan(r *command.Request) {
 	request := keyspace.ScanRequest{DB: r.StoredDB(), Count: 10, Scope: r.Scope(), Quorum: r.Quorum}
 	var ok bool
-	if request.Cursor, ok = parseCursor(r.Args[1]); !ok {
+	request.Cursor, ok = parseCursor(r.Args[1])
+	if !ok {
 		r.Fail(ErrCursor)
 		return
 	}
@@ -112,10 +116,10 @@ func scan(r *command.Request) {
 	}
 }
 
-// maxScanCount bounds how many keys one SCAN looks at, whatever the client asks for.
+// maxScanCount caps the COUNT of SCAN.
 const maxScanCount = 100_000
 
-// parseScan reads what stands behind the cursor. pattern is nil without one; without ok the error is the reply.
+// parseScan parses the options after the cursor. pattern is nil without MATCH. On failure it writes the error reply.
 func parseScan(r *command.Request, request *keyspace.ScanRequest) (pattern []byte, ok bool) {
 	for i := 2; i < len(r.Args); i += 2 {
 		more := i+1 < len(r.Args)

@@ -2,26 +2,29 @@ package data
 
 import "github.com/kindredkv/kindred/resp/command"
 
-// SetSpecs are the commands on sets.
+// SetSpecs returns the commands on sets.
 func SetSpecs() []command.Spec {
-	look := []command.KeyFlags{command.KeyRO}
+	readOnly := []command.KeyFlags{command.KeyRO}
 	access := []command.KeyFlags{command.KeyRO | command.KeyAccess}
 	unordered := []string{"nondeterministic_output_order"}
 	random := []string{"nondeterministic_output"}
 	const (
 		total = "O(N) where N is the total number of elements in all given sets."
-		least = "O(N) where N is the total number of elements in all given sets; in one slot O(N*M) where N is the cardinality of the smallest set and M is the number of sets."
+		least = "O(N) where N is the total number of elements in all given sets; in one slot O(N*M) where N is the " +
+			"cardinality of the smallest set and M is the number of sets."
 	)
 	combine := func(name, complexity, summary string, how combination) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, Step: 1, KeyFlags: access, Tips: unordered,
+			Name: name, Arity: -2, Flags: command.ReadOnly, FirstKey: 1, LastKey: -1, Step: 1,
+			KeyFlags: access, Tips: unordered,
 			Complexity: complexity, Mode: reads, Run: combined(how), Summary: summary,
 		}
 	}
 	store := func(name, complexity, summary string, how combination, target command.KeyFlags) command.Spec {
 		return command.Spec{
 			Name: name, Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 1,
-			KeyFlags: []command.KeyFlags{target | command.KeyUpdate, command.KeyRO | command.KeyAccess}, Complexity: complexity, ModeOf: storeMode,
+			KeyFlags:   []command.KeyFlags{target | command.KeyUpdate, command.KeyRO | command.KeyAccess},
+			Complexity: complexity, ModeOf: storeMode,
 			Run: combinedInto(how), Summary: summary,
 		}
 	}
@@ -29,28 +32,34 @@ func SetSpecs() []command.Spec {
 		combine("sdiff", total, "Returns the difference of multiple sets.", difference).Taking("<key> ..."),
 		combine("sinter", least, "Returns the intersect of multiple sets.", intersection).Taking("<key> ..."),
 		combine("sunion", total, "Returns the union of multiple sets.", union).Taking("<key> ..."),
-		store("sdiffstore", total, "Stores the difference of multiple sets in a key.", difference, command.KeyOW).Taking("<destination> <key> ..."),
-		store("sinterstore", least, "Stores the intersect of multiple sets in a key.", intersection, command.KeyRW).Taking("<destination> <key> ..."),
-		store("sunionstore", total, "Stores the union of multiple sets in a key.", union, command.KeyOW).Taking("<destination> <key> ..."),
+		store("sdiffstore", total, "Stores the difference of multiple sets in a key.",
+			difference, command.KeyOW).Taking("<destination> <key> ..."),
+		store("sinterstore", least, "Stores the intersect of multiple sets in a key.",
+			intersection, command.KeyRW).Taking("<destination> <key> ..."),
+		store("sunionstore", total, "Stores the union of multiple sets in a key.",
+			union, command.KeyOW).Taking("<destination> <key> ..."),
 		{
 			Name: "sadd", Usage: "<key> <member> ...", Element: 2,
-			Arity: -3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Mode: repeatable, Run: sAdd,
+			Arity: -3, Flags: command.WriteFlag | command.DenyOOM | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Mode: repeatable, Run: sAdd,
 			Complexity: "O(1) for each element added, so O(N) to add N elements.",
 			Summary:    "Adds one or more members to a set. Creates the key if it doesn't exist.",
 		},
 		{
 			Name: "scard", Usage: "<key>",
-			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: look, Mode: reads, Run: sCard, Summary: "Returns the number of members in a set.",
+			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: sCard,
+			Summary: "Returns the number of members in a set.",
 		},
 		{
 			Name: "sintercard", Usage: "<numkeys> <key> ... [LIMIT <limit>]",
-			Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access, Since: "7.0.0", Complexity: total,
+			Arity: -3, Flags: command.ReadOnly | command.MovableKeys, NumKeys: 1, KeyFlags: access,
+			Since: "7.0.0", Complexity: total,
 			Mode: reads, Run: sInterCard, WaitsOf: command.Misnumbered(1), MayWait: misnumberedSets,
 			Summary: "Returns the number of members of the intersect of multiple sets.",
 		},
 		{
 			Name: "sismember", Usage: "<key> <member>", Element: 2,
-			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: look, Mode: reads, Run: sIsMember,
+			Arity: 3, Flags: command.ReadOnly | command.Fast, KeyFlags: readOnly, Mode: reads, Run: sIsMember,
 			Summary: "Determines whether a member belongs to a set.",
 		},
 		{
@@ -60,36 +69,46 @@ func SetSpecs() []command.Spec {
 		},
 		{
 			Name: "smismember", Usage: "<key> <member> ...", Element: 2,
-			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0", Mode: readsCells, Run: sMIsMember,
+			Arity: -3, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "6.2.0",
+			Mode: readsCells, Run: sMIsMember,
 			Complexity: "O(N) where N is the number of elements being checked for membership",
 			Summary:    "Determines whether multiple members belong to a set.",
 		},
 		{
 			Name: "smove", Usage: "<source> <destination> <member>",
-			Arity: 4, Flags: command.WriteFlag | command.Fast, FirstKey: 1, LastKey: 2, Step: 1, Mode: changes, Run: sMove,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyInsert}, Summary: "Moves a member from one set to another.",
+			Arity: 4, Flags: command.WriteFlag | command.Fast, FirstKey: 1, LastKey: 2, Step: 1,
+			Mode: changes, Run: sMove,
+			KeyFlags: []command.KeyFlags{
+				command.KeyRW | command.KeyAccess | command.KeyDelete, command.KeyRW | command.KeyInsert,
+			}, Summary: "Moves a member from one set to another.",
 		},
 		{
 			Name: "spop", Usage: "<key> [<count>]",
-			Arity: -2, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete}, Tips: random, Mode: changes,
+			Arity: -2, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete},
+			Tips:     random, Mode: changes,
 			Run: sPop, Complexity: "O(log N) for each of the popped members",
-			Summary: "Returns one or more random members from a set after removing them. Deletes the set if the last member was popped.",
+			Summary: "Returns one or more random members from a set after removing them. Deletes the set if the last " +
+				"member was popped.",
 		},
 		{
 			Name: "srandmember", Usage: "<key> [<count>]",
 			Arity: -2, Flags: command.ReadOnly, KeyFlags: access, Tips: random, Mode: reads, Run: sRandMember,
-			Complexity: "O(log N) for each of the returned members", Summary: "Gets one or multiple random members from a set.",
+			Complexity: "O(log N) for each of the returned members",
+			Summary:    "Gets one or multiple random members from a set.",
 		},
 		{
 			Name: "srem", Usage: "<key> <member> ...", Element: 2,
-			Arity: -3, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Mode: repeatable, Run: sRem,
+			Arity: -3, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyDelete}, Mode: repeatable, Run: sRem,
 			Complexity: "O(N) where N is the number of members to be removed.",
 			Summary:    "Removes one or more members from a set. Deletes the set if the last member was removed.",
 		},
 		{
 			Name: "sscan", Usage: "<key> <cursor> [MATCH <pattern>] [COUNT <count>]",
 			Arity: -3, Flags: command.ReadOnly, KeyFlags: access, Since: "2.8.0", Tips: random, Mode: reads, Run: sScan,
-			Complexity: "O(1) for every call. O(N) for a complete iteration.", Summary: "Iterates over members of a set.",
+			Complexity: "O(1) for every call. O(N) for a complete iteration.",
+			Summary:    "Iterates over members of a set.",
 		},
 	}
 	for i := range specs {

@@ -12,8 +12,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Combining sets of one slot is one keyed command, and sees all of them at one time. Of several slots the sets are read one by
-// one, each under its own quorum, by the node that the client is connected to; a result is stored by kindred.members.
+// Combining sets of one slot is one keyed command, which sees a snapshot of all of them.
 
 // members is a set that is read for a combination.
 type members interface {
@@ -61,8 +60,8 @@ func intersection(sets []members, yield func(string) bool) {
 	sets = slices.Clone(sets)
 	slices.SortStableFunc(sets, func(a, b members) int { return int(min(max(a.size()-b.size(), -1), 1)) })
 	sets[0].each(func(member string) bool {
-		lacks := func(o members) bool { return !o.has(member) }
-		return slices.ContainsFunc(sets[1:], lacks) || yield(member)
+		misses := func(o members) bool { return !o.has(member) }
+		return slices.ContainsFunc(sets[1:], misses) || yield(member)
 	})
 }
 
@@ -73,19 +72,19 @@ func difference(sets []members, yield func(string) bool) {
 	})
 }
 
-// heldSet is a set in the store, nil for a key that does not exist.
-type heldSet struct {
+// localSet is a set in the store. Its object is nil if the key does not exist.
+type localSet struct {
 	*object.Object
-	looks *kind.Lookup
+	lookup *kind.Lookup
 }
 
-func newHeldSet(o *object.Object) heldSet { return heldSet{o, kind.NewLookup(o, object.Set)} }
+func newLocalSet(o *object.Object) localSet { return localSet{o, kind.NewLookup(o, object.Set)} }
 
-func (s heldSet) size() int64 { return count(s.Object, object.Set) }
+func (s localSet) size() int64 { return count(s.Object, object.Set) }
 
-func (s heldSet) has(member string) bool { return s.looks.Has(member) }
+func (s localSet) has(member string) bool { return s.lookup.Has(member) }
 
-func (s heldSet) each(visit func(string) bool) {
+func (s localSet) each(visit func(string) bool) {
 	if s.Object == nil {
 		return
 	}
@@ -96,14 +95,14 @@ func (s heldSet) each(visit func(string) bool) {
 	}
 }
 
-// readSets are those of the keys from argument i on. Without ok the error is the reply.
+// readSets reads the sets of the keys from argument i on. On failure it writes the error reply.
 func readSets(c *command.Call, i int) (out []members, ok bool) {
 	for ; i < len(c.Args); i++ {
 		o, ok := read(c, c.Key(i), object.Set)
 		if !ok {
 			return nil, false
 		}
-		out = append(out, newHeldSet(o))
+		out = append(out, newLocalSet(o))
 	}
 	return out, true
 }
@@ -125,7 +124,7 @@ func combined(how combination) func(*command.Call) {
 	}
 }
 
-// storeMode: a destination that is among the sources is another set when the command runs again.
+// storeMode: the command is not idempotent if the destination is also a source.
 func storeMode(args [][]byte) cluster.Mode {
 	if slices.ContainsFunc(args[2:], func(key []byte) bool { return bytes.Equal(key, args[1]) }) {
 		return changes
@@ -152,11 +151,11 @@ func combinedInto(how combination) func(*command.Call) {
 	}
 }
 
-// manyMembers is from how many on a result is not gathered where that is not needed.
+// manyMembers is the size from which a result is streamed into the store, if possible, instead of collected in memory.
 const manyMembers = 4096
 
-// storeMany is store for results that may be large. It reports false, and does nothing, where they are small, and where other nodes are to be told of
-// all members.
+// storeMany is store for large results on a standalone node. It does nothing and reports false if the result is small,
+// or if its members must be replicated.
 func storeMany(c *command.Call, key object.Key, how combination, sets []members) bool {
 	if !slices.ContainsFunc(sets, func(s members) bool { return s.size() > manyMembers }) || !c.Access.Sole() {
 		return false
@@ -181,7 +180,7 @@ func storeMany(c *command.Call, key object.Key, how combination, sets []members)
 	return filled
 }
 
-// store makes a key the set of some members, or removes it when there are none, and replies with their number.
+// store sets a key to a set of members, or deletes it if there are none, and replies with their number.
 func store(c *command.Call, key object.Key, result [][]byte) {
 	if len(result) > 0 || c.Access.Object(key) != nil || c.Access.Expired(key) {
 		e := c.Access.Edit(key)
@@ -205,9 +204,9 @@ func storeMembers(c *command.Call) {
 // SINTERCARD numkeys key [key ...] [LIMIT limit], in one slot.
 func sInterCard(c *command.Call) {
 	keys, _ := command.Numbered(c.Args, 1, c.Spec().Name)
-	limit, fault := parseLimit(c.Args[2+keys:])
-	if fault != "" {
-		c.Fail(fault)
+	limit, failure := parseLimit(c.Args[2+keys:])
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	var sets []members
@@ -216,7 +215,7 @@ func sInterCard(c *command.Call) {
 		if !ok {
 			return
 		}
-		sets = append(sets, newHeldSet(o))
+		sets = append(sets, newLocalSet(o))
 	}
 	c.Reply.Int(common(sets, limit))
 }
@@ -230,8 +229,8 @@ func common(sets []members, limit int64) (n int64) {
 	return n
 }
 
-// parseLimit reads what stands behind the keys of SINTERCARD.
-func parseLimit(args [][]byte) (limit int64, fault string) {
+// parseLimit parses the options of SINTERCARD.
+func parseLimit(args [][]byte) (limit int64, failure string) {
 	limit = math.MaxInt64
 	for ; len(args) > 0; args = args[2:] {
 		if len(args) < 2 || !command.EqualFold(args[0], "limit") {
@@ -241,14 +240,15 @@ func parseLimit(args [][]byte) (limit int64, fault string) {
 		if !ok || n < 0 {
 			return 0, "ERR LIMIT can't be negative"
 		}
-		if limit = n; n == 0 {
+		limit = n
+		if n == 0 {
 			limit = math.MaxInt64
 		}
 	}
 	return limit, ""
 }
 
-// misnumberedSets replies to SINTERCARD with a number of keys that cannot be.
+// misnumberedSets replies to SINTERCARD with an invalid numkeys.
 func misnumberedSets(r *command.Request) {
 	if n, ok := command.ParseInt(r.Args[1]); ok && n > 0 {
 		r.Fail("ERR Number of keys can't be greater than number of args")

@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// SADD key member [member ...]: the number of members that are new. A member that is there is added again, so that it outlives
-// a removal on another node that does not know of this.
+// SADD key member [member ...]: the number of new members. An existing member is added again, so that it wins over a
+// concurrent removal.
 func sAdd(c *command.Call) {
 	key := c.Key(1)
-	if _, ok := look(c, key, object.Set); !ok {
+	if _, ok := readForUpdate(c, key, object.Set); !ok {
 		return
 	}
 	before, e := touches(c, key), begin(c, key)
@@ -29,17 +29,20 @@ func sAdd(c *command.Call) {
 	c.Reply.Int(added)
 }
 
-// SREM key member [member ...]: the number of members that were there.
+// SREM key member [member ...]: the number of members removed.
 func sRem(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.Set)
+	o, ok := readForUpdate(c, key, object.Set)
 	if !ok {
 		return
 	}
 	removed := int64(0)
 	for _, member := range c.Args[2:] {
-		// The edit begins with the first member that is there: it must not be empty.
-		if kind.HasMember(o, member) && kind.RemoveMember(c.Access.Edit(key), member) {
+		// Start the edit only for an existing member, because an edit must not be empty.
+		if !kind.HasMember(o, member) {
+			continue
+		}
+		if kind.RemoveMember(c.Access.Edit(key), member) {
 			removed++
 		}
 	}
@@ -58,7 +61,7 @@ func sCard(c *command.Call) {
 // SISMEMBER key member
 func sIsMember(c *command.Call) {
 	if o, ok := read(c, c.Key(1), object.Set); ok {
-		truth(c, kind.HasMember(o, c.Args[2]))
+		replyFlag(c, kind.HasMember(o, c.Args[2]))
 	}
 }
 
@@ -70,7 +73,7 @@ func sMIsMember(c *command.Call) {
 	}
 	c.Reply.Array(len(c.Args) - 2)
 	for _, member := range c.Args[2:] {
-		truth(c, kind.HasMember(o, member))
+		replyFlag(c, kind.HasMember(o, member))
 	}
 }
 
@@ -80,7 +83,7 @@ func sMembers(c *command.Call) {
 	if !ok {
 		return
 	}
-	replyList(c, exactly(o, object.Set), c.Reply.Set, func(add func()) {
+	replyList(c, exactCount(o, object.Set), c.Reply.Set, func(add func()) {
 		if o == nil {
 			return
 		}
@@ -98,13 +101,14 @@ func sScan(c *command.Call) {
 
 // SRANDMEMBER key [count]
 func sRandMember(c *command.Call) {
-	n, alone := int64(1), len(c.Args) == 2
+	n, single := int64(1), len(c.Args) == 2
 	switch ok := true; {
 	case len(c.Args) > 3:
 		c.Fail(command.ErrSyntax)
 		return
-	case !alone:
-		if n, ok = randomCount(c, 2); !ok {
+	case !single:
+		n, ok = randomCount(c, 2)
+		if !ok {
 			return
 		}
 	}
@@ -112,7 +116,7 @@ func sRandMember(c *command.Call) {
 	if !ok {
 		return
 	}
-	if alone && o == nil {
+	if single && o == nil {
 		c.Reply.Null()
 		return
 	}
@@ -130,7 +134,7 @@ func sRandMember(c *command.Call) {
 	if !ok {
 		return
 	}
-	if !alone {
+	if !single {
 		c.Reply.Array(drawn)
 	}
 	c.Reply.Raw(found)
@@ -138,7 +142,7 @@ func sRandMember(c *command.Call) {
 
 // SPOP key [count]
 func sPop(c *command.Call) {
-	n, alone, ok := popCount(c)
+	n, single, ok := popCount(c)
 	if !ok {
 		return
 	}
@@ -147,12 +151,12 @@ func sPop(c *command.Call) {
 	if !ok {
 		return
 	}
-	if alone && o == nil {
+	if single && o == nil {
 		c.Reply.Null()
 		return
 	}
 	popped := pop(c, key, o, n)
-	if !alone {
+	if !single {
 		c.Reply.Set(len(popped))
 	}
 	for _, member := range popped {
@@ -160,7 +164,7 @@ func sPop(c *command.Call) {
 	}
 }
 
-// pop removes n random members of a set, all when there are no more.
+// pop removes up to n random members of a set.
 func pop(c *command.Call, key object.Key, o *object.Object, n int64) (popped []string) {
 	if o == nil || n == 0 {
 		return nil
@@ -180,7 +184,7 @@ func pop(c *command.Call, key object.Key, o *object.Object, n int64) (popped []s
 // SMOVE source destination member, both keys in one slot.
 func sMove(c *command.Call) {
 	from, to, member := c.Key(1), c.Key(2), c.Args[3]
-	source, ok := look(c, from, object.Set)
+	source, ok := readForUpdate(c, from, object.Set)
 	if !ok {
 		return
 	}
@@ -188,11 +192,12 @@ func sMove(c *command.Call) {
 		c.Reply.Int(0)
 		return
 	}
-	if _, ok = look(c, to, object.Set); !ok {
+	_, ok = readForUpdate(c, to, object.Set)
+	if !ok {
 		return
 	}
-	there := kind.HasMember(source, member)
-	if there && from != to {
+	present := kind.HasMember(source, member)
+	if present && from != to {
 		kind.RemoveMember(c.Access.Edit(from), member)
 		End(c, from)
 		before := touches(c, to)
@@ -200,5 +205,5 @@ func sMove(c *command.Call) {
 			markRedundant(c, to, before)
 		}
 	}
-	truth(c, there)
+	replyFlag(c, present)
 }

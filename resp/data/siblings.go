@@ -10,12 +10,12 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Values of a key that were written without knowledge of each other, on two sides of a partition say, are all kept. A
-// client that wants to decide between them reads them with SIBLINGS, which also gives a context token: the name of all
-// that the client has now seen. A write with that token, RESOLVE or SET … CONTEXT, supersedes just that, on whichever node
-// it arrives. What was written in the meantime is not lost but becomes a sibling of it.
+// Concurrent writes of a key, for example on two sides of a partition, are all kept as siblings. A client reads them
+// with SIBLINGS, which also returns a context token for everything that the client has seen. A write with that token
+// (RESOLVE or SET … CONTEXT) supersedes exactly that, on whichever node it arrives. Anything written in the meantime
+// becomes a sibling of the new value.
 
-// SiblingSpecs are Kindred's own commands on conflicts.
+// SiblingSpecs returns Kindred's own commands on conflicts.
 func SiblingSpecs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
 		s.FirstKey, s.LastKey, s.Step = 1, 1, 1
@@ -25,24 +25,30 @@ func SiblingSpecs() []command.Spec {
 	return []command.Spec{
 		row(command.Spec{
 			Name: "siblings", Usage: "<key> [FIELD <field>]",
-			Arity: -2, Flags: command.ReadOnly, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Mode: reads, Run: siblings,
-			Complexity: "O(N) where N is the number of values", Summary: "Returns a context token and the concurrent values of a key or a field of a hash.",
+			Arity: -2, Flags: command.ReadOnly,
+			KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Mode:     reads, Run: siblings,
+			Complexity: "O(N) where N is the number of values",
+			Summary:    "Returns a context token and the concurrent values of a key or a field of a hash.",
 		}),
 		row(command.Spec{
 			Name: "resolve", Usage: "<key> <token> (<value> [FIELD <field>]|KIND <type>)",
-			Arity: -4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Mode: repeatable, Run: resolve,
+			Arity: -4, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate},
+			Mode:     repeatable, Run: resolve,
 			Complexity: "O(N) where N is the number of values; with KIND, the size of what is removed",
-			Summary:    "Sets the value of a key or field over what a context token covers. Returns the number of values it has then.",
+			Summary:    "Replaces the values that a context token covers in a key or field. Returns how many remain.",
 		}),
 	}
 }
 
-// SIBLINGS key [FIELD field] → [token, [value, node, unix milliseconds] ...], what GET or HGET shows first.
+// SIBLINGS key [FIELD field] → [token, [value, node, unix milliseconds] ...]. The value that GET or HGET returns is
+// first.
 //
-// node is the number of the store that the value was written at, 16 hexadecimal digits. A key that does not exist has
-// no values, and a token all the same: with it a client can set a value in full knowledge of the removal. Values that are
-// equal are given once. A key of several types has [value, node, unix milliseconds, type] for each value of a string and, with null
-// for a value, for each other type, the value that shows first.
+// node is the id of the store that took the write, as 16 hexadecimal digits. A missing key has no values but still has
+// a token, with which a client can supersede the deletion. Equal values are returned once. For a key of several types,
+// each string value is [value, node, unix milliseconds, type], and each other type has such an entry with a null value.
+// The visible one is first.
 func siblings(c *command.Call) {
 	if len(c.Args) != 2 && !(len(c.Args) == 4 && c.Is(2, "field")) {
 		c.Fail(command.ErrSyntax)
@@ -50,7 +56,8 @@ func siblings(c *command.Call) {
 	}
 	key := c.Key(1)
 	var values []kind.Sibling
-	// One reading for both: a token must not cover a value that is not shown, or the client would settle what it never saw.
+	// Read the values and the token together. A token that covered a value that is not shown would let the client
+	// supersede what it never saw.
 	o, raw := c.LookupRaw(key)
 	switch {
 	case o == nil:
@@ -77,7 +84,7 @@ func siblings(c *command.Call) {
 	}
 }
 
-// shown are those of concurrent values that clients are to see, the newest of which is the first.
+// shown returns the siblings that clients may see. The newest is first.
 func shown(c *command.Call, values []kind.Sibling) []kind.Sibling {
 	if c.Settings.LastWriteWins {
 		return values[:min(1, len(values))]
@@ -122,12 +129,16 @@ func countSiblings(c *command.Call, o *object.Object) int {
 	return len(o.Kinds()) + max(0, len(shown(c, kind.Values(o)))-1)
 }
 
-// RESOLVE key token value → the number of values that the key has then, other types counted as one each, 1 when the conflict is settled.
-// RESOLVE key token value FIELD field → the number of values that the field has then.
-// RESOLVE key token KIND type → the number of types that the key has then: those that the token covers and are not the one go.
+// RESOLVE has three forms:
 //
-// As with SET the deadline that the token covers goes, that of the key or of the field; SET … CONTEXT can give another or keep
-// it. KIND leaves it.
+//	RESOLVE key token value              → the key's number of values afterwards; each other type counts as one
+//	RESOLVE key token value FIELD field  → the field's number of values afterwards
+//	RESOLVE key token KIND type          → the key's number of types afterwards
+//
+// A reply of 1 means that the conflict is resolved. KIND deletes the other types that the token covers.
+//
+// As with SET, a deadline of the key or field that the token covers is removed; SET … CONTEXT can replace or keep it.
+// KIND leaves it.
 func resolve(c *command.Call) {
 	key := c.Key(1)
 	field, keep := len(c.Args) == 6 && c.Is(4, "field"), len(c.Args) == 5 && c.Is(3, "kind")
@@ -175,7 +186,7 @@ func resolveKind(c *command.Call, key object.Key, seen kind.Seen) {
 	c.Reply.Int(int64(len(c.Access.Object(key).Kinds())))
 }
 
-// kindNamed is the type that TYPE gives a name, object.None for no name of one.
+// kindNamed returns the type with a name of the TYPE command, or object.None.
 func kindNamed(name []byte) object.Kind {
 	for k := object.String; k <= object.Stream; k++ {
 		if command.EqualFold(name, k.String()) {
@@ -185,7 +196,7 @@ func kindNamed(name []byte) object.Kind {
 	return object.None
 }
 
-// parseSeen reads a context token of the key. When it is none the error is the reply.
+// parseSeen parses a context token of the key. On failure it writes the error reply.
 func parseSeen(c *command.Call, key object.Key, token []byte) (*kind.Seen, bool) {
 	seen, err := kind.ParseToken(key, token)
 	if err == nil {

@@ -11,40 +11,46 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// SORT reads a collection at its coordinator, then the keys that BY and GET lead to at theirs, a few hundred at a time, and
-// stores the result at the coordinator of the destination. These are not one moment.
+// SORT reads a collection on its coordinator, reads the keys of BY and GET patterns on theirs in batches, and stores
+// the result on the destination's coordinator. These reads are not one snapshot.
 
 const ErrNotSortable = "ERR One or more scores can't be converted into double"
 
-// SortSpecs are SORT and SORT_RO.
+// SortSpecs returns SORT and SORT_RO.
 func SortSpecs() []command.Spec {
 	row := func(name, since, summary string, flags command.Flags) command.Spec {
 		return command.Spec{
-			Name: name, Arity: -2, Flags: flags | command.MovableKeys, Category: command.CatSet | command.CatSortedSet | command.CatList | command.CatDangerous,
-			FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess}, Group: "generic", Since: since,
-			Complexity: "O(N+M*log(M)) where N is the number of elements and M the number of those that are returned; and one read for each BY and GET of an element",
-			Summary:    summary, MayWait: sortKey,
+			Name: name, Arity: -2, Flags: flags | command.MovableKeys,
+			Category: command.CatSet | command.CatSortedSet | command.CatList | command.CatDangerous,
+			FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
+			Group: "generic", Since: since,
+			Complexity: "O(N+M*log(M)) where N is the number of elements and M the number of those that are " +
+				"returned; and one read for each BY and GET of an element",
+			Summary: summary, MayWait: sortKey,
 		}
 	}
-	sort := row("sort", "1.0.0", "Sorts the elements of a list, a set or a sorted set, and may store the result.", command.WriteFlag|command.DenyOOM).Taking("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) ...] [ASC|DESC] [ALPHA] [STORE <destination>]")
+	sort := row("sort", "1.0.0", "Sorts the elements of a list, a set or a sorted set, and may store the result.",
+		command.WriteFlag|command.DenyOOM).Taking("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) " +
+		"...] [ASC|DESC] [ALPHA] [STORE <destination>]")
 	sort.Target = sortTarget
 	return []command.Spec{
 		sort,
-		row("sort_ro", "7.0.0", "Returns the sorted elements of a list, a set or a sorted set.", command.ReadOnly).Taking("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) ...] [ASC|DESC] [ALPHA]"),
+		row("sort_ro", "7.0.0", "Returns the sorted elements of a list, a set or a sorted set.", command.ReadOnly).
+			Taking("<key> [BY <pattern>] [LIMIT (<offset> <count>)] [(GET <pattern>) ...] [ASC|DESC] [ALPHA]"),
 	}
 }
 
-// sortOptions are what stands behind the key of SORT.
+// sortOptions are the options of SORT.
 type sortOptions struct {
 	desc, alpha   bool
 	by            []byte   // nil without one
-	unsorted      bool     // the elements are to stay in the order of the collection, as any BY without a "*" says
+	unsorted      bool     // keep the collection's order; set by any BY without a "*"
 	gets          [][]byte // patterns, or "#"
 	offset, limit int64    // limit is negative for none
 	store         []byte   // nil without one
 }
 
-// sortTarget is the place of the key that SORT stores to, the last that is named; 0 for none.
+// sortTarget returns the index of the last STORE destination, or 0.
 func sortTarget(args [][]byte) (at int) {
 	for i := 2; i+1 < len(args); i++ {
 		switch {
@@ -60,7 +66,7 @@ func sortTarget(args [][]byte) (at int) {
 	return at
 }
 
-// parseSort reads the options. Without ok the error is the reply.
+// parseSort parses the options. On failure it writes the error reply.
 func parseSort(r *command.Request) (o sortOptions, ok bool) {
 	o.limit = -1
 	for i := 2; i < len(r.Args); i++ {
@@ -73,10 +79,12 @@ func parseSort(r *command.Request) (o sortOptions, ok bool) {
 		case r.Is(i, "alpha"):
 			o.alpha = true
 		case r.Is(i, "limit") && more >= 2:
-			if o.offset, ok = r.Int(i + 1); !ok {
+			o.offset, ok = r.Int(i + 1)
+			if !ok {
 				return o, false
 			}
-			if o.limit, ok = r.Int(i + 2); !ok {
+			o.limit, ok = r.Int(i + 2)
+			if !ok {
 				return o, false
 			}
 			i += 2
@@ -120,7 +128,7 @@ func (o *sortOptions) cut(elements []sortElement) []sortElement {
 // sortElement is an element with what it is sorted by.
 type sortElement struct {
 	value  []byte
-	weight []byte // nil where BY leads to nothing
+	weight []byte // nil if the BY key is missing
 	score  float64
 }
 
@@ -160,7 +168,7 @@ func sortKey(r *command.Request) {
 	}
 }
 
-// readElements reads a collection, which may not exist. Without ok the error is the reply.
+// readElements reads a collection, which may not exist. On failure it writes the error reply.
 func readElements(r *command.Request, key []byte) (elements []sortElement, of object.Kind, ok bool) {
 	read := r.Command([]byte("kindred.elements"), key)
 	if !r.ExecuteAll([]*cluster.Command{read}) {
@@ -169,7 +177,8 @@ func readElements(r *command.Request, key []byte) (elements []sortElement, of ob
 	n, rest, ok := command.Header(read.Reply)
 	for i := range n {
 		var value []byte
-		if value, rest, ok = command.BulkOf(rest); !ok {
+		value, rest, ok = command.BulkOf(rest)
+		if !ok {
 			break
 		}
 		if i == 0 {
@@ -224,7 +233,7 @@ func exportElements(c *command.Call) {
 	c.Reply.Raw(found)
 }
 
-// sortElements sorts elements by themselves or by what BY leads to. Without ok the error is the reply.
+// sortElements sorts elements by value or by their BY keys. On failure it writes the error reply.
 func sortElements(r *command.Request, elements []sortElement, o *sortOptions) bool {
 	if o.by != nil {
 		weights, ok := lookUp(r, elements, o.by)
@@ -248,7 +257,8 @@ func sortElements(r *command.Request, elements []sortElement, o *sortOptions) bo
 				continue
 			}
 			var ok bool
-			if e.score, ok = scoreOfText(e.weight); !ok {
+			e.score, ok = scoreOfText(e.weight)
+			if !ok {
 				r.Fail(ErrNotSortable)
 				return false
 			}
@@ -268,7 +278,8 @@ func sortElements(r *command.Request, elements []sortElement, o *sortOptions) bo
 
 // scoreOfText reads a number as SORT does: up to a zero byte, blanks before it are skipped, and an empty string is 0.
 func scoreOfText(b []byte) (float64, bool) {
-	if b, _, _ = bytes.Cut(b, []byte{0}); len(b) == 0 {
+	b, _, _ = bytes.Cut(b, []byte{0})
+	if len(b) == 0 {
 		return 0, true
 	}
 	return kind.ParseScore(bytes.TrimLeft(b, " \t\n\v\f\r"))
@@ -281,7 +292,8 @@ func count01(yes bool) int {
 	return 0
 }
 
-// sortedValues are what GET leads to for each element, or the elements. Without ok the error is the reply.
+// sortedValues returns the values of the GET patterns for each element, or the elements if there are none. On failure
+// it writes the error reply.
 func sortedValues(r *command.Request, elements []sortElement, gets [][]byte) (values [][]byte, ok bool) {
 	if len(gets) == 0 {
 		for _, e := range elements {
@@ -317,7 +329,8 @@ func sortedValues(r *command.Request, elements []sortElement, gets [][]byte) (va
 // lookUpBatch is how many keys of a pattern are read together.
 const lookUpBatch = 256
 
-// lookUp is what a pattern of BY or GET leads to for each element, nil for nothing. Without ok the error is the reply.
+// lookUp returns the value of a BY or GET pattern for each element, nil if missing. On failure it writes the error
+// reply.
 func lookUp(r *command.Request, elements []sortElement, pattern []byte) (found [][]byte, ok bool) {
 	found = make([][]byte, len(elements))
 	if string(pattern) == "#" {
@@ -344,13 +357,14 @@ func lookUp(r *command.Request, elements []sortElement, pattern []byte) (found [
 				commands[i] = r.Command([]byte("hget"), key, field)
 			}
 		}
-		if r.Ctx.Err() != nil { // nobody waits for the reply any more
+		if r.Ctx.Err() != nil { // the client has disconnected
 			r.Fail("ERR the client is gone")
 			return nil, false
 		}
 		r.Execute(commands...)
 		for i, c := range commands {
-			if found[from+i], ok = lookedUp(r, c); !ok {
+			found[from+i], ok = lookedUp(r, c)
+			if !ok {
 				return nil, false
 			}
 		}
@@ -358,22 +372,24 @@ func lookUp(r *command.Request, elements []sortElement, pattern []byte) (found [
 	return found, true
 }
 
-// lookedUp is the value that a command has read. A key of another type counts as missing. Without ok the error is the reply.
+// lookedUp is the value that a command has read. A key of another type counts as missing. On failure it writes the
+// error reply.
 func lookedUp(r *command.Request, c *cluster.Command) (value []byte, ok bool) {
 	switch {
 	case c.Err == nil && bytes.HasPrefix(c.Reply, []byte("-WRONGTYPE ")):
 		return nil, true
-	case c.Err != nil || len(c.Reply) > 0 && c.Reply[0] == '-':
+	case c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-'):
 		command.SendReply(r.Reply, c)
 		return nil, false
 	}
-	if value, _, ok = command.BulkOf(c.Reply); !ok {
+	value, _, ok = command.BulkOf(c.Reply)
+	if !ok {
 		r.Fail(command.ErrBadPart)
 	}
 	return value, ok
 }
 
-// storeSorted makes a key a list of values, or removes it when there are none, and replies with their number.
+// storeSorted sets a key to a list, or deletes it if that is empty, and replies with the number of values.
 func storeSorted(r *command.Request, key []byte, values [][]byte) {
 	write := r.Command(append([][]byte{[]byte("kindred.items"), key}, values...)...)
 	if r.ExecuteAll([]*cluster.Command{write}) {

@@ -6,13 +6,13 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// addition are the arguments of XADD, or those of XTRIM, which has the part about trimming alone.
+// addition holds the arguments of XADD, or those of XTRIM, which are the trimming options only.
 type addition struct {
 	trim      *kind.StreamTrim
 	noMake    bool          // the stream must exist
-	automatic bool          // the sequence number of the ID is left to the store
-	wholly    bool          // the millisecond too
-	ID        kind.StreamID // what is given of it
+	automatic bool          // the store chooses the ID's sequence number
+	wholly    bool          // and its milliseconds
+	ID        kind.StreamID // the explicit parts
 	fields    [][]byte
 
 	producer, iid []byte // of an idempotent producer, else nil
@@ -25,11 +25,12 @@ type addition struct {
 // maxApproximate bounds an approximate trim without a LIMIT, as in Redis: a hundred blocks.
 const maxApproximate = 10_000
 
-// parseAdded reads the arguments. Without ok the error is the reply.
+// parseAdded parses the arguments. On failure it writes the error reply.
 func parseAdded(c *command.Call, adds bool) (a addition, ok bool) {
 	i, found := 2, false
 	for ; i < len(c.Args) && !found; i++ {
-		if i, found, ok = a.parseOption(c, i, adds); !ok {
+		i, found, ok = a.parseOption(c, i, adds)
+		if !ok {
 			return a, false
 		}
 	}
@@ -42,7 +43,8 @@ func parseAdded(c *command.Call, adds bool) (a addition, ok bool) {
 		a.trim.Policy = a.policy
 	}
 	if a.trim != nil && a.trim.Approximate {
-		if a.trim.Limit = a.limit; !a.limited {
+		a.trim.Limit = a.limit
+		if !a.limited {
 			a.trim.Limit = maxApproximate
 		}
 	}
@@ -52,8 +54,8 @@ func parseAdded(c *command.Call, adds bool) (a addition, ok bool) {
 	return a, true
 }
 
-// parseOption reads the option or the ID at argument i, and returns where its last argument is. Without ok the error is
-// the reply.
+// parseOption parses the option or the ID at argument i, and returns where its last argument is. On failure it writes
+// the error reply.
 func (a *addition) parseOption(c *command.Call, i int, adds bool) (last int, isID, ok bool) {
 	more := len(c.Args) - 1 - i
 	switch policy, isPolicy := referencePolicyOf(c.Args[i]); {
@@ -65,7 +67,8 @@ func (a *addition) parseOption(c *command.Call, i int, adds bool) (last int, isI
 		return i, false, ok
 	case more > 0 && c.Is(i, "limit"):
 		a.limited = true
-		if a.limit, ok = c.Int(i + 1); ok && a.limit < 0 {
+		a.limit, ok = c.Int(i + 1)
+		if ok && a.limit < 0 {
 			c.Fail("ERR The LIMIT argument must be >= 0.")
 			ok = false
 		}
@@ -83,7 +86,8 @@ func (a *addition) parseOption(c *command.Call, i int, adds bool) (last int, isI
 		i, ok = parseProducer(c, a, i)
 		return i, false, ok
 	}
-	if a.ID, a.automatic, ok = newID(c.Args[i]); !ok {
+	a.ID, a.automatic, ok = newID(c.Args[i])
+	if !ok {
 		c.Fail(errStreamID)
 	} else if a.producer != nil && !c.Access.Replays() { // a master replicates the ID that it has chosen
 		c.Fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
@@ -92,7 +96,7 @@ func (a *addition) parseOption(c *command.Call, i int, adds bool) (last int, isI
 	return i, true, ok
 }
 
-// check reports arguments that do not go together. The error is empty when all is well.
+// check reports arguments that do not go together.
 func (a *addition) check(c *command.Call, adds bool) (failure string) {
 	switch {
 	case a.limit > 0 && a.trim == nil:
@@ -127,7 +131,8 @@ func trimming(c *command.Call, a *addition, i, more int) (last int, ok bool) {
 		return i, false
 	}
 	a.trim = &kind.StreamTrim{ByLength: c.Is(i, "maxlen")}
-	if i++; more > 1 && (c.Is(i, "~") || c.Is(i, "=")) {
+	i++
+	if more > 1 && (c.Is(i, "~") || c.Is(i, "=")) {
 		a.trim.Approximate = c.Is(i, "~")
 		i++
 	}
@@ -135,7 +140,8 @@ func trimming(c *command.Call, a *addition, i, more int) (last int, ok bool) {
 		a.trim.MinID, ok = ID(c, i)
 		return i, ok
 	}
-	if a.trim.MaxLength, ok = c.Int(i); ok && a.trim.MaxLength < 0 {
+	a.trim.MaxLength, ok = c.Int(i)
+	if ok && a.trim.MaxLength < 0 {
 		c.Fail("ERR The MAXLEN argument must be >= 0.")
 		ok = false
 	}
@@ -143,15 +149,15 @@ func trimming(c *command.Call, a *addition, i, more int) (last int, ok bool) {
 }
 
 // XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO pid|IDMP pid iid] [MAXLEN|MINID [=|~] threshold [LIMIT count]]
-// *|id field value [field value ...]: the entry's ID. It is
-// above all IDs that the stream had at the R stores that were asked, and no other node makes the same automatic one.
+// *|id field value [field value ...]: the entry's ID. It is greater than all IDs on the R replicas that were read, and
+// no other node generates the same automatic ID.
 func xAdd(c *command.Call) {
 	a, ok := parseAdded(c, true)
 	if !ok {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	switch {
 	case !ok:
 		return
@@ -159,12 +165,12 @@ func xAdd(c *command.Call) {
 		c.Reply.Null()
 		return
 	}
-	if answerRepeat(c, o, &a) {
+	if replyDuplicate(c, o, &a) {
 		return
 	}
 	h := kind.HeadOf(o)
-	if fault := a.fault(h); fault != "" {
-		c.Fail(fault)
+	if failure := a.checkID(h); failure != "" {
+		c.Fail(failure)
 		return
 	}
 	e := c.Access.Edit(key)
@@ -187,14 +193,14 @@ func xAdd(c *command.Call) {
 	c.Reply.BulkString(id.String())
 }
 
-// fault is why a stream with this head cannot take the entry, empty when it can.
-func (a *addition) fault(h *kind.StreamHead) string {
+// checkID returns the error reply if a stream with this head cannot take the entry, or "".
+func (a *addition) checkID(h *kind.StreamHead) string {
 	switch {
 	case h.Last == kind.MaxStreamID, a.wholly && h.Exhausted():
 		return errExhausted
 	case a.wholly:
 		return ""
-	case a.automatic && (a.ID.MS < h.Last.MS || a.ID.MS == h.Last.MS && h.MillisecondExhausted()):
+	case a.automatic && (a.ID.MS < h.Last.MS || (a.ID.MS == h.Last.MS && h.MillisecondExhausted())):
 		return errSmallID
 	case !a.automatic && !h.Last.Before(a.ID):
 		return errSmallID
@@ -203,14 +209,14 @@ func (a *addition) fault(h *kind.StreamHead) string {
 	}
 }
 
-// XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]: the number of entries that are gone.
+// XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]: the number of entries removed.
 func xTrim(c *command.Call) {
 	a, ok := parseAdded(c, false)
 	if !ok {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	if !ok {
 		return
 	}
@@ -222,10 +228,10 @@ func xTrim(c *command.Call) {
 	c.Reply.Int(int64(len(doomed)))
 }
 
-// XDEL key id [id ...]: the number of entries that were there.
+// XDEL key id [id ...]: the number of entries removed.
 func xDel(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	if !ok {
 		return
 	}
@@ -239,8 +245,11 @@ func xDel(c *command.Call) {
 	}
 	removed := int64(0)
 	for _, id := range ids {
-		// The edit begins with the first entry that is there: it must not be empty.
-		if kind.HasEntry(o, id) && kind.RemoveEntry(c.Access.Edit(key), id) {
+		// Start the edit only for an existing entry, because an edit must not be empty.
+		if !kind.HasEntry(o, id) {
+			continue
+		}
+		if kind.RemoveEntry(c.Access.Edit(key), id) {
 			removed++
 		}
 	}
@@ -262,7 +271,7 @@ func xSetID(c *command.Call) {
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	if !ok {
 		return
 	}
@@ -284,7 +293,7 @@ func xSetID(c *command.Call) {
 	}
 }
 
-// setIDOptions reads what is behind the ID. Without ok the error is the reply.
+// setIDOptions parses the options after the ID. On failure it writes the error reply.
 func setIDOptions(c *command.Call, last kind.StreamID) (added *uint64, maxDeleted *kind.StreamID, ok bool) {
 	for i := 3; i < len(c.Args); i += 2 {
 		switch more := i+1 < len(c.Args); {
@@ -308,7 +317,8 @@ func setIDOptions(c *command.Call, last kind.StreamID) (added *uint64, maxDelete
 				c.Fail("ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id")
 				return nil, nil, false
 			}
-			if maxDeleted = nil; id != (kind.StreamID{}) { // which means none, as in Redis
+			maxDeleted = nil
+			if id != (kind.StreamID{}) { // which means none, as in Redis
 				maxDeleted = &id
 			}
 		default:

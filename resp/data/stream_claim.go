@@ -13,22 +13,23 @@ type claim struct {
 	consumer string
 	minIdle  int64
 	justID   bool
-	force    bool          // also what is not pending
+	force    bool          // also claim entries that are not pending
 	at       int64         // when the entries count as delivered
-	retries  int64         // the number of deliveries, -1 for one more
+	retries  int64         // the delivery count, or -1 to increment it
 	lastID   kind.StreamID // what the group is advanced to
 	given    bool          // some entry was claimed
 }
 
-// XCLAIM key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-milliseconds] [RETRYCOUNT count] [FORCE]
-// [JUSTID] [LASTID id]
+// XCLAIM key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-milliseconds] [RETRYCOUNT count]
+// [FORCE] [JUSTID] [LASTID id]
 func xClaim(c *command.Call) {
-	o, g, ok := groupOf(c, look)
+	o, g, ok := groupOf(c, readForUpdate)
 	if !ok {
 		return
 	}
 	claim := newClaim(c)
-	if claim.minIdle, ok = command.ParseInt(c.Args[4]); !ok {
+	claim.minIdle, ok = command.ParseInt(c.Args[4])
+	if !ok {
 		c.Fail("ERR Invalid min-idle-time argument for XCLAIM")
 		return
 	}
@@ -65,12 +66,13 @@ func newClaim(c *command.Call) *claim {
 	return &claim{key: c.Key(1), group: c.Args[2], consumer: string(c.Args[3]), at: c.Access.Now(), retries: -1}
 }
 
-// claimOptions reads what is behind the IDs. Without ok the error is the reply.
+// claimOptions parses the options after the IDs. On failure it writes the error reply.
 func claimOptions(c *command.Call, claim *claim, i int) bool {
 	now := c.Access.Now()
 	number := func(n *int64, name string) (ok bool) {
 		i++
-		if *n, ok = command.ParseInt(c.Args[i]); !ok {
+		*n, ok = command.ParseInt(c.Args[i])
+		if !ok {
 			c.Fail("ERR Invalid " + name + " option argument for XCLAIM")
 		}
 		return ok
@@ -107,12 +109,12 @@ func claimOptions(c *command.Call, claim *claim, i int) bool {
 	return true
 }
 
-// claimEntry makes an entry pending for the consumer and replies with it, when it has been pending for long enough. An entry that is no
-// longer in the stream is pending no longer.
+// claimEntry assigns an entry to the consumer and replies with it, if it has been idle long enough. An entry that was
+// deleted from the stream is removed from the pending list.
 func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamID, p *kind.Pending, add func()) {
-	entry, there := kind.EntryOf(o, id)
+	entry, present := kind.EntryOf(o, id)
 	switch {
-	case !there:
+	case !present:
 		if p != nil {
 			kind.RemovePending(c.Access.Edit(claim.key), claim.group, id)
 			countChanges(c, claim.key, 1)
@@ -145,16 +147,18 @@ func claimEntry(c *command.Call, claim *claim, o *object.Object, id kind.StreamI
 
 const (
 	defaultClaims = 100
-	// maxClaims bounds an XAUTOCLAIM, looksPerClaim how many pending entries it looks at for each that it may claim.
+	// maxClaims bounds the COUNT of XAUTOCLAIM, and scansPerClaim the pending entries scanned per entry that it may
+	// claim.
 	maxClaims     = 1 << 40
-	looksPerClaim = 10
+	scansPerClaim = 10
 )
 
-// XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]: where to go on, what was claimed, and the IDs of
-// entries that are no longer in the stream, which are pending no longer.
+// XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]: the next cursor, the claimed entries, and
+// the IDs of deleted entries, which are removed from the pending list.
 func xAutoClaim(c *command.Call) {
 	claim, ok := newClaim(c), true
-	if claim.minIdle, ok = command.ParseInt(c.Args[4]); !ok {
+	claim.minIdle, ok = command.ParseInt(c.Args[4])
+	if !ok {
 		c.Fail("ERR Invalid min-idle-time argument for XAUTOCLAIM")
 		return
 	}
@@ -167,7 +171,8 @@ func xAutoClaim(c *command.Call) {
 		switch {
 		case c.Is(i, "count") && i+1 < len(c.Args):
 			i++
-			if limit, ok = command.ParseInt(c.Args[i]); !ok || limit < 1 || limit > maxClaims {
+			limit, ok = command.ParseInt(c.Args[i])
+			if !ok || limit < 1 || limit > maxClaims {
 				c.Fail("ERR COUNT must be > 0")
 				return
 			}
@@ -178,7 +183,7 @@ func xAutoClaim(c *command.Call) {
 			return
 		}
 	}
-	o, _, ok := groupOf(c, look)
+	o, _, ok := groupOf(c, readForUpdate)
 	if !ok {
 		return
 	}
@@ -197,16 +202,16 @@ func xAutoClaim(c *command.Call) {
 	}
 }
 
-// claimFrom claims up to limit of what is pending from an ID on. It returns the ID to go on from, 0-0 at the end.
+// claimFrom claims up to limit pending entries from an ID on. It returns the ID to continue from, or 0-0 at the end.
 func claimFrom(c *command.Call,
 	claim *claim, o *object.Object, start kind.StreamID, limit int64, add func(),
 ) (next kind.StreamID, gone []kind.StreamID) {
-	looks := limit * looksPerClaim
+	probes := limit * scansPerClaim
 	for id, p := range kind.PendingEntries(o, claim.group, start) {
-		if limit == 0 || looks == 0 {
+		if limit == 0 || probes == 0 {
 			return id, gone
 		}
-		looks--
+		probes--
 		before := len(c.Reply.Buf)
 		claimEntry(c, claim, o, id, p, add)
 		switch {

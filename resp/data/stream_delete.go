@@ -9,17 +9,17 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// What XDELEX and XACKDEL answer for each ID.
+// Per-ID reply codes of XDELEX and XACKDEL.
 const (
 	entryMissing    = -1 // not in the stream; for XACKDEL, not pending
 	entryDeleted    = 1
-	entryReferenced = 2 // kept, for a group still needs it
+	entryReferenced = 2 // kept, because a group still needs it
 )
 
 // referencePolicyUsage is the syntax of a kind.ReferencePolicy.
 const referencePolicyUsage = "[KEEPREF|DELREF|ACKED]"
 
-// referencePolicyOf is the policy that an option stands for.
+// referencePolicyOf parses a policy option.
 func referencePolicyOf(arg []byte) (policy kind.ReferencePolicy, ok bool) {
 	switch {
 	case command.EqualFold(arg, "keepref"):
@@ -33,8 +33,7 @@ func referencePolicyOf(arg []byte) (policy kind.ReferencePolicy, ok bool) {
 	}
 }
 
-// parseDeletion reads [KEEPREF | DELREF | ACKED] IDS numids id [id ...], in any order. The error is empty when all is
-// well.
+// parseDeletion reads [KEEPREF | DELREF | ACKED] IDS numids id [id ...], in any order.
 func parseDeletion(args [][]byte) (policy kind.ReferencePolicy, ids [][]byte, failure string) {
 	chosen := false
 	for len(args) > 0 {
@@ -61,11 +60,12 @@ func parseDeletion(args [][]byte) (policy kind.ReferencePolicy, ids [][]byte, fa
 	return policy, ids, ""
 }
 
-// parseIDs reads arguments as IDs. Without ok the error is the reply.
+// parseIDs parses arguments as IDs. On failure it writes the error reply.
 func parseIDs(c *command.Call, args [][]byte) (ids []kind.StreamID, ok bool) {
 	ids = make([]kind.StreamID, len(args))
 	for i, arg := range args {
-		if ids[i], ok = parseID(arg, 0); !ok {
+		ids[i], ok = parseID(arg, 0)
+		if !ok {
 			c.Fail(errStreamID)
 			return nil, false
 		}
@@ -81,10 +81,11 @@ type deletion struct {
 	ids        []kind.StreamID
 }
 
-// beginDeletion reads the stream and the options from argument i on. With exists it tells whether there can be anything
-// to delete. Without ok the reply is written.
+// beginDeletion reads the stream and parses the options from argument i on. exists reports whether there can be
+// anything to delete. If ok is false, the reply has been written.
 func beginDeletion(c *command.Call, i int, exists func(*object.Object) bool) (d deletion, ok bool) {
-	if d.stream, ok = look(c, c.Key(1), object.Stream); !ok {
+	d.stream, ok = readForUpdate(c, c.Key(1), object.Stream)
+	if !ok {
 		return d, false
 	}
 	policy, args, failure := parseDeletion(c.Args[i:])

@@ -6,15 +6,15 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// seenInterval is how often it is noted, in milliseconds, that a consumer has asked, when it is given nothing. Else
-// consumers that poll would write with each command.
+// seenInterval is the minimum interval, in milliseconds, between updates of the seen time of a consumer that receives
+// nothing. Without it, every poll would be a write.
 const seenInterval = 1000
 
 // kindred.xreadgroup key group consumer id|> count noack → the entries, null for no new ones
 // kindred.xreadclaim key group consumer id|> count noack min-idle-time → the same
 func xReadGroupOne(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	if !ok {
 		return
 	}
@@ -30,7 +30,8 @@ func xReadGroupOne(c *command.Call) {
 	}
 	minIdle := int64(-1)
 	if len(c.Args) > 7 {
-		if minIdle, ok = c.Int(7); !ok {
+		minIdle, ok = c.Int(7)
+		if !ok {
 			return
 		}
 	}
@@ -46,7 +47,7 @@ func xReadGroupOne(c *command.Call) {
 	deliverAgain(c, key, o, after, limit)
 }
 
-// noteNewConsumer notes that a consumer has asked, and whether it is given something.
+// noteNewConsumer creates a consumer if needed and updates its seen time, and its active time if it was given entries.
 func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, name []byte, given bool) {
 	now := c.Access.Now()
 	consumer, created := kind.ConsumerOf(o, group, name), 0
@@ -56,7 +57,8 @@ func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, n
 	case !given && now-consumer.Seen < seenInterval:
 		return
 	}
-	if consumer.Seen = now; given {
+	consumer.Seen = now
+	if given {
 		consumer.Active = now
 	}
 	e := c.Access.Edit(key)
@@ -64,8 +66,8 @@ func noteNewConsumer(c *command.Call, key object.Key, o *object.Object, group, n
 	e.Count(created)
 }
 
-// deliver gives a consumer what its group was not given yet. Unless minIdle is negative it claims pending entries
-// first, and each entry is followed by its idle time and its number of earlier deliveries.
+// deliver delivers a group's new entries to a consumer. Unless minIdle is negative it claims pending entries first, and
+// each entry is followed by its idle time and its number of earlier deliveries.
 func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minIdle int64, noAck bool) {
 	key, group, name := c.Key(1), c.Args[2], c.Args[3]
 	d := &kind.Delivery{}
@@ -97,7 +99,7 @@ func deliver(c *command.Call, o *object.Object, g *kind.StreamGroup, limit, minI
 	c.Reply.Raw(found)
 }
 
-// deliverAgain gives a consumer what is pending for it behind an ID. An entry that is no longer there is null.
+// deliverAgain delivers a consumer's pending entries after an ID. A deleted entry is null.
 func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.StreamID, limit int64) {
 	group, name := c.Args[2], string(c.Args[3])
 	from, more := after.Next()
@@ -121,7 +123,8 @@ func deliverAgain(c *command.Call, key object.Key, o *object.Object, after kind.
 				c.Reply.NullArray()
 				add()
 			}
-			if limit--; limit == 0 {
+			limit--
+			if limit == 0 {
 				return
 			}
 		}

@@ -6,16 +6,16 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-const errGroupKey = "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM " +
-	"option to create an empty stream automatically."
+const errGroupKey = "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use " +
+	"the MKSTREAM option to create an empty stream automatically."
 
-// groupOptions are those of XGROUP CREATE and SETID.
+// groupOptions are the options of XGROUP CREATE and SETID.
 type groupOptions struct {
 	makes bool
 	read  int64
 }
 
-// parseGroup reads what is behind the ID. Without ok the error is the reply.
+// parseGroup parses the options after the ID. On failure it writes the error reply.
 func parseGroup(c *command.Call, creates bool) (o groupOptions, ok bool) {
 	o.read = kind.EntriesUnknown
 	for i := 5; i < len(c.Args); i++ {
@@ -24,7 +24,8 @@ func parseGroup(c *command.Call, creates bool) (o groupOptions, ok bool) {
 			o.makes = true
 		case c.Is(i, "entriesread") && i+1 < len(c.Args):
 			i++
-			if o.read, ok = c.Int(i); !ok {
+			o.read, ok = c.Int(i)
+			if !ok {
 				return o, false
 			}
 			if o.read < kind.EntriesUnknown {
@@ -39,9 +40,9 @@ func parseGroup(c *command.Call, creates bool) (o groupOptions, ok bool) {
 	return o, true
 }
 
-// groupStream is the stream of a subcommand of XGROUP, which must exist. Without ok the error is the reply.
+// groupStream is the stream of a subcommand of XGROUP, which must exist. On failure it writes the error reply.
 func groupStream(c *command.Call) (o *object.Object, ok bool) {
-	o, ok = look(c, c.Key(2), object.Stream)
+	o, ok = readForUpdate(c, c.Key(2), object.Stream)
 	if ok && o == nil {
 		c.Fail(errGroupKey)
 		return nil, false
@@ -51,7 +52,8 @@ func groupStream(c *command.Call) (o *object.Object, ok bool) {
 
 // ofGroup is groupStream for a subcommand whose group must exist.
 func ofGroup(c *command.Call) (o *object.Object, ok bool) {
-	if o, ok = groupStream(c); ok && kind.GroupOf(o, c.Args[3]) == nil {
+	o, ok = groupStream(c)
+	if ok && kind.GroupOf(o, c.Args[3]) == nil {
 		noGroup(c, c.Args[2], c.Args[3])
 		return nil, false
 	}
@@ -62,8 +64,10 @@ func noGroup(c *command.Call, key, group []byte) {
 	c.Fail("NOGROUP No such consumer group '" + string(group) + "' for key name '" + string(key) + "'")
 }
 
-// groupID reads the ID that a group is set to, by one of the ways to read IDs. Without ok the error is the reply.
-func groupID(c *command.Call, o *object.Object, parse func([]byte, uint64) (kind.StreamID, bool)) (kind.StreamID, bool) {
+// groupID parses the ID that a group is set to: $, or what parse accepts. On failure it writes the error reply.
+func groupID(
+	c *command.Call, o *object.Object, parse func([]byte, uint64) (kind.StreamID, bool),
+) (kind.StreamID, bool) {
 	if string(c.Args[4]) == "$" {
 		return kind.HeadOf(o).Last, true
 	}
@@ -81,7 +85,7 @@ func xGroupCreate(c *command.Call) {
 		return
 	}
 	key := c.Key(2)
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	if !ok {
 		return
 	}
@@ -135,11 +139,11 @@ func xGroupDestroy(c *command.Call) {
 	if !ok {
 		return
 	}
-	there := kind.GroupOf(o, c.Args[3]) != nil
-	if there {
+	present := kind.GroupOf(o, c.Args[3]) != nil
+	if present {
 		kind.DestroyGroup(c.Access.Edit(c.Key(2)), o, c.Args[3])
 	}
-	truth(c, there)
+	replyFlag(c, present)
 }
 
 // XGROUP CREATECONSUMER key group consumer
@@ -152,10 +156,10 @@ func xGroupCreateConsumer(c *command.Call) {
 	if !is {
 		noteNewConsumer(c, c.Key(2), o, c.Args[3], c.Args[4], false)
 	}
-	truth(c, !is)
+	replyFlag(c, !is)
 }
 
-// XGROUP DELCONSUMER key group consumer: the number of entries that were pending for it, which are pending no longer.
+// XGROUP DELCONSUMER key group consumer: the number of its pending entries, which are dropped.
 func xGroupDelConsumer(c *command.Call) {
 	o, ok := ofGroup(c)
 	if !ok {

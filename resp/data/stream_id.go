@@ -17,19 +17,21 @@ const (
 	errStreamEnd   = "ERR invalid end ID for the interval"
 )
 
-// maxIDText is the longest text of two numbers and what is between them, leading zeros aside.
+// maxIDText bounds the length of an ID argument.
 const maxIDText = 127
 
-// parseID reads an ID: a number, or two with a dash between. One alone gets the given sequence number.
+// parseID parses an ID of the form ms or ms-seq. The first form gets the sequence number seq.
 func parseID(arg []byte, seq uint64) (id kind.StreamID, ok bool) {
 	if len(arg) > maxIDText {
 		return id, false
 	}
 	ms, rest, two := bytes.Cut(arg, []byte{'-'})
-	if id.MS, ok = parseUnsigned(ms); !ok {
+	id.MS, ok = parseUnsigned(ms)
+	if !ok {
 		return id, false
 	}
-	if id.Seq = seq; two {
+	id.Seq = seq
+	if two {
 		id.Seq, ok = parseUnsigned(rest)
 	}
 	return id, ok
@@ -55,7 +57,7 @@ func parseBound(arg []byte, seq uint64) (kind.StreamID, bool) {
 	}
 }
 
-// ID reads an argument as an ID. When it is none the error is the reply.
+// ID parses argument i as a stream ID. On failure it writes the error reply.
 func ID(c *command.Call, i int) (kind.StreamID, bool) {
 	id, ok := parseID(c.Args[i], 0)
 	if !ok {
@@ -76,20 +78,24 @@ func ids(c *command.Call, i int) (ids []kind.StreamID, ok bool) {
 	return ids, true
 }
 
-// rangeStart reads the first ID of a range, behind a parenthesis the ID that is left out. Without ok the error is the reply.
+// rangeStart parses the first ID of a range, which is exclusive after a parenthesis. On failure it writes the error
+// reply.
 func rangeStart(c *command.Call, i int) (id kind.StreamID, ok bool) {
 	arg := c.Args[i]
 	if len(arg) == 0 || arg[0] != '(' {
-		if id, ok = parseBound(arg, 0); !ok {
+		id, ok = parseBound(arg, 0)
+		if !ok {
 			c.Fail(errStreamID)
 		}
 		return id, ok
 	}
-	if id, ok = parseID(arg[1:], 0); !ok {
+	id, ok = parseID(arg[1:], 0)
+	if !ok {
 		c.Fail(errStreamID)
 		return id, false
 	}
-	if id, ok = id.Next(); !ok {
+	id, ok = id.Next()
+	if !ok {
 		c.Fail(errStreamStart)
 	}
 	return id, ok
@@ -99,16 +105,19 @@ func rangeStart(c *command.Call, i int) (id kind.StreamID, ok bool) {
 func rangeEnd(c *command.Call, i int) (id kind.StreamID, ok bool) {
 	arg := c.Args[i]
 	if len(arg) == 0 || arg[0] != '(' {
-		if id, ok = parseBound(arg, math.MaxUint64); !ok {
+		id, ok = parseBound(arg, math.MaxUint64)
+		if !ok {
 			c.Fail(errStreamID)
 		}
 		return id, ok
 	}
-	if id, ok = parseID(arg[1:], math.MaxUint64); !ok {
+	id, ok = parseID(arg[1:], math.MaxUint64)
+	if !ok {
 		c.Fail(errStreamID)
 		return id, false
 	}
-	if id, ok = id.Previous(); !ok {
+	id, ok = id.Previous()
+	if !ok {
 		c.Fail(errStreamEnd)
 	}
 	return id, ok

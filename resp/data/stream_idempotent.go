@@ -21,8 +21,8 @@ const (
 	maxIdempotenceSize     = 10_000
 )
 
-// parseProducer reads IDMP producer iid or IDMPAUTO producer at argument i, and returns where its last argument is.
-// Without ok the error is the reply.
+// parseProducer parses IDMP producer iid or IDMPAUTO producer at argument i, and returns where its last argument is. On
+// failure it writes the error reply.
 func parseProducer(c *command.Call, a *addition, i int) (last int, ok bool) {
 	option, repeated := strings.ToUpper(string(c.Args[i])), a.producer != nil
 	last = i + 1
@@ -59,11 +59,11 @@ func contentIID(fields [][]byte) []byte {
 	return binary.LittleEndian.AppendUint64(iid, sum.Hi^bits.RotateLeft64(xor.Lo, 1))
 }
 
-// answerRepeat replies to an XADD that repeats a producer's message, and reports whether it is one.
+// replyDuplicate replies to an XADD that repeats a producer's message, and reports whether it is one.
 //
-// A master has decided that already: it replicates a new message with its ID, and a repeat with an asterisk. That holds
-// even if the message has expired here by the time it is replayed.
-func answerRepeat(c *command.Call, o *object.Object, a *addition) bool {
+// During a replay the master has already decided: it replicates a new message with its ID, and a duplicate with an
+// asterisk. That holds even if the message has expired here by the time it is replayed.
+func replyDuplicate(c *command.Call, o *object.Object, a *addition) bool {
 	if a.producer == nil || !a.wholly || o == nil {
 		return false
 	}
@@ -91,9 +91,9 @@ func noteAddition(n *command.Notes) {
 	}
 }
 
-// existingStream is the stream of argument 1, which must exist. Without ok the error is the reply.
+// existingStream is the stream of argument 1, which must exist. On failure it writes the error reply.
 func existingStream(c *command.Call) (o *object.Object, ok bool) {
-	o, ok = look(c, c.Key(1), object.Stream)
+	o, ok = readForUpdate(c, c.Key(1), object.Stream)
 	if ok && o == nil {
 		c.Fail(ErrNoKey)
 		return nil, false
@@ -101,7 +101,7 @@ func existingStream(c *command.Call) (o *object.Object, ok bool) {
 	return o, ok
 }
 
-// XIDMPRECORD key producer iid id: records the message of an entry that is there. Redis writes it to a rewritten AOF.
+// XIDMPRECORD key producer iid id: records the message of an existing entry. Redis writes it to a rewritten AOF.
 func xIdmpRecord(c *command.Call) {
 	id, ok := ID(c, 4)
 	if !ok {
@@ -153,7 +153,7 @@ func xCfgSet(c *command.Call) {
 	c.Reply.SimpleString("OK")
 }
 
-// parseStreamConfig reads the options of XCFGSET; one that is absent is 0. The error is empty when all is well.
+// parseStreamConfig reads the options of XCFGSET; one that is absent is 0.
 func parseStreamConfig(args [][]byte) (duration, size uint64, failure string) {
 	if len(args) == 0 {
 		return 0, 0, "ERR At least one parameter must be specified"
@@ -171,14 +171,14 @@ func parseStreamConfig(args [][]byte) (duration, size uint64, failure string) {
 	return duration, size, failure
 }
 
-func parseStreamLimit(limit *uint64, arg []byte, name string, most int64, unit string) (failure string) {
+func parseStreamLimit(limit *uint64, arg []byte, name string, maximum int64, unit string) (failure string) {
 	switch n, ok := command.ParseInt(arg); {
 	case *limit != 0:
 		return "ERR " + name + " specified multiple times"
 	case !ok:
 		return command.ErrNotInteger
-	case n < 1 || n > most:
-		return fmt.Sprintf("ERR %s must be between 1 and %d %s", name, most, unit)
+	case n < 1 || n > maximum:
+		return fmt.Sprintf("ERR %s must be between 1 and %d %s", name, maximum, unit)
 	default:
 		*limit = uint64(n)
 		return ""
@@ -194,7 +194,7 @@ func idempotenceFields(o *object.Object) int {
 	return 0
 }
 
-// idempotenceInfo shows the state of a stream's producers in XINFO STREAM. It costs the messages that are remembered.
+// idempotenceInfo writes the state of a stream's producers for XINFO STREAM, in time linear in the remembered messages.
 func idempotenceInfo(c *command.Call, o *object.Object) {
 	m, used := kind.IdempotenceOf(o)
 	if !used {

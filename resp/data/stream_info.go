@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// infoStream is the stream of a subcommand of XINFO, which must exist. Without ok the error is the reply.
+// infoStream is the stream of a subcommand of XINFO, which must exist. On failure it writes the error reply.
 func infoStream(c *command.Call) (o *object.Object, ok bool) {
 	o, ok = read(c, c.Key(2), object.Stream)
 	if ok && o == nil {
@@ -61,7 +61,8 @@ func xInfoStream(c *command.Call) {
 		c.FailSubcommand()
 		return
 	case n == 6:
-		if limit, ok = c.Int(5); !ok {
+		limit, ok = c.Int(5)
+		if !ok {
 			return
 		}
 		switch {
@@ -121,7 +122,7 @@ func groupPosition(c *command.Call, o *object.Object, g *kind.StreamGroup) {
 	infoMaybe(c, "lag", lag, known)
 }
 
-// XINFO GROUPS key. It costs what is pending.
+// XINFO GROUPS key. Its cost is linear in the pending entries.
 func xInfoGroups(c *command.Call) {
 	o, ok := infoStream(c)
 	if !ok {
@@ -145,7 +146,7 @@ func xInfoGroups(c *command.Call) {
 	c.Reply.Raw(found)
 }
 
-// XINFO CONSUMERS key group. It costs what is pending in the group.
+// XINFO CONSUMERS key group. Its cost is linear in the group's pending entries.
 func xInfoConsumers(c *command.Call) {
 	o, ok := infoStream(c)
 	if !ok {
@@ -209,7 +210,8 @@ func fullPending(c *command.Call, o *object.Object, group []byte, limit int64) {
 			c.Reply.Int(p.DeliveredAt())
 			c.Reply.Int(int64(p.Deliveries))
 			add()
-			if limit--; limit == 0 {
+			limit--
+			if limit == 0 {
 				return
 			}
 		}
@@ -218,7 +220,7 @@ func fullPending(c *command.Call, o *object.Object, group []byte, limit int64) {
 	c.Reply.Raw(found)
 }
 
-// fullConsumers shows the consumers of a group, each with the first that is pending for it.
+// fullConsumers writes the consumers of a group, each with its first pending entries.
 func fullConsumers(c *command.Call, o *object.Object, group []byte, t *pendingTally) {
 	n, found := gather(c, func(add func()) {
 		for name, consumer := range kind.Consumers(o, group) {

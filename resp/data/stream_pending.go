@@ -13,7 +13,7 @@ import (
 // XACK key group id [id ...]: the number of entries that were pending.
 func xAck(c *command.Call) {
 	key, group := c.Key(1), c.Args[2]
-	o, ok := look(c, key, object.Stream)
+	o, ok := readForUpdate(c, key, object.Stream)
 	if !ok {
 		return
 	}
@@ -36,19 +36,24 @@ func xAck(c *command.Call) {
 	c.Reply.Int(int64(len(ids)))
 }
 
-// groupOf is the stream of argument 1 when it has the group of argument 2. Without ok the error is the reply.
-func groupOf(c *command.Call, look func(*command.Call, object.Key, object.Kind) (*object.Object, bool)) (o *object.Object, g *kind.StreamGroup, ok bool) {
-	if o, ok = look(c, c.Key(1), object.Stream); !ok {
+// groupOf is the stream of argument 1 when it has the group of argument 2. On failure it writes the error reply.
+func groupOf(
+	c *command.Call, lookup func(*command.Call, object.Key, object.Kind) (*object.Object, bool),
+) (o *object.Object, g *kind.StreamGroup, ok bool) {
+	o, ok = lookup(c, c.Key(1), object.Stream)
+	if !ok {
 		return nil, nil, false
 	}
-	if g = kind.GroupOf(o, c.Args[2]); g == nil {
+	g = kind.GroupOf(o, c.Args[2])
+	if g == nil {
 		c.Fail("NOGROUP No such key '" + string(c.Args[1]) + "' or consumer group '" + string(c.Args[2]) + "'")
 		return nil, nil, false
 	}
 	return o, g, true
 }
 
-// XPENDING key group [[IDLE milliseconds] start end count [consumer]]. The summary costs what is pending in the group.
+// XPENDING key group [[IDLE milliseconds] start end count [consumer]]. The summary's cost is linear in the group's
+// pending entries.
 func xPending(c *command.Call) {
 	if len(c.Args) == 3 {
 		if o, _, ok := groupOf(c, read); ok {
@@ -62,10 +67,12 @@ func xPending(c *command.Call) {
 	}
 	at, idle, ok := 3, int64(0), true
 	if c.Is(3, "idle") {
-		if idle, ok = c.Int(4); !ok {
+		idle, ok = c.Int(4)
+		if !ok {
 			return
 		}
-		if at = 5; len(c.Args) < 8 {
+		at = 5
+		if len(c.Args) < 8 {
 			c.Fail(command.ErrSyntax)
 			return
 		}
@@ -94,7 +101,7 @@ func xPending(c *command.Call) {
 	pendingRange(c, o, start, end, max(0, limit), idle, consumer)
 }
 
-// pendingTally is what is pending in a group, found out by one walk over it.
+// pendingTally summarizes a group's pending entries, from one scan.
 type pendingTally struct {
 	total       int64
 	released    int64 // of them, those without an owner
@@ -106,7 +113,8 @@ type pendingTally struct {
 func tallyPending(o *object.Object, group []byte, few int64) *pendingTally {
 	t := &pendingTally{counts: map[string]int64{}, few: map[string][]kind.PendingEntry{}}
 	for id, p := range kind.PendingEntries(o, group, kind.StreamID{}) {
-		if t.total++; t.total == 1 {
+		t.total++
+		if t.total == 1 {
 			t.first = id
 		}
 		t.last = id
@@ -114,14 +122,16 @@ func tallyPending(o *object.Object, group []byte, few int64) *pendingTally {
 			t.released++
 			continue
 		}
-		if t.counts[p.Consumer]++; t.counts[p.Consumer] <= few {
+		t.counts[p.Consumer]++
+		if t.counts[p.Consumer] <= few {
 			t.few[p.Consumer] = append(t.few[p.Consumer], kind.PendingEntry{ID: id, Pending: p})
 		}
 	}
 	return t
 }
 
-// pendingSummary replies with the number of pending entries, the first and the last ID, and the number for each consumer.
+// pendingSummary replies with the number of pending entries, the first and the last ID, and the number for each
+// consumer.
 func pendingSummary(c *command.Call, o *object.Object) {
 	t := tallyPending(o, c.Args[2], 0)
 	c.Reply.Array(4)
@@ -150,7 +160,7 @@ func pendingRange(c *command.Call, o *object.Object, start, end kind.StreamID, l
 				return
 			}
 			since := max(0, c.Access.Now()-p.Delivered)
-			if consumer != nil && !p.OwnedBy(*consumer) || since < idle && !p.Released() {
+			if (consumer != nil && !p.OwnedBy(*consumer)) || (since < idle && !p.Released()) {
 				continue
 			}
 			if p.Released() {

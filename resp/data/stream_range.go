@@ -26,7 +26,11 @@ func xRevRange(c *command.Call) {
 }
 
 // streamRange replies with the entries between two arguments.
-func streamRange(c *command.Call, first, last int, entries func(o *object.Object, start, end kind.StreamID) iter.Seq[kind.StreamEntry]) {
+func streamRange(
+	c *command.Call, first, last int, entries func(
+		o *object.Object, start, end kind.StreamID,
+	) iter.Seq[kind.StreamEntry],
+) {
 	start, ok := rangeStart(c, first)
 	if !ok {
 		return
@@ -41,7 +45,8 @@ func streamRange(c *command.Call, first, last int, entries func(o *object.Object
 			c.Fail(command.ErrSyntax)
 			return
 		}
-		if limit, ok = c.Int(i + 1); !ok {
+		limit, ok = c.Int(i + 1)
+		if !ok {
 			return
 		}
 		limit = max(0, limit)
@@ -64,17 +69,19 @@ func writeEntries(c *command.Call, entries iter.Seq[kind.StreamEntry], limit int
 		left := limit
 		for entry := range entries {
 			writeEntry(c, &entry, add)
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return
 			}
 		}
 	})
 }
 
-// writeEntry appends what a stream has under an ID, and calls add for each entry. More than one is rare, see kind.StreamEntry.
+// writeEntry appends what a stream has under an ID, and calls add for each entry. More than one is rare, see
+// kind.StreamEntry.
 func writeEntry(c *command.Call, entry *kind.StreamEntry, add func()) { writeEntryWith(c, entry, add) }
 
-// writeEntryWith is writeEntry with numbers behind the fields.
+// writeEntryWith is writeEntry with numbers after the fields.
 func writeEntryWith(c *command.Call, entry *kind.StreamEntry, add func(), numbers ...int64) {
 	id := entry.ID.String()
 	for _, values := range entry.Values() {

@@ -15,15 +15,15 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// XREAD and XREADGROUP take keys of any slots, and what they do is done for each key by a command of its own:
+// XREAD and XREADGROUP take keys of any slots, and run an internal command for each key:
 //
-//	kindred.xlast key [group]                               the last ID, to begin behind; an error without the group
-//	kindred.xread key id count                              the entries behind an ID
-//	kindred.xreadgroup key group consumer id|> count noack  what a group was not given yet, or what is pending
+//	kindred.xlast key [group]                               the last ID; an error if the group is missing
+//	kindred.xread key id count                              the entries after an ID
+//	kindred.xreadgroup key group consumer id|> count noack  a group's new entries, or a consumer's pending ones
 //
-// With CLAIM, kindred.xreadclaim stands for kindred.xreadgroup, and has the minimum idle time as one more argument.
+// With CLAIM, kindred.xreadclaim replaces kindred.xreadgroup, with the minimum idle time as one more argument.
 //
-// They are one step unless the client waits: then each key is read at one time, and several keys are not.
+// Without BLOCK they run as one transaction. With it, each key is read atomically, but several keys are not.
 
 // streamRead are the arguments of XREAD or XREADGROUP.
 type streamRead struct {
@@ -33,25 +33,29 @@ type streamRead struct {
 	block           int64 // milliseconds, -1 for not at all
 	minIdle         int64 // of CLAIM, in milliseconds; -1 without it
 	keys, from      [][]byte
-	// fault is an error of the argument for a key, which shows unless an earlier key has one. Those behind it are not looked at.
-	fault string
+	// failure is the error in the ID of the last key, reported unless an earlier key fails. Keys after it are dropped.
+	failure string
 }
 
 const (
 	errUnbalanced = "ERR Unbalanced '%s' list of streams: for each stream key an ID or '%c' must be specified."
-	errOnlyNew    = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
-	errPlace      = "ERR The %[1]s ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +
-		"specifying a proper ID, or use the > ID to get new messages. The %[1]s ID would just return an empty result set."
+	errOnlyNew    = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> " +
+		"option."
+	errSymbolicID = "ERR The %[1]s ID is meaningless in the context of XREADGROUP: you want to read the history of " +
+		"this consumer by " +
+		"specifying a proper ID, or use the > ID to get new messages. The %[1]s ID would just return an empty " +
+		"result set."
 )
 
-// parseStreamRead reads the arguments. Without ok the error is the reply.
+// parseStreamRead parses the arguments. On failure it writes the error reply.
 func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 	s.block, s.minIdle, s.count = -1, -1, []byte("0")
 	for i := 1; i < len(r.Args); i++ {
 		more := len(r.Args) - 1 - i
 		switch {
 		case more > 0 && r.Is(i, "block"):
-			if i++; !blockTime(r, &s, i) {
+			i++
+			if !blockTime(r, &s, i) {
 				return s, false
 			}
 		case more > 0 && r.Is(i, "claim"):
@@ -91,7 +95,7 @@ func parseStreamRead(r *command.Request, grouped bool) (s streamRead, ok bool) {
 	return s, false
 }
 
-// parseClaim reads the argument of CLAIM. The error is empty when all is well.
+// parseClaim reads the argument of CLAIM.
 func (s *streamRead) parseClaim(arg []byte, grouped bool) (failure string) {
 	switch n, ok := command.ParseInt(arg); {
 	case !grouped:
@@ -107,7 +111,8 @@ func (s *streamRead) parseClaim(arg []byte, grouped bool) (failure string) {
 }
 
 func blockTime(r *command.Request, s *streamRead, i int) (ok bool) {
-	switch s.block, ok = command.ParseInt(r.Args[i]); {
+	s.block, ok = command.ParseInt(r.Args[i])
+	switch {
 	case !ok:
 		r.Fail("ERR timeout is not an integer or out of range")
 	case s.block < 0:
@@ -120,7 +125,7 @@ func blockTime(r *command.Request, s *streamRead, i int) (ok bool) {
 	return ok
 }
 
-// streams reads what is behind STREAMS: keys, and as many IDs.
+// streams parses the arguments after STREAMS: keys, and as many IDs.
 func streams(r *command.Request, s *streamRead, args [][]byte, grouped bool) bool {
 	switch {
 	case len(args)%2 == 1:
@@ -138,12 +143,12 @@ func streams(r *command.Request, s *streamRead, args [][]byte, grouped bool) boo
 	for i, from := range s.from {
 		_, isID := parseID(from, 0)
 		switch {
-		case grouped && isPlace(from):
-			s.fault = fmt.Sprintf(errPlace, from)
+		case grouped && isSymbolicID(from):
+			s.failure = fmt.Sprintf(errSymbolicID, from)
 		case !grouped && string(from) == ">":
-			s.fault = errOnlyNew
-		case !isID && !isPlace(from) && string(from) != ">":
-			s.fault = errStreamID
+			s.failure = errOnlyNew
+		case !isID && !isSymbolicID(from) && string(from) != ">":
+			s.failure = errStreamID
 		default:
 			continue
 		}
@@ -153,8 +158,8 @@ func streams(r *command.Request, s *streamRead, args [][]byte, grouped bool) boo
 	return true
 }
 
-// isPlace reports whether an ID stands for a place in the stream: $ for behind its last ID, + for its last entry.
-func isPlace(id []byte) bool { return string(id) == "$" || string(id) == "+" }
+// isSymbolicID reports whether an ID is $ (after the last ID) or + (the last entry).
+func isSymbolicID(id []byte) bool { return string(id) == "$" || string(id) == "+" }
 
 // XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]
 func xRead(r *command.Request) {
@@ -171,8 +176,8 @@ func xReadGroup(r *command.Request) {
 	}
 }
 
-// runStreams reads, and waits when nothing is there and that is asked for. What is pending for a consumer is not waited for.
-// Consumers of groups are served in the order in which they came.
+// runStreams reads the streams and, with BLOCK, waits if they have nothing new. Reads of pending entries never block.
+// Consumers of a group are served in arrival order.
 func runStreams(r *command.Request, s *streamRead) {
 	if s.block < 0 && r.Step == nil {
 		transaction.AtOnce(r)
@@ -194,10 +199,10 @@ func runStreams(r *command.Request, s *streamRead) {
 		poll = claimPollInterval(s.minIdle)
 	}
 	r.AwaitOrPoll(object.Stream, s.keys, timeout, poll, s.group != nil, func() bool {
-		mark := len(r.Reply.Buf)
+		start := len(r.Reply.Buf)
 		replied := readStreams(r, s)
-		if replied && waits && s.passes(r.Reply.Buf[mark:]) {
-			r.Reply.Buf = r.Reply.Buf[:mark]
+		if replied && waits && s.isTransient(r.Reply.Buf[start:]) {
+			r.Reply.Buf = r.Reply.Buf[:start]
 			replied = false
 		}
 		waits = true
@@ -205,19 +210,21 @@ func runStreams(r *command.Request, s *streamRead) {
 	})
 }
 
-// passes reports whether a reply is an error that is none of a client that waits already: the cluster is not there at the moment;
-// or a key is of another type, which may be over before there is something to read. Without its group a consumer waits in vain.
-func (s *streamRead) passes(reply []byte) bool {
-	return bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) || s.group == nil && bytes.HasPrefix(reply, []byte("-WRONGTYPE"))
+// isTransient reports whether a blocked client should ignore an error reply: the cluster is down, or a key has another
+// type, which may change before there is anything to read. The latter does not apply to a consumer, whose group is then
+// gone.
+func (s *streamRead) isTransient(reply []byte) bool {
+	return bytes.HasPrefix(reply, []byte("-CLUSTERDOWN")) ||
+		(s.group == nil && bytes.HasPrefix(reply, []byte("-WRONGTYPE")))
 }
 
-// prepareStreams looks at the keys before any of them is read, where that is needed: for the IDs that $ and + stand for, and so that
-// an error of one key comes before entries of another are delivered. Without ok the error is the reply.
+// prepareStreams inspects the keys before any is read, if needed: to resolve $ and +, and so that an error on one key
+// is reported before another's entries are delivered. On failure it writes the error reply.
 func prepareStreams(r *command.Request, s *streamRead) bool {
-	if s.fault == "" && len(s.keys) == 1 && !isPlace(s.from[0]) {
+	if s.failure == "" && len(s.keys) == 1 && !isSymbolicID(s.from[0]) {
 		return true
 	}
-	looks := make([]*cluster.Command, len(s.keys))
+	probes := make([]*cluster.Command, len(s.keys))
 	for i, key := range s.keys {
 		args := [][]byte{[]byte("kindred.xlast"), key}
 		switch {
@@ -226,13 +233,13 @@ func prepareStreams(r *command.Request, s *streamRead) bool {
 		case string(s.from[i]) == "+":
 			args = [][]byte{[]byte("xrevrange"), key, []byte("+"), []byte("-"), []byte("count"), []byte("1")}
 		}
-		looks[i] = r.Command(args...)
+		probes[i] = r.Command(args...)
 	}
-	if !r.ExecuteAll(looks) {
+	if !r.ExecuteAll(probes) {
 		return false
 	}
-	if s.fault != "" {
-		r.Fail(s.fault)
+	if s.failure != "" {
+		r.Fail(s.failure)
 		return false
 	}
 	s.from = slices.Clone(s.from) // the arguments stay as the client gave them, for SLOWLOG
@@ -240,9 +247,9 @@ func prepareStreams(r *command.Request, s *streamRead) bool {
 		ok := true
 		switch string(from) {
 		case "$":
-			s.from[i], _, ok = command.BulkOf(looks[i].Reply)
+			s.from[i], _, ok = command.BulkOf(probes[i].Reply)
 		case "+":
-			s.from[i], ok = beforeEntry(looks[i].Reply)
+			s.from[i], ok = beforeEntry(probes[i].Reply)
 		}
 		if !ok {
 			r.Fail(command.ErrBadPart)
@@ -252,7 +259,7 @@ func prepareStreams(r *command.Request, s *streamRead) bool {
 	return true
 }
 
-// beforeEntry is the ID before the only entry of a reply; the least one for no entry.
+// beforeEntry returns the ID before the only entry of a reply, or 0-0 if it has none.
 func beforeEntry(reply []byte) (before []byte, ok bool) {
 	if string(reply) == "*0\r\n" {
 		return []byte("0-0"), true
@@ -341,10 +348,11 @@ func xLast(c *command.Call) {
 }
 
 func noGroupToRead(c *command.Call, key, group []byte) {
-	c.Fail("NOGROUP No such key '" + string(key) + "' or consumer group '" + string(group) + "' in XREADGROUP with GROUP option")
+	c.Fail("NOGROUP No such key '" + string(key) + "' or consumer group '" + string(group) +
+		"' in XREADGROUP with GROUP option")
 }
 
-// kindred.xread key id count → the entries behind the ID, null for none
+// kindred.xread key id count → the entries after the ID, or null
 func xReadOne(c *command.Call) {
 	after, ok := ID(c, 2)
 	if !ok {
@@ -359,7 +367,7 @@ func xReadOne(c *command.Call) {
 		return
 	}
 	from, more := after.Next()
-	// The last ID tells that there is nothing new, without a look at the entries.
+	// The last ID shows that there is nothing new, without reading entries.
 	if o == nil || !more || !after.Before(kind.HeadOf(o).Last) {
 		c.Reply.NullArray()
 		return
@@ -367,10 +375,10 @@ func xReadOne(c *command.Call) {
 	if limit == 0 {
 		limit = -1
 	}
-	mark := len(c.Reply.Buf)
+	start := len(c.Reply.Buf)
 	writeEntries(c, kind.StreamEntries(o, from, kind.MaxStreamID), limit)
-	if string(c.Reply.Buf[mark:]) == "*0\r\n" {
-		c.Reply.Buf = c.Reply.Buf[:mark]
+	if string(c.Reply.Buf[start:]) == "*0\r\n" {
+		c.Reply.Buf = c.Reply.Buf[:start]
 		c.Reply.NullArray()
 	}
 }

@@ -2,7 +2,7 @@ package data
 
 import "github.com/kindredkv/kindred/resp/command"
 
-// Redis8StreamSpecs are the commands on streams that came with Redis 8.
+// Redis8StreamSpecs returns the commands on streams that came with Redis 8.
 func Redis8StreamSpecs() []command.Spec {
 	const (
 		write  = command.WriteFlag | command.Fast
@@ -52,7 +52,8 @@ func Redis8StreamSpecs() []command.Spec {
 		KeyFlags: []command.KeyFlags{command.KeyRO | command.KeyAccess},
 		Mode:     changes, Run: xReadGroupOne, Notes: noteConsumer,
 		Complexity: "O(N*log(N)) with the number of entries pending in the group",
-		Summary:    "A step of XREADGROUP with CLAIM: delivers idle and new entries of one stream to a consumer.",
+		Summary: "Used internally by XREADGROUP with CLAIM: delivers idle and new entries of one stream to a " +
+			"consumer.",
 	}
 	return append(specs, claiming.Completed(command.CatKeyspace|command.CatDangerous, "generic", command.Kindred))
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// release is what XNACK asks for.
+// release holds the arguments of XNACK.
 type release struct {
 	silent, fatal bool
 	ids           [][]byte
@@ -16,7 +16,7 @@ type release struct {
 	force         bool  // also entries that are not pending
 }
 
-// parseRelease reads the arguments of XNACK behind the group. The error is empty when all is well.
+// parseRelease parses the arguments of XNACK after the group.
 func parseRelease(args [][]byte) (r release, failure string) {
 	r = release{silent: command.EqualFold(args[0], "silent"), fatal: command.EqualFold(args[0], "fatal"), retries: -1}
 	if !r.silent && !r.fatal && !command.EqualFold(args[0], "fail") {
@@ -35,7 +35,8 @@ func parseRelease(args [][]byte) (r release, failure string) {
 			}
 			r.ids, args = args[2:2+n], args[2+n:]
 		case more && command.EqualFold(args[0], "retrycount"):
-			if r.retries, ok = command.ParseInt(args[1]); !ok {
+			r.retries, ok = command.ParseInt(args[1])
+			if !ok {
 				return r, command.ErrNotInteger
 			}
 			if r.retries < 0 {
@@ -71,7 +72,7 @@ func (r *release) deliveries(before uint64) uint64 {
 // XNACK key group SILENT | FAIL | FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE]: the number of entries that
 // were released for other consumers to claim.
 func xNack(c *command.Call) {
-	o, _, ok := groupOf(c, look)
+	o, _, ok := groupOf(c, readForUpdate)
 	if !ok {
 		return
 	}

@@ -7,13 +7,12 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Modes of keyed commands. A plain SET knows without looking what it leaves behind, and so is blind; a command whose
-// reply or effect hangs on what is there reads first. Those that do no harm when they run twice may be taken over by
-// another coordinator.
+// Modes of keyed commands. A plain SET is a blind write. A command whose reply or effect depends on the stored value
+// reads first. An idempotent command may be retried on another coordinator.
 const (
 	reads      = cluster.Read | cluster.Idempotent
-	readsCells = reads | cluster.AtOnce    // several of one collection
-	Looks      = reads | cluster.Untouched // at what is no value
+	readsCells = reads | cluster.AtOnce    // reads several cells of one collection
+	Looks      = reads | cluster.Untouched // reads metadata, which does not count as a use of the key
 	sets       = cluster.Write | cluster.Idempotent
 	changes    = cluster.Read | cluster.Write
 	repeatable = cluster.Read | cluster.Write | cluster.Idempotent
@@ -24,7 +23,7 @@ const (
 	ErrConflict = "CONFLICT the key has concurrent values: see SIBLINGS, settle with RESOLVE"
 )
 
-// StringSpecs are the commands on strings.
+// StringSpecs returns the commands on strings.
 func StringSpecs() []command.Spec {
 	access := []command.KeyFlags{command.KeyRO | command.KeyAccess}
 	update := []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate}
@@ -33,33 +32,41 @@ func StringSpecs() []command.Spec {
 	specs := []command.Spec{
 		{
 			Name: "append", Usage: "<key> <value>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Since: "2.0.0",
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyInsert}, Since: "2.0.0",
 			Complexity: "O(N) where N is the length of the value", Mode: changes, Run: appendTo,
 			Summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",
 		},
 		{
 			Name: "decr", Usage: "<key>",
-			Arity: 2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0", Mode: changes, Run: decr,
+			Arity: 2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
+			Mode: changes, Run: decr,
 			Summary: "Decrements the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
 		},
 		{
 			Name: "decrby", Usage: "<key> <decrement>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0", Mode: changes, Run: decrBy,
-			Summary: "Decrements a number from the integer value of a key. Uses 0 as initial value if the key doesn't exist.",
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
+			Mode: changes, Run: decrBy,
+			Summary: "Decrements a number from the integer value of a key. Uses 0 as initial value if the key " +
+				"doesn't exist.",
 		},
 		{
 			Name: "get", Usage: "<key>",
-			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "1.0.0", Mode: reads, Near: true, Run: get,
+			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: access, Since: "1.0.0",
+			Mode: reads, Near: true, Run: get,
 			Summary: "Returns the string value of a key.",
 		},
 		{
 			Name: "getdel", Usage: "<key>",
-			Arity: 2, Flags: command.WriteFlag | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete}, Since: "6.2.0",
+			Arity: 2, Flags: command.WriteFlag | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyDelete}, Since: "6.2.0",
 			Mode: changes, Run: getDel, Summary: "Returns the string value of a key after deleting the key.",
 		},
 		{
-			Name: "getex", Usage: "<key> [EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXAT <unix-time-milliseconds>|PERSIST]",
-			Arity: -2, Flags: command.WriteFlag | command.Fast, KeyFlags: update, Since: "6.2.0", ModeOf: getExMode, Run: getEx,
+			Name: "getex", Usage: "<key> [EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXAT " +
+				"<unix-time-milliseconds>|PERSIST]",
+			Arity: -2, Flags: command.WriteFlag | command.Fast, KeyFlags: update, Since: "6.2.0",
+			ModeOf: getExMode, Run: getEx,
 			Summary: "Returns the string value of a key after setting its expiration time.",
 		},
 		{
@@ -69,24 +76,31 @@ func StringSpecs() []command.Spec {
 		},
 		{
 			Name: "getset", Usage: "<key> <value>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0", Mode: changes, Run: getSet,
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
+			Mode: changes, Run: getSet,
 			Summary:    "Returns the previous string value of a key after setting it to a new value.",
 			Deprecated: "`SET` with the `!GET` argument", DeprecatedSince: "6.2.0",
 		},
 		{
 			Name: "incr", Usage: "<key>",
-			Arity: 2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0", Mode: changes, Run: incr,
+			Arity: 2, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
+			Mode: changes, Run: incr,
 			Summary: "Increments the integer value of a key by one. Uses 0 as initial value if the key doesn't exist.",
 		},
 		{
 			Name: "incrby", Usage: "<key> <increment>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0", Mode: changes, Run: incrBy,
-			Summary: "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "1.0.0",
+			Mode: changes, Run: incrBy,
+			Summary: "Increments the integer value of a key by a number. Uses 0 as initial value if the key doesn't " +
+				"exist.",
 		},
 		{
 			Name: "incrbyfloat", Usage: "<key> <increment>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update, Since: "2.6.0", Mode: changes,
-			Run: incrByFloat, Summary: "Increments the floating point value of a key by a number. Uses 0 as initial value if the key doesn't exist.",
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: update,
+			Since: "2.6.0", Mode: changes,
+			Run: incrByFloat,
+			Summary: "Increments the floating point value of a key by a number. Uses 0 as initial " +
+				"value if the key doesn't exist.",
 		},
 		{
 			Name: "lcs", Usage: "<key1> <key2> [LEN] [IDX] [MINMATCHLEN <len>] [WITHMATCHLEN]",
@@ -96,13 +110,16 @@ func StringSpecs() []command.Spec {
 		},
 		{
 			Name: "mget", Usage: "<key> ...",
-			Arity: -2, Flags: command.ReadOnly | command.Fast, FirstKey: 1, LastKey: -1, Step: 1, KeyFlags: access, Since: "1.0.0",
+			Arity: -2, Flags: command.ReadOnly | command.Fast, FirstKey: 1, LastKey: -1, Step: 1,
+			KeyFlags: access, Since: "1.0.0",
 			Tips: []string{"request_policy:multi_shard"}, Complexity: "O(N) where N is the number of keys to retrieve.",
-			Mode: reads, Run: mGet, Merge: command.MergeArrays, Summary: "Returns the string values of one or more keys.",
+			Mode: reads, Run: mGet, Merge: command.MergeArrays,
+			Summary: "Returns the string values of one or more keys.",
 		},
 		{
 			Name: "mset", Usage: "(<key> <value>) ...",
-			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 2, KeyFlags: overwrite, Since: "1.0.1",
+			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 2,
+			KeyFlags: overwrite, Since: "1.0.1",
 			Tips:       []string{"request_policy:multi_shard", "response_policy:all_succeeded"},
 			Complexity: "O(N) where N is the number of keys to set.", Mode: sets, Run: mSet, Merge: command.MergeOK,
 			Summary: "Sets the values of one or more keys, all at once.",
@@ -110,48 +127,59 @@ func StringSpecs() []command.Spec {
 		{
 			Name: "msetnx", Usage: "(<key> <value>) ...",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, FirstKey: 1, LastKey: -1, Step: 2, Since: "1.0.1",
-			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyInsert}, Tips: []string{"request_policy:multi_shard", "response_policy:agg_min"},
+			KeyFlags:   []command.KeyFlags{command.KeyOW | command.KeyInsert},
+			Tips:       []string{"request_policy:multi_shard", "response_policy:agg_min"},
 			Complexity: "O(N) where N is the number of keys to set.", Mode: changes, Run: mSetNX,
 			Summary: "Sets the values of one or more keys, all at once, if none of the keys exists.",
 		},
 		{
 			Name: "psetex", Usage: "<key> <milliseconds> <value>",
-			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.6.0", Mode: sets, Run: pSetEx,
-			Summary: "Sets both string value and expiration time in milliseconds of a key. The key is created if it doesn't exist.",
+			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.6.0",
+			Mode: sets, Run: pSetEx,
+			Summary: "Sets both string value and expiration time in milliseconds of a key. The key is created if it " +
+				"doesn't exist.",
 		},
 		{
 			Name: "set",
 			Usage: "<key> <value> [NX|XX|" + comparisonUsage + "] [GET] [" + expiryUsage + "|KEEPTTL] " +
 				"[CONTEXT <token>]",
 			Arity: -3, Flags: command.WriteFlag | command.DenyOOM, Since: "1.0.0", ModeOf: setMode, Run: set,
-			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags}, KeyFlagsOf: setKeyFlags,
+			KeyFlags: []command.KeyFlags{
+				command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags,
+			}, KeyFlagsOf: setKeyFlags,
 			Summary: "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
 		},
 		{
 			Name: "setex", Usage: "<key> <seconds> <value>",
-			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.0.0", Mode: sets, Run: setEx,
+			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: overwrite, Since: "2.0.0",
+			Mode: sets, Run: setEx,
 			Summary: "Sets the string value and expiration time of a key. Creates the key if it doesn't exist.",
 		},
 		{
 			Name: "setnx", Usage: "<key> <value>",
-			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast, KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyInsert}, Since: "1.0.0",
+			Arity: 3, Flags: command.WriteFlag | command.DenyOOM | command.Fast,
+			KeyFlags: []command.KeyFlags{command.KeyOW | command.KeyInsert}, Since: "1.0.0",
 			Mode: changes, Run: setNX, Summary: "Set the string value of a key only when the key doesn't exist.",
 		},
 		{
 			Name: "setrange", Usage: "<key> <offset> <value>",
-			Arity: 4, Flags: command.WriteFlag | command.DenyOOM, KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "2.2.0",
+			Arity: 4, Flags: command.WriteFlag | command.DenyOOM,
+			KeyFlags: []command.KeyFlags{command.KeyRW | command.KeyUpdate}, Since: "2.2.0",
 			Complexity: "O(M) with M being the length of the string", Mode: repeatable, Run: setRange,
-			Summary: "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.",
+			Summary: "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't " +
+				"exist.",
 		},
 		{
 			Name: "strlen", Usage: "<key>",
-			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO}, Since: "2.2.0", Mode: reads, Run: strLen,
+			Arity: 2, Flags: command.ReadOnly | command.Fast, KeyFlags: []command.KeyFlags{command.KeyRO},
+			Since: "2.2.0", Mode: reads, Run: strLen,
 			Summary: "Returns the length of a string value.",
 		},
 		{
 			Name: "substr", Usage: "<key> <start> <end>",
 			Arity: 4, Flags: command.ReadOnly, KeyFlags: access, Since: "1.0.0", Complexity: substring, Mode: reads,
-			Run: getRange, Summary: "Returns a substring from a string value.", Deprecated: "`GETRANGE`", DeprecatedSince: "2.0.0",
+			Run: getRange, Summary: "Returns a substring from a string value.", Deprecated: "`GETRANGE`",
+			DeprecatedSince: "2.0.0",
 		},
 	}
 	specs = append(specs, conditionalStringSpecs()...)
@@ -161,19 +189,19 @@ func StringSpecs() []command.Spec {
 	return specs
 }
 
-// readString looks a key up for a read. o is nil when it does not exist; without ok the error is the reply.
+// readString looks up a string for reading. o is nil if the key does not exist. On failure it writes the error reply.
 func readString(c *command.Call, key object.Key) (o *object.Object, ok bool) {
 	o = c.Lookup(key)
 	return o, isString(c, o)
 }
 
-// changeString is readString for a command that looks in order to change the key.
+// changeString is readString for a command that goes on to change the key.
 func changeString(c *command.Call, key object.Key) (o *object.Object, ok bool) {
 	o = c.Access.Object(key)
 	return o, isString(c, o)
 }
 
-// isString reports whether o may be used as a string. When it may not the error is the reply.
+// isString reports whether o may be used as a string, and writes the error reply if not.
 func isString(c *command.Call, o *object.Object) bool {
 	switch {
 	case o == nil:
@@ -192,7 +220,7 @@ func isString(c *command.Call, o *object.Object) bool {
 	return true
 }
 
-// valueOrNull replies with the string that o shows.
+// valueOrNull replies with the string value of o, or null.
 func valueOrNull(c *command.Call, o *object.Object) {
 	if o == nil {
 		c.Reply.Null()
@@ -201,10 +229,10 @@ func valueOrNull(c *command.Call, o *object.Object) {
 	replyValue(c, kind.Value(o))
 }
 
-// largeValue is from how many bytes on a string is not copied to be replied with.
+// largeValue is the size from which a string is sent without copying it.
 const largeValue = 1 << 20
 
-// replyValue replies with a string that the object of a command which only reads holds. A large one is sent from where it is.
+// replyValue replies with a stored string. A read-only command sends a large one without copying it.
 func replyValue(c *command.Call, v []byte) {
 	if len(v) < largeValue || c.Command.Mode&cluster.Paged == 0 || !c.Access.ReadOnly() {
 		c.Reply.Bulk(v)
@@ -215,7 +243,7 @@ func replyValue(c *command.Call, v []byte) {
 	c.Reply.Buf = []byte("\r\n")
 }
 
-// fits reports whether a string of that many bytes may be stored. When it may not the error is the reply.
+// fits reports whether a string of that size may be stored, and writes the error reply if not.
 func fits(c *command.Call, size int64) bool {
 	if size > c.Settings.ProtoMaxBulkLen {
 		c.Fail(ErrTooLong)

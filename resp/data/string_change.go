@@ -118,5 +118,5 @@ func incrByFloat(c *command.Call) {
 	c.Reply.Bulk(shown)
 }
 
-// FailErr makes the reply of an error of the packages below.
+// FailErr replies with an error from a lower layer.
 func FailErr(c *command.Call, err error) { c.Fail("ERR " + err.Error()) }

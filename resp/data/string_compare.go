@@ -28,7 +28,7 @@ const (
 // digestLength is the length of a digest in hexadecimal digits.
 const digestLength = 16
 
-// comparisonOf is the comparison that an option stands for, noComparison for any other word.
+// comparisonOf parses a comparison option. It returns noComparison for any other word.
 func comparisonOf(arg []byte) comparison {
 	switch {
 	case command.EqualFold(arg, "ifeq"):
@@ -44,7 +44,7 @@ func comparisonOf(arg []byte) comparison {
 	}
 }
 
-// holds compares a string, nil for a missing key, with an operand. Without ok the error is the reply.
+// holds compares a string, nil for a missing key, with an operand. On failure it writes the error reply.
 func (k comparison) holds(c *command.Call, o *object.Object, operand []byte) (met, ok bool) {
 	equal := false
 	switch {
@@ -120,5 +120,5 @@ func deleteIf(c *command.Call, o *object.Object, k comparison, operand []byte) {
 	if met && o != nil {
 		kind.Clear(c.Access.Edit(c.Key(1)))
 	}
-	truth(c, met && o != nil)
+	replyFlag(c, met && o != nil)
 }

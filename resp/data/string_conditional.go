@@ -8,7 +8,8 @@ const expiryUsage = "EX <seconds>|PX <milliseconds>|EXAT <unix-time-seconds>|PXA
 // comparisonUsage is the syntax of the conditions on a value.
 const comparisonUsage = "IFEQ <value>|IFNE <value>|IFDEQ <digest>|IFDNE <digest>"
 
-// conditionalStringSpecs are the commands of Redis 8 and Valkey 9 that change strings under a condition, and DIGEST.
+// conditionalStringSpecs returns the commands of Redis 8 and Valkey 9 that change strings under a condition, and
+// DIGEST.
 func conditionalStringSpecs() []command.Spec {
 	const linear = "O(N) where N is the length of the value"
 	return []command.Spec{

@@ -79,7 +79,7 @@ func getRange(c *command.Call) {
 	replyValue(c, kind.Substring(o, int(start), int(end)+1))
 }
 
-// fromEnd makes an index that may count from the end one from the start, 0 when it is before it.
+// fromEnd resolves a negative index against size, and clamps the result at 0.
 func fromEnd(i, size int64) int64 {
 	if i < 0 {
 		i += size
@@ -143,7 +143,8 @@ func getEx(c *command.Call) {
 	}
 	at := object.NoDeadline
 	if options.unit != noUnit {
-		if at, ok = setDeadline(c, options.expire, options.unit); !ok {
+		at, ok = setDeadline(c, options.expire, options.unit)
+		if !ok {
 			return
 		}
 	}

@@ -24,7 +24,7 @@ type incrExOptions struct {
 	persist, enx bool
 }
 
-// parseIncrEx reads the options of INCREX. The error is empty when all is well.
+// parseIncrEx reads the options of INCREX.
 func parseIncrEx(args [][]byte) (o incrExOptions, failure string) {
 	var by, lower, upper int // positions of the values, 0 where the option is absent
 	saturate := false
@@ -73,12 +73,14 @@ func parseIncrEx(args [][]byte) (o incrExOptions, failure string) {
 func (o *incrExOptions) parseIncrement(arg []byte, float bool) (failure string) {
 	var ok bool
 	if !float {
-		if o.byInt, ok = command.ParseInt(arg); !ok {
+		o.byInt, ok = command.ParseInt(arg)
+		if !ok {
 			return "ERR Increment is not an integer or out of range"
 		}
 		return ""
 	}
-	if o.byFloat, ok = kind.ParseFloat(arg); !ok {
+	o.byFloat, ok = kind.ParseFloat(arg)
+	if !ok {
 		return "ERR Increment is not a valid float"
 	}
 	if o.byFloat.IsInf() {
@@ -87,7 +89,7 @@ func (o *incrExOptions) parseIncrement(arg []byte, float bool) (failure string) 
 	return ""
 }
 
-// intBounds reads the bounds at two positions. Position 0 stands for the limit of the type.
+// intBounds parses the bounds at two argument positions. Position 0 means the limit of the type.
 func intBounds(args [][]byte, lower, upper int) (b kind.Bounds[int64], failure string) {
 	b = kind.Bounds[int64]{Lower: math.MinInt64, Upper: math.MaxInt64}
 	failure = parseIncrBounds(&b, args, lower, upper, command.ParseInt, "an integer or out of range")
@@ -112,12 +114,14 @@ func parseIncrBounds[N any](
 ) (failure string) {
 	var ok bool
 	if lower > 0 {
-		if b.Lower, ok = parse(args[lower]); !ok {
+		b.Lower, ok = parse(args[lower])
+		if !ok {
 			return "ERR LBOUND is not " + expected
 		}
 	}
 	if upper > 0 {
-		if b.Upper, ok = parse(args[upper]); !ok {
+		b.Upper, ok = parse(args[upper])
+		if !ok {
 			return "ERR UBOUND is not " + expected
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// lcsOptions are those of LCS.
+// lcsOptions are the options of LCS.
 type lcsOptions struct {
 	length, indexes, withLength bool
 	minLength                   int64
@@ -16,8 +16,7 @@ type lcsOptions struct {
 
 // LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]
 //
-// It takes time in proportion to the product of the lengths, so it runs beside the appliers, on values that it reads
-// one after the other.
+// Its time is proportional to the product of the lengths, so it reads both values and then runs outside the shards.
 func lcs(r *command.Request) {
 	a, b, ok := twoStrings(r)
 	if !ok {
@@ -46,20 +45,22 @@ func lcs(r *command.Request) {
 	}
 }
 
-// twoStrings reads the values of both keys, empty when there is none. When one is no string the error is the reply.
+// twoStrings reads the values of both keys; a missing key is empty. On failure it writes the error reply.
 func twoStrings(r *command.Request) (a, b []byte, ok bool) {
 	first, second := r.Command([]byte("get"), r.Args[1]), r.Command([]byte("get"), r.Args[2])
 	r.Execute(first, second)
-	if a, ok = stringOf(r, first); ok {
+	a, ok = stringOf(r, first)
+	if ok {
 		b, ok = stringOf(r, second)
 	}
 	return a, b, ok
 }
 
-// stringOf is what a GET found. An error is the reply.
+// stringOf returns the result of a GET. On failure it writes the error reply.
 func stringOf(r *command.Request, get *cluster.Command) (value []byte, ok bool) {
 	if get.Err == nil {
-		if value, _, ok = command.BulkOf(get.Reply); ok {
+		value, _, ok = command.BulkOf(get.Reply)
+		if ok {
 			return value, true
 		}
 		if string(get.Reply) == "-"+command.ErrWrongType+"\r\n" {
@@ -82,7 +83,8 @@ func parseLCS(r *command.Request) (o lcsOptions, ok bool) {
 			o.withLength = true
 		case r.Is(i, "minmatchlen") && i+1 < len(r.Args):
 			i++
-			if o.minLength, ok = r.Int(i); !ok {
+			o.minLength, ok = r.Int(i)
+			if !ok {
 				return o, false
 			}
 		default:
@@ -97,7 +99,7 @@ func parseLCS(r *command.Request) (o lcsOptions, ok bool) {
 	return o, true
 }
 
-// lcsTable is the table of dynamic programming, of which only the way back is kept: a bit for each pair of positions.
+// lcsTable is the dynamic programming table, reduced to what backtracking needs: one bit per pair of positions.
 type lcsTable struct {
 	a, b   []byte
 	length int
@@ -128,9 +130,8 @@ func newLCSTable(a, b []byte) *lcsTable {
 	return t
 }
 
-// walk goes the way back, calling match with each pair of positions that is part of the subsequence, from the last to the
-// first.
-func (t *lcsTable) walk(match func(i, j int)) {
+// backtrack calls match with each pair of positions in the subsequence, from the last to the first.
+func (t *lcsTable) backtrack(match func(i, j int)) {
 	i, j := len(t.a), len(t.b)
 	for i > 0 && j > 0 {
 		at := (i-1)*len(t.b) + j - 1
@@ -149,7 +150,7 @@ func (t *lcsTable) walk(match func(i, j int)) {
 func (t *lcsTable) subsequence() []byte {
 	out := make([]byte, t.length)
 	at := t.length
-	t.walk(func(i, _ int) {
+	t.backtrack(func(i, _ int) {
 		at--
 		out[at] = t.a[i]
 	})
@@ -164,7 +165,7 @@ func (m lcsMatch) length() int64 { return int64(m.aEnd - m.aStart + 1) }
 // matches are the runs of the subsequence, from the last to the first.
 func (t *lcsTable) matches() []lcsMatch {
 	var out []lcsMatch
-	t.walk(func(i, j int) {
+	t.backtrack(func(i, j int) {
 		if n := len(out); n > 0 && out[n-1].aStart == i+1 && out[n-1].bStart == j+1 {
 			out[n-1].aStart, out[n-1].bStart = i, j
 			return

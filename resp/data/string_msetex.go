@@ -8,8 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// parseMSetEx reads the arguments of MSETEX. The pairs stand from argument 2 up to end. The error is empty when all is
-// well.
+// parseMSetEx parses the arguments of MSETEX. The pairs are args[2:end].
 func parseMSetEx(args [][]byte) (end int, o setOptions, failure string) {
 	n, ok := command.ParseInt(args[1])
 	switch {
@@ -69,7 +68,7 @@ func mSetEx(c *command.Call) {
 
 // noteMSetEx has the order of Redis, which reports the TTL of each key before its value.
 func noteMSetEx(n *command.Notes) {
-	if !answered(n, ":1") {
+	if !replied(n, ":1") {
 		return
 	}
 	_, options, _ := parseMSetEx(n.Args)

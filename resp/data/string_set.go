@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// setOptions are what stands behind the value of SET, or behind the key of GETEX.
+// setOptions are the options of SET or GETEX.
 type setOptions struct {
 	nx, xx, get, keepTTL, persist bool
 	unit                          timeUnit
@@ -26,7 +26,7 @@ const (
 	forGetEx = true
 )
 
-// parseSet reads the options from argument i on. Like Redis it takes an option again, and lets the last time count. It
+// parseSet parses the options from argument i on. As in Redis an option may be repeated, and the last one counts. It
 // reports false for a syntax error.
 func parseSet(args [][]byte, i int, getEx bool) (o setOptions, ok bool) {
 	for ; i < len(args); i++ {
@@ -66,8 +66,8 @@ func (o *setOptions) admits(k comparison) bool {
 	return k != noComparison && !o.nx && !o.xx && (o.compare == noComparison || o.compare == k)
 }
 
-// setMode: SET is blind unless an option asks for what is there. Run twice, NX would refuse what it has set itself, and
-// GET would answer with it.
+// setMode: SET is a blind write unless an option depends on the old value. NX and GET are not idempotent, because a
+// second run would see the value of the first.
 func setMode(args [][]byte) cluster.Mode {
 	if len(args) == 3 {
 		return sets
@@ -99,7 +99,7 @@ func (o *setOptions) mode() cluster.Mode {
 	}
 }
 
-// setKeyFlags: SET overwrites what is there, and with GET returns it first.
+// setKeyFlags: SET overwrites its key, and with GET or a comparison reads it first.
 func setKeyFlags(args [][]byte) command.KeyFlags {
 	if slices.ContainsFunc(args[3:], func(arg []byte) bool { return command.EqualFold(arg, "get") }) {
 		return command.KeyRW | command.KeyAccess | command.KeyUpdate
@@ -110,11 +110,12 @@ func setKeyFlags(args [][]byte) command.KeyFlags {
 	return command.KeyOW | command.KeyUpdate
 }
 
-// SET key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET]
-// [EX seconds | PX milliseconds | EXAT seconds | PXAT milliseconds | KEEPTTL] [CONTEXT token]
+// SET key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] [EX seconds | PX milliseconds |
+// EXAT seconds | PXAT milliseconds | KEEPTTL] [CONTEXT token]
 //
-// With CONTEXT the value supersedes what the token covers and nothing else; without, all that the coordinator holds. NX and XX go by
-// what GET shows, whether the token covers it or not: with NX a value that came after the token is not given a sibling, but left alone.
+// With CONTEXT the value supersedes exactly what the token covers; without it, everything that the coordinator holds.
+// NX and XX test what GET would return, whether or not the token covers it: with NX, a value written after the token is
+// left as it is and gets no sibling.
 func set(c *command.Call) {
 	if len(c.Args) == 3 {
 		kind.Set(c.Access.Edit(c.Key(1)), c.Args[2], false)
@@ -133,11 +134,12 @@ func set(c *command.Call) {
 	key := c.Key(1)
 	var seen *kind.Seen
 	if options.token != nil {
-		if seen, ok = parseSeen(c, key, options.token); !ok {
+		seen, ok = parseSeen(c, key, options.token)
+		if !ok {
 			return
 		}
 	}
-	proceed, answered := checkSet(c, key, options)
+	proceed, replied := checkSet(c, key, options)
 	if !proceed {
 		return
 	}
@@ -148,7 +150,7 @@ func set(c *command.Call) {
 	} else {
 		writeString(c, key, c.Args[2], at, options.keepTTL, seen)
 	}
-	if !answered {
+	if !replied {
 		c.Reply.SimpleString("OK")
 	}
 }
@@ -163,7 +165,7 @@ func optionalDeadline(c *command.Call, arg []byte, unit timeUnit) (at int64, ok 
 
 // checkSet does what a condition and GET ask for before the value is set. It reports whether it is to be set, and
 // whether the reply has been written.
-func checkSet(c *command.Call, key object.Key, options setOptions) (proceed, answered bool) {
+func checkSet(c *command.Call, key object.Key, options setOptions) (proceed, replied bool) {
 	var o *object.Object
 	ok := true
 	switch {
@@ -183,7 +185,7 @@ func checkSet(c *command.Call, key object.Key, options setOptions) (proceed, ans
 	if !ok {
 		return false, true
 	}
-	met = met && !(options.nx && o != nil || options.xx && o == nil)
+	met = met && !((options.nx && o != nil) || (options.xx && o == nil))
 	switch {
 	case options.get:
 		valueOrNull(c, o)
@@ -193,7 +195,7 @@ func checkSet(c *command.Call, key object.Key, options setOptions) (proceed, ans
 	return met, options.get || !met
 }
 
-// writeString sets a value with a deadline, or with that of the key. With seen it supersedes just that.
+// writeString sets a value, with a deadline or keeping the key's. If seen is not nil, it supersedes only that.
 func writeString(c *command.Call, key object.Key, value []byte, at int64, keepTTL bool, seen *kind.Seen) {
 	if seen == nil {
 		e := c.Access.Edit(key)
@@ -241,7 +243,7 @@ func setWithin(c *command.Call, unit timeUnit) {
 	c.Reply.SimpleString("OK")
 }
 
-// MSET key value [key value ...]. All keys of a slot are set at once; keys of several slots are not.
+// MSET key value [key value ...]
 func mSet(c *command.Call) {
 	setPairs(c)
 	c.Reply.SimpleString("OK")

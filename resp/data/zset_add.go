@@ -20,8 +20,8 @@ type additionRules struct {
 	pairs                    int // the argument at which the scores and members begin
 }
 
-// parseAddition reads the options. The error is empty when all is well.
-func parseAddition(args [][]byte) (r additionRules, fault string) {
+// parseAddition reads the options.
+func parseAddition(args [][]byte) (r additionRules, failure string) {
 	options := map[string]*bool{"nx": &r.nx, "xx": &r.xx, "gt": &r.gt, "lt": &r.lt, "ch": &r.ch, "incr": &r.incr}
 	for r.pairs = 2; r.pairs < len(args); r.pairs++ {
 		known := false
@@ -40,7 +40,7 @@ func parseAddition(args [][]byte) (r additionRules, fault string) {
 		return r, command.ErrSyntax
 	case r.nx && r.xx:
 		return r, "ERR XX and NX options at the same time are not compatible"
-	case r.gt && r.nx || r.lt && r.nx || r.gt && r.lt:
+	case (r.gt && r.nx) || (r.lt && r.nx) || (r.gt && r.lt):
 		return r, "ERR GT, LT, and/or NX options at the same time are not compatible"
 	case r.incr && rest > 2:
 		return r, "ERR INCR option supports a single increment-element pair"
@@ -48,21 +48,21 @@ func parseAddition(args [][]byte) (r additionRules, fault string) {
 	return r, ""
 }
 
-// zAddMode: what counts or looks first must not run twice.
+// zAddMode: INCR and NX are not idempotent.
 func zAddMode(args [][]byte) cluster.Mode {
-	if r, fault := parseAddition(args); fault == "" && (r.incr || r.nx) {
+	if r, failure := parseAddition(args); failure == "" && (r.incr || r.nx) {
 		return changes
 	}
 	return repeatable
 }
 
-// ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]: the number of members that are new, with CH also of
-// those whose score is another; with INCR the score. A score that is set is written although it is the same, so that the
-// member outlives a removal on another node that does not know of this.
+// ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]: the number of new members, with CH also of
+// changed ones, or with INCR the score. An unchanged score is written again, so that the member wins over a concurrent
+// removal.
 func zAdd(c *command.Call) {
-	rules, fault := parseAddition(c.Args)
-	if fault != "" {
-		c.Fail(fault)
+	rules, failure := parseAddition(c.Args)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	list := make([]scoreOf, 0, (len(c.Args)-rules.pairs)/2)
@@ -83,9 +83,10 @@ func zIncrBy(c *command.Call) {
 	}
 }
 
-// score reads argument i as a score. When it is none the error is the reply.
+// score parses argument i as a score. On failure it writes the error reply.
 func score(c *command.Call, i int) (score float64, ok bool) {
-	if score, ok = kind.ParseScore(c.Args[i]); !ok {
+	score, ok = kind.ParseScore(c.Args[i])
+	if !ok {
 		c.Fail(errNoFloat)
 	}
 	return score, ok
@@ -100,7 +101,7 @@ type scoreOf struct {
 // addScores adds members with their scores by the rules, and replies.
 func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.ZSet)
+	o, ok := readForUpdate(c, key, object.ZSet)
 	if !ok {
 		return
 	}
@@ -108,15 +109,17 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 	untouched := touches(c, key)
 	for _, m := range list {
 		member, score := m.member, m.score
-		before, there := scoreBefore(c, key, o, member)
+		before, present := scoreBefore(c, key, o, member)
 		after := score
-		if there && rules.incr && !rules.nx {
-			if after = before + score; math.IsNaN(after) {
+		if present && rules.incr && !rules.nx {
+			after = before + score
+			if math.IsNaN(after) {
 				c.Fail(errNoScore)
 				return
 			}
 		}
-		if there && (rules.nx || rules.gt && after <= before || rules.lt && after >= before) || !there && rules.xx {
+		if (present && (rules.nx || (rules.gt && after <= before) || (rules.lt && after >= before))) ||
+			(!present && rules.xx) {
 			continue
 		}
 		e := begin(c, key)
@@ -127,7 +130,7 @@ func addScores(c *command.Call, rules additionRules, list []scoreOf) {
 		}
 		shown, done = after, true
 		switch {
-		case !there:
+		case !present:
 			added++
 		case before != after:
 			changed++
@@ -157,17 +160,20 @@ func scoreBefore(c *command.Call, key object.Key, o *object.Object, member []byt
 	return kind.Score(o, member)
 }
 
-// ZREM key member [member ...]: the number of members that were there.
+// ZREM key member [member ...]: the number of members removed.
 func zRem(c *command.Call) {
 	key := c.Key(1)
-	o, ok := look(c, key, object.ZSet)
+	o, ok := readForUpdate(c, key, object.ZSet)
 	if !ok {
 		return
 	}
 	removed := int64(0)
 	for _, member := range c.Args[2:] {
-		// The edit begins with the first member that is there: it must not be empty.
-		if kind.HasScored(o, member) && kind.RemoveScored(c.Access.Edit(key), member) {
+		// Start the edit only for an existing member, because an edit must not be empty.
+		if !kind.HasScored(o, member) {
+			continue
+		}
+		if kind.RemoveScored(c.Access.Edit(key), member) {
 			removed++
 		}
 	}
@@ -186,13 +192,13 @@ func zRemRangeByScore(c *command.Call) { removeRange(c, byScore) }
 func zRemRangeByLex(c *command.Call) { removeRange(c, byMember) }
 
 func removeRange(c *command.Call, by ordering) {
-	bounds, fault := parseBounds(by, c.Args[2], c.Args[3])
-	if fault != "" {
-		c.Fail(fault)
+	bounds, failure := parseBounds(by, c.Args[2], c.Args[3])
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	key := c.Key(1)
-	o, ok := look(c, key, object.ZSet)
+	o, ok := readForUpdate(c, key, object.ZSet)
 	if !ok {
 		return
 	}

@@ -16,15 +16,15 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Combining sorted sets of one slot is one keyed command, as with sets. ZUNIONSTORE and its like, whose destination stands before
-// the number of keys, are rewritten to kindred.combine then, all keys of which stand together. Of several slots the sets are
-// read by kindred.scores, and a result is stored by kindred.ranked.
+// Combining sorted sets of one slot is one keyed command, as with sets. ZUNIONSTORE and the like, whose destination
+// precedes numkeys, are then rewritten to kindred.combine, whose keys are adjacent. Across slots, kindred.scores reads
+// the sets and kindred.ranked stores the result.
 
-// readHeld reads keys of the call's slot. Without ok the error is the reply.
-func readHeld(c *command.Call, from, to int) (sets []scores, ok bool) {
+// readLocal reads keys of the call's slot. On failure it writes the error reply.
+func readLocal(c *command.Call, from, to int) (sets []scores, ok bool) {
 	for i := from; i <= to; i++ {
 		o := c.Lookup(c.Key(i))
-		s := heldScores{o, object.ZSet}
+		s := localScores{o, object.ZSet}
 		if o != nil {
 			s.kind = o.Kind()
 		}
@@ -37,17 +37,18 @@ func readHeld(c *command.Call, from, to int) (sets []scores, ok bool) {
 	return sets, true
 }
 
-// ZUNION, ZINTER and ZDIFF numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX] [WITHSCORES], in one slot.
+// ZUNION, ZINTER and ZDIFF numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX] [WITHSCORES], in one
+// slot.
 func merged(how merger) func(*command.Call) {
 	return func(c *command.Call) {
 		keys, _ := command.Numbered(c.Args, 1, c.Spec().Name)
-		sets, ok := readHeld(c, 2, 1+keys)
+		sets, ok := readLocal(c, 2, 1+keys)
 		if !ok {
 			return
 		}
-		q, fault := parseMerge(c.Args[2+keys:], how, keys, false, false)
-		if fault != "" {
-			c.Fail(fault)
+		q, failure := parseMerge(c.Args[2+keys:], how, keys, false, false)
+		if failure != "" {
+			c.Fail(failure)
 			return
 		}
 		writeMerged(&c.Reply, &q, sets)
@@ -57,58 +58,62 @@ func merged(how merger) func(*command.Call) {
 // ZINTERCARD numkeys key [key ...] [LIMIT limit], in one slot.
 func zInterCard(c *command.Call) {
 	keys, _ := command.Numbered(c.Args, 1, c.Spec().Name)
-	sets, ok := readHeld(c, 2, 1+keys)
+	sets, ok := readLocal(c, 2, 1+keys)
 	if !ok {
 		return
 	}
-	q, fault := parseMerge(c.Args[2+keys:], mergeInter, keys, false, true)
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := parseMerge(c.Args[2+keys:], mergeInter, keys, false, true)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	c.Reply.Int(q.count(sets))
 }
 
-// ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX]
+// ZUNIONSTORE, ZINTERSTORE and ZDIFFSTORE destination numkeys key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN |
+// MAX]
 func mergedInto(how merger) func(*command.Request) {
 	return func(r *command.Request) {
-		keys, fault := command.Numbered(r.Args, 2, r.Spec().Name)
-		if fault != "" {
-			r.Fail(fault)
+		keys, failure := command.Numbered(r.Args, 2, r.Spec().Name)
+		if failure != "" {
+			r.Fail(failure)
 			return
 		}
 		if command.SlotOfAll(r.Args[1], r.Args[3:3+keys]) {
-			args := [][]byte{[]byte("kindred.combine"), {'0' + byte(how)}, strconv.AppendInt(nil, int64(keys)+1, 10), r.Args[1]}
+			args := [][]byte{
+				[]byte("kindred.combine"), {'0' + byte(how)}, strconv.AppendInt(nil, int64(keys)+1, 10), r.Args[1],
+			}
 			if write := r.Command(append(args, r.Args[3:]...)...); r.ExecuteAll([]*cluster.Command{write}) {
 				r.Reply.Raw(write.Reply)
 			}
 			return
 		}
-		sets, rest, ok := readGot(r, 2)
+		sets, rest, ok := fetchScores(r, 2)
 		if !ok {
 			return
 		}
-		q, fault := parseMerge(rest, how, len(sets), true, false)
-		if fault != "" {
-			r.Fail(fault)
+		q, failure := parseMerge(rest, how, len(sets), true, false)
+		if failure != "" {
+			r.Fail(failure)
 			return
 		}
 		sendScored(r, r.Args[1], q.of(sets))
 	}
 }
 
-// misnumberedKeys replies to a command whose number of keys, argument i, cannot be.
+// misnumberedKeys replies to a command whose numkeys, argument i, is invalid.
 func misnumberedKeys(i int) func(*command.Request) {
 	return func(r *command.Request) {
-		_, fault := command.Numbered(r.Args, i, r.Spec().Name)
-		r.Fail(cmp.Or(fault, command.ErrSyntax))
+		_, failure := command.Numbered(r.Args, i, r.Spec().Name)
+		r.Fail(cmp.Or(failure, command.ErrSyntax))
 	}
 }
 
-// combineMode: a destination that is among the sources is another set when the command runs again.
+// combineMode: the command is not idempotent if the destination is also a source.
 func combineMode(args [][]byte) cluster.Mode {
-	keys, fault := command.Numbered(args, 2, "")
-	if fault == "" && slices.ContainsFunc(args[4:3+keys], func(key []byte) bool { return bytes.Equal(key, args[3]) }) {
+	keys, failure := command.Numbered(args, 2, "")
+	if failure == "" &&
+		slices.ContainsFunc(args[4:3+keys], func(key []byte) bool { return bytes.Equal(key, args[3]) }) {
 		return changes
 	}
 	return repeatable
@@ -116,29 +121,29 @@ func combineMode(args [][]byte) cluster.Mode {
 
 // kindred.combine how numkeys destination key [key ...] [WEIGHTS weight ...] [AGGREGATE SUM | MIN | MAX]
 func combineScores(c *command.Call) {
-	keys, fault := command.Numbered(c.Args, 2, c.Spec().Name)
-	if fault != "" || keys < 2 || len(c.Args[1]) != 1 || c.Args[1][0]-'0' > byte(mergeDiff) {
+	keys, failure := command.Numbered(c.Args, 2, c.Spec().Name)
+	if failure != "" || keys < 2 || len(c.Args[1]) != 1 || c.Args[1][0]-'0' > byte(mergeDiff) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
-	sets, ok := readHeld(c, 4, 2+keys)
+	sets, ok := readLocal(c, 4, 2+keys)
 	if !ok {
 		return
 	}
-	q, fault := parseMerge(c.Args[3+keys:], merger(c.Args[1][0]-'0'), keys-1, true, false)
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := parseMerge(c.Args[3+keys:], merger(c.Args[1][0]-'0'), keys-1, true, false)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	storeScored(c, c.Key(3), q.of(sets))
 }
 
-// readGot reads sorted sets wherever they are; their number is argument i. rest is behind them. Without ok the error is the
-// reply.
-func readGot(r *command.Request, i int) (sets []scores, rest [][]byte, ok bool) {
-	keys, fault := command.Numbered(r.Args, i, r.Spec().Name)
-	if fault != "" {
-		r.Fail(fault)
+// fetchScores reads sorted sets of any slots. Argument i is numkeys, and rest are the arguments after the keys. On
+// failure it writes the error reply.
+func fetchScores(r *command.Request, i int) (sets []scores, rest [][]byte, ok bool) {
+	keys, failure := command.Numbered(r.Args, i, r.Spec().Name)
+	if failure != "" {
+		r.Fail(failure)
 		return nil, nil, false
 	}
 	commands := make([]*cluster.Command, keys)
@@ -154,7 +159,7 @@ func readGot(r *command.Request, i int) (sets []scores, rest [][]byte, ok bool) 
 			r.Fail(command.ErrBadPart)
 			return nil, nil, false
 		}
-		sets = append(sets, newGotScores(list))
+		sets = append(sets, newFetchedScores(list))
 	}
 	return sets, r.Args[i+1+keys:], true
 }
@@ -162,7 +167,7 @@ func readGot(r *command.Request, i int) (sets []scores, rest [][]byte, ok bool) 
 // kindred.scores key → member, score … of a sorted set or set; and of a range of a sorted set, given as for ZRANGE.
 func exportScores(c *command.Call) {
 	if len(c.Args) == 2 {
-		if sets, ok := readHeld(c, 1, 1); ok {
+		if sets, ok := readLocal(c, 1, 1); ok {
 			writeScores(c, func(yield func(string, float64) bool) { sets[0].each(yield) })
 		}
 		return
@@ -171,9 +176,9 @@ func exportScores(c *command.Call) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
-	q, fault := parseRange(c.Args[2:], rangeKind{free: true}, true)
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := parseRange(c.Args[2:], rangeKind{free: true}, true)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	if o, ok := read(c, c.Key(1), object.ZSet); ok {
@@ -219,13 +224,16 @@ func readScores(reply []byte) (list []scoredMember, ok bool) {
 	for range n / 2 {
 		var member, encoded []byte
 		var score float64
-		if member, rest, ok = command.BulkOf(rest); !ok {
+		member, rest, ok = command.BulkOf(rest)
+		if !ok {
 			return nil, false
 		}
-		if encoded, rest, ok = command.BulkOf(rest); !ok {
+		encoded, rest, ok = command.BulkOf(rest)
+		if !ok {
 			return nil, false
 		}
-		if score, ok = decodeScore(encoded); !ok {
+		score, ok = decodeScore(encoded)
+		if !ok {
 			return nil, false
 		}
 		list = append(list, scoredMember{string(member), score})
@@ -253,7 +261,7 @@ func writeMerged(w *resp.Writer, q *mergeQuery, sets []scores) {
 	}
 }
 
-// storeScored makes a key the sorted set of some members, or removes it when there are none, and replies with their number.
+// storeScored sets a key to a sorted set, or deletes it if that is empty, and replies with the number of members.
 func storeScored(c *command.Call, key object.Key, result []scoredMember) {
 	if len(result) > 0 || c.Access.Object(key) != nil || c.Access.Expired(key) {
 		e := c.Access.Edit(key)

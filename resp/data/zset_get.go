@@ -50,9 +50,9 @@ func zCount(c *command.Call) { countRange(c, byScore) }
 func zLexCount(c *command.Call) { countRange(c, byMember) }
 
 func countRange(c *command.Call, by ordering) {
-	b, fault := parseBounds(by, c.Args[2], c.Args[3])
-	if fault != "" {
-		c.Fail(fault)
+	b, failure := parseBounds(by, c.Args[2], c.Args[3])
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	o, ok := read(c, c.Key(1), object.ZSet)
@@ -81,12 +81,12 @@ func zRank(reverse bool) func(*command.Call) {
 		if !ok {
 			return
 		}
-		score, there := kind.Score(o, c.Args[2])
+		score, present := kind.Score(o, c.Args[2])
 		switch {
-		case !there && scores:
+		case !present && scores:
 			c.Reply.NullArray()
 			return
-		case !there:
+		case !present:
 			c.Reply.Null()
 			return
 		}
@@ -104,7 +104,7 @@ func zRank(reverse bool) func(*command.Call) {
 	}
 }
 
-// ZSCAN key cursor [MATCH pattern] [COUNT count]. A small sorted set is one step, in the order of its scores.
+// ZSCAN key cursor [MATCH pattern] [COUNT count]. A small sorted set is returned in one call, in score order.
 func zScan(c *command.Call) {
 	scanOf(c, object.ZSet, 2, func(_ *object.Object, el *kind.Element, named bool) {
 		if named {

@@ -32,22 +32,22 @@ type scores interface {
 	each(visit func(member string, score float64) bool)
 }
 
-// heldScores is a sorted set in the store, nil for a key that does not exist.
-type heldScores struct {
+// localScores is a sorted set in the store. Its object is nil if the key does not exist.
+type localScores struct {
 	*object.Object
 	kind object.Kind
 }
 
-func (s heldScores) size() int64 { return count(s.Object, s.kind) }
+func (s localScores) size() int64 { return count(s.Object, s.kind) }
 
-func (s heldScores) score(member string) (float64, bool) {
+func (s localScores) score(member string) (float64, bool) {
 	if s.kind == object.Set {
 		return 1, kind.HasMember(s.Object, []byte(member))
 	}
 	return kind.Score(s.Object, []byte(member))
 }
 
-func (s heldScores) each(visit func(string, float64) bool) {
+func (s localScores) each(visit func(string, float64) bool) {
 	if s.Object == nil {
 		return
 	}
@@ -62,28 +62,28 @@ func (s heldScores) each(visit func(string, float64) bool) {
 	}
 }
 
-// gotScores is a sorted set that was read from its coordinator.
-type gotScores struct {
+// fetchedScores is a sorted set that was read from its coordinator.
+type fetchedScores struct {
 	list     []scoredMember
 	byMember map[string]float64
 }
 
-func newGotScores(list []scoredMember) gotScores {
-	s := gotScores{list, make(map[string]float64, len(list))}
+func newFetchedScores(list []scoredMember) fetchedScores {
+	s := fetchedScores{list, make(map[string]float64, len(list))}
 	for _, m := range list {
 		s.byMember[m.member] = m.score
 	}
 	return s
 }
 
-func (s gotScores) size() int64 { return int64(len(s.list)) }
+func (s fetchedScores) size() int64 { return int64(len(s.list)) }
 
-func (s gotScores) score(member string) (float64, bool) {
+func (s fetchedScores) score(member string) (float64, bool) {
 	score, ok := s.byMember[member]
 	return score, ok
 }
 
-func (s gotScores) each(visit func(string, float64) bool) {
+func (s fetchedScores) each(visit func(string, float64) bool) {
 	for _, m := range s.list {
 		if !visit(m.member, m.score) {
 			return
@@ -100,7 +100,7 @@ const (
 	mergeDiff
 )
 
-// mergeQuery is what is asked for of some sorted sets.
+// mergeQuery describes a union, intersection or difference of sorted sets.
 type mergeQuery struct {
 	how       merger
 	weights   []float64 // nil: all 1
@@ -110,10 +110,10 @@ type mergeQuery struct {
 	limit     int64 // of a count
 }
 
-// plus is the sum as Redis takes it: of two infinities that cancel out 0.
+// plus adds as Redis does: opposite infinities give 0.
 func plus(a, b float64) float64 { return orZero(a + b) }
 
-// lesser and greater are a where b is not a number.
+// lesser and greater return a if b is NaN.
 func lesser(a, b float64) float64 {
 	if b < a {
 		return b
@@ -135,8 +135,8 @@ func orZero(score float64) float64 {
 	return score
 }
 
-// parseMerge reads what stands behind the keys. counts is for ZINTERCARD. The error is empty when all is well.
-func parseMerge(args [][]byte, how merger, keys int, stores, counts bool) (q mergeQuery, fault string) {
+// parseMerge parses the options after the keys. counts is set for ZINTERCARD.
+func parseMerge(args [][]byte, how merger, keys int, stores, counts bool) (q mergeQuery, failure string) {
 	q = mergeQuery{how: how, aggregate: plus, limit: math.MaxInt64}
 	weighs := how != mergeDiff && !counts
 	for len(args) > 0 {
@@ -170,7 +170,8 @@ func parseMerge(args [][]byte, how merger, keys int, stores, counts bool) (q mer
 			if !ok || n < 0 {
 				return q, "ERR LIMIT can't be negative"
 			}
-			if q.limit, used = n, 2; n == 0 {
+			q.limit, used = n, 2
+			if n == 0 {
 				q.limit = math.MaxInt64
 			}
 		default:
@@ -234,16 +235,16 @@ func (q *mergeQuery) of(sets []scores) []scoredMember {
 
 func (q *mergeQuery) union(list []weighted) []scoredMember {
 	var out []scoredMember
-	places := map[string]int{}
+	indexes := map[string]int{}
 	for i := range list {
 		w := &list[i]
 		w.each(func(member string, score float64) bool {
-			if at, ok := places[member]; ok {
+			if at, ok := indexes[member]; ok {
 				out[at].score = q.aggregate(out[at].score, w.of(score))
 				return true
 			}
 			member = strings.Clone(member)
-			places[member] = len(out)
+			indexes[member] = len(out)
 			out = append(out, scoredMember{member, w.of(score)})
 			return true
 		})

@@ -13,7 +13,7 @@ func zPopMin(c *command.Call) { popOne(c, false) }
 func zPopMax(c *command.Call) { popOne(c, true) }
 
 func popOne(c *command.Call, greatest bool) {
-	n, alone, ok := popCount(c)
+	n, single, ok := popCount(c)
 	if !ok {
 		return
 	}
@@ -23,7 +23,7 @@ func popOne(c *command.Call, greatest bool) {
 		return
 	}
 	popped := popScored(c, key, o, n, greatest)
-	if alone && c.Reply.Proto == 3 {
+	if single && c.Reply.Proto == 3 {
 		c.Reply.Array(2 * len(popped)) // one pair, not nested
 		for _, s := range popped {
 			c.Reply.BulkString(s.Member())
@@ -34,7 +34,7 @@ func popOne(c *command.Call, greatest bool) {
 	writePopped(c, popped)
 }
 
-// popScored removes the n members of the least or the greatest scores from a sorted set, all when there are no more.
+// popScored removes up to n members with the lowest or highest scores from a sorted set.
 func popScored(c *command.Call, key object.Key, o *object.Object, n int64, greatest bool) (popped []kind.Spot) {
 	if o == nil || n == 0 {
 		return nil
@@ -44,7 +44,8 @@ func popScored(c *command.Call, key object.Key, o *object.Object, n int64, great
 		end = kind.Descend(o, object.ZSet, kind.EndSpot)
 	}
 	for s := range end {
-		if popped = append(popped, s); int64(len(popped)) == n {
+		popped = append(popped, s)
+		if int64(len(popped)) == n {
 			break
 		}
 	}
@@ -62,9 +63,9 @@ func writePopped(c *command.Call, popped []kind.Spot) {
 
 // ZMPOP numkeys key [key ...] MIN | MAX [COUNT count], all keys in one slot: from the first that is not empty.
 func zMPop(c *command.Call) {
-	q, fault := parseMultiPop(c.Args[1:], scoreSides)
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := parseMultiPop(c.Args[1:], scoreSides)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	for i := 2; i < 2+q.keys; i++ {

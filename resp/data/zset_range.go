@@ -32,31 +32,31 @@ type bounds struct {
 	members     kind.MemberRange
 }
 
-// parseBounds reads the ends of a range, the lower one first but for ranks. The error is empty when all is well.
-func parseBounds(by ordering, low, high []byte) (b bounds, fault string) {
+// parseBounds parses the ends of a range. Except for ranks, the lower one comes first.
+func parseBounds(by ordering, low, high []byte) (b bounds, failure string) {
 	b.by = by
 	var first, last bool
 	switch by {
 	case byScore:
 		b.scores[0], first = kind.ParseReach(low)
 		b.scores[1], last = kind.ParseReach(high)
-		fault = errScoreRange
+		failure = errScoreRange
 	case byMember:
 		b.members.Low, first = kind.ParseMemberReach(low)
 		b.members.High, last = kind.ParseMemberReach(high)
-		fault = errMemberRange
+		failure = errMemberRange
 	default:
 		b.first, first = command.ParseInt(low)
 		b.last, last = command.ParseInt(high)
-		fault = command.ErrNotInteger
+		failure = command.ErrNotInteger
 	}
 	if first && last {
-		fault = ""
+		failure = ""
 	}
-	return b, fault
+	return b, failure
 }
 
-// in is the range among the members of a sorted set. Ranks count from the top when it is seen downwards.
+// in resolves the range in a sorted set. If reverse is set, ranks count from the highest score.
 func (b *bounds) in(o *object.Object, reverse bool) kind.SpotRange {
 	switch {
 	case b.by == byScore:
@@ -70,17 +70,17 @@ func (b *bounds) in(o *object.Object, reverse bool) kind.SpotRange {
 	}
 }
 
-// downwards is a rank counted from the other end: the first is the last but none.
+// downwards converts a rank to one counted from the other end: 0 becomes -1.
 func downwards(rank int64) int64 { return -1 - rank }
 
-// rangeQuery is what a command of the family of ZRANGE asks for.
+// rangeQuery holds the arguments of a command of the ZRANGE family.
 type rangeQuery struct {
 	bounds
 	reverse, scores bool
 	skip, limit     int64 // a negative limit is none
 }
 
-// rangeKind is what the name of such a command says of it.
+// rangeKind holds the options that such a command's name implies.
 type rangeKind struct {
 	by      ordering
 	reverse bool
@@ -88,20 +88,21 @@ type rangeKind struct {
 	free bool
 }
 
-// parseRange reads the arguments from the first end of the range on. The error is empty when all is well.
-func parseRange(args [][]byte, is rangeKind, stores bool) (q rangeQuery, fault string) {
-	if q, fault = rangeOptions(args[2:], is, stores); fault != "" {
-		return q, fault
+// parseRange reads the arguments from the first end of the range on.
+func parseRange(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failure string) {
+	q, failure = rangeOptions(args[2:], is, stores)
+	if failure != "" {
+		return q, failure
 	}
 	low, high := args[0], args[1]
 	if q.reverse && q.by != byRank {
 		low, high = high, low
 	}
-	q.bounds, fault = parseBounds(q.by, low, high)
-	return q, fault
+	q.bounds, failure = parseBounds(q.by, low, high)
+	return q, failure
 }
 
-func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, fault string) {
+func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, failure string) {
 	q.by, q.reverse, q.limit = is.by, is.reverse, -1
 	for i := 0; i < len(args); i++ {
 		switch left := len(args) - i - 1; {
@@ -140,7 +141,7 @@ func rangeOptions(args [][]byte, is rangeKind, stores bool) (q rangeQuery, fault
 	return q, ""
 }
 
-// of yields what is asked for of a sorted set, nil for a key that does not exist.
+// of yields the matching members of a sorted set, which is nil if the key does not exist.
 func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.Spot] {
 	return func(yield func(kind.Spot) bool) {
 		if o == nil || q.limit == 0 || q.skip < 0 {
@@ -151,7 +152,8 @@ func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.Spot] {
 			if !yield(s) {
 				return
 			}
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				return
 			}
 		}
@@ -161,9 +163,9 @@ func (q *rangeQuery) of(o *object.Object) iter.Seq[kind.Spot] {
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES], and the older commands for it.
 func zRange(is rangeKind) func(*command.Call) {
 	return func(c *command.Call) {
-		q, fault := parseRange(c.Args[2:], is, false)
-		if fault != "" {
-			c.Fail(fault)
+		q, failure := parseRange(c.Args[2:], is, false)
+		if failure != "" {
+			c.Fail(failure)
 			return
 		}
 		o, ok := read(c, c.Key(1), object.ZSet)
@@ -202,9 +204,9 @@ func pair(c *command.Call, member string, score float64) {
 
 // ZRANGESTORE destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count], both keys in one slot.
 func zRangeStore(c *command.Call) {
-	q, fault := parseRange(c.Args[3:], rangeKind{free: true}, true)
-	if fault != "" {
-		c.Fail(fault)
+	q, failure := parseRange(c.Args[3:], rangeKind{free: true}, true)
+	if failure != "" {
+		c.Fail(failure)
 		return
 	}
 	o, ok := read(c, c.Key(2), object.ZSet)
@@ -218,7 +220,7 @@ func zRangeStore(c *command.Call) {
 	storeScored(c, c.Key(1), result)
 }
 
-// zRangeStoreMode: a destination that is the source is another set when the command runs again.
+// zRangeStoreMode: the command is not idempotent if the destination is the source.
 func zRangeStoreMode(args [][]byte) cluster.Mode {
 	if string(args[1]) == string(args[2]) {
 		return changes

@@ -57,11 +57,11 @@ func (c *LocalConn) Run(commands []Command) (errs []string, err error) {
 func queuedErrors(errs []string, reply []byte) {
 	n, rest, _ := command.Header(reply)
 	for i := max(0, len(errs)-int(n)); i < len(errs); i++ {
-		element, overflow, ok := command.FirstReply(rest)
+		element, remainder, ok := command.FirstReply(rest)
 		if !ok {
 			return
 		}
-		errs[i], rest = errorOf(element), overflow
+		errs[i], rest = errorOf(element), remainder
 	}
 }
 
