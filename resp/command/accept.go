@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Refusal is the error that a command gets before anything is done; empty for none.
+// Refusal returns the error reply for a command that must be rejected before it runs, or "" if it may run.
 func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string {
 	switch {
 	case spec == nil:
@@ -30,8 +30,8 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 		if s.Multi {
 			from = acl.Multi
 		}
-		if fault := h.Authorize(s, spec, args, from); fault != "" {
-			return "NOPERM " + fault
+		if errText := h.Authorize(s, spec, args, from); errText != "" {
+			return "NOPERM " + errText
 		}
 		if h.keepsToSlots(s) && spec.CrossesSlots(args) {
 			return ErrCrossSlot
@@ -40,10 +40,10 @@ func (h *Handler) Refusal(s *frontend.Session, spec *Spec, args [][]byte) string
 	}
 }
 
-// Accept takes a command for which there is no Refusal: it undoes a rename, and notes a write for Wrote.
+// Accept admits a command that has no Refusal: it restores the canonical name, and records a write for Wrote.
 func (h *Handler) Accept(s *frontend.Session, spec *Spec, args [][]byte) {
 	if h.public != h.table {
-		h.OwnName(spec, args)
+		h.Canonicalize(spec, args)
 	}
 	if !h.wrote.Load() && !spec.ChangesNothing() && s.Account != h.Accounts.inner {
 		h.wrote.Store(true)
@@ -57,7 +57,7 @@ func (h *Handler) Reject(s *frontend.Session, spec *Spec, refusal string) {
 	s.Out.Error(refusal)
 }
 
-// Prepare fills in what the table knows of a keyed command.
+// Prepare initializes c from the Spec and arguments of a keyed command. It keeps c's reply buffer.
 func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	first, last, step := spec.Keys(args)
 	*c = cluster.Command{
@@ -72,26 +72,26 @@ func Prepare(c *cluster.Command, spec *Spec, args [][]byte, slot object.Slot) {
 	}
 }
 
-// IsPaused reports whether a CLIENT PAUSE holds a waiting command back.
+// IsPaused reports whether CLIENT PAUSE currently holds back a blocked command.
 func (h *Handler) IsPaused(spec *Spec) bool {
 	mode := h.Clients.Paused()
-	return mode == frontend.PauseAll || mode == frontend.PauseWrites && spec.Flags&WriteFlag != 0
+	return mode == frontend.PauseAll || (mode == frontend.PauseWrites && spec.Flags&WriteFlag != 0)
 }
 
-// InnerSession returns a session for the node itself, which may do everything. MONITOR shows it by a name.
+// InnerSession returns a session for the node itself, with all permissions. MONITOR shows it under name.
 func (h *Handler) InnerSession(name string) *frontend.Session {
 	return &frontend.Session{
 		Authenticated: true, User: name, Account: h.Accounts.inner, RemoteAddr: name, Out: resp.Writer{Proto: 2},
 	}
 }
 
-// Load says whether keys are on their way into an empty node. Clients get no commands on keys meanwhile.
+// Load sets whether the node is loading its data. Meanwhile clients can run only commands with the Loading flag.
 func (h *Handler) Load(on bool) { h.loading.Store(on) }
 
-// Loading reports what Load has said.
+// Loading reports the state set by Load.
 func (h *Handler) Loading() bool { return h.loading.Load() }
 
-// TableFor is the table as a client sees it.
+// TableFor returns the command table that a session sees.
 func (h *Handler) TableFor(s *frontend.Session) *Table {
 	if s.Account == h.Accounts.inner {
 		return h.table
@@ -101,12 +101,12 @@ func (h *Handler) TableFor(s *frontend.Session) *Table {
 
 // HasDatabase reports whether a client may select a database.
 func (r *Request) HasDatabase(n int64) bool {
-	return n >= 0 && n < int64(r.Settings().Databases) ||
-		n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner
+	return (n >= 0 && n < int64(r.Settings().Databases)) ||
+		(n == MarksDatabase && r.Session.Account == r.Handler.Accounts.inner)
 }
 
-// runsSubscribed reports whether a command is run for a subscriber that speaks RESP2. Such a client cannot tell
-// messages from replies, so it gets only replies that have the form of messages, and those that end this.
+// runsSubscribed reports whether a RESP2 subscriber may run a command. Such a client cannot distinguish messages from
+// replies, so it is limited to commands whose replies look like messages, and those that end the subscription.
 func (s *Spec) runsSubscribed() bool {
 	switch s.Name {
 	case "ping", "quit", "reset":
@@ -121,20 +121,21 @@ func errSubscribed(spec *Spec) string {
 		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 }
 
-// PeerAddress is the address of a client that is another node, on an errand of a user of its own.
+// PeerAddress is the RemoteAddr of a session that runs a request forwarded by another node.
 const PeerAddress = "peer"
 
-// ForwardsTransactions reports whether other nodes are to run the steps of a client.
+// ForwardsTransactions reports whether a session's transactions should run on another node, because the disk is nearly
+// full.
 func (h *Handler) ForwardsTransactions(s *frontend.Session) bool {
 	return h.Short() && s.RemoteAddr != PeerAddress && s.Account != h.Accounts.inner
 }
 
-// EndMulti ends what MULTI and WATCH have begun.
+// EndMulti clears the session's MULTI and WATCH state.
 func EndMulti(s *frontend.Session) {
 	s.Update(func() { s.Multi, s.Transaction, s.Watched = false, frontend.Transaction{}, nil })
 }
 
-// FailMulti has EXEC do nothing: a command since MULTI was refused.
+// FailMulti makes the next EXEC fail, after a command inside MULTI was rejected.
 func FailMulti(s *frontend.Session) {
 	if s.Multi {
 		s.Update(func() { s.Transaction = frontend.Transaction{Faulty: true} })

@@ -13,50 +13,50 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Users belong to the cluster: each is a setting that all nodes share, whose value is acl.User.Text. A node acts on
-// what it hears of them as it does on what is changed through itself.
+// Users are cluster-wide: each is a shared metadata entry whose value is acl.User.Text. A node applies changes from
+// other nodes exactly like its own.
 const userPrefix = "user/"
 
-// accounts are the users as this node has them in force.
+// accounts holds the users in effect on this node.
 type accounts struct {
 	Commands *acl.Commands
 	Log      acl.Log
 	Shared   *metadata.Register
-	turn     chan struct{} // holds one while this node changes users, for a change builds on what is there
+	lock     chan struct{} // serializes changes, which are read-modify-write
 
-	// named are all users but the default one, replaced as a whole.
+	// named holds all users except the default one. It is copied on write.
 	named atomic.Pointer[map[string]*acl.Account]
-	// base is the default user's, for which the cluster has rules once somebody has changed them. Until then it may do
-	// everything, with the password of each node's configuration.
+	// base is the default user's account. Its rules are shared once someone changes them. Until then it has all
+	// permissions, and the password from each node's configuration.
 	base       *acl.Account
 	baseShared atomic.Bool
 	configured atomic.Pointer[configured]
-	known      atomic.Bool  // the users are those of the cluster as it is
-	inner      *acl.Account // the node's own, which may do everything
+	known      atomic.Bool  // the users have been synchronized with the cluster
+	inner      *acl.Account // the node's own account, with all permissions
 }
 
-// configured is the default user by the configuration.
+// configured caches the default user as the configuration defines it.
 type configured struct {
 	password string
 	user     *acl.User
 }
 
 func (a *accounts) init(t *Table) {
-	a.Commands, a.turn = t.Permissions(), make(chan struct{}, 1)
+	a.Commands, a.lock = t.Permissions(), make(chan struct{}, 1)
 	a.base, a.inner = acl.NewAccount(a.Commands.NewDefault()), acl.NewAccount(a.Commands.NewDefault())
 	a.named.Store(&map[string]*acl.Account{})
 }
 
-// Share has users be those of a register from now on. It is called before the first client is served, and
-// ConfiguredUsers when the register has what the cluster knows.
+// Share stores users in r. Call it before serving the first client, and call ConfiguredUsers once r has synchronized
+// with the cluster.
 func (h *Handler) Share(r *metadata.Register) {
 	h.Accounts.Shared = r
 	h.Accounts.known.Store(false)
-	r.Subscribe(userPrefix, h.takeUsers)
+	r.Subscribe(userPrefix, h.applyUsers)
 }
 
-// takeUsers puts changes of users in force, and closes the connections of those that were removed.
-func (h *Handler) takeUsers(changes []metadata.Change) {
+// applyUsers applies changes to users, and closes the connections that they invalidate.
+func (h *Handler) applyUsers(changes []metadata.Change) {
 	a := &h.Accounts
 	named := maps.Clone(*a.named.Load())
 	var gone, changed []string
@@ -69,8 +69,9 @@ func (h *Handler) takeUsers(changes []metadata.Change) {
 		var u *acl.User
 		if !c.Deleted {
 			var err error
-			if u, err = a.Commands.Restore(name, string(c.Value)); err != nil {
-				h.Logger.Error("the rules of a user were not understood, and nobody can be that user",
+			u, err = a.Commands.Restore(name, string(c.Value))
+			if err != nil {
+				h.Logger.Error("cannot parse the rules of a user; ignoring its definition",
 					"user", name, "error", err)
 			}
 		}
@@ -101,32 +102,32 @@ func (h *Handler) takeUsers(changes []metadata.Change) {
 		h.closeRemoved(name)
 	}
 	for _, name := range changed {
-		h.closeOverreaching(name)
+		h.closeForbiddenSubscribers(name)
 	}
 }
 
-// closeRemoved closes the connections of a user that was removed, but for a connection that runs a command on users: it
-// is owed a reply, and closed then.
+// closeRemoved closes the connections of a removed user. The connection that made the change is closed later, after its
+// reply.
 func (h *Handler) closeRemoved(name string) {
 	if h.Clients != nil {
 		h.Clients.Kill(frontend.Filter{User: name, Skip: h.changing.Load()}, nil)
 	}
 }
 
-// closeOverreaching closes the connections of a user that are subscribed to what the user may not use any longer.
-func (h *Handler) closeOverreaching(name string) {
+// closeForbiddenSubscribers closes a user's connections that are subscribed to channels it may not use.
+func (h *Handler) closeForbiddenSubscribers(name string) {
 	if h.Clients == nil || h.Cluster == nil {
 		return
 	}
 	for _, s := range h.Clients.Clients(frontend.Filter{User: name, Skip: h.changing.Load()}) {
-		if h.overreaches(s) {
+		if h.hasForbiddenSubscription(s) {
 			h.Clients.Kill(frontend.Filter{IDs: []uint64{s.ID}}, nil)
 		}
 	}
 }
 
-// overreaches reports whether a session is subscribed to something that its user may not use.
-func (h *Handler) overreaches(s *frontend.Session) bool {
+// hasForbiddenSubscription reports whether a session is subscribed to something that its user may not use.
+func (h *Handler) hasForbiddenSubscription(s *frontend.Session) bool {
 	var subscriber *subscription.Subscriber
 	var account *acl.Account
 	s.Update(func() {
@@ -147,7 +148,7 @@ func (h *Handler) overreaches(s *frontend.Session) bool {
 	return false
 }
 
-// DefaultUser is the default user with its password.
+// DefaultUser returns the default user, including its password.
 func (h *Handler) DefaultUser() *acl.User {
 	a := &h.Accounts
 	if a.baseShared.Load() {
@@ -162,7 +163,7 @@ func (h *Handler) DefaultUser() *acl.User {
 	return c.user
 }
 
-// withPassword is a user with just one password, or with none when it is empty.
+// withPassword returns u with exactly one password, or with nopass if password is empty.
 func (a *accounts) withPassword(u *acl.User, password string) *acl.User {
 	rules := []string{"resetpass", ">" + password}
 	if password == "" {
@@ -175,7 +176,7 @@ func (a *accounts) withPassword(u *acl.User, password string) *acl.User {
 	return next
 }
 
-// RewrittenUsers are those that CONFIG REWRITE writes: all that the cluster has rules for.
+// RewrittenUsers returns the users that CONFIG REWRITE writes: all whose rules are shared.
 func (h *Handler) RewrittenUsers() []*acl.User {
 	return slices.DeleteFunc(h.Users(),
 		func(u *acl.User) bool { return u.Name == acl.Default && !h.Accounts.baseShared.Load() })
@@ -187,7 +188,7 @@ func (h *Handler) Open() bool {
 	return u.On() && u.NoPass()
 }
 
-// account finds a user; nil for none.
+// account looks up a user. It returns nil if there is none.
 func (h *Handler) account(name string) (*acl.Account, *acl.User) {
 	if name == acl.Default {
 		return h.Accounts.base, h.DefaultUser()
@@ -199,7 +200,7 @@ func (h *Handler) account(name string) (*acl.Account, *acl.User) {
 	return account, account.User()
 }
 
-// Users are all users, by name.
+// Users returns all users, sorted by name.
 func (h *Handler) Users() []*acl.User {
 	out := []*acl.User{h.DefaultUser()}
 	for _, account := range *h.Accounts.named.Load() {
@@ -211,8 +212,8 @@ func (h *Handler) Users() []*acl.User {
 	return out
 }
 
-// Permit is why the session's user may not run a command; empty when it may. It notes what it refuses. A caller that
-// runs a command for a client that has not come by itself, as a script does, asks it.
+// Permit returns why the session's user may not run a command, or "" if it may. Denials go to ACL LOG. It is for
+// commands that run on a client's behalf, such as those of a script.
 func (h *Handler) Permit(s *frontend.Session, args [][]byte, from acl.Context) string {
 	spec := h.table.Find(args)
 	if spec == nil {
@@ -237,11 +238,11 @@ func (h *Handler) Authorize(s *frontend.Session, spec *Spec, args [][]byte, from
 	if why != acl.DeniedCommand {
 		object = string(args[at])
 	}
-	h.noteRefusal(s, why, from, object, u.Name)
+	h.logDenial(s, why, from, object, u.Name)
 	return refusalText(why, u.Name, object, false)
 }
 
-// AllowsAll reports whether the session's user may still run commands that were queued. It notes nothing.
+// AllowsAll reports whether the session's user may still run all queued commands. It does not write to ACL LOG.
 func (h *Handler) AllowsAll(s *frontend.Session, commands [][][]byte) bool {
 	u := h.userOf(s)
 	if u == nil || u.Unlimited() {
@@ -253,7 +254,7 @@ func (h *Handler) AllowsAll(s *frontend.Session, commands [][][]byte) bool {
 	})
 }
 
-// Allows reports whether the session's user may run a command. It notes nothing.
+// Allows reports whether the session's user may run a command. It does not write to ACL LOG.
 func (h *Handler) Allows(s *frontend.Session, spec *Spec, args [][]byte) bool {
 	u := h.userOf(s)
 	if u == nil {
@@ -263,8 +264,7 @@ func (h *Handler) Allows(s *frontend.Session, spec *Spec, args [][]byte) bool {
 	return why == acl.Allowed
 }
 
-// PermitChannel is why the session's user may not publish to a channel or subscribe to it, or to a pattern of channels;
-// empty when it may.
+// PermitChannel returns why the session's user may not use a channel or channel pattern, or "" if it may.
 func (h *Handler) PermitChannel(s *frontend.Session, channel []byte, pattern bool) string {
 	u := h.userOf(s)
 	switch {
@@ -283,7 +283,7 @@ func (h *Handler) PermitAllKeys(s *frontend.Session, args [][]byte) bool {
 	return u != nil && spec != nil && u.MayReadAll(h.Accounts.Commands.Command(spec.ID), args)
 }
 
-// userOf has the rules that a session obeys; nil when its user was removed.
+// userOf returns the session's user, or nil if it was removed.
 func (h *Handler) userOf(s *frontend.Session) *acl.User {
 	if s.Account == nil {
 		return h.Accounts.base.User()
@@ -293,7 +293,7 @@ func (h *Handler) userOf(s *frontend.Session) *acl.User {
 
 const errUserGone = "the user of this connection was removed"
 
-// refusalText words a refusal. Only DRYRUN names keys and channels.
+// refusalText formats a denial. Only ACL DRYRUN sets named, to include the key or channel.
 func refusalText(why acl.Denied, user, object string, named bool) string {
 	switch {
 	case why == acl.DeniedCommand:
@@ -305,33 +305,33 @@ func refusalText(why acl.Denied, user, object string, named bool) string {
 	}
 }
 
-// noteRefusal notes something in ACL LOG.
-func (h *Handler) noteRefusal(s *frontend.Session, why acl.Denied, from acl.Context, object, user string) {
+// logDenial adds an entry to ACL LOG.
+func (h *Handler) logDenial(s *frontend.Session, why acl.Denied, from acl.Context, object, user string) {
 	h.Accounts.Log.Add(acl.Entry{
 		Reason: why, Context: from, Object: object, User: user, Client: s.Info(), Updated: h.Now(),
 	}, h.Settings().ACLLogMaxLen)
 }
 
-// changeUsers runs a change of users by a session, one at a time.
+// changeUsers runs change under the lock on users. s is the requesting session, or nil.
 func (h *Handler) changeUsers(s *frontend.Session, change func(*metadata.Register) error) error {
 	a := &h.Accounts
-	a.turn <- struct{}{}
-	defer func() { <-a.turn }()
+	a.lock <- struct{}{}
+	defer func() { <-a.lock }()
 	h.changing.Store(s)
 	defer h.changing.Store(nil)
 	err := change(a.Shared)
-	if s != nil && (h.userOf(s) == nil || h.overreaches(s)) {
+	if s != nil && (h.userOf(s) == nil || h.hasForbiddenSubscription(s)) {
 		s.Close = true
 	}
 	return err
 }
 
-// setUser has a user be as it is given at all nodes.
+// setUser returns the metadata change that stores u for all nodes.
 func setUser(u *acl.User) metadata.Change {
 	return metadata.Change{Name: userPrefix + u.Name, Value: []byte(u.Text())}
 }
 
-// UsersFailed is the reply when users could not be changed.
+// UsersFailed returns the error reply for a failed change of users.
 func UsersFailed(err error) string {
 	if errors.Is(err, metadata.ErrTooLarge) {
 		return "ERR the user has too many rules"

@@ -5,31 +5,31 @@ import (
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
-// The users of a configuration, `user` lines or an aclfile, are news to the cluster once. Whatever the cluster has
-// taken from a file, or has written to one, it knows again by a mark. So a node that is started with an old file
-// neither undoes what was changed meanwhile nor brings back users that were removed; and a line that somebody has
-// edited takes effect at the next start.
+// Each user definition in a configuration, as a `user` line or in an aclfile, is applied to the cluster only once. The
+// cluster keeps a marker for every definition that it has read from a file or written to one. So a node that starts
+// with an old file neither reverts later changes nor restores removed users, while an edited line takes effect at the
+// next start.
 const linePrefix = "userline/"
 
-// lineName is the mark of a user with just these rules.
+// lineName returns the name of the marker for a user with exactly these rules.
 func lineName(u *acl.User) string { return linePrefix + acl.HashPassword(u.Name+" "+u.Text()) }
 
-// NoteLines marks users that are in a file.
+// MarkFileUsers stores markers for users that are in a file.
 func NoteLines(shared *metadata.Register, users []*acl.User) error {
-	var marks []metadata.Change
+	var markers []metadata.Change
 	for _, u := range users {
 		if _, seen := shared.Get(lineName(u)); !seen {
-			marks = append(marks, metadata.Change{Name: lineName(u)})
+			markers = append(markers, metadata.Change{Name: lineName(u)})
 		}
 	}
-	if len(marks) == 0 {
+	if len(markers) == 0 {
 		return nil
 	}
-	return shared.Apply(marks...)
+	return shared.Apply(markers...)
 }
 
-// ConfiguredUsers gives the cluster those users of this node's configuration that are news to it, and the password of
-// the default user if somebody has changed that user for the whole cluster.
+// ConfiguredUsers applies the users in this node's configuration that the cluster has not seen before. It also applies
+// a new requirepass if the default user is shared.
 func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 	h.Accounts.known.Store(true)
 	return h.changeUsers(nil, func(shared *metadata.Register) error {
@@ -47,7 +47,7 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 			if _, seen := shared.Get(lineName(u)); !seen {
 				changes = append(changes, setUser(u), metadata.Change{Name: lineName(u)})
 			} else if _, is := h.account(u.Name); is == nil || is.Text() != u.Text() {
-				h.Logger.Warn("the configuration has other rules for a user than the cluster, which knows them and "+
+				h.Logger.Warn("ignoring the configured rules of a user: the cluster has already applied them and "+
 					"has changed them since", "user", u.Name)
 			}
 		}
@@ -58,7 +58,7 @@ func (h *Handler) ConfiguredUsers(users []*acl.User) error {
 	})
 }
 
-// SetPassword has the default user have a password at all nodes, or none when it is empty.
+// SetPassword sets the default user's password on all nodes. An empty password means nopass.
 func (h *Handler) SetPassword(r *Request, password string) error {
 	return h.changeUsers(r.Session, func(shared *metadata.Register) error {
 		u := h.Accounts.withPassword(h.Accounts.base.User(), password)

@@ -6,22 +6,22 @@ import (
 	"github.com/kindredkv/kindred/resp/acl"
 )
 
-// stepPrefix begins the names of the steps of other commands, which nodes run among themselves.
-const stepPrefix = "kindred."
+// internalPrefix starts the names of internal commands, which nodes send each other as parts of other commands.
+const internalPrefix = "kindred."
 
-// Permissions are the commands of the table as rules of users name them.
+// Permissions returns the table's commands in the form that ACL rules use.
 func (t *Table) Permissions() *acl.Commands {
 	commands := make([]acl.Command, len(t.All))
 	for i, s := range t.All {
 		c := &commands[i]
 		*c = acl.Command{
 			ID: i, Name: s.fullName, Categories: uint32(s.Category), Anyone: s.Flags&NoAuth != 0,
-			Closed: strings.HasPrefix(s.Name, stepPrefix) && s.Flags&NoAuth == 0,
+			Closed: strings.HasPrefix(s.Name, internalPrefix) && s.Flags&NoAuth == 0,
 		}
 		if s.OnKeys() {
-			c.Keys = s.keysAsked
+			c.Keys = s.aclKeys
 		}
-		if s.fullName == "ring|where" { // it tells of a key, and has none to be routed by
+		if s.fullName == "ring|where" { // it reveals a key, but is not routed by it
 			c.Keys = func([][]byte) acl.Keys { return acl.Keys{First: 2, Last: 2, Step: 1, Access: acl.Read} }
 		}
 		if use, ok := channelsOf[s.Name]; ok && s.Parent == nil {
@@ -31,14 +31,14 @@ func (t *Table) Permissions() *acl.Commands {
 	return acl.NewCommands(CategoryNames[:], commands)
 }
 
-// keysAsked are the keys of a command, and what it would do to them.
-func (s *Spec) keysAsked(args [][]byte) acl.Keys {
+// aclKeys returns the keys of a command, and the access that it needs to each.
+func (s *Spec) aclKeys(args [][]byte) acl.Keys {
 	if len(s.KeyFlags) == 1 && s.Name != "sort" && (s.NumKeys == 0 || s.FirstKey == 0) {
 		first, last, step := s.Keys(args)
 		return acl.Keys{First: first, Last: last, Step: step, Access: accessOf(s.KeyFlagsAt(0, args))}
 	}
 	var keys acl.Keys
-	for n, at := range s.places(args) {
+	for n, at := range s.positions(args) {
 		keys.More = append(keys.More, acl.Key{At: at, Access: accessOf(s.KeyFlagsAt(n, args))})
 	}
 	return keys
@@ -54,10 +54,10 @@ func accessOf(f KeyFlags) (a acl.Access) {
 	return a
 }
 
-// channelUse is which arguments of a command are channels: the first, or all.
+// channelUse says which arguments of a command are channels: the first, or all.
 type channelUse struct{ all, pattern bool }
 
-// channelsOf has the commands for which a user needs a permission to use channels.
+// channelsOf lists the commands that need channel permissions.
 var channelsOf = map[string]channelUse{
 	"publish": {}, "spublish": {},
 	"subscribe": {all: true}, "ssubscribe": {all: true}, "psubscribe": {all: true, pattern: true},

@@ -13,7 +13,8 @@ import (
 //     no-writes.
 //   - Any other script starts. Its commands are refused only until it has called its first write command.
 //
-// A nearly full disk refuses a step as a whole, so only a transaction of several steps has to check it in advance.
+// A nearly full disk refuses a transaction as a whole, so only an EXEC that is split into several transactions has to
+// check the disk in advance.
 
 // ErrExecOOM aborts a transaction at EXEC.
 var ErrExecOOM = ReplyError("EXECABORT Transaction discarded because of: " + ErrOutOfMemory)
@@ -22,7 +23,7 @@ var ErrExecOOM = ReplyError("EXECABORT Transaction discarded because of: " + Err
 type Admission struct {
 	Granted   bool // no further command is refused for maxmemory
 	Refused   bool // a command was refused for maxmemory
-	Committed bool // an earlier step of the transaction has taken effect, so a nearly full disk refuses nothing either
+	Committed bool // an earlier part of the EXEC has committed, so a nearly full disk refuses nothing either
 }
 
 // Admit reports whether maxmemory lets a command run. The first write command grants all that follow it.
@@ -57,6 +58,6 @@ func NeedsMemory(flags script.Flags) bool {
 
 // ScriptCache is what the admission of a transaction needs to know of scripts. *eval.Scripts implements it.
 type ScriptCache interface {
-	// Flags are those of what EVAL, EVALSHA or FCALL would run. An unknown script has script.Undeclared.
+	// Flags returns the flags of the script that EVAL, EVALSHA or FCALL would run, script.Undeclared if it is unknown.
 	Flags(spec *Spec, name []byte) script.Flags
 }

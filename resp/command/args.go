@@ -2,7 +2,7 @@ package command
 
 import "github.com/kindredkv/kindred/internal/redisint"
 
-// EqualFold reports whether an argument is the ASCII word, which is given in lower case.
+// EqualFold reports whether arg equals word, ignoring ASCII case. word must be in lower case.
 func EqualFold(arg []byte, word string) bool {
 	if len(arg) != len(word) {
 		return false
@@ -26,8 +26,8 @@ func Texts(args [][]byte) []string {
 	return out
 }
 
-// Numbered reads the number of keys at argument i. The error is empty when all is well.
-func Numbered(args [][]byte, i int, name string) (keys int, fault string) {
+// Numbered parses the numkeys argument at position i. On failure it returns an error reply.
+func Numbered(args [][]byte, i int, name string) (keys int, errText string) {
 	n, ok := ParseInt(args[i])
 	switch {
 	case !ok:

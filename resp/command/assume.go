@@ -8,28 +8,27 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Proof stands for what a user can authenticate by. It is equal as long as nobody changes that.
+// Proof is a hash of a user's credentials. It changes when they do.
 type Proof [sha256.Size]byte
 
-// Standing is how a user authenticates.
-type Standing struct {
-	// Proof is zero when nobody can be the user.
+// AuthState describes how a user authenticates.
+type AuthState struct {
+	// Proof is zero if the user is unknown or disabled.
 	Proof Proof
 	// Open says that the user needs no password.
 	Open bool
 }
 
-// Standing tells how a user authenticates now.
-func (h *Handler) Standing(user string) Standing {
+// AuthState returns how a user currently authenticates.
+func (h *Handler) Standing(user string) AuthState {
 	_, u := h.account(user)
 	if u == nil || !u.On() {
-		return Standing{}
+		return AuthState{}
 	}
-	return Standing{sha256.Sum256([]byte(strings.Join(append(u.Flags(), u.Passwords()...), " "))), u.NoPass()}
+	return AuthState{sha256.Sum256([]byte(strings.Join(append(u.Flags(), u.Passwords()...), " "))), u.NoPass()}
 }
 
-// Assume makes a session that has just been opened that of a user, authenticated elsewhere. It reports false when there
-// is no such user.
+// Assume assigns a new session to a user who was authenticated elsewhere. It reports false if there is no such user.
 func (h *Handler) Assume(s *frontend.Session, user string) bool {
 	account, u := h.account(user)
 	if u == nil {
@@ -40,7 +39,7 @@ func (h *Handler) Assume(s *frontend.Session, user string) bool {
 	return true
 }
 
-// May reports whether a user may run a command. It notes nothing in ACL LOG.
+// May reports whether a user may run a command. It does not write to ACL LOG.
 func (h *Handler) May(user string, args [][]byte) bool {
 	_, u := h.account(user)
 	spec := h.public.Find(args)

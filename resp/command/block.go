@@ -8,19 +8,20 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Block makes a command wait until one of its keys has something to take. It takes by an ordinary command, and is
-// not more atomic than that one.
+// Block describes a command that waits until one of its keys has an element to pop. It pops with an ordinary command,
+// and is only as atomic as that command.
 type Block struct {
-	// Kind is the type that the keys must be of.
+	// Kind is the required type of the keys.
 	Kind object.Kind
-	// Read reads the arguments. When they are wrong the error is the reply.
+	// Read parses the arguments. If they are invalid it replies with an error and returns false.
 	Read func(r *Request) (Wanted, bool)
-	// Attempt is the command that takes what a key has: a keyed one, or one with MayWait. Its reply is null or empty
-	// when there is nothing.
+	// Attempt returns the non-blocking command that pops from key: a keyed command, or one with MayWait. That command
+	// replies null or empty if there is nothing to pop.
 	Attempt func(args [][]byte, w *Wanted, key []byte) [][]byte
-	// Reply makes the reply of that of the attempt; nil: it is the same.
+	// Reply converts the attempt's reply to the client's. If it is nil they are the same.
 	Reply func(w *resp.Writer, key, reply []byte)
-	// Undo is the command that puts back what was taken for a client that is gone; nil: nothing is lost.
+	// Undo returns the command that pushes back what was popped for a disconnected client. It is nil if nothing can be
+	// lost.
 	Undo func(args [][]byte, key, reply []byte) [][]byte
 }
 
@@ -28,17 +29,17 @@ type Block struct {
 type Wanted struct {
 	First, Last int           // the positions of the keys
 	Timeout     time.Duration // 0: none
-	Count       int64         // how many elements the command takes at most; 0: one
+	Count       int64         // the maximum number of elements to pop; 0 means one
 }
 
 const (
-	// MaxWaitKeys bounds the keys that one client waits for: all are told of every second.
+	// MaxWaitKeys limits the keys that one client waits for, since all of them are announced every second.
 	MaxWaitKeys  = 8192
 	ErrManyKeys  = "ERR too many keys to wait for"
 	ErrUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK"
 )
 
-// WaitEnd is why a client has ceased to wait without anything to take.
+// WaitEnd is why a client stopped waiting without being served.
 type WaitEnd uint8
 
 const (
@@ -48,7 +49,7 @@ const (
 	EndedByHangUp
 )
 
-// TookNothing reports whether a pop had nothing to take: its reply is null, or of some commands empty.
+// TookNothing reports whether a pop found nothing: its reply is null or an empty array.
 func TookNothing(reply []byte) bool { return IsNull(reply) || bytes.HasPrefix(reply, []byte("*0")) }
 
 func IsNull(reply []byte) bool {

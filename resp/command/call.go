@@ -9,77 +9,78 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Call is one keyed command at its coordinator. It is valid during the command's Run; Args and what is read through
-// Access must be copied to be kept.
+// Call is one keyed command at its coordinator. It is valid during Spec.Run; copy Args, and anything read through
+// Access, to retain them.
 type Call struct {
 	Access *engine.Access
-	// Args are the command's name and arguments; their number suits the row's arity.
+	// Args are the command's name and arguments. Their number satisfies the Spec's arity.
 	Args [][]byte
 	DB   uint8
-	// Reply takes the reply: exactly one value.
+	// Reply receives the reply: exactly one value.
 	Reply resp.Writer
-	// Settings are the node's at the start of the command.
+	// Settings are the node's settings at the start of the command.
 	Settings *Settings
 
 	spec    *Spec
 	Handler *Handler
 	Command *cluster.Command
-	// Gathering says that what is replied with goes behind something that is not known yet.
+	// Gathering is positive while the output follows something not yet known, such as its length, so it cannot be
+	// paged.
 	Gathering int
-	Pieces    [][]byte // of the reply, before Reply: see value
+	Pieces    [][]byte // earlier parts of the reply, which precede Reply
 
 	longestReply int
-	measured     bool // by WillBeTooLong
+	measured     bool // WillBeTooLong has measured the reply
 }
 
-// Spec is the command's row.
+// Spec returns the command's Spec.
 func (c *Call) Spec() *Spec { return c.spec }
 
-// Key is the key that argument i names.
+// Key returns argument i as a key in the selected database.
 func (c *Call) Key(i int) object.Key { return c.Command.Key(i) }
 
-// Lookup is what a client sees of a key, nil when it does not exist. It counts among the keyspace hits and misses that
-// INFO shows; a command that only looks in order to change the key uses Access.Object.
+// Lookup returns the object that a client sees at key, or nil. It counts a keyspace hit or miss for INFO; a command
+// that reads a key only to change it uses Access.Object.
 func (c *Call) Lookup(key object.Key) *object.Object {
 	o, _ := c.LookupRaw(key)
 	return o
 }
 
-// LookupRaw is Lookup that gives what the store knows of the key as well: the two are of one moment.
+// LookupRaw is Lookup that also returns the stored object, from the same read.
 func (c *Call) LookupRaw(key object.Key) (o, raw *object.Object) {
 	raw = c.Access.Raw(key)
 	o = c.Access.Shown(raw)
 	switch {
-	case c.Command.Silent: // no client has asked for the key
+	case c.Command.Silent: // not a client's lookup
 	case o == nil:
 		c.Handler.Stats.Misses.Add(1)
-		c.noteMiss(key)
+		c.emitMiss(key)
 	default:
 		c.Handler.Stats.Hits.Add(1)
 	}
 	return o, raw
 }
 
-// Is reports whether argument i is the word, which is given in lower case.
+// Is reports whether argument i equals word, ignoring case. word must be in lower case.
 func (c *Call) Is(i int, word string) bool { return EqualFold(c.Args[i], word) }
 
-// Int reads argument i as a 64-bit integer. When it is none the error is the reply.
+// Int parses argument i as a 64-bit integer. On failure it replies with an error.
 func (c *Call) Int(i int) (n int64, ok bool) {
-	if n, ok = ParseInt(c.Args[i]); !ok {
+	n, ok = ParseInt(c.Args[i])
+	if !ok {
 		c.Fail(ErrNotInteger)
 	}
 	return n, ok
 }
 
-// TooLong reports that the reply, which began at start, has become too long to be made in memory. The error is the
-// reply then.
+// TooLong reports whether the reply that began at offset start exceeds LongestReply. If so, it is replaced by an error.
 func (c *Call) TooLong(start int) bool { return c.tooLong(start, len(c.Reply.Buf)-start) }
 
-// LongestReply bounds a reply that is made in memory, in bytes. It is lower in scripts.
+// LongestReply returns the limit, in bytes, on a reply built in memory. It is lower in scripts.
 func (c *Call) LongestReply() int { return cmp.Or(c.longestReply, c.Handler.LongestReply) }
 
-// WillBeTooLong is TooLong for a reply of which done values out of all are written. When those suggest that it will be
-// too long, the others are measured by length(i), so that it is refused before it is built.
+// WillBeTooLong is TooLong for a reply of which done out of all values are written. If those suggest that it will be
+// too long, it measures the remaining ones with length(i), and so fails before the reply is built.
 func (c *Call) WillBeTooLong(start, done, all int, length func(i int) int) bool {
 	size := len(c.Reply.Buf) - start
 	if size > worthMeasuring && !c.measured && size/done*all > c.LongestReply() {
@@ -91,7 +92,7 @@ func (c *Call) WillBeTooLong(start, done, all int, length func(i int) int) bool 
 	return c.tooLong(start, size)
 }
 
-// worthMeasuring is the length of a reply from which on its rest may be measured.
+// worthMeasuring is the reply size above which WillBeTooLong may measure the remainder.
 const worthMeasuring = 64 << 10
 
 func (c *Call) tooLong(start, size int) bool {
@@ -103,8 +104,8 @@ func (c *Call) tooLong(start, size int) bool {
 	return true
 }
 
-// Fail makes an error the reply: its full text, the code first.
+// Fail replies with an error. text starts with the error code.
 func (c *Call) Fail(text string) { c.Reply.Error(text) }
 
-// FailSubcommand is the reply to wrong arguments of a subcommand.
+// FailSubcommand replies that the subcommand or its arguments are invalid.
 func (c *Call) FailSubcommand() { c.Reply.Error(SubcommandFault(c.spec.Parent, c.Args)) }

@@ -32,7 +32,7 @@ func CommandlogSpec() Spec {
 	}
 }
 
-// namedLog is the log that the last argument names. When it is nil the error is the reply.
+// namedLog returns the log that the last argument names, or replies with an error and returns nil.
 func namedLog(r *Request) *slowlog {
 	switch strings.ToLower(string(r.Args[len(r.Args)-1])) {
 	case "slow":

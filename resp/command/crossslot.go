@@ -6,8 +6,8 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// With cross-slot-keys no, cluster clients are refused what a Redis Cluster refuses. A program that is tested so can go
-// back to one.
+// With cross-slot-keys no, cluster clients get the cross-slot errors of Redis Cluster, so that a program tested this
+// way can move back to one.
 
 const (
 	errScriptCrossSlot = "ERR Script attempted to access keys that do not hash to the same slot"
@@ -25,11 +25,11 @@ type sameSlot struct {
 	known bool
 }
 
-// admits reports whether all keys of a command are of the slot. A command that is refused decides nothing.
+// admits reports whether all keys of a command are in the slot. A rejected command does not set the slot.
 func (o *sameSlot) admits(spec *Spec, args [][]byte) bool {
 	want := *o
-	var room [UsualKeys]int
-	for _, i := range spec.appendPlaces(room[:0], args) {
+	var buf [UsualKeys]int
+	for _, i := range spec.appendPositions(buf[:0], args) {
 		got := sameSlot{object.SlotOf(args[i]), true}
 		if want.known && got != want {
 			return false
@@ -43,7 +43,7 @@ func (o *sameSlot) admits(spec *Spec, args [][]byte) bool {
 // CrossesSlots reports whether a command names keys of several slots.
 func (s *Spec) CrossesSlots(args [][]byte) bool { return !new(sameSlot).admits(s, args) }
 
-// RefusesExecSlots reports whether the session's transaction has keys of more slots than it may.
+// RefusesExecSlots reports whether EXEC must fail with CROSSSLOT.
 func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
 	if !h.keepsToSlots(s) || s.Transaction.Faulty {
 		return false
@@ -59,21 +59,23 @@ func (h *Handler) RefusesExecSlots(s *frontend.Session) bool {
 
 // SlotRule is the rule for the commands of one script. The zero value admits all.
 type SlotRule struct {
-	each bool // each command keeps to a slot
-	all  bool // and all to the same
+	each bool // each command must stay within one slot
+	all  bool // all commands must use the same slot
 	slot sameSlot
 }
 
-// SlotRule is the rule for the request's script. Scripts without a line #!lua are older than the flag, and need none.
+// SlotRule returns the rule for the request's script. Scripts without #!lua predate allow-cross-slot-keys, and do not
+// need that flag.
 func (r *Request) SlotRule(flags script.Flags) (s SlotRule) {
-	if s.each = r.Handler.keepsToSlots(r.Session); s.each {
+	s.each = r.Handler.keepsToSlots(r.Session)
+	if s.each {
 		s.all = flags&(script.Undeclared|script.AllowCrossSlot) == 0
 		s.slot.admits(r.spec, r.Args)
 	}
 	return s
 }
 
-// Refusal is the error of a command that breaks the rule; empty for none.
+// Refusal returns the error for a command that breaks the rule, or "".
 func (s *SlotRule) Refusal(spec *Spec, args [][]byte) string {
 	switch {
 	case s.each && spec.CrossesSlots(args):

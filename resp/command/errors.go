@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/quorum"
 )
 
-// Errors as clients get them.
+// Error replies.
 const (
 	ErrNotInteger  = "ERR value is not an integer or out of range"
 	ErrSyntax      = "ERR syntax error"
@@ -17,7 +17,7 @@ const (
 	errNoAuth      = "NOAUTH Authentication required."
 	errLoading     = "LOADING Redis is loading the dataset in memory"
 	ErrOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
-	ErrNoRoom      = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove " +
+	ErrDiskFull    = "MISCONF the disk is nearly full: commands that may add to it are refused, those that remove " +
 		"keys are taken."
 	ErrCrossSlot    = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrReplyTooLong = "ERR the reply would be too long: ask for less at once"
@@ -30,13 +30,13 @@ type ReplyError string
 
 func (e ReplyError) Error() string { return string(e) }
 
-// ErrorText is the reply for an error of the cluster.
+// ErrorText converts an error from the cluster to an error reply.
 func ErrorText(err error) string {
 	switch {
 	case errors.Is(err, ErrExecOOM):
 		return err.Error()
 	case errors.Is(err, cluster.ErrNoRoom):
-		return ErrNoRoom
+		return ErrDiskFull
 	case errors.Is(err, cluster.ErrClusterDown):
 		return "CLUSTERDOWN " + err.Error()
 	case errors.Is(err, cluster.ErrClosed):
@@ -53,12 +53,12 @@ func ErrorText(err error) string {
 // maxQuoted bounds what an error quotes of a command, as in Redis.
 const maxQuoted = 128
 
-// Unknown is the reply to a command that is not in the table, or a subcommand that its container does not have.
+// Unknown returns the error reply for an unknown command or subcommand.
 func (t *Table) Unknown(args [][]byte) string {
 	if container := lookupFold(t.ByName, args[0]); container != nil {
 		return "ERR unknown subcommand '" + Quoted(args[1]) + "'. Try " + strings.ToUpper(Quoted(args[0])) + " HELP."
 	}
-	if what := Unsupported(args[0]); what != "" { // clients know a missing module by the first words
+	if what := Unsupported(args[0]); what != "" { // clients detect a missing module by the first words
 		return "ERR unknown command '" + Quoted(args[0]) + "': Kindred does not support " + what
 	}
 	var b strings.Builder
@@ -71,16 +71,16 @@ func (t *Table) Unknown(args [][]byte) string {
 	return "ERR unknown command '" + Quoted(args[0]) + "', with args beginning with: " + b.String()
 }
 
-// SubcommandFault is the reply to a subcommand whose arguments do not fit.
+// SubcommandError returns the error reply for a subcommand with invalid arguments.
 func SubcommandFault(container *Spec, args [][]byte) string {
 	return "ERR unknown subcommand or wrong number of arguments for '" + Quoted(args[1]) + "'. Try " +
 		strings.ToUpper(container.Name) + " HELP."
 }
 
-// WrongArity is the reply to a wrong number of arguments.
+// WrongArity returns the error reply for a wrong number of arguments.
 func WrongArity(s *Spec) string {
 	return "ERR wrong number of arguments for '" + s.fullName + "' command"
 }
 
-// Quoted is what an error shows of an argument. Line ends are made harmless by the writer.
+// Quoted truncates an argument for use in an error. The writer sanitizes line breaks.
 func Quoted(arg []byte) string { return string(arg[:min(len(arg), maxQuoted)]) }

@@ -7,26 +7,26 @@ import (
 	"github.com/kindredkv/kindred/resp/following"
 )
 
-// Follower has the cluster follow a Redis. *follow.Follower implements it.
+// Follower replicates a Redis into the cluster. *follow.Follower implements it.
 type Follower interface {
-	// Begin follows a Redis in place of what is followed. Without an error that could be reached.
+	// Begin starts following t, replacing any current target. A nil error means that t was reachable.
 	Begin(ctx context.Context, t following.Target) error
-	// End ends it. Without force it refuses when something was skipped or has failed.
+	// End stops following. Without force it refuses if any command was skipped or failed.
 	End(force bool) error
-	// CaughtUp waits until all that the masters have written so far is applied. It reports false when the context
-	// ends first, or a master cannot be asked.
+	// CaughtUp waits until everything that the masters have written so far is applied. It reports false if the context
+	// ends first or a master is unreachable.
 	CaughtUp(ctx context.Context) bool
-	// State is what is followed, nil for nothing, and how far each of its masters is.
+	// State returns the current target, or nil, and the progress for each of its masters.
 	State() (*following.Target, []following.Progress)
 }
 
-// Wrote reports whether clients have sent commands that may change keys since it was asked last.
+// Wrote reports whether clients have sent a command that may change keys since the previous call.
 func (h *Handler) Wrote() bool { return h.wrote.Load() && h.wrote.Swap(false) }
 
 // drainTimeout bounds how long CLIENT PAUSE waits for the writes that began before it.
 const drainTimeout = 200 * time.Millisecond
 
-// DrainWrites waits for the writes that are in flight, so that the data stands still when CLIENT PAUSE has answered.
+// DrainWrites waits for writes in flight, so that the data does not change after CLIENT PAUSE has replied.
 func (h *Handler) DrainWrites() {
 	for range drainTimeout / time.Millisecond {
 		if !h.wrote.Load() || h.Cluster.Quiet() {
@@ -36,5 +36,5 @@ func (h *Handler) DrainWrites() {
 	}
 }
 
-// NoteWrite notes such a command.
+// NoteWrite records a write for Wrote.
 func (h *Handler) NoteWrite() { h.wrote.Store(true) }

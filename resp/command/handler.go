@@ -18,29 +18,29 @@ import (
 // serves connections with it. Its methods may be called from any goroutine.
 type Handler struct {
 	Options
-	table    *Table // every command by its own name, as nodes use them among themselves
-	public   *Table // the same as clients see it
+	table    *Table // commands by canonical name, as nodes use them
+	public   *Table // commands after renames, as clients see them
 	Stats    stats
 	slowlog  slowlog
 	Waiting  waiting
 	Accounts accounts
-	Hot      usage.Hot // the keys of commands that this node coordinates
+	Hot      usage.Hot // hot keys among those that this node coordinates
 	Saves    Saves
 	// ScriptCache is set by package eval before the first command.
 	ScriptCache ScriptCache
 	// Tracker is set by package connection before the first command.
 	Tracker Tracker
 
-	changing atomic.Pointer[frontend.Session] // that which changes users
-	loading  atomic.Bool                      // the keys are not all here yet
-	wrote    atomic.Bool                      // clients have sent commands that may change keys
+	changing atomic.Pointer[frontend.Session] // the session that is changing users
+	loading  atomic.Bool                      // see Load
+	wrote    atomic.Bool                      // see Wrote
 
 	calls sync.Pool // of *Call
 }
 
 var _ cluster.Runner = (*Handler)(nil)
 
-// New returns a handler of its parts. Since cluster and handler need each other, Cluster and Clients may be set later,
+// New returns a handler. Since the cluster and the handler refer to each other, Cluster and Clients may be set later,
 // before the first command.
 func New(o Options) *Handler {
 	h := &Handler{Options: o, table: o.Table}
@@ -49,7 +49,7 @@ func New(o Options) *Handler {
 	h.Share(metadata.Alone())
 	h.Accounts.known.Store(true)
 	if h.LongestReply == 0 {
-		h.LongestReply = longestReply
+		h.LongestReply = defaultMaxReply
 	}
 	if h.Full == nil {
 		h.Full = func() bool { return false }
@@ -68,29 +68,29 @@ func New(o Options) *Handler {
 	return h
 }
 
-// Table is the handler's command table.
+// Table returns the command table with canonical names.
 func (h *Handler) Table() *Table { return h.table }
 
-// PublicTable is the table as clients see it, after renames.
+// PublicTable returns the table as clients see it, after renames.
 func (h *Handler) PublicTable() *Table { return h.public }
 
-// Opened prepares a session: it is the default user's, which may need a password.
+// Opened initializes a session as the default user, which may still need a password.
 func (h *Handler) Opened(s *frontend.Session) {
 	s.User, s.Account = acl.Default, h.Accounts.base
 	s.Authenticated = h.Open()
 }
 
-// Tracker is told what clients read that have turned CLIENT TRACKING on. *connection.Sessions implements it.
+// Tracker records the reads of clients with CLIENT TRACKING on. *connection.Sessions implements it.
 type Tracker interface {
-	// ReadsWithin notes the keys of a command that runs as part of another, or again after it has waited.
+	// ReadsWithin records the keys of a command that runs as part of another, or is retried after blocking.
 	ReadsWithin(s *frontend.Session, spec *Spec, args [][]byte)
-	// ReadAfterWait follows a read that ended a wait.
+	// ReadAfterWait is called after a read that ended a wait.
 	ReadAfterWait(s *frontend.Session, spec *Spec, args [][]byte)
-	// AuthorOf is the id that the client's changes carry; 0 when nobody needs to know.
+	// AuthorOf returns the id attached to the client's writes, or 0 if none is needed.
 	AuthorOf(s *frontend.Session) uint64
 }
 
-// Author is Tracker.AuthorOf for any client.
+// Author is Tracker.AuthorOf, and 0 for a client without tracking.
 func (h *Handler) Author(s *frontend.Session) uint64 {
 	if s.Tracker == nil {
 		return 0
@@ -98,20 +98,20 @@ func (h *Handler) Author(s *frontend.Session) uint64 {
 	return h.Tracker.AuthorOf(s)
 }
 
-// longestReply bounds the replies to MGET and HMGET, which are made in memory: a command may name one large value a
-// million times.
-const longestReply = 512 << 20
+// defaultMaxReply limits replies that are built in memory, such as those of MGET and HMGET: a command may name one
+// large value a million times.
+const defaultMaxReply = 512 << 20
 
-// Run runs a keyed command at its coordinator, as cluster.Runner says.
+// Run runs a keyed command at its coordinator. It implements cluster.Runner.
 func (h *Handler) Run(access *engine.Access, c *cluster.Command) {
 	h.RunAdmitted(access, c, &Admission{}, h.LongestReply)
 }
 
-// RunAdmitted is Run for a command that may be one of several with the same admission.
+// RunAdmitted is Run for a command that shares its maxmemory admission with others, as in a transaction.
 func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitted *Admission, longestReply int) {
 	spec := h.table.Find(c.Args)
 	if spec == nil || spec.Run == nil || !spec.ArityOK(len(c.Args)) {
-		// A node of another version sent what this one does not know.
+		// A node of another version sent a command that this one does not know.
 		w := resp.Writer{Buf: c.Reply, Proto: c.Proto}
 		w.Error("ERR the coordinator does not know the command '" + Quoted(c.Args[0]) + "'")
 		c.Reply = w.Buf
@@ -124,7 +124,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 		return
 	}
 	if spec.Flags&DenyOOM != 0 && !admitted.Committed && h.Short() {
-		access.Refuse(engine.ErrNoRoom) // another node may have room
+		access.Refuse(engine.ErrNoRoom) // another node may have space
 		return
 	}
 	if c.Mode&cluster.Replay != 0 {
@@ -144,7 +144,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	*call = Call{}
 	h.calls.Put(call)
 	if c.Near {
-		return // the coordinator has counted it: see Read
+		return // the coordinator counts the access: see Read
 	}
 	if h.Hot.Sampled() {
 		for key := range c.Keys {
@@ -158,7 +158,7 @@ func (h *Handler) RunAdmitted(access *engine.Access, c *cluster.Command, admitte
 	}
 }
 
-// Read counts a use of a key that this node coordinates, by a read that another has run.
+// Read records an access to a key that this node coordinates, for a follower read served by another node.
 func (h *Handler) Read(key object.Key) {
 	if h.Hot.Sampled() {
 		h.Hot.Note(key, false, h.Now().UnixMilli())

@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// HelpSpec is the HELP subcommand of a container.
+// HelpSpec returns the HELP subcommand of a container.
 func HelpSpec(since, group string, category Category) Spec {
 	return Spec{
 		Name: "help", Arity: 2, Flags: Loading | Stale, Category: category, Group: group, Since: since,
@@ -12,7 +12,7 @@ func HelpSpec(since, group string, category Category) Spec {
 	}
 }
 
-// help prints the subcommands of a container from their rows.
+// help lists the subcommands of a container from their Specs.
 func help(r *Request) {
 	container := r.spec.Parent
 	lines := []string{strings.ToUpper(container.Name) + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}

@@ -11,7 +11,8 @@ import (
 
 // MeterSettings say what is recorded of commands besides their durations.
 type MeterSettings struct {
-	// RequestLargerThan and ReplyLargerThan are the least sizes that COMMANDLOG keeps, in bytes; negative: none.
+	// RequestLargerThan and ReplyLargerThan are the minimum sizes that COMMANDLOG keeps, in bytes. A negative value
+	// disables the log.
 	RequestLargerThan, ReplyLargerThan int64
 	// RequestMaxLen and ReplyMaxLen bound its entries.
 	RequestMaxLen, ReplyMaxLen int
@@ -30,28 +31,28 @@ type meters struct {
 	slots   map[object.Slot]usage.Cost
 }
 
-// metered is a command on keys that has been answered.
+// metered is a completed keyed command.
 type metered struct {
 	keys []object.Key
 	cost usage.Cost
 }
 
-// Meter records a command whose reply has so many bytes.
+// Meter records a command whose reply is reply bytes long.
 func (rec *Recorder) Meter(spec *Spec, args [][]byte, reply int) {
 	settings, m := &rec.h.Settings().Meters, &rec.h.Stats.Meters
-	if least := settings.RequestLargerThan; least >= 0 && rec.s.QueryBytes() >= least {
-		if size := requestSize(args); size >= least {
+	if threshold := settings.RequestLargerThan; threshold >= 0 && rec.s.QueryBytes() >= threshold {
+		if size := requestSize(args); size >= threshold {
 			rec.logLarge(&m.requests, spec, args, size, settings.RequestMaxLen)
 		}
 	}
-	if least := settings.ReplyLargerThan; least >= 0 && int64(reply) >= least {
+	if threshold := settings.ReplyLargerThan; threshold >= 0 && int64(reply) >= threshold {
 		rec.logLarge(&m.replies, spec, args, int64(reply), settings.ReplyMaxLen)
 	}
-	if !settings.SlotStats && !m.profiling.Load() || !spec.OnKeys() {
+	if (!settings.SlotStats && !m.profiling.Load()) || !spec.OnKeys() {
 		return
 	}
 	var keys []object.Key
-	for _, i := range spec.places(args) {
+	for _, i := range spec.positions(args) {
 		keys = append(keys, object.Key{Name: string(args[i])})
 	}
 	if len(keys) > 0 {
@@ -85,7 +86,7 @@ func requestSize(args [][]byte) int64 {
 	return size
 }
 
-// countMetered shares a time among the commands that were metered meanwhile, and counts them.
+// countMetered divides elapsed among the commands metered since the last call, and records them.
 func (rec *Recorder) countMetered(elapsed time.Duration) {
 	if len(rec.metered) == 0 {
 		return
@@ -118,7 +119,7 @@ func (h *Handler) WithProfile(f func(*usage.Profile) *usage.Profile) {
 	m.profiling.Store(m.profile != nil && m.profile.Active)
 }
 
-// noteSlot needs mu.
+// noteSlot adds cost to a slot's total. mu must be held.
 func (m *meters) noteSlot(slot object.Slot, cost usage.Cost) {
 	if m.slots == nil {
 		m.slots = map[object.Slot]usage.Cost{}

@@ -10,18 +10,18 @@ import (
 
 const errMonitors = "ERR a client that has sent MONITOR can't use keys, scripts or PUBLISH. RESET ends MONITOR."
 
-// barredFromMonitor reports whether a client that monitors may not use a command.
+// barredFromMonitor reports whether a command is forbidden after MONITOR.
 func (s *Spec) barredFromMonitor() bool {
 	return s.Flags&(WriteFlag|ReadOnly|SkipMonitor) != 0 || s.Name == "publish" || s.Name == "spublish"
 }
 
-// Hidden reports whether MONITOR does not show a command here: it is for administrators, or shown elsewhere.
+// Hidden reports whether MONITOR omits a command here: it is administrative, or is shown elsewhere.
 func (s *Spec) Hidden(args [][]byte) bool {
 	return s.Flags&(Admin|SkipMonitor) != 0 ||
-		s.Inner != nil && slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "--" })
+		(s.Inner != nil && slices.ContainsFunc(args, func(arg []byte) bool { return string(arg) == "--" }))
 }
 
-// Show tells clients that monitor of a command that a client has sent.
+// Show sends a client's command to MONITOR clients.
 func (h *Handler) Show(s *frontend.Session, spec *Spec, args [][]byte) {
 	if m := h.Cluster.Monitor(); m.Wanted() && !spec.Hidden(args) {
 		m.Tell(h.MonitorLine(s.DB, ShownAddress(s), args))
@@ -37,12 +37,12 @@ func ShownAddress(s *frontend.Session) string {
 }
 
 const (
-	// LongestShown is how much of an argument MONITOR shows, and longestLine about how much of a command.
+	// LongestShown limits the bytes that MONITOR shows of an argument, and LongestLine, roughly, those of a command.
 	LongestShown = 64 << 10
 	LongestLine  = 1 << 20
 )
 
-// MonitorLine is a command as redis-cli expects it from MONITOR, without passwords.
+// MonitorLine formats a command for MONITOR as redis-cli expects it, with passwords redacted.
 func (h *Handler) MonitorLine(db uint8, from string, args [][]byte) []byte {
 	now := h.Now()
 	line := fmt.Appendf(make([]byte, 0, 128), "+%d.%06d [%d %s]", now.Unix(), now.Nanosecond()/1000, db, from)
@@ -66,7 +66,7 @@ func (h *Handler) MonitorLine(db uint8, from string, args [][]byte) []byte {
 	return append(line, '\r', '\n')
 }
 
-// appendShown appends text as Redis shows it between quotation marks.
+// appendShown appends text, escaped as Redis does inside quotation marks.
 func appendShown(b, text []byte) []byte {
 	const hex = "0123456789abcdef"
 	for _, c := range text {

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// memory is what the process takes, in bytes.
+// memory is the memory usage of the process, in bytes.
 type memory struct {
-	// objects is the heap's live and not yet collected objects, used what the Go runtime holds, resident and peak what
-	// the operating system counts.
+	// Objects is the heap's live and uncollected objects, and Used what the Go runtime holds. Resident and Peak come
+	// from the operating system.
 	Objects, Used, Resident, Peak int64
 }
 
@@ -27,7 +27,7 @@ func ReadMemory() memory {
 		Used:    int64(samples[0].Value.Uint64() - samples[1].Value.Uint64()),
 	}
 	m.Resident, m.Peak = m.Used, m.Used
-	// Other systems than Linux do not have the file; the runtime's figures stand in.
+	// Only Linux has this file. Elsewhere the runtime's figures are the fallback.
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		return m
@@ -59,7 +59,7 @@ func SystemMemory() int64 {
 
 func ProcessID() int { return os.Getpid() }
 
-// CPUTimes are the seconds that the process has computed, in the system and in its own code.
+// CPUTimes returns the system and user CPU time of the process.
 func CPUTimes() (system, user time.Duration) {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {

@@ -6,22 +6,22 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Recorder collects the statistics of a session's commands, so that many share one reading of the clock. It is for one
-// goroutine at a time, and is used again for other sessions.
+// Recorder batches the statistics of a session's commands, so that many share one clock reading. It is not safe for
+// concurrent use, and is reused across sessions.
 type Recorder struct {
 	h       *Handler
 	s       *frontend.Session
 	counts  counts    // the commands since the last Flush
-	metered []metered // those of them that meters have yet to count
+	metered []metered // those not yet added to meters
 }
 
 // keepCounts bounds the entries that an idle recorder holds on to.
 const keepCounts = 1024
 
-// Begin has the recorder be for a session.
+// Begin attaches the recorder to a session.
 func (rec *Recorder) Begin(h *Handler, s *frontend.Session) { rec.h, rec.s = h, s }
 
-// End lets go of the session.
+// End detaches it.
 func (rec *Recorder) End() {
 	rec.s, rec.metered = nil, nil
 	if cap(rec.counts) > keepCounts {
@@ -29,11 +29,10 @@ func (rec *Recorder) End() {
 	}
 }
 
-// Shrink frees the memory that is kept for reuse. It follows a Flush.
+// Shrink frees the memory kept for reuse. Call it after Flush.
 func (rec *Recorder) Shrink() { rec.counts = nil }
 
-// Ran counts a command, and notes it as the connection's last. Clients that monitor are told of it, unless args are
-// nil.
+// Ran counts a command and records it as the connection's latest. Unless args is nil, it also goes to MONITOR.
 func (rec *Recorder) Ran(spec *Spec, args [][]byte) {
 	rec.counts.add(spec)
 	rec.s.Ran(&spec.fullName)
@@ -45,14 +44,14 @@ func (rec *Recorder) Ran(spec *Spec, args [][]byte) {
 // Count counts a command that EXEC runs.
 func (rec *Recorder) Count(spec *Spec) { rec.counts.add(spec) }
 
-// Flush adds what was collected to the statistics. The commands were sent as given, and took elapsed until now.
+// Flush adds the collected counts to the statistics. sent are the commands, which took elapsed and ended at now.
 func (rec *Recorder) Flush(sent [][][]byte, elapsed time.Duration, now time.Time) {
 	rec.observe(sent, elapsed, now)
 	rec.countMetered(elapsed)
 	rec.counts = rec.counts[:0]
 }
 
-// counts are how often commands were run, those of a pipeline of equals in one entry.
+// counts is a run-length encoding of the commands that ran.
 type counts []specCount
 
 type specCount struct {
@@ -68,7 +67,7 @@ func (c *counts) add(spec *Spec) {
 	*c = append(*c, specCount{spec, 1})
 }
 
-// observe records what a pipeline ran in a stretch that ended now.
+// observe records the commands of a pipeline segment that ended at now.
 func (rec *Recorder) observe(sent [][][]byte, elapsed time.Duration, now time.Time) {
 	var total int64
 	for _, c := range rec.counts {

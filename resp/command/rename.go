@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// MaxRenamed bounds the names that clients may be told to use. Hashes, as people take them, are shorter.
+// MaxRenamed limits the length of a command's new name. It is long enough for the hashes that operators use.
 const MaxRenamed = 256
 
 // Errors of Table.Renamed.
@@ -20,11 +20,11 @@ var (
 	ErrLongName = errors.New("the new name is too long")
 )
 
-// Rename has clients call the command From by another name, To. With an empty To they cannot call it at all.
+// Rename exposes the command From to clients as To. An empty To disables the command.
 type Rename struct{ From, To string }
 
-// Renamed returns the table as clients see it after a rename. Its rows keep the names that they have in t: listings and
-// statistics show those, as in Redis, and nodes use them among themselves.
+// Renamed returns the table as clients see it after a rename. Its Specs keep their canonical names: listings and
+// statistics show those, as in Redis, and nodes use them with each other.
 func (t *Table) Renamed(r Rename) (*Table, error) {
 	from, to := strings.ToLower(r.From), strings.ToLower(r.To)
 	spec := t.ByName[from]
@@ -52,7 +52,7 @@ func (t *Table) Renamed(r Rename) (*Table, error) {
 	}, nil
 }
 
-// public is the table as clients see it after all renames, which must be possible.
+// public returns the table after all renames, which must be valid.
 func (t *Table) public(renames []Rename) *Table {
 	for _, r := range renames {
 		next, err := t.Renamed(r)
@@ -64,9 +64,9 @@ func (t *Table) public(renames []Rename) *Table {
 	return t
 }
 
-// OwnName puts the row's own name in place of what the client calls the command. All that runs it, here and at other
-// nodes, goes by that.
-func (h *Handler) OwnName(spec *Spec, args [][]byte) {
+// Canonicalize replaces a renamed command's name in args with its canonical one, which all later stages and other nodes
+// expect.
+func (h *Handler) Canonicalize(spec *Spec, args [][]byte) {
 	if h.public == h.table {
 		return
 	}

@@ -12,13 +12,13 @@ import (
 type Replicas interface {
 	// Sync answers PSYNC and SYNC.
 	Sync(r *Request)
-	// Configure takes what a replica says of itself, in pairs.
+	// Configure handles the option and value pairs of REPLCONF.
 	Configure(s *frontend.Session, pairs [][]byte)
-	// Acknowledge takes the offset that a replica has applied, and the one in its append-only file, -1 for none.
+	// Acknowledge records the offset that a replica has applied, and that of its append-only file, or -1.
 	Acknowledge(s *frontend.Session, offset, synced int64)
-	// Closed takes the end of a connection.
+	// Closed is called when a connection closes.
 	Closed(s *frontend.Session)
-	// Barrier returns a function that tells how many replicas have the writes that were acknowledged before the call.
+	// Barrier returns a function that reports how many replicas have all writes acknowledged before the call.
 	Barrier() func() feed.Progress
 	// State is for INFO and ROLE.
 	State() ReplicasState
@@ -27,15 +27,14 @@ type Replicas interface {
 // ReplicasState is the replication stream, and the replicas at all nodes.
 type ReplicasState struct {
 	ReplID                   string
-	Offset, First, BacklogOf int64 // First is the offset of the first byte that is kept, and BacklogOf how many may be
+	Offset, First, BacklogOf int64 // First is the offset of the oldest retained byte, BacklogOf the backlog's capacity
 	Replicas                 []ReplicaState
 	// Attached is how many of them are connected to this node.
 	Attached int
 	Syncs    Syncs
 }
 
-// Syncs count how this node has answered SYNC and PSYNC: with a snapshot, with the backlog, and with a snapshot though
-// the replica asked for the backlog.
+// Syncs counts this node's responses to SYNC and PSYNC: full, partial, and full although a partial one was requested.
 type Syncs struct {
 	Full, PartialOK, PartialErr int64
 }
@@ -46,16 +45,16 @@ type ReplicaState struct {
 	Port   int
 	State  string // as in INFO: send_bulk or ReplicaOnline
 	Offset int64
-	Lag    int64 // seconds since it said so
+	Lag    int64 // seconds since its last acknowledgement
 }
 
 // ReplicaOnline is the state of a replica that has its snapshot.
 const ReplicaOnline = "online"
 
-// AwaitReplicas prepares a stop. If replicas are connected to this node, it pauses writes for a time, and waits until
-// the replicas have all acknowledged writes or the context ends. It returns how many are behind then. resume ends the
-// pause early, unless a client had begun one.
-func (h *Handler) AwaitReplicas(ctx context.Context, pause time.Duration) (behind int, resume func()) {
+// AwaitReplicas prepares for shutdown. If replicas are connected to this node, it pauses writes and waits until they
+// have all acknowledged writes or ctx ends. It returns how many still lag. resume ends the pause early, unless a client
+// had already started one.
+func (h *Handler) AwaitReplicas(ctx context.Context, pause time.Duration) (lagging int, resume func()) {
 	resume = func() {}
 	if h.Replicas == nil || h.Replicas.State().Attached == 0 {
 		return 0, resume

@@ -14,32 +14,32 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Request is one command at the node that received it. It is valid while the command's Local or MayWait runs, Args and
-// their bytes too.
+// Request is one command at the node that received it. It is valid, as are the bytes of Args, only while the command's
+// Local or MayWait runs.
 type Request struct {
 	// Ctx ends when the client is gone or the node stops. It is for MayWait only: nil in Local.
 	Ctx     context.Context
 	Handler *Handler
 	Session *frontend.Session
-	// Args are the command's name and arguments; their number suits the row's arity.
+	// Args are the command's name and arguments. Their number satisfies the Spec's arity.
 	Args [][]byte
-	// Quorum is what the connection or the command asks for.
+	// Quorum is the quorum chosen by the connection or the command.
 	Quorum quorum.Choice
-	// Reply takes the reply: exactly one value. It is valid during the command only.
+	// Reply receives the reply: exactly one value. It is valid only during the command.
 	Reply *resp.Writer
 
 	spec       *Spec
 	Databases  *metadata.Databases
-	waited     bool        // by Await
-	Pending    any         // what Quick has left to MayWait
-	copied     int         // bytes of the copy of the batch, for Await
-	innerBytes int         // of the replies that Execute has got in a step
-	Step       Transaction // what the command is part of; nil in most
+	waited     bool        // the client blocked, so earlier replies were sent
+	Pending    any         // state that Quick passes to MayWait
+	copied     int         // size of the batch's copy, for Await
+	innerBytes int         // size of the replies that Execute got in a transaction
+	Step       Transaction // the enclosing transaction, or nil
 	Queued     bool        // EXEC runs it, outside its transaction
-	shown      bool        // by MONITOR
+	shown      bool        // MONITOR has shown it
 }
 
-// NewRequest returns the request for a command of a session, which replies to the session.
+// NewRequest returns a request that replies to the session's output.
 func (h *Handler) NewRequest(s *frontend.Session, spec *Spec, args [][]byte, choice quorum.Choice) Request {
 	return Request{
 		Handler: h, Session: s, Args: args, Quorum: choice, Reply: &s.Out, spec: spec, Databases: h.Cluster.Databases(),
@@ -54,49 +54,50 @@ func (r *Request) RunMayWait(copied int) (waited bool) {
 	return r.waited
 }
 
-// Copied is what RunMayWait was given.
+// Copied returns the size passed to RunMayWait.
 func (r *Request) Copied() int { return r.copied }
 
-// NoteRunning has CLIENT LIST show the command as the connection's latest.
+// NoteRunning makes CLIENT LIST show the command as the connection's latest.
 func (r *Request) NoteRunning() { r.Session.Ran(&r.spec.fullName) }
 
 // Shown reports whether MONITOR has shown the command already.
 func (r *Request) Shown() bool { return r.shown }
 
-// Spec is the command's row.
+// Spec returns the command's Spec.
 func (r *Request) Spec() *Spec { return r.spec }
 
-// Settings are the node's now.
+// Settings returns the node's current settings.
 func (r *Request) Settings() *Settings { return r.Handler.Settings() }
 
-// Key is the key that argument i names.
+// Key returns argument i as a key in the selected database.
 func (r *Request) Key(i int) object.Key { return object.Key{DB: r.StoredDB(), Name: string(r.Args[i])} }
 
-// StoredDB is the number that the keys of the selected database are stored under. All steps of a command go to one,
-// whatever SWAPDB does meanwhile.
+// StoredDB returns the stored number of the selected database. It is the same for all parts of a command, even if
+// SWAPDB runs meanwhile.
 func (r *Request) StoredDB() uint8 { return r.Databases.Stored(r.Session.DB) }
 
-// Is reports whether argument i is the word, which is given in lower case.
+// Is reports whether argument i equals word, ignoring case. word must be in lower case.
 func (r *Request) Is(i int, word string) bool { return EqualFold(r.Args[i], word) }
 
-// Int reads argument i as a 64-bit integer. When it is none the error is the reply.
+// Int parses argument i as a 64-bit integer. On failure it replies with an error.
 func (r *Request) Int(i int) (n int64, ok bool) {
-	if n, ok = ParseInt(r.Args[i]); !ok {
+	n, ok = ParseInt(r.Args[i])
+	if !ok {
 		r.Fail(ErrNotInteger)
 	}
 	return n, ok
 }
 
-// Fail makes an error the reply: its full text, the code first.
+// Fail replies with an error. text starts with the error code.
 func (r *Request) Fail(text string) { r.Reply.Error(text) }
 
-// FailErr makes the reply of an error of the cluster.
+// FailErr replies with an error from the cluster.
 func (r *Request) FailErr(err error) { r.Reply.Error(ErrorText(err)) }
 
-// OK is the reply of a command that did what it was asked to.
+// OK replies +OK.
 func (r *Request) OK() { r.Reply.SimpleString("OK") }
 
-// FailSubcommand is the reply to wrong arguments of a subcommand.
+// FailSubcommand replies that the subcommand or its arguments are invalid.
 func (r *Request) FailSubcommand() { r.Fail(SubcommandFault(r.spec.Parent, r.Args)) }
 
 // Command returns a keyed command of the table for the request's database and quorum, replying in RESP2. Its keys must
@@ -104,7 +105,7 @@ func (r *Request) FailSubcommand() { r.Fail(SubcommandFault(r.spec.Parent, r.Arg
 func (r *Request) Command(args ...[]byte) *cluster.Command {
 	spec := r.Handler.table.Find(args)
 	if spec == nil || spec.Run == nil || !spec.ArityOK(len(args)) {
-		panic("command: a request made of what is no keyed command")
+		panic("command: Request.Command needs a keyed command")
 	}
 	c := &cluster.Command{}
 	first, _, _ := spec.Keys(args)
@@ -130,7 +131,7 @@ func (r *Request) Execute(commands ...*cluster.Command) {
 	}
 }
 
-// InStep reports whether the command is part of a step, as those of transactions and scripts are.
+// InTxn reports whether the command runs inside a transaction, such as EXEC or a script.
 func (r *Request) InStep() bool { return r.Step != nil }
 
 func WriteStrings(r *Request, list []string) {
@@ -140,8 +141,8 @@ func WriteStrings(r *Request, list []string) {
 	}
 }
 
-// Send sends bytes ahead of the reply, and takes them over. It waits until the client has taken most of what was sent
-// before, and reports false when that is gone. Only MayWait may call it, in no step.
+// Send sends b ahead of the reply and takes ownership of it. It blocks until the client has read most earlier output,
+// and reports false if the client is gone. Only MayWait may call it, outside a transaction.
 func (r *Request) Send(b []byte) bool {
 	s := r.Session
 	if before := s.Out.Buf; len(before) > 0 {
@@ -157,7 +158,7 @@ func (r *Request) Send(b []byte) bool {
 // OnClusterPort reports whether the client came to the port that speaks Redis Cluster.
 func (r *Request) OnClusterPort() bool { return r.Session.Persona == frontend.Cluster }
 
-// Scope is what a command on many keys looks at.
+// Scope returns the slots that a keyspace command covers: this node's on the cluster port, otherwise all.
 func (r *Request) Scope() keyspace.Scope {
 	if r.Session.Persona == frontend.Cluster {
 		return keyspace.Own
@@ -165,7 +166,7 @@ func (r *Request) Scope() keyspace.Scope {
 	return keyspace.Whole
 }
 
-// BulkOf is the first of some replies in RESP2, a bulk string or null, and what is behind it.
+// BulkOf parses the first RESP2 value of reply, a bulk string or null, and returns it with the remaining bytes.
 func BulkOf(reply []byte) (value, rest []byte, ok bool) {
 	first, rest, ok := FirstReply(reply)
 	n, value, _ := Header(first)
@@ -179,7 +180,7 @@ func BulkOf(reply []byte) (value, rest []byte, ok bool) {
 	}
 }
 
-// ExecuteAll runs commands. When one of them fails its error is the reply.
+// ExecuteAll runs commands. If one fails, it replies with that error and returns false.
 func (r *Request) ExecuteAll(commands []*cluster.Command) bool {
 	r.Execute(commands...)
 	for _, c := range commands {
@@ -191,7 +192,7 @@ func (r *Request) ExecuteAll(commands []*cluster.Command) bool {
 	return true
 }
 
-// FaultOf is the text of a command that failed.
+// FailureText returns the error text of a failed command.
 func FaultOf(c *cluster.Command) string {
 	if c.Err != nil {
 		return ErrorText(c.Err)
@@ -200,7 +201,7 @@ func FaultOf(c *cluster.Command) string {
 }
 
 // Failed reports whether the reply of a command is an error.
-func Failed(c *cluster.Command) bool { return c.Err != nil || len(c.Reply) > 0 && c.Reply[0] == '-' }
+func Failed(c *cluster.Command) bool { return c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-') }
 
 // SlotOfAll reports whether keys are all in one slot.
 func SlotOfAll(key []byte, others [][]byte) bool {
@@ -210,7 +211,7 @@ func SlotOfAll(key []byte, others [][]byte) bool {
 
 // SendReply appends the reply of a command that the cluster has run.
 func SendReply(w *resp.Writer, c *cluster.Command) {
-	c.Drop() // nobody wants it
+	c.Drop() // release any further pages
 	if c.Err != nil {
 		w.Error(ErrorText(c.Err))
 		return
@@ -218,8 +219,8 @@ func SendReply(w *resp.Writer, c *cluster.Command) {
 	w.Raw(c.Reply)
 }
 
-// Answer replies with what a transaction or another node has made of the command.
-func (r *Request) Answer(reply []byte, err error) {
+// ReplyWith replies with the result of a transaction or a forwarded request.
+func (r *Request) ReplyWith(reply []byte, err error) {
 	if err != nil {
 		r.FailErr(err)
 		return
@@ -227,20 +228,25 @@ func (r *Request) Answer(reply []byte, err error) {
 	r.Reply.Raw(reply)
 }
 
-// RunHere runs a command on no keys, for a request that may wait.
+// RunLocal runs a keyless command on the calling goroutine, which must be allowed to block.
 func (r *Request) RunHere() {
-	switch spec := r.spec; {
-	case spec.Local != nil:
+	spec := r.spec
+	if spec.Local != nil {
 		spec.Local(r)
-	case spec.Quick != nil && spec.Quick(r):
-	default:
-		spec.MayWait(r)
+		return
 	}
+	if spec.Quick != nil {
+		replied := spec.Quick(r)
+		if replied {
+			return
+		}
+	}
+	spec.MayWait(r)
 }
 
-// Transaction is what a command asks of the transaction that it is part of. *transaction.Txn implements it.
+// Transaction is what a command needs from its enclosing transaction. *transaction.Txn implements it.
 type Transaction interface {
-	// RunPart runs a keyed command for Execute. bytes adds up the replies, which the request holds.
+	// RunPart runs a keyed command for Execute. bytes accumulates the size of the replies, which the request retains.
 	RunPart(c *cluster.Command, bytes *int)
 	// Flush and SwapDatabases take effect with the transaction.
 	Flush(db int)

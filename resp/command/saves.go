@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Saves is what is known of the files that were written.
+// Saves is the state of SAVE and BGSAVE.
 type Saves struct {
 	Mu      sync.Mutex // guards all below
 	Running bool
 	Began   time.Time
-	Last    time.Time // when the last that succeeded was done; zero: there is none
+	Last    time.Time // when the last successful save ended; zero if none
 	Took    time.Duration
 	Written int
-	Failed  bool // the last
+	Failed  bool // the last save failed
 	// Changes is StoreFacts.Changes at the start of the last save that succeeded.
 	Changes uint64
 }

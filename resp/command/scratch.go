@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Scratch is memory for what a pipeline makes of the commands of its batch. It is valid as long as the batch.
+// Scratch holds arenas for data derived from a batch's commands. It is valid as long as the batch.
 type Scratch struct {
 	Bytes    mem.Arena[byte]
 	Args     mem.Arena[[]byte]
@@ -20,13 +20,13 @@ func (s *Scratch) Clear() {
 	s.Keys.Clear()
 }
 
-// CopyOf is a command in memory of its own.
+// CopyOf returns a deep copy of a command.
 func CopyOf(args [][]byte) [][]byte {
-	own, room := make([][]byte, len(args)), make([]byte, 0, SizeOf(args))
+	own, buf := make([][]byte, len(args)), make([]byte, 0, SizeOf(args))
 	for i, arg := range args {
-		start := len(room)
-		room = append(room, arg...)
-		own[i] = room[start:len(room):len(room)]
+		start := len(buf)
+		buf = append(buf, arg...)
+		own[i] = buf[start:len(buf):len(buf)]
 	}
 	return own
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// slowlog keeps the latest commands that took long, or for COMMANDLOG those that were large. The newest is the last.
+// slowlog keeps the latest slow commands or, for COMMANDLOG, large ones. The newest is last.
 type slowlog struct {
 	mu      sync.Mutex // guards the fields below
 	entries []slowEntry
@@ -33,7 +33,7 @@ const (
 	slowMaxBytes = 128
 )
 
-// add keeps the commands that a pipeline ran in its latest stretch, at most limit entries in all.
+// add logs the commands of a pipeline segment, and trims the log to limit entries.
 func (l *slowlog) add(rec *Recorder, sent [][][]byte, duration time.Duration, now time.Time, limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,7 +102,7 @@ func (t *Table) secrets(args [][]byte) func(i int) bool {
 		return func(i int) bool { return i > 1 }
 	case "hello":
 		return func(i int) bool {
-			return i > 2 && (EqualFold(args[i-1], "auth") || i > 3 && EqualFold(args[i-2], "auth"))
+			return i > 2 && (EqualFold(args[i-1], "auth") || (i > 3 && EqualFold(args[i-2], "auth")))
 		}
 	case "config|set":
 		return func(i int) bool {
@@ -121,7 +121,7 @@ func (t *Table) secrets(args [][]byte) func(i int) bool {
 	return nil
 }
 
-// latest are the newest entries, newest first; all when count is negative.
+// latest returns up to count entries, newest first, or all if count is negative.
 func (l *slowlog) latest(count int64) []slowEntry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +135,7 @@ func (l *slowlog) latest(count int64) []slowEntry {
 	return out
 }
 
-// Slow is what SLOWLOG has.
+// Slow summarizes SLOWLOG.
 type Slow struct {
 	Length int
 	// LastID and Last are the number and the duration of the newest entry.
@@ -143,7 +143,7 @@ type Slow struct {
 	Last   time.Duration
 }
 
-// Slow tells of the slow commands.
+// Slow returns a summary of SLOWLOG.
 func (h *Handler) Slow() Slow {
 	entries := h.slowlog.latest(-1)
 	out := Slow{Length: len(entries)}
@@ -200,7 +200,7 @@ func slowlogGet(r *Request) {
 	r.Handler.slowlog.write(r.Reply, count)
 }
 
-// logCount reads how many entries are wanted. When argument 2 is no such number the error is the reply.
+// logCount parses argument 2 as a number of entries. On failure it replies with an error.
 func logCount(r *Request) (count int64, ok bool) {
 	count, ok = ParseInt(r.Args[2])
 	if !ok || count < -1 {

@@ -5,7 +5,7 @@ import (
 	"github.com/kindredkv/kindred/cluster/events"
 )
 
-// MigratedKeys are the positions of the keys: the third argument, or all behind KEYS.
+// MigratedKeys returns the key positions of MIGRATE: the third argument, or all after KEYS.
 func MigratedKeys(args [][]byte) (first, last int) {
 	for i := 6; i < len(args); i++ {
 		switch {
@@ -23,41 +23,40 @@ func MigratedKeys(args [][]byte) (first, last int) {
 	return 3, 3
 }
 
-// Spec is one row of the command table.
+// Spec describes one command, and is one entry of the Table. Positions are indexes into the arguments, where the
+// command's name is 0. The package comment explains how the function fields select where the command runs.
 type Spec struct {
-	// Name is in lower case; of a subcommand, its own name only.
+	// Name is the command's name in lower case. For a subcommand it excludes the container's name.
 	Name string
-	// Arity is the number of arguments, the name included; -n means n or more. A subcommand counts its container's
-	// name.
+	// Arity is the number of arguments, including the name and any container's name. -n means at least n.
 	Arity int
+	// Flags are the Redis command flags, such as WriteFlag and DenyOOM.
 	Flags Flags
-	// Category is what the command is about. Those that follow from Flags, such as @read and @slow, are added by the
-	// table.
+	// Category holds the ACL categories. The table adds those implied by Flags, such as @read and @slow.
 	Category Category
-	// Tips are hints for clients and proxies, as COMMAND INFO gives them.
+	// Tips are the hints for clients and proxies that COMMAND INFO returns.
 	Tips []string
 
-	// FirstKey, LastKey and Step are the positions of the keys; FirstKey 0 means none, and a negative LastKey counts
-	// from the end, -1 being the last argument.
+	// FirstKey and LastKey are the positions of the first and last key, and KeyStep is the distance between keys.
+	// FirstKey 0 means none. A negative LastKey counts from the end: -1 is the last argument.
 	FirstKey, LastKey, Step int
-	// Element is the position of a member or field that a command on one key looks up, 0 for none. A negative one
-	// counts from the end.
+	// Element is the position of the member or field that a single-key command looks up, as in HGET, or 0. A negative
+	// position counts from the end.
 	Element int
-	// NumKeys is the position of the number of keys, for commands that give it before the keys. FirstKey is 0 then, or
-	// a key that stands before the number; with Run it is 0. Step is the distance between the keys, if it is not 1.
+	// NumKeys is the position of a numkeys argument that precedes the keys, or 0. FirstKey is then 0, or the position
+	// of an extra key before numkeys, which a command with Run must not have. KeyStep applies if it is above 1.
 	NumKeys int
-	// Keyword is the word, in lower case, behind which the keys stand in the first half of the arguments; FirstKey is 0
-	// then.
+	// Keyword is a lower-case word, such as XREAD's "streams", after which the first half of the remaining arguments
+	// are keys. FirstKey is then 0.
 	Keyword string
-	// StoreFrom is the first place where STORE or STOREDIST may stand, behind each of which there is a key; 0 for
-	// commands that do not have them.
+	// StoreFrom is the first position at which STORE or STOREDIST, each followed by a key, may appear. It is 0 for
+	// commands without these options.
 	StoreFrom int
-	// Target is the place of the key that options in other places have a result stored at, 0 for none; nil for a
-	// command without.
+	// Target, if set, returns the position of a destination key given by an option, or 0 if there is none.
 	Target func(args [][]byte) int
-	// KeyFlags tell what is done to the keys: one entry for all of them, or one for each.
+	// KeyFlags say what the command does to each key. The last entry applies to all remaining keys.
 	KeyFlags []KeyFlags
-	// KeyFlagsOf says it by the arguments, for a command with KeyVariableFlags.
+	// KeyFlagsOf computes the key flags from the arguments, for a command with KeyVariableFlags.
 	KeyFlagsOf func(args [][]byte) KeyFlags
 
 	// Group, Since, Summary and Complexity are for COMMAND DOCS. Since is the version of Redis, or Kindred's own for a
@@ -65,60 +64,63 @@ type Spec struct {
 	Group, Since, Summary, Complexity string
 	// Usage is the syntax of the arguments, for HELP and COMMAND DOCS: see package connection.
 	Usage string
-	// Deprecated names what is to be used instead; empty for a command that is not deprecated.
+	// Deprecated names the replacement of a deprecated command, and is otherwise empty.
 	Deprecated string
-	// DeprecatedSince is the version of Redis from which it is.
+	// DeprecatedSince is the Redis version that deprecated the command.
 	DeprecatedSince string
 
-	// Subcommands make the command a container. Its own functions run when it is given alone, if it may be.
+	// Subcommands make the command a container, such as CLIENT. The container's own function, if any, runs when no
+	// subcommand is given.
 	Subcommands []Spec
 
-	// Mode says how a keyed command is replicated.
+	// Mode says how a keyed command is replicated: whether it reads or writes, and whether it is idempotent.
 	Mode cluster.Mode
-	// Near lets a read of one key run on the replica that the client has asked. That pays for small objects, which
-	// replicas mostly hold alike.
+	// AllowFollowerRead lets a single-key read run on the replica that the client is connected to. That pays off for
+	// small objects, on which replicas usually agree.
 	Near bool
-	// ModeOf, when set, says it by the arguments, whose number suits Arity. They may be wrong in any other way.
+	// ModeOf, if set, replaces Mode and computes it from the arguments. Only their number has been validated.
 	ModeOf func(args [][]byte) cluster.Mode
-	// Run runs a keyed command at its coordinator.
+	// Run executes a keyed command at the coordinator of its slot, or within a transaction. It must not block.
 	Run func(*Call)
-	// Merge puts together the replies to the parts of a command whose keys are in several slots.
+	// Merge, if set, allows the command to be split by slot, and combines the replies of the parts.
 	Merge Merge
-	// Local runs a command that never waits, on the connection's node.
+	// Local executes a command on the client's node. It must not block.
 	Local func(*Request)
-	// Block makes the command wait for other clients; it has no Run, Local or MayWait then.
+	// Block describes a command that waits for other clients. It excludes Run, Local and MayWait.
 	Block *Block
-	// MayWait runs a command that may wait. With Run, it is for keys in several slots.
+	// MayWait executes a command that may block, on the client's node. With Run, it handles keys in several slots.
 	MayWait func(*Request)
-	// Quick runs a command with MayWait that need not wait this time. It reports false when it has to, and then MayWait
-	// goes on with the request.
+	// Quick, if set, is a non-blocking fast path for MayWait. If it returns false, MayWait continues with the same
+	// request.
 	Quick func(*Request) bool
-	// Pushes says that the replies are pushes, which a client gets that wants no replies.
+	// Pushes says that the replies are push messages, which CLIENT REPLY OFF does not suppress.
 	Pushes bool
-	// Steps says that MayWait runs as a step, although scripts may not call the command.
+	// IsScript marks EVAL, FCALL and their variants. Their MayWait runs as a transaction, although they have the
+	// NoScript flag.
 	Steps bool
-	// Waits says that MayWait may wait for long, as that of a command with the flag Blocking may.
+	// WaitsLong says that MayWait may block for a long time, like a command with the Blocking flag. The pipeline then
+	// copies its batch, and does not run the command as a transaction.
 	Waits bool
-	// WaitsOf, when set, says of a command with Run and MayWait that MayWait is to take it although all keys are in one
-	// slot.
+	// NeedsMayWait, if set on a command with both Run and MayWait, reports whether these arguments need MayWait even if
+	// all keys are in one slot.
 	WaitsOf func(args [][]byte) bool
-	// Notes tells of what a keyed command has done to its keys, when anybody wants to know: see notes.go. NotesOf has
-	// the events of a command that is made of others, by its reply.
-	Notes   func(*Notes)
+	// Notify emits the keyspace events of a keyed command after Run, if events are enabled: see notifier.go.
+	Notes func(*Notes)
+	// EventsOf returns the keyspace events of a command that MayWait composes from others, given its reply.
 	NotesOf func(r *Request, reply string) []events.Event
-	// Inner returns the command that this one is a prefix of, and may set the quorum that holds for it in the request.
-	// When it returns nil it has replied itself.
+	// Inner is set for a prefix such as QUORUM. It returns the wrapped command, and may set Request.Quorum for it. If
+	// it returns nil, it has already replied.
 	Inner func(*Request) [][]byte
 
-	// What the table adds.
-	ID       int    // index of the row's statistics
-	fullName string // "client|id" of a subcommand
-	Parent   *Spec
-	children map[string]*Spec
+	// The remaining fields are set by NewTable.
+	ID       int              // index into Table.All and the statistics
+	fullName string           // "get", or "client|id" for a subcommand
+	Parent   *Spec            // the container of a subcommand, or nil
+	children map[string]*Spec // Subcommands by name
 }
 
-// Completed fills in what a row of a group leaves out: its key, which is its first argument, since when there is the
-// group, and that it takes constant time.
+// WithDefaults sets the category and group, and the defaults of unset fields: one key at position 1, the group's
+// version, and O(1) complexity.
 func (s Spec) Completed(of Category, group, since string) Spec {
 	s.Category, s.Group = of, group
 	if s.FirstKey == 0 && s.NumKeys == 0 {
@@ -133,7 +135,7 @@ func (s Spec) Completed(of Category, group, since string) Spec {
 	return s
 }
 
-// Taking is the row of a command that takes these arguments, as in Usage.
+// WithUsage returns s with Usage set.
 func (s Spec) Taking(usage string) Spec {
 	s.Usage = usage
 	return s
@@ -145,13 +147,13 @@ func (s *Spec) FullName() string { return s.fullName }
 // Keyed reports whether the command runs at the coordinator of its keys.
 func (s *Spec) Keyed() bool { return s.Run != nil }
 
-// ArityOK reports whether a command may have n arguments, its name included. Where a value stands behind each key up to
-// the end, none may be missing.
+// ArityOK reports whether a command may have n arguments, including its name. For commands like MSET it also checks
+// that no key is missing its value.
 func (s *Spec) ArityOK(n int) bool {
 	return s.Fits(n) && (s.Step <= 1 || s.LastKey != -1 || n < s.FirstKey || (n-s.FirstKey)%s.Step == 0)
 }
 
-// Fits reports whether the row's Arity allows n arguments.
+// Fits reports whether Arity alone allows n arguments.
 func (s *Spec) Fits(n int) bool {
 	if s.Arity >= 0 {
 		return n == s.Arity
@@ -159,10 +161,10 @@ func (s *Spec) Fits(n int) bool {
 	return n >= -s.Arity
 }
 
-// KeywordFrom is the first place where Keyword may stand: behind it there are a key and its argument at least.
+// KeywordFrom returns the first position at which Keyword may appear. At least a key and its argument follow it.
 func (s *Spec) KeywordFrom() int { return -s.Arity - 3 }
 
-// ModeFor is the mode of a keyed command.
+// ModeFor returns the mode of a keyed command with these arguments.
 func (s *Spec) ModeFor(args [][]byte) cluster.Mode {
 	if s.ModeOf != nil {
 		return s.ModeOf(args)
@@ -170,15 +172,14 @@ func (s *Spec) ModeFor(args [][]byte) cluster.Mode {
 	return s.Mode
 }
 
-// Keys are the positions of the keys in a command: from first to last, both included. first is 0 when it has none, or a
-// wrong number of them.
+// Keys returns the inclusive range of key positions in a command. first is 0 if it has no keys or an invalid key count.
 func (s *Spec) Keys(args [][]byte) (first, last, step int) {
 	switch {
 	case s.NumKeys > 0:
 		first, last = s.numbered(args)
 		return first, last, max(1, s.Step)
 	case s.Keyword != "":
-		first, last = s.behindKeyword(args)
+		first, last = s.afterKeyword(args)
 		return first, last, 1
 	case s.fullName == "migrate":
 		first, last = MigratedKeys(args)
@@ -196,7 +197,7 @@ func (s *Spec) Keys(args [][]byte) (first, last, step int) {
 	return first, last - (last-first)%step, step
 }
 
-// numbered are the first and the last of the keys that stand behind their number.
+// numbered returns the range of the keys that follow a numkeys argument.
 func (s *Spec) numbered(args [][]byte) (first, last int) {
 	if s.NumKeys >= len(args) {
 		return 0, 0
@@ -209,8 +210,8 @@ func (s *Spec) numbered(args [][]byte) (first, last int) {
 	return s.NumKeys + 1, s.NumKeys + 1 + (int(n)-1)*step
 }
 
-// behindKeyword are the first and the last of the keys that stand behind a word, before as many other arguments.
-func (s *Spec) behindKeyword(args [][]byte) (first, last int) {
+// afterKeyword returns the range of the keys that follow Keyword: the first half of the remaining arguments.
+func (s *Spec) afterKeyword(args [][]byte) (first, last int) {
 	for i := s.KeywordFrom(); i < len(args); i++ {
 		if EqualFold(args[i], s.Keyword) {
 			if n := (len(args) - i - 1) / 2; n > 0 {
@@ -222,8 +223,8 @@ func (s *Spec) behindKeyword(args [][]byte) (first, last int) {
 	return 0, 0
 }
 
-// Misnumbered reports whether a command gives a number of keys that cannot be. It is run by MayWait, for it has no
-// slot.
+// Misnumbered returns a Spec.NeedsMayWait that detects an invalid numkeys at position at. Such a command has no slot,
+// so MayWait handles it.
 func Misnumbered(at int) func(args [][]byte) bool {
 	return func(args [][]byte) bool {
 		first, _ := (&Spec{NumKeys: at}).numbered(args)
@@ -307,7 +308,7 @@ func implied(f Flags, c Category) Category {
 		{WriteFlag, CatWrite}, {ReadOnly, CatRead}, {Admin, CatAdmin | CatDangerous}, {PubSub, CatPubSub},
 		{Fast, CatFast}, {Blocking, CatBlocking},
 	} {
-		if f&rule.flag != 0 && (rule.cat != CatRead || c&CatScripting == 0) { // a script is no read
+		if f&rule.flag != 0 && (rule.cat != CatRead || c&CatScripting == 0) { // a script is not a read
 			c |= rule.cat
 		}
 	}
@@ -317,7 +318,7 @@ func implied(f Flags, c Category) Category {
 	return c
 }
 
-// KeyFlags tell what a command does to a key.
+// KeyFlags describe what a command does to a key.
 type KeyFlags uint16
 
 // The key flags, in the order in which COMMAND INFO lists them.
@@ -330,7 +331,7 @@ const (
 	KeyUpdate                             // changes the value
 	KeyInsert                             // adds to the value
 	KeyDelete                             // removes from the value
-	KeyNotKey                             // is routed like a key, and is none
+	KeyNotKey                             // is routed like a key, but is not one
 	KeyIncomplete                         // there may be more keys
 	KeyVariableFlags                      // depends on the arguments
 )

@@ -9,48 +9,48 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Part is what one slot answered to its part of a command.
+// Part is the portion of a multi-slot command that belongs to one slot.
 type Part struct {
-	// Reply is the part's reply, which is no error.
+	// Reply is the part's reply. Merge never sees an error.
 	Reply []byte
-	// Keys are the places that the part's keys have among the keys of the whole command, ascending.
+	// Keys are the ascending indexes of the part's keys among the keys of the whole command.
 	Keys []int
 
 	Args [][]byte
 	Slot object.Slot
 }
 
-// Merge puts together the replies to the parts of a command, which together have all its keys.
+// Merge combines the replies of a command's parts, which together cover all its keys.
 type Merge func(w *resp.Writer, parts []Part)
 
 // Split divides a command whose keys are in several slots. Each part has the name and, in their order, the keys of one
 // slot with the arguments that follow them.
 func Split(spec *Spec, args [][]byte) []Part {
 	first, last, step := spec.Keys(args)
-	type place struct {
+	type keySlot struct {
 		slot object.Slot
 		key  int
 	}
-	places := make([]place, 0, (last-first)/step+1)
+	positions := make([]keySlot, 0, (last-first)/step+1)
 	for i := first; i <= last; i += step {
-		places = append(places, place{object.SlotOf(args[i]), len(places)})
+		positions = append(positions, keySlot{object.SlotOf(args[i]), len(positions)})
 	}
-	slices.SortFunc(places, func(a, b place) int {
+	slices.SortFunc(positions, func(a, b keySlot) int {
 		return cmp.Or(cmp.Compare(a.slot, b.slot), cmp.Compare(a.key, b.key))
 	})
 	count := 0
-	for i, p := range places {
-		if i == 0 || p.slot != places[i-1].slot {
+	for i, p := range positions {
+		if i == 0 || p.slot != positions[i-1].slot {
 			count++
 		}
 	}
-	// All parts share two arrays; each has its stretch of them.
+	// All parts are slices of two shared arrays.
 	parts := make([]Part, 0, count)
-	words := make([][]byte, 0, count*first+len(places)*step)
-	keys := make([]int, 0, len(places))
+	words := make([][]byte, 0, count*first+len(positions)*step)
+	keys := make([]int, 0, len(positions))
 	fromWord, fromKey := 0, 0
-	for i, p := range places {
-		if i == 0 || p.slot != places[i-1].slot {
+	for i, p := range positions {
+		if i == 0 || p.slot != positions[i-1].slot {
 			fromWord, fromKey = len(words), len(keys)
 			words = append(words, args[:first]...)
 			parts = append(parts, Part{Slot: p.slot})
@@ -64,10 +64,10 @@ func Split(spec *Spec, args [][]byte) []Part {
 	return parts
 }
 
-// ErrBadPart is the reply when a part's reply is not of the form that its command has on every node of this version.
+// ErrBadPart is the reply when a part's reply has an unexpected form.
 const ErrBadPart = "ERR a node gave a reply of another form"
 
-// MergeParts is the reply of a command by those of its parts. An error of any part is the reply.
+// MergeParts returns a command's reply from those of its parts, or the first error among them.
 func MergeParts(spec *Spec, parts []Part, proto uint8) []byte {
 	for _, part := range parts {
 		if part.Reply[0] == '-' || len(parts) == 1 {
@@ -96,7 +96,7 @@ func MergeSum(w *resp.Writer, parts []Part) {
 // MergeOK answers OK, as for MSET.
 func MergeOK(w *resp.Writer, _ []Part) { w.SimpleString("OK") }
 
-// MergeArrays makes one array of arrays with one element for each key, as for MGET.
+// MergeArrays combines arrays with one element per key in key order, as for MGET.
 func MergeArrays(w *resp.Writer, parts []Part) {
 	count := 0
 	for _, p := range parts {
@@ -110,7 +110,8 @@ func MergeArrays(w *resp.Writer, parts []Part) {
 			return
 		}
 		for _, key := range p.Keys {
-			if elements[key], rest, ok = FirstReply(rest); !ok {
+			elements[key], rest, ok = FirstReply(rest)
+			if !ok {
 				w.Error(ErrBadPart)
 				return
 			}
@@ -122,17 +123,17 @@ func MergeArrays(w *resp.Writer, parts []Part) {
 	}
 }
 
-// Header reads the number of a reply's first line, 0 when it has none, and what is behind the line.
+// Header parses the number on the first line of a reply, 0 if there is none, and returns the bytes after that line.
 func Header(reply []byte) (n int, rest []byte, ok bool) {
 	line, rest, ok := bytes.Cut(reply, []byte("\r\n"))
 	if !ok || len(line) == 0 {
 		return 0, nil, false
 	}
-	number, _ := ParseInt(line[1:]) // a status or an error is no number
+	number, _ := ParseInt(line[1:]) // a status or an error has no number
 	return int(number), rest, true
 }
 
-// FirstReply cuts the first of some encoded values.
+// FirstReply splits the first RESP value off b.
 func FirstReply(b []byte) (first, rest []byte, ok bool) {
 	n, rest, ok := Header(b)
 	if !ok {
@@ -153,7 +154,8 @@ func FirstReply(b []byte) (first, rest []byte, ok bool) {
 		values = 2 * n
 	}
 	for range values {
-		if _, rest, ok = FirstReply(rest); !ok {
+		_, rest, ok = FirstReply(rest)
+		if !ok {
 			return nil, nil, false
 		}
 	}

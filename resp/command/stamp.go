@@ -6,23 +6,24 @@ import (
 	"time"
 )
 
-// StampedReadName is the command that Glance runs: a part of an optimistic read.
-var StampedReadName = []byte(stepPrefix + "glance")
+// StampedReadName is the name of the command that StampedRead implements: one part of an optimistic read.
+var StampedReadName = []byte(internalPrefix + "glance")
 
-// Stamp tells whether keys have changed.
+// Stamp is a digest of some keys' versions, with the age of the latest write to them.
 type Stamp struct {
 	Digest uint64
 	Age    time.Duration
 }
 
-// A glance replies with an array of what its command has replied, and of the stamp.
+// A stamped read replies with an array of the inner command's reply and the stamp.
 const (
-	glanceHead = "*2\r\n"
-	stampHead  = "$16\r\n"
-	stampSize  = len(stampHead) + 16 + len("\r\n")
+	stampedReadHead = "*2\r\n"
+	stampHead       = "$16\r\n"
+	stampSize       = len(stampHead) + 16 + len("\r\n")
 )
 
-// Glance runs a command that reads each of its keys by itself. With an empty name it runs none.
+// StampedRead runs the named command, for which ReadsEachKey must hold, and adds the stamp of its keys. With an empty
+// name it returns only the stamp.
 //
 //	kindred.glance key [key ...] name
 func Glance(c *Call) {
@@ -41,14 +42,14 @@ func Glance(c *Call) {
 		c.Args = args
 		spec.Run(c)
 		if after := c.stamp(args); after.Digest != s.Digest {
-			s.Age = 0 // and the next round finds another digest
+			s.Age = 0 // forces a second round, which will see another digest
 		}
 	}
-	var room [16]byte
-	c.Reply.Bulk(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(room[:0], s.Digest), uint64(s.Age)))
+	var buf [16]byte
+	c.Reply.Bulk(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(buf[:0], s.Digest), uint64(s.Age)))
 }
 
-// stamp is that of the keys of a command.
+// stamp returns the stamp of a command's keys.
 func (c *Call) stamp(args [][]byte) (s Stamp) {
 	const prime = 1099511628211
 	var newest int64
@@ -63,9 +64,9 @@ func (c *Call) stamp(args [][]byte) (s Stamp) {
 	return s
 }
 
-// CutStamp parts the reply of a glance. That of an older node is an error.
+// CutStamp splits the reply of a stamped read. It fails on an error reply, such as that of an older node.
 func CutStamp(reply []byte) (inner []byte, s Stamp, ok bool) {
-	reply, ok = bytes.CutPrefix(reply, []byte(glanceHead))
+	reply, ok = bytes.CutPrefix(reply, []byte(stampedReadHead))
 	if !ok || len(reply) <= stampSize {
 		return nil, Stamp{}, false
 	}
@@ -73,5 +74,5 @@ func CutStamp(reply []byte) (inner []byte, s Stamp, ok bool) {
 	return inner, Stamp{binary.BigEndian.Uint64(rest), time.Duration(binary.BigEndian.Uint64(rest[8:]))}, true
 }
 
-// ReadsEachKey reports whether a command only reads, each key by itself.
+// ReadsEachKey reports whether a command is read-only and treats its keys independently, like MGET.
 func (s *Spec) ReadsEachKey() bool { return s.Merge != nil && s.Flags&WriteFlag == 0 }

@@ -12,10 +12,10 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// stats are what INFO and SLOWLOG tell of commands. A command's duration is its share of the time that its stretch of a
-// pipeline took, so that measuring costs one reading of the clock a stretch, however long that is.
+// stats are the command statistics for INFO. A command's duration is its share of the time its pipeline segment took,
+// so measuring costs one clock reading per segment.
 type stats struct {
-	Commands     []CommandStats // by Spec.id
+	Commands     []CommandStats // by Spec.ID
 	Processed    atomic.Int64
 	Hits, Misses atomic.Int64
 	Siblings     atomic.Int64 // commands that found several values of a string
@@ -23,14 +23,14 @@ type stats struct {
 
 	mu       sync.Mutex // guards the fields below
 	errors   map[string]int64
-	overflow int64 // replies of error codes that have no place in errors
-	// Rates are taken between two looks at them.
-	lookedAt  time.Time
-	lookedSum traffic // the sums at lookedAt
-	lastRates traffic
+	overflow int64 // error replies beyond maxErrorCodes distinct codes
+	// Rates are computed between two samples.
+	sampledAt  time.Time
+	sampledSum traffic // the totals at sampledAt
+	lastRates  traffic
 }
 
-// traffic is commands and the bytes that clients sent and got, as sums or a second.
+// traffic counts commands and client bytes in and out, as totals or per second.
 type traffic struct{ Commands, Input, Output float64 }
 
 // CommandStats are the counters of one command.
@@ -53,7 +53,7 @@ const (
 func (s *stats) init(commands int, now time.Time) {
 	s.Commands = make([]CommandStats, commands)
 	s.errors = map[string]int64{}
-	s.lookedAt = now
+	s.sampledAt = now
 }
 
 func (s *CommandStats) Record(d time.Duration, n int64) {
@@ -91,18 +91,18 @@ func (s *stats) CountError(spec *Spec, reply []byte) {
 	s.errors[string(code)]++
 }
 
-// Rates are the traffic a second since they were last asked for, at least a second ago. The sums of bytes are the
-// caller's.
+// Rates returns the traffic per second since the previous sample, and samples at most once a second. input and output
+// are total bytes.
 func (s *stats) Rates(now time.Time, input, output int64) traffic {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if elapsed := now.Sub(s.lookedAt); elapsed >= time.Second {
+	if elapsed := now.Sub(s.sampledAt); elapsed >= time.Second {
 		sum, seconds := traffic{float64(s.Processed.Load()), float64(input), float64(output)}, elapsed.Seconds()
 		s.lastRates = traffic{
-			(sum.Commands - s.lookedSum.Commands) / seconds,
-			(sum.Input - s.lookedSum.Input) / seconds, (sum.Output - s.lookedSum.Output) / seconds,
+			(sum.Commands - s.sampledSum.Commands) / seconds,
+			(sum.Input - s.sampledSum.Input) / seconds, (sum.Output - s.sampledSum.Output) / seconds,
 		}
-		s.lookedAt, s.lookedSum = now, sum
+		s.sampledAt, s.sampledSum = now, sum
 	}
 	return s.lastRates
 }
@@ -135,13 +135,13 @@ func (s *stats) ErrorReplies() (sum int64) {
 	return sum + s.overflow
 }
 
-// Figures are what INFO tells of commands and memory, for pages that show it in another form.
+// Figures are INFO's command and memory statistics, for the console and other pages.
 type Figures struct {
 	Processed, ErrorReplies, Hits, Misses int64
 	UsedMemory                            int64 // bytes
 }
 
-// Figures are those of now.
+// Figures returns the current figures.
 func (h *Handler) Figures() Figures {
 	s := &h.Stats
 	return Figures{
@@ -150,7 +150,7 @@ func (h *Handler) Figures() Figures {
 	}
 }
 
-// Percentiles are the durations of a command in microseconds, none when it was never run.
+// Percentiles returns a command's latency percentiles in microseconds, or nil if it never ran.
 func (s *CommandStats) Percentiles(of []float64) []string {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
@@ -164,7 +164,7 @@ func (s *CommandStats) Percentiles(of []float64) []string {
 	return out
 }
 
-// Reset begins to count anew.
+// Reset clears the statistics.
 func (s *stats) Reset(now time.Time) {
 	for i := range s.Commands {
 		c := &s.Commands[i]
@@ -181,7 +181,7 @@ func (s *stats) Reset(now time.Time) {
 	s.Misses.Store(0)
 	s.mu.Lock()
 	clear(s.errors)
-	s.overflow, s.lookedAt, s.lookedSum, s.lastRates = 0, now, traffic{}, traffic{}
+	s.overflow, s.sampledAt, s.sampledSum, s.lastRates = 0, now, traffic{}, traffic{}
 	s.mu.Unlock()
 }
 
@@ -191,7 +191,7 @@ type CallCount struct {
 	Calls, Failed, Rejected int64
 }
 
-// AddCalls adds such calls. Their time is that of the transaction.
+// AddCalls records such calls. Their time is attributed to the transaction.
 func (s *stats) AddCalls(calls ...CallCount) {
 	for _, c := range calls {
 		of := &s.Commands[c.Spec.ID]

@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// maxName bounds the length of the names that rows have.
+// maxName is the maximum length of a Spec's name.
 const maxName = 32
 
 // Table is the command table. It is immutable.
 type Table struct {
-	Specs  []Spec // by name
+	Specs  []Spec // sorted by name
 	ByName map[string]*Spec
-	All    []*Spec // with subcommands, by id
+	All    []*Spec // including subcommands, by ID
 
-	short *shortNames // a part of ByName; nil when commands are renamed
+	short *shortNames // a cache of ByName; nil if commands are renamed
 }
 
 func NewTable(specs []Spec) *Table {
@@ -25,7 +25,7 @@ func NewTable(specs []Spec) *Table {
 	return t
 }
 
-// index completes rows and maps their names.
+// index fills in the derived fields of specs, and maps their names.
 func (t *Table) index(specs []Spec, parent *Spec) map[string]*Spec {
 	names := make(map[string]*Spec, len(specs))
 	for i := range specs {
@@ -36,7 +36,7 @@ func (t *Table) index(specs []Spec, parent *Spec) map[string]*Spec {
 		}
 		s.Category = implied(s.Flags, s.Category)
 		if names[s.Name] != nil {
-			panic("command: two rows for " + s.fullName)
+			panic("command: two specs for " + s.fullName)
 		}
 		names[s.Name] = s
 		t.All = append(t.All, s)
@@ -58,7 +58,7 @@ func (t *Table) Lookup(name string) (*Spec, bool) {
 	return s, ok
 }
 
-// Find is the row that args are run by, nil for an unknown command or subcommand.
+// Find returns the Spec for args, or nil for an unknown command or subcommand.
 func (t *Table) Find(args [][]byte) *Spec {
 	s := t.short.find(args[0])
 	if s == nil {
@@ -70,10 +70,10 @@ func (t *Table) Find(args [][]byte) *Spec {
 	if child := lookupFold(s.children, args[1]); child != nil || s.Usage == "" {
 		return child
 	}
-	return s // it has arguments of its own
+	return s // the container takes arguments of its own
 }
 
-// shortNames finds most commands of up to seven letters by one comparison: such a name is a number.
+// shortNames finds most commands of up to seven letters with one comparison, by packing the name into an integer.
 type shortNames [1 << shortBits]struct {
 	name uint64
 	spec *Spec
@@ -91,7 +91,8 @@ func newShortNames(specs []Spec) *shortNames {
 	return s
 }
 
-// shortName is the length of a name and its letters in lower case, with their place in shortNames; 0 for a long one.
+// shortName packs a name's length and lower-case letters, and returns that with its index in shortNames. Both are 0 for
+// a longer name.
 func shortName(name []byte) (number, at uint64) {
 	if len(name) > 7 {
 		return 0, 0

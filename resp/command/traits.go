@@ -1,6 +1,6 @@
 package command
 
-// OnKeys reports whether a command works on keys that it names. Names of sharded channels only stand in their place.
+// OnKeys reports whether a command has key arguments. Shard channels, which are only routed like keys, do not count.
 func (s *Spec) OnKeys() bool {
 	return (s.FirstKey > 0 || s.NumKeys > 0 || s.Keyword != "") &&
 		(len(s.KeyFlags) == 0 || s.KeyFlags[0]&KeyNotKey == 0)
@@ -24,10 +24,9 @@ func (s *Spec) ChangesNothing() bool {
 	return s.Flags&WriteFlag == 0 && (!s.Steps || s.Flags&ReadOnly != 0)
 }
 
-// NeedsTransaction reports whether a command that MayWait runs is to run as a step, so that what it does takes effect
-// at once. MOVE sees to that itself.
+// NeedsTransaction reports whether a command's MayWait must run in a transaction to be atomic. MOVE starts its own.
 func (s *Spec) NeedsTransaction() bool {
-	return s.Steps || s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.Waits && s.fullName != "move"
+	return s.Steps || (s.OnKeys() && s.Flags&(NoScript|Blocking) == 0 && !s.Waits && s.fullName != "move")
 }
 
 // ChangesDatabases reports whether a command is FLUSHDB, FLUSHALL or SWAPDB.

@@ -11,17 +11,17 @@ const (
 	errUsersUnknown = "CLUSTERDOWN this node has not met its cluster yet, and may not know the user"
 )
 
-// User finds a user; nil for none.
+// User returns the named user, or nil.
 func (h *Handler) User(name string) *acl.User {
 	_, u := h.account(name)
 	return u
 }
 
-// Authenticate makes the connection a user's if the password is right. Otherwise it returns the error reply.
+// Authenticate switches the connection to user if the password is right. Otherwise it returns the error reply.
 func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	account, u := r.Handler.account(user)
 	if !u.Takes(password) {
-		r.Handler.noteRefusal(r.Session, acl.DeniedAuth, acl.TopLevel, string(r.Args[0]), user)
+		r.Handler.logDenial(r.Session, acl.DeniedAuth, acl.TopLevel, string(r.Args[0]), user)
 		if !r.Handler.Accounts.known.Load() {
 			return errUsersUnknown
 		}
@@ -32,7 +32,7 @@ func (r *Request) Authenticate(user string, password []byte) (refusal string) {
 	return ""
 }
 
-// ResetUser makes a session the default user's again.
+// ResetUser switches a session back to the default user.
 func (h *Handler) ResetUser(s *frontend.Session) {
 	s.Update(func() { s.User, s.Account = acl.Default, h.Accounts.base })
 	s.Authenticated = h.Open()
@@ -50,8 +50,7 @@ func (h *Handler) Explain(u *acl.User, spec *Spec, args [][]byte) string {
 	return refusalText(why, u.Name, string(args[at]), true)
 }
 
-// SetUser applies rules to a user at all nodes, and makes the user if there is none. invalid is about the name or a
-// rule.
+// SetUser applies rules to a user on all nodes, creating the user if needed. invalid reports a bad name or rule.
 func (h *Handler) SetUser(by *frontend.Session, name string, rules []string) (invalid, err error) {
 	all := h.Settings().ACLPubSubAll
 	err = h.changeUsers(by, func(shared *metadata.Register) error {
@@ -86,7 +85,7 @@ func (h *Handler) DeleteUsers(by *frontend.Session, names []string) (int, error)
 	return len(changes), err
 }
 
-// ReplaceUsers gives the cluster the users of a file, and no others.
+// ReplaceUsers replaces all users of the cluster with those read from a file.
 func (h *Handler) ReplaceUsers(by *frontend.Session, users []*acl.User) error {
 	return h.changeUsers(by, func(shared *metadata.Register) error {
 		var changes []metadata.Change
@@ -100,7 +99,7 @@ func (h *Handler) ReplaceUsers(by *frontend.Session, users []*acl.User) error {
 	})
 }
 
-// UserLines are users as lines of a configuration.
+// UserLines formats users as configuration lines.
 func UserLines(users []*acl.User) []string {
 	lines := make([]string, len(users))
 	for i, u := range users {
@@ -109,9 +108,9 @@ func UserLines(users []*acl.User) []string {
 	return lines
 }
 
-// UserFile is the file of users that a node was given. The texts of its errors are replies, without their code.
+// UserFile is a node's aclfile. The texts of its errors are replies, without their code.
 type UserFile interface {
-	// Name is as it was given; empty: there is none.
+	// Name returns the configured path, or "" if there is none.
 	Name() string
 	Read() (text string, err error)
 	Write(text string) error

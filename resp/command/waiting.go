@@ -10,17 +10,17 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// waiting are the clients of the node that wait, by their numbers.
+// waiting holds the node's blocked clients by id.
 type waiting struct {
 	mu      sync.Mutex // guards clients
 	clients map[uint64]Waiter
 }
 
-// Waiter is a client that waits.
+// Waiter is a blocked client.
 type Waiter interface {
-	// end has it wait no longer.
+	// End ends the wait.
 	End(why WaitEnd)
-	// Timed reports whether its time is bounded.
+	// Timed reports whether the wait has a timeout.
 	Timed() bool
 }
 
@@ -39,7 +39,7 @@ func (w *waiting) remove(id uint64) {
 	delete(w.clients, id)
 }
 
-// End ends a client's waiting. It reports false when it does not.
+// End ends a client's wait. It reports false if the client is not blocked.
 func (w *waiting) End(id uint64, why WaitEnd) bool {
 	w.mu.Lock()
 	c := w.clients[id]
@@ -51,7 +51,7 @@ func (w *waiting) End(id uint64, why WaitEnd) bool {
 	return true
 }
 
-// Timed is how many wait for a bounded time.
+// Timed returns how many blocked clients have a timeout.
 func (w *waiting) Timed() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,8 +63,8 @@ func (w *waiting) Timed() (n int) {
 	return n
 }
 
-// BeginWait has the client count as blocked until EndWait: CLIENT UNBLOCK can end w, and MONITOR shows the command.
-// copied is the size of the batch's copy.
+// BeginWait marks the client as blocked until EndWait, so that CLIENT UNBLOCK can end w, and shows the command to
+// MONITOR. copied is the size of the batch's copy.
 func (r *Request) BeginWait(w Waiter, copied int) {
 	s := r.Session
 	r.waited, r.shown = true, true
@@ -74,25 +74,25 @@ func (r *Request) BeginWait(w Waiter, copied int) {
 	s.BeginWait(copied)
 }
 
-// EndWait ends what BeginWait has begun.
+// EndWait undoes BeginWait.
 func (r *Request) EndWait() {
 	r.Handler.Waiting.remove(r.Session.ID)
 	r.Session.EndWait()
 }
 
-// Await is for commands with MayWait and the flag Blocking: it waits until try, which makes an attempt and reports
-// whether that has made the reply, has reported true. It calls try once before it waits, and again whenever one of the
-// keys, which are to be of a type that one client does not take away from others, has changed. One call is made at a
-// time, and none after Await has returned; those of clients that are inOrder follow each other in the order in which
-// these came. Where the client waits no longer, after a timeout of more than 0 or for another reason, Await makes the
-// reply itself.
+// Await blocks a command with MayWait and the Blocking flag until try returns true, which means that try has replied.
+// It calls try once at the start, and again whenever one of the keys changes. The keys must be of a type that one
+// client's read does not take away from others, such as streams.
 //
-// In a step nobody waits: where the first attempt finds nothing the reply is null.
+// Calls of try never overlap, and none follows the return of Await. Among clients with inOrder, they are made in
+// arrival order. If the wait ends otherwise, such as by a timeout above 0, Await replies itself.
+//
+// In a transaction it does not block: if the first attempt fails, the reply is null.
 func (r *Request) Await(kind object.Kind, keys [][]byte, timeout time.Duration, inOrder bool, try func() bool) {
 	r.AwaitOrPoll(kind, keys, timeout, 0, inOrder, try)
 }
 
-// AwaitOrPoll is Await that also calls try at an interval, unless that is 0, for what time alone makes available.
+// AwaitOrPoll is Await that also calls try every poll, unless that is 0, for results that only depend on time.
 func (r *Request) AwaitOrPoll(
 	kind object.Kind, keys [][]byte, timeout, poll time.Duration, inOrder bool, try func() bool,
 ) {
@@ -107,7 +107,7 @@ func (r *Request) AwaitOrPoll(
 		return
 	}
 	a := &awaiting{
-		h: r.Handler, r: r, timeout: timeout, inOrder: inOrder, tries: make(chan func(settled bool), 1),
+		h: r.Handler, r: r, timeout: timeout, inOrder: inOrder, tries: make(chan func(served bool), 1),
 		done: make(chan bool, 1),
 	}
 	a.waiter = blocking.Waiter{Client: a, Quorum: r.Quorum}
@@ -136,7 +136,7 @@ func (r *Request) AwaitOrPoll(
 	}
 }
 
-// attempt calls try unless the client has its reply or is held back, and reports whether it has its reply.
+// attempt calls try unless the client is already served or is paused, and reports whether it is served.
 func (a *awaiting) attempt(try func() bool, first bool) bool {
 	if a.replied {
 		return true
@@ -152,30 +152,30 @@ func (a *awaiting) attempt(try func() bool, first bool) bool {
 	return a.replied
 }
 
-// awaiting is a client that waits in Await, on its goroutine.
+// awaiting is a client blocked in Await, on its own goroutine.
 type awaiting struct {
 	h       *Handler
-	r       *Request // until Await has returned; then it may be another command's
+	r       *Request // valid until Await returns; then it may be reused
 	waiter  blocking.Waiter
 	timeout time.Duration
 	inOrder bool
-	first   bool // the present attempt is that before the waiting
-	replied bool // an attempt has made the reply
+	first   bool // the current attempt is the one before blocking
+	replied bool // an attempt has replied
 	began   time.Time
-	tries   chan func(settled bool) // attempts to be made; at most one
+	tries   chan func(served bool) // the pending attempt, if any
 	done    chan bool
 
-	waits bool
-	timer *time.Timer
-	unctx func() bool
+	waits        bool
+	timer        *time.Timer
+	stopCtxWatch func() bool
 
 	mu     sync.Mutex // guards ending
 	ending WaitEnd
 }
 
-// Try is watch.Client's.
+// Try implements blocking.Client.
 func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
-	t := &trial{done: done}
+	t := &attemptGroup{done: done}
 	t.open.Store(1)
 	var ordered []*blocking.Attempt
 	for _, attempt := range attempts {
@@ -186,8 +186,8 @@ func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
 			ordered = append(ordered, attempt)
 			continue
 		}
-		c.tries <- func(settled bool) {
-			if settled {
+		c.tries <- func(served bool) {
+			if served {
 				attempt.Outcome = blocking.Settled
 			}
 			t.ended()
@@ -197,13 +197,13 @@ func (a *awaiting) Try(attempts []*blocking.Attempt, done func()) {
 	t.ended()
 }
 
-// inOrder makes attempts one after the other.
-func (t *trial) inOrder(attempts []*blocking.Attempt) {
+// inOrder runs attempts sequentially.
+func (t *attemptGroup) inOrder(attempts []*blocking.Attempt) {
 	if len(attempts) == 0 {
 		return
 	}
-	attempts[0].Waiter.Client.(*awaiting).tries <- func(settled bool) {
-		if settled {
+	attempts[0].Waiter.Client.(*awaiting).tries <- func(served bool) {
+		if served {
 			attempts[0].Outcome = blocking.Settled
 		}
 		t.inOrder(attempts[1:])
@@ -211,13 +211,13 @@ func (t *trial) inOrder(attempts []*blocking.Attempt) {
 	}
 }
 
-// Waiting is watch.Client's.
+// Waiting implements blocking.Client.
 func (a *awaiting) Waiting() {
 	a.waits = true
 	a.r.BeginWait(a, a.r.copied)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.unctx = context.AfterFunc(a.r.Ctx, func() { a.End(EndedByHangUp) })
+	a.stopCtxWatch = context.AfterFunc(a.r.Ctx, func() { a.End(EndedByHangUp) })
 	if a.timeout > 0 {
 		a.timer = time.AfterFunc(a.timeout-a.h.Now().Sub(a.began), func() { a.End(EndedByTimeout) })
 	}
@@ -234,14 +234,14 @@ func (a *awaiting) End(why WaitEnd) {
 	a.h.Cluster.Leave(&a.waiter)
 }
 
-// Done is watch.Client's.
+// Done implements blocking.Client.
 func (a *awaiting) Done(left bool) { a.done <- left }
 
-// finish ends the waiting, on the client's goroutine.
+// finish ends the wait, on the client's goroutine.
 func (a *awaiting) finish(left bool) {
 	s := a.r.Session
 	if a.waits {
-		a.unctx()
+		a.stopCtxWatch()
 		if a.timer != nil {
 			a.timer.Stop()
 		}
@@ -263,20 +263,20 @@ func (a *awaiting) finish(left bool) {
 	}
 }
 
-// trial is attempts that are made together.
-type trial struct {
+// attemptGroup calls done when all of its attempts have ended.
+type attemptGroup struct {
 	open atomic.Int32
 	done func()
 }
 
-func (t *trial) ended() {
+func (t *attemptGroup) ended() {
 	if t.open.Add(-1) == 0 {
 		t.done()
 	}
 }
 
-// WaitRetry is how long WAIT leaves nodes alone that did not answer, and how long its client does not yet count as
-// waiting.
+// WaitRetry is how long WAIT backs off from unresponsive nodes, and how long it runs before its client counts as
+// blocked.
 const WaitRetry = 100 * time.Millisecond
 
 // Sleep waits, and reports false when ctx ended first.

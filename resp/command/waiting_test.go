@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 )
 
-// A client can hang up in the moment in which it is served, when its request belongs to the next command already.
+// A client can disconnect just as it is served, when its request already belongs to the next command.
 func TestBlockedClientGoneWhenServed(t *testing.T) {
 	h := New(Options{Table: NewTable(nil), Cluster: nobodyWaits{}, Now: time.Now})
 	a := &awaiting{h: h, r: &Request{}, tries: make(chan func(bool), 1), done: make(chan bool, 1)}
@@ -15,7 +15,7 @@ func TestBlockedClientGoneWhenServed(t *testing.T) {
 	a.End(EndedByHangUp)
 }
 
-// nobodyWaits is a cluster that a client leaves.
+// nobodyWaits is a cluster that implements only Leave.
 type nobodyWaits struct{ Cluster }
 
 func (nobodyWaits) Leave(*cluster.Waiter) {}

@@ -10,31 +10,31 @@ import (
 )
 
 const (
-	// MaxSegment and maxAside bound the commands that go to the cluster together, and the bytes of replies put aside:
-	// what a segment answers is in memory before the first of it is sent.
-	MaxSegment = 512
-	maxAside   = 1 << 20
-	// largeOutput is how many bytes of replies may wait for a client while more of its commands run.
+	// MaxSegment limits the commands sent to the cluster together, and maxBuffered the bytes of local replies that wait
+	// behind them. All replies of a segment are in memory before the first is sent.
+	MaxSegment  = 512
+	maxBuffered = 1 << 20
+	// largeOutput is how many reply bytes a client may leave unread before its pipeline pauses.
 	largeOutput = 2 << 20
-	// segmentOutput is about how many bytes the replies of a segment may come to, by those of the one before.
+	// segmentOutput is the target size of a segment's replies, estimated from the previous segment.
 	segmentOutput = 4 << 20
 )
 
-// segmentLimit is how many commands may go to the cluster together. How long their replies are is not known before: the
-// more clients leave unread, the fewer there are.
+// segmentLimit returns the maximum number of commands in the next segment. Reply sizes are unknown in advance, so the
+// limit shrinks as the node's unread output grows.
 func (p *pipeline) segmentLimit() int {
-	most := MaxSegment
+	limit := MaxSegment
 	if p.s.Stretch > 0 {
-		most = p.s.Stretch
+		limit = p.s.Stretch
 	}
-	if unread := p.owner.unread.Load(); unread > largeAtOnce {
-		most = min(most, max(1, 16>>(unread/largeAtOnce)))
+	if unread := p.owner.unread.Load(); unread > maxLargeBytes {
+		limit = min(limit, max(1, 16>>(unread/maxLargeBytes)))
 	}
-	return most
+	return limit
 }
 
-// measure sets the length of the next segment by the replies of this one.
-func (p *pipeline) measure() {
+// resizeSegment sets the size of the next segment from the replies of the current one.
+func (p *pipeline) resizeSegment() {
 	if p.used == 0 {
 		return
 	}
@@ -45,7 +45,7 @@ func (p *pipeline) measure() {
 	p.s.Stretch = max(1, min(segmentOutput*p.used/(bytes+1), 4*p.segmentLimit(), MaxSegment))
 }
 
-// waitReader goes on when the client has taken nearly all replies. It may send on meanwhile.
+// waitReader resumes once the client has read nearly all replies. The client may keep sending meanwhile.
 func (p *pipeline) waitReader(unread int64) {
 	replies := p.s.Out.Buf
 	p.s.Out.Buf = nil
@@ -54,20 +54,19 @@ func (p *pipeline) waitReader(unread int64) {
 		p.s.Close = true
 	}
 	p.owner.unread.Add(-unread)
-	p.clock = p.h.Now() // the time that the client takes is no command's
+	p.clock = p.h.Now() // a slow reader does not add to the command's duration
 	p.resume()
 }
 
-// Clients can write faster than keys are evicted. So a segment that begins with a command which may need memory waits
-// while room is being made. It is never refused for that: what has waited for long goes on, and a little more than
-// maxmemory may be taken.
+// Clients can write faster than keys are evicted, so a segment that starts with a DenyOOM command waits for eviction to
+// catch up. The wait never fails the command: after the timeout it runs, and maxmemory may be slightly exceeded.
 const (
-	roomInterval = time.Millisecond
-	roomPatience = 2 * time.Second
+	evictionPollInterval = time.Millisecond
+	evictionTimeout      = 2 * time.Second
 )
 
-// crowded reports whether the next segment has to wait for room, once.
-func (p *pipeline) crowded() bool {
+// mustAwaitEviction reports whether the next segment has to wait for eviction. A segment waits at most once.
+func (p *pipeline) mustAwaitEviction() bool {
 	if p.waited || !p.h.Crowded() {
 		return false
 	}
@@ -75,11 +74,11 @@ func (p *pipeline) crowded() bool {
 	return spec != nil && spec.Flags&command.DenyOOM != 0
 }
 
-// waitRoom goes on when there is room again, or the time for that is up.
-func (p *pipeline) waitRoom() {
-	ticker := time.NewTicker(roomInterval)
+// waitEviction resumes when eviction has caught up or evictionTimeout has passed.
+func (p *pipeline) waitEviction() {
+	ticker := time.NewTicker(evictionPollInterval)
 	defer ticker.Stop()
-	for deadline := time.Now().Add(roomPatience); p.h.Crowded() && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(evictionTimeout); p.h.Crowded() && time.Now().Before(deadline); {
 		<-ticker.C
 	}
 	p.waited = true
@@ -92,7 +91,7 @@ func (p *pipeline) paused() bool {
 	return mode != frontend.NotPaused && p.heldBy(mode, p.batch[p.next])
 }
 
-// heldBy reports whether a pause holds a command. As in Redis it holds no replica, and no malformed command.
+// heldBy reports whether a pause blocks a command. As in Redis, replicas and malformed commands are exempt.
 func (p *pipeline) heldBy(mode frontend.PauseMode, args [][]byte) bool {
 	table := p.h.TableFor(p.s)
 	spec := table.Find(args)
@@ -114,7 +113,7 @@ func (p *pipeline) heldBy(mode frontend.PauseMode, args [][]byte) bool {
 // and ends the pause early; a Sentinel is not paused with its master.
 func runsInPause(s *command.Spec) bool {
 	return s.FullName() == "client|pause" || s.FullName() == "client|unpause" ||
-		s.Parent != nil && (s.Parent.Name == "backup" || s.Parent.Name == "sentinel")
+		(s.Parent != nil && (s.Parent.Name == "backup" || s.Parent.Name == "sentinel"))
 }
 
 // mayReplicate reports whether CLIENT PAUSE WRITE holds a command: Redis might send it to its replicas.
@@ -137,13 +136,13 @@ func (p *pipeline) mayReplicate(table *command.Table, args [][]byte) bool {
 	}
 }
 
-// waitPause goes on when the pause is over. Until then the client counts as blocked: it gets its earlier replies and
-// its messages. One that hangs up meanwhile is not served any more.
+// waitPause resumes when the pause ends. Until then the client counts as blocked, and receives its earlier replies and
+// its messages. If it disconnects meanwhile, its remaining commands are dropped.
 func (p *pipeline) waitPause() {
 	transaction.KeepQueued(p.s)
 	p.request.Args = nil
-	p.next++ // own copies from the command before next
-	p.own()
+	p.next++ // copyBatch starts at the command before next
+	p.copyBatch()
 	p.next--
 	p.s.BeginWait(p.copied)
 	if over := p.h.Clients.PauseEnded(); over != nil {

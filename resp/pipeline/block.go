@@ -18,13 +18,11 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// blocked is a client that waits by a blocking command, or is about to. The steps:
+// blocked is a client in a blocking command. It needs no goroutine, and has three phases:
 //
-//	block  the arguments are read, and the cluster has the client attempt its keys.
-//	Waiting  all attempts were in vain. From here on a timer, CLIENT UNBLOCK and the end of the connection may end it.
-//	Done  the reply is made, and the pipeline goes on.
-//
-// There is no goroutine behind it.
+//	block    parses the arguments and registers with the cluster, which triggers an attempt on each key.
+//	Waiting  all attempts found nothing. A timeout, CLIENT UNBLOCK or a disconnect can end the wait.
+//	Done     writes the reply and resumes the pipeline.
 type blocked struct {
 	p      *pipeline
 	spec   *command.Spec
@@ -33,16 +31,16 @@ type blocked struct {
 	waiter blocking.Waiter
 	began  time.Time
 
-	command cluster.Command // the attempt under way
-	reply   []byte          // of the attempt that has settled it
-	took    []byte          // what that attempt has answered, when it took something
-	key     int             // and the key it took from, among the waiter's
+	command cluster.Command // the attempt in flight
+	reply   []byte          // the client's reply, from the final attempt
+	took    []byte          // that attempt's raw reply, if it popped something
+	key     int             // index in waiter.Keys of the key it popped from
 
-	waits bool // Waiting was called
-	ctx   context.Context
-	timer *time.Timer
-	unctx func() bool
-	state atomic.Uint32
+	waits        bool // Waiting was called
+	ctx          context.Context
+	timer        *time.Timer
+	stopCtxWatch func() bool
+	state        atomic.Uint32
 
 	mu     sync.Mutex // guards ending
 	ending command.WaitEnd
@@ -57,15 +55,15 @@ const (
 // block runs a blocking command.
 func (p *pipeline) block() flow {
 	spec := p.request.Spec()
-	p.countBefore()
-	mark := len(p.s.Out.Buf)
+	p.flushStatsBefore()
+	replyStart := len(p.s.Out.Buf)
 	w, ok := spec.Block.Read(&p.request)
 	if ok && w.Last-w.First >= command.MaxWaitKeys {
 		p.request.Fail(command.ErrManyKeys)
 		ok = false
 	}
 	if !ok {
-		p.finished(mark)
+		p.finished(replyStart)
 		return proceed
 	}
 	b := &blocked{p: p, spec: spec, args: p.request.Args, wanted: w, began: p.clock}
@@ -86,17 +84,17 @@ func waitKeys(r *command.Request, kind object.Kind, first, last int) []blocking.
 	return keys
 }
 
-// Waiting is watch.Client's.
+// Waiting implements blocking.Client.
 func (b *blocked) Waiting() {
 	s := b.p.s
-	b.p.own()
+	b.p.copyBatch()
 	b.args = b.p.request.Args
 	b.waits = true
 	b.ctx = s.Context()
 	b.p.request.BeginWait(b, b.p.copied)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.unctx = context.AfterFunc(b.ctx, func() { b.End(command.EndedByHangUp) })
+	b.stopCtxWatch = context.AfterFunc(b.ctx, func() { b.End(command.EndedByHangUp) })
 	if b.wanted.Timeout > 0 {
 		b.timer = time.AfterFunc(b.wanted.Timeout-b.p.h.Now().Sub(b.began), func() { b.End(command.EndedByTimeout) })
 	}
@@ -112,13 +110,13 @@ func (b *blocked) End(why command.WaitEnd) {
 	b.p.h.Cluster.Leave(&b.waiter)
 }
 
-// Done is watch.Client's.
+// Done implements blocking.Client.
 func (b *blocked) Done(left bool) {
 	p := b.p
 	if b.waits {
 		b.stop()
 	}
-	mark := len(p.s.Out.Buf)
+	replyStart := len(p.s.Out.Buf)
 	switch {
 	case b.waits && b.ctx.Err() != nil:
 		p.s.Close = true
@@ -132,44 +130,44 @@ func (b *blocked) Done(left bool) {
 	default:
 		p.s.Out.NullArray()
 	}
-	p.replied(b.spec, mark)
+	p.replied(b.spec, replyStart)
 	if b.waits {
-		p.clock = p.h.Now() // the time that a client has waited is not what the command took
+		p.clock = p.h.Now() // time spent blocked is not part of the command's duration
 	}
-	p.count()
+	p.flushStats()
 	starting := b.state.CompareAndSwap(blockStarting, blockFinished)
 	if !starting {
 		p.resume()
 	}
 }
 
-// stop ends what Waiting has begun.
+// stop releases what Waiting set up.
 func (b *blocked) stop() {
-	b.unctx()
+	b.stopCtxWatch()
 	if b.timer != nil {
 		b.timer.Stop()
 	}
 	b.p.request.EndWait()
 }
 
-// undo puts back what was taken for a client that is gone.
+// undo pushes back the elements that were popped for a client that has disconnected.
 func (b *blocked) undo() {
 	if b.took == nil || b.spec.Block.Undo == nil {
 		return
 	}
 	h, key := b.p.h, []byte(b.waiter.Keys[b.key].Name)
 	c := b.p.request.Command(b.spec.Block.Undo(b.args, key, b.took)...)
-	c.DB = b.command.DB // SWAPDB may have been there since
+	c.DB = b.command.DB // SWAPDB may have run since
 	done := func() {
-		if c.Err != nil || len(c.Reply) > 0 && c.Reply[0] == '-' {
-			h.Logger.Warn("what was taken for a client that is gone could not be put back", "key", string(key),
+		if c.Err != nil || (len(c.Reply) > 0 && c.Reply[0] == '-') {
+			h.Logger.Warn("cannot restore elements popped for a disconnected client", "key", string(key),
 				"reply", string(c.Reply), "error", c.Err)
 		}
 	}
 	executeThen(h, []*cluster.Command{c}, done)
 }
 
-// executeThen runs commands, and calls then when they are done, on whichever goroutine that is.
+// executeThen runs commands and calls then on whichever goroutine completes them.
 func executeThen(h *command.Handler, commands []*cluster.Command, then func()) {
 	over := h.Cluster.Execute(commands, then)
 	if over {
@@ -177,7 +175,7 @@ func executeThen(h *command.Handler, commands []*cluster.Command, then func()) {
 	}
 }
 
-// Try is watch.Client's. All attempts are of blocked clients: no others wait for their types.
+// Try implements blocking.Client. Every attempt belongs to a *blocked: no other client waits for these types.
 func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 	h := b.p.h
 	var open atomic.Int32
@@ -192,25 +190,25 @@ func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 	for _, a := range attempts {
 		c := a.Waiter.Client.(*blocked)
 		if !a.First && h.IsPaused(c.spec) {
-			continue // until the next offer
+			continue // retried at the next notification
 		}
 		args := c.attempt(a)
 		if spec := h.Table().Find(args); spec.Run == nil || spec.CrossesSlots(args) {
 			open.Add(1)
 			go func() {
-				c.alone(a, spec, args)
+				c.attemptInTxn(a, spec, args)
 				ended()
 			}()
 			continue
 		}
 		c.prepare(args)
-		c.command.Silent = a.Check // an empty key is no miss of the client's
+		c.command.Silent = a.Check // an empty key is not a keyspace miss
 		commands = append(commands, &c.command)
 	}
 	ran := func() {
 		for _, a := range attempts {
 			if c := a.Waiter.Client.(*blocked); c.command.Args != nil {
-				c.judge(a, c.command.Reply, c.command.Err)
+				c.recordOutcome(a, c.command.Reply, c.command.Err)
 				c.command.Args = nil
 			}
 		}
@@ -223,10 +221,10 @@ func (b *blocked) Try(attempts []*blocking.Attempt, done func()) {
 	executeThen(h, commands, ran)
 }
 
-// checks are the commands that find out whether a key is of a type, and how many elements it has.
+// checks are the commands that verify a key's type and return its length.
 var checks = map[object.Kind][]byte{object.List: []byte("llen"), object.ZSet: []byte("zcard")}
 
-// attempt is the command that makes an attempt.
+// attempt returns the command to run for a.
 func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 	key := b.args[b.wanted.First+a.Key]
 	if a.Check {
@@ -239,7 +237,7 @@ func (b *blocked) attempt(a *blocking.Attempt) [][]byte {
 	return b.spec.Block.Attempt(b.args, &w, key)
 }
 
-// prepare makes args the command of the attempt.
+// prepare sets up b.command to run args.
 func (b *blocked) prepare(args [][]byte) {
 	spec := b.p.h.Table().Find(args)
 	first, _, _ := spec.Keys(args)
@@ -251,18 +249,18 @@ func (b *blocked) prepare(args [][]byte) {
 	}
 }
 
-// alone makes an attempt by a command on keys of several slots.
-func (b *blocked) alone(a *blocking.Attempt, spec *command.Spec, args [][]byte) {
+// attemptInTxn runs an attempt that needs a transaction, such as one on keys of several slots.
+func (b *blocked) attemptInTxn(a *blocking.Attempt, spec *command.Spec, args [][]byte) {
 	out := resp.Writer{Proto: b.p.s.Out.Proto}
 	r := b.p.h.NewRequest(b.p.s, spec, args, b.waiter.Quorum)
 	r.Ctx, r.Reply = context.Background(), &out
 	err := transaction.RunAsTransaction(&r, &out)
-	b.judge(a, out.Buf, err)
+	b.recordOutcome(a, out.Buf, err)
 }
 
-// judge takes the outcome of an attempt. A client that waits already does not see errors that will pass: that too few
-// nodes can be reached, or that the key is of another type now.
-func (b *blocked) judge(a *blocking.Attempt, reply []byte, err error) {
+// recordOutcome records the result of an attempt. A client that is already waiting does not see transient errors: too
+// few reachable nodes, or a key that has changed its type.
+func (b *blocked) recordOutcome(a *blocking.Attempt, reply []byte, err error) {
 	down := errors.Is(err, cluster.ErrClusterDown) || errors.Is(err, cluster.ErrClosed)
 	w := resp.Writer{Proto: b.p.s.Out.Proto}
 	switch {

@@ -2,27 +2,26 @@ package pipeline
 
 import "sync"
 
-// budget bounds the bytes of large batches that run at once: each is copied some times on its way, to the log, to the
-// cache and to other nodes. Batches are served in the order in which they come. A batch that is larger than the budget
-// runs alone.
+// budget is a FIFO semaphore on the bytes of large batches that run concurrently, since each is copied several times:
+// to the WAL, the cache and other nodes. A batch larger than the whole budget runs alone.
 type budget struct {
 	mu      sync.Mutex // guards what follows
 	free    int64
-	whole   int64
-	waiting []*share
+	total   int64
+	waiting []*budgetRequest
 }
 
-// share is what a batch waits for.
-type share struct {
+// budgetRequest is a waiting call of acquire.
+type budgetRequest struct {
 	bytes   int64
 	granted chan struct{}
 }
 
-func newBudget(bytes int64) *budget { return &budget{free: bytes, whole: bytes} }
+func newBudget(bytes int64) *budget { return &budget{free: bytes, total: bytes} }
 
-// take waits for so many bytes, and returns how many are to be given back.
-func (b *budget) take(bytes int64) int64 {
-	c := &share{min(bytes, b.whole), make(chan struct{})}
+// acquire blocks until the bytes are available, and returns the amount to pass to release.
+func (b *budget) acquire(bytes int64) int64 {
+	c := &budgetRequest{min(bytes, b.total), make(chan struct{})}
 	b.mu.Lock()
 	b.waiting = append(b.waiting, c)
 	b.grant()
@@ -31,15 +30,15 @@ func (b *budget) take(bytes int64) int64 {
 	return c.bytes
 }
 
-// give gives bytes back.
-func (b *budget) give(bytes int64) {
+// release returns bytes to the budget.
+func (b *budget) release(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.free += bytes
 	b.grant()
 }
 
-// grant serves waiting batches, as far as the budget goes. mu is held.
+// grant wakes waiting batches in order while the budget lasts. mu must be held.
 func (b *budget) grant() {
 	for len(b.waiting) > 0 && b.waiting[0].bytes <= b.free {
 		b.free -= b.waiting[0].bytes

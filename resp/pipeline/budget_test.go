@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 )
 
-// The budget is never exceeded, the first to come is served first, and what is larger than the budget runs alone.
+// The budget is never exceeded, requests are served in order, and one larger than the budget runs alone.
 func TestBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBudget(10)
@@ -14,12 +14,13 @@ func TestBudget(t *testing.T) {
 		held := map[int64]int64{}
 		start := func(bytes int64) {
 			go func() {
-				got := b.take(bytes)
+				got := b.acquire(bytes)
 				b.mu.Lock()
 				defer b.mu.Unlock()
 				order = append(order, bytes)
 				held[bytes] = got
-				if running += got; running > 10 {
+				running += got
+				if running > 10 {
 					t.Errorf("%d bytes run at once", running)
 				}
 			}()
@@ -29,7 +30,7 @@ func TestBudget(t *testing.T) {
 			b.mu.Lock()
 			running -= held[bytes]
 			b.mu.Unlock()
-			b.give(held[bytes])
+			b.release(held[bytes])
 			synctest.Wait()
 		}
 		expect := func(want ...int64) {
@@ -43,8 +44,8 @@ func TestBudget(t *testing.T) {
 		start(6)
 		start(3)
 		expect(6, 3)
-		start(25) // alone
-		start(1)  // not ahead of it
+		start(25) // must run alone
+		start(1)  // must not overtake it
 		expect(6, 3)
 		end(6)
 		expect(6, 3)

@@ -10,23 +10,24 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// gather takes commands of the batch up to the first that has to wait.
+// gather collects the next segment: the commands up to the first one that must wait for its predecessors.
 func (p *pipeline) gather() {
 	limit := p.segmentLimit()
-	for p.next < len(p.batch) && !p.s.Close && !p.ended && p.used < limit && len(p.aside) < maxAside && !p.paused() {
+	for p.next < len(p.batch) && !p.s.Close && !p.ended && p.used < limit &&
+		len(p.buffered) < maxBuffered && !p.paused() {
 		args := p.batch[p.next]
 		p.next++
 		p.muted = p.s.NextMuted()
-		p.take(args, p.s.Quorum)
+		p.gatherOne(args, p.s.Quorum)
 	}
 }
 
-// take gathers one command.
-func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
+// gatherOne checks one command, and then queues it for EXEC, collects it, runs it, or ends the segment with it.
+func (p *pipeline) gatherOne(args [][]byte, choice quorum.Choice) {
 	spec := p.h.TableFor(p.s).Find(args)
 	if p.s.Debugger != nil {
 		if as, refusal := eval.ForDebugger(p.h, p.s, spec, args); as != nil {
-			p.takeDebugged(as, args, refusal)
+			p.gatherDebugged(as, args, refusal)
 			return
 		}
 	}
@@ -40,49 +41,49 @@ func (p *pipeline) take(args [][]byte, choice quorum.Choice) {
 	}
 	switch {
 	case p.s.Multi && !spec.RunsInMulti():
-		mark := p.open()
+		replyStart := p.beginReply()
 		transaction.Queue(p.h, p.s, spec, args, &p.scratch)
-		p.close(nil, mark)
+		p.endReply(nil, replyStart)
 		p.recorder.Meter(spec, args, 0)
 	case spec.Run != nil && (spec.WaitsOf == nil || !spec.WaitsOf(args)):
-		p.keyed(spec, args, choice)
+		p.gatherKeyed(spec, args, choice)
 	case spec.FullName() == "exec":
-		p.takeExec(spec, args, choice)
+		p.gatherExec(spec, args, choice)
 	case spec.Inner != nil:
-		p.set(spec, args, choice)
-		mark := p.open()
+		p.setRequest(spec, args, choice)
+		replyStart := p.beginReply()
 		inner := spec.Inner(&p.request)
-		p.close(spec, mark)
+		p.endReply(spec, replyStart)
 		if inner != nil {
-			p.take(inner, p.request.Quorum)
+			p.gatherOne(inner, p.request.Quorum)
 		}
 	case spec.Local != nil:
-		p.set(spec, args, choice)
-		mark := p.open()
+		p.setRequest(spec, args, choice)
+		replyStart := p.beginReply()
 		spec.Local(&p.request)
-		p.close(spec, mark)
+		p.endReply(spec, replyStart)
 	case p.used > 0:
-		p.set(spec, args, choice)
+		p.setRequest(spec, args, choice)
 		p.ended = true
 	default:
-		p.set(spec, args, choice)
-		answered := p.quick()
-		p.ended = !answered
+		p.setRequest(spec, args, choice)
+		replied := p.quick()
+		p.ended = !replied
 	}
 }
 
-// takeDebugged gathers a command for the script debugger.
-func (p *pipeline) takeDebugged(spec *command.Spec, args [][]byte, refusal string) {
+// gatherDebugged ends the segment with a command for the script debugger.
+func (p *pipeline) gatherDebugged(spec *command.Spec, args [][]byte, refusal string) {
 	if refusal != "" {
 		p.reject(spec, refusal)
 		return
 	}
-	p.set(spec, command.CopyOf(args), p.s.Quorum)
+	p.setRequest(spec, command.CopyOf(args), p.s.Quorum)
 	p.debugged, p.ended = true, true
 }
 
-// takeExec gathers EXEC: as a keyed command if its keys are in one slot, and otherwise as the end of the segment.
-func (p *pipeline) takeExec(exec *command.Spec, args [][]byte, choice quorum.Choice) {
+// gatherExec collects EXEC as one keyed command if PackExec can pack it, and otherwise ends the segment with it.
+func (p *pipeline) gatherExec(exec *command.Spec, args [][]byte, choice quorum.Choice) {
 	if p.h.RefusesExecSlots(p.s) {
 		command.EndMulti(p.s)
 		p.reject(exec, command.ErrCrossSlot)
@@ -90,7 +91,7 @@ func (p *pipeline) takeExec(exec *command.Spec, args [][]byte, choice quorum.Cho
 	}
 	packed, ok := transaction.PackExec(p.h, p.s, &p.scratch, &p.recorder)
 	if !ok {
-		p.set(exec, args, choice)
+		p.setRequest(exec, args, choice)
 		p.ended = true
 		return
 	}
@@ -102,17 +103,17 @@ func (p *pipeline) takeExec(exec *command.Spec, args [][]byte, choice quorum.Cho
 
 // reject replies to a command that is not run.
 func (p *pipeline) reject(spec *command.Spec, refusal string) {
-	mark := p.open()
+	replyStart := p.beginReply()
 	p.h.Reject(p.s, spec, refusal)
-	p.close(nil, mark)
+	p.endReply(nil, replyStart)
 }
 
-// set makes a command the present request.
-func (p *pipeline) set(spec *command.Spec, args [][]byte, choice quorum.Choice) {
+// setRequest makes a command the current request.
+func (p *pipeline) setRequest(spec *command.Spec, args [][]byte, choice quorum.Choice) {
 	p.request, p.tried, p.debugged = p.h.NewRequest(p.s, spec, args, choice), false, false
 }
 
-// freeCommand is a command of the cluster that is free.
+// freeCommand returns the next unused cluster.Command, allocating one if needed.
 func (p *pipeline) freeCommand() *cluster.Command {
 	if p.used == len(p.commands) {
 		p.commands = append(p.commands, &cluster.Command{})
@@ -121,13 +122,13 @@ func (p *pipeline) freeCommand() *cluster.Command {
 	return p.commands[p.used-1]
 }
 
-// keyed gathers a command on keys.
-func (p *pipeline) keyed(spec *command.Spec, args [][]byte, choice quorum.Choice) {
+// gatherKeyed collects a keyed command, or ends the segment with it if its keys span slots.
+func (p *pipeline) gatherKeyed(spec *command.Spec, args [][]byte, choice quorum.Choice) {
 	first, last, step := spec.Keys(args)
 	slot := object.SlotOf(args[first])
 	for i := first + step; i <= last; i += step {
 		if object.SlotOf(args[i]) != slot {
-			p.set(spec, args, choice)
+			p.setRequest(spec, args, choice)
 			p.ended = true
 			return
 		}
@@ -138,7 +139,7 @@ func (p *pipeline) keyed(spec *command.Spec, args [][]byte, choice quorum.Choice
 	p.recorder.Ran(spec, args)
 }
 
-// add gathers a command for the cluster.
+// add appends a command, with the session's current state, to those that execute will submit.
 func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choice quorum.Choice) *cluster.Command {
 	c := p.freeCommand()
 	command.Prepare(c, spec, args, slot)
@@ -146,7 +147,7 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	if p.s.Tracker != nil {
 		c.By = p.h.Author(p.s)
 	}
-	c.Mode |= p.untouched(spec)
+	c.Mode |= p.noTouchMode(spec)
 	if p.s.Replay {
 		c.Mode |= cluster.Replay
 	}
@@ -154,16 +155,16 @@ func (p *pipeline) add(spec *command.Spec, args [][]byte, slot object.Slot, choi
 	return c
 }
 
-// untouched is the mode by which a command of the client does not count as a use of its keys, or none.
-func (p *pipeline) untouched(spec *command.Spec) cluster.Mode {
-	if p.s.NoTouch && spec.Name != "touch" { // TOUCH is meant, as in Redis
+// noTouchMode returns cluster.NoTouch if the command must not count as a use of its keys, and 0 otherwise.
+func (p *pipeline) noTouchMode(spec *command.Spec) cluster.Mode {
+	if p.s.NoTouch && spec.Name != "touch" { // TOUCH always counts, as in Redis
 		return cluster.Untouched
 	}
 	return 0
 }
 
-// mayJoin reports whether the next command of the batch may run together with that which ended the segment, if it is of
-// its kind.
+// mayJoin reports whether the next command may be batched with the one that ended the segment, provided that it is of
+// the same kind.
 func (p *pipeline) mayJoin() bool {
 	return p.next < len(p.batch) && !p.paused() && p.request.Quorum == p.s.Quorum && p.large == 0 &&
 		p.s.Tracker == nil && p.s.Replies() == frontend.ReplyOn &&

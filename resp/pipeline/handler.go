@@ -17,28 +17,28 @@ type Handler struct {
 	*eval.Scripts
 	*connection.Sessions
 
-	budget    *budget      // of large batches
-	unread    atomic.Int64 // bytes of replies that pipelines wait for clients to take
+	budget    *budget      // limits large batches
+	unread    atomic.Int64 // reply bytes for which pipelines are in waitReader
 	pipelines sync.Pool    // of *pipeline
 }
 
 var _ frontend.Handler = (*Handler)(nil)
 
-// New returns a handler of its parts, as command.New does.
+// New returns a handler. See command.New for the options that may be set later.
 func New(o command.Options) *Handler {
-	h := &Handler{Handler: command.New(o), budget: newBudget(largeAtOnce)}
+	h := &Handler{Handler: command.New(o), budget: newBudget(maxLargeBytes)}
 	h.Scripts, h.Sessions = eval.New(h.Handler), connection.New(h.Handler)
 	h.pipelines.New = func() any { return newPipeline(h) }
 	return h
 }
 
-// Share has users, scripts and functions be those of a register from now on: see command.Handler.Share.
+// Share stores users, scripts and functions in r. See command.Handler.Share.
 func (h *Handler) Share(r *metadata.Register) {
 	h.Handler.Share(r)
 	h.ShareScripts(r)
 }
 
-// Closed is the end of a session.
+// Closed releases the state of a closed session.
 func (h *Handler) Closed(s *frontend.Session) {
 	h.EndSession(s)
 	if h.Replicas != nil {
@@ -46,14 +46,14 @@ func (h *Handler) Closed(s *frontend.Session) {
 	}
 }
 
-// largeBatch is from how many bytes on a batch is served on a goroutine of its own: they are copied, to the store and
-// to other nodes, and the client's loop has others to serve meanwhile.
+// largeBatch is the size in bytes from which a batch runs on its own goroutine. Copying it to the store and to other
+// nodes would stall the event loop's other clients.
 const largeBatch = 1 << 20
 
-// largeAtOnce bounds the bytes of large batches that are run at once.
-const largeAtOnce = 256 << 20
+// maxLargeBytes limits the total size of the large batches that run concurrently.
+const maxLargeBytes = 256 << 20
 
-// Serve runs a batch of commands, as frontend.Handler says.
+// Serve implements frontend.Handler. It returns true if the batch is complete; otherwise done is called later.
 func (h *Handler) Serve(s *frontend.Session, batch [][][]byte, done func()) bool {
 	p := h.pipelines.Get().(*pipeline)
 	p.begin(s, batch, done)

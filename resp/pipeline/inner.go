@@ -10,20 +10,20 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Inner is a client that the node is itself. It may do everything, by the commands' own names, and sees the database of
-// marks. It is for one goroutine.
+// Inner is an in-process client of the node. It has all permissions, ignores command renames, and can select
+// command.CheckpointDatabase. It is not safe for concurrent use.
 type Inner struct {
 	h *Handler
 	s *frontend.Session
 }
 
-// NewInner returns a client that MONITOR shows by a name.
+// NewInner returns an in-process client that MONITOR shows under name.
 func (h *Handler) NewInner(name string) *Inner { return &Inner{h, h.InnerSession(name)} }
 
-// Replay has the client's writes treat nothing as expired, as a replica treats those of its master.
+// Replay makes the client's writes ignore expiry, as a Redis replica does for the writes of its master.
 func (i *Inner) Replay() { i.s.Replay = true }
 
-// Select has the next commands be for a database.
+// Select sets the database of subsequent commands.
 func (i *Inner) Select(db uint8) { i.s.DB = db }
 
 // Run runs commands, and returns their replies in RESP2. They are valid until the next run.
@@ -38,7 +38,7 @@ func (i *Inner) Run(batch [][][]byte) []byte {
 
 const scanCount = "1000"
 
-// Scan visits the names of all keys of a database, some at a time, and stops at the first error.
+// Scan calls visit with each page of a database's key names, and stops at the first error.
 func (i *Inner) Scan(ctx context.Context, db int, visit func(names [][]byte) error) error {
 	for cursor := "0"; ; {
 		i.Select(uint8(db))
@@ -52,11 +52,11 @@ func (i *Inner) Scan(ctx context.Context, db int, visit func(names [][]byte) err
 		count, rest, _ := command.Header(rest)
 		names := make([][]byte, 0, count)
 		for range count {
-			name, behind, ok := command.BulkOf(rest)
+			name, tail, ok := command.BulkOf(rest)
 			if !ok {
 				return errors.New("SCAN is answered with something else")
 			}
-			names, rest = append(names, bytes.Clone(name)), behind
+			names, rest = append(names, bytes.Clone(name)), tail
 		}
 		if len(names) > 0 {
 			if err := visit(names); err != nil {

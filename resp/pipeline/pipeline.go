@@ -14,49 +14,49 @@ import (
 type flow bool
 
 const (
-	// proceed: the stage is done, and its caller continues. A function that takes a callback, as Cluster.Execute does,
-	// says so by returning true, and does not call back.
+	// proceed: the stage is done, and its caller continues. A function that takes a callback, such as Cluster.Execute,
+	// signals this by returning true, and does not call back.
 	proceed flow = true
-	// suspended: a callback or another goroutine has the pipeline, and calls resume when the stage is done. The caller
+	// suspended: a callback or another goroutine owns the pipeline, and calls resume when the stage is done. The caller
 	// must not touch the pipeline again.
 	suspended flow = false
 )
 
-// pipeline runs one batch, a segment at a time: see the package comment. It is used by one goroutine at a time and then
-// again for another batch, so that serving allocates little.
+// pipeline runs one batch, a segment at a time: see the package comment. One goroutine owns it at a time. Pipelines are
+// pooled, so that serving allocates little.
 type pipeline struct {
 	owner   *Handler
 	h       *command.Handler
 	s       *frontend.Session
 	batch   [][][]byte
 	done    func()
-	settled int   // commands of batch before the present segment
-	next    int   // the first command of batch that was not gathered
-	copied  int   // bytes of batch when it is a copy
-	large   int64 // bytes of a large batch, which runs on goroutines of its own; 0 for others
+	counted int   // commands of batch already in the statistics
+	next    int   // index of the next command to gather
+	copied  int   // size of batch if copyBatch has copied it
+	large   int64 // size of the batch if it reaches largeBatch; otherwise 0
 
-	commands []*cluster.Command // all that were ever made, for reuse
-	used     int                // those of the present segment
-	items    []item             // replies of the present segment, in order, from the first keyed command on
-	sent     int                // those of items that are in the session's output, or sent
-	aside    []byte             // replies of local commands that wait for those before them
-	waited   bool               // the present segment has waited for room
-	taken    int64              // of the budget, for the present segment
+	commands []*cluster.Command // every command allocated so far, for reuse
+	used     int                // how many belong to the current segment
+	items    []item             // the segment's replies in order, from its first keyed command on
+	sent     int                // how many items have been written to the session
+	buffered []byte             // local replies that wait for earlier keyed ones
+	waited   bool               // the current segment has waited for eviction
+	taken    int64              // budget held by the current segment
 
-	request  command.Request // the present command, unless it goes to the cluster as it is
-	ended    bool            // request ends the segment, and has yet to start
-	tried    bool            // its Quick has been called
-	debugged bool            // it is for the script debugger
-	muted    bool            // the reply of the present command is not wanted
-	mark     int             // where the reply of a transaction that has started begins
-	singly   int             // scripts to come that run by themselves
+	request    command.Request // the current command, unless it is a plain keyed one
+	ended      bool            // request ends the segment and has not started yet
+	tried      bool            // its Quick has been called
+	debugged   bool            // it is for the script debugger
+	muted      bool            // CLIENT REPLY suppresses the current reply
+	replyStart int             // offset of the running transaction's reply in the output
+	unbatched  int             // upcoming scripts that must not be batched
 
 	clock    time.Time // when recorder was last flushed
 	recorder command.Recorder
 	scratch  command.Scratch
 	single   *transaction.Single // for reuse
 
-	onExecuted, onTransacted func() // executed and transacted, made once
+	onExecuted, onTransacted func() // method values, allocated once
 }
 
 func newPipeline(owner *Handler) *pipeline {
@@ -67,12 +67,12 @@ func newPipeline(owner *Handler) *pipeline {
 
 func (p *pipeline) begin(s *frontend.Session, batch [][][]byte, done func()) {
 	p.s, p.batch, p.done = s, batch, done
-	p.settled, p.next, p.large, p.singly = 0, 0, 0, 0
+	p.counted, p.next, p.large, p.unbatched = 0, 0, 0, 0
 	p.recorder.Begin(p.h, s)
 	p.clock = p.h.Now()
 }
 
-// run runs segment after segment. proceed says that the batch is done.
+// run runs segments until the batch is done (proceed) or has to wait (suspended).
 func (p *pipeline) run() flow {
 	for {
 		if unread := p.s.Unread(); unread > largeOutput {
@@ -89,8 +89,8 @@ func (p *pipeline) run() flow {
 		case p.paused():
 			go p.waitPause()
 			return suspended
-		case p.crowded():
-			go p.waitRoom()
+		case p.mustAwaitEviction():
+			go p.waitEviction()
 			return suspended
 		}
 		p.waited = false
@@ -105,13 +105,13 @@ func (p *pipeline) run() flow {
 	}
 }
 
-// execute has the cluster run the keyed commands of the segment.
+// execute submits the segment's keyed commands to the cluster.
 func (p *pipeline) execute() flow {
 	if p.used == 0 {
 		return proceed
 	}
 	if p.large > 0 {
-		p.taken = p.owner.budget.take(p.large)
+		p.taken = p.owner.budget.acquire(p.large)
 	}
 	return flow(p.h.Cluster.Execute(p.commands[:p.used], p.onExecuted))
 }
@@ -121,7 +121,7 @@ func (p *pipeline) executed() { p.resumeAfter(p.finishSegment()) }
 
 // finishSegment sends the replies of the segment, and runs the command that ended it.
 func (p *pipeline) finishSegment() flow {
-	next := p.settle()
+	next := p.sendReplies()
 	if next == suspended || !p.ended {
 		return next
 	}
@@ -141,11 +141,11 @@ func (p *pipeline) dispatch() flow {
 			return suspended
 		}
 	}
-	return p.dispatchHere()
+	return p.dispatchLocal()
 }
 
-// dispatchHere is dispatch for a command that is not forwarded.
-func (p *pipeline) dispatchHere() flow {
+// dispatchLocal chooses how the command that ended the segment runs on this node.
+func (p *pipeline) dispatchLocal() flow {
 	switch spec := p.request.Spec(); {
 	case spec.Block != nil:
 		return p.block()
@@ -160,67 +160,69 @@ func (p *pipeline) dispatchHere() flow {
 	case spec.FullName() == "exec" && transaction.MayStartExec(p.h, p.s):
 		return p.exec()
 	}
-	answered := p.quick()
-	if answered {
-		p.count()
+	replied := p.quick()
+	if replied {
+		p.flushStats()
 		return proceed
 	}
 	go p.wait()
 	return suspended
 }
 
-// quick runs the present command's Quick, once, and reports whether that has replied. All commands before it have run.
+// quick calls the current command's Quick, at most once, and reports whether it replied. All earlier commands must have
+// completed.
 func (p *pipeline) quick() bool {
 	spec := p.request.Spec()
 	if spec.Quick == nil || p.tried {
 		return false
 	}
 	p.tried = true
-	mark := len(p.s.Out.Buf)
-	answered := spec.Quick(&p.request)
-	if answered {
-		p.replied(spec, mark)
+	replyStart := len(p.s.Out.Buf)
+	replied := spec.Quick(&p.request)
+	if replied {
+		p.replied(spec, replyStart)
 	}
-	return answered
+	return replied
 }
 
-// wait runs the present command's MayWait, and resumes.
+// wait runs the current command's MayWait, and resumes.
 func (p *pipeline) wait() {
 	p.request.Ctx = p.s.Context()
 	transaction.KeepQueued(p.s)
 	copied := 0
 	if spec := p.request.Spec(); spec.Flags&command.Blocking != 0 || spec.Waits {
-		p.countBefore() // own forgets the commands before this one
-		p.own()
+		p.flushStatsBefore() // copyBatch drops the earlier commands
+		p.copyBatch()
 		copied = p.copied
 	}
-	mark := len(p.s.Out.Buf)
+	replyStart := len(p.s.Out.Buf)
 	waited := p.request.RunMayWait(copied)
 	if waited {
-		mark = 0            // what stood before was sent
-		p.clock = p.h.Now() // the time that a client has waited is not what the command took
+		replyStart = 0      // the earlier output was sent
+		p.clock = p.h.Now() // time spent blocked is not part of the command's duration
 	}
-	p.finished(mark)
+	p.finished(replyStart)
 	p.resume()
 }
 
-// debug gives the present command to the script debugger, and resumes.
+// debug passes the current command to the script debugger, and resumes.
 func (p *pipeline) debug() {
 	p.request.Ctx = p.s.Context()
-	mark := len(p.s.Out.Buf)
+	replyStart := len(p.s.Out.Buf)
 	eval.Debug(&p.request)
-	p.finished(mark)
+	p.finished(replyStart)
 	p.resume()
 }
 
-// resumeAfter follows a stage that a callback has run: it resumes unless that is suspended in turn.
+// resumeAfter resumes after a stage that ran in a callback, unless that stage suspended the pipeline again.
 func (p *pipeline) resumeAfter(stage flow) {
 	if stage == proceed {
 		p.resume()
 	}
 }
 
-// resume runs the rest of a suspended batch. A large one may wait for others, and the caller must not.
+// resume runs the remainder of a suspended batch. A large batch gets a goroutine, because it may block on the budget
+// and the caller must not block.
 func (p *pipeline) resume() {
 	if p.large > 0 {
 		go p.runRest()
@@ -238,8 +240,8 @@ func (p *pipeline) runRest() {
 	}
 }
 
-// own copies what is left of the batch, from the present command on: its memory is to be given back.
-func (p *pipeline) own() {
+// copyBatch copies the batch from the current command on, so that the connection can release its read buffer.
+func (p *pipeline) copyBatch() {
 	from := p.next - 1
 	size := 0
 	for _, args := range p.batch[from:] {
@@ -257,19 +259,19 @@ func (p *pipeline) own() {
 		batch[from+i] = copied
 	}
 	p.batch, p.copied = batch, size
-	p.request.Args = batch[from][len(batch[from])-len(p.request.Args):] // without a prefix
-	// What is kept for reuse can be large, and thousands may wait.
-	p.commands, p.items, p.aside, p.scratch = nil, nil, nil, command.Scratch{}
+	p.request.Args = batch[from][len(batch[from])-len(p.request.Args):] // skip a prefix such as QUORUM
+	// Drop the reusable buffers: they can be large, and thousands of clients may be blocked.
+	p.commands, p.items, p.buffered, p.scratch = nil, nil, nil, command.Scratch{}
 	p.recorder.Shrink()
 }
 
 const (
-	// keepCommands and keepReply bound what an idle pipeline holds on to: commands, and bytes of one reply.
+	// keepCommands and keepReply limit what a pooled pipeline retains: commands, and bytes per reply.
 	keepCommands = 1024
 	keepReply    = 4 << 10
 )
 
-// release gives the pipeline back for another batch.
+// release returns the pipeline to the pool.
 func (p *pipeline) release() {
 	transaction.KeepQueued(p.s)
 	p.scratch.Clear()
@@ -285,8 +287,8 @@ func (p *pipeline) release() {
 			c.Reply = nil
 		}
 	}
-	if cap(p.aside) > keepReply {
-		p.aside = nil
+	if cap(p.buffered) > keepReply {
+		p.buffered = nil
 	}
 	p.s, p.batch, p.done, p.request = nil, nil, nil, command.Request{}
 	p.owner.pipelines.Put(p)

@@ -12,39 +12,37 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// MGET, EXISTS and TOUCH on keys of several slots are divided among their coordinators, and must still be of one
-// moment. A step would see to that, but it keeps others from the keys and waits for the slowest node. So the parts are
-// *glances*, which hold nothing:
+// MGET, EXISTS and TOUCH on keys of several slots are split among coordinators, but must still see one snapshot. A
+// transaction would guarantee that, but it locks the keys and waits for the slowest node. So they first try an
+// optimistic read, which takes no locks:
 //
-//  1. Each part comes back with a stamp: a digest of the versions of its keys, and how long ago the latest of them was
-//     written.
-//  2. Where all were written well before the command began, all parts are of that moment.
-//  3. Else the parts are asked for their stamps again. Where none has changed, all parts are of the moment between the
-//     two rounds.
-//  4. Else the command runs as a step.
+//   1. Each part returns a stamp: a digest of its keys' versions, and the age of the latest write to them.
+//   2. If every write is well older than the start of the command, the parts are a snapshot as of that start.
+//   3. Otherwise a second round fetches the stamps again. If none changed, the parts are a snapshot as of a time
+//      between the rounds.
+//   4. Otherwise the command runs as a transaction.
 
-// settledAfter is how long before a command a write must be for rule 2. It allows for clocks that differ, and for a
-// commit that takes its time.
-const settledAfter = 2 * time.Second
+// stableAfter is how much older than the command a write must be for rule 2. It allows for clock skew and slow commits.
+const stableAfter = 2 * time.Second
 
-// optimisticReads is such commands that stand one behind the other in a pipeline. They share their rounds.
+// optimisticReads is a run of consecutive such commands in a pipeline. They share their rounds.
 type optimisticReads struct {
-	p     *pipeline
-	began time.Time
-	reads []optimisticRead
-	sure  int // how many of them, from the first on, are of one moment
+	p          *pipeline
+	began      time.Time
+	reads      []optimisticRead
+	consistent int // how many leading reads have seen a snapshot
 }
 
-// optimisticRead is one of them.
+// optimisticRead is one command of an optimisticReads.
 type optimisticRead struct {
 	command.Request
 	parts  []command.Part
-	first  int // of its parts, among the commands of the pipeline and those of the second round
+	first  int // index of its first part among the commands of each round
 	stamps []command.Stamp
 	err    error
 }
 
-// readOptimistically runs the command that ended the segment, and those of its kind that follow.
+// readOptimistically runs the command that ended the segment, with the multi-slot reads that directly follow it.
 func (p *pipeline) readOptimistically() flow {
 	g := &optimisticReads{p: p, began: time.Now()}
 	for g.add(p.request); p.used < p.segmentLimit() && p.mayJoin(); g.add(p.request) {
@@ -54,9 +52,9 @@ func (p *pipeline) readOptimistically() flow {
 			break
 		}
 		p.next++
-		p.set(spec, args, p.s.Quorum)
+		p.setRequest(spec, args, p.s.Quorum)
 	}
-	return g.round(p.commands[:p.used], g.judge)
+	return g.round(p.commands[:p.used], g.validate)
 }
 
 // round runs commands in the cluster, and then the next stage.
@@ -68,7 +66,7 @@ func (g *optimisticReads) round(commands []*cluster.Command, next func() flow) f
 	return next()
 }
 
-// add gathers the parts of a command.
+// add splits a command by slot and collects a stamped read for each part.
 func (g *optimisticReads) add(r command.Request) {
 	p := g.p
 	read := optimisticRead{Request: r, parts: command.Split(r.Spec(), r.Args), first: p.used}
@@ -76,27 +74,27 @@ func (g *optimisticReads) add(r command.Request) {
 		args := append(append(p.scratch.Args.Take(len(part.Args) + 1)[:0], command.StampedReadName), part.Args[1:]...)
 		args = append(args, r.Args[0])
 		c := p.add(p.h.Table().Find(args), args, part.Slot, r.Quorum)
-		// the stamps tell when a write comes between its keys
-		c.Mode = r.Spec().ModeFor(part.Args) | p.untouched(r.Spec())
+		// No cluster.Atomic is needed: the stamps reveal a write between two keys.
+		c.Mode = r.Spec().ModeFor(part.Args) | p.noTouchMode(r.Spec())
 	}
 	g.reads = append(g.reads, read)
 }
 
-// judge takes the first round, and begins the second where that is needed.
-func (g *optimisticReads) judge() flow {
-	p, settled := g.p, true
-	p.measure()
-	young := time.Since(g.began) + settledAfter
-	for ; g.sure < len(g.reads); g.sure++ {
-		stamped := g.reads[g.sure].take(p.commands)
+// validate checks the replies of the first round, and starts the second if it is needed.
+func (g *optimisticReads) validate() flow {
+	p, stable := g.p, true
+	p.resizeSegment()
+	minAge := time.Since(g.began) + stableAfter
+	for ; g.consistent < len(g.reads); g.consistent++ {
+		stamped := g.reads[g.consistent].parseReplies(p.commands)
 		if !stamped {
 			break
 		}
-		for _, s := range g.reads[g.sure].stamps {
-			settled = settled && s.Age > young
+		for _, s := range g.reads[g.consistent].stamps {
+			stable = stable && s.Age > minAge
 		}
 	}
-	if settled {
+	if stable {
 		return g.end()
 	}
 	again := make([]*cluster.Command, p.used)
@@ -107,9 +105,9 @@ func (g *optimisticReads) judge() flow {
 		again[i].DB, again[i].Mode = c.DB, cluster.Read|cluster.Idempotent|cluster.Untouched
 	}
 	compare := func() flow {
-		for i := 0; i < g.sure; i++ {
-			if !g.reads[i].isStill(again) {
-				g.sure = i
+		for i := 0; i < g.consistent; i++ {
+			if !g.reads[i].unchanged(again) {
+				g.consistent = i
 			}
 		}
 		return g.end()
@@ -117,8 +115,8 @@ func (g *optimisticReads) judge() flow {
 	return g.round(again, compare)
 }
 
-// take takes the replies of the first round. It reports false when a node does not know glances.
-func (r *optimisticRead) take(commands []*cluster.Command) bool {
+// parseReplies reads the replies of the first round. It reports false if a node does not support stamped reads.
+func (r *optimisticRead) parseReplies(commands []*cluster.Command) bool {
 	r.stamps = make([]command.Stamp, len(r.parts))
 	for i, c := range commands[r.first:][:len(r.parts)] {
 		if c.Err != nil {
@@ -134,8 +132,8 @@ func (r *optimisticRead) take(commands []*cluster.Command) bool {
 	return true
 }
 
-// isStill reports whether the second round has found what the first did.
-func (r *optimisticRead) isStill(commands []*cluster.Command) bool {
+// unchanged reports whether the second round returned the same digests as the first.
+func (r *optimisticRead) unchanged(commands []*cluster.Command) bool {
 	for i, c := range commands[r.first:][:len(r.stamps)] {
 		if _, s, ok := command.CutStamp(c.Reply); c.Err != nil || !ok || s.Digest != r.stamps[i].Digest {
 			return false
@@ -144,11 +142,11 @@ func (r *optimisticRead) isStill(commands []*cluster.Command) bool {
 	return true
 }
 
-// end replies. A command that is not of one moment runs as a step, and so do those behind it: they must not show what
-// is older.
+// end replies to the consistent reads. The first inconsistent one runs as a transaction, and so do all after it, which
+// must not return older data.
 func (g *optimisticReads) end() flow {
 	p := g.p
-	for i := range g.reads[:g.sure] {
+	for i := range g.reads[:g.consistent] {
 		r := &g.reads[i]
 		var reply []byte
 		if r.err == nil {
@@ -158,74 +156,74 @@ func (g *optimisticReads) end() flow {
 		p.reply(reply, r.err)
 	}
 	p.used = 0
-	if g.sure == len(g.reads) {
-		p.count()
+	if g.consistent == len(g.reads) {
+		p.flushStats()
 		return proceed
 	}
 	go g.asTransactions()
 	return suspended
 }
 
-// asTransactions runs the commands that are left.
+// asTransactions runs each remaining read as a transaction, and resumes.
 func (g *optimisticReads) asTransactions() {
 	p := g.p
-	for _, read := range g.reads[g.sure:] {
+	for _, read := range g.reads[g.consistent:] {
 		p.request = read.Request
 		p.request.Ctx = p.s.Context()
-		mark := len(p.s.Out.Buf)
+		replyStart := len(p.s.Out.Buf)
 		transaction.AtOnce(&p.request)
-		p.replied(read.Spec(), mark)
+		p.replied(read.Spec(), replyStart)
 	}
-	p.count()
+	p.flushStats()
 	p.resume()
 }
 
-// A node without others has all keys. So it need not divide a command that reads keys by their slots.
+// A standalone node has all keys, so it need not split a read by slot.
 
-// readAtOnce is how many keys are looked up together: the processor's cache holds them until they are read.
-const readAtOnce = 128
+// readChunk is how many keys are looked up together: few enough to stay in the CPU cache until they are read.
+const readChunk = 128
 
-// reading is a command that only reads, as the store runs it.
-type reading struct {
+// readFunc adapts a read-only command to engine.Body.
+type readFunc struct {
 	*cluster.Command
 	h *command.Handler
 }
 
 // Run runs the command.
-func (r reading) Run(access *engine.Access) { r.h.Run(access, r.Command) }
+func (r readFunc) Run(access *engine.Access) { r.h.Run(access, r.Command) }
 
-// readSnapshot runs the command that ended the segment on a standalone node, without locks. When a write has come
-// between its keys it runs as a transaction.
+// readSnapshot runs the command that ended the segment on a standalone node, without locks. If a write intervenes, it
+// falls back to a transaction.
 func (p *pipeline) readSnapshot() flow {
 	spec, r := p.request.Spec(), p.request
 	var parts []command.Part
-	var happened []events.Event
-	places := make([]int, len(r.Args)-1)
-	for i := range places {
-		places[i] = i
+	var emitted []events.Event
+	positions := make([]int, len(r.Args)-1)
+	for i := range positions {
+		positions[i] = i
 	}
-	bodies := func(run func(engine.Body) bool) {
-		for keys := range slices.Chunk(places, readAtOnce) {
+	funcs := func(run func(engine.Body) bool) {
+		for keys := range slices.Chunk(positions, readChunk) {
 			args := r.Args
-			if len(keys) < len(places) {
+			if len(keys) < len(positions) {
 				args = append(args[:1:1], args[1+keys[0]:][:len(keys)]...)
 			}
 			c := p.add(spec, args, object.SlotOf(args[1]), r.Quorum)
-			if !run(reading{c, p.h}) {
+			if !run(readFunc{c, p.h}) {
 				return
 			}
-			parts, happened = append(parts, command.Part{Reply: c.Reply, Keys: keys}), append(happened, c.Events...)
+			parts, emitted = append(parts, command.Part{Reply: c.Reply, Keys: keys}), append(emitted, c.Events...)
 		}
 	}
-	done := p.h.Cluster.Here(bodies)
+	done := p.h.Cluster.Here(funcs)
 	p.used = 0
 	if !done {
 		return p.transact()
 	}
-	if len(happened) > 0 {
-		p.h.Cluster.Happened(happened)
+	if len(emitted) > 0 {
+		p.h.Cluster.Happened(emitted)
 	}
 	p.reply(command.MergeParts(spec, parts, p.s.Out.Proto), nil)
-	p.count()
+	p.flushStats()
 	return proceed
 }

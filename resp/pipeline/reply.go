@@ -11,46 +11,47 @@ import (
 // item is the reply of one command of a segment.
 type item struct {
 	spec *command.Spec
-	// command is what it went to the cluster as. Without one the reply is aside, from start to end.
+	// command is the keyed command that produces the reply. If it is nil, the reply is pipeline.buffered[start:end].
 	command    *cluster.Command
 	start, end int
 	silent     bool // the client wants no reply
 }
 
-// open begins the reply of a local command. It goes aside when replies of keyed commands must come first.
-func (p *pipeline) open() (mark int) {
+// beginReply starts the reply of a local command and returns its offset. If replies of keyed commands must come first,
+// it redirects the session's output to p.buffered.
+func (p *pipeline) beginReply() (replyStart int) {
 	if p.used > 0 {
-		p.s.Out.Buf, p.aside = p.aside, p.s.Out.Buf
+		p.s.Out.Buf, p.buffered = p.buffered, p.s.Out.Buf
 	}
 	return len(p.s.Out.Buf)
 }
 
-// close ends the reply that open began. spec is nil when the command was refused.
-func (p *pipeline) close(spec *command.Spec, mark int) {
-	p.replied(spec, mark)
+// endReply ends the reply that beginReply started. spec is nil if the command was rejected or only queued.
+func (p *pipeline) endReply(spec *command.Spec, replyStart int) {
+	p.replied(spec, replyStart)
 	if p.used == 0 {
 		return
 	}
 	end := len(p.s.Out.Buf)
-	p.s.Out.Buf, p.aside = p.aside, p.s.Out.Buf
+	p.s.Out.Buf, p.buffered = p.buffered, p.s.Out.Buf
 	switch last := len(p.items) - 1; {
-	case end == mark:
+	case end == replyStart:
 	case last >= 0 && p.items[last].command == nil:
 		p.items[last].end = end
 	default:
-		p.items = append(p.items, item{start: mark, end: end})
+		p.items = append(p.items, item{start: replyStart, end: end})
 	}
 }
 
-// replied counts a command that was run here, whose reply begins at mark, and drops a reply that the client does not
-// want.
-func (p *pipeline) replied(spec *command.Spec, mark int) {
-	reply := p.s.Out.Buf[mark:]
+// replied records statistics for a command that ran here, and drops its reply, which begins at replyStart, if the
+// client has turned replies off.
+func (p *pipeline) replied(spec *command.Spec, replyStart int) {
+	reply := p.s.Out.Buf[replyStart:]
 	if len(reply) > 0 && reply[0] == '-' {
 		p.h.Stats.CountError(spec, reply)
 	}
 	if p.muted && p.s.Replies() != frontend.ReplyOn && (spec == nil || !spec.Pushes) { // CLIENT REPLY ON is answered
-		p.s.Out.Buf = p.s.Out.Buf[:mark]
+		p.s.Out.Buf = p.s.Out.Buf[:replyStart]
 	}
 	if spec != nil {
 		args := p.request.Args
@@ -62,51 +63,51 @@ func (p *pipeline) replied(spec *command.Spec, mark int) {
 	}
 }
 
-// reply replies to the present request with what was made of it elsewhere.
+// reply writes a result that was computed elsewhere as the reply to the current request.
 func (p *pipeline) reply(reply []byte, err error) {
-	mark := len(p.s.Out.Buf)
+	replyStart := len(p.s.Out.Buf)
 	if err != nil {
 		p.request.FailErr(err)
 	} else {
 		p.s.Out.Raw(reply)
 	}
-	p.replied(p.request.Spec(), mark)
+	p.replied(p.request.Spec(), replyStart)
 }
 
-// finished counts the request that ended the segment, whose reply begins at mark.
-func (p *pipeline) finished(mark int) {
-	p.replied(p.request.Spec(), mark)
-	p.count()
+// finished records the request that ended the segment, whose reply begins at replyStart.
+func (p *pipeline) finished(replyStart int) {
+	p.replied(p.request.Spec(), replyStart)
+	p.flushStats()
 }
 
-// count adds what was run since the last time to the statistics.
-func (p *pipeline) count() {
+// flushStats adds the commands run since the previous call to the statistics.
+func (p *pipeline) flushStats() {
 	now := p.h.Now()
-	p.recorder.Flush(p.batch[p.settled:p.next], now.Sub(p.clock), now)
-	p.clock, p.settled = now, p.next
+	p.recorder.Flush(p.batch[p.counted:p.next], now.Sub(p.clock), now)
+	p.clock, p.counted = now, p.next
 }
 
-// countBefore adds what was run before the command that ended the segment.
-func (p *pipeline) countBefore() {
+// flushStatsBefore is flushStats without the command that ended the segment.
+func (p *pipeline) flushStatsBefore() {
 	p.next--
-	p.count()
+	p.flushStats()
 	p.next++
 }
 
-// settle sends the replies of a segment that the cluster has run.
-func (p *pipeline) settle() flow {
+// sendReplies writes, in order, the replies of a segment that the cluster has run.
+func (p *pipeline) sendReplies() flow {
 	if p.taken > 0 {
-		p.owner.budget.give(p.taken)
+		p.owner.budget.release(p.taken)
 		p.taken = 0
 	}
 	if p.sent == 0 {
-		p.measure()
+		p.resizeSegment()
 	}
 	out := &p.s.Out
 	for ; p.sent < len(p.items); p.sent++ {
 		it := &p.items[p.sent]
 		if it.command == nil {
-			out.Buf = append(out.Buf, p.aside[it.start:it.end]...)
+			out.Buf = append(out.Buf, p.buffered[it.start:it.end]...)
 			continue
 		}
 		if c := it.command; c.Rest != nil && c.Err == nil && !it.silent {
@@ -118,25 +119,25 @@ func (p *pipeline) settle() flow {
 		if sent {
 			continue
 		}
-		mark := len(out.Buf)
+		replyStart := len(out.Buf)
 		command.SendReply(out, it.command)
-		if len(out.Buf) > mark && out.Buf[mark] == '-' {
-			p.h.Stats.CountError(it.spec, out.Buf[mark:])
+		if len(out.Buf) > replyStart && out.Buf[replyStart] == '-' {
+			p.h.Stats.CountError(it.spec, out.Buf[replyStart:])
 		}
 		if it.silent {
-			out.Buf = out.Buf[:mark]
+			out.Buf = out.Buf[:replyStart]
 		}
 	}
-	p.items, p.aside = p.items[:0], p.aside[:0]
+	p.items, p.buffered = p.items[:0], p.buffered[:0]
 	p.used, p.sent = 0, 0
 	if !p.ended {
-		p.count()
+		p.flushStats()
 	}
 	return proceed
 }
 
-// sendPages sends a reply that comes in pages, and goes on. A reply that breaks off ends the connection: the client
-// could not tell where the next begins. The time that the client takes to read does not count as the command's.
+// sendPages streams a paged reply, and resumes. An error part way closes the connection, because the client could not
+// find the start of the next reply. The time the client spends reading is not part of the command's duration.
 func (p *pipeline) sendPages(c *cluster.Command) {
 	begun := p.h.Now()
 	before := p.s.Out.Buf
@@ -153,7 +154,7 @@ func (p *pipeline) sendPages(c *cluster.Command) {
 		if err == io.EOF {
 			break
 		} else if err != nil {
-			p.h.Logger.Warn("a reply broke off", "client", p.s.RemoteAddr, "error", err)
+			p.h.Logger.Warn("paged reply failed; closing the connection", "client", p.s.RemoteAddr, "error", err)
 			ok = false
 		}
 	}
@@ -163,20 +164,20 @@ func (p *pipeline) sendPages(c *cluster.Command) {
 	p.clock = p.clock.Add(p.h.Now().Sub(begun))
 	p.sent++
 	if !ok {
-		p.breakOff()
+		p.abort()
 	}
 	p.executed()
 }
 
 const (
-	// longReply is from how many bytes on a reply goes out in the memory that it was made in.
+	// longReply is the size in bytes from which a reply is sent without being copied.
 	longReply = 16 << 10
-	// gathered is about how many bytes of shorter ones are gathered for one write.
-	gathered = 64 << 10
+	// writeSize is about how many bytes of shorter replies are combined into one write.
+	writeSize = 64 << 10
 )
 
-// sendLong sends the reply of an item without a copy when it is long. It reports false when somebody else has to append
-// it to the others.
+// sendLong queues a long reply without copying it. For any other it prepares the output buffer and reports false, and
+// the caller appends the reply.
 func (p *pipeline) sendLong(it *item) bool {
 	if it.silent {
 		return false
@@ -188,16 +189,16 @@ func (p *pipeline) sendLong(it *item) bool {
 		c.Reply = nil
 		return true
 	case n <= cap(out.Buf)-len(out.Buf):
-	case len(out.Buf)+n > gathered:
+	case len(out.Buf)+n > writeSize:
 		p.s.Queue(nil)
 		fallthrough
 	default:
-		out.Buf = frontend.Grow(out.Buf, min(p.unsent(), gathered))
+		out.Buf = frontend.Grow(out.Buf, min(p.unsent(), writeSize))
 	}
 	return false
 }
 
-// unsent is about how many bytes the replies take that are to be sent: many are not to be moved while they gather.
+// unsent estimates the size of the remaining replies, so that the output buffer need not grow repeatedly.
 func (p *pipeline) unsent() (bytes int) {
 	for i := p.sent; i < len(p.items); i++ {
 		if it := &p.items[i]; it.command != nil && !it.silent {
@@ -207,8 +208,8 @@ func (p *pipeline) unsent() (bytes int) {
 	return bytes
 }
 
-// breakOff ends the session without another reply.
-func (p *pipeline) breakOff() {
+// abort closes the session without further replies.
+func (p *pipeline) abort() {
 	for _, c := range p.commands[:p.used] {
 		c.Drop()
 	}

@@ -13,196 +13,199 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// stepBody is the body of a step as the store runs it.
-type stepBody struct {
+// txnFunc adapts a transaction function to engine.Body. It resets the Txn before each run.
+type txnFunc struct {
 	Txn
-	body  func(*Txn)
-	db    uint8 // that it begins with
+	fn    func(*Txn)
+	db    uint8 // the database each run starts in
 	proto uint8
-	names int // bytes of all keys that earlier runs have met
-	// aside are the keys of the step while the body is rehearsed without them: see rehearsal.go.
-	aside []object.Key
+	names int // total length of the keys found by earlier runs
+	// savedKeys holds the transaction's keys during a rehearsal, which runs without them: see rehearsal.go.
+	savedKeys []object.Key
 }
 
-// errMoreKeys ends a run that has met keys which the step does not have.
+// errMoreKeys discards a run so that it is repeated, usually because it used keys that were not locked.
 var errMoreKeys = errors.New("a step has met more keys")
 
-// errRestless says that this did not end.
-var errRestless = errors.New("the commands come to other keys each time they are run")
+// errUnstableKeys fails a transaction that keeps finding new keys.
+var errUnstableKeys = errors.New("the commands come to other keys each time they are run")
 
-// Run runs the body once.
-func (b *stepBody) Run(access *engine.Access) {
-	defer b.leases.end(false) // after a panic
+// Run runs the function once, and discards the run if it missed keys or was, or needs, a rehearsal.
+func (b *txnFunc) Run(access *engine.Access) {
+	defer b.leases.end(false) // in case of a panic
 	b.run(access)
-	if len(b.missed) > 0 || !b.ended && (b.aside != nil || b.scripting.answers.open != nil) {
+	if len(b.missed) > 0 || (!b.ended && (b.savedKeys != nil || b.scripting.queries.open != nil)) {
 		access.Drop(errMoreKeys)
 	}
 	b.leases.end(access.Refused() == nil)
 }
 
-// run runs the body anew.
-func (b *stepBody) run(access *engine.Access) {
-	b.Access, b.missed, b.noted, b.events, b.after = access, nil, nil, nil, nil
-	b.ended, b.admission, b.last, b.flushed = false, command.Admission{}, deferred{}, nil
+// run resets the per-run state and calls the function.
+func (b *txnFunc) run(access *engine.Access) {
+	b.Access, b.missed, b.missedSet, b.events, b.afterCommit = access, nil, nil, nil, nil
+	b.ended, b.admission, b.deferredOps, b.flushed = false, command.Admission{}, deferred{}, nil
 	b.scripting.calls = b.scripting.calls[:0]
 	b.footprint = footprint{names: b.names}
-	b.leases.end(false) // of a trial that begins again
-	b.beginAsking()
+	b.leases.end(false) // left by a trial run that restarted
+	b.beginQueries()
 	b.session.DB = b.db
 	b.session.SetProto(b.proto)
 	if b.session.Replay {
 		access.Replay()
 	}
-	b.body(&b.Txn)
+	b.fn(&b.Txn)
 }
 
-// A step that has not found all its keys ends after longestSearch, but not before it has run fewestRuns times:
-// on many keys each run takes long.
+// A transaction that still finds new keys fails after keySearchTimeout, but not before minRuns runs: with many keys,
+// each run is slow.
 const (
-	longestSearch = 10 * time.Second
-	fewestRuns    = 5
+	keySearchTimeout = 10 * time.Second
+	minRuns          = 5
 )
 
-// stepping is a body on its way to a run that has all its keys. It is used again, so that a step allocates little.
-type stepping struct {
+// runner repeats a transaction function until a run uses only locked keys. Runners are pooled, so that a transaction
+// allocates little.
+type runner struct {
 	r         *command.Request
-	step      cluster.Step
+	txn       cluster.Step
 	session   frontend.Session
-	body      stepBody
-	many      map[object.Key]struct{}       // the keys of step, once there are many
-	room      [command.UsualKeys]object.Key // for them, while there are few
+	fn        txnFunc
+	many      map[object.Key]struct{}       // index of txn.Keys, from manyKeys on
+	keyBuf    [command.UsualKeys]object.Key // backs txn.Keys while it is short
 	scripting scripting
-	tell      func() // happened, made once
+	onCommit  func() // committed, bound once
 	began     time.Time
 	runs      int // so far
 	done      func(error)
-	goOn      func() // ran, made once
+	onRan     func() // ran, bound once
 }
 
-// steppings are for reuse.
-var steppings sync.Pool
+var runnerPool sync.Pool
 
-func newStepping() *stepping {
-	a := &stepping{}
-	a.goOn = a.ran
-	a.body.has, a.body.leads = a.has, func() bool { return a.step.Leads }
-	a.tell = a.happened
+func newRunner() *runner {
+	a := &runner{}
+	a.onRan = a.ran
+	a.fn.has, a.fn.atFirstPrimary = a.has, func() bool { return a.txn.Leads }
+	a.onCommit = a.committed
 	return a
 }
 
-// beginTransaction runs a body whose commands take effect as one, on any keys. keys are those that are known before.
-// The body may be run several times, and the last run counts. An error says that none has taken effect, or, as that of
-// a command, that it is not known whether all have. begin returns true when that is over; otherwise done is called
-// once, later, from another goroutine.
+// beginTransaction runs fn as one atomic transaction on any keys; keys lists those known in advance. fn may run several
+// times, and only the last run takes effect. An error means that nothing took effect or, as for a single command, that
+// the outcome is in doubt.
+//
+// It returns true if the transaction has completed. Otherwise done is called once, later, from another goroutine.
 func beginTransaction(
-	r *command.Request, keys []object.Key, readOnly bool, body func(*Txn), done func(error),
-) (over bool, err error) {
-	a := newStepOf(r, body)
-	a.done, a.body.missed, a.step.ReadOnly = done, keys, readOnly
-	if over, err = a.run(); over {
+	r *command.Request, keys []object.Key, readOnly bool, fn func(*Txn), done func(error),
+) (completed bool, err error) {
+	a := acquireRunner(r, fn)
+	a.done, a.fn.missed, a.txn.ReadOnly = done, keys, readOnly
+	completed, err = a.run()
+	if completed {
 		a.release()
 	}
-	return over, err
+	return completed, err
 }
 
-// newStepOf is a body that is yet to run.
-func newStepOf(r *command.Request, body func(*Txn)) *stepping {
+// acquireRunner returns a runner for fn, with a private copy of the session state that commands need.
+func acquireRunner(r *command.Request, fn func(*Txn)) *runner {
 	from := r.Session
-	a, reused := steppings.Get().(*stepping)
+	a, reused := runnerPool.Get().(*runner)
 	if !reused {
-		a = newStepping()
+		a = newRunner()
 	}
 	a.r, a.began = r, time.Now()
 	a.session = frontend.Session{
 		ID: from.ID, RemoteAddr: from.RemoteAddr, Persona: from.Persona, User: from.User, Account: from.Account,
 		Tracker: from.Tracker, Replay: from.Replay, Authenticated: true,
 	}
-	b := &a.body
+	b := &a.fn
 	b.h, b.session, b.ctx, b.quorum = r.Handler, &a.session, r.Ctx, r.Quorum
-	b.body, b.db, b.proto = body, from.DB, from.Out.Proto
-	a.step.Quorum, a.step.Body, a.step.By = r.Quorum, b, r.Handler.Author(from)
-	a.step.Keys, a.step.Happened, b.scripting = a.room[:0], a.tell, &a.scripting
+	b.fn, b.db, b.proto = fn, from.DB, from.Out.Proto
+	a.txn.Quorum, a.txn.Body, a.txn.By = r.Quorum, b, r.Handler.Author(from)
+	a.txn.Keys, a.txn.Happened, b.scripting = a.keyBuf[:0], a.onCommit, &a.scripting
 	return a
 }
 
-// release gives the stepping back for another body.
-func (a *stepping) release() {
+// release returns the runner to the pool.
+func (a *runner) release() {
 	a.r, a.done, a.many, a.runs, a.session = nil, nil, nil, 0, frontend.Session{}
-	a.body = stepBody{Txn: Txn{has: a.body.has, leads: a.body.leads}}
-	a.step.Reset()
-	clear(a.room[:])
+	a.fn = txnFunc{Txn: Txn{has: a.fn.has, atFirstPrimary: a.fn.atFirstPrimary}}
+	a.txn.Reset()
+	clear(a.keyBuf[:])
 	a.scripting.clear()
-	steppings.Put(a)
+	runnerPool.Put(a)
 }
 
-// happened follows the run that has taken effect.
-func (a *stepping) happened() {
-	a.r.Handler.Cluster.Happened(a.body.events)
+// committed publishes the events, statistics and messages of the run that took effect.
+func (a *runner) committed() {
+	a.r.Handler.Cluster.Happened(a.fn.events)
 	a.r.Handler.Stats.AddCalls(a.scripting.calls...)
-	for _, f := range a.body.after {
+	for _, f := range a.fn.afterCommit {
 		f()
 	}
 }
 
-// has reports whether the step has a key.
-func (a *stepping) has(key object.Key) bool {
+// has reports whether key is in the transaction's key set.
+func (a *runner) has(key object.Key) bool {
 	if a.many == nil {
-		return slices.Contains(a.step.Keys, key)
+		return slices.Contains(a.txn.Keys, key)
 	}
 	_, ok := a.many[key]
 	return ok
 }
 
-// expect makes room for keys.
-func (a *stepping) expect(more int) {
+// expect reserves capacity for more keys.
+func (a *runner) expect(more int) {
 	if a.many != nil || more < manyKeys {
 		return
 	}
-	a.many = make(map[object.Key]struct{}, len(a.step.Keys)+more)
-	for _, key := range a.step.Keys {
+	a.many = make(map[object.Key]struct{}, len(a.txn.Keys)+more)
+	for _, key := range a.txn.Keys {
 		a.many[key] = struct{}{}
 	}
-	a.step.Keys = slices.Grow(a.step.Keys, more)
+	a.txn.Keys = slices.Grow(a.txn.Keys, more)
 }
 
-// add has the step have a key.
-func (a *stepping) add(key object.Key) {
+// add adds key to the transaction's key set.
+func (a *runner) add(key object.Key) {
 	if a.has(key) {
 		return
 	}
-	a.step.Keys = append(a.step.Keys, key)
-	a.body.names += len(key.Name)
+	a.txn.Keys = append(a.txn.Keys, key)
+	a.fn.names += len(key.Name)
 	switch {
 	case a.many != nil:
 		a.many[key] = struct{}{}
-	case len(a.step.Keys) == manyKeys:
+	case len(a.txn.Keys) == manyKeys:
 		a.many = make(map[object.Key]struct{}, 2*manyKeys)
-		for _, key := range a.step.Keys {
+		for _, key := range a.txn.Keys {
 			a.many[key] = struct{}{}
 		}
 	}
 }
 
-// chooseKeys gives the next run all keys that have been met, or none when it has to ask other nodes.
-func (a *stepping) chooseKeys() {
-	b := &a.body
-	a.expect(len(b.aside) + len(b.missed))
-	for _, keys := range [...][]object.Key{b.aside, b.missed} {
+// chooseKeys gives the next run all keys found so far, or none if it is a rehearsal.
+func (a *runner) chooseKeys() {
+	b := &a.fn
+	a.expect(len(b.savedKeys) + len(b.missed))
+	for _, keys := range [...][]object.Key{b.savedKeys, b.missed} {
 		for _, key := range keys {
 			a.add(key)
 		}
 	}
-	if b.aside = nil; a.scripting.answers.open != nil {
-		b.aside, a.step.Keys, a.many, b.names = a.step.Keys, nil, nil, 0
+	b.savedKeys = nil
+	if a.scripting.queries.open != nil {
+		b.savedKeys, a.txn.Keys, a.many, b.names = a.txn.Keys, nil, nil, 0
 	}
-	b.known = a.step.Keys
+	b.known = a.txn.Keys
 }
 
-// run runs the body until it has met no more keys.
-func (a *stepping) run() (over bool, err error) {
+// run repeats the function until it finds no new keys. It returns false if ran will continue asynchronously.
+func (a *runner) run() (completed bool, err error) {
 	for {
 		a.chooseKeys()
-		if !a.r.Handler.Cluster.Together(a.r.Ctx, &a.step, a.goOn) {
+		if !a.r.Handler.Cluster.Together(a.r.Ctx, &a.txn, a.onRan) {
 			return false, nil
 		}
 		if err, again := a.outcome(); !again {
@@ -211,12 +214,13 @@ func (a *stepping) run() (over bool, err error) {
 	}
 }
 
-// ran goes on after a run that took its time.
-func (a *stepping) ran() {
+// ran continues after a run that completed asynchronously.
+func (a *runner) ran() {
 	err, again := a.outcome()
 	if again {
-		var over bool
-		if over, err = a.run(); !over {
+		var completed bool
+		completed, err = a.run()
+		if !completed {
 			return
 		}
 	}
@@ -225,21 +229,21 @@ func (a *stepping) ran() {
 	done(err)
 }
 
-func (a *stepping) outcome() (err error, again bool) {
+func (a *runner) outcome() (err error, again bool) {
 	a.runs++
 	switch {
-	case !errors.Is(a.step.Err, errMoreKeys):
-		return a.step.Err, false
-	case a.runs >= fewestRuns && time.Since(a.began) > longestSearch:
-		return errRestless, false
+	case !errors.Is(a.txn.Err, errMoreKeys):
+		return a.txn.Err, false
+	case a.runs >= minRuns && time.Since(a.began) > keySearchTimeout:
+		return errUnstableKeys, false
 	}
 	return nil, true
 }
 
-// Atomically is begin for a request that may wait.
-func Atomically(r *command.Request, keys []object.Key, readOnly bool, body func(*Txn)) error {
+// Atomically is the blocking form of beginTransaction.
+func Atomically(r *command.Request, keys []object.Key, readOnly bool, fn func(*Txn)) error {
 	result := make(chan error, 1)
-	if over, err := beginTransaction(r, keys, readOnly, body, func(err error) { result <- err }); over {
+	if completed, err := beginTransaction(r, keys, readOnly, fn, func(err error) { result <- err }); completed {
 		return err
 	}
 	return <-result

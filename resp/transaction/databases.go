@@ -12,23 +12,23 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// FLUSHDB, FLUSHALL and SWAPDB work on all nodes, so the store's transaction cannot run them. A script or a
-// transaction gets their effect in their place all the same:
+// FLUSHDB, FLUSHALL and SWAPDB act on all nodes, so a store transaction cannot run them. Scripts and MULTI still
+// observe their effects in command order:
 //
-//   - SWAPDB changes the mapping that the rest of the step uses. The cluster's mapping follows after the commit.
-//   - A flush is pending at first. If no command on keys follows, the cluster runs it after the commit, on a database
-//     of any size. Otherwise the step lists the keys and removes them itself, before that command.
+//   - SWAPDB changes the mapping for the remainder of the transaction. The cluster's mapping changes after the commit.
+//   - A flush is first left pending. If no keyed command follows, the cluster runs it after the commit, on a database
+//     of any size. Otherwise the transaction lists and deletes the keys itself, before that command.
 
-// allDatabases stands for a database in FLUSHALL.
+// allDatabases is the database number of FLUSHALL.
 const allDatabases = -1
 
-// maxFlushed bounds the keys that a step removes for a flush: it locks each of them.
+// maxFlushed limits the keys that a transaction deletes for a flush, since it locks each of them.
 const maxFlushed = 100_000
 
 var errFlushTooLarge = errors.New("a script can use keys after FLUSHDB or FLUSHALL only if that removes at most " +
 	"100000 keys, so nothing was changed: flush last, or outside the script")
 
-// flushes are stored databases, or allDatabases.
+// flushes lists stored database numbers, or allDatabases.
 type flushes []int
 
 func (f flushes) cover(db uint8) bool {
@@ -42,7 +42,7 @@ func (f flushes) with(db int) flushes {
 	return append(f, db)
 }
 
-// deferred is what the cluster does for a step after its commit.
+// deferred is the cluster-wide work that follows a transaction's commit.
 type deferred struct {
 	flushes flushes
 	swaps   [][2]uint8
@@ -50,7 +50,7 @@ type deferred struct {
 
 func (d deferred) empty() bool { return len(d.flushes)+len(d.swaps) == 0 }
 
-// finishDeferred runs what a step has deferred, up to the first error. It waits for other nodes.
+// finishDeferred runs deferred work up to the first error. It blocks on other nodes.
 func finishDeferred(r *command.Request, d deferred) error {
 	for _, db := range d.flushes {
 		if err := r.Handler.Cluster.Flush(r.Ctx, db); err != nil {
@@ -65,7 +65,7 @@ func finishDeferred(r *command.Request, d deferred) error {
 	return nil
 }
 
-// inDoubt is the error of a request whose earlier parts have taken effect: CLUSTERDOWN would say that nothing was done.
+// inDoubt converts the error of a request that has partly taken effect: CLUSTERDOWN would claim that nothing was done.
 func inDoubt(err error) error {
 	if errors.Is(err, cluster.ErrClusterDown) {
 		return cluster.ErrNoQuorum
@@ -73,35 +73,39 @@ func inDoubt(err error) error {
 	return err
 }
 
-// Flush notes a flush of a stored database, or of all for a negative number.
-func (s *Txn) Flush(db int) { s.last.flushes = s.last.flushes.with(max(db, allDatabases)) }
+// Flush records a pending flush of a stored database, or of all if db is negative.
+func (s *Txn) Flush(db int) {
+	s.deferredOps.flushes = s.deferredOps.flushes.with(max(db, allDatabases))
+}
 
 // SwapDatabases exchanges two databases.
 func (s *Txn) SwapDatabases(a, b uint8) {
 	s.swapped = s.databases().Exchange(a, b)
-	s.last.swaps = append(s.last.swaps, [2]uint8{a, b})
+	s.deferredOps.swaps = append(s.deferredOps.swaps, [2]uint8{a, b})
 	if s.record != nil {
 		swapped := s.swapped
-		s.record.addEffect(func(s *Txn) { s.swapped, s.last.swaps = swapped, append(s.last.swaps, [2]uint8{a, b}) })
+		s.record.addEffect(func(s *Txn) {
+			s.swapped, s.deferredOps.swaps = swapped, append(s.deferredOps.swaps, [2]uint8{a, b})
+		})
 	}
 }
 
-// databases is the mapping that the next command of the step uses.
+// databases returns the database mapping for the transaction's next command.
 func (s *Txn) databases() *metadata.Databases {
-	if len(s.last.swaps) > 0 {
+	if len(s.deferredOps.swaps) > 0 {
 		return s.swapped
 	}
 	return s.h.Cluster.Databases()
 }
 
-// applyFlushes has the step remove the keys of its pending flushes. It reports false when the run has to end instead.
+// applyFlushes deletes the keys of the pending flushes within the transaction. It reports false if the run must end.
 func (s *Txn) applyFlushes() bool {
-	pending := s.last.flushes
-	if s.behind {
-		s.Access.Refuse(errSingly) // the list would lack the keys of the client's previous script
+	pending := s.deferredOps.flushes
+	if s.followsScript {
+		s.Access.Refuse(errUnbatch) // the list would miss the keys of the client's previous script
 		return false
 	}
-	list, ok := s.answerTo("flush", func(s *Txn) answer { return s.listKeys(pending) })
+	list, ok := s.cachedQuery("flush", func(s *Txn) queryResult { return s.listKeys(pending) })
 	if !ok {
 		return false
 	}
@@ -114,40 +118,41 @@ func (s *Txn) applyFlushes() bool {
 	if s.record != nil {
 		s.record.addEffect(remove)
 	}
-	s.last.flushes = nil
+	s.deferredOps.flushes = nil
 	for _, db := range pending {
 		s.flushed = s.flushed.with(db)
 	}
 	return true
 }
 
-// removeAll removes the listed keys, and all other keys of the step in these databases. There are no events.
+// removeAll deletes the listed keys and the transaction's other keys in the flushed databases. It emits no events.
 func (s *Txn) removeAll(of flushes, listed []object.Key) {
 	for _, key := range listed {
-		s.Note(key)
+		s.UseKey(key)
 	}
 	keys := slices.DeleteFunc(slices.Concat(s.known, s.missed), func(key object.Key) bool { return !of.cover(key.DB) })
 	s.Access.Next()
 	s.Access.Remove(keys)
 }
 
-// listKeys asks the cluster for the keys of some databases.
-func (s *Txn) listKeys(of flushes) (list answer) {
+// listKeys scans the cluster for the keys of the given databases.
+func (s *Txn) listKeys(of flushes) (list queryResult) {
 	mapping := s.h.Cluster.Databases()
 	for shown := range s.h.Settings().Databases {
 		db := mapping.Stored(uint8(shown))
 		if !of.cover(db) {
 			continue
 		}
-		if list.keys, list.err = s.appendKeysOf(list.keys, db); list.err != nil {
-			return answer{err: list.err}
+		list.keys, list.err = s.appendKeysOf(list.keys, db)
+		if list.err != nil {
+			return queryResult{err: list.err}
 		}
 	}
 	return list
 }
 
-// listStep is how many keys are asked for at a time.
-const listStep = 1000
+// listPageSize is the number of keys requested per scan.
+const listPageSize = 1000
 
 func (s *Txn) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
 	count, err := s.h.Cluster.Count(s.ctx, db, keyspace.Whole, 0, s.quorum)
@@ -159,7 +164,7 @@ func (s *Txn) appendKeysOf(keys []object.Key, db uint8) ([]object.Key, error) {
 	case count.Keys == 0 && s.h.Cluster.Sole(): // in a cluster the replica that counts may lag
 		return keys, nil
 	}
-	request := keyspace.ScanRequest{DB: db, Count: listStep, Quorum: s.quorum}
+	request := keyspace.ScanRequest{DB: db, Count: listPageSize, Quorum: s.quorum}
 	for {
 		page, err := s.h.Cluster.Scan(s.ctx, request)
 		if err != nil {

@@ -1,15 +1,27 @@
-// Package transaction runs several commands as one: those between MULTI and EXEC, those of a script, or the parts of a
-// command on keys of several slots. It runs at the client's node; package cluster/transaction locks the keys and
+// Package transaction runs several commands atomically: those between MULTI and EXEC, those of a script, or the parts
+// of a command on keys of several slots. It runs on the client's node; package cluster/transaction locks the keys and
 // commits.
 //
-// A transaction is a function of a Txn. It may be run several times, until it has all its keys, and the last run
-// counts.
+// A transaction is a function of a [Txn]. Its keys are not always known in advance, so the function may run several
+// times: a run that uses an unlocked key is discarded, and repeated with that key locked. Only the last run takes
+// effect.
 //
-//	txn.go, attempts.go        one run, and the runs that lead to it
+// A MULTI over two slots takes this path:
+//
+//  1. [Queue] stores each command in the session.
+//  2. [StartExec] collects the keys and builds the function, in execution.newTxn.
+//  3. beginTransaction passes it to Cluster.RunTxn, which locks the keys and calls txnFunc.Run.
+//  4. The function checks the watched keys, and runs each command with [Txn.Do].
+//  5. After the commit, runner.committed publishes the events, and execution.reply replies.
+//
+// The files are:
+//
+//	txn.go, attempts.go        one run, and the loop that repeats it
 //	multi.go, exec*.go         MULTI, WATCH and EXEC
 //	single.go                  one command as a transaction
 //	script*.go, dryrun.go      what a script can do to its transaction; package eval runs the scripts
+//	function_lease.go          exclusive use of stateful function libraries
 //	databases.go, keyspace.go  FLUSHDB, SWAPDB, KEYS and SCAN within a transaction
-//	rehearsal.go               commands that have to ask other nodes
-//	forward.go                 running at another node when the disk is nearly full
+//	rehearsal.go               commands that query other nodes
+//	forward.go                 running on another node when the disk is nearly full
 package transaction

@@ -9,11 +9,11 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// mostDryWrites bounds the writes of a dry run: each command repeats those before it.
-const mostDryWrites = 1000
+// maxDryWrites limits the writes of a dry run, since each command repeats all earlier ones.
+const maxDryWrites = 1000
 
 var (
-	// ErrDryRunFull says that a command was run, but that there are too many to commit.
+	// ErrDryRunFull means that the command ran, but that there are too many commands to commit.
 	ErrDryRunFull = errors.New("the script has run too many commands for the debugger")
 
 	errDryWrites     = errors.New("a script may write 1000 times under the debugger")
@@ -21,15 +21,15 @@ var (
 	errDebugOutdated = errors.New("nothing was changed: a command of the script has another reply by now")
 )
 
-// DryRun runs the commands of a script under the debugger, without effect and without locks between them. Each is a
-// transaction of its own, which repeats the writes so far and is dropped.
+// DryRun runs the commands of a script under the debugger, without effect and without holding locks between them. Each
+// command is a separate transaction that repeats the earlier writes and is then rolled back.
 type DryRun struct {
-	keeps   bool // all commands, for Commit
-	granted bool // the script's flags have passed maxmemory
+	keeps   bool // record all commands, for Commit
+	granted bool // the script's flags exempt it from maxmemory
 	db      uint8
 	all     recording
 	writes  []recorded
-	held    int // bytes of both
+	held    int // size of all and writes, in bytes
 }
 
 // NewDryRun begins the dry run of a script that AdmitScript has admitted. commits says that Commit may follow.
@@ -37,7 +37,7 @@ func NewDryRun(r *command.Request, flags script.Flags, commits bool) *DryRun {
 	return &DryRun{keeps: commits, granted: grants(flags), db: r.Session.DB}
 }
 
-// Call has run execute the command args. It is given the script's request as part of a transaction.
+// Call dry-runs the command args by calling run with a copy of the script's request that is part of a transaction.
 func (d *DryRun) Call(client *command.Request, args [][]byte, run func(*command.Request)) error {
 	var one recording
 	var db uint8
@@ -50,14 +50,14 @@ func (d *DryRun) Call(client *command.Request, args [][]byte, run func(*command.
 		s.admission.Granted = s.admission.Granted || d.granted
 		s.record = &one
 		run(s.request(client.Reply, client.Spec(), client.Args))
-		db, one.after = s.session.DB, s.after
+		db, one.afterCommit = s.session.DB, s.afterCommit
 		s.Access.Refuse(errRehearsed)
 	})
 	writes := slices.DeleteFunc(slices.Clone(one.commands), func(c recorded) bool { return c.spec.ChangesNothing() })
 	switch {
 	case !errors.Is(err, errRehearsed):
 		return err
-	case len(d.writes)+len(writes) > mostDryWrites:
+	case len(d.writes)+len(writes) > maxDryWrites:
 		return errDryWrites
 	}
 	if d.keeps || len(writes) > 0 {
@@ -66,23 +66,24 @@ func (d *DryRun) Call(client *command.Request, args [][]byte, run func(*command.
 	d.db, d.writes = db, append(d.writes, writes...)
 	switch {
 	case !d.keeps:
-	case len(d.all.commands)+len(d.all.after) > maxRecorded:
+	case len(d.all.commands)+len(d.all.afterCommit) > maxRecorded:
 		return ErrDryRunFull
 	default:
-		d.all.commands, d.all.after = append(d.all.commands, one.commands...), append(d.all.after, one.after...)
+		d.all.commands, d.all.afterCommit = append(d.all.commands, one.commands...),
+			append(d.all.afterCommit, one.afterCommit...)
 	}
 	return nil
 }
 
-// Held is about how many bytes the commands take that are kept to be repeated.
+// Held estimates the bytes retained for repeating commands.
 func (d *DryRun) Held() int { return d.held }
 
-// Commit has the commands take effect, if each has the reply that it had.
+// Commit replays the commands, and commits them if every reply matches the dry run.
 func (d *DryRun) Commit(r *command.Request) error {
 	r.Handler.NoteWrite()
 	return Atomically(r, nil, false, func(s *Txn) {
-		s.after = d.all.after
-		same := d.all.again(s)
+		s.afterCommit = d.all.afterCommit
+		same := d.all.replay(s)
 		if !same {
 			s.Access.Refuse(errDebugOutdated)
 		}

@@ -30,15 +30,15 @@ func execMulti(r *command.Request) {
 		return
 	}
 	admitted, refusal := admitTransaction(r.Handler, t.Commands)
-	if refusal == "" && lacksDisk(r.Handler, t.Commands) {
-		refusal = command.ErrNoRoom
+	if refusal == "" && mayRunOutOfDisk(r.Handler, t.Commands) {
+		refusal = command.ErrDiskFull
 	}
 	if refusal != "" {
 		r.Fail(refusal)
 		return
 	}
 	e := execution{r: r, watched: watched, admission: admitted}
-	last := -1 // of the commands on keys
+	last := -1 // index of the last keyed command
 	for i, args := range t.Commands {
 		if spec := r.Handler.Table().Find(args); spec.OnKeys() || spec.Inner != nil {
 			last = i
@@ -48,73 +48,73 @@ func execMulti(r *command.Request) {
 	for i, args := range t.Commands {
 		e.add(args, i < last)
 	}
-	e.flush()
+	e.commitPending()
 	e.reply()
 }
 
-// execution runs the commands of a transaction. Those on keys take effect together, as one step, with flushes and swaps
-// (see exec_flush.go). Of other commands between them, messages go out when the step has taken effect, and questions
-// are answered ahead of it. The rest, as HELLO, cannot be part of it: they run between two steps.
+// execution is the state of one EXEC. Keyed commands take effect as one transaction, with flushes and swaps (see
+// exec_flush.go). Messages published between them are sent after the commit, and harmless queries run ahead of it. Any
+// other command, such as HELLO, cannot be part of a transaction, and splits the EXEC into two.
 type execution struct {
 	r       *command.Request
 	watched []frontend.Watched
-	stretch []queued // commands on keys
+	pending []queued // commands of the next transaction
 	replies int
 	out     resp.Writer
 	began   bool
-	failed  bool // nothing more is run
-	keyed   bool // some command is on keys
+	failed  bool // no further command runs
+	keyed   bool // at least one command has keys
 
-	admission command.Admission // of the next step
+	admission command.Admission // for the next transaction
 }
 
-// queued is a command of a transaction with its row.
+// queued is a queued command with its Spec.
 type queued struct {
 	spec  *command.Spec
 	args  [][]byte
-	reply []byte // when it has one already; spec is nil for a command that the user may not run
+	reply []byte // set if already known; spec is nil if ACL denied the command
 }
 
-// add takes the next command, and runs those before it when it cannot be part of one step with them. amid says that
-// commands on keys follow.
-func (e *execution) add(args [][]byte, amid bool) {
+// add processes the next command. If it cannot join the pending commands, they are committed first. keysFollow says
+// that a keyed command comes later.
+func (e *execution) add(args [][]byte, keysFollow bool) {
 	h := e.r.Handler
 	spec := h.Table().Find(args)
 	own := &resp.Writer{Proto: e.r.Session.Out.Proto}
-	// The rules may have changed since the command was queued, and nobody has looked at a command behind QUORUM.
-	if fault := h.Authorize(e.r.Session, spec, args, acl.Multi); fault != "" {
-		own.Error("NOPERM " + fault)
-		e.stretch = append(e.stretch, queued{reply: own.Buf})
+	// The ACL rules may have changed since the command was queued, and a command after QUORUM was never checked.
+	if errText := h.Authorize(e.r.Session, spec, args, acl.Multi); errText != "" {
+		own.Error("NOPERM " + errText)
+		e.pending = append(e.pending, queued{reply: own.Buf})
 		return
 	}
 	h.Stats.AddCalls(command.CallCount{Spec: spec, Calls: 1})
-	if joinsStep(spec) || amid && spec.Publishes() || e.keyed && (readsKeyspace(spec) || looksUpScripts(spec)) ||
-		e.includes(spec) {
-		e.stretch = append(e.stretch, queued{spec: spec, args: args})
+	if joinsTxn(spec) || (keysFollow && spec.Publishes()) ||
+		(e.keyed && (readsKeyspace(spec) || looksUpScripts(spec))) || e.includes(spec) {
+		e.pending = append(e.pending, queued{spec: spec, args: args})
 		return
 	}
 	r := e.request(spec, args, own)
 	switch {
 	case spec.Inner != nil:
 		if inner := spec.Inner(r); inner != nil {
-			fault := admitInner(h, inner)
-			if fault == "" {
+			errText := admitInner(h, inner)
+			if errText == "" {
 				e.r.Quorum = strongest(e.r.Quorum, r.Quorum)
-				e.add(inner, amid)
+				e.add(inner, keysFollow)
 				return
 			}
-			own.Error(fault)
+			own.Error(errText)
 		}
-		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
-	case amid && mayRunAhead(spec) && !e.failed:
+		e.pending = append(e.pending, queued{spec, args, own.Buf})
+	case keysFollow && mayRunAhead(spec) && !e.failed:
 		r.RunHere()
-		e.stretch = append(e.stretch, queued{spec, args, own.Buf})
+		e.pending = append(e.pending, queued{spec, args, own.Buf})
 	default:
-		e.between(r)
+		e.runBetween(r)
 	}
 }
 
-// request is a command of the transaction that runs outside a step.
+// request returns the request for a queued command that runs outside a transaction.
 func (e *execution) request(spec *command.Spec, args [][]byte, reply *resp.Writer) *command.Request {
 	h := e.r.Handler
 	one := h.NewRequest(e.r.Session, spec, args, e.r.Quorum)
@@ -122,9 +122,9 @@ func (e *execution) request(spec *command.Spec, args [][]byte, reply *resp.Write
 	return &one
 }
 
-// admitInner is the error of a command behind QUORUM that could not have been queued by itself. Any other gets its own
-// name.
-func admitInner(h *command.Handler, args [][]byte) (fault string) {
+// admitInner returns the error for a command after QUORUM that could not have been queued by itself. Otherwise it
+// restores the command's canonical name.
+func admitInner(h *command.Handler, args [][]byte) (errText string) {
 	spec := h.PublicTable().Find(args)
 	switch {
 	case spec == nil:
@@ -134,32 +134,32 @@ func admitInner(h *command.Handler, args [][]byte) (fault string) {
 	case spec.Flags&command.NoMulti != 0 || spec.RunsInMulti():
 		return errNotInMulti
 	}
-	h.OwnName(spec, args)
+	h.Canonicalize(spec, args)
 	return ""
 }
 
-// between runs a command when those before it have taken effect.
-func (e *execution) between(r *command.Request) {
-	if e.flush(); e.failed {
+// runBetween commits the pending commands, and then runs r outside a transaction.
+func (e *execution) runBetween(r *command.Request) {
+	e.commitPending()
+	if e.failed {
 		return
 	}
 	r.Reply, e.out.Proto = &e.out, e.r.Session.Out.Proto
-	r.Databases = r.Handler.Cluster.Databases() // the step may have swapped them
-	mark := len(e.out.Buf)
+	r.Databases = r.Handler.Cluster.Databases() // the transaction may have swapped them
+	replyStart := len(e.out.Buf)
 	r.RunHere()
 	e.admission.Committed = true
 	e.admission.Granted = e.admission.Granted || r.Spec().Flags&command.WriteFlag != 0
 	r.Handler.Show(r.Session, r.Spec(), r.Args)
-	if len(e.out.Buf) > mark { // CLIENT REPLY OFF has none
+	if len(e.out.Buf) > replyStart { // CLIENT REPLY OFF has none
 		e.replies++
 	}
 }
 
-// joinsStep reports whether a command of a transaction is always part of a step.
-func joinsStep(s *command.Spec) bool { return s.OnKeys() || harmless(s) }
+// joinsTxn reports whether a queued command always runs inside the transaction.
+func joinsTxn(s *command.Spec) bool { return s.OnKeys() || harmless(s) }
 
-// mayRunAhead reports whether a command on no key does no harm when it runs ahead of its transaction, also of one that
-// fails.
+// mayRunAhead reports whether a keyless command is safe to run before its transaction, even if that then fails.
 func mayRunAhead(s *command.Spec) bool {
 	switch s.FullName() {
 	case "unwatch", "info", "role", "lastsave", "wait", "config|get", "acl|whoami", "script|load",
@@ -171,8 +171,8 @@ func mayRunAhead(s *command.Spec) bool {
 	return container == "command" || container == "pubsub"
 }
 
-// harmless reports whether a command on no key changes nothing but the database that the next ones are for, so that it
-// may run in a step, and more than once.
+// harmless reports whether a keyless command changes at most the selected database, so that it may run inside a
+// transaction, and repeatedly.
 func harmless(s *command.Spec) bool {
 	switch s.FullName() {
 	case "select", "ping", "echo", "time":
@@ -182,51 +182,51 @@ func harmless(s *command.Spec) bool {
 	}
 }
 
-// strongest is what two choices ask for together.
+// strongest returns the quorum that satisfies both a and b.
 func strongest(a, b quorum.Choice) quorum.Choice {
 	return quorum.Choice{R: max(a.R, b.R), W: max(a.W, b.W), Strict: max(a.Strict, b.Strict)}
 }
 
-// stretchStep is a stretch of a transaction as one step.
-type stretchStep struct {
-	keys     []object.Key
-	readOnly bool
-	may      func(*Txn) bool // no watched key has changed
-	commands func(*Txn)
-	last     deferred    // by the latest run
-	End      func(error) // what follows from how it has ended
+// execTxn is one transaction of an EXEC.
+type execTxn struct {
+	keys         []object.Key
+	readOnly     bool
+	precondition func(*Txn) bool // reports that no watched key has changed
+	commands     func(*Txn)
+	deferredOps  deferred    // set by the latest run
+	End          func(error) // applies the outcome to the execution
 }
 
-// body runs the stretch, unless a script of it takes long.
-func (t *stretchStep) body(s *Txn) {
-	s.mayLeave = true
-	if t.may(s) {
+// run is the transaction function. A slow script interrupts it with ErrSlowScript.
+func (t *execTxn) run(s *Txn) {
+	s.interruptible = true
+	if t.precondition(s) {
 		t.commands(s)
 	}
-	t.last = s.last
+	t.deferredOps = s.deferredOps
 }
 
-// waits reports whether finish may wait after a run with that outcome.
-func (t *stretchStep) waits(err error) bool {
-	return errors.Is(err, ErrSlowScript) || err == nil && !t.last.empty()
+// waits reports whether finish may block after a run with this outcome.
+func (t *execTxn) waits(err error) bool {
+	return errors.Is(err, ErrSlowScript) || (err == nil && !t.deferredOps.empty())
 }
 
-// finish follows a run of body.
-func (t *stretchStep) finish(r *command.Request, err error) {
+// finish reruns a slow script optimistically, runs deferred work, and reports the outcome to End.
+func (t *execTxn) finish(r *command.Request, err error) {
 	if errors.Is(err, ErrSlowScript) {
-		t.last, err = bodyApart(r, t.keys, t.readOnly, t.may, t.commands)
+		t.deferredOps, err = runFuncOptimistic(r, t.keys, t.readOnly, t.precondition, t.commands)
 	}
 	if err == nil {
-		err = finishDeferred(r, t.last)
+		err = finishDeferred(r, t.deferredOps)
 	}
 	t.End(err)
 }
 
-// nameKeys adds the keys that commands name, and notes whether any writes.
-func (t *stretchStep) nameKeys(stretch []queued, r *command.Request) {
+// nameKeys adds the keys that the commands name, and clears readOnly if any of them writes.
+func (t *execTxn) nameKeys(pending []queued, r *command.Request) {
 	db, databases := r.Session.DB, r.Handler.Cluster.Databases()
-	var room [command.UsualKeys][]byte
-	for _, q := range stretch {
+	var buf [command.UsualKeys][]byte
+	for _, q := range pending {
 		if q.reply != nil {
 			continue
 		}
@@ -235,19 +235,19 @@ func (t *stretchStep) nameKeys(stretch []queued, r *command.Request) {
 			db = uint8(n)
 		}
 		if q.spec.OnKeys() {
-			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.AppendKeyNames(room[:0], q.args))
+			t.keys = appendKeys(t.keys, databases.Stored(db), q.spec.AppendKeyNames(buf[:0], q.args))
 		}
 		t.readOnly = t.readOnly && q.spec.ChangesNothing()
 	}
 }
 
-// step makes a step of the commands on keys that were collected.
-func (e *execution) step() stretchStep {
-	stretch := e.stretch
-	e.stretch = nil
+// newTxn turns the pending commands into a transaction. Only the first one of an EXEC checks the watched keys.
+func (e *execution) newTxn() execTxn {
+	pending := e.pending
+	e.pending = nil
 	db := e.r.Session.DB
-	out := stretchStep{readOnly: true, keys: make([]object.Key, 0, len(stretch)+len(e.watched))}
-	out.nameKeys(stretch, e.r)
+	out := execTxn{readOnly: true, keys: make([]object.Key, 0, len(pending)+len(e.watched))}
+	out.nameKeys(pending, e.r)
 	var watched []frontend.Watched
 	if !e.began {
 		watched = e.watched
@@ -257,17 +257,17 @@ func (e *execution) step() stretchStep {
 		out.keys = append(out.keys, object.Key{DB: w.DB, Name: w.Name})
 	}
 	changed, granted := false, false
-	mark, replies := len(e.out.Buf), e.replies
+	replyStart, replies := len(e.out.Buf), e.replies
 	partly := replies > 0
-	out.may = func(s *Txn) bool {
+	out.precondition = func(s *Txn) bool {
 		changed = s.changed(watched)
 		return !changed
 	}
 	out.commands = func(s *Txn) {
 		s.admission = e.admission
-		e.out.Buf, e.replies = e.out.Buf[:mark], replies
+		e.out.Buf, e.replies = e.out.Buf[:replyStart], replies
 		e.out.Proto = s.session.Out.Proto
-		for _, q := range stretch {
+		for _, q := range pending {
 			if !s.doQueued(&e.out, q) {
 				return
 			}
@@ -297,12 +297,11 @@ func (e *execution) step() stretchStep {
 	return out
 }
 
-// doQueued runs a command of a transaction. It reports false when the run is going to be dropped.
+// doQueued runs a queued command. It reports false if the run will be discarded.
 func (s *Txn) doQueued(w *resp.Writer, q queued) bool {
-	switch {
-	case q.reply != nil:
+	if q.reply != nil {
 		w.Raw(q.reply)
-	case !s.call(w, q.spec, q.args):
+	} else if ran := s.call(w, q.spec, q.args); !ran {
 		return false
 	}
 	if q.spec != nil {
@@ -314,21 +313,21 @@ func (s *Txn) doQueued(w *resp.Writer, q queued) bool {
 	return !s.stopped()
 }
 
-// flush runs the commands on keys that were collected, as one step.
-func (e *execution) flush() {
-	if e.failed || len(e.stretch) == 0 && (e.began || len(e.watched) == 0) {
+// commitPending runs the pending commands as one transaction, and waits for it.
+func (e *execution) commitPending() {
+	if e.failed || (len(e.pending) == 0 && (e.began || len(e.watched) == 0)) {
 		return
 	}
-	var s stretchStep
-	if slices.ContainsFunc(e.stretch, queued.flushes) {
-		s = e.flushingStep()
+	var s execTxn
+	if slices.ContainsFunc(e.pending, queued.flushes) {
+		s = e.newFlushingTxn()
 	} else {
-		s = e.step()
+		s = e.newTxn()
 	}
-	s.finish(e.r, Atomically(e.r, s.keys, s.readOnly, s.body))
+	s.finish(e.r, Atomically(e.r, s.keys, s.readOnly, s.run))
 }
 
-// reply replies when all has been run.
+// reply writes the reply of EXEC, unless a failure has already written one.
 func (e *execution) reply() {
 	if !e.failed {
 		e.r.Reply.Array(e.replies)
@@ -336,34 +335,35 @@ func (e *execution) reply() {
 	}
 }
 
-// mayExec reports whether the session has a transaction of which nothing is refused.
+// mayExec reports whether the session has queued commands, none of which ACL or maxmemory could reject.
 func mayExec(h *command.Handler, s *frontend.Session) bool {
 	t := &s.Transaction
 	return s.Multi && !t.Faulty && len(t.Commands) > 0 && !h.Full() && h.AllowsAll(s, t.Commands)
 }
 
-// MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait has to.
+// MayStartExec reports whether StartExec can run the session's transaction. Otherwise EXEC's MayWait must.
 func MayStartExec(h *command.Handler, s *frontend.Session) bool {
 	for _, args := range s.Transaction.Commands {
-		if !joinsStep(h.Table().Find(args)) {
+		if !joinsTxn(h.Table().Find(args)) {
 			return false
 		}
 	}
 	return mayExec(h, s)
 }
 
-// StartExec runs EXEC without a goroutine of its own, and replies. It completes as Cluster.Execute does.
+// StartExec runs EXEC as one transaction without a dedicated goroutine, and replies. It returns true if it has
+// completed; otherwise done is called later.
 func StartExec(r *command.Request, rec *command.Recorder, done func()) bool {
 	t := &r.Session.Transaction
-	e := &execution{r: r, watched: r.Session.Watched, stretch: make([]queued, 0, len(t.Commands))}
+	e := &execution{r: r, watched: r.Session.Watched, pending: make([]queued, 0, len(t.Commands))}
 	e.admission.Granted = true
 	for _, args := range t.Commands {
 		spec := r.Handler.Table().Find(args)
-		e.stretch = append(e.stretch, queued{spec: spec, args: args})
+		e.pending = append(e.pending, queued{spec: spec, args: args})
 		rec.Count(spec)
 	}
 	command.EndMulti(r.Session)
-	s := e.step()
+	s := e.newTxn()
 	ended := func(err error) {
 		s.finish(r, err)
 		e.reply()
@@ -372,7 +372,7 @@ func StartExec(r *command.Request, rec *command.Recorder, done func()) bool {
 		ended(err)
 		done()
 	}
-	over, err := beginTransaction(r, s.keys, s.readOnly, s.body, func(err error) {
+	completed, err := beginTransaction(r, s.keys, s.readOnly, s.run, func(err error) {
 		if s.waits(err) {
 			go later(err)
 		} else {
@@ -380,16 +380,16 @@ func StartExec(r *command.Request, rec *command.Recorder, done func()) bool {
 		}
 	})
 	switch {
-	case over && s.waits(err):
+	case completed && s.waits(err):
 		go later(err)
 		return false
-	case over:
+	case completed:
 		ended(err)
 	}
-	return over
+	return completed
 }
 
-// admitTransaction decides about a transaction before any of its commands runs. refusal is the reply to EXEC, or empty.
+// admitTransaction applies maxmemory to a transaction before it runs. refusal is the reply to EXEC, or empty.
 func admitTransaction(h *command.Handler, commands [][][]byte) (a command.Admission, refusal string) {
 	if !h.Full() {
 		return command.Admission{Granted: true}, ""
@@ -400,16 +400,17 @@ func admitTransaction(h *command.Handler, commands [][][]byte) (a command.Admiss
 	return a, ""
 }
 
-// lacksDisk reports whether a transaction of several steps could be refused for a nearly full disk after its first.
-func lacksDisk(h *command.Handler, commands [][][]byte) bool {
+// mayRunOutOfDisk reports whether an EXEC of several transactions could be rejected for a nearly full disk after the
+// first has committed.
+func mayRunOutOfDisk(h *command.Handler, commands [][][]byte) bool {
 	if !h.Short() {
 		return false
 	}
 	var split, grows bool
 	for _, args := range commands {
 		spec := h.Table().Find(args)
-		split = split || !joinsStep(spec) && !spec.Publishes() && !mayRunAhead(spec)
-		grows = grows || h.DeniesOOM(args) || spec.Steps && !spec.ChangesNothing()
+		split = split || (!joinsTxn(spec) && !spec.Publishes() && !mayRunAhead(spec))
+		grows = grows || h.DeniesOOM(args) || (spec.Steps && !spec.ChangesNothing())
 	}
 	return split && grows
 }

@@ -7,34 +7,34 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// A flush among the commands of a transaction is part of their step, which removes the keys itself as it does for a
-// script: see databases.go. A flush of more keys than a step can lock in time runs between two steps instead.
+// A flush inside MULTI is part of the transaction, which deletes the keys itself as it does for a script: see
+// databases.go. A flush of more keys than can be locked in time runs between two transactions instead.
 
-// maxFlushedInMulti bounds the keys that the step of a transaction removes for a flush.
+// maxFlushedInMulti limits the keys that an EXEC deletes for a flush within its transaction.
 const maxFlushedInMulti = 10_000
 
 func (q queued) flushes() bool { return q.reply == nil && q.spec.Flushes() }
 
 func (q queued) swaps() bool { return q.reply == nil && q.spec.FullName() == "swapdb" }
 
-// includes reports whether a command is a flush or a swap that belongs to the step that is being collected.
+// includes reports whether a command is a flush or swap that can join the pending commands.
 func (e *execution) includes(spec *command.Spec) bool {
 	if !e.keyed || !spec.ChangesDatabases() || e.r.Session.Replay {
 		return false
 	}
-	// A swap follows the commit, so until then other clients would find the database in use empty.
-	return !spec.Flushes() || !slices.ContainsFunc(e.stretch, queued.swaps)
+	// A swap is applied after the commit, so until then other clients would find the database in use empty.
+	return !spec.Flushes() || !slices.ContainsFunc(e.pending, queued.swaps)
 }
 
-// flushingStep is step for commands with a flush among them.
-func (e *execution) flushingStep() stretchStep {
+// newFlushingTxn is newTxn for pending commands that include a flush.
+func (e *execution) newFlushingTxn() execTxn {
 	before := *e
-	t := e.step()
+	t := e.newTxn()
 	commands, end := t.commands, t.End
 	t.commands = func(s *Txn) {
 		s.flushLimit = maxFlushedInMulti
 		commands(s)
-		if len(s.last.flushes) > 0 && !s.stopped() {
+		if len(s.deferredOps.flushes) > 0 && !s.stopped() {
 			s.applyFlushes()
 		}
 	}
@@ -49,16 +49,16 @@ func (e *execution) flushingStep() stretchStep {
 	return t
 }
 
-// splitAtFlushes runs the collected commands with each flush between two steps.
+// splitAtFlushes runs the pending commands with each flush between two transactions.
 func (e *execution) splitAtFlushes() {
-	stretch := e.stretch
-	e.stretch = nil
-	for _, q := range stretch {
+	pending := e.pending
+	e.pending = nil
+	for _, q := range pending {
 		if q.flushes() {
-			e.between(e.request(q.spec, q.args, nil))
+			e.runBetween(e.request(q.spec, q.args, nil))
 		} else {
-			e.stretch = append(e.stretch, q)
+			e.pending = append(e.pending, q)
 		}
 	}
-	e.flush()
+	e.commitPending()
 }

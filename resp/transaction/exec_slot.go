@@ -16,20 +16,21 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A transaction on keys of one slot is one command at their coordinator, and shares its batch with others:
+// An EXEC on keys of one slot is sent to their coordinator as one keyed command, and shares a batch with others:
 //
 //	kindred.exec numkeys key [key ...] plan arg [arg ...]
 //
-// The plan has the number of arguments of each queued command, and what WATCH has found. The reply is that of EXEC.
+// The plan holds the argument count of each queued command and the version of each watched key. The reply is that of
+// EXEC.
 
 var execInSlot = []byte("kindred.exec")
 
-// SlotExec is a transaction in the form of that command.
+// SlotExec is a transaction encoded as kindred.exec.
 type SlotExec struct {
 	Args  [][]byte
 	Slot  object.Slot
 	Mode  cluster.Mode
-	Known []object.Key // as cluster.Command has it
+	Known []object.Key // see cluster.Command
 }
 
 // PackExec ends the session's transaction and returns it as one command. It reports false, and does nothing, for a
@@ -46,12 +47,12 @@ func PackExec(
 	plan := scratch.Bytes.Take(2*(1+len(t.Commands)) + versionSize*len(watched))[:0]
 	plan = binary.AppendUvarint(plan, uint64(len(t.Commands)))
 	args, mode := 0, cluster.Read|cluster.AtOnce
-	var room [usuallyQueued]*command.Spec
-	specs := room[:0]
+	var buf [usuallyQueued]*command.Spec
+	specs := buf[:0]
 	for _, queued := range t.Commands {
 		spec := h.Table().Find(queued)
 		specs = append(specs, spec)
-		if spec.Run == nil || !spec.ArityOK(len(queued)) || spec.WaitsOf != nil && spec.WaitsOf(queued) {
+		if spec.Run == nil || !spec.ArityOK(len(queued)) || (spec.WaitsOf != nil && spec.WaitsOf(queued)) {
 			return SlotExec{}, false
 		}
 		keys = spec.AppendKeyNames(keys, queued)
@@ -59,7 +60,8 @@ func PackExec(
 		plan = binary.AppendUvarint(plan, uint64(len(queued)))
 		args += len(queued)
 	}
-	if keys = slices.CompactFunc(keys, bytes.Equal); len(keys) == 0 {
+	keys = slices.CompactFunc(keys, bytes.Equal)
+	if len(keys) == 0 {
 		return SlotExec{}, false
 	}
 	slot := object.SlotOf(keys[0])
@@ -76,7 +78,7 @@ func PackExec(
 		return SlotExec{}, false
 	}
 	if len(watched) > 0 && h.Cluster.Monitor().Wanted() {
-		return SlotExec{}, false // only a step knows here whether its commands were run
+		return SlotExec{}, false // MONITOR needs to know here whether the commands ran
 	}
 	for i, queued := range t.Commands {
 		rec.Count(specs[i])
@@ -130,7 +132,7 @@ func ExecInSlot(c *command.Call) {
 			return
 		}
 	}
-	run := slotSteps.Get().(*slotStep)
+	run := slotTxnPool.Get().(*slotTxn)
 	s := run.begin(c, c.Args[first:end])
 	s.admission = admitted
 	start := len(c.Reply.Buf)
@@ -151,28 +153,27 @@ func ExecInSlot(c *command.Call) {
 		c.Access.Refuse(errors.New("a command of the transaction is on other keys than it names"))
 	}
 	c.Command.Events = s.events
-	*s, run.of, run.names, run.many = Txn{has: s.has, leads: s.leads}, nil, nil, nil
-	slotSteps.Put(run)
+	*s, run.of, run.names, run.many = Txn{has: s.has, atFirstPrimary: s.atFirstPrimary}, nil, nil, nil
+	slotTxnPool.Put(run)
 }
 
-// slotStep is a step within one command. Keyed commands, which alone run there, leave its session as it is.
-type slotStep struct {
+// slotTxn is a transaction within one kindred.exec. Only keyed commands run in it, and they do not modify its session.
+type slotTxn struct {
 	Txn
 	session frontend.Session
 	of      *cluster.Command
-	names   [][]byte            // of its keys
-	many    map[string]struct{} // the same, where there are many
+	names   [][]byte            // the declared keys
+	many    map[string]struct{} // index of names, from manyKeys on
 }
 
-// slotSteps are for reuse.
-var slotSteps = sync.Pool{New: func() any {
-	s := &slotStep{session: frontend.Session{Authenticated: true}}
-	s.has, s.leads = s.among, func() bool { return s.of.Leads }
+var slotTxnPool = sync.Pool{New: func() any {
+	s := &slotTxn{session: frontend.Session{Authenticated: true}}
+	s.has, s.atFirstPrimary = s.hasKey, func() bool { return s.of.Leads }
 	return s
 }}
 
-// begin makes it the step of a command on some keys.
-func (s *slotStep) begin(c *command.Call, names [][]byte) *Txn {
+// begin prepares the transaction for a call with the given keys.
+func (s *slotTxn) begin(c *command.Call, names [][]byte) *Txn {
 	s.session.DB, s.of, s.names = c.Handler.Cluster.Databases().Shown(c.DB), c.Command, names
 	s.h, s.Access, s.Txn.session, s.ctx = c.Handler, c.Access, &s.session, context.Background()
 	s.quorum, s.known = c.Command.Quorum, c.Command.Known
@@ -185,8 +186,8 @@ func (s *slotStep) begin(c *command.Call, names [][]byte) *Txn {
 	return &s.Txn
 }
 
-// among reports whether a key has one of the names.
-func (s *slotStep) among(key object.Key) bool {
+// hasKey reports whether key is one of the declared keys.
+func (s *slotTxn) hasKey(key object.Key) bool {
 	if s.many == nil {
 		return slices.ContainsFunc(s.names, func(name []byte) bool { return string(name) == key.Name })
 	}

@@ -13,20 +13,20 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A step runs at the node that its client is connected to. A node whose disk is nearly full cannot keep what a step
-// adds, nor what other nodes know of its keys. So it has another node run the client's command, as an errand of the
-// user. Where no other node can, the step runs here after all.
+// A transaction runs on the client's node. A node whose disk is nearly full can store neither the transaction's writes
+// nor the state that it fetches from other replicas, so it forwards the command to another node, which runs it as the
+// same user. If no other node can, the transaction runs locally after all.
 
-// elsewherePatience is how long another node may take for a step. The loss of a node is noticed sooner.
-const elsewherePatience = time.Minute
+// forwardTimeout is how long another node may take for a transaction. The loss of a node is detected sooner.
+const forwardTimeout = time.Minute
 
-// errNotBehalf is the reply of a node that runs nothing for a client.
+// errNotBehalf is the reply of a node that rejects a forwarded request.
 const errNotBehalf = "CLUSTERDOWN this node does not run commands for such a client"
 
-// declined are replies of a node that has done nothing, where another may do it. They are whole texts: a script may
-// have errors with codes like these, after it has written.
+// declined lists the replies of a node that has done nothing, so that another may be tried. They are matched in full,
+// because a script can return the same error codes after it has written.
 var declined = []string{
-	command.ErrNoRoom, errNotBehalf, command.ErrorText(cluster.ErrClusterDown), command.ErrorText(cluster.ErrClosed),
+	command.ErrDiskFull, errNotBehalf, command.ErrorText(cluster.ErrClusterDown), command.ErrorText(cluster.ErrClosed),
 }
 
 func isDeclined(reply []byte) bool {
@@ -34,9 +34,9 @@ func isDeclined(reply []byte) bool {
 	return isError && slices.Contains(declined, string(text))
 }
 
-// runElsewhere has another node run commands for the request's client. reply is that to the last of them. ran is false
-// when no node has done anything.
-func runElsewhere(r *command.Request, commands [][][]byte, readOnly bool) (reply []byte, ran bool, err error) {
+// runRemote runs commands on another node for the request's client, and returns the last reply. ran is false if no node
+// did anything.
+func runRemote(r *command.Request, commands [][][]byte, readOnly bool) (reply []byte, ran bool, err error) {
 	var w resp.Writer
 	for _, args := range append([][][]byte{onBehalf(r)}, commands...) {
 		w.Array(len(args))
@@ -50,10 +50,11 @@ func runElsewhere(r *command.Request, commands [][][]byte, readOnly bool) (reply
 	}
 	primaries, fallbacks := r.Handler.Cluster.Preference(slot)
 	for _, node := range slices.Concat(primaries, fallbacks) {
-		replies, err := r.Handler.Cluster.Errand(node, r.Session.User, w.Buf, elsewherePatience)
-		switch reply = lastReply(replies); {
+		replies, err := r.Handler.Cluster.Errand(node, r.Session.User, w.Buf, forwardTimeout)
+		reply = lastReply(replies)
+		switch {
 		case readOnly && len(reply) == 0, err != nil && cluster.NoErrand(err):
-		case len(reply) == 0: // the node was lost, or is late
+		case len(reply) == 0: // the node was lost or timed out
 			return nil, true, cluster.ErrNoQuorum
 		case isDeclined(reply):
 		default:
@@ -63,7 +64,7 @@ func runElsewhere(r *command.Request, commands [][][]byte, readOnly bool) (reply
 	return nil, false, nil
 }
 
-// onBehalf is the command by which another connection comes to be like that of the request's client.
+// onBehalf returns the kindred.behalf command that recreates the client's session on another node.
 func onBehalf(r *command.Request) [][]byte {
 	s, q := r.Session, r.Quorum
 	args := [][]byte{[]byte(behalf), {s.Out.Proto, s.DB, q.R, q.W, uint8(q.Strict)}}
@@ -73,7 +74,7 @@ func onBehalf(r *command.Request) [][]byte {
 	return args
 }
 
-// lastReply is the last of some replies, empty for none.
+// lastReply returns the last of the concatenated replies, or nil if there is none or they are malformed.
 func lastReply(replies []byte) (last []byte) {
 	for len(replies) > 0 {
 		first, rest, ok := command.FirstReply(replies)
@@ -85,11 +86,11 @@ func lastReply(replies []byte) (last []byte) {
 	return last
 }
 
-// Forwardable is the request as commands that another node can run, nil when it has to run here.
+// Forwardable returns the request as commands that another node can run, or nil if it must run locally.
 func Forwardable(r *command.Request) [][][]byte {
 	switch {
 	case r.Spec().FullName() == "exec":
-		return transactionErrand(r)
+		return forwardableMulti(r)
 	case r.Spec().NeedsTransaction():
 		return [][][]byte{r.Args}
 	default:
@@ -97,24 +98,24 @@ func Forwardable(r *command.Request) [][][]byte {
 	}
 }
 
-// transactionErrand is the client's transaction, when another node can run it.
-func transactionErrand(r *command.Request) [][][]byte {
+// forwardableMulti returns the session's MULTI ... EXEC, or nil if another node cannot run it.
+func forwardableMulti(r *command.Request) [][][]byte {
 	t := &r.Session.Transaction
 	if !r.Session.Multi || t.Faulty || len(t.Commands) == 0 {
 		return nil
 	}
 	for _, args := range t.Commands {
-		if spec := r.Handler.Table().Find(args); !joinsStep(spec) && !spec.Publishes() && !spec.Flushes() {
+		if spec := r.Handler.Table().Find(args); !joinsTxn(spec) && !spec.Publishes() && !spec.Flushes() {
 			return nil
 		}
 	}
 	return slices.Concat([][][]byte{{[]byte("MULTI")}}, t.Commands, [][][]byte{r.Args})
 }
 
-// Forward has another node run what Forwardable has returned, waits for that, and replies. It reports false, without a
-// reply, when no node has run anything.
+// Forward runs the result of Forwardable on another node, waits, and replies. It reports false, without replying, if no
+// node ran anything.
 func Forward(r *command.Request, commands [][][]byte) bool {
-	reply, ran, err := runElsewhere(r, commands, r.Spec().ChangesNothing())
+	reply, ran, err := runRemote(r, commands, r.Spec().ChangesNothing())
 	if !ran {
 		return false
 	}
@@ -123,11 +124,11 @@ func Forward(r *command.Request, commands [][][]byte) bool {
 		command.EndMulti(s)
 		s.Update(func() { s.DB = db })
 	}
-	r.Answer(reply, err)
+	r.ReplyWith(reply, err)
 	return true
 }
 
-// selected is the database that a transaction has left its client in.
+// selected returns the database that is selected after an EXEC with the given reply.
 func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
 	n, replies, _ := command.Header(reply)
 	for _, args := range commands[:min(max(n, 0), len(commands))] {
@@ -142,8 +143,8 @@ func selected(commands [][][]byte, reply []byte, db uint8) uint8 {
 	return db
 }
 
-// behalf is the name of the command that begins an errand for a client: with its protocol, database and quorum, and the
-// keys that it watches. Where it fails nothing else of the errand is run.
+// behalf is the first command of a forwarded request. It carries the client's protocol, database, quorum and watched
+// keys. If it fails, nothing else in the request runs.
 const behalf = "kindred.behalf"
 
 func behalfSpec() command.Spec {
@@ -154,10 +155,10 @@ func behalfSpec() command.Spec {
 	}
 }
 
-// kindred.behalf manner [key version ...]
+// kindred.behalf state [key version ...]
 func actOnBehalf(r *command.Request) {
-	s, manner, keys := r.Session, r.Args[1], r.Args[2:]
-	if s.RemoteAddr != command.PeerAddress || len(manner) != 5 || len(keys)%2 != 0 || !r.HasDatabase(int64(manner[1])) {
+	s, state, keys := r.Session, r.Args[1], r.Args[2:]
+	if s.RemoteAddr != command.PeerAddress || len(state) != 5 || len(keys)%2 != 0 || !r.HasDatabase(int64(state[1])) {
 		r.Fail(errNotBehalf)
 		s.Close = true
 		return
@@ -170,9 +171,9 @@ func actOnBehalf(r *command.Request) {
 		}
 	}
 	s.Update(func() {
-		s.SetProto(manner[0])
-		s.DB, s.Quorum, s.Watched = manner[1], quorum.Choice{
-			R: manner[2], W: manner[3], Strict: quorum.Strictness(manner[4]),
+		s.SetProto(state[0])
+		s.DB, s.Quorum, s.Watched = state[1], quorum.Choice{
+			R: state[2], W: state[3], Strict: quorum.Strictness(state[4]),
 		}, watched
 	})
 	r.OK()

@@ -9,11 +9,11 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// A run of a step leases the stateful libraries that it calls until its end. Their variables keep the changes of the
-// run that takes effect, and of no other.
+// A run leases the stateful libraries that it calls until it ends. Their variables keep only the changes of the run
+// that commits.
 
 var (
-	// errLeaseFirst drops a run that has found a library to be stateful. The next run leases it.
+	// errLeaseFirst discards a run that found a library to be stateful. The next run leases it.
 	errLeaseFirst = fmt.Errorf("%w: a library has become stateful", errMoreKeys)
 	errLeased     = errors.New("another call has held the library for longer than busy-reply-threshold")
 )
@@ -27,8 +27,8 @@ func (l *leases) end(commit bool) {
 	*l = nil
 }
 
-// StartScript returns a run for a function of a library, or for a script when that is nil. It returns nil when it has
-// ended the step instead.
+// StartScript returns a run for a function of library, or for a script if library is nil. It returns nil if it has
+// ended the transaction's run instead.
 func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.Run {
 	if library == nil || !library.Stateful() {
 		return lua.Start()
@@ -41,18 +41,18 @@ func (s *Txn) StartScript(lua *script.Engine, library *script.Library) *script.R
 			return lease.Start()
 		}
 	}
-	timeout, late := cmp.Or(s.h.Settings().BusyReplyThreshold, time.Minute), errLeased
-	if s.mayLeave {
-		timeout, late = LongestHeld, ErrSlowScript
+	timeout, timeoutErr := cmp.Or(s.h.Settings().BusyReplyThreshold, time.Minute), errLeased
+	if s.interruptible {
+		timeout, timeoutErr = LongestHeld, ErrSlowScript
 	}
 	lease := lua.Lease(library, timeout)
 	if lease == nil {
-		s.Abort(late)
+		s.Abort(timeoutErr)
 		return nil
 	}
 	s.leases = append(s.leases, lease)
 	return lease.Start()
 }
 
-// RepeatWithLease drops a run that has found a library to be stateful.
+// RepeatWithLease discards a run that found a library to be stateful, so that it is repeated.
 func (s *Txn) RepeatWithLease() { s.Access.Drop(errLeaseFirst) }

@@ -11,7 +11,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// KEYS, SCAN, DBSIZE and RANDOMKEY read committed keys. Within a step their replies are corrected for its own changes.
+// KEYS, SCAN, DBSIZE and RANDOMKEY read committed keys. Within a transaction, their replies are corrected for its
+// uncommitted changes.
 
 // readsKeyspace reports whether a command is one of these.
 func readsKeyspace(s *command.Spec) bool {
@@ -22,15 +23,15 @@ func readsKeyspace(s *command.Spec) bool {
 	return false
 }
 
-// keyChanges is what a step has done so far to the keys of the selected database, in the slots that a command covers.
+// keyChanges is a transaction's changes so far to the selected database, in the slots that a command covers.
 type keyChanges struct {
 	s      *Txn
 	db     uint8
 	slots  []cluster.SlotRange // nil: all
-	voided bool                // the step has flushed the database, so no committed key counts
+	voided bool                // the database was flushed, so no committed key counts
 }
 
-// amend writes the reply of a command that has asked other nodes. It reports false when the run has to end instead.
+// amend writes the corrected reply of a command that queried other nodes. It reports false if the run must end.
 func (s *Txn) amend(w *resp.Writer, spec *command.Spec, args [][]byte, reply []byte) bool {
 	if len(reply) == 0 || reply[0] == '-' {
 		w.Raw(reply)
@@ -45,8 +46,8 @@ func (s *Txn) amend(w *resp.Writer, spec *command.Spec, args [][]byte, reply []b
 		writeNames(w, s.keyChanges(s.ownSlots()).list(reply, string(args[1])))
 	case "cluster|getkeysinslot":
 		names := s.keyChanges(slotOfArg(args[2])).list(reply, "*")
-		most, _ := command.ParseInt(args[3])
-		writeNames(w, names[:min(int64(len(names)), most)])
+		limit, _ := command.ParseInt(args[3])
+		writeNames(w, names[:min(int64(len(names)), limit)])
 	case "scan":
 		s.keyChanges(s.ownSlots()).scan(w, args, reply)
 	case "randomkey":
@@ -59,10 +60,10 @@ func (s *Txn) amend(w *resp.Writer, spec *command.Spec, args [][]byte, reply []b
 
 func (s *Txn) keyChanges(slots []cluster.SlotRange) keyChanges {
 	db := s.StoredDB()
-	return keyChanges{s: s, db: db, slots: slots, voided: s.flushed.cover(db) || s.last.flushes.cover(db)}
+	return keyChanges{s: s, db: db, slots: slots, voided: s.flushed.cover(db) || s.deferredOps.flushes.cover(db)}
 }
 
-// ownSlots are the slots that a command on all keys covers on cluster-port, and nil on port.
+// ownSlots returns the slots that a keyspace command covers on cluster-port, and nil (all slots) on port.
 func (s *Txn) ownSlots() []cluster.SlotRange {
 	if s.session.Persona != frontend.Cluster {
 		return nil
@@ -76,9 +77,9 @@ func slotOfArg(arg []byte) []cluster.SlotRange {
 	return []cluster.SlotRange{{First: object.Slot(n), Last: object.Slot(n)}}
 }
 
-// changed yields the keys that the step has changed, with what a client sees of each: nil for a removed key.
+// changed yields each key that the transaction has changed, with its visible object: nil for a deleted key.
 func (c keyChanges) changed(yield func(object.Key, *object.Object) bool) {
-	if c.s.last.flushes.cover(c.db) {
+	if c.s.deferredOps.flushes.cover(c.db) {
 		return
 	}
 	for _, keys := range [...][]object.Key{c.s.known, c.s.missed} {
@@ -98,10 +99,10 @@ func (c keyChanges) covers(key object.Key) bool {
 	return slices.ContainsFunc(c.slots, func(r cluster.SlotRange) bool { return r.First <= slot && slot <= r.Last })
 }
 
-// gone reports whether the step has removed a committed key.
+// gone reports whether the transaction has deleted a committed key.
 func (c keyChanges) gone(name string) bool {
 	key := object.Key{DB: c.db, Name: name}
-	return c.voided || c.s.Access.Changed(key) && c.s.Access.Object(key) == nil
+	return c.voided || (c.s.Access.Changed(key) && c.s.Access.Object(key) == nil)
 }
 
 // count corrects a number of committed keys.
@@ -133,7 +134,7 @@ func (c keyChanges) list(reply []byte, pattern string) []string {
 	return slices.Compact(names)
 }
 
-// scan corrects a page of SCAN. The keys that the step has created are on the last page.
+// scan corrects a page of SCAN. Keys created by the transaction appear on the last page.
 func (c keyChanges) scan(w *resp.Writer, args [][]byte, reply []byte) {
 	_, reply, _ = command.Header(reply)
 	cursor, reply, _ := command.BulkOf(reply)
@@ -143,7 +144,7 @@ func (c keyChanges) scan(w *resp.Writer, args [][]byte, reply []byte) {
 	}
 	names := slices.DeleteFunc(namesOf(reply), func(name string) bool {
 		key := object.Key{DB: c.db, Name: name}
-		return c.voided || c.s.Access.Changed(key) && !fits(c.s.Access.Object(key))
+		return c.voided || (c.s.Access.Changed(key) && !fits(c.s.Access.Object(key)))
 	})
 	if c.voided {
 		cursor = []byte("0")
@@ -176,7 +177,7 @@ func scanFilter(args [][]byte) (pattern string, kind []byte) {
 	return pattern, kind
 }
 
-// randomTries is how often RANDOMKEY may draw a key that the step has removed before all keys are listed.
+// randomTries is how often RANDOMKEY may draw a key that the transaction has deleted before it lists all keys instead.
 const randomTries = 16
 
 // random corrects RANDOMKEY. It reports false when the run has to end instead.
@@ -192,12 +193,14 @@ func (c keyChanges) random(w *resp.Writer, spec *command.Spec, args [][]byte, re
 		}
 		if tries == randomTries {
 			all := [][]byte{[]byte("keys"), []byte("*")}
-			if reply, ok = c.s.fetch(c.s.h.Table().Find(all), all, w.Proto); ok {
+			reply, ok = c.s.fetch(c.s.h.Table().Find(all), all, w.Proto)
+			if ok {
 				writeFirst(w, c.list(reply, "*"))
 			}
 			return ok
 		}
-		if reply, ok = c.s.fetch(spec, args, w.Proto); !ok {
+		reply, ok = c.s.fetch(spec, args, w.Proto)
+		if !ok {
 			return false
 		}
 	}
@@ -213,7 +216,7 @@ func writeFirst(w *resp.Writer, names []string) {
 	w.BulkString(names[0])
 }
 
-// namesOf are the strings of an array; none for any other reply.
+// namesOf returns the strings of an array reply, and nil for any other reply.
 func namesOf(reply []byte) (names []string) {
 	if len(reply) == 0 || reply[0] != '*' {
 		return nil

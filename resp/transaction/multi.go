@@ -19,13 +19,13 @@ const (
 	ErrWatchInside = "ERR WATCH inside MULTI is not allowed"
 )
 
-// maxQueued bounds what a client may send between MULTI and EXEC, in bytes of memory.
+// maxQueued limits the memory, in bytes, of the commands queued between MULTI and EXEC.
 const maxQueued = 512 << 20
 
-// usuallyQueued is how many commands most transactions have at most.
+// usuallyQueued is the initial capacity of the queue, enough for most transactions.
 const usuallyQueued = 8
 
-// queuedSize is about what a queued argument takes besides its bytes.
+// queuedSize is the approximate overhead of a queued argument, in bytes.
 const queuedSize = 32
 
 func Specs() []command.Spec {
@@ -117,8 +117,8 @@ func unwatch(r *command.Request) {
 	r.OK()
 }
 
-// versionSize is the length of a version: whether the key exists, and its revision. Of a key that the store has
-// forgotten it is forgotten and Access.Absence.
+// versionSize is the length of a key's version: one byte for whether it exists, then its revision. A key whose
+// tombstone has been reaped has the byte forgotten, then Access.Absence.
 const versionSize = 9
 
 const forgotten = 2
@@ -141,7 +141,7 @@ func versionOf(access *engine.Access, key object.Key) []byte {
 	return version
 }
 
-// changed reports whether a watched key is not what it was.
+// changed reports whether any watched key has changed since WATCH.
 func (s *Txn) changed(watched []frontend.Watched) bool {
 	return slices.ContainsFunc(watched, func(w frontend.Watched) bool {
 		return s.h.Cluster.Databases().Stored(w.Shown) != w.DB ||
@@ -149,11 +149,11 @@ func (s *Txn) changed(watched []frontend.Watched) bool {
 	})
 }
 
-// changedSince reports whether a key is not what it was at a version. That of a key that is gone is another when the
-// store has let go of what was known of the removal.
+// changedSince reports whether a key has changed since version. Reaping a tombstone alters the version of a deleted
+// key, and does not count as a change.
 func changedSince(access *engine.Access, key object.Key, version []byte) bool {
 	now, nothing := versionOf(access, key), make([]byte, versionSize)
-	gone := version[0] == 0 && (bytes.Equal(now, nothing) || now[0] == forgotten && !bytes.Equal(version, nothing))
+	gone := version[0] == 0 && (bytes.Equal(now, nothing) || (now[0] == forgotten && !bytes.Equal(version, nothing)))
 	return !gone && !bytes.Equal(now, version)
 }
 
@@ -182,8 +182,8 @@ func Queue(h *command.Handler, s *frontend.Session, spec *command.Spec, args [][
 	}
 }
 
-// KeepQueued copies the commands that this batch has queued: its memory is about to be given back. Most clients send a
-// transaction in one piece, and then nothing is copied.
+// KeepQueued copies the commands queued by the current batch, whose memory is about to be released. Most clients send a
+// whole transaction in one batch, and then nothing is copied.
 func KeepQueued(s *frontend.Session) {
 	t := &s.Transaction
 	if t.Kept == len(t.Commands) {

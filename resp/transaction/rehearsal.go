@@ -9,137 +9,141 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Some commands of scripts and transactions ask other nodes: KEYS, SCAN, DBSIZE, PUBSUB and the like. A step that has
-// keys must not wait for that. It holds appliers, and may run on the very goroutine that has to read the answers. So
-// such a run is dropped, and the body is rehearsed: it runs without keys, on a goroutine of its own, and without
-// effect. The answers that it gets are kept for the runs that follow.
+// Some commands in scripts and MULTI query other nodes: KEYS, SCAN, DBSIZE, PUBSUB and the like. A transaction that has
+// keys must not wait for them: it holds shards, and may be running on the goroutine that has to read the responses. So
+// such a run is discarded and followed by a rehearsal: a run without keys and without effect, on its own goroutine. The
+// rehearsal's query results are cached for the runs that follow.
 
-// asksOthers reports whether a command may wait for other nodes, also within a step.
-func asksOthers(s *command.Spec) bool { return s.MayWait != nil && !s.OnKeys() }
+// queriesCluster reports whether a command may wait for other nodes even within a transaction.
+func queriesCluster(s *command.Spec) bool { return s.MayWait != nil && !s.OnKeys() }
 
-// answers are what a step has been answered by other nodes.
-type answers struct {
-	kept  map[asked]answer
-	bytes int            // about what they take
-	times map[string]int // how often the present run has asked each
-	open  *question      // that has ended the last run
+// queryCache holds the results of a transaction's queries across its runs.
+type queryCache struct {
+	kept  map[queryID]queryResult
+	bytes int            // approximate size of kept
+	times map[string]int // how often the current run has made each query
+	open  *query         // the uncached query that ended the last run
 }
 
 const (
-	// mostAnswered bounds the bytes of answers that are kept: a script may ask in an endless loop.
-	mostAnswered = 256 << 20
-	// answerSize is what an answer, or a key in it, takes besides its texts.
-	answerSize = 128
+	// maxCachedBytes limits the size of a queryCache, since a script may query in an endless loop.
+	maxCachedBytes = 256 << 20
+	// resultOverhead is the overhead of a result, and of each key in it, in bytes.
+	resultOverhead = 128
 )
 
-var errAsksMuch = errors.New("the script has asked other nodes for more than 256 MB")
+var errQueriesTooLarge = errors.New("the script has asked other nodes for more than 256 MB")
 
-// asked names a question. A script may want to know the same again, as from RANDOMKEY.
-type asked struct {
+// queryID identifies a query by its text and the number of identical ones before it: a script may repeat a query, such
+// as RANDOMKEY, and expect a fresh result.
+type queryID struct {
 	text   string
 	before int
 }
 
-// question is a request to other nodes. get waits for them.
-type question struct {
-	asked
-	get func(*Txn) answer
+// query is a request to other nodes. get blocks until they respond.
+type query struct {
+	queryID
+	get func(*Txn) queryResult
 }
 
-// answer is the reply to a command, or a list of keys.
-type answer struct {
+// queryResult is the reply to a command, or a list of keys.
+type queryResult struct {
 	reply []byte
 	keys  []object.Key
 	err   error
 }
 
-// ask runs such a command, and corrects its reply for what the step has changed. It reports false when the run has to
-// end instead.
-func (s *Txn) ask(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
+// queryCluster runs such a command, and corrects its reply for the transaction's changes. It reports false if the run
+// must end.
+func (s *Txn) queryCluster(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 	reply, ok := s.fetch(spec, args, w.Proto)
 	return ok && s.amend(w, spec, args, reply)
 }
 
-// fetch is the reply of such a command, which knows nothing of the step's changes.
+// fetch returns the reply of such a command, which does not reflect the transaction's changes.
 func (s *Txn) fetch(spec *command.Spec, args [][]byte, proto uint8) (reply []byte, ok bool) {
-	if s.behind {
-		s.Access.Refuse(errSingly) // the command would not see what the client's last script has done
+	if s.followsScript {
+		s.Access.Refuse(errUnbatch) // the command would miss the writes of the client's previous script
 		return nil, false
 	}
 	args = command.CopyOf(args)
 	db, mapping := s.session.DB, s.databases()
-	get := func(s *Txn) answer {
+	get := func(s *Txn) queryResult {
 		w := resp.Writer{Proto: proto}
 		s.session.DB = db
 		r := s.request(&w, spec, args)
 		r.Databases = mapping
 		spec.MayWait(r)
-		return answer{reply: w.Buf}
+		return queryResult{reply: w.Buf}
 	}
-	// A standalone node answers anew in each run. RANDOMKEY would lead each run to another key.
+	// A standalone node needs no cache, except for RANDOMKEY, which would lead each run to a different key.
 	if s.h.Cluster.Sole() && spec.FullName() != "randomkey" {
 		return get(s).reply, true
 	}
-	a, ok := s.answerTo(fmt.Sprintf("%d %d %d %q", db, mapping.Stored(db), proto, args), get)
+	a, ok := s.cachedQuery(fmt.Sprintf("%d %d %d %q", db, mapping.Stored(db), proto, args), get)
 	return a.reply, ok
 }
 
-// answerTo finds the answer to the question with a text, or gets it if the run may wait.
-func (s *Txn) answerTo(text string, get func(*Txn) answer) (found answer, ok bool) {
-	a := &s.scripting.answers
+// cachedQuery returns the cached result of a query, or runs the query if this run may block. Otherwise it leaves the
+// query open for a rehearsal and reports false.
+func (s *Txn) cachedQuery(text string, get func(*Txn) queryResult) (found queryResult, ok bool) {
+	a := &s.scripting.queries
 	if a.kept == nil {
-		a.kept, a.times = map[asked]answer{}, map[string]int{}
+		a.kept, a.times = map[queryID]queryResult{}, map[string]int{}
 	}
-	q := question{asked{text, a.times[text]}, get}
+	q := query{queryID{text, a.times[text]}, get}
 	a.times[text]++
-	switch found, ok = a.kept[q.asked]; {
+	found, ok = a.kept[q.queryID]
+	switch {
 	case ok:
 		return found, true
-	case a.bytes > mostAnswered:
-		s.Abort(errAsksMuch)
+	case a.bytes > maxCachedBytes:
+		s.Abort(errQueriesTooLarge)
 	case len(s.known) == 0 || s.h.Cluster.Sole():
-		return s.answer(&q), true
+		return s.runQuery(&q), true
 	case a.open == nil:
 		a.open = &q
 	}
-	return answer{}, false
+	return queryResult{}, false
 }
 
-// answer asks the other nodes, and keeps what they say.
-func (s *Txn) answer(q *question) answer {
-	got, a := q.get(s), &s.scripting.answers
-	a.kept[q.asked] = got
-	a.bytes += answerSize + len(q.text) + cap(got.reply)
+// runQuery queries the other nodes and caches the result.
+func (s *Txn) runQuery(q *query) queryResult {
+	got, a := q.get(s), &s.scripting.queries
+	a.kept[q.queryID] = got
+	a.bytes += resultOverhead + len(q.text) + cap(got.reply)
 	for _, key := range got.keys {
-		a.bytes += answerSize + len(key.Name)
+		a.bytes += resultOverhead + len(key.Name)
 	}
 	return got
 }
 
-// beginAsking begins a run. A rehearsal first answers what is open: it sees only what this store has, so it may take
-// another way and never come to that.
-func (s *Txn) beginAsking() {
-	a := &s.scripting.answers
+// beginQueries prepares the cache for a run. A rehearsal first runs the open query: it sees only the local store, so it
+// might take another branch and never reach that query.
+func (s *Txn) beginQueries() {
+	a := &s.scripting.queries
 	if a.open != nil && len(s.known) == 0 {
-		s.answer(a.open)
+		s.runQuery(a.open)
 	}
 	a.open = nil
 	clear(a.times)
 }
 
-// AskOnce calls ask, which waits for other nodes. In a transaction that happens in a rehearsal, once for a text.
-func AskOnce(r *command.Request, text string, ask func()) {
+// FetchOnce calls fetch, which waits for other nodes. In a transaction it does so in a rehearsal, and later runs skip
+// the call, which text identifies.
+func AskOnce(r *command.Request, text string, fetch func()) {
 	if r.Step == nil {
-		ask()
+		fetch()
 		return
 	}
-	Of(r).answerTo(text, func(*Txn) answer {
-		ask()
-		return answer{}
+	Of(r).cachedQuery(text, func(*Txn) queryResult {
+		fetch()
+		return queryResult{}
 	})
 }
 
-// looksUpScripts reports whether a command only asks about scripts by their hashes.
+// looksUpScripts reports whether a command only looks up scripts by hash.
 func looksUpScripts(s *command.Spec) bool {
 	return s.FullName() == "script|exists" || s.FullName() == "script|show"
 }

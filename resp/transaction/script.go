@@ -18,10 +18,10 @@ const (
 	ErrClusterFlag = "ERR Can not run script on cluster, 'no-cluster' flag is set."
 )
 
-// LongestHeld is about how long a script may keep the keys that it works on from others.
+// MaxLockTime is about how long a script may hold its locks before it is interrupted.
 const LongestHeld = 10 * time.Millisecond
 
-// permitted says why the flags of a script or function do not let the command run it; empty when they do.
+// permitted returns the error if the flags of a script or function forbid this request, and "" otherwise.
 func permitted(r *command.Request, flags script.Flags) string {
 	switch {
 	case flags&script.Undeclared != 0:
@@ -36,37 +36,39 @@ func permitted(r *command.Request, flags script.Flags) string {
 	return ""
 }
 
-// grants reports whether a script with these flags, once it is permitted, may write whatever memory there is.
+// grants reports whether a permitted script with these flags may write regardless of maxmemory.
 func grants(flags script.Flags) bool { return flags&(script.Undeclared|script.NoWrites) == 0 }
 
-// AdmitScript is the error of a script with these flags; empty when it may run. A transaction notes the decision.
+// AdmitScript returns the error for a script with these flags, or "" if it may run. It records the decision in the
+// request's transaction.
 func AdmitScript(r *command.Request, flags script.Flags) (refusal string) {
 	refusal = permitted(r, flags)
 	if s := Of(r); s != nil {
 		s.admission.Refused = s.admission.Refused || refusal == command.ErrOutOfMemory
-		s.admission.Granted = s.admission.Granted || refusal == "" && grants(flags)
+		s.admission.Granted = s.admission.Granted || (refusal == "" && grants(flags))
 	}
 	return refusal
 }
 
-// Interruptible reports whether a script that takes long is to be aborted with ErrSlowScript, and run without locks.
-func (s *Txn) Interruptible() bool { return s.mayLeave }
+// Interruptible reports whether a slow script should be aborted with ErrSlowScript and rerun without locks.
+func (s *Txn) Interruptible() bool { return s.interruptible }
 
-// HoldsLocks reports whether others wait for the keys that a script uses.
+// HoldsLocks reports whether the run holds locks, as opposed to being an optimistic trial run.
 func (s *Txn) HoldsLocks() bool { return s.record == nil }
 
-// ScriptReply is the memory for the reply to a script's latest command.
+// ScriptReply returns the buffer for the reply to a script's latest command.
 func (s *Txn) ScriptReply() *resp.Writer { return &s.scripting.reply }
 
-// RunScript gives a call its memory and limits, and has run execute it. What a script selects is for itself.
+// RunScript sets the buffers and limits of call, and calls run to execute it. A SELECT in the script does not outlast
+// it.
 func (s *Txn) RunScript(call *script.Call, run func()) {
 	call.Room = &s.scripting.args
 	memory := ScriptMemory
-	if s.mayLeave {
+	if s.interruptible {
 		call.Quick, memory = quickMemory, quickMemory
 	}
-	s.boundReplies(min(memory/2, s.h.LongestReply)) // a reply exists twice while the script takes it
-	s.Access.Written()                              // begins the count
+	s.boundReplies(min(memory/2, s.h.LongestReply)) // a reply exists twice while the script converts it
+	s.Access.Written()                              // starts counting
 	db := s.session.DB
 	run()
 	s.session.DB = db
@@ -76,21 +78,21 @@ func (s *Txn) RunScript(call *script.Call, run func()) {
 // RejectInScript counts a command that a script may not call.
 func (s *Txn) RejectInScript(spec *command.Spec) { s.scripting.calls.of(spec).Rejected++ }
 
-// CallInScript runs a command of a script, with its reply in w, which is empty. It reports false when the script has to
-// end instead.
+// CallInScript runs a command of a script and writes its reply to w, which must be empty. It reports false if the
+// script must end.
 func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
-	s.h.OwnName(spec, args)
+	s.h.Canonicalize(spec, args)
 	ran := s.call(w, spec, args)
 	if !ran {
 		return false
 	}
-	if s.mayLeave && bytes.HasPrefix(w.Buf, []byte("-"+command.ErrReplyTooLong)) {
-		s.Abort(ErrSlowScript) // apart it has more memory
+	if s.interruptible && bytes.HasPrefix(w.Buf, []byte("-"+command.ErrReplyTooLong)) {
+		s.Abort(ErrSlowScript) // an optimistic run has a higher memory limit
 	}
 	if s.ended {
 		return false
 	}
-	// A refused command has no reply, and the script none of its effects.
+	// A command that the store refused has no reply, and the whole script has no effect.
 	if why := s.Access.Refused(); why != nil && len(w.Buf) == 0 {
 		w.Error(command.ErrorText(why))
 	}
@@ -105,26 +107,26 @@ func (s *Txn) CallInScript(w *resp.Writer, spec *command.Spec, args [][]byte) bo
 	return true
 }
 
-// Abort has the step fail for the sake of a script. It does not begin again with more keys.
+// Abort fails the transaction. It is not retried, even if it has found new keys.
 func (s *Txn) Abort(why error) {
 	s.missed, s.ended = nil, true
 	s.Access.Drop(why)
 }
 
-// stopped reports whether the run is going to be dropped for another reason than keys that it lacks.
-func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.answers.open != nil }
+// stopped reports whether the run will be discarded for a reason other than missing keys.
+func (s *Txn) stopped() bool { return s.Access.Refused() != nil || s.scripting.queries.open != nil }
 
-// scripting is the memory of a step's scripts, which run one after the other.
+// scripting is the state shared by a transaction's scripts, which run sequentially.
 type scripting struct {
-	answers answers
+	queries queryCache
 	calls   scriptCalls
 	reply   resp.Writer // of the last command
-	args    script.Room // the store looks at values until it has committed them
+	args    script.Room // the store references values until it has committed them
 }
 
-// clear follows the end of the step.
+// clear resets the state when the transaction has ended.
 func (s *scripting) clear() {
-	s.answers = answers{}
+	s.queries = queryCache{}
 	s.args.Clear()
 	if cap(s.reply.Buf) > keepReply {
 		s.reply.Buf = nil

@@ -8,22 +8,21 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Scripts that come one behind the other in a pipeline run as one step: there is one exchange of messages for all of
-// them, and each store writes once. A script that does not fit in, since it takes long or is killed, ends the step
-// without effect. Then each runs by itself.
+// Consecutive scripts in a pipeline run as one transaction, with one exchange of messages and one write per store. A
+// script that does not fit, because it is slow or is killed, aborts that transaction. Each script then runs by itself.
 
 const (
-	// longestAtOnce is about how long their step may keep others waiting.
-	longestAtOnce = 5 * time.Millisecond
-	// outputAtOnce is about how many bytes their replies may have.
-	outputAtOnce = 2 << 20
+	// maxBatchTime is about how long a batch of scripts may hold its locks.
+	maxBatchTime = 5 * time.Millisecond
+	// maxBatchOutput is about how many reply bytes it may produce.
+	maxBatchOutput = 2 << 20
 )
 
-// StartScripts runs several requests for scripts as one transaction, with their replies in outs. It completes as
-// Cluster.Execute does, with the transaction's error.
+// StartScripts runs several script requests as one transaction, and writes their replies to outs. It returns true if it
+// has completed; otherwise done is called later.
 func StartScripts(
 	all []command.Request, outs []resp.Writer, scratch *command.Scratch, done func(error),
-) (over bool, err error) {
+) (completed bool, err error) {
 	keys := scratch.Keys.Take(len(all))[:0]
 	readOnly := true
 	for i := range all {
@@ -37,23 +36,23 @@ func StartScripts(
 	return beginTransaction(&all[0], keys, readOnly, func(s *Txn) { s.scripts(all, outs) }, done)
 }
 
-// errSingly says that scripts do not fit into one step.
-var errSingly = errors.New("the scripts run one by one")
+// errUnbatch means that the scripts cannot share one transaction.
+var errUnbatch = errors.New("the scripts run one by one")
 
-// scripts runs scripts one after the other.
+// scripts runs a batch of scripts in order.
 func (s *Txn) scripts(all []command.Request, outs []resp.Writer) {
-	s.mayLeave = true
+	s.interruptible = true
 	began, bytes := s.h.Now(), 0
 	for i := range all {
-		if i > 0 && (s.stopped() || bytes > outputAtOnce || s.h.Now().Sub(began) > longestAtOnce) {
-			s.Access.Refuse(errSingly)
+		if i > 0 && (s.stopped() || bytes > maxBatchOutput || s.h.Now().Sub(began) > maxBatchTime) {
+			s.Access.Refuse(errUnbatch)
 			return
 		}
-		outs[i].Buf, s.behind, s.admission = outs[i].Buf[:0], i > 0, command.Admission{}
+		outs[i].Buf, s.followsScript, s.admission = outs[i].Buf[:0], i > 0, command.Admission{}
 		s.Do(&outs[i], all[i].Spec(), all[i].Args)
 		bytes += len(outs[i].Buf)
-		if !s.last.empty() {
-			s.Access.Refuse(errSingly)
+		if !s.deferredOps.empty() {
+			s.Access.Refuse(errUnbatch)
 		}
 	}
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// What the commands of a script leave in its step counts against the script's memory: the changes until their commit,
-// the keys that are locked, messages and events until they go out, and the commands that are noted for a replay.
+// Whatever a script's commands leave in its transaction counts against the script's memory: uncommitted changes, locked
+// keys, unsent messages and events, and commands recorded for replay.
 
 const (
-	// ScriptMemory is what a script may hold.
+	// ScriptMemory is the maximum that a script may hold, in bytes.
 	ScriptMemory = 256 << 20
-	// quickMemory is what it may allocate in all while others wait for it. Beyond that it runs apart.
+	// quickMemory is the total that it may allocate while holding locks. Beyond that it reruns optimistically.
 	quickMemory = 8 << 20
 
-	// About what a key of a step, a copied command or argument, and an event take besides their texts.
+	// Approximate overheads of a locked key, a copied command or argument, and an event.
 	keyOverhead     = 256
 	commandOverhead = 96
 	argOverhead     = 24
@@ -25,43 +25,44 @@ const (
 
 // footprint counts bytes that a run has accumulated.
 type footprint struct {
-	names   int // of the keys
-	written int // of the arguments of write commands: a change may keep all of them
+	names   int // key names
+	written int // arguments of write commands, all of which a change may retain
 	other   int
 }
 
-// sizeOfCopy is what a copy of a command takes.
+// sizeOfCopy estimates the memory of a copied command.
 func sizeOfCopy(args [][]byte) int {
 	return commandOverhead + len(args)*argOverhead + command.SizeOf(args)
 }
 
-var errReadsMuch = errors.New("what a command of the script reads is too long, so nothing was changed")
+var errReadTooLarge = errors.New("what a command of the script reads is too long, so nothing was changed")
 
-// boundReplies sets the longest reply to the commands that follow, also for their replay. 0 is that of the node.
+// boundReplies limits the reply size of subsequent commands and of their replay. 0 restores the node's limit.
 func (s *Txn) boundReplies(bytes int) {
-	s.longestReply = bytes
+	s.maxReply = bytes
 	if s.record != nil {
-		s.record.longestReply = bytes
+		s.record.maxReply = bytes
 	}
 }
 
-// RunPart runs a part of a command, as SORT has them. bytes adds up the replies, which that command holds.
+// RunPart runs one part of a composite command such as SORT. bytes accumulates the size of the replies, which that
+// command retains.
 func (s *Txn) RunPart(c *cluster.Command, bytes *int) {
-	if s.longestReply == 0 || *bytes <= s.longestReply {
+	if s.maxReply == 0 || *bytes <= s.maxReply {
 		s.run(c)
 		*bytes += len(c.Reply)
 		return
 	}
-	c.Err = errReadsMuch
-	if s.mayLeave {
+	c.Err = errReadTooLarge
+	if s.interruptible {
 		c.Err = ErrSlowScript
 	}
 	s.Abort(c.Err)
 }
 
-// Held is about how many bytes the step holds for the commands that scripts have called.
+// Held estimates the bytes that the transaction holds for commands called by scripts.
 func (s *Txn) Held() int {
 	keys := s.footprint.names + (len(s.known)+len(s.missed))*keyOverhead
 	changes := max(s.footprint.written, s.Access.Written())
-	return keys + changes + s.footprint.other + len(s.events)*eventOverhead + s.scripting.answers.bytes
+	return keys + changes + s.footprint.other + len(s.events)*eventOverhead + s.scripting.queries.bytes
 }

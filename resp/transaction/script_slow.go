@@ -14,41 +14,44 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// A script that takes long must not keep others from its keys meanwhile, nor may a transaction with one. So it is ended
-// after a moment, and begins again apart: it runs on what the store has, holds nothing, and what it does is dropped.
-// Only its commands are noted, with their replies. When it is over they are run once more, as a step. If each gets the
-// same reply, the script would have done the same there, so what they do counts, and the result is that of the script.
-// If not, somebody has changed something, and the script begins again; after some times in the step, where it keeps
-// others waiting.
+// A slow script, or an EXEC that contains one, must not keep its keys locked. So it is interrupted after MaxLockTime
+// and rerun optimistically:
 //
-// The replay does not hold the store either (see txn.Access.Leave): only its commit does. The same goes for the second
-// run of a script that has too many commands to note.
+//   1. A trial run reads the local store without locks. Its writes are discarded, but its commands and their replies
+//      are recorded.
+//   2. The recorded commands are replayed in a transaction. If every reply matches, the script would have behaved the
+//      same there, so the transaction commits, and the trial's result is the reply.
+//   3. Otherwise a concurrent write has intervened, and the script starts over. After optimisticTries conflicts it runs
+//      under locks, however long that takes.
+//
+// The replay does not hold the store's shards either (see engine.Access.Leave); only its commit does. The same applies
+// to the second run of a script with too many commands to record.
 
 var (
-	// ErrSlowScript ends a script that keeps others waiting.
+	// ErrSlowScript interrupts a script that has held its locks too long.
 	ErrSlowScript = errors.New("the script takes long")
-	// errOvertaken says that a command has another reply than when its script ran.
-	errOvertaken = errors.New("the keys of the script are changed faster than it runs")
-	// errUnrecorded says that a script has run more commands than are noted.
+	// errConflict means that a replayed command returned a different reply than in the trial run.
+	errConflict = errors.New("the keys of the script are changed faster than it runs")
+	// errUnrecorded means that a script ran more than maxRecorded commands.
 	errUnrecorded = errors.New("the script runs too many commands to run apart")
 )
 
-// triesApart is how often a script runs apart before others have to wait for it.
-const triesApart = 3
+// optimisticTries is how often a script runs optimistically before it runs under locks.
+const optimisticTries = 3
 
-// maxRecorded bounds the commands that are noted.
+// maxRecorded limits the commands in a recording.
 const maxRecorded = 100_000
 
-// recording is what a script has run.
+// recording is the log of a trial run.
 type recording struct {
-	keys     []object.Key
-	commands []recorded
-	after    []func() // of the step, as last
-	last     deferred
-	calls    scriptCalls
+	keys        []object.Key
+	commands    []recorded
+	afterCommit []func() // copied from the Txn, like deferredOps
+	deferredOps deferred
+	calls       scriptCalls
 
-	longestReply int  // of the step, for the next command
-	hasEffects   bool // some command is an effect
+	maxReply   int  // the reply limit for the next command
+	hasEffects bool // some entry is an effect
 }
 
 // recorded is a command with its database and the digest of its reply.
@@ -59,12 +62,13 @@ type recorded struct {
 	proto     uint8
 	admission command.Admission // before the command
 	digest    uint64
-	longest   int        // the bound on its reply
-	effect    func(*Txn) // in place of a command: see databases.go
+	maxReply  int        // the limit on its reply
+	effect    func(*Txn) // set instead of a command: see databases.go
 }
 
-// add notes a command that was run. Of too many none counts. An entry that was added to a stream keeps the ID that it
-// has got. It returns how many bytes that takes besides the arguments of a write, which the step has counted.
+// add records a command that ran. An XADD is recorded with the ID that it was given. A recording that exceeds
+// maxRecorded is unusable. add returns the memory used, excluding the arguments of a write, which the transaction has
+// already counted.
 func (c *recording) add(r recorded, reply []byte) (size int) {
 	if harmless(r.spec) || len(c.commands) > maxRecorded {
 		return 0
@@ -73,7 +77,7 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 	if r.spec.Flags&command.WriteFlag != 0 {
 		size -= command.SizeOf(r.args)
 	}
-	r.args, r.digest, r.longest = command.CopyOf(r.args), xxh3.Hash(reply), c.longestReply
+	r.args, r.digest, r.maxReply = command.CopyOf(r.args), xxh3.Hash(reply), c.maxReply
 	if at := automaticID(r.spec, r.args); at > 0 && bytes.HasPrefix(reply, []byte("$")) {
 		if id, _, ok := command.BulkOf(reply); ok {
 			r.args[at] = bytes.Clone(id)
@@ -83,7 +87,7 @@ func (c *recording) add(r recorded, reply []byte) (size int) {
 	return size
 }
 
-// addEffect notes a change that is no command on keys.
+// addEffect records a change that is not a keyed command.
 func (c *recording) addEffect(effect func(*Txn)) {
 	c.hasEffects = true
 	if len(c.commands) <= maxRecorded {
@@ -91,7 +95,7 @@ func (c *recording) addEffect(effect func(*Txn)) {
 	}
 }
 
-// automaticID is the place of the ID in an XADD that leaves it to the store, and else 0.
+// automaticID returns the position of the * in an XADD with a generated ID, and otherwise 0.
 func automaticID(spec *command.Spec, args [][]byte) int {
 	if spec.FullName() != "xadd" {
 		return 0
@@ -100,7 +104,8 @@ func automaticID(spec *command.Spec, args [][]byte) int {
 		switch {
 		case command.EqualFold(args[i], "nomkstream"):
 		case command.EqualFold(args[i], "maxlen"), command.EqualFold(args[i], "minid"):
-			if i++; i < len(args) && (string(args[i]) == "=" || string(args[i]) == "~") {
+			i++
+			if i < len(args) && (string(args[i]) == "=" || string(args[i]) == "~") {
 				i++
 			}
 		case command.EqualFold(args[i], "limit"):
@@ -114,8 +119,8 @@ func automaticID(spec *command.Spec, args [][]byte) int {
 	return 0
 }
 
-// again runs the commands once more, and reports whether each has the reply that it had.
-func (c *recording) again(s *Txn) bool {
+// replay runs the recorded commands, and reports whether every reply matches.
+func (c *recording) replay(s *Txn) bool {
 	if len(c.commands) > maxRecorded {
 		return false
 	}
@@ -127,7 +132,7 @@ func (c *recording) again(s *Txn) bool {
 			continue
 		}
 		out.Buf, out.Proto, s.session.DB, s.admission = out.Buf[:0], r.proto, r.db, r.admission
-		s.boundReplies(r.longest)
+		s.boundReplies(r.maxReply)
 		s.Do(&out, r.spec, r.args)
 		if s.Access.Refused() != nil || xxh3.Hash(out.Buf) != r.digest {
 			return false
@@ -136,61 +141,62 @@ func (c *recording) again(s *Txn) bool {
 	return true
 }
 
-// leave has the step that counts run without holding the store, and reports false when the run has to end for that.
-// A flush stays: only in the store does it remove keys without leaving tombstones.
+// leave makes the final transaction run without holding shards, and reports false if the run must restart for that. A
+// recording with a flush stays on the shards, because only there can it delete keys without leaving tombstones.
 func (c *recording) leave(s *Txn) bool { return c.hasEffects || s.Access.Leave() }
 
-// trialBody is a body whose effects are dropped.
-type trialBody struct {
-	*stepBody
-	failed error // what it was refused for
+// trialFunc is a transaction function whose effects are always discarded.
+type trialFunc struct {
+	*txnFunc
+	failed error // why the run was refused, if it was
 }
 
-// Run runs the body.
-func (b *trialBody) Run(access *engine.Access) {
+// Run implements engine.Body.
+func (b *trialFunc) Run(access *engine.Access) {
 	b.run(access)
 	b.failed = access.Refused()
 	access.Refuse(errMoreKeys)
 }
 
-// tryBody runs a body on what the store has, without effect and without keeping anybody waiting.
-// The caller ends the leases, also after an error.
-func tryBody(r *command.Request, body func(*Txn)) (leases, error) {
-	a := newStepOf(r, body)
-	trial := &trialBody{stepBody: &a.body}
-	a.step.Body = trial
+// trialRun runs fn on the local store, without effect and without locks. The caller must end the leases, even after an
+// error.
+func trialRun(r *command.Request, fn func(*Txn)) (leases, error) {
+	a := acquireRunner(r, fn)
+	trial := &trialFunc{txnFunc: &a.fn}
+	a.txn.Body = trial
 	done := make(chan struct{})
-	if !r.Handler.Cluster.Together(r.Ctx, &a.step, func() { close(done) }) {
+	if !r.Handler.Cluster.Together(r.Ctx, &a.txn, func() { close(done) }) {
 		<-done
 	}
-	if !errors.Is(a.step.Err, errMoreKeys) {
-		return a.body.leases, a.step.Err
+	if !errors.Is(a.txn.Err, errMoreKeys) {
+		return a.fn.leases, a.txn.Err
 	}
-	return a.body.leases, trial.failed
+	return a.fn.leases, trial.failed
 }
 
-// runApart runs a script that takes long.
-func runApart(r *command.Request, out *resp.Writer, last *deferred) (err error) {
-	*last, err = bodyApart(r, namedKeys(r), r.Spec().ChangesNothing(), func(*Txn) bool { return true }, func(s *Txn) {
-		out.Buf = out.Buf[:0]
-		s.Do(out, r.Spec(), r.Args)
-	})
+// runOptimistic reruns a single slow script optimistically.
+func runOptimistic(r *command.Request, out *resp.Writer, last *deferred) (err error) {
+	*last, err = runFuncOptimistic(r, namedKeys(r), r.Spec().ChangesNothing(),
+		func(*Txn) bool { return true }, func(s *Txn) {
+			out.Buf = out.Buf[:0]
+			s.Do(out, r.Spec(), r.Args)
+		})
 	return err
 }
 
-// bodyApart runs a body that has such a script. may is asked in the step that counts, and has it do nothing by false.
-// last is what the script has left for its end.
-func bodyApart(
-	r *command.Request, keys []object.Key, readOnly bool, may func(*Txn) bool, body func(*Txn),
+// runFuncOptimistic runs a transaction function that contains a slow script. precondition is checked in the final
+// transaction, which does nothing if it is false. last is the work deferred until after the commit.
+func runFuncOptimistic(
+	r *command.Request, keys []object.Key, readOnly bool, precondition func(*Txn) bool, fn func(*Txn),
 ) (last deferred, err error) {
 	record := &recording{}
-	for range triesApart {
-		last, err = onceApart(r, record, keys, readOnly, may, body)
+	for range optimisticTries {
+		last, err = tryOptimistic(r, record, keys, readOnly, precondition, fn)
 		if errors.Is(err, errUnrecorded) {
 			keys, record.commands = record.keys, nil
 			break
 		}
-		if !errors.Is(err, errOvertaken) && !errors.Is(err, errLeaseFirst) {
+		if !errors.Is(err, errConflict) && !errors.Is(err, errLeaseFirst) {
 			return last, err
 		}
 	}
@@ -199,24 +205,27 @@ func bodyApart(
 		if !contended && !record.leave(s) {
 			return
 		}
-		if may(s) {
-			body(s)
+		if precondition(s) {
+			fn(s)
 		}
-		last = s.last
+		last = s.deferredOps
 	})
 	return last, err
 }
 
-// onceApart runs a body without effect, and then its commands as a step.
-func onceApart(
-	r *command.Request, record *recording, keys []object.Key, readOnly bool, may func(*Txn) bool, body func(*Txn),
+// tryOptimistic makes one attempt: a trial run of fn, then a replay of its commands in a transaction.
+func tryOptimistic(
+	r *command.Request, record *recording, keys []object.Key, readOnly bool, precondition func(*Txn) bool, fn func(
+		*Txn,
+	),
 ) (last deferred, err error) {
 	counts := false
-	held, err := tryBody(r, func(s *Txn) {
-		*record = recording{} // a body that walks far begins again
+	held, err := trialRun(r, func(s *Txn) {
+		*record = recording{} // a long scan restarts the function
 		s.record = record
-		body(s)
-		record.keys, record.after, record.last = slices.Concat(keys, s.missed), s.after, s.last
+		fn(s)
+		record.keys, record.afterCommit, record.deferredOps = slices.Concat(keys, s.missed),
+			s.afterCommit, s.deferredOps
 		record.calls = s.scripting.calls
 	})
 	defer func() { held.end(counts && (err == nil || errors.Is(err, cluster.ErrNoQuorum))) }()
@@ -227,14 +236,14 @@ func onceApart(
 		return last, errUnrecorded
 	}
 	err = Atomically(r, record.keys, readOnly, func(s *Txn) {
-		counts = record.leave(s) && may(s)
+		counts = record.leave(s) && precondition(s)
 		if !counts {
 			return
 		}
-		if !record.again(s) {
-			s.Access.Refuse(errOvertaken)
+		if !record.replay(s) {
+			s.Access.Refuse(errConflict)
 		}
-		s.after, last = record.after, record.last
+		s.afterCommit, last = record.afterCommit, record.deferredOps
 		s.scripting.calls = append(s.scripting.calls, record.calls...)
 	})
 	return last, err

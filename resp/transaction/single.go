@@ -8,53 +8,54 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Single runs one command as a transaction of its own: a script, or a command on keys of several slots. It is used
-// again for command after command.
+// Single runs one command as a transaction: a script, or a command on keys of several slots. It can be reused once the
+// command has completed.
 type Single struct {
-	r    command.Request
-	keys [command.UsualKeys]object.Key
-	out  resp.Writer
-	last deferred    // what a script has left for its end
-	body func(*Txn)  // run, made once
-	ran  func(error) // goOn, made once
-	done func()
+	r           command.Request
+	keys        [command.UsualKeys]object.Key
+	out         resp.Writer
+	deferredOps deferred    // work deferred until after the commit
+	fn          func(*Txn)  // run, bound once
+	ran         func(error) // resume, bound once
+	done        func()
 }
 
 // NewSingle returns a Single that calls done when a command completes after Start has returned false.
 func NewSingle(done func()) *Single {
 	c := &Single{done: done}
-	c.body, c.ran = c.run, c.goOn
+	c.fn, c.ran = c.run, c.resume
 	return c
 }
 
-// Start runs a request and replies to it. It completes as Cluster.Execute does.
+// Start runs a request and replies to it. It returns true if it has completed; otherwise done is called later.
 func (c *Single) Start(r *command.Request) bool {
 	c.r = *r
 	c.r.Ctx, c.out.Proto = r.Session.Context(), r.Reply.Proto
-	over, err := beginTransaction(&c.r, appendNamedKeys(&c.r, c.keys[:0]), c.r.Spec().ChangesNothing(), c.body, c.ran)
-	if !over {
+	completed, err := beginTransaction(&c.r, appendNamedKeys(&c.r, c.keys[:0]),
+		c.r.Spec().ChangesNothing(), c.fn, c.ran)
+	if !completed {
 		return false
 	}
 	return c.end(err)
 }
 
 func (c *Single) run(s *Txn) {
-	s.mayLeave, s.named = c.r.Spec().Steps, c.r.Spec().Merge != nil
+	s.interruptible, s.named = c.r.Spec().Steps, c.r.Spec().Merge != nil
 	c.out.Buf = c.out.Buf[:0]
 	s.Do(&c.out, c.r.Spec(), c.r.Args)
-	c.last = s.last
+	c.deferredOps = s.deferredOps
 }
 
-// goOn follows a step that took its time.
-func (c *Single) goOn(err error) {
+// resume continues after a transaction that completed asynchronously.
+func (c *Single) resume(err error) {
 	if c.end(err) {
 		c.done()
 	}
 }
 
-// end replies. It reports false when there is more to do for a script; then a goroutine does that, and goes on.
+// end replies. If a script has work left, it starts a goroutine that finishes it and calls done, and reports false.
 func (c *Single) end(err error) bool {
-	if errors.Is(err, ErrSlowScript) || !c.last.empty() {
+	if errors.Is(err, ErrSlowScript) || !c.deferredOps.empty() {
 		go c.finishScript(err)
 		return false
 	}
@@ -64,19 +65,20 @@ func (c *Single) end(err error) bool {
 
 func (c *Single) finishScript(err error) {
 	if errors.Is(err, ErrSlowScript) {
-		err = runApart(&c.r, &c.out, &c.last)
+		err = runOptimistic(&c.r, &c.out, &c.deferredOps)
 	}
 	if err == nil {
-		err = finishDeferred(&c.r, c.last)
+		err = finishDeferred(&c.r, c.deferredOps)
 	}
 	c.reply(err)
 	c.done()
 }
 
 func (c *Single) reply(err error) {
-	c.r.Answer(c.out.Buf, err)
-	c.r, c.last = command.Request{}, deferred{}
-	if clear(c.keys[:]); cap(c.out.Buf) > keepReply {
+	c.r.ReplyWith(c.out.Buf, err)
+	c.r, c.deferredOps = command.Request{}, deferred{}
+	clear(c.keys[:])
+	if cap(c.out.Buf) > keepReply {
 		c.out.Buf = nil
 	}
 }

@@ -17,43 +17,42 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A step runs several commands as one: those of a transaction, or of a script. They see what those before them have
-// changed, and nobody else sees anything before all have run.
-
-// Txn is one run of such a body, in the store's transaction. A run that meets a key which the step does not have yet
-// goes on with what the store has of it, so that it finds as many of them as it can; it has no effect, and the body
-// begins again with all of them.
+// Txn is one run of a transaction function, inside a store transaction. Each command sees the changes of the earlier
+// ones, and other clients see none before the commit.
+//
+// A run that uses a key outside the transaction's key set continues on the local copy, to discover as many keys as
+// possible. It is then discarded, and the function runs again with all of them.
 type Txn struct {
-	h         *command.Handler
-	Access    *engine.Access
-	session   *frontend.Session // what commands see of the client: its database and protocol
-	ctx       context.Context
-	quorum    quorum.Choice
-	has       func(object.Key) bool
-	known     []object.Key // the keys that the run has, for cluster.Command
-	scripting *scripting   // nil where no script runs
-	missed    []object.Key
-	noted     map[object.Key]struct{} // those in missed, once there are many
-	leads     func() bool             // as cluster.Command has it
-	command   cluster.Command         // for reuse
-	events    []events.Event          // what has happened to keys
+	h              *command.Handler
+	Access         *engine.Access
+	session        *frontend.Session // the client's database and protocol, as commands see them
+	ctx            context.Context
+	quorum         quorum.Choice
+	has            func(object.Key) bool
+	known          []object.Key // this run's key set, for cluster.Command.Known
+	scripting      *scripting   // nil if no script can run
+	missed         []object.Key
+	missedSet      map[object.Key]struct{} // index of missed, from manyKeys on
+	atFirstPrimary func() bool             // see cluster.Command
+	command        cluster.Command         // for reuse
+	events         []events.Event          // keyspace events, published after the commit
 
-	mayLeave bool       // a script that takes long is to run apart: see script_slow.go
-	behind   bool       // the script follows others of its pipeline
-	ended    bool       // a script was ended, for it was killed or took too much
-	named    bool       // the step has had all keys of its commands from the beginning
-	record   *recording // what scripts run; nil: nobody wants to know
-	after    []func()   // what is to be done when it has taken effect, at once
-	last     deferred   // the same for what takes time: see databases.go
+	interruptible bool       // a slow script is rerun optimistically: see script_slow.go
+	followsScript bool       // the script is not the first of its batch
+	ended         bool       // Abort was called
+	named         bool       // all keys were known in advance
+	record        *recording // the log of a trial or dry run; otherwise nil
+	afterCommit   []func()   // non-blocking work that follows the commit
+	deferredOps   deferred   // blocking work that follows it: see databases.go
 
 	admission command.Admission
 	footprint footprint
-	// longestReply bounds the reply to a command of a script; 0 outside scripts.
-	longestReply int
-	leases       leases
-	swapped      *metadata.Databases // after the swaps in last
-	flushed      flushes             // whose keys the step has removed
-	flushLimit   int64               // replaces maxFlushed unless it is 0
+	// maxReply bounds the reply to a command of a script; 0 outside scripts.
+	maxReply   int
+	leases     leases
+	swapped    *metadata.Databases // the mapping after the deferred swaps
+	flushed    flushes             // databases whose keys this run has deleted
+	flushLimit int64               // replaces maxFlushed unless it is 0
 }
 
 // Do runs a command and appends its reply.
@@ -76,21 +75,24 @@ func (s *Txn) Do(w *resp.Writer, spec *command.Spec, args [][]byte) {
 		s.run(c)
 		w.Buf, c.Reply = c.Reply, reply
 	case spec.MayWait != nil:
-		if spec.Flags&command.SkipMonitor != 0 { // a script stands ahead of its commands
+		if spec.Flags&command.SkipMonitor != 0 { // MONITOR shows a script before its commands
 			s.show(command.ShownAddress(s.session), args)
 		}
-		r, mark := s.request(w, spec, args), len(w.Buf)
+		r, replyStart := s.request(w, spec, args), len(w.Buf)
 		spec.MayWait(r)
-		s.noteSlow(r, w.Buf[mark:])
+		s.emitCompositeEvents(r, w.Buf[replyStart:])
 	default:
 		spec.Local(s.request(w, spec, args))
 	}
 }
 
-// call runs a command of a script or transaction. It reports false, without a reply, when the run has to end instead.
+// call runs a command of a script or EXEC. It reports false, without a reply, if the run must end.
 func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
-	if len(s.last.flushes) > 0 && spec.OnKeys() && !spec.Steps && !s.applyFlushes() {
-		return false
+	if len(s.deferredOps.flushes) > 0 && spec.OnKeys() && !spec.Steps {
+		applied := s.applyFlushes()
+		if !applied {
+			return false
+		}
 	}
 	if spec.Flags&command.WriteFlag != 0 {
 		s.footprint.written += command.SizeOf(args)
@@ -100,29 +102,29 @@ func (s *Txn) call(w *resp.Writer, spec *command.Spec, args [][]byte) bool {
 		s.publish(w, spec, args)
 	case spec.ChangesDatabases(), spec.Steps, looksUpScripts(spec):
 		s.Do(w, spec, args)
-	case asksOthers(spec):
-		return s.ask(w, spec, args)
+	case queriesCluster(spec):
+		return s.queryCluster(w, spec, args)
 	case s.record != nil:
-		before, mark := s.admission, len(w.Buf)
+		before, replyStart := s.admission, len(w.Buf)
 		s.Do(w, spec, args)
 		noted := recorded{spec: spec, args: args, db: s.session.DB, proto: w.Proto, admission: before}
-		s.footprint.other += s.record.add(noted, w.Buf[mark:])
+		s.footprint.other += s.record.add(noted, w.Buf[replyStart:])
 	default:
 		s.Do(w, spec, args)
 	}
 	return true
 }
 
-// publish has a message published when the step has taken effect. The reply is about how many clients will get it.
+// publish schedules a message for after the commit. The reply estimates the number of receivers.
 func (s *Txn) publish(w *resp.Writer, spec *command.Spec, args [][]byte) {
 	channels := s.h.Cluster.Channels()
 	m := spec.Message(command.CopyOf(args))
 	w.Int(channels.Receivers(m))
 	s.footprint.other += sizeOfCopy(args)
-	s.after = append(s.after, func() { channels.Publish(m, nil) })
+	s.afterCommit = append(s.afterCommit, func() { channels.Publish(m, nil) })
 }
 
-// StoredDB is the number that the keys of the selected database are stored under.
+// StoredDB returns the stored number of the selected database.
 func (s *Txn) StoredDB() uint8 { return s.databases().Stored(s.session.DB) }
 
 func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *command.Request {
@@ -131,54 +133,55 @@ func (s *Txn) request(w *resp.Writer, spec *command.Spec, args [][]byte) *comman
 	return &r
 }
 
-// Of is the transaction that a request is part of; nil for none.
+// Of returns the transaction that a request is part of, or nil.
 func Of(r *command.Request) *Txn {
 	s, _ := r.Step.(*Txn)
 	return s
 }
 
-// Note notes a key that is about to be used.
-func (s *Txn) Note(key object.Key) {
+// UseKey declares a key that is about to be used. If it is not in the key set, the run will be repeated.
+func (s *Txn) UseKey(key object.Key) {
 	if s.has(key) {
 		return
 	}
-	if s.noted == nil {
+	if s.missedSet == nil {
 		if slices.Contains(s.missed, key) {
 			return
 		}
 		s.footprint.names += len(key.Name)
-		if s.missed = append(s.missed, key); len(s.missed) == manyKeys {
-			s.noted = make(map[object.Key]struct{}, 2*manyKeys)
+		s.missed = append(s.missed, key)
+		if len(s.missed) == manyKeys {
+			s.missedSet = make(map[object.Key]struct{}, 2*manyKeys)
 			for _, key := range s.missed {
-				s.noted[key] = struct{}{}
+				s.missedSet[key] = struct{}{}
 			}
 		}
 		return
 	}
-	if _, ok := s.noted[key]; !ok {
-		s.noted[key] = struct{}{}
+	if _, ok := s.missedSet[key]; !ok {
+		s.missedSet[key] = struct{}{}
 		s.footprint.names += len(key.Name)
 		s.missed = append(s.missed, key)
 	}
 }
 
-// manyKeys is the number of keys from which on one is found by a map.
+// manyKeys is the size from which a key list is indexed by a map.
 const manyKeys = 32
 
 // run runs a keyed command.
 func (s *Txn) run(c *cluster.Command) {
 	if !s.named {
 		for key := range c.Keys {
-			s.Note(key)
+			s.UseKey(key)
 		}
 	}
-	c.Leads = s.leads()
+	c.Leads = s.atFirstPrimary()
 	s.Access.Next()
-	s.h.RunAdmitted(s.Access, c, &s.admission, s.longestReply)
+	s.h.RunAdmitted(s.Access, c, &s.admission, s.maxReply)
 	s.events = append(s.events, c.Events...)
 }
 
-// attempt runs a command that waits elsewhere. Here it takes what there is, or nothing.
+// attempt runs a blocking command without blocking: it pops what is available, or replies null.
 func (s *Txn) attempt(w *resp.Writer, spec *command.Spec, args [][]byte) {
 	wanted, ok := spec.Block.Read(s.request(w, spec, args))
 	if !ok {
@@ -201,7 +204,7 @@ func (s *Txn) attempt(w *resp.Writer, spec *command.Spec, args [][]byte) {
 	w.NullArray()
 }
 
-// AtOnce runs the request's command as a step.
+// RunAndReply runs the request's command as a transaction, waits, and replies.
 func AtOnce(r *command.Request) {
 	out := resp.Writer{Proto: r.Reply.Proto}
 	if err := RunAsTransaction(r, &out); err != nil {
@@ -211,12 +214,12 @@ func AtOnce(r *command.Request) {
 	r.Reply.Raw(out.Buf)
 }
 
-// namedKeys are those that the command names.
+// namedKeys returns the keys in the request's arguments.
 func namedKeys(r *command.Request) []object.Key { return appendNamedKeys(r, nil) }
 
 func appendNamedKeys(r *command.Request, keys []object.Key) []object.Key {
-	var room [command.UsualKeys][]byte
-	keys = appendKeys(keys, r.Databases.Stored(r.Session.DB), r.Spec().AppendKeyNames(room[:0], r.Args))
+	var buf [command.UsualKeys][]byte
+	keys = appendKeys(keys, r.Databases.Stored(r.Session.DB), r.Spec().AppendKeyNames(buf[:0], r.Args))
 	if r.Spec().FullName() == "move" {
 		if db, ok := command.ParseInt(r.Args[2]); ok && db >= 0 && db <= math.MaxUint8 {
 			keys = append(keys, object.Key{DB: r.Databases.Stored(uint8(db)), Name: string(r.Args[1])})
@@ -225,8 +228,8 @@ func appendNamedKeys(r *command.Request, keys []object.Key) []object.Key {
 	return keys
 }
 
-// beginAlone runs the request's command as a step of its own, with its reply in out: see begin.
-func beginAlone(r *command.Request, out *resp.Writer, done func(error)) (over bool, err error) {
+// beginSingle starts the request's command as a transaction that writes its reply to out: see beginTransaction.
+func beginSingle(r *command.Request, out *resp.Writer, done func(error)) (completed bool, err error) {
 	return beginTransaction(r, namedKeys(r), r.Spec().ChangesNothing(), func(s *Txn) {
 		out.Buf = out.Buf[:0]
 		s.named = r.Spec().Merge != nil
@@ -234,25 +237,25 @@ func beginAlone(r *command.Request, out *resp.Writer, done func(error)) (over bo
 	}, done)
 }
 
-// RunAsTransaction is beginAlone for a request that may wait.
+// RunAsTransaction is the blocking form of beginSingle. It forwards the command if the disk is nearly full.
 func RunAsTransaction(r *command.Request, out *resp.Writer) error {
 	if r.Handler.ForwardsTransactions(r.Session) {
-		if reply, ran, err := runElsewhere(r, [][][]byte{r.Args}, r.Spec().ChangesNothing()); ran {
+		if reply, ran, err := runRemote(r, [][][]byte{r.Args}, r.Spec().ChangesNothing()); ran {
 			out.Raw(reply)
 			return err
 		}
 	}
 	result := make(chan error, 1)
-	if over, err := beginAlone(r, out, func(err error) { result <- err }); over {
+	if completed, err := beginSingle(r, out, func(err error) { result <- err }); completed {
 		return err
 	}
 	return <-result
 }
 
-// Call runs a function as the step's next command, on some keys.
+// Call runs a function on the given keys as the transaction's next command.
 func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call)) {
 	for _, key := range keys {
-		s.Note(key)
+		s.UseKey(key)
 	}
 	s.Access.Next()
 	c := &command.Call{Access: s.Access, Handler: r.Handler, Settings: r.Settings(), Command: &cluster.Command{}}
@@ -260,11 +263,11 @@ func (s *Txn) Call(r *command.Request, keys []object.Key, run func(*command.Call
 	s.events = append(s.events, c.Command.Events...)
 }
 
-// Some commands on keys, as SORT and MOVE, are made of others that run in one step. Those note that keys are new,
-// expired or gone; what the whole is called is noted here, by its reply.
+// Composite commands such as SORT and MOVE run other commands in one transaction. Those emit the new, expired and del
+// events; the event named after the whole command is derived here from its reply.
 
-// noteSlow notes the event of a command that MayWait has run in a step.
-func (s *Txn) noteSlow(r *command.Request, reply []byte) {
+// emitCompositeEvents adds the events of a command whose MayWait ran in the transaction.
+func (s *Txn) emitCompositeEvents(r *command.Request, reply []byte) {
 	wanted := r.Settings().Events
 	if wanted == 0 || r.Spec().NotesOf == nil || len(reply) < 3 || reply[0] == '-' {
 		return
@@ -276,7 +279,7 @@ func (s *Txn) noteSlow(r *command.Request, reply []byte) {
 	}
 }
 
-// show has clients that monitor told of a command of the step, when this has taken effect.
+// show sends a command to MONITOR clients after the commit.
 func (s *Txn) show(from string, args [][]byte) {
 	m := s.h.Cluster.Monitor()
 	if !m.Wanted() {
@@ -284,7 +287,7 @@ func (s *Txn) show(from string, args [][]byte) {
 	}
 	line := s.h.MonitorLine(s.session.DB, from, args)
 	s.footprint.other += commandOverhead + len(line)
-	s.after = append(s.after, func() { m.Tell(line) })
+	s.afterCommit = append(s.afterCommit, func() { m.Tell(line) })
 }
 
 // showSent is show for a command that the client has sent itself.
@@ -294,20 +297,20 @@ func (s *Txn) showSent(spec *command.Spec, args [][]byte) {
 	}
 }
 
-// sharedNames bounds the bytes of names that are one allocation: a name that is kept keeps all of it.
+// sharedNames limits the bytes of key names that share an allocation, since retaining one name retains all of it.
 const sharedNames = 512
 
-// appendNamedKeys appends the keys of some names in a database.
+// appendKeys appends a key in db for each name.
 func appendKeys(keys []object.Key, db uint8, names [][]byte) []object.Key {
-	var room strings.Builder
+	var buf strings.Builder
 	left := command.SizeOf(names)
 	for _, name := range names {
-		if len(name) > room.Cap()-room.Len() {
-			room.Reset()
-			room.Grow(max(len(name), min(left, sharedNames)))
+		if len(name) > buf.Cap()-buf.Len() {
+			buf.Reset()
+			buf.Grow(max(len(name), min(left, sharedNames)))
 		}
-		room.Write(name)
-		keys, left = append(keys, object.Key{DB: db, Name: room.String()[room.Len()-len(name):]}), left-len(name)
+		buf.Write(name)
+		keys, left = append(keys, object.Key{DB: db, Name: buf.String()[buf.Len()-len(name):]}), left-len(name)
 	}
 	return keys
 }

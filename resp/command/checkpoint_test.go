@@ -6,8 +6,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A mark is in the slot that it is about, has a name of its own, and is known as one.
-func TestMarks(t *testing.T) {
+// A checkpoint key is in the slot that it covers, is unique, and is recognized.
+func TestCheckpointKeys(t *testing.T) {
 	seen := map[string]bool{}
 	for slot := range object.Slot(object.Slots) {
 		for _, db := range []int{0, 15} {

@@ -5,12 +5,12 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What a command did to its keys is found out from what they were and what they are, and by the rule of its row that
-// gives it its names. So commands themselves know nothing of events, and where nobody wants them nothing is looked at.
+// Keyspace events are derived by comparing a command's keys before and after it runs; Spec.Notify names them. So
+// commands contain no event logic, and nothing is compared while notifications are off.
 
-// run runs the command, and notes its events where they are wanted.
+// run runs the command, and collects its keyspace events if they are enabled.
 func (c *Call) run() {
-	c.Command.Events = nil // of an earlier run
+	c.Command.Events = nil // left by an earlier run
 	if c.Settings.Events == 0 || c.Command.Silent {
 		c.spec.Run(c)
 		return
@@ -22,7 +22,7 @@ func (c *Call) run() {
 	n := Notes{Call: c}
 	first, last, step := c.spec.Keys(c.Args)
 	for i := first; i <= last && first > 0; i += step {
-		n.Keys = append(n.Keys, n.look(c.Key(i)))
+		n.Keys = append(n.Keys, n.capture(c.Key(i)))
 	}
 	n.before = len(c.Reply.Buf)
 	c.spec.Run(c)
@@ -32,44 +32,44 @@ func (c *Call) run() {
 	c.spec.Notes(&n)
 }
 
-// noteMiss notes that a command which only reads has looked for a key in vain.
-func (c *Call) noteMiss(key object.Key) {
+// emitMiss emits keymiss if a read-only command did not find a key.
+func (c *Call) emitMiss(key object.Key) {
 	if c.Settings.Events&events.Missed != 0 && c.spec.Flags&ReadOnly != 0 {
 		c.Command.Events = append(c.Command.Events, events.Event{Class: events.Missed, Name: "keymiss", Key: key})
 	}
 }
 
-// Notes are what is known of a command's keys, in the order of its arguments.
+// Notifier holds the state of a command's keys before it ran, in argument order, and emits their events.
 type Notes struct {
 	*Call
-	Keys   []*notedKey // a key that is named twice is there twice
-	places map[object.Key]*notedKey
-	before int // where the reply begins
+	Keys      []*keyState // a key that is named twice appears twice
+	positions map[object.Key]*keyState
+	before    int // offset of the reply
 }
 
-// notedKey is a key as it was before the command.
-type notedKey struct {
+// keyState is a key as it was before the command.
+type keyState struct {
 	Key     object.Key
 	Before  *object.Object
-	Was     bool // it was there
-	Expired bool // it had expired, and nobody had removed it yet
-	Lapsed  bool // it was a hash whose fields had all expired, and nobody had removed them yet
-	touches int  // of its edit
-	told    bool // something was told of it
+	Was     bool // it existed
+	Expired bool // it had expired but was not yet deleted
+	Lapsed  bool // it was a hash whose fields had all expired but were not yet deleted
+	touches int  // effects of its edit so far
+	begun   bool // Begin was called for it
 
 	kind object.Kind // of the value that Replaced reports as overwritten
 }
 
-func (n *Notes) look(key object.Key) *notedKey {
-	k := n.places[key]
+func (n *Notes) capture(key object.Key) *keyState {
+	k := n.positions[key]
 	if k != nil {
 		return k
 	}
-	k = &notedKey{Key: key}
-	if n.places == nil {
-		n.places = map[object.Key]*notedKey{}
+	k = &keyState{Key: key}
+	if n.positions == nil {
+		n.positions = map[object.Key]*keyState{}
 	}
-	n.places[key] = k
+	n.positions[key] = k
 	raw := n.Access.Raw(k.Key)
 	k.Before = n.Access.Shown(raw)
 	k.Was = k.Before != nil
@@ -89,7 +89,7 @@ func (n *Notes) touches(key object.Key) int {
 	return 0
 }
 
-// There reports whether a key is there now.
+// Exists reports whether key i exists now.
 func (n *Notes) There(i int) bool { return n.Access.Object(n.Keys[i].Key) != nil }
 
 // Changed reports whether the command has changed a key.
@@ -98,22 +98,22 @@ func (n *Notes) Changed(i int) bool {
 	return n.touches(k.Key) != k.touches || n.There(i) != k.Was
 }
 
-// Text is what the command has answered.
+// Text returns the command's reply.
 func (n *Notes) Text() []byte { return n.Reply.Buf[n.before:] }
 
-// Tell notes an event of a key, and first that it had expired, or is new.
+// Emit emits an event for key i, preceded by those of Begin.
 func (n *Notes) Tell(i int, class events.Class, name string) {
 	n.Begin(i)
 	n.add(class, name, n.Keys[i].Key)
 }
 
-// Begin notes that a key which the command has changed had expired, or is new.
+// Begin emits, once, the events for a changed key that had expired or is new.
 func (n *Notes) Begin(i int) {
 	k := n.Keys[i]
-	if k.told {
+	if k.begun {
 		return
 	}
-	k.told = true
+	k.begun = true
 	if k.Expired {
 		n.add(events.Expired, "expired", k.Key)
 	}
@@ -123,8 +123,8 @@ func (n *Notes) Begin(i int) {
 	if k.Lapsed && (n.There(i) || n.removed(k)) {
 		n.add(events.Generic, "del", k.Key)
 	}
-	if o := n.Access.Raw(k.Key); !k.Was && (n.There(i) || o != nil && o.Expired(n.Access.ExpiryTime())) {
-		// It may have been made with a deadline that has passed.
+	if o := n.Access.Raw(k.Key); !k.Was && (n.There(i) || (o != nil && o.Expired(n.Access.ExpiryTime()))) {
+		// The key may have been created with a deadline in the past.
 		n.add(events.New, "new", k.Key)
 	}
 }
@@ -136,12 +136,12 @@ func (n *Notes) add(class events.Class, name string, key object.Key) {
 }
 
 // removed reports whether nothing is left of a key, not even an expired value.
-func (n *Notes) removed(k *notedKey) bool {
+func (n *Notes) removed(k *keyState) bool {
 	raw := n.Access.Raw(k.Key)
 	return raw == nil || raw.Tombstone()
 }
 
-// Emptied notes that a key is gone that was there, or that had expired.
+// Emptied emits the events for a key that existed, or had expired, and is now gone.
 func (n *Notes) Emptied(i int) {
 	switch k := n.Keys[i]; {
 	case k.Was && !n.There(i):
@@ -152,7 +152,7 @@ func (n *Notes) Emptied(i int) {
 	}
 }
 
-// Replaced notes that the command has replaced the whole value of a key, if it had one.
+// Replaced emits the events for a key whose whole value the command has replaced.
 func (n *Notes) Replaced(i int) {
 	n.Begin(i)
 	k := n.Keys[i]
@@ -161,7 +161,8 @@ func (n *Notes) Replaced(i int) {
 		return
 	}
 	before := k.kind
-	if k.kind = o.Kind(); before == object.None {
+	k.kind = o.Kind()
+	if before == object.None {
 		return
 	}
 	n.add(events.Overwritten, "overwritten", k.Key)
@@ -170,7 +171,7 @@ func (n *Notes) Replaced(i int) {
 	}
 }
 
-// Noting calls run, and then a rule that notes its events. It is for keys that the command's row does not name.
+// WithEvents calls run, and then rule to emit its events. It is for keys that the command's Spec does not name.
 func (c *Call) Noting(keys []object.Key, run func(), rule func(*Notes)) {
 	if c.Settings.Events == 0 || c.Command.Silent {
 		run()
@@ -178,7 +179,7 @@ func (c *Call) Noting(keys []object.Key, run func(), rule func(*Notes)) {
 	}
 	n := Notes{Call: c}
 	for _, key := range keys {
-		n.Keys = append(n.Keys, n.look(key))
+		n.Keys = append(n.Keys, n.capture(key))
 	}
 	run()
 	rule(&n)
