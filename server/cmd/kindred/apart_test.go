@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// again starts a node that has ended on the port that it had.
+// again restarts a stopped node on the same port.
 func (n *node) again(dir string, args ...string) *node {
 	n.t.Helper()
 	return launch(n.t, n.port, "", append([]string{"--port", strconv.Itoa(n.port), "--dir", dir}, args...)...)
 }
 
-// TestJoinIsForgotten starts four nodes without join, of which one gets data. Started again with join, the others join it: no
-// client sees data of theirs.
+// TestJoinIsForgotten starts four nodes without join and writes to one. Restarted with join, the others join that one,
+// and no client sees data of theirs.
 func TestJoinIsForgotten(t *testing.T) {
 	t.Parallel()
 	three := []string{"--replicas", "3"}
@@ -30,7 +30,8 @@ func TestJoinIsForgotten(t *testing.T) {
 	}
 	use := func(c *client, i int) {
 		t.Helper()
-		if reply := c.do("INCR", fmt.Sprint("c", i)); !strings.HasPrefix(reply, "-") { // what failed may have been done all the same
+		// a failed command may still have taken effect
+		if reply := c.do("INCR", fmt.Sprint("c", i)); !strings.HasPrefix(reply, "-") {
 			n, err := strconv.Atoi(reply)
 			if err != nil || n <= last[i] {
 				t.Fatalf("INCR answers %s after %d", reply, last[i])
@@ -67,9 +68,9 @@ func TestJoinIsForgotten(t *testing.T) {
 	}
 }
 
-// TestKeysOfItsOwn starts a node with join that was a cluster of its own and has keys. It ends without serving them and says what can be
-// done, also when it meets the others later. Where those have yet to join a cluster they join its.
-func TestKeysOfItsOwn(t *testing.T) {
+// TestJoinWithOwnKeys starts a node with join that was a separate cluster and has keys. It exits without serving them
+// and logs the remedies, also if it meets the others later. If the others have no cluster yet, they join this node's.
+func TestJoinWithOwnKeys(t *testing.T) {
 	t.Parallel()
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	a, own := serve(t, dirs[0]), serve(t, dirs[1])
@@ -107,8 +108,8 @@ func TestKeysOfItsOwn(t *testing.T) {
 	newcomer.client().want("own", "GET", "k")
 }
 
-// TestOneListForAll starts nodes that are all given the same list: they begin one cluster, or join the one that a node of the list has begun
-// alone and keep its keys.
+// TestOneListForAll gives all nodes the same join list. They form one cluster, or join the one that a listed node
+// started on its own and keep its keys.
 func TestOneListForAll(t *testing.T) {
 	t.Parallel()
 	for _, alone := range []bool{false, true} {
@@ -147,8 +148,8 @@ func TestOneListForAll(t *testing.T) {
 	}
 }
 
-// TestFirstIsNoSeed starts a seed and a node that join does not name and whose id is the first, and the other seed when they have met: the
-// cluster begins all the same.
+// TestFirstIsNoSeed starts one seed and an unlisted node with the lowest id, and starts the other seed after they have
+// met. The cluster still forms.
 func TestFirstIsNoSeed(t *testing.T) {
 	t.Parallel()
 	a, b := &node{t: t, port: freePort(t)}, &node{t: t, port: freePort(t)}
@@ -164,8 +165,8 @@ func TestFirstIsNoSeed(t *testing.T) {
 	awaitMembers(t, a, b, other)
 }
 
-// TestDirectoryIsLost wipes a member, and starts it without join: it is a cluster of its own, and the others take nothing from it. Started
-// with join it is a member.
+// TestDirectoryIsLost wipes a member and starts it without join: it forms its own cluster, and the others accept
+// nothing from it. Started with join, it is a member again.
 func TestDirectoryIsLost(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string][]string{"another id": nil, "the same id": {"--node-id", strings.Repeat("1", 40)}} {
@@ -193,7 +194,8 @@ func TestDirectoryIsLost(t *testing.T) {
 			a.ready()
 			said := func(n *node) bool { return strings.Contains(problems(n), "with join, on an empty directory") }
 			await(t, "all tell of it", func() bool { return said(a) && said(b) && said(c) })
-			for begin := time.Now(); time.Since(begin) < 3*time.Second; { // several times as long as the others take to connect
+			// several times as long as the others take to connect
+			for begin := time.Now(); time.Since(begin) < 3*time.Second; {
 				for i := range 100 {
 					if got := client.do("GET", fmt.Sprint("c", i)); got != "1000" && !strings.HasPrefix(got, "-CLUSTERDOWN ") {
 						t.Fatalf("c%d is %s", i, got)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestBackupRefusesThePlaceOfAnotherCluster(t *testing.T) {
+func TestBackupRefusesDestinationOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	one, two, fresh := serve(t, t.TempDir()), serve(t, t.TempDir()), serve(t, t.TempDir())
 	one.client().want("OK", "SET", "of", "one")

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// passing leads to a node, and calls seen once, when a client has sent a word and the node has not got it yet.
+// passing proxies to a node and calls seen once, after a client has sent word and before the node receives it.
 func passing(t *testing.T, to *node, word string, seen func()) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -62,7 +62,7 @@ func kindred(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// chain writes the keys 0, 1, 2 …, each when the one before was acknowledged, until it is told to stop. It tells how many were.
+// chain writes the keys 0, 1, 2 and so on, each after the previous one was acknowledged, and counts them.
 type chain struct {
 	acknowledged atomic.Int64
 	stop         chan struct{}
@@ -103,8 +103,9 @@ func (c *chain) end() {
 	<-c.ended
 }
 
-// TestBackupAndRestore copies a cluster while it is written to and loses a node, and brings the copy to another that loses one, too. All that was acknowledged before is
-// there, and of what was written meanwhile what any client could have seen at one moment.
+// TestBackupAndRestore backs up a cluster that is being written to and loses a node, and restores it to another that
+// also loses one. Everything acknowledged before the backup is present, and the concurrent writes form a state that a
+// client could have seen.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	from := threeZones(t)
@@ -156,7 +157,7 @@ func TestBackupAndRestore(t *testing.T) {
 		r.want("0", "EXISTS", fmt.Sprint("chain", i))
 	}
 
-	// What exists is not overwritten by accident.
+	// Existing data is not overwritten by accident.
 	if out, err := exec.Command(binary, "restore", dir, "-s", to[2].address(0)).CombinedOutput(); err == nil || !strings.Contains(string(out), "the cluster has keys") {
 		t.Errorf("a restore over keys: %v\n%s", err, out)
 	}
@@ -165,7 +166,7 @@ func TestBackupAndRestore(t *testing.T) {
 	r.want("later", "GET", "k0")
 }
 
-// Concurrent values come through a backup, and a cluster of one node takes what three had.
+// A backup preserves siblings, and a backup of three nodes can be restored to one.
 func TestBackupHasConcurrentValues(t *testing.T) {
 	t.Parallel()
 	from := threeZones(t, "--request-timeout", "500ms")

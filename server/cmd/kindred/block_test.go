@@ -9,7 +9,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 )
 
-// TestBlocking has clients of one node wait for what others push through other nodes, and kills the node that coordinates a key.
+// TestBlocking blocks clients of one node on pushes through other nodes, and kills the coordinator of a key.
 func TestBlocking(t *testing.T) {
 	t.Parallel()
 	const file = "secret nobody-knows\nreplicas 3\n"
@@ -29,7 +29,7 @@ func TestBlocking(t *testing.T) {
 		await(t, fmt.Sprint(n, " clients that wait"), func() bool { return observer.info("blocked_clients") == n })
 	}
 
-	// Through any node, in the order in which they came.
+	// Clients are served in arrival order, through any node.
 	const clients = 20
 	got := make([]chan []string, clients)
 	for i := range got {
@@ -58,7 +58,7 @@ func TestBlocking(t *testing.T) {
 		t.Errorf("with nothing pushed: %v", err)
 	}
 
-	// A list as a queue that loses nothing: the element moves on, by a node that dies, too.
+	// A reliable queue: the element moves even if a node dies.
 	moved := make(chan string, 1)
 	go func() {
 		reply, err := waiter.BLMove(t.Context(), "in", "out", "LEFT", "RIGHT", 0).Result()
@@ -71,7 +71,7 @@ func TestBlocking(t *testing.T) {
 		t.Errorf("BLMOVE answers %s", reply)
 	}
 
-	// A waiting client does not hold up the end of the node.
+	// A blocked client does not delay shutdown.
 	go waiter.BZPopMin(t.Context(), 0, "sorted")
 	waiting(1)
 	nodes[1].stop()

@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// redisExpressions are what boards and alerts for redis_exporter ask for: the board 763 of Grafana, the rules of its mixin, and what else is common. Each has
-// labels that it goes by, and its type.
+// redisExpressions are the metrics that redis_exporter dashboards and alerts query: Grafana dashboard 763, the rules of
+// its mixin, and other common ones. Each has the labels that it is selected by, and its type.
 const redisExpressions = `
 gauge redis_up
 gauge redis_uptime_in_seconds
@@ -69,8 +69,8 @@ var (
 	labelName        = regexp.MustCompile(`(\w+)="`)
 )
 
-// The board and the alerts of dist/, and those that people have for a Redis, find all metrics that they ask for.
-func TestBoardsAndAlertsHaveMetrics(t *testing.T) {
+// Every metric exists that is queried by the dashboard and alerts in dist/, or by common Redis dashboards.
+func TestDashboardsAndAlertsHaveMetrics(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
 	c := n.client()

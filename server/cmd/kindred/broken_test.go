@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// spoil overwrites a part of every file with data in a node's directory.
+// corrupt overwrites part of every data file in a node's directory.
 func spoil(t *testing.T, dir string) {
 	t.Helper()
 	spoiled := 0
@@ -36,8 +36,8 @@ func spoil(t *testing.T, dir string) {
 	}
 }
 
-// TestBrokenStore spoils the files of a member: it remains itself, keeps them aside, and is filled again by the others. One that
-// knows of no others does not start.
+// TestBrokenStore corrupts the files of a member: it keeps its id, quarantines them, and bootstraps from its peers. A
+// node without peers refuses to start.
 func TestBrokenStore(t *testing.T) {
 	t.Parallel()
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}

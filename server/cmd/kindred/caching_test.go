@@ -10,7 +10,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// TestClientSideCaching has a library keep what it reads at one node while others write, and a node dies.
+// TestClientSideCaching runs a library's client-side cache at one node while other clients write and a node dies.
 func TestClientSideCaching(t *testing.T) {
 	t.Parallel()
 	const file = "secret nobody-knows\nreplicas 3\n"

@@ -11,13 +11,13 @@ import (
 	"testing"
 )
 
-// ran is what a subcommand printed and how it ended.
+// ran is the output and exit code of a subcommand.
 type ran struct {
 	out, err string
 	code     int
 }
 
-// run runs the program to its end, with environment variables beside those of the test.
+// run runs the program to completion, with additional environment variables.
 func run(t *testing.T, env []string, args ...string) ran {
 	t.Helper()
 	cmd := exec.Command(binary, args...)
@@ -32,7 +32,7 @@ func run(t *testing.T, env []string, args ...string) ran {
 	return r
 }
 
-// ask runs a subcommand at a node and checks its exit code.
+// cli runs a subcommand against a node and checks its exit code.
 func (n *node) ask(code int, args ...string) ran {
 	n.t.Helper()
 	r := run(n.t, nil, append(args, "-s", n.address(0))...)
@@ -42,7 +42,7 @@ func (n *node) ask(code int, args ...string) ran {
 	return r
 }
 
-// answer is the JSON of a subcommand.
+// cliJSON runs a subcommand and decodes its JSON output.
 func answer[T any](n *node, code int, args ...string) (out T) {
 	n.t.Helper()
 	r := n.ask(code, append(args, "-o", "json")...)
@@ -52,7 +52,7 @@ func answer[T any](n *node, code int, args ...string) (out T) {
 	return out
 }
 
-// The parts of the JSON that are looked at here; the names are those that docs/operating.md promises.
+// The parts of the JSON that these tests use. The names are those documented in docs/operating.md.
 type (
 	statusJSON struct {
 		Members int `json:"members"`
@@ -111,7 +111,7 @@ type (
 	}
 )
 
-// threeZones starts a cluster of three nodes, each in a zone of its own.
+// threeZones starts a cluster of three nodes in three zones.
 func threeZones(t *testing.T, flags ...string) [3]*node {
 	t.Helper()
 	a := serve(t, t.TempDir(), append([]string{"--zone", "z0"}, flags...)...)
@@ -195,7 +195,7 @@ func checkRepair(t *testing.T, nodes [3]*node) {
 		}
 		return strings.Join(words, " ")
 	}
-	// On a busy machine a peer may be too late to be compared with: then the exit code says so.
+	// On a busy machine the comparison with a peer may time out, which the exit code reports.
 	var r ran
 	await(t, "a full run", func() bool {
 		r = run(t, nil, "repair", "start", "full", "--all", "--watch", "-s", a.address(0))
@@ -206,7 +206,7 @@ func checkRepair(t *testing.T, nodes [3]*node) {
 	if got := states(a) + "," + states(b); got != "paused/full/finished/0,active/full/finished/0" {
 		t.Errorf("after a pause of one: %s", got)
 	}
-	// A run that does not move is not waited for, and goes on when it can.
+	// The command does not wait for a paused run, which continues later.
 	wantText(t, a.ask(2, "repair", "start", "incremental", "7", "9", "-w").err, "repair is paused at 1 node", "kindred repair resume")
 	a.ask(0, "repair", "resume", "--all")
 	a.ask(0, "repair", "status", "-w")
@@ -220,15 +220,14 @@ func checkRepair(t *testing.T, nodes [3]*node) {
 	wantText(t, a.ask(1, "repair", "start", "full", "20000").err, "Invalid or out of range slot")
 }
 
-// With one node killed the others tell of it, and with two the last one does.
-// id is the node's own.
+// id returns the node's id.
 func (n *node) id() string {
 	_, rest, _ := strings.Cut(n.client().do("INFO", "kindred"), "node_id:")
 	id, _, _ := strings.Cut(rest, "\r")
 	return id
 }
 
-// TestChangesByTools plans a change and drops it, and then has a node leave three.
+// TestChangesByTools stages and discards a change, then makes a node leave.
 func TestChangesByTools(t *testing.T) {
 	t.Parallel()
 	nodes := threeZones(t, "--request-timeout", "500ms")
@@ -313,7 +312,7 @@ func TestToolsWithoutNodes(t *testing.T) {
 	}
 }
 
-// The password is taken from where nobody else sees it, and what is wrong with it is said.
+// The password is read from sources that other users cannot see, and authentication errors are explained.
 func TestToolsWithPassword(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir(), "--requirepass", "pass-4e1c")
@@ -362,7 +361,7 @@ func TestToolsRefuse(t *testing.T) {
 	}
 }
 
-// A node that is stopped does not answer, and is not waited for longer than asked.
+// A paused node does not respond, and the command waits no longer than its timeout.
 func TestToolsTimeout(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())

@@ -141,7 +141,7 @@ func unblocksElsewhere(t *testing.T, nodes []*node) {
 	wantText(t, c.next(), "-UNBLOCKED")
 }
 
-// invalidations returns a subscriber that takes the invalidations of others, and its id.
+// invalidations returns a subscriber for redirected invalidations, and its id.
 func invalidations(t *testing.T, n *node) (c *client, id string) {
 	c = dial(t, n.address(0))
 	id = c.do("CLIENT", "ID")
@@ -169,7 +169,7 @@ func redirectsToAnotherNode(t *testing.T, nodes []*node) {
 	})
 }
 
-// A node that is slow for a moment may rightly cause a second invalidation, so one clean round is looked for.
+// A briefly slow node may legitimately cause a second invalidation, so the test looks for one clean round.
 func invalidatesOnce(t *testing.T, nodes []*node) {
 	receiver, id := invalidations(t, nodes[0])
 	tracker, writer := dial(t, nodes[0].address(0)), dial(t, nodes[1].address(0))

@@ -25,10 +25,10 @@ func awaitMembers(t *testing.T, nodes ...*node) {
 	}
 }
 
-// joining is the flag that makes a node join another.
+// joining returns the flags that make a node join n.
 func joining(n *node) []string { return []string{"--join", n.address(0)} }
 
-// serveFile starts a node by a file, with flags beside it.
+// serveFile starts a node with a configuration file and additional flags.
 func serveFile(t *testing.T, text string, flags ...string) *node {
 	t.Helper()
 	port := freePort(t)
@@ -105,7 +105,7 @@ func TestAnotherSecret(t *testing.T) {
 	}
 }
 
-// problems are the lines of a node's log above notice.
+// problems returns the lines of a node's log above the level notice.
 func problems(n *node) string {
 	var b strings.Builder
 	for line := range strings.Lines(n.log.String()) {
@@ -116,8 +116,8 @@ func problems(n *node) string {
 	return b.String()
 }
 
-// Without a secret nodes of one machine may be a cluster, and nobody else can reach their ports for peers, even where clients
-// may come from anywhere.
+// Without a secret, nodes on one machine can form a cluster, but their peer ports are unreachable from other machines
+// even if their client ports are public.
 func TestWithoutSecret(t *testing.T) {
 	t.Parallel()
 	open := []string{"--bind", "0.0.0.0", "--protected-mode", "no"}
@@ -148,7 +148,8 @@ func bound(t *testing.T, port int) []net.IP {
 			t.Skipf("what is bound cannot be seen on this system: %v", err)
 		}
 		for line := range strings.Lines(string(text)) {
-			// Such as `0: 0100007F:1F90 00000000:0000 0A …`: local address, remote address, state; 0A listens, 07 is UDP.
+			// Such as `0: 0100007F:1F90 00000000:0000 0A …`: local address, remote address, state; 0A listens, 07 is
+			// UDP.
 			fields := strings.Fields(line)
 			if len(fields) < 4 || fields[3] != "0A" && fields[3] != "07" {
 				continue
@@ -178,7 +179,7 @@ func hexAddress(t *testing.T, text string) net.IP {
 	return ip
 }
 
-// A node that the others have removed while it was down comes back as a new one, empty, and what it had is kept aside.
+// A node that was removed while it was down returns as a new, empty node, and quarantines its old data.
 func TestRemovedWhileDown(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -207,7 +208,8 @@ func TestRemovedWhileDown(t *testing.T) {
 	client.want("100", "DBSIZE")
 }
 
-// Clients of nodes with other numbers of databases cannot select the same, and both nodes say so.
+// If two nodes have different numbers of databases, their clients cannot select the same ones, and both nodes report
+// that.
 func TestOtherDatabases(t *testing.T) {
 	t.Parallel()
 	a := serve(t, t.TempDir())

@@ -24,7 +24,7 @@ func oneMaster(t *testing.T, server testkit.Server) *client {
 	return c
 }
 
-// agreeAsMaster runs commands at a real master and on the cluster-port of a node. What varies is not compared.
+// agreeAsMaster compares the replies of a real master with those of a node's cluster-port, ignoring what varies.
 func agreeAsMaster(t *testing.T, server testkit.Server, varies string, lines ...string) {
 	t.Helper()
 	theirs, ours := oneMaster(t, server), dial(t, serve(t, "").address(clusterPort))
@@ -38,7 +38,7 @@ func agreeAsMaster(t *testing.T, server testkit.Server, varies string, lines ...
 	}
 }
 
-// behind puts a command before each of some arguments.
+// prefixed puts a command before each argument.
 func behind(command string, args ...string) (lines []string) {
 	for _, arg := range args {
 		lines = append(lines, command+" "+arg)

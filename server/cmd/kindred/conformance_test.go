@@ -74,7 +74,7 @@ func conform(t *testing.T, address string, c *testkit.ConformanceCase) {
 	}
 }
 
-// inJSON gives a reply of the library the form that it has in JSON.
+// inJSON converts a library's reply to its JSON form.
 func inJSON(v any) any {
 	switch v := v.(type) {
 	case []byte:

@@ -13,7 +13,7 @@ import (
 type page struct {
 	n      *node
 	scheme string
-	port   int // of the page, from the node's
+	port   int // offset of the console port from the node's port
 	client http.Client
 }
 
@@ -26,7 +26,7 @@ func (n *node) page() *page {
 	return &page{n, "http", httpPort, http.Client{Jar: jar}}
 }
 
-// want sends what a page asks, and checks what comes of it.
+// want sends a console request and checks the response.
 func (p *page) want(status int, text, route, body string) {
 	p.n.t.Helper()
 	if got := p.ask(status, route, body); !strings.Contains(got, text) {
@@ -34,7 +34,7 @@ func (p *page) want(status int, text, route, body string) {
 	}
 }
 
-// ask sends what a page asks, and returns what comes of it.
+// request sends a console request and returns the response body.
 func (p *page) ask(status int, route, body string) string {
 	p.n.t.Helper()
 	r, err := http.NewRequest("POST", p.scheme+"://"+p.n.address(p.port)+"/console/"+route, strings.NewReader(body))
@@ -46,7 +46,7 @@ func (p *page) ask(status int, route, body string) string {
 	if err != nil {
 		p.n.t.Fatal(err)
 	}
-	defer func() { _ = answer.Body.Close() }() // only read
+	defer func() { _ = answer.Body.Close() }() // read-only
 	got, err := io.ReadAll(answer.Body)
 	if err != nil {
 		p.n.t.Fatal(err)
@@ -57,7 +57,7 @@ func (p *page) ask(status int, route, body string) string {
 	return string(got)
 }
 
-// The console has a user see and change what that user may see and change as a client.
+// In the console, a user can see and change exactly what that user can as a client.
 func TestConsole(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir(), "--requirepass", "first")
@@ -89,7 +89,7 @@ func TestConsole(t *testing.T) {
 	}
 }
 
-// Any node tells of all, by the rights of the user there.
+// Any node reports on all nodes, subject to the user's permissions on each.
 func TestConsoleAsksOtherNodes(t *testing.T) {
 	t.Parallel()
 	nodes := threeZones(t)
@@ -101,7 +101,7 @@ func TestConsoleAsksOtherNodes(t *testing.T) {
 	p.want(200, "no reply ", "run", `{"asks":[{"node":"`+id+`","timeout":1000,"commands":[["BLPOP","nothing","0"]]}]}`)
 }
 
-// Where clients have to speak TLS, people have to as well.
+// If clients must use TLS, so must the console.
 func TestConsoleOverTLS(t *testing.T) {
 	t.Parallel()
 	n, trust := serveTLS(t, "no")
@@ -114,7 +114,7 @@ func TestConsoleOverTLS(t *testing.T) {
 	p.want(401, "log in", "run", `{"asks":[]}`)
 }
 
-// Where clients need a certificate the browser does, and monitoring does not.
+// If clients need a certificate, so does the browser; monitoring does not.
 func TestConsoleWantsCertificate(t *testing.T) {
 	t.Parallel()
 	n, trust := serveTLS(t, "yes")

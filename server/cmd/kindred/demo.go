@@ -18,7 +18,7 @@ type demoCommand struct {
 	Browser bool   `default:"true" negatable:"" help:"Open the console in a browser, where there is a desktop."`
 }
 
-// Run runs the demo until a signal ends it, or its terminal is closed.
+// Run runs the demo until it receives a signal or its terminal is closed.
 func (c *demoCommand) Run(out io.Writer) error {
 	program, err := os.Executable()
 	if err != nil {
@@ -32,7 +32,7 @@ func (c *demoCommand) Run(out io.Writer) error {
 	}, out)
 }
 
-// demoNodeCommand is a node of the demo, which starts it.
+// demoNodeCommand is the subcommand with which the demo starts its nodes.
 type demoNodeCommand struct {
 	Args []string `arg:"" optional:"" help:"The folder to be removed at the end, and the arguments of serve."`
 }

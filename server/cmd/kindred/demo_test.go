@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// demonstration is a demo that runs, with its folder for temporary files.
+// demonstration is a running demo with its temporary directory.
 type demonstration struct {
 	*node
 	temp string
@@ -31,7 +31,7 @@ func startDemo(t *testing.T) *demonstration {
 		t.Fatal(err)
 	}
 	go func() {
-		_ = d.cmd.Wait() // tests look at the state
+		_ = d.cmd.Wait() // tests inspect the process state
 		close(d.done)
 	}()
 	t.Cleanup(d.kill)
@@ -75,7 +75,7 @@ func (d *demonstration) told(text string) func() bool {
 	}
 }
 
-// The link lets one browser in. What the buttons do is done, clients lose nothing, and both sides of a cut are told of.
+// The link admits one browser. The buttons work, clients lose no writes, and both sides of a partition are reported.
 func TestDemo(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t)
@@ -127,7 +127,7 @@ func (d *demonstration) leavesNothing() {
 	})
 }
 
-// A demo that is killed cannot clean up. Its nodes do, also a node that stands still.
+// A killed demo cannot clean up, so its nodes do, even a paused one.
 func TestKilledDemo(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t)

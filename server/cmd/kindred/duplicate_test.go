@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCopyOfARunningNode starts copies of a member's directory, whole and its id alone, while the member runs: the copy stops, and says why.
-// The member notices nothing but for a line in its log, and when it is killed it comes back at another address at once.
+// TestCopyOfARunningNode starts copies of a running member's directory, both complete and with only its id. The copy
+// stops and logs why. The member only logs a line, and after a kill it can return at another address immediately.
 func TestCopyOfARunningNode(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -9,7 +9,7 @@ import (
 
 const errOOM = "-OOM command not allowed when used memory > 'maxmemory'."
 
-// fill writes keys of a hundred bytes in pipelines, each by a format, and returns the errors among the replies.
+// fill pipelines writes of 100-byte values to keys named by format, and returns the error replies.
 func (c *client) fill(format string, from, to int, options ...string) (errors []string) {
 	c.t.Helper()
 	value := strings.Repeat("x", 100)
@@ -33,7 +33,7 @@ func (c *client) fill(format string, from, to int, options ...string) (errors []
 	return errors
 }
 
-// info is a number in INFO.
+// info returns a numeric INFO field.
 func (c *client) info(field string) int {
 	c.t.Helper()
 	_, rest, _ := strings.Cut(c.do("INFO", "all"), "\r\n"+field+":")
@@ -53,7 +53,7 @@ func (c *client) number(args ...string) int {
 	return n
 }
 
-// A store in memory that is full takes no more where nothing may be evicted; what it has can be read and deleted.
+// With noeviction, a full in-memory store refuses additions but allows reads and deletions.
 func TestNoEviction(t *testing.T) {
 	t.Parallel()
 	c := serve(t, "", "--maxmemory", "4mb").client()
@@ -75,7 +75,7 @@ func TestNoEviction(t *testing.T) {
 	if got := c.info("evicted_keys"); got != 0 {
 		t.Errorf("%d keys were evicted", got)
 	}
-	// Room that is made is used again, though what is removed leaves something behind at first.
+	// Freed memory is reused, although a deletion leaves a tombstone at first.
 	for i := range stored / 2 {
 		c.want("1", "DEL", fmt.Sprint("k", i))
 	}
@@ -86,7 +86,7 @@ func TestNoEviction(t *testing.T) {
 	}
 }
 
-// A cache in memory takes everything, and keeps what is used.
+// An in-memory cache accepts all writes and keeps the keys that are in use.
 func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 	t.Parallel()
 	const hot, cold, step = 300, 40_000, 1000
@@ -126,7 +126,8 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 			}
 		}
 		var left, evicted int
-		await(t, "all keys are left or counted as evicted", func() bool { // those that are being evicted are counted when they are gone
+		// a key is counted only once its eviction is complete
+		await(t, "all keys are left or counted as evicted", func() bool {
 			left, evicted = c.number("DBSIZE"), c.info("evicted_keys")
 			return left+evicted >= hot+cold
 		})
@@ -140,11 +141,11 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// Keys without a deadline are never evicted by the policies that are about those with one.
+// The volatile policies never evict keys without a deadline.
 func TestVolatileEviction(t *testing.T) {
 	t.Parallel()
 	policies := []string{"volatile-ttl", "volatile-lru", "volatile-lfu", "volatile-random"}
-	if testing.Short() { // the others take the same way as the second
+	if testing.Short() { // the others share the code path of the second
 		policies = policies[:2]
 	}
 	for _, policy := range policies {
@@ -167,7 +168,7 @@ func TestVolatileEviction(t *testing.T) {
 		if c.info("evicted_keys") == 0 {
 			t.Errorf("%s: nothing was evicted", policy)
 		}
-		// When nothing is left that may go, no more is taken.
+		// When no evictable key is left, writes are refused.
 		errors := c.fill("more%d", 0, 20_000)
 		if len(errors) == 0 || errors[0] != errOOM {
 			t.Errorf("%s: %d errors without a key that may go", policy, len(errors))
@@ -204,11 +205,11 @@ func TestObjectUses(t *testing.T) {
 	if reply := c.do("OBJECT", "FREQ", "k"); !strings.HasPrefix(reply, "-ERR An LFU maxmemory policy is not selected") {
 		t.Errorf("FREQ answers %q", reply)
 	}
-	c.want("OK", "SET", "k", "v") // no use is known under a new policy, but when the key was written
+	c.want("OK", "SET", "k", "v") // under a new policy only the time of the write is known
 	c.want("0", "OBJECT", "IDLETIME", "k")
 }
 
-// In a cluster keys are evicted by quorum: the nodes have the same.
+// In a cluster, eviction is a quorum write, so replicas stay equal.
 func TestEvictionInCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it keeps both processors busy for 10 s")
@@ -234,7 +235,7 @@ func TestEvictionInCluster(t *testing.T) {
 		// Under load a SET can run twice, and bring back a key that was evicted in between.
 		return left < 12_000 && left+evicted() >= 12_000 && left == b.client().number("DBSIZE")
 	})
-	// No replica has a key that its coordinator has not.
+	// No replica has a key that its coordinator lacks.
 	for i := 0; i < 12_000; i += 50 {
 		key := fmt.Sprint("k", i)
 		if one, all := c.do("QUORUM", "R", "1", "--", "EXISTS", key), c.do("QUORUM", "R", "3", "--", "EXISTS", key); one != all {

@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// Keys and fields that were renewed in time stay, however late the renewal is applied. Readers do not see what has
-// expired meanwhile, and expiry goes on after the move.
+// Keys and fields whose TTL was renewed in time survive, however late the renewal is applied. Readers do not see
+// expired keys meanwhile, and expiry resumes after the migration.
 func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 	t.Parallel()
 	from, nodes := source(t, testkit.Redis8, t.TempDir()), moveCluster(t)
@@ -30,14 +30,14 @@ func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 	wantSame(t, "after a lag", nodes[1].conn(), from.conn())
 
 	to.all("SET mine v PX 1")
-	to.outlive(2000) // longer than expired keys are left otherwise
+	to.outlive(2000) // longer than expired keys are normally kept
 	to.want("0", "EXISTS", "mine")
 	to.want("4", "DBSIZE")
 	nodes[0].ask(0, "follow", "--stop")
 	await(t, "expired keys are removed", func() bool { return to.do("DBSIZE") == "2" })
 }
 
-// A new snapshot also removes keys that have expired: the stream behind it would build on them.
+// A new snapshot also removes expired keys, because the stream that follows would build on them.
 func TestFollowReplacesExpiredKeys(t *testing.T) {
 	t.Parallel()
 	first, second := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
@@ -210,7 +210,7 @@ func TestFollowRedisCluster(t *testing.T) {
 }
 
 // The commands of an append-only file see only the file's keys, and expire none.
-func TestImportReplaysApart(t *testing.T) {
+func TestImportReplaysInIsolation(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
 	for line := range strings.SplitSeq("SET session v PXAT 1000;PERSIST session;SET gone v PXAT 1000;RPUSH l a;"+

@@ -20,7 +20,7 @@ type followJSON struct {
 
 const followedPassword = "hard-to-guess"
 
-// caughtUp waits until the cluster has all that a Redis has written up to now.
+// caughtUp waits until the cluster has everything that a Redis has written so far.
 func (n *node) caughtUp(c *client) (by string) {
 	n.t.Helper()
 	offset := int64(0)
@@ -44,7 +44,7 @@ func (n *node) caughtUp(c *client) (by string) {
 	return by
 }
 
-// changes are of every kind that has to take effect once, in order.
+// changes covers every kind of write that must take effect exactly once and in order.
 const changes = `
 INCR number
 RPUSH list x
@@ -64,7 +64,7 @@ DEL a b
 PEXPIRE c 100000000
 `
 
-// The cluster has what a Redis has, from its beginning to its end: also when the connection is cut, and when the node that follows is killed.
+// The cluster mirrors a Redis throughout, even when the connection is cut or the following node is killed.
 func TestFollow(t *testing.T) {
 	t.Parallel()
 	from := redisServer(t, t.TempDir(), "--requirepass", followedPassword, "--repl-diskless-sync-delay", "0")

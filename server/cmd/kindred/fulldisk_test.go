@@ -42,27 +42,27 @@ func smallDisk(t *testing.T, megabytes int64) string {
 	return at
 }
 
-// take takes room away from a disk.
+// take allocates space on a disk.
 func take(t *testing.T, name string, megabytes int64) {
 	t.Helper()
 	f, err := os.Create(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = f.Close() }() // it holds nothing of worth
+	defer func() { _ = f.Close() }() // its contents do not matter
 	if err := unix.Fallocate(int(f.Fd()), 0, 0, megabytes<<20); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// takeRest takes all room that is left.
+// takeRest allocates all remaining space.
 func takeRest(t *testing.T, name string) {
 	t.Helper()
 	f, err := os.Create(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = f.Close() }() // it holds nothing of worth
+	defer func() { _ = f.Close() }() // its contents do not matter
 	for block := make([]byte, 64<<10); err == nil; {
 		_, err = f.Write(block)
 	}
@@ -71,8 +71,8 @@ func takeRest(t *testing.T, name string) {
 	}
 }
 
-// TestFullDisk lets one of three nodes run out of room: it goes on and says so, the clients of the others notice nothing, it can be started
-// again, and when there is room again it comes to have everything.
+// TestFullDisk fills the disk of one of three nodes. It keeps running and reports the problem, clients of the other
+// nodes notice nothing, it can restart, and it catches up once it has space again.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	disk := smallDisk(t, 256)
@@ -90,7 +90,7 @@ func TestFullDisk(t *testing.T) {
 
 	bytes := make([]byte, 64<<10)
 	for i := range bytes {
-		bytes[i] = byte(rand.Uint32()) // nothing that compression makes small
+		bytes[i] = byte(rand.Uint32()) // incompressible
 	}
 	value := func(key int) string { return fmt.Sprint(key, " ", string(bytes)) }
 	clients := []*client{a.client(), b.client()}
@@ -111,12 +111,12 @@ func TestFullDisk(t *testing.T) {
 	clients[0].want("1", "DEL", "0")
 	await(t, "the log says so", func() bool { return strings.Contains(problems(c), "the disk is nearly full") })
 
-	// Others take what is left, and the node starts again all the same.
+	// Other files take the remaining space, and the node still restarts.
 	takeRest(t, filepath.Join(disk, "more"))
 	c.stop()
-	takeRest(t, filepath.Join(disk, "yet more")) // what the stop has given back
+	takeRest(t, filepath.Join(disk, "yet more")) // the space that the shutdown freed
 	c = start()
-	// The log tells, and not INFO: the store may have made room by now, from logs and tables that it needs no more.
+	// Check the log and not INFO: the store may have freed space by now, by deleting obsolete logs and tables.
 	if !strings.Contains(problems(c), "the disk is nearly full") {
 		t.Error("a full disk is not noticed at the start")
 	}
@@ -140,9 +140,10 @@ func TestFullDisk(t *testing.T) {
 	})
 }
 
-// TestDeletingMakesRoom fills the disk of a node that is alone: it refuses what adds, with a clear error, until enough was deleted.
+// TestDeletingMakesRoom fills the disk of a standalone node. It refuses additions with a clear error until enough has
+// been deleted.
 //
-// Not beside others: while compactions are behind, those that find no room hold up what would make some.
+// It does not run in parallel: while compactions lag, those that find no space block the ones that would free some.
 func TestDeletingMakesRoom(t *testing.T) {
 	disk := smallDisk(t, 1024)
 	take(t, filepath.Join(disk, "balloon"), 550)

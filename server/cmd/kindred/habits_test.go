@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// What people type by the habit of redis-server and redis-cli.
+// TestHabits tries invocations that users know from redis-server and redis-cli.
 func TestHabits(t *testing.T) {
 	t.Parallel()
 	for _, flag := range []string{"--version", "-v"} {
@@ -39,7 +39,7 @@ func TestHabits(t *testing.T) {
 	}
 }
 
-// Without a server and a URL, health asks the node that runs by the same program, whatever its ports are.
+// Without a server or URL, health finds the node that runs the same executable, whatever its ports are.
 func TestHealthFindsTheNode(t *testing.T) {
 	t.Parallel()
 	own := filepath.Join(filepath.Dir(binary), "kindred-alone") // other tests run nodes by the other name

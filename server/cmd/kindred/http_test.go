@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-// get asks a node's HTTP port.
+// get sends a GET request to a node's HTTP port.
 func get(t *testing.T, n *node, path string) (int, string) {
 	t.Helper()
 	answer, err := http.Get("http://" + n.address(httpPort) + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = answer.Body.Close() }() // only read
+	defer func() { _ = answer.Body.Close() }() // read-only
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestHealthChecks(t *testing.T) {
 	}
 }
 
-// A node that waits for a member it knows of lives, but is not ready.
+// A node that waits for a known member is live but not ready.
 func TestNotReady(t *testing.T) {
 	t.Parallel()
 	nobody := freePort(t)
@@ -88,7 +88,8 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	for name := range values {
-		of := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_count"), "_bucket") // summaries and histograms are described once for all lines
+		// summaries and histograms are described once for all lines
+		of := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(name, "_sum"), "_count"), "_bucket")
 		if described[name] != 2 && (of == name || described[of] != 2) {
 			t.Errorf("%s has %d lines of help and type", name, described[name])
 		}

@@ -16,7 +16,7 @@ type importJSON struct {
 	Cut      int      `json:"cut_bytes"`
 }
 
-// What a Redis has left on disk is in the cluster as it was, whichever kind of file it is, and once however often it is imported.
+// Every kind of Redis data file is imported exactly, and importing it again changes nothing.
 func TestImport(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -41,7 +41,7 @@ func TestImport(t *testing.T) {
 		if got.Keys != 10 || got.Commands > 0 != (name == "appendonlydir") {
 			t.Errorf("%s: %+v", name, got)
 		}
-		to.want("1", "DEL", "mine") // what the file does not have stays
+		to.want("1", "DEL", "mine") // keys that are not in the file stay
 		if got := n.dataset(); got != want {
 			t.Errorf("after %s there is\n%s\nand not\n%s", name, got, want)
 		}
@@ -82,8 +82,9 @@ func TestImportRefuses(t *testing.T) {
 	}
 }
 
-// A node that begins where a Redis was has its data, also when it was killed on the way, and no other node ever takes it in again.
-func TestDataOfRedisIsTakenIn(t *testing.T) {
+// A node that starts in a Redis directory imports its data, even if it is killed during the import. No other node ever
+// imports it again.
+func TestRedisDataIsImportedAtStartup(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	from := redisServer(t, dir, "--appendonly", "yes")

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// Large values of many clients at once are written and read whole, in pipelines with others and with a command that waits.
+// Many concurrent clients write and read large values intact, pipelined with small commands and a blocking one.
 func TestLargeValues(t *testing.T) {
 	t.Parallel()
 	n := serve(t, "")
@@ -35,8 +35,8 @@ func TestLargeValues(t *testing.T) {
 	clients.Wait()
 }
 
-// Values of 24 MB are written and read through each of three nodes while other clients send small commands: all are served. A node that
-// was killed, and was away when such a value was written, gets it without being read.
+// Values of 24 MB are written and read through each of three nodes while other clients send small commands, and all are
+// served. A node that was down during such a write receives the value without a read.
 func TestLargeValuesOnThreeNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it keeps both processors busy for a quarter of a minute")
@@ -72,7 +72,7 @@ func TestLargeValuesOnThreeNodes(t *testing.T) {
 	}
 	value := func(i int) string { return strings.Repeat(string(rune('a'+i)), 24<<20) }
 	for i, n := range nodes {
-		for j := range 2 { // of most pairs of keys not both are coordinated here
+		for j := range 2 { // usually at least one of the two is coordinated elsewhere
 			key := fmt.Sprint("large", i, j)
 			if got := n.client().do("SET", key, value(i)); got != "OK" {
 				t.Errorf("SET of %s: %s", key, got)
@@ -95,8 +95,8 @@ func TestLargeValuesOnThreeNodes(t *testing.T) {
 	})
 }
 
-// A hundred clients ask for a reply of 8 MB each and read none of it. The node takes little memory for them, others are served
-// meanwhile, and each gets its reply when it reads.
+// A hundred clients each request an 8 MB reply and do not read it. The node uses little memory for them and keeps
+// serving others, and each gets its reply when it reads.
 func TestUnreadLongReplies(t *testing.T) {
 	t.Parallel()
 	n := serve(t, "")

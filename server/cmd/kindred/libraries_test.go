@@ -15,7 +15,7 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// library is a Redis client of Go. Replies are int64, string, nil or []any of these.
+// library is a Go Redis client. Replies are int64, string, nil or []any of these.
 type library interface {
 	// do runs a command. key routes it in a cluster; empty for none.
 	do(key string, args ...string) (any, error)
@@ -37,7 +37,7 @@ var libraries = map[string]func(t *testing.T, nodes []*node) library{
 	"redigo":           openRedigo,
 }
 
-// TestLibraries runs every library against three nodes, and kills one of them under its hands.
+// TestLibraries runs every library against three nodes, and kills a node while it is in use.
 func TestLibraries(t *testing.T) {
 	t.Parallel()
 	for name, open := range libraries {
@@ -177,8 +177,8 @@ func checkScan(t *testing.T, l library) {
 	}
 }
 
-// checkDeadNode kills a node while writes and reads go on. There may be errors until its death is noticed everywhere, but
-// they end, and what was acknowledged is there.
+// checkDeadNode kills a node while writes and reads go on. There may be errors until its death is noticed everywhere,
+// but they end, and what was acknowledged is there.
 func checkDeadNode(t *testing.T, l library, victim *node) {
 	t.Helper()
 	const before, calm, most = 100, 200, 100_000
@@ -212,7 +212,7 @@ func checkDeadNode(t *testing.T, l library, victim *node) {
 	}
 }
 
-// quiet drops what go-redis logs: with a node dead it tells of every attempt.
+// quiet discards go-redis's log, which reports every attempt to reach a dead node.
 type quiet struct{}
 
 func (quiet) Printf(context.Context, string, ...any) {}
@@ -274,7 +274,7 @@ func (g goRedis) scan(match string) (names []string, err error) {
 	}
 	switch c := g.c.(type) {
 	case *goredis.ClusterClient:
-		// One after the other, for ForEachMaster runs them side by side.
+		// Collect the nodes first, because ForEachMaster runs concurrently.
 		var nodes []*goredis.Client
 		found := make(chan *goredis.Client, 100)
 		err = c.ForEachMaster(context.Background(), func(_ context.Context, n *goredis.Client) error {
@@ -372,7 +372,7 @@ func (r rueidisLibrary) scan(match string) (names []string, err error) {
 
 func (r rueidisLibrary) close() { r.c.Close() }
 
-// redigo is redigo, which knows no clusters.
+// redigo wraps redigo, which has no cluster support.
 type redigo struct{ pool *redis.Pool }
 
 func openRedigo(t *testing.T, nodes []*node) library {
@@ -381,7 +381,7 @@ func openRedigo(t *testing.T, nodes []*node) library {
 	}}}
 }
 
-// text makes the byte strings of a reply strings.
+// text converts the byte slices in a reply to strings.
 func text(reply any) any {
 	switch r := reply.(type) {
 	case []byte:

@@ -33,7 +33,7 @@ func TestMaxClients(t *testing.T) {
 	})
 }
 
-// A client that announces much and does not send it costs nothing.
+// A client that announces a large argument without sending it uses no memory.
 func TestAnnouncedBytesTakeNoMemory(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// TestLostDirectory starts a node again on an empty directory in the three ways that docs/operating.md tells of: as itself, as one that stands by, and as
-// before, whereupon it is another node, says so, and cannot take its own old place any more.
+// TestLostDirectory restarts a node on an empty directory in the three ways that docs/operating.md describes: with its
+// old id, as a standby, and with unchanged flags. In the last case it is a new node, logs that, and cannot replace its
+// former self.
 func TestLostDirectory(t *testing.T) {
 	t.Parallel()
 	nodes := threeZones(t, "--request-timeout", "500ms")

@@ -1,4 +1,4 @@
-// Command kindred is the store and its tools. See docs/configuration.md for the directives of serve.
+// Command kindred is the server and its command-line tools. See docs/configuration.md for the directives of serve.
 package main
 
 import (
@@ -32,8 +32,8 @@ type serveCommand struct {
 	Args []string `arg:"" optional:"" name:"file-or-directive" help:"[FILE] [--directive value …]; FILE - is standard input."`
 }
 
-// Run runs a node until it is stopped. All arguments are directives, so kong leaves the flags for help to this too; behind a directive they
-// are its value.
+// Run runs a node until it is stopped. All arguments are directives, so kong passes the help flags through too. After a
+// directive, a help flag is that directive's value.
 func (c *serveCommand) Run(out io.Writer) error {
 	if len(c.Args) > 0 && (c.Args[0] == "--help" || c.Args[0] == "-h") {
 		return config.WriteHelp(out)

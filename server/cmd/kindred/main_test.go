@@ -20,8 +20,8 @@ import (
 	"time"
 )
 
-// The tests here run the program itself, as a process of its own: what a user starts, stops and kills. They wait more than they compute,
-// so twice as many run at a time as there are processors, each with nodes, ports and folders of its own.
+// These tests run the program as a separate process, as a user starts, stops and kills it. They mostly wait, so two run
+// per processor, each with its own nodes, ports and directories.
 
 // binary is the program under test.
 var binary string
@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 			os.Exit(1)
 		}
 	}
-	// Nodes are as their users have them, whatever the tests themselves were given.
+	// Nodes run with default settings, whatever the environment of the tests.
 	if err := os.Unsetenv("GOGC"); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// patience is how long a condition may take to come about before a test gives up. It is no bound of how long it should.
+// awaitTimeout is how long a test waits for a condition. It is not a performance bound.
 const patience = time.Minute
 
 // await waits for a condition.
@@ -73,7 +73,7 @@ func await(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// The ports of a node follow from its client port.
+// A node's ports are offsets from its client port.
 const (
 	clusterPort = 1000
 	httpPort    = 3000
@@ -88,11 +88,11 @@ var (
 	portsGiven = map[int]bool{}
 )
 
-// freePort is a client port that is free on loopback with the ports that follow from it. All are below those that systems
-// give to outgoing connections.
+// freePort returns a client port that is free on loopback, as are the ports derived from it. All are below the
+// ephemeral range.
 func freePort(t *testing.T) int { return freePorts(t, 1) }
 
-// freePorts is the first of so many such ports in a row.
+// freePorts returns the first of several consecutive such ports.
 func freePorts(t *testing.T, many int) int {
 	t.Helper()
 	portsMu.Lock()
@@ -168,7 +168,7 @@ func launch(t *testing.T, port int, stdin string, args ...string) *node {
 	return launchIn(t, port, func(c *exec.Cmd) { c.Stdin = strings.NewReader(stdin) }, args...)
 }
 
-// launchIn is launch with other surroundings: prepare may change all that the process is started with.
+// launchIn is like launch, but prepare may modify the command before it starts.
 func launchIn(t *testing.T, port int, prepare func(*exec.Cmd), args ...string) *node {
 	t.Helper()
 	n := &node{t: t, port: port, log: &output{}, done: make(chan struct{})}
@@ -186,7 +186,7 @@ func (n *node) start() *node {
 		n.t.Fatal(err)
 	}
 	go func() {
-		_ = n.cmd.Wait() // tests look at the state
+		_ = n.cmd.Wait() // tests inspect the process state
 		close(n.done)
 	}()
 	n.t.Cleanup(func() {
@@ -247,7 +247,7 @@ func (n *node) wait() int {
 	return n.cmd.ProcessState.ExitCode()
 }
 
-// stop stops the node in good order.
+// stop shuts the node down cleanly.
 func (n *node) stop() {
 	n.t.Helper()
 	n.signal(syscall.SIGTERM)
@@ -315,7 +315,7 @@ func (n *node) client() *client {
 	return dial(n.t, n.address(0))
 }
 
-// wait gives what the client does next its time, however long the test has run.
+// wait renews the connection's deadline.
 func (c *client) wait() {
 	c.t.Helper()
 	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
@@ -382,7 +382,7 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// A word for help is one where a directive may begin, and a value behind one.
+// A help flag asks for help where a directive may begin, and is a value after a directive.
 func TestServeHelp(t *testing.T) {
 	t.Parallel()
 	for _, flag := range []string{"--help", "-h"} {

@@ -35,7 +35,7 @@ func moveInScript(head string) func(*client, string, func()) string {
 	}
 }
 
-// Whichever nodes are at maxmemory, and whichever is asked, a job is moved or stays where it was.
+// Whichever nodes are at maxmemory, and whichever gets the command, a job either moves or stays where it was.
 func TestNoJobIsLostAtMaxmemory(t *testing.T) {
 	t.Parallel()
 	a := serve(t, "")

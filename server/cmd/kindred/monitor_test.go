@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestMonitor watches the commands of all nodes from one, and those of one from its cluster port. Passwords are not to be seen.
+// TestMonitor monitors all nodes from one node, and a single node from its cluster port. Passwords must not appear.
 func TestMonitor(t *testing.T) {
 	t.Parallel()
 	const file = "secret nobody-knows\nreplicas 3\n"
@@ -44,7 +44,7 @@ func TestMonitor(t *testing.T) {
 	if got := see(own, 3); !slices.Equal(got, wanted[3:6]) {
 		t.Errorf("the cluster port of a node shows %q, want %q", got, wanted[3:6])
 	}
-	// Those of several nodes have no order between them.
+	// Commands of different nodes are not ordered.
 	got := see(everything, len(wanted))
 	slices.Sort(got)
 	slices.Sort(wanted)

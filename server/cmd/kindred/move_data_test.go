@@ -45,7 +45,7 @@ func pipelined(t *testing.T, c redis.Conn, commands [][]string) []any {
 	return replyList(must(t, c, ""))
 }
 
-// heldValue is a key, a field of a hash or a library, with its deadlines: the key's and the field's. -1 is none.
+// heldValue is a key, a hash field or a library, with the deadlines of the key and the field; -1 means none.
 type heldValue struct {
 	text       string
 	key, field int64
@@ -59,7 +59,7 @@ func (v heldValue) equal(w heldValue) bool {
 	return near && v == w
 }
 
-// holdings are all that a server has, read by ordinary commands and not by Kindred's decoder of RDB files.
+// holdings is a server's complete dataset, read with ordinary commands and not with Kindred's RDB decoder.
 type holdings map[string]heldValue
 
 func holdingsOf(t *testing.T, c redis.Conn) holdings {
@@ -102,7 +102,7 @@ func holdingsOf(t *testing.T, c redis.Conn) holdings {
 
 func valueCommand(kind, key string) []string {
 	if strings.Contains(key, "hyperloglog") {
-		return []string{"PFCOUNT", key, key} // of one key it would write
+		return []string{"PFCOUNT", key, key} // with a single key it would write
 	}
 	return map[string][]string{
 		"none": {"GET", key}, "string": {"GET", key}, "hash": {"HGETALL", key}, "set": {"SMEMBERS", key},
@@ -152,7 +152,7 @@ func streamText(stream map[string]any) string {
 			text += fmt.Sprint(replyTexts(p))
 		}
 		for _, consumer := range replyList(g["consumers"]) {
-			// On the way back, the entries that XNACK has released belong to a consumer without a name.
+			// At a Redis replica of Kindred, the entries that XNACK has released belong to an unnamed consumer.
 			if name := replyText(replyMap(consumer)["name"]); name != "" {
 				text += " consumer " + name
 			}

@@ -102,12 +102,12 @@ var moveDatabases = []string{"0", "1", "5"}
 // shortTTL is the longest of the short times to live.
 const shortTTL = 200 * time.Millisecond
 
-// drawer draws commands on few keys, members and IDs, so that most of them meet something.
+// drawer generates commands on a few keys, members and IDs, so that most of them find existing data.
 type drawer struct {
 	*rand.Rand
 	commands []commandDoc
 	payloads []string // for RESTORE
-	// Of the command being drawn: its row, and the count that an argument such as numkeys has announced.
+	// The command being generated, and the count that an argument such as numkeys has announced.
 	doc       commandDoc
 	announced int
 }
@@ -255,8 +255,8 @@ func (d *drawer) argument(words []string, a argumentDoc) []string {
 	return append(words, cmp.Or(d.time(a.name), d.named(a.name), d.plain(a.kind)))
 }
 
-// key mostly is one of the command's type. Half of them share a slot. Only commands of HyperLogLogs and those on
-// deadlines meet a HyperLogLog, whose bytes are not the same as in Redis.
+// key usually picks a key of the command's type. Half of the keys share a slot. Only HyperLogLog and expiry commands
+// get a HyperLogLog, because its bytes differ from Redis's.
 func (d *drawer) key() string {
 	group := d.doc.group
 	switch {
@@ -286,7 +286,7 @@ func (d *drawer) time(name string) string {
 	}
 }
 
-// named draws an argument whose name tells what it is. It is empty for others.
+// named generates an argument whose name implies its meaning, and returns "" for others.
 func (d *drawer) named(name string) string {
 	switch name {
 	case "db", "destination-db":

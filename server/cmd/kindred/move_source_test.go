@@ -55,7 +55,7 @@ func awaitOffset(replica, master *client) {
 	})
 }
 
-// relay passes connections on to a server. What the server sends can be held back.
+// relay is a proxy to a server that can hold back the server's output.
 type relay struct {
 	url  string
 	held sync.RWMutex // locked while nothing passes
@@ -108,7 +108,7 @@ func (r *relay) holding(do func()) {
 	do()
 }
 
-// outlive waits until a time to live, in milliseconds, that begins now has passed at a server.
+// outlive waits until a TTL of ms milliseconds, starting now, has expired at the server.
 func (c *client) outlive(ms int64) {
 	c.all("SET timer 1 PX " + strconv.FormatInt(ms, 10))
 	await(c.t, "a key has expired", func() bool { return c.do("EXISTS", "timer") == "0" })

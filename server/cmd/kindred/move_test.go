@@ -77,8 +77,8 @@ func newMove(t *testing.T, kind testkit.Server, rng *rand.Rand) *move {
 	return m
 }
 
-// begin has the cluster and both replicas take a snapshot of the same state. A master has some consumers that its
-// stream does not tell of.
+// begin makes the cluster and both replicas take a snapshot of the same state, because a master has some consumers that
+// its replication stream omits.
 func (m *move) begin() {
 	for _, replica := range []*node{m.spare, m.oracle} {
 		replica.client().all("REPLICAOF NO ONE")
@@ -105,7 +105,7 @@ func (m *move) awaitOracle() {
 	})
 }
 
-// write gives a server about so many commands. Many of them fail, as they would for a client.
+// write sends about count commands to a server. Many of them fail, as they would for a client.
 func (m *move) write(to redis.Conn, count int) {
 	for count > 0 {
 		var batch [][]string
@@ -166,8 +166,8 @@ func (m *move) failover() {
 	m.master, m.writer = m.spare, m.spare.conn()
 }
 
-// awaitSurvey waits until the follower knows the replicas that a master has, which CLIENT KILL may have hidden from its
-// last INFO: it has asked once more, and has got the answer when it asks again.
+// awaitSurvey waits until the follower knows the master's replicas, which CLIENT KILL may have hidden from its last
+// INFO. That takes two more requests: the second proves that the first was answered.
 func awaitSurvey(master *client) {
 	own := 0
 	others := func() int {
@@ -247,7 +247,7 @@ func (m *move) wantEqual(when string, have, want holdings) {
 	}
 }
 
-// wayBack makes a real server the replica of the cluster, and writes to the cluster.
+// reverseReplicate makes a real server the replica of the cluster, and writes to the cluster.
 func (m *move) wayBack(rounds int) {
 	back := source(m.t, m.kind, m.t.TempDir())
 	back.replicate(m.nodes[0])

@@ -32,7 +32,7 @@ func TestOrderSurvivesRestart(t *testing.T) {
 		first := fields[0]
 		for key, value := range values {
 			c.want(fmt.Sprint(fields), "HKEYS", key)
-			c.want("0", "HSET", key, fields[1], value) // keeps its place
+			c.want("0", "HSET", key, fields[1], value) // keeps its position
 			c.want("1", "HDEL", key, first)
 		}
 		c.want("1", "SREM", "words", first)

@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// The page on operating has every subcommand, in words of its help.
+// The operations page lists every subcommand with its help text.
 func TestPageSubcommands(t *testing.T) {
 	t.Parallel()
 	parser, err := kong.New(&program)
@@ -31,7 +31,7 @@ func TestPageSubcommands(t *testing.T) {
 	testkit.PagePart(t, "docs/operating.md", "subcommands", table.String())
 }
 
-// infoField is a row of the page's table of what INFO tells beyond Redis.
+// infoField matches a row of the page's table of INFO fields that Redis does not have.
 var infoField = regexp.MustCompile("(?m)^\\| ((?:`[a-z_]+`(?:, )?)+) \\| ")
 
 // The page on monitoring explains every field of the section of INFO that Redis does not have.

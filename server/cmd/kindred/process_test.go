@@ -13,14 +13,14 @@ import (
 	"testing"
 )
 
-// The tests here are of a node's surroundings: terminals, supervisors, limits and logs.
+// These tests cover a node's environment: terminals, supervisors, limits and logs.
 
 // basics are the flags of a node on a port.
 func basics(port int, dir string) []string {
 	return []string{"--port", strconv.Itoa(port), "--dir", dir}
 }
 
-// A second signal hurries a stop that waits for a command, and what was answered is there afterwards.
+// A second signal forces a shutdown that is waiting for a command, and acknowledged writes survive.
 func TestSecondSignal(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -31,7 +31,7 @@ func TestSecondSignal(t *testing.T) {
 	}
 	n.signal(syscall.SIGTERM)
 	await(t, "the node is stopping", func() bool { return n.logged("stopping") })
-	for range 5 { // some may come as one
+	for range 5 { // signals may be coalesced
 		n.signal(syscall.SIGINT)
 	}
 	if code := n.wait(); code != 0 {
@@ -75,7 +75,7 @@ func TestClosedTerminal(t *testing.T) {
 	n.stop()
 }
 
-// A log that is moved away goes on in a new file of its name.
+// After the log is rotated, logging continues in a new file with the original name.
 func TestLogRotation(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "kindred.log")
@@ -140,7 +140,7 @@ func TestNotifySocket(t *testing.T) {
 	n.wait()
 }
 
-// limited starts a node that may have so many files open.
+// limited starts a node with a limit on open files.
 func limited(t *testing.T, files int, args ...string) *node {
 	port := freePort(t)
 	return launchIn(t, port, func(c *exec.Cmd) {
@@ -193,7 +193,7 @@ func TestLimitOfOpenFiles(t *testing.T) {
 	wantText(t, few.log.String(), "the limit of open files is 100")
 }
 
-// An address of bind that is optional may be missing on the machine. It may not be taken.
+// An optional bind address may be missing on the machine, but must not be in use.
 func TestOptionalAddress(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
@@ -210,7 +210,7 @@ func TestOptionalAddress(t *testing.T) {
 		fmt.Sprint("port ", port, ": "), "127.0.0.2", "address already in use")
 }
 
-// All of IPv4 is nothing of IPv6, and the other way round.
+// The IPv4 wildcard does not bind IPv6, and vice versa.
 func TestWildcards(t *testing.T) {
 	t.Parallel()
 	if l, err := net.Listen("tcp6", "[::1]:0"); err != nil {

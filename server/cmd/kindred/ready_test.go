@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// A node is ready while fallbacks make up a quorum, and degraded slots are reported apart.
+// A node is ready while fallbacks make up a quorum, and degraded slots are reported separately.
 func TestReadyWhileDegraded(t *testing.T) {
 	t.Parallel()
 	nodes := []*node{serve(t, t.TempDir())}

@@ -31,7 +31,7 @@ func redisServerAt(t *testing.T, port int, dir string, args ...string) *node {
 	return n
 }
 
-// all gives a server commands, one a line. None may fail.
+// all sends commands, one per line, all of which must succeed.
 func (c *client) all(lines string) {
 	c.t.Helper()
 	for line := range strings.Lines(lines) {
@@ -62,7 +62,8 @@ SET other text
 SELECT 0
 `
 
-// dataset is all that a server has in two databases, whatever encodes it: a line for each key. first is a command before.
+// dataset returns the contents of two databases, independent of encoding, with one line per key. It runs the command
+// first beforehand.
 func (n *node) dataset(first ...string) string {
 	n.t.Helper()
 	c := n.client()
@@ -76,7 +77,7 @@ func (n *node) dataset(first ...string) string {
 		for _, name := range strings.Fields(strings.Trim(c.do("KEYS", "*"), "[]")) {
 			dump := c.do("DUMP", name)
 			if dump == "(nil)" {
-				continue // it is gone since
+				continue // deleted in the meantime
 			}
 			v, err := rdb.Decode([]byte(dump), 1<<30)
 			if err != nil {

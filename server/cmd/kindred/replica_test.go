@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// A redis-server follows the cluster through any node, goes on after a cut, and is a master of all when it is told so: the way back.
+// A redis-server replicates the cluster through any node, resumes after a disconnection, and has all data when it is
+// promoted.
 func TestReplica(t *testing.T) {
 	t.Parallel()
 	a := serve(t, t.TempDir())

@@ -23,8 +23,8 @@ type reader struct{ *bufio.Reader }
 
 func newReader(r io.Reader) *reader { return &reader{bufio.NewReader(r)} }
 
-// reply reads a reply: a string or number as it is, an error with "-" before it, null as "(nil)", an array as "[a b]".
-// io.EOF means that the replies ended between two of them, any other error that they did not.
+// reply reads a reply: a string or number as it is, an error prefixed with "-", null as "(nil)", an array as "[a b]".
+// io.EOF means that the input ended between two replies, and any other error that it did not.
 func (r *reader) reply() (string, error) {
 	first, err := r.ReadByte()
 	if err != nil {

@@ -34,7 +34,8 @@ var askingScripts = []struct {
 	{"catch errors", `for i = 1, 3 do local ok, n = pcall(redis.call, 'dbsize') if ok then return {i, n} end end`, "[1 20]", 20},
 }
 
-// Scripts may call commands that ask other nodes: alone, in transactions and in pipelines, also at a node that is no replica of their keys.
+// Scripts may call commands that query other nodes: on their own, in transactions and in pipelines, even at a node that
+// is not a replica of their keys.
 func TestScriptsThatAskOtherNodes(t *testing.T) {
 	t.Parallel()
 	nodes := []*node{serve(t, t.TempDir())}

@@ -54,7 +54,7 @@ func TestBadValues(t *testing.T) {
 	wantText(t, refused(t, filepath.Join(t.TempDir(), "none.conf")), "none.conf", "no such file")
 }
 
-// Files of Redis work: what has no meaning here is kept and told of.
+// Redis configuration files work: directives that have no effect here are kept and reported.
 func TestInertDirective(t *testing.T) {
 	t.Parallel()
 	file := writeFile(t, "hash-max-listpack-entries 99\nappendonly yes\n")
@@ -112,7 +112,7 @@ func TestPortInUse(t *testing.T) {
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
 			}
-			// Nothing of the attempt stands in the way of the next.
+			// The failed attempt leaves nothing that prevents the next start.
 			n := launch(t, port, "", "--port", strconv.Itoa(port), "--dir", dir)
 			n.ready()
 			n.client().want("OK", "SET", "k", "v")
@@ -151,7 +151,7 @@ func TestDebugCommand(t *testing.T) {
 	}
 }
 
-// wantSiblings makes three writes that know nothing of each other, and checks how many are kept.
+// wantSiblings makes three concurrent writes and checks how many are kept.
 func wantSiblings(c *client, want int) {
 	c.t.Helper()
 	token := strings.Fields(strings.Trim(c.do("SIBLINGS", "k"), "[]"))[0]
@@ -175,7 +175,7 @@ func TestConflictPolicy(t *testing.T) {
 	}
 }
 
-// What CONFIG SET takes is in force at once.
+// CONFIG SET takes effect immediately.
 func TestConfigSet(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
@@ -216,7 +216,7 @@ func TestSecretsAreNotLogged(t *testing.T) {
 	c.want("OK", "AUTH", password)
 	c.want("OK", "SET", "k", "v")
 	c.want("OK", "CONFIG", "SET", "requirepass", password+"-new")
-	// As in Redis a client with the password may read it; the secret of the nodes is nobody's.
+	// As in Redis, an authenticated client may read the password. No client may read the cluster secret.
 	c.config("requirepass", password+"-new")
 	c.config("secret", "")
 	broken := n.client()

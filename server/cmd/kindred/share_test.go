@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestWeightAndZone changes the share of a node by RING STAGE, by CONFIG SET and by a restart with other flags. Each changes what it names and
-// nothing else, and says so when it cannot.
+// TestWeightAndZone changes a node's weight and zone with RING STAGE, CONFIG SET and a restart with other flags. Each
+// changes only what it names, and reports when it cannot.
 func TestWeightAndZone(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -77,7 +77,7 @@ func TestShutdownAbort(t *testing.T) {
 	stopping.want("PONG", "PING")
 }
 
-// SHUTDOWN NOW waits for nobody, nor does a stop that was waiting before.
+// SHUTDOWN NOW does not wait, and also ends the wait of an earlier shutdown.
 func TestShutdownNow(t *testing.T) {
 	t.Parallel()
 	for _, before := range [][]string{nil, {"SHUTDOWN"}} {
@@ -116,7 +116,7 @@ func TestShutdownTimeout(t *testing.T) {
 	}
 }
 
-// With appendfsync always what was answered survives a kill.
+// With appendfsync always, acknowledged writes survive a kill.
 func TestKill(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -132,8 +132,8 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// A node that is alone exchanges databases by itself, for both ports and for good.
-func TestExchangedDatabases(t *testing.T) {
+// A standalone node swaps databases on its own, durably and for both ports.
+func TestSwappedDatabases(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := serve(t, dir, "--appendfsync", "always")
@@ -152,7 +152,7 @@ func TestExchangedDatabases(t *testing.T) {
 	c.want("second", "GET", "k")
 }
 
-// A stop finds a client that has sent its commands and reads slowly: it gets all replies before the connection ends.
+// At shutdown, a client that has sent its commands and reads slowly gets all replies before the connection ends.
 func TestStopWaitsForReplies(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
@@ -180,8 +180,8 @@ func TestStopWaitsForReplies(t *testing.T) {
 	wantText(t, n.log.String(), "stopped cleanly")
 }
 
-// A stop finds a client that is still sending. Every command that was run is answered, and what was answered is there
-// after the next start.
+// A client is still sending at shutdown. Every command that ran gets a reply, and every acknowledged write survives the
+// restart.
 func TestStopWithinPipeline(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

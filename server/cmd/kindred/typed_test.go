@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// root is the folder of the module, where the documents are.
+// root is the module's directory, which contains the documents.
 const root = "../../.."
 
-// documents are README and the pages of docs/, named as from the folder of the module.
+// documents returns README and the pages of docs/, relative to root.
 func documents(t *testing.T) []string {
 	t.Helper()
 	pages, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
@@ -38,10 +38,10 @@ func document(t *testing.T, name string) string {
 	return string(text)
 }
 
-// block is a block of code of a document. A mark is a comment in the line above it, which readers do not see:
+// block is a code block of a document. A marker is an HTML comment on the line above it:
 //
-//	<!-- stays: TEXT -->  its last command goes on in a terminal of its own. TEXT in its output says that it is ready.
-//	<!-- needs: THING --> it is not typed, since it takes docker, systemd or another machine. Its syntax is checked.
+//	<!-- stays: TEXT -->   its last command keeps running in its own terminal, and prints TEXT when it is ready.
+//	<!-- needs: THING -->  it needs docker, systemd or another machine, so only its syntax is checked.
 type block struct {
 	language, text string
 	stays, needs   string
@@ -68,13 +68,13 @@ func blocks(text string) (all []block) {
 	return all
 }
 
-// alike is what has to be equal of an output and of what a document shows of it.
+// alike normalizes output for comparison with what a document shows.
 func alike(output string) string {
 	return strings.TrimSpace(blanks.ReplaceAllString(varying.ReplaceAllString(output, "#"), " "))
 }
 
-// shell runs bash in a network, a process table and a folder of its own. So the ports of the documents are free, and all that they start
-// ends with the shell. It skips the test where the system does not let it.
+// shell runs bash with its own network, process table and directory, so the documents' ports are free and everything
+// they start ends with the shell. It skips the test if the system does not allow that.
 func shell(t *testing.T, dir, script string) *exec.Cmd {
 	t.Helper()
 	path := filepath.Join(dir, "bin") + ":" + os.Getenv("PATH")
@@ -88,19 +88,20 @@ func shell(t *testing.T, dir, script string) *exec.Cmd {
 		t.Skipf("no network of its own: %v", err)
 	}
 	cmd := exec.Command("unshare", append(alone, "-c", "ip link set lo up\n"+script)...)
-	// The program is built already, so make is given a go that does nothing, whatever the make that runs this test was given.
-	// What is killed with the shell leaves its temporary files in the folder of the test.
+	// The program is already built, so make gets a go command that does nothing, whatever flags the outer make had.
+	// Processes that die with the shell leave their temporary files in the test's directory.
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PATH="+path, "GO=true", "MAKEFLAGS=", "TMPDIR="+dir)
 	return cmd
 }
 
-// terminal is what makes a shell without one print what it does with one: redis-cli then shows the types of replies.
+// terminal makes commands print what they would on a terminal, where redis-cli shows the types of replies.
 const terminal = `
 set -em
 redis-cli() { if [ -f /dev/stdout ]; then command redis-cli --no-raw "$@"; else command redis-cli "$@"; fi; }
 `
 
-// script is what a reader types that follows a document, in one terminal and others beside it. A line \x01N comes before the output of block N.
+// script returns the commands that a reader of the document types, in one main terminal and additional ones. A line
+// \x01N precedes the output of block N.
 func script(all []block) string {
 	var s strings.Builder
 	s.WriteString(terminal)
@@ -117,7 +118,8 @@ func script(all []block) string {
 	return s.String()
 }
 
-// What the documents have one type works: at once, in order, by a reader that has only that document. It prints what they show.
+// The commands in each document work when they are run in order, without pauses or other documents, and print what the
+// document shows.
 func TestTypedDocuments(t *testing.T) {
 	t.Parallel()
 	for _, name := range documents(t) {
@@ -184,7 +186,7 @@ func typeDocument(t *testing.T, all []block) {
 	}
 }
 
-// What cannot be typed here has the syntax of a shell at least.
+// Blocks that cannot be run here at least have valid shell syntax.
 func TestSyntaxOfDocuments(t *testing.T) {
 	t.Parallel()
 	for _, name := range documents(t) {

@@ -116,7 +116,7 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 }
 
-// A released program refuses the directory of this one, even as a member that could be filled again, and harms nothing.
+// A released program refuses this version's directory without damaging it, even as a member that could bootstrap.
 func TestEarlierProgramsRefuseTheStore(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release string) {
 		dir := t.TempDir()

@@ -14,7 +14,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// TestUsers has a node begin with users of its file, changes them, and starts it again with the old file and with that of CONFIG REWRITE.
+// TestUsers starts a node with users from its configuration file, changes them, and restarts it with both the old file
+// and the one from CONFIG REWRITE.
 func TestUsers(t *testing.T) {
 	t.Parallel()
 	dir, file := t.TempDir(), writeFile(t, "user alice on >pw ~a* +@all\nuser bob on nopass +ping\n")
@@ -57,7 +58,8 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-// serveTLS starts a node whose clients have to speak TLS, and returns what its certificate is trusted by. Clients may use that certificate, too.
+// serveTLS starts a node that requires TLS, and returns a configuration that trusts its certificate. Clients may use
+// that certificate too.
 func serveTLS(t *testing.T, auth string) (*node, *tls.Config) {
 	t.Helper()
 	dir := t.TempDir()
@@ -80,7 +82,7 @@ func serveTLS(t *testing.T, auth string) (*node, *tls.Config) {
 	return n, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{own}}
 }
 
-// TestServesTLS has one port for TLS alone, and others for clients of both kinds.
+// TestServesTLS has one TLS-only port, and others that accept both TLS and plaintext.
 func TestServesTLS(t *testing.T) {
 	t.Parallel()
 	n, trust := serveTLS(t, "no")

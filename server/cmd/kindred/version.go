@@ -2,7 +2,7 @@ package main
 
 import "runtime/debug"
 
-// version is set by the build; where it is not, as by go install, the module's own holds.
+// version is set by the build. If it is empty, as with go install, the module's version is used.
 var version string
 
 func init() {
@@ -11,7 +11,7 @@ func init() {
 	}
 }
 
-// builtVersion is the version of the module that the program was built from, dev where that is not known.
+// builtVersion returns the version of the module that the program was built from, or "dev" if it is unknown.
 func builtVersion(info *debug.BuildInfo, known bool) string {
 	if !known || info.Main.Version == "" || info.Main.Version == "(devel)" {
 		return "dev"

@@ -69,7 +69,7 @@ func TestReplicasAreCountedAsByRedis(t *testing.T) {
 	}
 }
 
-// Other nodes count beside a Redis replica, at whichever node that is, and also when the time is up.
+// WAIT counts both other nodes and a Redis replica of any node, also when it times out.
 func TestWaitCountsNodesAndReplicas(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
@@ -112,7 +112,8 @@ func TestStopWaitsForReplicas(t *testing.T) {
 	}
 }
 
-// SHUTDOWN ABORT ends the wait for a replica and the pause of writes. A replica delays a stop only so long.
+// SHUTDOWN ABORT ends the wait for a replica and the pause of writes. A replica delays shutdown only for a limited
+// time.
 func TestStopWithAStalledReplica(t *testing.T) {
 	t.Parallel()
 	n := serve(t, "", "--shutdown-timeout", "600")

@@ -7,7 +7,7 @@ import (
 )
 
 // A replica gets no XNACK. What was released must still be claimable there at once.
-func TestWayBackOfReleasedEntries(t *testing.T) {
+func TestReplicaGetsReleasedEntries(t *testing.T) {
 	n := startNodes(t, 1)[0]
 	c := n.client()
 	c.fillLarge("", 200)
@@ -24,7 +24,7 @@ func TestWayBackOfReleasedEntries(t *testing.T) {
 
 // A Redis 8.8 that loads snapshots from the socket recognizes the repeats of idempotent producers after its promotion.
 // Any other replica gets the entries alone.
-func TestWayBackOfIdempotentProducers(t *testing.T) {
+func TestReplicaGetsIdempotentProducers(t *testing.T) {
 	t.Parallel()
 	n := startNodes(t, 1)[0]
 	c := n.client()

@@ -46,7 +46,7 @@ func startNodes(t *testing.T, size int) []*node {
 	return nodes
 }
 
-// replicated waits until so many other nodes and Redis replicas have all writes.
+// replicated waits until count other nodes and Redis replicas have all writes.
 func (c *client) replicated(count int) {
 	c.t.Helper()
 	c.want(strconv.Itoa(count), "WAIT", strconv.Itoa(count), "50000")
@@ -182,7 +182,7 @@ func writeRandomly(nodes []*node, seed uint64, count int) *sync.WaitGroup {
 }
 
 // A replica that starts in the midst of random writes through all nodes ends with what the cluster has.
-func TestWayBackRandomWrites(t *testing.T) {
+func TestReplicaRandomWrites(t *testing.T) {
 	t.Parallel()
 	for i, server := range testkit.All {
 		t.Run(server.String(), func(t *testing.T) {
@@ -217,7 +217,7 @@ func (c *client) infoNumber(field string) int {
 }
 
 // A small change of a large value costs about its size, through whichever node it is made.
-func TestWayBackSendsChanges(t *testing.T) {
+func TestReplicaGetsChanges(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	nodes[0].client().fillLarge("", 2000)
@@ -244,7 +244,7 @@ func TestWayBackSendsChanges(t *testing.T) {
 }
 
 // The replica renames, moves, copies and trims large values itself.
-func TestWayBackSendsCopies(t *testing.T) {
+func TestReplicaGetsCopies(t *testing.T) {
 	t.Parallel()
 	for i, server := range testkit.All {
 		t.Run(server.String(), func(t *testing.T) {
@@ -288,7 +288,7 @@ func TestWayBackSendsCopies(t *testing.T) {
 }
 
 // A field whose TTL was removed in time stays, also when the replica learns of that after the deadline.
-func TestWayBackOfALateHPersist(t *testing.T) {
+func TestReplicaGetsLateHPersist(t *testing.T) {
 	t.Parallel()
 	n := startNodes(t, 1)[0]
 	c := n.client()
@@ -309,7 +309,7 @@ func TestWayBackOfALateHPersist(t *testing.T) {
 }
 
 // While transfers run through all nodes, the accounts at a replica always add up.
-func TestWayBackKeepsTransactionsWhole(t *testing.T) {
+func TestReplicaGetsWholeTransactions(t *testing.T) {
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	accounts := []string{"a", "b", "c", "d", "e", "f"}
@@ -342,7 +342,7 @@ func TestWayBackKeepsTransactionsWhole(t *testing.T) {
 }
 
 // Functions, messages, SWAPDB, flushes and expiry reach a replica without a new snapshot.
-func TestWayBackBesidesKeys(t *testing.T) {
+func TestReplicaGetsNonKeyCommands(t *testing.T) {
 	t.Parallel()
 	for size := 1; size <= 2; size++ {
 		nodes := startNodes(t, size)
