@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// ruleWords are what random rules are made of, besides commands and categories; some are faulty.
+// ruleWords are the building blocks of random rules, besides commands and categories. Some are invalid.
 var ruleWords = []string{
 	"on", "off", "ON", "nopass", "resetpass", ">pw", ">other", "<pw", "<nope", "#" + strings.Repeat("0a", 32), "!" + strings.Repeat("0a", 32), "#12",
 	"~*", "allkeys", "resetkeys", "~foo*", "~b?r", "%R~r*", "%W~r*", "%RW~x", "%RR~x", "%Q~x", "~a b", "%r~low",
@@ -38,7 +38,7 @@ func (r ruleRandom) rule() string {
 	return pick(r, ruleWords)
 }
 
-// dryRun is a command with a number of arguments that suits it.
+// dryRun generates a command with a valid number of arguments.
 func (r ruleRandom) dryRun() []string {
 	spec := pick(r, r.commands)
 	n := max(spec.Arity, -spec.Arity)
@@ -58,7 +58,8 @@ func (r ruleRandom) dryRun() []string {
 	return args
 }
 
-// before72 reports whether the redis-server is of a version that words refusals in other ways, and sorts the rules for commands.
+// before72 reports whether the redis-server is older than 7.2, which words refusals differently and sorts command
+// rules.
 func before72(redis *redisServer) bool {
 	info, _ := redis.do([]byte("info"), []byte("server")).(string)
 	return strings.Contains(info, "redis_version:7.0.")
@@ -70,7 +71,7 @@ func refused(reply any) bool {
 	return ok && strings.HasPrefix(string(e), "NOPERM ")
 }
 
-// TestRulesAgreeWithRedis gives random users the same rules at both, and asks what they may do.
+// TestRulesAgreeWithRedis gives random users the same rules on both servers, and compares their permissions.
 func TestRulesAgreeWithRedis(t *testing.T) {
 	redis := startRedis(t)
 	n := newNode(t)
@@ -101,8 +102,8 @@ func TestRulesAgreeWithRedis(t *testing.T) {
 	}
 }
 
-// overlooked reports whether Redis is not to be followed. In PFMERGE of one key it finds none, and so lets anybody run it. Random arguments of BITFIELD are faulty, and Redis
-// takes such for a write.
+// overlooked reports whether Kindred deliberately differs from Redis. Redis finds no key in PFMERGE with one key, and
+// so lets any user run it. Random BITFIELD arguments are invalid, and Redis then treats the command as a write.
 func overlooked(args []string) bool {
 	return len(args) == 5 && args[3] == "pfmerge" || len(args) > 3 && args[3] == "bitfield"
 }
@@ -125,10 +126,12 @@ func compareRules(t *testing.T, redis *redisServer, n *node, s *frontend.Session
 			case string:
 				theirs[i] = strings.Replace(reply, "This user", "User "+args[2], 1)
 			case replyError:
-				if strings.HasPrefix(string(reply), "ERR wrong number of arguments") { // some commands take more since
+				// some commands take more in later versions
+				if strings.HasPrefix(string(reply), "ERR wrong number of arguments") {
 					continue
 				}
-				const unmatched = "ERR Unmatched parenthesis in acl selector" // of several it names another since
+				// later versions name a different one of several
+				const unmatched = "ERR Unmatched parenthesis in acl selector"
 				if our, _ := ours[i].(replyError); strings.HasPrefix(string(reply), unmatched) && strings.HasPrefix(string(our), unmatched) {
 					continue
 				}

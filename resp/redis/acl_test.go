@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// TestUsersAgreeWithRedis has one connection make users, become them and be refused.
+// TestUsersAgreeWithRedis creates users on one connection, authenticates as them, and compares refusals.
 func TestUsersAgreeWithRedis(t *testing.T) {
 	redis := startRedis(t)
 	n := newKeyspace(t)
@@ -32,7 +32,7 @@ func TestUsersAgreeWithRedis(t *testing.T) {
 		batch := batchOf(line)
 		ours, theirs := n.reply(t, s, batch), redis.do(batch[0]...)
 		if older && (strings.HasPrefix(line, "acl getuser") || strings.HasPrefix(line, "acl dryrun") || refused(ours) && refused(theirs)) {
-			continue // the texts are others
+			continue // the texts differ
 		}
 		if !reflect.DeepEqual(ours, theirs) {
 			t.Errorf("%s:\nours   %#v\ntheirs %#v", line, ours, theirs)
@@ -69,7 +69,7 @@ func TestUsersAreThoseOfAllNodes(t *testing.T) {
 	expect(b, bob, "set b1 x", "+OK")
 	expect(b, bob, "set a1 x", "-NOPERM No permissions to access a key")
 	expect(b, bob, "quorum r 1 -- set a1 x", "-NOPERM User bob has no permissions to run the 'quorum' command")
-	expect(a, at, "acl setuser bob -set", "+OK") // it holds for connections that there are
+	expect(a, at, "acl setuser bob -set", "+OK") // applies to existing connections
 	expect(b, bob, "set b1 x", "-NOPERM User bob has no permissions to run the 'set' command")
 	expect(a, at, "acl deluser bob", ":1")
 	expect(b, bob, "get b1", "-NOPERM the user of this connection was removed")
@@ -87,8 +87,8 @@ func TestUsersAreThoseOfAllNodes(t *testing.T) {
 	expect(b, other, "get b1", "$1")
 }
 
-// A line of a configuration is news once: a node that starts with an old file brings nobody back.
-func TestConfiguredUsersAreNewsOnce(t *testing.T) {
+// A configuration line is applied only once: a node that starts with an old file does not restore deleted users.
+func TestConfiguredUsersApplyOnce(t *testing.T) {
 	a, b, shared := twoNodes(t)
 	s := a.session()
 	users := func(lines string) []*acl.User {
@@ -115,14 +115,14 @@ func TestConfiguredUsersAreNewsOnce(t *testing.T) {
 	begin(b, "user alice on ~a +get", "")
 	begin(b, "user alice on ~b +get", edited)
 
-	// What the cluster has written to a file is no news either.
+	// Lines that the cluster wrote to a file are not applied again either.
 	if err := command.NoteLines(shared, a.Users()); err != nil {
 		t.Fatal(err)
 	}
 	a.run(s, "acl setuser alice off")
 	begin(a, edited, strings.Replace(edited, "on", "off", 1))
 
-	// The password of the configuration is news when somebody has changed the default user.
+	// The configured password is applied after the default user has been changed.
 	a.settings.RequirePass = "one"
 	begin(a, "", strings.Replace(edited, "on", "off", 1))
 	if err := a.SetPassword(&command.Request{Session: s}, "two"); err != nil {
@@ -159,7 +159,7 @@ func TestLogOfRefusals(t *testing.T) {
 	}
 }
 
-// A client with a subscription that its user may not have is cut off, and no other client.
+// A client is disconnected if its user loses permission for one of its subscriptions. Other clients are not.
 func TestSubscribersObeyChangedRules(t *testing.T) {
 	n := newKeyspace(t)
 	admin := n.session()
@@ -200,7 +200,7 @@ func TestSubscribersObeyChangedRules(t *testing.T) {
 	}
 }
 
-// What a user may not do is not done in a transaction either, behind QUORUM neither, and whatever the rules were when it was queued.
+// Permissions also apply inside a transaction and after QUORUM, whatever the rules were when the command was queued.
 func TestTransactionsObeyUsers(t *testing.T) {
 	n := newKeyspace(t)
 	admin, s := n.session(), n.session()

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// At maxmemory a node refuses what Redis refuses, at the same command. A line "full" is where memory runs out.
+// At maxmemory a node refuses the same commands as Redis. The line "full" marks where memory runs out.
 func TestMaxmemoryBehavesLikeRedis(t *testing.T) {
 	const (
 		move    = `redis.call("rpush", KEYS[2], redis.call("lpop", KEYS[1]))`
@@ -59,8 +59,8 @@ func TestMaxmemoryBehavesLikeRedis(t *testing.T) {
 	}
 }
 
-// Whenever memory or disk run out, a transaction or script moves a job or leaves it, and never loses it.
-func TestNothingIsCutInHalfForRoom(t *testing.T) {
+// Whenever memory or disk space runs out, a transaction or script either moves a job or leaves it, and never loses it.
+func TestNoPartialEffectsWhenFull(t *testing.T) {
 	const push = `eval 'return redis.call("rpush", KEYS[1], "x")' 1 active`
 	for _, lines := range [][]string{
 		{"multi", "lpop jobs", "rpush active x", "exec"},
@@ -76,7 +76,7 @@ func TestNothingIsCutInHalfForRoom(t *testing.T) {
 	} {
 		for _, disk := range []bool{false, true} {
 			for looks := range int64(12) {
-				var left atomic.Int64 // how often there is still room when the node looks
+				var left atomic.Int64 // how many more checks find free space
 				left.Store(1 << 30)
 				out := func() bool { return left.Add(-1) < 0 }
 				n := newKeyspace(t, func(o *command.Options) {
@@ -86,7 +86,7 @@ func TestNothingIsCutInHalfForRoom(t *testing.T) {
 					}
 				})
 				s := n.session()
-				s.RemoteAddr = command.PeerAddress // no other node takes its steps
+				s.RemoteAddr = command.PeerAddress // its transactions are not forwarded
 				n.run(s, "rpush jobs a", "sadd set a")
 				left.Store(looks)
 				replies := n.run(s, lines...)

@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// atomicExamples has a line for each command on several keys, K and L, and before it another that makes what it needs.
+// atomicExamples has an example of each multi-key command, on the keys K and L, preceded by its setup command.
 var atomicExamples = [][2]string{
 	{"set K v", "del K L"}, {"set K v", "exists K L"}, {"set K v", "mget K L"}, {"set K v", "mset K v L v"}, {"set K v", "touch K L"}, {"set K v", "unlink K L"},
 	{"set K v", "bitop or L K L"}, {"set K v", "copy K L"}, {"del K", "msetnx K v L v"}, {"set K v", "rename K L"}, {"set K v", "renamenx K L"},
@@ -27,7 +27,7 @@ var atomicExamples = [][2]string{
 	{"rpush K a", "brpoplpush K L 1"}, {"zadd L 1 a", "bzmpop 1 2 K L min"}, {"zadd L 1 a", "bzpopmax K L 1"}, {"zadd L 1 a", "bzpopmin K L 1"},
 }
 
-// severalKeys reports whether a command may have several keys, or be run in several steps.
+// severalKeys reports whether a command may have several keys, or run in several phases.
 func severalKeys(s *command.Spec) bool {
 	if len(s.KeyFlags) > 0 && s.KeyFlags[0]&command.KeyNotKey != 0 {
 		return false
@@ -36,32 +36,32 @@ func severalKeys(s *command.Spec) bool {
 	return (several || s.MayWait != nil && s.FirstKey > 0) && !strings.HasPrefix(s.FullName(), internalPrefix)
 }
 
-// Every command on several keys takes effect at once, whatever their slots: it is one command at one coordinator, or one step. Those that only read each key by
-// itself are two for each slot: the second finds that nothing has changed.
+// Every multi-key command is atomic whatever its slots: it is one command at one coordinator, or one transaction.
+// Commands that only read each key independently use two reads per slot, and the second validates the first.
 func TestAtomicCommands(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	known := map[string]bool{"watch": true, "migrate": true} // and scripts: their tests have their own
-	apart := map[string]bool{"mget": true, "exists": true, "touch": true}
+	known := map[string]bool{"watch": true, "migrate": true} // these and scripts have their own tests
+	optimistic := map[string]bool{"mget": true, "exists": true, "touch": true}
 	for _, example := range atomicExamples {
 		name, _, _ := strings.Cut(example[1], " ")
 		known[name] = true
 		for i, two := range []string{"{one}2", "other"} {
 			keys := strings.NewReplacer("K", "one", "L", two)
 			n.run(s, keys.Replace("del K L"), keys.Replace(example[0]))
-			n.cluster.batches, n.cluster.steps = nil, 0
+			n.cluster.batches, n.cluster.txns = nil, 0
 			if out := n.run(s, keys.Replace(example[1])); strings.HasPrefix(out, "-") {
 				t.Errorf("%s: %s", example[1], out)
 			}
-			count := n.cluster.steps
+			count := n.cluster.txns
 			for _, batch := range n.cluster.batches {
 				count += len(batch)
 			}
 			want := 1
 			switch {
-			case i == 1 && apart[name]:
+			case i == 1 && optimistic[name]:
 				want = 4
-			case name == "sort_ro": // which finds other keys by what it reads
+			case name == "sort_ro": // it derives further keys from what it reads
 				want = 2
 			}
 			spec := n.Table().Find(batchOf(example[1])[0])

@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/cluster"
 )
 
-// instantCluster answers every command with the same bytes: what is measured is the dispatch alone.
+// instantCluster answers every command with the same bytes, so that only dispatch is measured.
 type instantCluster struct{ fakeCluster }
 
 func (c *instantCluster) Execute(batch []*cluster.Command, _ func()) bool {
@@ -50,7 +50,7 @@ func BenchmarkServe(b *testing.B) {
 	}
 }
 
-// BenchmarkRun is a command at its coordinator.
+// BenchmarkRun measures a command at its coordinator.
 func BenchmarkRun(b *testing.B) {
 	n := newNode(b)
 	n.run(n.session(), "t.set a 1")

@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// waiters are clients of a node behind a real server, in fake time.
+// waiters runs a test with clients of a node behind a real server, in fake time.
 func waiters(t *testing.T, test func(t *testing.T, n *node, dial func() *client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -25,7 +25,7 @@ func waiters(t *testing.T, test func(t *testing.T, n *node, dial func() *client)
 	})
 }
 
-// expect is the next reply, as text.
+// expect checks the next reply, as text.
 func (c *client) expect(want string) {
 	c.t.Helper()
 	if got := fmt.Sprint(plain(c.receive())); got != want {
@@ -33,7 +33,7 @@ func (c *client) expect(want string) {
 	}
 }
 
-// wait sends a command that is to be waiting when this returns.
+// wait sends a command and returns once it is blocked.
 func (c *client) wait(line string) {
 	c.t.Helper()
 	c.send(line)
@@ -128,7 +128,7 @@ func TestBlockedTimeoutIsBounded(t *testing.T) {
 	n.expect(t, n.session(),
 		"blpop k -1", data.ErrTimeoutNegative,
 		"blpop k x", data.ErrTimeoutFloat,
-		"blpop k 9223372036854775.807", data.ErrTimeoutRange, // as milliseconds, the first number that is none
+		"blpop k 9223372036854775.807", data.ErrTimeoutRange, // the first value that overflows in milliseconds
 		"blpop k 1e300", data.ErrTimeoutRange,
 	)
 }
@@ -167,7 +167,7 @@ func TestUnblock(t *testing.T) {
 	})
 }
 
-// A client that is gone takes nothing.
+// A disconnected client pops nothing.
 func TestBlockedClientGone(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		a, b, c, pusher := dial(), dial(), dial(), dial()
@@ -176,7 +176,7 @@ func TestBlockedClientGone(t *testing.T) {
 		b.wait("blpop k 0")
 		c.wait("blpop k 0")
 		a.conn.Close()
-		time.Sleep(2 * time.Second) // what a goroutine gives a client that only has ended its side
+		time.Sleep(2 * time.Second) // the grace period of a half-closed connection
 		if got := pusher.do(fmt.Sprint("client kill id ", id)); got != int64(1) {
 			t.Errorf("killed %v", got)
 		}
@@ -186,8 +186,8 @@ func TestBlockedClientGone(t *testing.T) {
 	})
 }
 
-// What was taken for a client that was cut off in that moment is put back where it was.
-func TestTakenForNobody(t *testing.T) {
+// An element that was popped for a client that disconnected at that instant is put back.
+func TestPopForDisconnectedClient(t *testing.T) {
 	for _, c := range []struct{ wait, push, look, want string }{
 		{"blpop k 0", "rpush k 1 2 3", "lrange k 0 -1", "[1 2 3]"},
 		{"brpop k 0", "rpush k 1 2 3", "lrange k 0 -1", "[1 2 3]"},
@@ -223,7 +223,7 @@ func TestTakenForNobody(t *testing.T) {
 	}
 }
 
-// A pause holds back waiting clients. What it would have taken is offered again when the pause is over.
+// CLIENT PAUSE holds back blocked clients. They are served when the pause ends.
 func TestBlockedClientPaused(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -242,7 +242,7 @@ func TestBlockedClientPaused(t *testing.T) {
 	})
 }
 
-// push writes what another node has pushed.
+// push simulates a push by another node.
 func (c *fakeCluster) push(t *testing.T, key, value string) {
 	t.Helper()
 	cmd := (&command.Request{Handler: c.handler, Session: &frontend.Session{}}).Command([]byte("rpush"), []byte(key), []byte(value))
@@ -252,7 +252,7 @@ func (c *fakeCluster) push(t *testing.T, key, value string) {
 	}
 }
 
-// A waiting client does not hear that too few nodes can be reached, until it can be served; a client that comes then does.
+// A blocked client gets no error while there is no quorum, and is served later. A new client gets the error.
 func TestBlockedWithoutQuorum(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -294,7 +294,7 @@ func TestBlockedWithoutQuorum(t *testing.T) {
 	})
 }
 
-// Errors come at once, or when it is clear that the command can never do what it is to do.
+// Errors are returned immediately, or once the command can never succeed.
 func TestBlockedWrongType(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		a, b, pusher := dial(), dial(), dial()
@@ -304,7 +304,7 @@ func TestBlockedWrongType(t *testing.T) {
 		if got := b.do("blpop k s 0"); got != replyError(command.ErrWrongType) {
 			t.Errorf("%v", got)
 		}
-		// Others wait for k, and it becomes another type: a client that comes now is told, a waiting one is not.
+		// k gets another type while clients are blocked on it: a new client gets an error, a blocked one does not.
 		pusher.do("set k x")
 		if got := b.do("blpop k 0"); got != replyError(command.ErrWrongType) {
 			t.Errorf("%v", got)
@@ -352,8 +352,8 @@ func TestBlockedTypes(t *testing.T) {
 	})
 }
 
-// Clients wait for keys of the database that they know, wherever these are stored.
-func TestBlockedInExchangedDatabases(t *testing.T) {
+// Clients block on keys of their logical database, wherever it is stored.
+func TestBlockedInSwappedDatabases(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -376,13 +376,13 @@ func TestBlockedInExchangedDatabases(t *testing.T) {
 		b.expect("[k 2]")
 		pusher.do("select 2")
 		pusher.do("set k string")
-		pusher.do("swapdb 2 1") // is no error to clients that wait already
+		pusher.do("swapdb 2 1") // no error for clients that are already blocked
 		pusher.do("select 1")
 		pusher.do("del k")
 		pusher.do("rpush k 3")
 		c.expect("[k 3]")
 
-		// What is no news to waiting clients of one database is to those of the other.
+		// A key that does not wake the blocked clients of one database wakes those of the other.
 		pusher.do("select 0")
 		pusher.do("xadd y 1-1 f v")
 		reader.wait("xread block 0 streams y $")
@@ -407,7 +407,7 @@ func TestBlockedAsynchronously(t *testing.T) {
 	})
 }
 
-// awaitSpec is a command that waits by Await until its key is a string, and answers with that.
+// awaitSpec returns a command that blocks with Await until its key is a string, and returns the value.
 func awaitSpec() command.Spec {
 	return command.Spec{
 		Name: "t.await", Arity: 3, Flags: command.ReadOnly | command.Blocking, FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO},

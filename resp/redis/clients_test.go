@@ -109,7 +109,7 @@ func TestPauseHoldsWhatRedisHolds(t *testing.T) {
 	}
 }
 
-func TestPauseHoldsAWriteBehindQuorum(t *testing.T) {
+func TestPauseHoldsAWriteAfterQuorum(t *testing.T) {
 	dial := serveClients(t, newNode(t))
 	admin := dial()
 	for line, want := range map[string]bool{"quorum w 1 -- set a 1": true, "quorum r 1 -- get a": false} {
@@ -143,7 +143,7 @@ func TestClientFiltersAgreeWithValkey(t *testing.T) {
 		"caching": {"client tracking on bcast"}, "admin": nil,
 	}
 	names := regexp.MustCompile(` name=(\w+)`)
-	// asker connects the clients, and returns what runs a command with their names in place of their ids.
+	// asker connects the clients, and returns a function that runs a command with their names in place of their ids.
 	asker := func(dial func() *client) func(line string) string {
 		var ids []string
 		var admin *client
@@ -186,7 +186,7 @@ func TestClientFiltersAgreeWithValkey(t *testing.T) {
 	}
 }
 
-// Nothing that another node sends does harm.
+// No input from another node causes harm.
 func FuzzServeNode(f *testing.F) {
 	f.Add([]byte("*2\r\n$6\r\nclient\r\n$4\r\nlist\r\n*3\r\n$10\r\ninvalidate\r\n$1\r\n1\r\n$1\r\nk\r\n"))
 	f.Add([]byte("*4\r\n$6\r\nclient\r\n$4\r\nkill\r\n$6\r\nnot-db\r\n$1\r\n1\r\n"))

@@ -40,7 +40,8 @@ func TestCommandTableHasWhatRedis8AndValkeyHave(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if !found[line] {
@@ -59,7 +60,7 @@ type commandFacts struct {
 	tokens  []string          // of the arguments; those of both servers must be known
 }
 
-// differencesOf tells in what a command is like neither server. Those on types that are refused by name have none.
+// differencesOf lists the ways in which a command matches neither server. Commands on unsupported types have none.
 func differencesOf(name string, ours map[string]commandFacts, servers []map[string]commandFacts) (out []string) {
 	own, known := ours[name]
 	switch {
@@ -82,7 +83,8 @@ func differencesOf(name string, ours map[string]commandFacts, servers []map[stri
 		missing = append(missing, theirs[name].tokens...)
 	}
 	missing = slices.DeleteFunc(missing, func(token string) bool { return slices.Contains(own.tokens, token) })
-	if slices.Sort(missing); len(missing) > 0 {
+	slices.Sort(missing)
+	if len(missing) > 0 {
 		out = append(out, "lacks "+strings.Join(slices.Compact(missing), " "))
 	}
 	return out

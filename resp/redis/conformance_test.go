@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// TestConformance runs the cases against a node without a network. Those against three processes are in the tests of the
-// binary.
+// TestConformance runs the cases against a node without a network. The tests of the binary run them against three
+// processes.
 func TestConformance(t *testing.T) {
 	cases, err := testkit.LoadConformance()
 	if err != nil {
@@ -40,7 +40,7 @@ func TestConformance(t *testing.T) {
 	}
 }
 
-// plain gives a reply the form that it has in JSON.
+// plain converts a reply to its JSON form.
 func plain(v any) any {
 	switch v := v.(type) {
 	case replyStatus:

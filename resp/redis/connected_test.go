@@ -24,7 +24,7 @@ type client struct {
 	reader *bufio.Reader
 }
 
-// serveClients puts a server in front of the node and returns what connects to it.
+// serveClients puts a server in front of the node and returns a dial function.
 func serveClients(t *testing.T, n *node) (dial func() *client) {
 	return piped(t, serve(t, n))
 }
@@ -46,7 +46,7 @@ func serve(t *testing.T, n *node) *frontend.Server {
 	server := frontend.NewServer(frontend.Options{Handler: n.Handler, Limits: frontend.DefaultLimits()})
 	n.Handler.Clients = server
 	t.Cleanup(func() {
-		// The test's context has ended by now. Shutdown is to wait for commands that still use the store.
+		// The test's context has ended by now, but Shutdown must wait for commands that still use the store.
 		if err := server.Shutdown(context.WithoutCancel(t.Context())); err != nil {
 			t.Error(err)
 		}
@@ -132,11 +132,11 @@ func TestPausedClientsGoOnByThemselves(t *testing.T) {
 		a.do("client pause 100000")
 		b.send("ping")
 		synctest.Wait()
-		_ = b.conn.Close() // a paused client that hangs up is let go
+		_ = b.conn.Close() // a paused client that disconnects is released
 	})
 }
 
-// A client that asks for much and does not read is not served further than it reads, and gets everything when it does.
+// A client that requests much data without reading it gets backpressure, and receives everything once it reads.
 func TestUnreadRepliesHoldThePipelineUp(t *testing.T) {
 	n := newNode(t)
 	n.settings.ProtoMaxBulkLen = 1 << 20
@@ -152,7 +152,7 @@ func TestUnreadRepliesHoldThePipelineUp(t *testing.T) {
 			t.Fatalf("%.100q", got)
 		}
 		if i == 0 {
-			time.Sleep(200 * time.Millisecond) // there is nothing to wait for: it is to see that nothing goes on
+			time.Sleep(200 * time.Millisecond) // no condition to wait for: this checks that nothing happens
 			runtime.ReadMemStats(&after)
 		}
 	}
@@ -161,7 +161,8 @@ func TestUnreadRepliesHoldThePipelineUp(t *testing.T) {
 	}
 }
 
-// Memory of long replies is used again, in turn by all connections: each client gets its own bytes, whatever the lengths and the order.
+// Buffers of long replies are reused across connections. Each client gets its own bytes, whatever the lengths and
+// order.
 func TestLongRepliesAreNotMixedUp(t *testing.T) {
 	n := newNode(t)
 	n.settings.ProtoMaxBulkLen = 1 << 20
@@ -196,7 +197,7 @@ func TestLongRepliesAreNotMixedUp(t *testing.T) {
 			}
 			c.do(fmt.Sprintf("rpush %sl%d %s", letter, length, strings.Repeat(letter+" ", min(length/10, 5_000)+1)))
 		}
-		_ = c.conn.SetReadDeadline(time.Now().Add(time.Minute)) // lengths that are wrong would have it wait for ever
+		_ = c.conn.SetReadDeadline(time.Now().Add(time.Minute)) // a wrong length would block forever
 		random := rand.New(rand.NewPCG(uint64(i), 1))
 		clients.Go(func() {
 			for range rounds {

@@ -9,9 +9,9 @@ import (
 	"github.com/kindredkv/kindred/resp/data"
 )
 
-// alike compares replies as far as they can be the same: order and clocks aside. Commands were run up to apart later on one than on the
-// other.
-func alike(name string, theirs, ours any, apart time.Duration) bool {
+// alike compares replies, ignoring order and clocks. skew is the maximum time between a command's runs on the two
+// servers.
+func alike(name string, theirs, ours any, skew time.Duration) bool {
 	switch strings.ToLower(name) {
 	case "keys":
 		return reflect.DeepEqual(sorted(theirs), sorted(ours))
@@ -38,18 +38,18 @@ func alike(name string, theirs, ours any, apart time.Duration) bool {
 		// Redis 7.0 looks at an errno that an earlier command may have left.
 		return reflect.DeepEqual(theirs, ours) || theirs == replyError(data.ErrNotSortable)
 	case "object":
-		// Redis tells how a string came about, here it is told what it is.
+		// Redis reports an encoding that depends on how the string was created; Kindred derives it from the value.
 		return reflect.DeepEqual(theirs, ours) || isText(theirs) && isText(ours)
 	case "randomkey", "spop", "srandmember", "hrandfield", "zrandmember":
 		return shape(theirs) == shape(ours)
 	case "ttl", "expiretime":
-		return near(theirs, ours, 1+2*int64(apart.Seconds()+1))
+		return near(theirs, ours, 1+2*int64(skew.Seconds()+1))
 	case "pttl", "pexpiretime":
-		return near(theirs, ours, 2*apart.Milliseconds()+2)
+		return near(theirs, ours, 2*skew.Milliseconds()+2)
 	case "httl", "hexpiretime":
-		return nearAll(theirs, ours, 1+2*int64(apart.Seconds()+1))
+		return nearAll(theirs, ours, 1+2*int64(skew.Seconds()+1))
 	case "hpttl", "hpexpiretime":
-		return nearAll(theirs, ours, 2*apart.Milliseconds()+2)
+		return nearAll(theirs, ours, 2*skew.Milliseconds()+2)
 	case "xread", "xreadgroup":
 		// Redis 7.0 has another text.
 		return reflect.DeepEqual(theirs, ours) || unbalanced(theirs) && unbalanced(ours)
@@ -60,7 +60,7 @@ func alike(name string, theirs, ours any, apart time.Duration) bool {
 	}
 }
 
-// paired is a list of names and values in the order of the names.
+// paired sorts a list of names and values by name.
 func paired(v any) any {
 	list, ok := v.([]any)
 	if !ok || len(list)%2 != 0 {
@@ -73,7 +73,7 @@ func paired(v any) any {
 	return sorted(pairs)
 }
 
-// shape is what can be the same of replies that are drawn at random: type and length, or the error.
+// shape returns the comparable part of a random reply: its type and length, or the error.
 func shape(v any) string {
 	switch v := v.(type) {
 	case []any:

@@ -51,7 +51,7 @@ func (g *generator) bitSteps() (out []string) {
 		case 0:
 			out = append(out, g.caseOf("get"), kind, at)
 		case 1:
-			// Of the least number Redis overflows where it looks for overflows, and saturates to the greatest.
+			// With the minimum integer, Redis's overflow check itself overflows, and it saturates to the maximum.
 			out = append(out, "set", kind, at, strings.Replace(g.value(), "-9223372036854775808", "-4611686018427387904", 1))
 		case 2:
 			out = append(out, "incrby", kind, at, g.pick(g.value(), "9223372036854775807", "-9223372036854775808", "100"))

@@ -15,7 +15,8 @@ import (
 
 const eventsPerType = 3_000
 
-// TestEventsAgreeWithRedis sends the same random commands to a node and to redis-server, and compares what both say has happened to keys.
+// TestEventsAgreeWithRedis sends the same random commands to a node and to redis-server, and compares their keyspace
+// events.
 func TestEventsAgreeWithRedis(t *testing.T) {
 	testkit.NeedRedis(t)
 	for _, f := range commandFamilies() {
@@ -45,8 +46,8 @@ func compareEvents(t *testing.T, f *family, commands int) {
 		d.redis.do([]byte("publish"), []byte("turn"), nil)
 		theirs := heard.events()
 		ours := n.cluster.events()
-		// Redis removes a key that has expired when a command comes across it, and here it goes by itself a little later.
-		// It also tells of a miss where a command that writes looks for what it reads; and of several keys it may not look at all.
+		// Redis removes an expired key when a command accesses it; Kindred removes it in the background shortly after.
+		// Redis also reports a miss when a write command looks up its input, and may not look at all of several keys.
 		reads := false
 		if spec := n.Table().Find(args); spec != nil && spec.Run != nil && spec.Flags&command.ReadOnly != 0 {
 			first, last, _ := spec.Keys(args)
@@ -68,7 +69,7 @@ func compareEvents(t *testing.T, f *family, commands int) {
 // again is another connection to the same server.
 func (r *redisServer) again() *redisServer { return connectRedis(r.t, r.conn.RemoteAddr().String()) }
 
-// events are those that the server has told of up to the next message of the channel "turn".
+// events returns the events that the server published before the next message on the channel "turn".
 func (r *redisServer) events() (list []string) {
 	r.t.Helper()
 	for {
@@ -85,8 +86,8 @@ func (r *redisServer) events() (list []string) {
 	}
 }
 
-// unlikeEvents are commands of which Redis 7.0 does not tell what is told here: it makes a consumer only when there is something for it, trims
-// other streams a little, and makes a key that has expired already.
+// unlikeEvents reports whether Redis 7.0 publishes different events for a command: it creates a consumer only when it
+// has entries for it, trims other streams a little, and creates keys that have already expired.
 func unlikeEvents(args [][]byte) bool {
 	switch strings.ToLower(string(args[0])) {
 	case "xclaim", "xautoclaim", "xreadgroup", "xgroup":
@@ -100,7 +101,7 @@ func unlikeEvents(args [][]byte) bool {
 	}
 }
 
-// What Redis 7.0 does not have, or tells otherwise than 7.2 and 7.4.
+// TestEvents covers events that Redis 7.0 lacks, or reports differently from 7.2 and 7.4.
 func TestEvents(t *testing.T) {
 	n := newNode(t)
 	n.settings.ProtoMaxBulkLen = 1 << 20

@@ -11,7 +11,8 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// TestFieldDeadlinesBehaveLikeRedis compares with a redis-server of 7.4 and later. What one answered is in testdata/field_deadlines.txt.
+// TestFieldDeadlinesBehaveLikeRedis compares with redis-server 7.4 or later. testdata/field_deadlines.txt has recorded
+// replies.
 func TestFieldDeadlinesBehaveLikeRedis(t *testing.T) {
 	skipWithoutFieldDeadlines(t, startRedis(t))
 	compareFamily(t, &family{name: "field deadlines", words: (*generator).deadlineWords, keys: []string{"h"}}, commandsPerType)
@@ -23,7 +24,8 @@ func (g *generator) deadlineWords() []string {
 	var words []string
 	switch g.rng.IntN(4) {
 	case 0, 1:
-		if words = g.hashWords(); words[0] == "hscan" {
+		words = g.hashWords()
+		if words[0] == "hscan" {
 			return []string{"hscan", k, "0", "count", "100000"} // 7.4 has other options and refuses other cursors
 		}
 		return words
@@ -56,7 +58,8 @@ func nearAll(theirs, ours any, within int64) bool {
 	return true
 }
 
-// TestFieldDeadlinesAsRecorded compares with what a Redis has answered, and that with the redis-server that is installed, if it can tell.
+// TestFieldDeadlinesAsRecorded compares with recorded Redis replies, and checks the recording against the installed
+// redis-server if that supports field deadlines.
 func TestFieldDeadlinesAsRecorded(t *testing.T) {
 	const file = "testdata/field_deadlines.txt"
 	text, err := os.ReadFile(file)

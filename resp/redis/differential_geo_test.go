@@ -4,8 +4,8 @@ import (
 	"fmt"
 )
 
-// place is a longitude and a latitude, most of them near each other.
-func (g *generator) place() []string {
+// position generates a longitude and latitude, mostly close together.
+func (g *generator) position() []string {
 	switch g.rng.IntN(14) {
 	case 0:
 		return []string{g.pick("180", "-180", "181", "x", "179.999999"), g.pick("85", "-85.05112878", "86", "0")}
@@ -18,7 +18,7 @@ func (g *generator) place() []string {
 	}
 }
 
-// spot is a place for a member: hardly ever at that of another, whose distance would be the same.
+// spot generates a member's position, which is almost never that of another member, so that distances differ.
 func (g *generator) spot() []string {
 	if g.rng.IntN(30) == 0 {
 		return []string{g.pick("181", "x", "-180.1", "0", "-inf"), g.pick("86", "-85.06", "nan", "inf")}
@@ -35,10 +35,11 @@ func (g *generator) distance() string {
 	return g.pick("0", "10", "100", "200", "500", "1000", "5000", "20000", "100000", "-1", "x", fmt.Sprintf("%.3f", g.rng.Float64()*800))
 }
 
-// geoKey is a sorted set all scores of which are positions.
+// geoKey picks a sorted set whose scores are all positions.
 func (g *generator) geoKey() string { return g.pick("g", "g", "g", "{g}1", "{g}2", "h", "{g}nothing") }
 
-// geoStore is where the result of a search goes: distances to where nothing reads them, for Redis 7.0 prints them otherwise.
+// geoStore picks the destination of a search. Distances go to a key that nothing reads, because Redis 7.0 prints them
+// differently.
 func (g *generator) geoStore() (key string, distances bool) {
 	if g.rng.IntN(3) == 0 {
 		return g.pick("distances", "{g}distances"), true
@@ -46,7 +47,8 @@ func (g *generator) geoStore() (key string, distances bool) {
 	return g.pick("{g}1", "{g}2", "{g}3", "g", "gg"), false
 }
 
-// geoOptions fix the order of the results: Redis 7.0 looks at the parts of the map in another one, and so ANY finds others first.
+// geoOptions fixes the order of the results: Redis 7.0 visits the map's cells in a different order, so ANY finds other
+// members first.
 func (g *generator) geoOptions() []string {
 	order := []string{g.pick("asc", "desc", "asc", "ASC")}
 	if g.rng.IntN(4) == 0 {
@@ -67,7 +69,7 @@ func (g *generator) geoWords() []string {
 		if g.rng.IntN(2) == 0 {
 			return []string{"frommember", g.field()}
 		}
-		return append([]string{"fromlonlat"}, g.place()...)
+		return append([]string{"fromlonlat"}, g.position()...)
 	}
 	var words []string
 	switch g.rng.IntN(12) {
@@ -82,7 +84,7 @@ func (g *generator) geoWords() []string {
 	case 5:
 		return append([]string{"geodist", k, g.field(), g.field()}, []string{g.geoUnit()}[:g.rng.IntN(2)]...)
 	case 6:
-		words = append([]string{g.pick("georadius", "georadius_ro"), k}, g.place()...)
+		words = append([]string{g.pick("georadius", "georadius_ro"), k}, g.position()...)
 		return append(append(words, g.distance(), g.geoUnit()), g.geoOptions()...)
 	case 7:
 		return append([]string{g.pick("georadiusbymember", "georadiusbymember_ro"), k, g.field(), g.distance(), g.geoUnit()}, g.geoOptions()...)
@@ -97,7 +99,7 @@ func (g *generator) geoWords() []string {
 		return append(words, g.options("asc", "count 3", "count 3", "withdist", "store x")...)
 	default:
 		to, distances := g.geoStore()
-		words = append([]string{"georadius", k}, g.place()...)
+		words = append([]string{"georadius", k}, g.position()...)
 		words = append(words, g.distance(), g.geoUnit(), map[bool]string{true: "storedist", false: "store"}[distances], to)
 		return append(words, g.options("asc", "count 3", "withdist")...)
 	}

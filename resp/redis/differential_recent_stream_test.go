@@ -57,7 +57,7 @@ func (g *generator) referenceWords() []string {
 			g.maybe(2, "claim", g.pick("1000000000", "1000000000", "9000000000000", "-1")))
 		from := []string{"streams", "x", g.pick(">", ">", ">", "0")}
 		return slices.Concat([]string{"xreadgroup", "group", group, consumer}, options, from)
-	case 17: // each delivery time is another, so that they decide the order of claims
+	case 17: // distinct delivery times, so that they determine the order of claims
 		g.times++
 		return []string{
 			"xclaim", "x", group, consumer, g.pick("0", "1000000000"), g.recentStreamID(),

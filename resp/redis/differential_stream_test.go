@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// streamID is an ID of few, given so that later ones are greater more often than not.
+// streamID picks one of a few IDs, which tend to increase.
 func (g *generator) streamID() string {
 	switch g.rng.IntN(16) {
 	case 0:
@@ -34,8 +34,8 @@ func (g *generator) bound() string {
 	}
 }
 
-// trim are the options of trimming. An approximate trim depends on how Redis has divided the stream, except where it takes
-// all or nothing.
+// trim are the options of trimming. An approximate trim depends on how Redis has divided the stream, except where it
+// takes all or nothing.
 func (g *generator) trim() []string {
 	switch g.rng.IntN(8) {
 	case 0:
@@ -55,7 +55,7 @@ func (g *generator) trim() []string {
 	}
 }
 
-// minIDWords trim a stream of which XDEL has removed nothing: Redis 7.0 leaves entries below MINID behind where it has.
+// minIDWords trims a stream that XDEL has not touched. After an XDEL, Redis 7.0 leaves entries below MINID.
 func (g *generator) minIDWords() []string {
 	switch g.rng.IntN(3) {
 	case 0:
@@ -133,12 +133,12 @@ func (g *generator) streamIDs() (ids []string) {
 	return ids
 }
 
-// setIDWords are about a stream of which XDEL has removed nothing: Redis 7.2 refuses an ID below what was removed, 7.0 does not.
+// setIDWords uses a stream that XDEL has not touched: Redis 7.2 refuses an ID below a deleted one, and 7.0 does not.
 func (g *generator) setIDWords() []string {
 	return append([]string{"xsetid", "trimmed", g.streamID()}, g.options("entriesadded %i", "maxdeletedid 0-0", "maxdeletedid")...)
 }
 
-// readID is an ID to read behind. Redis 7.0 takes no + there.
+// readID generates an ID to read after. Redis 7.0 does not accept + there.
 func (g *generator) readID() string {
 	if id := g.streamID(); id != "+" {
 		return id
@@ -187,8 +187,8 @@ func (g *generator) pendingWords(k, group, consumer string) []string {
 	return words[:len(words)-g.rng.IntN(30)/29]
 }
 
-// claimWords claims for consumers of its own, and groupWords makes others: Redis 7.2 makes a consumer that asks in any case,
-// 7.0 when it is given something.
+// claimWords uses different consumers from groupWords: Redis 7.2 always creates a claiming consumer, and 7.0 only if it
+// receives an entry.
 func (g *generator) claimWords(k, group string) []string {
 	idle := g.pick("0", "0", "0", "-1", "1000000000", "x")
 	if g.rng.IntN(3) == 0 {
@@ -218,8 +218,8 @@ func (g *generator) groupWords(k, group, consumer string) []string {
 	}
 }
 
-// withoutClocks takes out of a reply what is not the same on two servers: automatic IDs, the idle times of pending entries, the
-// numbers of consumers (see claimWords), and those of nodes of a radix tree.
+// withoutClocks removes the parts of a reply that differ between servers: automatic IDs, idle times of pending entries,
+// and the numbers of consumers (see claimWords) and of radix tree nodes.
 func withoutClocks(v any) any {
 	if id, ok := v.(string); ok && len(id) > 13 && strings.HasPrefix(id, "1") && strings.Contains(id, "-") {
 		return "automatic"
@@ -227,7 +227,8 @@ func withoutClocks(v any) any {
 	if m, ok := v.(replyMap); ok {
 		m = maps.Clone(m)
 		for name := range m {
-			if m[name] = withoutClocks(m[name]); name == "consumers" || strings.HasPrefix(name, "radix-tree") {
+			m[name] = withoutClocks(m[name])
+			if name == "consumers" || strings.HasPrefix(name, "radix-tree") {
 				m[name] = "not compared"
 			}
 		}
@@ -252,7 +253,7 @@ func withoutClocks(v any) any {
 	return list
 }
 
-// TestStreamArguments has what Redis 7.2 answers and 7.0 does not.
+// TestStreamArguments covers replies in which Redis 7.2 differs from 7.0.
 func TestStreamArguments(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()

@@ -14,14 +14,14 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// How many random commands are compared. Of the mixture they also wait for keys, which takes time.
+// How many random commands are compared. The mixture includes blocking commands, which take time.
 const (
 	commandsPerType = 100_000
 	commandsMixed   = 24_000
 )
 
-// TestCommandsBehaveLikeRedis sends the same random commands to a node and to redis-server, and compares every reply: those of one type
-// among few others, and then of all types.
+// TestCommandsBehaveLikeRedis sends the same random commands to a node and to redis-server, and compares every reply:
+// first mostly commands of one type, then a mixture of all types.
 func TestCommandsBehaveLikeRedis(t *testing.T) {
 	testkit.NeedRedis(t)
 	for _, f := range commandFamilies() {
@@ -36,7 +36,8 @@ func TestCommandsBehaveLikeRedis(t *testing.T) {
 	})
 }
 
-// compareFamily compares replies with cells beside their objects and in rows, in RESP2 and RESP3. The family nil is all of them.
+// compareFamily compares replies with inline cells and with cells in rows, in RESP2 and RESP3. A nil family means all
+// commands.
 func compareFamily(t *testing.T, f *family, commands int) {
 	if !testkit.Soak {
 		commands /= 10
@@ -44,7 +45,7 @@ func compareFamily(t *testing.T, f *family, commands int) {
 	for i, proto := range []string{"2", "3"} {
 		o := engine.DefaultOptions()
 		if proto == "3" {
-			o.InlineBytes = 0 // whatever has more than a few elements has them in rows
+			o.InlineBytes = 0 // all but the smallest collections use rows
 		}
 		n := newKeyspaceOver(t, o)
 		seed := testkit.Seed + uint64(i)
@@ -72,7 +73,7 @@ type differential struct {
 	batch     int // commands of a batch
 	name      string
 	trace     [][][]byte    // the latest commands
-	apart     time.Duration // the longest that a command may have been run apart on the two
+	skew      time.Duration // the maximum time between a command's runs on the two servers
 
 	ours, theirs func(args [][]byte, reply any) any // normalize replies; nil for none
 }
@@ -92,22 +93,23 @@ func (d *differential) compare(batch [][][]byte) {
 	began := time.Now()
 	theirs := d.redis.doAll(batch)
 	ours := d.node.replies(d.t, d.session, batch)
-	d.apart = max(d.apart, time.Since(began))
+	d.skew = max(d.skew, time.Since(began))
 	for i, args := range batch {
-		if d.trace = append(d.trace, args); len(d.trace) >= 2*kept {
+		d.trace = append(d.trace, args)
+		if len(d.trace) >= 2*kept {
 			d.trace = slices.Delete(d.trace, 0, kept)
 		}
 		if d.ours != nil {
 			ours[i], theirs[i] = d.ours(args, ours[i]), d.theirs(args, theirs[i])
 		}
-		if name := string(args[0]); name == "hello" || alike(name, theirs[i], ours[i], d.apart) {
+		if name := string(args[0]); name == "hello" || alike(name, theirs[i], ours[i], d.skew) {
 			continue
 		}
 		d.t.Fatalf("%s, after\n%sours   %.500s\ntheirs %.500s", d.name, d.recent(), fmt.Sprintf("%#v", ours[i]), fmt.Sprintf("%#v", theirs[i]))
 	}
 }
 
-// recent are the latest commands, and those before that name what the last one names first.
+// recent returns the latest commands, and earlier ones that share the last one's first argument.
 func (d *differential) recent() (text string) {
 	last := d.trace[len(d.trace)-1]
 	lines := 0
@@ -122,7 +124,7 @@ func (d *differential) recent() (text string) {
 	return text
 }
 
-// generator makes commands that mostly make sense, on few keys, so that they meet.
+// generator generates mostly valid commands on a few keys, so that they interact.
 type generator struct {
 	rng    *rand.Rand
 	family *family // nil for all
@@ -135,9 +137,9 @@ type generator struct {
 type family struct {
 	name  string
 	words func(*generator) []string
-	keys  []string // what other commands may do something to
-	// alone: no other commands look at what is in the keys.
-	alone bool
+	keys  []string // keys that other commands may modify
+	// isolated means that no other commands read the contents of the keys.
+	isolated bool
 }
 
 func commandFamilies() []family {
@@ -161,7 +163,7 @@ func newGenerator(seed uint64, f *family) *generator {
 func (g *generator) pick(words ...string) string { return words[g.rng.IntN(len(words))] }
 
 func (g *generator) key() string {
-	if g.family != nil && len(g.family.keys) > 0 && (g.family.alone || g.rng.IntN(2) == 0) {
+	if g.family != nil && len(g.family.keys) > 0 && (g.family.isolated || g.rng.IntN(2) == 0) {
 		return g.pick(g.family.keys...)
 	}
 	return g.pick("a", "b", "c", "d", "{a}1", "{a}2", "{a}3", "")
@@ -198,13 +200,13 @@ func (g *generator) int() string {
 	}
 }
 
-// time is a moment that no test reaches, or a moment that has passed, as the unit of the option says.
+// time generates a time in the option's unit that is either past or beyond the end of the test.
 func (g *generator) time(unit string) string {
 	if g.rng.IntN(8) == 0 {
 		return g.pick("0", "-1", "x", "", "9223372036854775807", "9223372036854775", "9223372036854776", "-9223372036854775808", "1.5")
 	}
-	// GT and LT must not compare what one server has run a little later than the other: none is near another, for as long as the test
-	// takes, nor those from now on near the others.
+	// GT and LT must not depend on one server running a command slightly later. So no two times are within the test's
+	// duration of each other, whether relative or absolute.
 	g.times++
 	n := int64(1+g.times*7919%100_003) * 1000
 	at := strings.HasSuffix(unit, "at")
@@ -227,7 +229,8 @@ func (g *generator) caseOf(word string) string {
 	return word
 }
 
-// options are some of the given ones in random order; "%t" behind one stands for a time, "%i" for an integer.
+// options picks some of the given options in random order. A trailing "%t" is replaced by a time, and "%i" by an
+// integer.
 func (g *generator) options(from ...string) (out []string) {
 	count := []int{0, 0, 0, 1, 1, 1, 1, 2, 2, 3}[g.rng.IntN(10)]
 	for range count {
@@ -253,7 +256,7 @@ func (g *generator) options(from ...string) (out []string) {
 
 func (g *generator) command() [][]byte {
 	words := g.words()
-	// Redis 7.0 is unlike 7.2 where the arguments are wrong and the key is missing, and half a scan is in no order.
+	// Redis 7.0 differs from 7.2 when the arguments are wrong and the key is missing, and a partial scan is unordered.
 	unlike := []string{"spop", "scan", "hscan", "sscan", "zscan", "zrank", "zrevrank"}
 	if g.rng.IntN(150) == 0 && !slices.Contains(unlike, words[0]) { // the wrong number of arguments
 		words = slices.Concat(words, []string{"extra"})[:1+g.rng.IntN(len(words)+1)]
@@ -269,7 +272,7 @@ func (g *generator) command() [][]byte {
 func (g *generator) words() []string {
 	if g.family != nil {
 		switch n := g.rng.IntN(20); {
-		case n == 0 && g.family.alone:
+		case n == 0 && g.family.isolated:
 			return []string{"set", g.key(), g.value()}
 		case n == 0:
 			return g.stringWords()

@@ -4,7 +4,7 @@ import (
 	"fmt"
 )
 
-// field is a name of few, so that commands meet, or of many, so that a collection grows.
+// field picks one of a few names, so that commands interact, or one of many, so that a collection grows.
 func (g *generator) field() string {
 	switch g.rng.IntN(12) {
 	case 0:
@@ -117,7 +117,7 @@ func (g *generator) setWords() []string {
 	}
 }
 
-// listWords has no RANK of the least number: Redis 7.2 refuses it, 7.0 does not.
+// listWords never uses the minimum integer as RANK: Redis 7.2 refuses it, and 7.0 does not.
 func (g *generator) listWords() []string {
 	key := func() string { return g.pick("l", "m", "{l}1", "{l}2", "a", "{a}1", "nothing") }
 	side := func() string { return g.caseOf(g.pick("left", "right", "left", "right", "left", "right", "middle")) }
@@ -156,7 +156,7 @@ func (g *generator) listWords() []string {
 	}
 }
 
-// blockWords are commands that wait, though not for long: nobody else is there.
+// blockWords generates blocking commands with short timeouts, since no other client pushes.
 func (g *generator) blockWords() []string {
 	key := func() string { return g.pick("l", "m", "{l}1", "{l}2", "a", "{a}1", "nothing", g.zsetKey()) }
 	seconds := g.pick("0.001", "0.001", "1e-3", "0.0001", "x", "-1", "nan", "", "0x1p-10")

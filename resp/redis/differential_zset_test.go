@@ -52,7 +52,7 @@ func (g *generator) zsetTarget() string {
 	return g.pick("z", "y", "{z}1", "{z}2", "{z}3", "s", "a", "nothing")
 }
 
-// weight is none that makes -0 of a score, which is stored as 0.
+// weight avoids weights that would produce a score of -0, which is stored as 0.
 func (g *generator) weight() string { return g.pick("1", "2", "0.5", "3", "inf", "x", "nan") }
 
 func (g *generator) zsetWords() []string {

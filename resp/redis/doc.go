@@ -1,2 +1,2 @@
-// Package redis puts the table of all commands together. Its tests compare what clients see with redis-server.
+// Package redis assembles the table of all commands. Its tests compare what clients see with redis-server.
 package redis

@@ -9,22 +9,22 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// internalPrefix begins the names of the steps that other commands are made of, which are not for clients.
+// internalPrefix is the prefix of the internal commands that other commands are built from.
 const internalPrefix = "kindred."
 
-// groups are those of the commands, in the order of the page, with a title for people.
+// groups lists the command groups in page order, with their titles.
 var groups = []struct{ name, title string }{
 	{command.Kindred, "Kindred's own"}, {"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hyperloglog", "HyperLogLogs"}, {"hash", "Hashes"}, {"list", "Lists"},
 	{"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"geo", "Places"}, {"stream", "Streams"}, {"generic", "Keys"}, {"pubsub", "Publish and subscribe"},
 	{"transactions", "Transactions"}, {"scripting", "Scripts and functions"}, {"connection", "Connections"}, {"server", "Server"}, {"cluster", "Cluster"},
 }
 
-// The page of commands has each with its arguments, as COMMAND DOCS and HELP tell of it.
+// The commands page lists each command with its arguments, as COMMAND DOCS and HELP describe it.
 func TestPageCommands(t *testing.T) {
 	lines := map[string]*strings.Builder{}
 	for _, s := range Table().All {
 		if strings.HasPrefix(s.FullName(), internalPrefix) || s.Name == "help" || len(s.Subcommands) > 0 && s.Usage == "" {
-			continue // containers are told of by their subcommands
+			continue // containers are documented through their subcommands
 		}
 		group := s.Group
 		if s.Since == command.Kindred {

@@ -114,7 +114,7 @@ func dumpedStreams() map[string][]string {
 	}
 }
 
-// TestStreamsGoToRedisAndComeFromIt is the same for streams. What shows one must be equal but for the moments that 7.0 does not have.
+// TestStreamsGoToRedisAndComeFromIt does the same for streams, ignoring the timestamps that Redis 7.0 lacks.
 func TestStreamsGoToRedisAndComeFromIt(t *testing.T) {
 	redis := startRedis(t, "--sanitize-dump-payload", "yes")
 	redis.do(args([]string{"hello", "3"})...)
@@ -132,7 +132,7 @@ func TestStreamsGoToRedisAndComeFromIt(t *testing.T) {
 				words := strings.Fields(line)
 				a, b := theirs(words...), ours(words...)
 				deliveries := words[0] == "xpending" || where == "after more"
-				if !reflect.DeepEqual(withoutMoments(a, deliveries), withoutMoments(b, deliveries)) {
+				if !reflect.DeepEqual(withoutTimestamps(a, deliveries), withoutTimestamps(b, deliveries)) {
 					t.Errorf("%s, %s: %s:\nours   %.1500v\ntheirs %.1500v", name, where, line, b, a)
 				}
 			}
@@ -170,24 +170,25 @@ func stringsOf(args [][]byte) (out []string) {
 	return out
 }
 
-// withoutMoments takes out of what XINFO and XPENDING say the moments at which consumers were seen, and what Redis 7.0 does not say; with
-// deliveries, also when entries were delivered. Radix trees are Redis's own.
-func withoutMoments(v any, deliveries bool) any {
+// withoutTimestamps removes from XINFO and XPENDING replies the times at which consumers were seen, the fields that
+// Redis 7.0 lacks, and Redis's radix tree sizes. With deliveries, it also removes delivery times.
+func withoutTimestamps(v any, deliveries bool) any {
 	switch v := v.(type) {
 	case replyMap:
 		out := replyMap{}
 		for name, of := range v {
 			if !slices.Contains([]string{"seen-time", "active-time", "inactive", "idle", "radix-tree-keys", "radix-tree-nodes"}, name) {
-				out[name] = withoutMoments(of, deliveries)
+				out[name] = withoutTimestamps(of, deliveries)
 			}
 		}
 		return out
 	case []any:
 		out := make([]any, len(v))
 		for i := range v {
-			out[i] = withoutMoments(v[i], deliveries)
+			out[i] = withoutTimestamps(v[i], deliveries)
 		}
-		// A pending entry is an ID, the consumer where that is not told around it, when it was delivered, and how often.
+		// A pending entry is an ID, the consumer unless the enclosing reply names it, the delivery time and the
+		// delivery count.
 		if at := len(out) - 2; deliveries && (at == 1 || at == 2) {
 			if _, isTime := out[at].(int64); isTime {
 				out[at] = "delivered"
@@ -199,7 +200,7 @@ func withoutMoments(v any, deliveries bool) any {
 	}
 }
 
-// TestDumpKeepsDeadlinesOfFields: a payload of Redis 7.4, which older ones refuse.
+// TestDumpKeepsDeadlinesOfFields uses a Redis 7.4 payload, which older versions refuse.
 func TestDumpKeepsDeadlinesOfFields(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.run(s, "hset h a 1 b 2 c 3 d 4", "hpexpire h 1000 fields 1 a", "hpexpire h 5000 fields 2 b c", "hset h b 2")
@@ -225,7 +226,8 @@ func TestDumpKeepsDeadlinesOfFields(t *testing.T) {
 		restore("[-2 -2 -2 -2]")
 		n.expect(t, s, "exists k", "0")
 		n.run(s, "hset h a 1", "hpersist h fields 4 a b c d")
-		if payload = n.reply(t, s, batchOf("dump h")).(string); payload[len(payload)-10] != 9 {
+		payload = n.reply(t, s, batchOf("dump h")).(string)
+		if payload[len(payload)-10] != 9 {
 			t.Error("without deadlines it is not of the oldest version")
 		}
 	})

@@ -38,8 +38,8 @@ type fakeCluster struct {
 	async bool
 	// fail is the error of a command, when not nil.
 	fail func(*cluster.Command) error
-	// errand answers the commands that other nodes are given, when not nil.
-	errand func(node, user, commands string) (string, error)
+	// forwarded, if not nil, answers the commands that are forwarded to other nodes.
+	forwarded func(node, user, commands string) (string, error)
 	// flushed are the databases that were flushed; waited the replicas that were waited for.
 	flushed []int
 	repair  cluster.RepairStatus
@@ -61,15 +61,15 @@ type fakeCluster struct {
 	channels  *pubsub.Service
 	feed      *feed.Keys
 	monitor   *feed.Monitor
-	deaf      bool // changes of other nodes are not heard of
+	deaf      bool // changes at other nodes are not reported
 	running   sync.WaitGroup
 
 	mu      sync.Mutex // guards the fields below
 	told    []events.Event
 	batches [][]string // the commands of each Execute
 	quorums []string
-	steps   int // that were run
-	downAt  int // that which finds too few nodes
+	txns    int // how many have run
+	downAt  int // the transaction that finds no quorum
 }
 
 func (c *fakeCluster) Execute(batch []*cluster.Command, done func()) bool {
@@ -98,7 +98,8 @@ func (c *fakeCluster) Here(bodies iter.Seq[engine.Body]) bool {
 // Together runs a step in the store, each key a part.
 func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) bool {
 	s.Leads, s.Err = true, nil
-	if c.steps++; c.steps == c.downAt {
+	c.txns++
+	if c.txns == c.downAt {
 		s.Err = cluster.ErrClusterDown
 		return true
 	}
@@ -122,7 +123,7 @@ func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) 
 	return true
 }
 
-// newWaiting is the waiting of a cluster that is this node alone.
+// newWaiting returns the blocking service of a one-node cluster.
 func (c *fakeCluster) newWaiting() *blocking.Service {
 	s := blocking.New(blocking.Options{
 		Self: "self", Store: c, Coordinator: func(object.Key) ring.NodeID { return "self" }, Timeout: func() time.Duration { return time.Second },
@@ -186,14 +187,15 @@ func (t fakeTask) Run(access *engine.Access) {
 	t.h.Run(access, t.c)
 }
 
-// run is a coordinator without replicas: a batch that only reads needs no applier.
+// run acts as a coordinator without replicas. A read-only batch does not need the shard.
 func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 	var tasks []*engine.Task
 	var commands []*cluster.Command
 	writes := false
 	for _, cmd := range batch {
 		if c.fail != nil {
-			if cmd.Err = c.fail(cmd); cmd.Err != nil {
+			cmd.Err = c.fail(cmd)
+			if cmd.Err != nil {
 				continue
 			}
 		}
@@ -201,12 +203,12 @@ func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 		tasks = append(tasks, &engine.Task{Slot: cmd.Slot, Body: fakeTask{c.handler, cmd}, By: cmd.By})
 		commands = append(commands, cmd)
 	}
-	if !writes { // elsewhere than on the goroutine of an applier, which a view may wait for
+	if !writes { // not on the shard's goroutine, which a view may wait for
 		c.running.Go(func() {
 			for i, cmd := range commands {
 				cmd.Err = c.store.View(tasks[i].Body)
 			}
-			c.tell(commands)
+			c.recordEvents(commands)
 			done()
 		})
 		return false
@@ -215,7 +217,7 @@ func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 		for i, cmd := range commands {
 			cmd.Err = tasks[i].Err
 		}
-		c.tell(commands)
+		c.recordEvents(commands)
 	}
 	if !c.store.Do(tasks, func() { ran(); done() }) {
 		return false
@@ -224,8 +226,8 @@ func (c *fakeCluster) run(batch []*cluster.Command, done func()) bool {
 	return true
 }
 
-// tell takes note of what commands did to keys.
-func (c *fakeCluster) tell(commands []*cluster.Command) {
+// recordEvents records the keyspace events of commands.
+func (c *fakeCluster) recordEvents(commands []*cluster.Command) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, cmd := range commands {
@@ -239,7 +241,7 @@ func (c *fakeCluster) Happened(list []events.Event) {
 	c.told = append(c.told, list...)
 }
 
-// events are what happened to keys since the last call.
+// events returns the keyspace events since the last call.
 func (c *fakeCluster) events() (list []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -306,7 +308,8 @@ func (c *fakeCluster) Flush(ctx context.Context, db int) error {
 		for _, name := range page.Keys {
 			c.remove(object.Key{DB: uint8(db), Name: name})
 		}
-		if request.Cursor = page.Next; page.Next == 0 || err != nil {
+		request.Cursor = page.Next
+		if page.Next == 0 || err != nil {
 			return err
 		}
 	}
@@ -385,10 +388,10 @@ func (c *fakeCluster) WaitReplicas(context.Context, int) (int, error) { return c
 func (c *fakeCluster) Quiet() bool { return true }
 
 func (c *fakeCluster) Errand(node, user string, commands []byte, _ time.Duration) ([]byte, error) {
-	if c.errand == nil {
+	if c.forwarded == nil {
 		return []byte("-" + eval.ErrNotBusy + "\r\n"), nil
 	}
-	reply, err := c.errand(node, user, string(commands))
+	reply, err := c.forwarded(node, user, string(commands))
 	return []byte(reply), err
 }
 

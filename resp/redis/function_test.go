@@ -56,7 +56,7 @@ func TestFunctionsBehaveLikeRedis(t *testing.T) {
 	}
 }
 
-// Clients of a Redis Cluster send what changes libraries to every node, and want the reply that each would give by itself.
+// Redis Cluster clients send library changes to every node, and expect the reply that each would give on its own.
 func TestLibrariesAreSentToEveryNode(t *testing.T) {
 	const (
 		code    = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"

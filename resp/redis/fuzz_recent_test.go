@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// FuzzOptions gives any arguments to the commands whose options come in any order, or behind a count. Each must write
-// exactly one reply.
+// FuzzOptions gives arbitrary arguments to the commands whose options come in any order or after a count. Each must
+// write exactly one reply.
 func FuzzOptions(f *testing.F) {
 	var names []string
 	for _, seed := range []string{

@@ -12,7 +12,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// clocked is a node at whose clock the test turns, with its hashes in rows or not.
+// clocked returns a node whose clock the test advances, with hashes inline or in rows.
 func clocked(t *testing.T, inline int) (n *node, s *frontend.Session, pass func(time.Duration)) {
 	var now atomic.Int64
 	now.Store(time.Now().UnixMilli() / 1000 * 1000)
@@ -23,7 +23,7 @@ func clocked(t *testing.T, inline int) (n *node, s *frontend.Session, pass func(
 	return n, n.session(), func(d time.Duration) { now.Add(d.Milliseconds()) }
 }
 
-// bothWays runs a test with cells beside their object and in rows.
+// bothWays runs a test with inline cells and with cells in rows.
 func bothWays(t *testing.T, test func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration))) {
 	for _, inline := range []int{2048, 0} {
 		t.Run(fmt.Sprint("inline ", inline), func(t *testing.T) {
@@ -42,7 +42,7 @@ func TestFieldsExpire(t *testing.T) {
 			"httl h fields 4 a d nothing c", "[10 -1 -2 10]",
 			"hpttl h fields 2 a d", "[10000 -1]",
 			"hpersist h fields 3 b d nothing", "[1 -1 -2]",
-			"hset h c 3", "0", // takes the deadline away
+			"hset h c 3", "0", // removes the deadline
 			"httl h fields 3 a b c", "[10 -1 -1]",
 			"hincrby h a 1", "2", // leaves it
 		)
@@ -80,13 +80,14 @@ func TestFieldsExpireInEachCommand(t *testing.T) {
 	})
 }
 
-// Fields that nobody asks for are removed, and with the last of them the key.
-func TestDueFieldsAreRemoved(t *testing.T) {
+// Expired fields are removed without being accessed, and the key goes with the last one.
+func TestExpiredFieldsAreRemoved(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.expect(t, s, "hset h a 1 b 2", "2", "hexpire h 1 fields 1 a", "[1]", "hexpire h 3 fields 1 b", "[1]", "kindred.expire h", "0")
 		pass(2 * time.Second)
 		n.expect(t, s, "kindred.expire h", "0")
-		if cells := n.object(t, "h").NumCells(); cells != 4 { // b, its deadline, its mark, the insertion order
+		// b, its deadline, its expiry index entry, the insertion order
+		if cells := n.object(t, "h").NumCells(); cells != 4 {
 			t.Errorf("%d cells are left, want 4", cells)
 		}
 		pass(2 * time.Second)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// One key among many is found by what a sample of the commands shows.
+// Sampling commands finds the one hot key among many.
 func TestHotkeys(t *testing.T) {
 	n := newNode(t)
 	s := n.session()

@@ -26,7 +26,7 @@ func (g *generator) sketchWords() []string {
 	case 5:
 		return []string{"pfmerge", k, key(), key()}[:2+g.rng.IntN(3)]
 	case 6:
-		// Of a small one: Redis goes from sparse to dense a little earlier, when its runs are not the longest that can be.
+		// Only of a small one: Redis converts from sparse to dense a little earlier, when its runs are not maximal.
 		if g.rng.IntN(2) == 0 {
 			return []string{g.pick("pfadd", "pfadd", "pfadd", "del"), "few", fmt.Sprint(g.rng.IntN(100))}
 		}

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A write invalidates a key when it does in Redis: one that changes nothing does not, and a transaction or a script
-// does once. Client 1 has read the key, and client 3 is told of all keys.
+// A write invalidates a key exactly when it does in Redis: never if it changes nothing, and once for a transaction or
+// script. Client 1 has read the key, and client 3 tracks all keys.
 func TestInvalidationsAgreeWithRedis(t *testing.T) {
 	theirs, ours := talkersAtBoth(t)
 	for _, line := range []string{"1: hello 3", "1: client tracking on", "3: hello 3", "3: client tracking on bcast"} {

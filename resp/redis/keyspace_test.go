@@ -20,12 +20,12 @@ import (
 // listedKeys is a fakeCluster whose keys can be listed. A cursor is the number of keys that were passed.
 type listedKeys struct{ *fakeCluster }
 
-// newKeyspace is a node with all commands and room for strings of any length.
+// newKeyspace returns a node with all commands and no limit on string length.
 func newKeyspace(t testing.TB, change ...func(*command.Options)) *node {
 	return newKeyspaceOver(t, engine.DefaultOptions(), change...)
 }
 
-// newKeyspaceOver is newKeyspace with a store of some options.
+// newKeyspaceOver is newKeyspace with store options.
 func newKeyspaceOver(t testing.TB, o engine.Options, change ...func(*command.Options)) *node {
 	n := newNodeOver(t, o, change...)
 	n.settings.ProtoMaxBulkLen = 512 << 20
@@ -44,7 +44,8 @@ func (k listedKeys) names(db uint8, kind object.Kind, now int64) (names []string
 }
 
 func (k listedKeys) now() (now int64) {
-	_ = k.store.View(bodyFunc(func(access *engine.Access) { now = access.Now() })) // a view that reads nothing does not fail
+	// a view that reads nothing does not fail
+	_ = k.store.View(bodyFunc(func(access *engine.Access) { now = access.Now() }))
 	return now
 }
 
@@ -75,7 +76,7 @@ func (k listedKeys) RandomKey(_ context.Context, db uint8, _ quorum.Choice) (str
 	return names[len(names)/2], true, nil
 }
 
-// expect runs lines, each followed by the reply it must get: as readReply gives it, printed.
+// expect takes pairs of a command line and its expected reply, as readReply's result prints.
 func (n *node) expect(t *testing.T, s *frontend.Session, pairs ...string) {
 	t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
@@ -85,10 +86,10 @@ func (n *node) expect(t *testing.T, s *frontend.Session, pairs ...string) {
 	}
 }
 
-// elsewhere makes a change to a key as another node would, which has seen no more than base, and joins the outcome in.
+// elsewhere merges in a change to a key, as if made by another node that had seen only base.
 func (n *node) elsewhere(t *testing.T, name string, base *object.Object, change func(*object.Edit)) {
 	t.Helper()
-	time.Sleep(2 * time.Millisecond) // so that it is newer than what the node has: of one millisecond, any may be
+	time.Sleep(2 * time.Millisecond) // make it newer: within one millisecond either write may win
 	other, err := engine.Open(engine.DefaultOptions())
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestEveryCommandOfRedis: nothing that Redis has is unknown here, and all may have as many arguments as there.
+// TestEveryCommandOfRedis checks that every Redis command exists here and accepts the same numbers of arguments.
 func TestEveryCommandOfRedis(t *testing.T) {
 	list, err := os.ReadFile("testdata/redis_7.2.4.txt")
 	if err != nil {

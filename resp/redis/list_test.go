@@ -19,7 +19,7 @@ func TestMoveThatFails(t *testing.T) {
 	n.expect(t, s, "lmove source string left left", command.ErrWrongType, "llen source", "2")
 }
 
-// The only element goes around, and the key stays.
+// Rotating the only element keeps the key.
 func TestRotationKeepsTheDeadline(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -39,7 +39,7 @@ func TestListsAsOtherKeys(t *testing.T) {
 		"rename {l}again l", "OK", "llen l", "6")
 }
 
-// A list that comes from a node whose clock is ahead is added to at its ends.
+// Pushes go to the ends of a list that was written by a node whose clock is ahead.
 func TestListFromAClockAhead(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()

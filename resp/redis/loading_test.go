@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// While keys are on their way into a new node clients are told so, but for commands that see none. The node itself may do everything.
+// While a new node imports keys, clients get LOADING, except for commands that access no keys. Internal clients may run
+// everything.
 func TestLoading(t *testing.T) {
 	n := newNode(t)
 	n.Load(true)
@@ -21,7 +22,7 @@ func TestLoading(t *testing.T) {
 	}
 }
 
-// A client of the node itself sees the database of marks, and no other that clients do not have.
+// An internal client can select the internal database 255, but no other that clients lack.
 func TestInner(t *testing.T) {
 	n := newNode(t)
 	inner := n.NewInner("x")
@@ -31,6 +32,6 @@ func TestInner(t *testing.T) {
 		}
 	}
 	if got := n.run(n.session(), "SELECT 255"); !strings.HasPrefix(got, "-ERR DB index") {
-		t.Errorf("a client selects the database of marks: %q", got)
+		t.Errorf("a client selects the internal database: %q", got)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// listenAs has a node serve each client that connects, one after the other. heard is told of each command before it is run.
+// listenAs makes a node serve connecting clients one at a time. heard is called before each command runs.
 func listenAs(t *testing.T, n *node, heard func(name string)) (host, port string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +49,7 @@ func listenAs(t *testing.T, n *node, heard func(name string)) (host, port string
 func TestMigrate(t *testing.T) {
 	from, to := newKeyspace(t), newKeyspace(t)
 	s, there := from.session(), to.session()
-	changes := 0 // so many more times a client changes the key while it is sent
+	changes := 0 // how many more times a client changes the key while it is being sent
 	host, port := listenAs(t, to, func(name string) {
 		if name == "RESTORE" && changes > 0 {
 			changes--
@@ -67,7 +67,7 @@ func TestMigrate(t *testing.T) {
 		{"migrate HOST PORT '' 0 1000 replace keys a h none", "+OK"},
 		{"exists a h", ":0"},
 		{"migrate HOST PORT '' 0 1000 keys b c", "-ERR Target instance replied with error: BUSYKEY Target key name already exists."},
-		{"exists b c", ":1"}, // what was taken is gone here
+		{"exists b c", ":1"}, // migrated keys are gone here
 		{"migrate HOST PORT x 0 1000 keys b c", "-ERR When using MIGRATE KEYS option"},
 		{"migrate HOST PORT b 0 x", "-ERR value is not an integer"},
 		{"migrate HOST PORT b 0 1000 nope", "-ERR syntax error"},
@@ -101,7 +101,7 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// What MIGRATE names are keys to users' rules and to clients, wherever they stand.
+// ACL rules and clients recognize the keys of MIGRATE, wherever they are in the command.
 func TestKeysOfMigrate(t *testing.T) {
 	n := newKeyspace(t)
 	for line, want := range map[string]string{

@@ -18,7 +18,7 @@ var (
 	shownScript = regexp.MustCompile(`\+\d{10}\.\d{6} (\[\d+ lua\])`)
 )
 
-// shownLines are the lines that a client was shown, but for pings.
+// shownLines returns the lines that a monitor received, without pings.
 func shownLines(got string) []string {
 	got = shownScript.ReplaceAllString(shownClient.ReplaceAllString(got, "[$1 client]"), "$1")
 	return slices.DeleteFunc(strings.SplitAfter(got, "\n"), func(line string) bool {
@@ -60,7 +60,7 @@ func TestMonitorAgreesWithRedis(t *testing.T) {
 	}
 }
 
-// A client that waits is shown when it begins to, once. Long commands are shown in part.
+// A blocking command is shown once, when it starts. Long commands are truncated.
 func TestMonitorShowsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dial := serveClients(t, newNode(t))

@@ -27,8 +27,8 @@ type node struct {
 	clients  *fakeClients
 	settings *command.Settings
 	stopped  []command.ShutdownMode
-	failing  bool // SHUTDOWN fails, but by force
-	stopping bool // ABORT finds a stop
+	failing  bool // SHUTDOWN fails unless forced
+	stopping bool // ABORT finds a shutdown in progress
 }
 
 func (n *node) Shutdown(_ context.Context, _ *frontend.Session, m command.ShutdownMode) error {
@@ -103,7 +103,7 @@ func newNode(t testing.TB, change ...func(*command.Options)) *node {
 	return newNodeOver(t, engine.DefaultOptions(), change...)
 }
 
-// newNodeOver is newNode with a store of some options.
+// newNodeOver is newNode with store options.
 func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options)) *node {
 	t.Helper()
 	o.Logger, o.CacheBytes = slog.New(slog.DiscardHandler), 4<<20

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// manyWords are the words behind a command that makes a collection of n elements of a size.
+// manyWords returns the arguments of a command that creates a collection of n elements of the given size.
 func manyWords(name string, n, size int) string {
 	var b strings.Builder
 	for i := range n {
@@ -49,7 +49,7 @@ func TestObjectEncodings(t *testing.T) {
 	})
 }
 
-// Without maxmemory nobody notes reads: a key has been idle since it was written last, in any part.
+// Without maxmemory, reads are not tracked: a key has been idle since the last write to any part of it.
 func TestIdleTime(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		n.run(s, "set string v", "hset hash f v g v", "rpush list a b", "xadd stream 1-1 f v", "sadd set m", "zadd zset 1 m")
@@ -65,7 +65,7 @@ func TestIdleTime(t *testing.T) {
 	})
 }
 
-// MEMORY USAGE tells of all that a key holds, in one place or in rows, and of less when some of it is gone.
+// MEMORY USAGE covers a key's whole contents, inline or in rows, and decreases when elements are removed.
 func TestMemoryUsageOfTypes(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, _ func(time.Duration)) {
 		usage := func(key string) int64 {

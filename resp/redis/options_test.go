@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// What commands take since Redis 7.4.
+// TestOptionsOfRedis74 covers the options that Redis 7.4 added.
 func TestOptionsOfRedis74(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()

@@ -268,7 +268,7 @@ func TestPersonasDiffer(t *testing.T) {
 	}
 }
 
-// A node that is still starting may run commands for others before it is given its cluster.
+// A starting node may run commands for other nodes before it has been given its cluster.
 func TestCommandsOfOthersNeedNoCluster(t *testing.T) {
 	n := newNode(t)
 	h := pipeline.New(command.Options{

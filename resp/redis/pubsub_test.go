@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// talkers are clients that take turns, by their numbers.
+// talkers are numbered clients that send commands one at a time.
 type talkers struct {
 	t       *testing.T
 	dial    func() net.Conn
@@ -27,21 +27,23 @@ type talker struct {
 	reader *bufio.Reader
 }
 
-// say has a client send a line "name: command; command …", and returns what all clients have got by then, byte for byte: each pings, and the answer comes last.
+// say makes a client send a line "name: command; command …", and returns the exact bytes that all clients have received
+// by then. Each client pings, and its reply marks the end.
 func (w *talkers) say(line string) string {
 	w.t.Helper()
 	name, command, _ := strings.Cut(line, ": ")
 	if w.clients[name] == nil {
 		conn := w.dial()
 		w.t.Cleanup(func() { _ = conn.Close() })
-		_ = conn.SetDeadline(time.Now().Add(time.Minute)) // a reply that does not come would have it wait for ever
+		_ = conn.SetDeadline(time.Now().Add(time.Minute)) // a missing reply would block forever
 		w.clients[name] = &talker{conn, bufio.NewReader(conn)}
 	}
 	for _, args := range batchOf(strings.Split(command, ";")...) {
 		w.clients[name].send(w.t, args)
 	}
 	var heard strings.Builder
-	for _, name := range []string{name, "1", "2", "3"} { // what the others get is on its way when the first has its reply
+	// the others' messages are in flight once the first has its reply
+	for _, name := range []string{name, "1", "2", "3"} {
 		c := w.clients[name]
 		if c == nil {
 			continue
@@ -122,7 +124,7 @@ func TestSubscribingAgreesWithRedis(t *testing.T) {
 	}
 }
 
-// A client that publishes to itself gets the message behind the reply, and a pipeline does what it says in its order.
+// A client that publishes to itself gets the message after the reply, and a pipeline runs in order.
 func TestPublishInPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -136,7 +138,7 @@ func TestPublishInPipeline(t *testing.T) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		}
-		// A message that stands behind a write is published when that has been done.
+		// A PUBLISH that follows a write is delivered after that write completes.
 		b.do("subscribe c")
 		n.cluster.async = true
 		a.send("set k 2", "publish c k", "set k 3")
@@ -147,7 +149,7 @@ func TestPublishInPipeline(t *testing.T) {
 	})
 }
 
-// A client that wants no replies is told of its subscriptions, and gets messages.
+// A client that has turned replies off still gets subscription confirmations and messages.
 func TestSubscribingWithoutReplies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -164,7 +166,7 @@ func TestSubscribingWithoutReplies(t *testing.T) {
 	})
 }
 
-// CLIENT LIST and INFO tell of subscriptions, and the connection's end ends them.
+// CLIENT LIST and INFO report subscriptions, which end with the connection.
 func TestSubscriptionsShow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)

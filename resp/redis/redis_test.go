@@ -59,7 +59,7 @@ func (r *redisServer) doAll(batch [][][]byte) []any {
 		}
 	}
 	sent := make(chan error, 1)
-	go func() { // what is answered may fill the connection before all is sent
+	go func() { // replies may fill the connection before everything is sent
 		_, err := r.conn.Write(b)
 		sent <- err
 	}()
@@ -227,7 +227,7 @@ func compareInfo(t *testing.T, spec *command.Spec, theirs, ours []any) {
 	}
 }
 
-// deviates are the differences between Redis 7.2, which the table follows, and 7.0, which may be what is installed.
+// deviates reports the differences between Redis 7.2, which the table follows, and 7.0, which may be installed.
 func deviates(s *command.Spec, field string) bool {
 	return slices.Contains([]string{
 		"acl|deluser tips", "acl|save tips", "acl|setuser tips", "client|setname tips", "cluster|shards flags", "cluster|slots flags", "command|getkeys arity", "command|getkeysandflags arity",
@@ -282,7 +282,7 @@ func TestRepliesAgreeWithRedis(t *testing.T) {
 	}
 }
 
-// differs reports differences that are meant.
+// differs reports intended differences.
 func differs(line string, ours, theirs any) bool {
 	switch line {
 	case "command getkeys nope", "command getkeys ping": // arity -4 in Redis 7.0, -3 in 7.2

@@ -41,7 +41,7 @@ func TestRenamedCommands(t *testing.T) {
 	}
 }
 
-// A pipeline goes on behind a command that is taken away, and nodes hear the commands by their own names.
+// A pipeline continues after a disabled command, and other nodes receive commands under their original names.
 func TestRenamedInPipeline(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "SET", To: "put"}, command.Rename{From: "FLUSHALL", To: ""})
 	got := n.replies(t, n.session(), batchOf("PUT k 1", "get k", "flushall", "set k 2", "incr k", "quorum w 1 -- put k 5", "get k"))
@@ -56,8 +56,8 @@ func TestRenamedInPipeline(t *testing.T) {
 	}
 }
 
-// QUORUM in a transaction is no way to a command that is taken away.
-func TestRenamedBehindQuorumInTransaction(t *testing.T) {
+// QUORUM in a transaction does not give access to a disabled command.
+func TestRenamedAfterQuorumInTransaction(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "SET", To: "put"}, command.Rename{From: "DEL", To: ""})
 	s := n.session()
 	n.run(s, "multi", "quorum w 1 -- put k 1", "quorum w 1 -- del k", "get k")
@@ -66,7 +66,7 @@ func TestRenamedBehindQuorumInTransaction(t *testing.T) {
 	}
 }
 
-// Listings show the commands that are left, by their own names.
+// Listings show the remaining commands under their original names.
 func TestListingsOfRenamedCommands(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "flushall", To: ""})
 	s := n.session()

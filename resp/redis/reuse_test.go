@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// A connection reads the next batch into the memory of the last, and other clients get its pipeline. A transaction may be cut anywhere.
+// A connection reads its next batch into the previous one's memory, and other clients reuse its pipeline. A transaction
+// must survive being split into batches anywhere.
 func TestATransactionOutlivesItsBatches(t *testing.T) {
 	for _, keys := range [][]string{{"A", "{k}a", "B", "{k}b"}, {"A", "a", "B", "b"}} {
 		lines := strings.Split(strings.NewReplacer(keys...).Replace("multi|set A one|set B two|append A more|mget A B|exec|get A"), "|")
@@ -35,7 +36,8 @@ func TestATransactionOutlivesItsBatches(t *testing.T) {
 	}
 }
 
-// The arguments of a script's commands are in memory that the next script gets. What they have written stays, also in long collections.
+// The next script reuses the memory that holds the arguments of a script's commands. What they wrote must stay intact,
+// also in large collections.
 func TestWhatAScriptWritesOutlivesItsMemory(t *testing.T) {
 	const write = `eval 'for i = 1, 300 do
 		local v = ARGV[1] .. i

@@ -56,7 +56,8 @@ func newSaving(t testing.TB) (*node, *fakeDumps) {
 	return n, d
 }
 
-// TestRedisLoadsWhatSaveWrites has a redis-server start with the file, and compares it with another that was given the same commands.
+// TestRedisLoadsWhatSaveWrites has a redis-server start with the file, and compares it with another that was given the
+// same commands.
 func TestRedisLoadsWhatSaveWrites(t *testing.T) {
 	n, dumps := newSaving(t)
 	s := n.session()
@@ -96,7 +97,7 @@ func TestRedisLoadsWhatSaveWrites(t *testing.T) {
 	}
 }
 
-// TestSaves: what SAVE and BGSAVE answer, and what LASTSAVE and INFO tell of them.
+// TestSaves checks the replies of SAVE and BGSAVE, and what LASTSAVE and INFO report.
 func TestSaves(t *testing.T) {
 	n, dumps := newSaving(t)
 	s := n.session()

@@ -23,8 +23,8 @@ var scanned = map[string]struct {
 	"zscan z": {"zadd z %d %s", "zrem z %s", 2},
 }
 
-// An iteration gives all that is there from its beginning to its end, and nothing that was not there in all that time, while others
-// write: among them what makes a collection go from one place into rows, and back.
+// An iteration returns every element that exists throughout it, and none that never existed during it. Concurrent
+// writes include those that move a collection from inline to rows and back.
 func TestIterationsWhileOthersWrite(t *testing.T) {
 	for command, c := range scanned {
 		for _, inline := range []int{2048, 0} {
@@ -75,13 +75,14 @@ func iterate(t *testing.T, n *node, s *frontend.Session, rng *rand.Rand, command
 		list := page[1].([]any)
 		for i := 0; i < len(list); i += c.values {
 			name := list[i].(string)
-			if seen[name] = true; !there[name] {
+			seen[name] = true
+			if !there[name] {
 				t.Fatalf("step %d gives %s, which is not there", step, name)
 			}
 		}
 		burst := rng.IntN(40)
 		if rng.IntN(10) == 0 {
-			burst = 2 * comes // nearly all comes, or goes
+			burst = 2 * comes // nearly all elements are added or removed
 		}
 		adds := rng.IntN(2) == 0
 		for range burst {

@@ -23,7 +23,7 @@ func TestScriptsOfEvalAreKnownElsewhere(t *testing.T) {
 	} {
 		a, b, _ := twoNodes(t)
 		b.cluster.status = cluster.Status{Nodes: []cluster.NodeStatus{{ID: "b"}, {ID: "a", Alive: true}}}
-		b.cluster.errand = func(_, _, commands string) (string, error) {
+		b.cluster.forwarded = func(_, _, commands string) (string, error) {
 			words, err := readReply(bufio.NewReader(strings.NewReader(commands)))
 			peer := a.session()
 			peer.RemoteAddr = command.PeerAddress

@@ -86,12 +86,12 @@ func TestDebugger(t *testing.T) {
 			if got := other.text("get k"); got != kept {
 				t.Errorf("%s: the key has %s, want %s", mode, got, kept)
 			}
-			time.Sleep(time.Minute) // of the bubble's fake clock, for the watch over scripts to end
+			time.Sleep(time.Minute) // fake time: let the script watchdog end
 		})
 	}
 }
 
-// However a script under the debugger comes to a bad end, it leaves nothing changed.
+// A script that fails in any way under the debugger changes nothing.
 func TestDebuggerLeavesNothing(t *testing.T) {
 	const begin = "redis.call('get', 'seen') redis.call('set', 'k', 1) redis.breakpoint()\n"
 	for _, end := range []struct{ script, meanwhile, command, want string }{

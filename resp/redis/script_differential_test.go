@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// callsEach is a script that calls the commands in ARGV, each behind its length, and returns all their replies.
+// callsEach is a script that calls the commands in ARGV, each preceded by its length, and returns all their replies.
 const callsEach = `redis.setresp(tonumber(ARGV[1]))
 local replies, at = {}, 2
 while ARGV[at] do
@@ -70,14 +70,14 @@ func (d *differential) compareScript(proto string, commands [][][]byte) {
 	d.t.Helper()
 	eval, began := inScript(proto, commands), time.Now()
 	theirs, ours := d.redis.do(eval...), d.node.reply(d.t, d.session, [][][]byte{eval})
-	d.apart = max(d.apart, time.Since(began))
+	d.skew = max(d.skew, time.Since(began))
 	their, our := asList(theirs), asList(ours)
 	if len(their) != len(commands) || len(our) != len(commands) {
 		d.t.Fatalf("%s, %q\nours   %.500v\ntheirs %.500v", d.name, commands, ours, theirs)
 	}
 	for i, args := range commands {
 		d.trace = append(d.trace, args)
-		if !alike(string(args[0]), shortestDoubles(their[i]), shortestDoubles(our[i]), d.apart) {
+		if !alike(string(args[0]), shortestDoubles(their[i]), shortestDoubles(our[i]), d.skew) {
 			d.t.Fatalf("%s, command %d of %q, after\n%sours   %#v\ntheirs %#v",
 				d.name, i, commands, d.recent(), our[i], their[i])
 		}
@@ -103,8 +103,8 @@ func shortestDoubles(reply any) any {
 	return reply
 }
 
-// Commands on whole databases take effect in their place, and see what was changed before them.
-func TestKeyspaceCommandsKeepTheirPlace(t *testing.T) {
+// Commands on whole databases take effect in order, and see the earlier changes.
+func TestKeyspaceCommandsKeepTheirOrder(t *testing.T) {
 	look := []string{"dbsize", "keys *", "scan 0 count 100", "mget a b new"}
 	redis, n := startRedis(t), newKeyspace(t)
 	for _, lines := range [][]string{

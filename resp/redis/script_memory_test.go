@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What the commands of a script leave until its end counts against its memory.
+// The pending results of a script's commands count against its memory limit.
 func TestCommandsOfScriptsCountAgainstTheLimit(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -58,7 +58,7 @@ redis.register_function("resume", function()
 	return i
 end)'`
 
-// The variables of a library keep what each call has made of them once, however often it was begun.
+// Each call changes a library's variables once, however often it was restarted.
 func TestLibrariesKeepTheirLocals(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Scripts of one pipeline have the replies and effects that they have one by one, whether they run as one step or not.
+// Pipelined scripts have the same replies and effects as separate ones, whether or not they run as one transaction.
 func TestScriptsInPipelines(t *testing.T) {
 	const (
 		raise    = `return redis.call("incr", KEYS[1])`
@@ -25,7 +25,7 @@ func TestScriptsInPipelines(t *testing.T) {
 		batch []line
 		want  []any
 		steps int
-		takes time.Duration // whenever somebody looks at the clock, so much has passed
+		takes time.Duration // how much the clock advances at each reading
 	}{
 		{"one key", []line{incr(raise), incr(raise), incr(raise)}, []any{int64(1), int64(2), int64(3)}, 1, 0},
 		{"several slots, and other commands around", []line{{"set", "n", "5"}, incr(raise), {"eval", raise, "1", "m"}, {"mget", "n", "m"}},
@@ -54,12 +54,13 @@ func TestScriptsInPipelines(t *testing.T) {
 			}
 			got := n.replies(t, n.session(), batch)
 			for i := range got {
-				if got[i] = plain(got[i]); !reflect.DeepEqual(got[i], c.want[i]) {
+				got[i] = plain(got[i])
+				if !reflect.DeepEqual(got[i], c.want[i]) {
 					t.Errorf("%.60q: %v, want %v", fmt.Sprint(c.batch[i]), got[i], c.want[i])
 				}
 			}
-			if n.cluster.steps != c.steps {
-				t.Errorf("%d steps, want %d", n.cluster.steps, c.steps)
+			if n.cluster.txns != c.steps {
+				t.Errorf("%d steps, want %d", n.cluster.txns, c.steps)
 			}
 		})
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// large makes a script run apart on any machine.
+// large makes a script run in the background on any machine.
 const large = `local large = string.rep("x", 2^24) `
 
 // A reply that is too long for a script is built neither in its trial nor in its replay.
@@ -28,7 +28,7 @@ func TestLongRepliesInScriptsAreNotBuilt(t *testing.T) {
 	}
 }
 
-// Whether the replay runs beside the appliers or has to run in them, a script takes effect once.
+// A script takes effect once, whether its replay runs in the background or in the shards.
 func TestReplayedScriptsTakeEffectOnce(t *testing.T) {
 	n := newKeyspace(t)
 	eval := func(text string) string { return "eval '" + large + text + "' 0" }

@@ -18,8 +18,7 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// TestScriptsOnTheStore runs the scripts that package script compares over its own host as commands of a node, beside
-// redis-server.
+// TestScriptsOnTheStore runs the differential scripts of package script on a real node and on redis-server.
 func TestScriptsOnTheStore(t *testing.T) {
 	text, err := os.ReadFile("../script/testdata/scripts.lua")
 	if err != nil {
@@ -97,7 +96,7 @@ func TestScriptFlags(t *testing.T) {
 	run("OK", "eval", "#!lua\nreturn redis.call('set','a','b')", "0")
 }
 
-// begun runs a script of another client, and returns when it is under way, with what its reply will come in.
+// begun starts a script on another client and, once it is running, returns the channel for its reply.
 func (n *node) begun(t *testing.T, line ...string) <-chan any {
 	t.Helper()
 	var args [][]byte
@@ -115,8 +114,8 @@ func (n *node) begun(t *testing.T, line ...string) <-chan any {
 	}
 }
 
-// A script that goes on until another client sets a key would never end in Redis. Here it keeps nobody from that key,
-// and what it does takes effect at once afterwards.
+// A script that loops until another client sets a key would never end in Redis. Here it does not block that key, and
+// its effects are applied atomically afterwards.
 func TestSlowScriptsKeepNobodyWaiting(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -132,7 +131,7 @@ func TestSlowScriptsKeepNobodyWaiting(t *testing.T) {
 	n.expect(t, s, "get {k}a", "2", "xlen {k}stream", "1")
 }
 
-// What a slow script does is run once more when it ends, in the databases that it had selected.
+// A slow script's commands are replayed when it ends, in the databases that it had selected.
 func TestSlowScriptsKeepTheirDatabases(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -192,7 +191,7 @@ func TestScriptsObeyUsers(t *testing.T) {
 	)
 }
 
-// What was loaded through one node runs through any, and after a flush through none.
+// A script loaded through one node runs through any node, and through none after a flush.
 func TestScriptsBelongToTheCluster(t *testing.T) {
 	const (
 		sha  = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" // of return 1
@@ -240,7 +239,7 @@ func TestScriptsReadLargeCollections(t *testing.T) {
 	)
 }
 
-// A script in a transaction has its keys for itself, but only as long as it may.
+// A script in a transaction locks its keys, but only for a limited time.
 func TestScriptsInTransactionsAreBounded(t *testing.T) {
 	n := newKeyspace(t)
 	n.settings.BusyReplyThreshold = time.Millisecond
@@ -253,7 +252,7 @@ func TestScriptsInTransactionsAreBounded(t *testing.T) {
 		"QUEUED", "incr k", "QUEUED", "exec", "[1 2]")
 }
 
-// A script is ended through any node: the others are asked in turn, up to the first that has one.
+// A script can be killed through any node, which queries the others until one has a script running.
 func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -263,7 +262,7 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 	s.User = "default"
 	var asked []string
 	runs := "b"
-	n.cluster.errand = func(node, user, commands string) (string, error) {
+	n.cluster.forwarded = func(node, user, commands string) (string, error) {
 		asked = append(asked, node+" "+user+" "+strings.ReplaceAll(commands, "\r\n", " "))
 		switch node {
 		case runs:
@@ -281,12 +280,13 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 	runs = ""
 	n.expect(t, s, "function kill", eval.ErrNotBusy+" 1 other nodes could not be asked.")
 	s.RemoteAddr, asked = command.PeerAddress, nil
-	if n.expect(t, s, "script kill", eval.ErrNotBusy); asked != nil {
+	n.expect(t, s, "script kill", eval.ErrNotBusy)
+	if asked != nil {
 		t.Errorf("a node on an errand has asked %q", asked)
 	}
 }
 
-func TestInfoTellsOfScripts(t *testing.T) {
+func TestInfoReportsScripts(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
 	field := func(name string) string {
@@ -312,13 +312,14 @@ func TestInfoTellsOfScripts(t *testing.T) {
 	if got := field("used_memory_scripts"); empty != "0" || len(got) < 3 {
 		t.Errorf("the scripts take %q, and none %q", got, empty)
 	}
-	if n.expect(t, s, "script flush", "OK"); field("number_of_cached_scripts") != "0" {
+	n.expect(t, s, "script flush", "OK")
+	if field("number_of_cached_scripts") != "0" {
 		t.Error("scripts are left")
 	}
 }
 
-// A transaction whose script takes long holds nobody up. It takes effect at once in the end, unless it is killed or a
-// watched key has changed.
+// A transaction with a long-running script blocks no other client. It takes effect atomically at the end, unless it is
+// killed or a watched key has changed.
 func TestTransactionWithALongScript(t *testing.T) {
 	const script = `eval 'while not redis.call("get", "go") do end return redis.call("incr", "n")' 0`
 	for _, c := range []struct{ meanwhile, reply, n string }{
@@ -332,11 +333,11 @@ func TestTransactionWithALongScript(t *testing.T) {
 		n.run(s, "watch watched", "multi", "incr n", script, "incr n")
 		replied := make(chan string)
 		go func() { replied <- fmt.Sprint(n.reply(t, s, batchOf("exec"))) }()
-		for apart := false; !apart; { // the write waits while the script is in its step
+		for background := false; !background; { // the write waits while the script holds its locks
 			n.run(other, "del n")
 			running := n.RunningScripts() > 0
 			n.run(other, "del n")
-			apart = running && n.RunningScripts() > 0
+			background = running && n.RunningScripts() > 0
 		}
 		n.run(other, c.meanwhile)
 		if got := <-replied; !strings.HasPrefix(got, c.reply) {

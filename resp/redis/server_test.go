@@ -79,7 +79,8 @@ func TestSlowlogKeepsBoundedEntriesWithoutSecrets(t *testing.T) {
 	}
 }
 
-// TestSlowCommandsBeforeOneThatMayWait: what a command that may wait copies of its batch has no commands before it.
+// TestSlowCommandsBeforeOneThatMayWait checks that the batch copy made by a blocking command omits the commands before
+// it.
 func TestSlowCommandsBeforeOneThatMayWait(t *testing.T) {
 	for _, line := range []string{"xread streams x 0", "xread block 1 streams x 0", "blpop l 0.001"} {
 		n := newKeyspace(t)
@@ -147,7 +148,7 @@ func TestInfo(t *testing.T) {
 	}
 }
 
-// LATENCY HISTOGRAM counts the calls of commands by how long they took, in steps that double, as Redis 7 has them.
+// LATENCY HISTOGRAM counts calls in power-of-two latency buckets, as Redis 7 does.
 func TestLatencyHistogram(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
@@ -177,7 +178,7 @@ func TestLatencyHistogram(t *testing.T) {
 	}
 }
 
-// What agents of monitoring systems read of INFO is there, and a number.
+// The INFO fields that monitoring agents read exist and are numbers.
 func TestInfoForAgents(t *testing.T) {
 	n := newKeyspace(t)
 	n.Store = func() command.StoreFacts { return command.StoreFacts{} }
@@ -197,7 +198,7 @@ func TestInfoForAgents(t *testing.T) {
 	}
 }
 
-// Rates are of the time since the last INFO.
+// Rates cover the time since the last INFO.
 func TestInfoRates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -219,7 +220,7 @@ func TestInfoRates(t *testing.T) {
 	})
 }
 
-// What no user may do is not asked for here; a wrong password is.
+// This covers wrong passwords, not permission errors.
 func TestInfoCountsWrongPasswords(t *testing.T) {
 	n := newNode(t)
 	n.settings.RequirePass = "pw"
@@ -299,7 +300,8 @@ func TestClientFilters(t *testing.T) {
 	got := n.run(s, "client kill 1.2.3.4:5", "client kill addr 1.2.3.4:5 laddr 5.6.7.8:9 type normal user default",
 		"client kill id 7 skipme no", "client kill type pubsub")
 	n.clients.sessions = nil
-	if got += n.run(s, "client list id 3 4"); got != "+OK\r\n:1\r\n:1\r\n:1\r\n$0\r\n\r\n" {
+	got += n.run(s, "client list id 3 4")
+	if got != "+OK\r\n:1\r\n:1\r\n:1\r\n$0\r\n\r\n" {
 		t.Errorf("%q", got)
 	}
 	want := []frontend.Filter{

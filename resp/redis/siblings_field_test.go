@@ -47,7 +47,7 @@ func TestSiblingsOfFields(t *testing.T) {
 	}
 }
 
-// Increments that the token covers are in the value that the client has decided on; others count on top.
+// Increments that the token covers are included in the client's resolved value; the others apply on top.
 func TestResolvingFieldsThatCount(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -134,7 +134,7 @@ func TestResolvingCountsOtherKinds(t *testing.T) {
 	n.expect(t, s, "resolve h "+tokenOf(list)+" text", "1", "type h", "string")
 }
 
-// What SIBLINGS shows of a key goes along with it: types, values of strings and of fields, in their order.
+// Moving a key preserves its siblings: their types, string and field values, and order.
 func TestMovingSiblings(t *testing.T) {
 	for _, line := range []string{
 		"rename k {k}2", "renamenx k {k}2", "copy k {k}2", "rename k other", "renamenx k other", "copy k other", "copy k k db 1", "move k 1",

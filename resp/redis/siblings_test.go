@@ -59,13 +59,14 @@ func TestSiblingsAndResolve(t *testing.T) {
 		t.Fatalf("siblings %v", values)
 	}
 	n.expect(t, s, "resolve k "+token+" both", "1", "get k", "both")
-	if _, values = n.siblingsOf(t, s, "k"); fmt.Sprint(values) != "[both]" {
+	_, values = n.siblingsOf(t, s, "k")
+	if fmt.Sprint(values) != "[both]" {
 		t.Errorf("settled values %v", values)
 	}
 	n.expect(t, s, "resolve k "+token+" late", "2", "get k", "late")
 }
 
-// INFO counts the commands that found several values, whatever they did about them.
+// INFO counts the commands that found siblings, however they handled them.
 func TestSiblingsAreCounted(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -76,9 +77,9 @@ func TestSiblingsAreCounted(t *testing.T) {
 	}
 }
 
-// A write that comes while SIBLINGS reads is either shown and covered by the token, or neither: a client that resolves with the token
-// removes nothing unseen.
-func TestSiblingsAreOfOneMoment(t *testing.T) {
+// A write that is concurrent with SIBLINGS is either both shown and covered by the token, or neither. So a client that
+// resolves with the token removes nothing that it has not seen.
+func TestSiblingsAreOneSnapshot(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
 	n.run(s, "set k seen")
@@ -120,7 +121,7 @@ func TestSetWithContext(t *testing.T) {
 	n.expect(t, s, "pexpireat k 99999999999999", "1", "set k y keepttl context "+token, "OK", "pexpiretime k", "99999999999999")
 }
 
-// NX and XX with a token ask whether there is a value; what the token does not cover is one.
+// With a token, NX and XX test whether there is a value, and a value that the token does not cover counts.
 func TestConditionsWithContext(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -165,7 +166,7 @@ func TestRemovalCanBeResolved(t *testing.T) {
 	n.expect(t, s, "resolve k "+token+" again", "1", "get k", "again")
 }
 
-func TestWhatIsNoTokenIsRefused(t *testing.T) {
+func TestInvalidTokenIsRefused(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
 	n.run(s, "set k v", "set other v")

@@ -10,14 +10,15 @@ import (
 	"github.com/kindredkv/kindred/resp/data"
 )
 
-// sortWords avoid what Redis leaves open: the order of a set that is not sorted, and of elements whose weights are the same text.
+// sortWords avoids what Redis leaves unspecified: the order of an unsorted set, and of elements with equal weights.
 func (g *generator) sortWords() []string {
 	k := g.pick("numbers", "numbers", "nothing", "words", "a", "h")
 	switch g.rng.IntN(8) {
 	case 0, 1:
 		return []string{g.pick("sadd", "srem"), "numbers", fmt.Sprint(g.rng.IntN(40)), g.pick("-1.5", "0x10", "1e2", " 7", "3")}
 	case 2:
-		return []string{"sadd", "words", strings.ReplaceAll(g.value(), "\x00", "z")} // Redis compares words up to a zero byte
+		// Redis compares words up to a zero byte
+		return []string{"sadd", "words", strings.ReplaceAll(g.value(), "\x00", "z")}
 	case 3:
 		return []string{"set", "weight:" + fmt.Sprint(g.rng.IntN(40)), g.pick(g.finite(), g.int(), g.value())}
 	case 4:

@@ -92,7 +92,8 @@ func TestXinfoShowsNewFieldsOnlyWhereTheyAreUsed(t *testing.T) {
 	}
 }
 
-// Released entries and the messages of producers survive DUMP and RESTORE from Redis to a node, COPY, and the way back.
+// Released entries and producers' messages survive DUMP and RESTORE from Redis to a node, COPY, and DUMP and RESTORE
+// back to Redis.
 func TestStreamStateMovesBetweenRedis8AndANode(t *testing.T) {
 	r := connectRedis(t, testkit.Redis8.Start(t))
 	n := newKeyspace(t)

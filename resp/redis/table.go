@@ -14,7 +14,7 @@ import (
 // Table returns the table of all commands.
 func Table() *command.Table { return command.NewTable(families()) }
 
-// families are the rows of the table, a family of commands at a time.
+// families returns the rows of the table, grouped by command family.
 func families() []command.Spec {
 	return data.WithWatchRules(data.WithEvents(slices.Concat(
 		connection.Specs(), transaction.Specs(), eval.Specs(), admin.ServerSpecs(),

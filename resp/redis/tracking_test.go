@@ -41,7 +41,8 @@ func talkersAtBoth(t *testing.T) (theirs, ours *talkers) {
 
 var pong = regexp.MustCompile(`\*2\\r\\n\$4\\r\\npong\\r\\n\$\d+\\r\\nturn-\d+\\r\\n|\$\d+\\r\\nturn-\d+\\r\\n`)
 
-// heard is what each client has got but for answers to its pings: a client that pings behind a command may have the answer before it is told of its own change.
+// heard returns what each client received, without the replies to its pings: such a reply may arrive before the
+// invalidation for the client's own change.
 func heard(said string) map[string]string {
 	all := map[string]string{}
 	for line := range strings.Lines(pong.ReplaceAllString(said, "")) {
@@ -51,7 +52,8 @@ func heard(said string) map[string]string {
 	return all
 }
 
-// Clients that keep what they read are told the same as by Redis, byte for byte. Client 1 reads, client 2 writes, client 3 is told in place of others.
+// Tracking clients receive the same bytes as from Redis. Client 1 reads, client 2 writes, and client 3 receives
+// redirected invalidations.
 func TestTrackingAgreesWithRedis(t *testing.T) {
 	for name, lines := range map[string][]string{
 		"default": {
@@ -115,7 +117,8 @@ func TestTrackingAgreesWithRedis(t *testing.T) {
 	}
 }
 
-// A client that keeps what it reads is told to forget it where the node cannot promise to tell of changes, and for more keys than are remembered.
+// A tracking client gets an invalidation when the node cannot guarantee to report changes, and when it exceeds the
+// limit of tracked keys.
 func TestTrackingHasBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
@@ -161,7 +164,7 @@ func TestTrackingHasBounds(t *testing.T) {
 	})
 }
 
-// Of a script those keys count that its commands read, whether it declares them or not, as in Redis from 7.2 on.
+// Tracking covers the keys that a script's commands read, declared or not, as in Redis 7.2 and later.
 func TestTrackingInsideScripts(t *testing.T) {
 	const get, set = `redis.call("get", "a")`, `redis.call("set", KEYS[1], 1)`
 	for _, c := range []struct {
@@ -197,17 +200,18 @@ func TestTrackingInsideScripts(t *testing.T) {
 			}
 			b.do("set a 2")
 			synctest.Wait()
-			b.do("flushall") // tells of everything
+			b.do("flushall") // invalidates everything
 			if got, want := fmt.Sprint(a.receive()), map[bool]string{true: "[invalidate [a]]", false: "[invalidate {}]"}[c.told]; got != want {
 				t.Errorf("%s: told %s, want %s", c.read, got, want)
 			}
-			time.Sleep(10 * time.Second) // until nobody looks after scripts
+			time.Sleep(10 * time.Second) // until the script watchdog ends
 		})
 	}
 }
 
-// A client that has waited for what it reads is told of the next change behind the reply, though it was told while it waited.
-func TestTrackingBehindAWait(t *testing.T) {
+// A client whose read blocked gets an invalidation for the next change after the reply, even if it got one while it was
+// blocked.
+func TestTrackingAfterBlocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dial := serveClients(t, newNode(t))
 		a, b := dial(), dial()
@@ -219,7 +223,7 @@ func TestTrackingBehindAWait(t *testing.T) {
 			b.do("xadd s * f v")
 			synctest.Wait()
 		}
-		_ = a.conn.SetReadDeadline(time.Now().Add(time.Minute)) // of the bubble's fake clock
+		_ = a.conn.SetReadDeadline(time.Now().Add(time.Minute)) // fake time
 		for replied := false; ; {
 			if told := fmt.Sprint(a.receive()) == "[invalidate [s]]"; told && replied {
 				break
@@ -230,7 +234,7 @@ func TestTrackingBehindAWait(t *testing.T) {
 	})
 }
 
-// A client whose messages go to another is told when that is gone. Both show in CLIENT LIST.
+// A client that redirects its invalidations is notified when the target disconnects. CLIENT LIST shows both states.
 func TestTrackingIsRedirected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)

@@ -46,7 +46,7 @@ func TestFlushInTransactionBehavesLikeRedis(t *testing.T) {
 	}
 }
 
-// A transaction with a flush or a swap has all its effects or none, whichever step the cluster refuses.
+// A transaction with a flush or a swap has all its effects or none, whichever phase the cluster refuses.
 func TestFlushDoesNotSplitTransaction(t *testing.T) {
 	for between, all := range map[string]string{"flushdb": "[0 0 1]", "flushall": "[0 0 1]", "swapdb 1 2": "[1 1 1]"} {
 		for downAt := 1; downAt <= 3; downAt++ {

@@ -50,7 +50,7 @@ func TestTransactions(t *testing.T) {
 	}
 }
 
-// What a command has left expired is gone for the next.
+// A key that one command expires is gone for the next.
 func TestKeyThatExpiresInATransaction(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
@@ -99,7 +99,7 @@ func (d *differential) compareTransaction(commands [][][]byte) {
 	batch := append(append([][][]byte{{[]byte("multi")}}, commands...), [][]byte{[]byte("exec")})
 	began := time.Now()
 	theirs, ours := d.redis.doAll(batch), d.node.replies(d.t, d.session, batch)
-	d.apart = max(d.apart, time.Since(began))
+	d.skew = max(d.skew, time.Since(began))
 	last := len(batch) - 1
 	their, our := asList(theirs[last]), asList(ours[last])
 	if len(their) != len(our) || (their == nil) != (our == nil) || their == nil && theirs[last] != ours[last] {
@@ -107,7 +107,7 @@ func (d *differential) compareTransaction(commands [][][]byte) {
 	}
 	for i, args := range commands {
 		d.trace = append(d.trace, args)
-		if theirs[1+i] != ours[1+i] || their != nil && !alike(string(args[0]), their[i], our[i], d.apart) {
+		if theirs[1+i] != ours[1+i] || their != nil && !alike(string(args[0]), their[i], our[i], d.skew) {
 			replies := func(queued any, all []any) string {
 				if all == nil {
 					return fmt.Sprint(queued)
@@ -120,7 +120,7 @@ func (d *differential) compareTransaction(commands [][][]byte) {
 	}
 }
 
-// CLUSTERDOWN says that nothing was done. A transaction whose first commands have run does not answer it.
+// CLUSTERDOWN means that nothing was done, so a transaction whose first commands have run must not return it.
 func TestTransactionThatFailsHalfway(t *testing.T) {
 	for downAt, want := range map[int]string{1: "CLUSTERDOWN ", 2: "NOQUORUM "} {
 		n := newKeyspace(t)
@@ -133,8 +133,9 @@ func TestTransactionThatFailsHalfway(t *testing.T) {
 	}
 }
 
-// Messages and questions between commands on keys leave a transaction one step, and have their replies in their places.
-func TestTransactionStaysOneStep(t *testing.T) {
+// PUBLISH and keyless queries between keyed commands do not split a transaction, and their replies keep their
+// positions.
+func TestTransactionIsNotSplit(t *testing.T) {
 	for between, want := range map[string]string{
 		"publish c m": "0", "spublish c m": "0", "unwatch": "OK", "script exists 0": "[0]",
 		"pubsub numpat": "0", "quorum r 1": "OK",
@@ -147,8 +148,8 @@ func TestTransactionStaysOneStep(t *testing.T) {
 		s := n.session()
 		n.run(s, "multi", "set a 1", between, "incr b")
 		got := fmt.Sprint(n.reply(t, s, batchOf("exec")))
-		if !strings.HasPrefix(got, "[OK "+want) || !strings.HasSuffix(got, " 1]") || n.cluster.steps != 1 {
-			t.Errorf("with %s: %s in %d steps", between, got, n.cluster.steps)
+		if !strings.HasPrefix(got, "[OK "+want) || !strings.HasSuffix(got, " 1]") || n.cluster.txns != 1 {
+			t.Errorf("with %s: %s in %d steps", between, got, n.cluster.txns)
 		}
 	}
 }

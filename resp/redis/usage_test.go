@@ -31,8 +31,8 @@ func TestUsagesFitArity(t *testing.T) {
 	}
 }
 
-// TestArgumentsAreThoseOfRedis compares what clients make hints of: types, words and flags. Names differ here and there,
-// and what is a whole number.
+// TestArgumentsAreThoseOfRedis compares what clients build hints from: types, tokens and flags. Some names differ, and
+// so does which arguments are integers.
 func TestArgumentsAreThoseOfRedis(t *testing.T) {
 	for _, c := range []struct {
 		server testkit.Server

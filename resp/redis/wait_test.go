@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// WAIT and WAITAOF end by CLIENT UNBLOCK, with what is confirmed by then or an error, and their clients count as blocked.
-func TestUnblockOfThoseWhoWaitForNodesOrADisk(t *testing.T) {
+// CLIENT UNBLOCK ends WAIT and WAITAOF with the count so far or an error, and their clients count as blocked.
+func TestUnblockWaitAndWaitAOF(t *testing.T) {
 	for line, unconfirmed := range map[string]string{"wait 3 0": "1", "waitaof 1 0 0": "[0 0]"} {
 		waiters(t, func(t *testing.T, n *node, dial func() *client) {
 			n.cluster.acked, n.cluster.synced = 1, make(chan struct{})
@@ -44,7 +44,7 @@ func TestUnblockOfThoseWhoWaitForNodesOrADisk(t *testing.T) {
 	}
 }
 
-// What stands around a command that waits is run and answered in order.
+// The commands before and after a blocking command run and reply in order.
 func TestWaitInAPipeline(t *testing.T) {
 	waiters(t, func(t *testing.T, n *node, dial func() *client) {
 		a, b := dial(), dial()

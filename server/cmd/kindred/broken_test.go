@@ -11,7 +11,7 @@ import (
 )
 
 // corrupt overwrites part of every data file in a node's directory.
-func spoil(t *testing.T, dir string) {
+func corrupt(t *testing.T, dir string) {
 	t.Helper()
 	spoiled := 0
 	for _, pattern := range []string{"*.sst", "0*.log", "MANIFEST-*"} {
@@ -51,7 +51,7 @@ func TestBrokenStore(t *testing.T) {
 	}
 	id := dial(t, b.address(clusterPort)).do("CLUSTER", "MYID")
 	b.stop()
-	spoil(t, dirs[1])
+	corrupt(t, dirs[1])
 	b = launch(t, b.port, "", append([]string{"--port", strconv.Itoa(b.port), "--dir", dirs[1]}, joining(a)...)...)
 	b.ready()
 	awaitMembers(t, a, b, c)
@@ -68,7 +68,7 @@ func TestBrokenStore(t *testing.T) {
 	reader.want("100", "DBSIZE")
 
 	a.stop()
-	spoil(t, dirs[0])
+	corrupt(t, dirs[0])
 	wantText(t, refused(t, "--port", strconv.Itoa(a.port), "--dir", dirs[0]), "the store is broken", "It is left as it is", "join")
 	if left, _ := filepath.Glob(filepath.Join(dirs[0], "set-aside-*")); len(left) > 0 {
 		t.Errorf("a store that nobody can fill again was set aside: %s", strings.Join(left, " "))

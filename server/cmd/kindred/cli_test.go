@@ -33,7 +33,7 @@ func run(t *testing.T, env []string, args ...string) ran {
 }
 
 // cli runs a subcommand against a node and checks its exit code.
-func (n *node) ask(code int, args ...string) ran {
+func (n *node) cli(code int, args ...string) ran {
 	n.t.Helper()
 	r := run(n.t, nil, append(args, "-s", n.address(0))...)
 	if r.code != code {
@@ -43,9 +43,9 @@ func (n *node) ask(code int, args ...string) ran {
 }
 
 // cliJSON runs a subcommand and decodes its JSON output.
-func answer[T any](n *node, code int, args ...string) (out T) {
+func cliJSON[T any](n *node, code int, args ...string) (out T) {
 	n.t.Helper()
-	r := n.ask(code, append(args, "-o", "json")...)
+	r := n.cli(code, append(args, "-o", "json")...)
 	if err := json.Unmarshal([]byte(r.out), &out); err != nil {
 		n.t.Fatalf("%q prints %q: %v", args, r.out, err)
 	}
@@ -130,7 +130,7 @@ func TestToolsOnThreeNodes(t *testing.T) {
 	a.client().want("OK", "SET", "k", "v")
 	await(t, "three equal replicas", func() bool { return run(t, nil, "where", "k", "-s", a.address(0)).code == 0 })
 
-	s := answer[statusJSON](a, 0, "status")
+	s := cliJSON[statusJSON](a, 0, "status")
 	if s.Members != 3 || s.Alive != 3 || s.Without != 0 || len(s.Nodes) != 3 {
 		t.Errorf("%+v", s)
 	}
@@ -140,9 +140,9 @@ func TestToolsOnThreeNodes(t *testing.T) {
 			t.Errorf("%+v", n)
 		}
 	}
-	wantText(t, a.ask(0, "status").out, "3 nodes, 3 reachable", "z1", a.address(0), "33.3%", "0.0.0-test")
+	wantText(t, a.cli(0, "status").out, "3 nodes, 3 reachable", "z1", a.address(0), "33.3%", "0.0.0-test")
 	checkRing(t, a)
-	w := answer[whereJSON](c, 0, "where", "k")
+	w := cliJSON[whereJSON](c, 0, "where", "k")
 	if w.Slot != 7629 || !w.Equal || len(w.Replicas) != 3 {
 		t.Errorf("%+v", w)
 	}
@@ -151,14 +151,14 @@ func TestToolsOnThreeNodes(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	}
-	wantText(t, a.ask(0, "where", "-n", "3", "k").out, "k is in slot 7629. The primaries are equal.", "none")
-	wantText(t, c.ask(0, "health").out, "3 of 3 nodes reachable, 0 slots without a quorum")
+	wantText(t, a.cli(0, "where", "-n", "3", "k").out, "k is in slot 7629. The primaries are equal.", "none")
+	wantText(t, c.cli(0, "health").out, "3 of 3 nodes reachable, 0 slots without a quorum")
 	checkRepair(t, nodes)
 }
 
 func checkRing(t *testing.T, n *node) {
 	t.Helper()
-	r := answer[ringJSON](n, 0, "ring", "--slots", "--tokens")
+	r := cliJSON[ringJSON](n, 0, "ring", "--slots", "--tokens")
 	next := 0
 	for _, s := range r.Slots {
 		if s.First != next {
@@ -169,10 +169,10 @@ func checkRing(t *testing.T, n *node) {
 	if next != 16384 || len(r.Tokens) != 3*256 || len(r.Nodes) != 3 || r.Nodes[2].Tokens != 256 || r.Nodes[2].Replicates != 16384 {
 		t.Errorf("%d slots, %d tokens, %+v", next, len(r.Tokens), r.Nodes)
 	}
-	if r := answer[ringJSON](n, 0, "ring"); len(r.Slots)+len(r.Tokens) != 0 {
+	if r := cliJSON[ringJSON](n, 0, "ring"); len(r.Slots)+len(r.Tokens) != 0 {
 		t.Error("slots and tokens are shown without being asked for")
 	}
-	wantText(t, n.ask(0, "ring", "--slots").out, "COORDINATES", "FIRST", "16384")
+	wantText(t, n.cli(0, "ring", "--slots").out, "COORDINATES", "FIRST", "16384")
 	c, id := n.client(), dial(t, n.address(clusterPort)).do("CLUSTER", "MYID")
 	c.want(c.do("RING", "TOKENS"), "RING", "TOKENS", id[:8])
 	c.want("-ERR no such node: "+id[:3]+": the beginning of an id takes 4 digits at least", "RING", "TOKENS", id[:3])
@@ -183,7 +183,7 @@ func checkRepair(t *testing.T, nodes [3]*node) {
 	a, b := nodes[0], nodes[1]
 	states := func(n *node, args ...string) string {
 		var words []string
-		for _, n := range answer[repairJSON](n, 0, append([]string{"repair", "status"}, args...)...).Nodes {
+		for _, n := range cliJSON[repairJSON](n, 0, append([]string{"repair", "status"}, args...)...).Nodes {
 			word := n.Error
 			if n.Repair != nil {
 				word = n.Repair.State
@@ -202,22 +202,22 @@ func checkRepair(t *testing.T, nodes [3]*node) {
 		return r.code == 0
 	})
 	wantText(t, r.out, "full finished: 2 of 2 peers, 16384 of 16384 slots verified")
-	a.ask(0, "repair", "pause")
+	a.cli(0, "repair", "pause")
 	if got := states(a) + "," + states(b); got != "paused/full/finished/0,active/full/finished/0" {
 		t.Errorf("after a pause of one: %s", got)
 	}
 	// The command does not wait for a paused run, which continues later.
-	wantText(t, a.ask(2, "repair", "start", "incremental", "7", "9", "-w").err, "repair is paused at 1 node", "kindred repair resume")
-	a.ask(0, "repair", "resume", "--all")
-	a.ask(0, "repair", "status", "-w")
+	wantText(t, a.cli(2, "repair", "start", "incremental", "7", "9", "-w").err, "repair is paused at 1 node", "kindred repair resume")
+	a.cli(0, "repair", "resume", "--all")
+	a.cli(0, "repair", "status", "-w")
 	if got := states(a); got != "active/incremental/finished/7" {
 		t.Errorf("after an incremental run: %s", got)
 	}
 	if got := states(b, "--all"); strings.Count(got, "active") != 3 {
 		t.Errorf("all: %s", got)
 	}
-	wantText(t, b.ask(0, "repair", "status").out, "LAST RUN", "full finished", "LAST COMPARED", "ago")
-	wantText(t, a.ask(1, "repair", "start", "full", "20000").err, "Invalid or out of range slot")
+	wantText(t, b.cli(0, "repair", "status").out, "LAST RUN", "full finished", "LAST COMPARED", "ago")
+	wantText(t, a.cli(1, "repair", "start", "full", "20000").err, "Invalid or out of range slot")
 }
 
 // id returns the node's id.
@@ -244,23 +244,23 @@ func TestChangesByTools(t *testing.T) {
 			After  int `json:"slots_after"`
 		} `json:"nodes"`
 	}
-	a.ask(1, "commit")
-	a.ask(1, "leave", "nobody")
-	a.ask(0, "stage", "leave", id)
-	if p := answer[plan](a, 0, "plan"); len(p.Staged) != 1 || len(p.Nodes) != 3 || p.Nodes[0].Before == 0 {
+	a.cli(1, "commit")
+	a.cli(1, "leave", "nobody")
+	a.cli(0, "stage", "leave", id)
+	if p := cliJSON[plan](a, 0, "plan"); len(p.Staged) != 1 || len(p.Nodes) != 3 || p.Nodes[0].Before == 0 {
 		t.Errorf("%+v", p)
 	}
-	a.ask(0, "clear")
-	if p := answer[plan](a, 0, "plan"); len(p.Staged) != 0 || p.Moves != 0 {
+	a.cli(0, "clear")
+	if p := cliJSON[plan](a, 0, "plan"); len(p.Staged) != 0 || p.Moves != 0 {
 		t.Errorf("%+v", p)
 	}
-	if r := a.ask(0, "changes"); r.out != "The ring is at rest.\n" {
+	if r := a.cli(0, "changes"); r.out != "The ring is at rest.\n" {
 		t.Errorf("%q", r.out)
 	}
-	if r := a.ask(0, "leave", id[:8], "-w"); !strings.HasSuffix(r.out, "The ring is at rest.\n") || !strings.Contains(r.out, "leaving") {
+	if r := a.cli(0, "leave", id[:8], "-w"); !strings.HasSuffix(r.out, "The ring is at rest.\n") || !strings.Contains(r.out, "leaving") {
 		t.Errorf("%q", r.out)
 	}
-	if s := answer[statusJSON](a, 0, "status"); s.Members != 2 {
+	if s := cliJSON[statusJSON](a, 0, "status"); s.Members != 2 {
 		t.Errorf("%+v", s)
 	}
 	left := nodes[2] // it names itself, and nobody else's id
@@ -268,8 +268,8 @@ func TestChangesByTools(t *testing.T) {
 	if got, my := left.id(), dial(t, left.address(clusterPort)).do("CLUSTER", "MYID"); got != id || my != id {
 		t.Errorf("the node that left, %s, calls itself %s and %s", id, got, my)
 	}
-	wantText(t, left.ask(0, "status").out, id[:8]+", the contact node, is no longer a member")
-	wantText(t, left.ask(2, "health").err, "the node is removed")
+	wantText(t, left.cli(0, "status").out, id[:8]+", the contact node, is no longer a member")
+	wantText(t, left.cli(2, "health").err, "the node is removed")
 	for i := range 50 {
 		a.client().want("v", "GET", "k"+strconv.Itoa(i))
 	}
@@ -281,13 +281,13 @@ func TestToolsWithoutNodes(t *testing.T) {
 	a, b, c := nodes[0], nodes[1], nodes[2]
 	a.client().want("OK", "SET", "k", "v")
 	c.kill()
-	await(t, "the loss is seen", func() bool { return answer[statusJSON](a, 0, "status").Alive == 2 })
-	for _, n := range answer[statusJSON](a, 0, "status").Nodes {
+	await(t, "the loss is seen", func() bool { return cliJSON[statusJSON](a, 0, "status").Alive == 2 })
+	for _, n := range cliJSON[statusJSON](a, 0, "status").Nodes {
 		if away := n.Address == c.address(0); n.Alive == away || (n.Load == nil) != away || (n.Error != "") != away {
 			t.Errorf("%+v", n)
 		}
 	}
-	w := answer[whereJSON](b, 2, "where", "k")
+	w := cliJSON[whereJSON](b, 2, "where", "k")
 	for _, r := range w.Replicas {
 		if away := r.Address == c.address(0); (r.Error != "") != away || (r.Kind != "string") != away {
 			t.Errorf("%+v", r)
@@ -296,18 +296,18 @@ func TestToolsWithoutNodes(t *testing.T) {
 	if w.Equal || len(w.Replicas) != 3 {
 		t.Errorf("%+v", w)
 	}
-	wantText(t, b.ask(2, "where", "k").out, "not known to be equal", "no connection")
-	b.ask(0, "health")
-	wantText(t, a.ask(1, "repair", "pause", "--all").out, "paused", "not reachable")
-	wantText(t, a.ask(2, "repair", "status", "--all", "--watch").out, "not reachable")
-	a.ask(0, "repair", "resume")
-	wantText(t, a.ask(2, "repair", "start", "full", "1", "2", "--all", "--watch").out, "not reachable", "full finished")
-	wantText(t, c.ask(1, "status").err, c.address(0)+": connect: connection refused")
+	wantText(t, b.cli(2, "where", "k").out, "not known to be equal", "no connection")
+	b.cli(0, "health")
+	wantText(t, a.cli(1, "repair", "pause", "--all").out, "paused", "not reachable")
+	wantText(t, a.cli(2, "repair", "status", "--all", "--watch").out, "not reachable")
+	a.cli(0, "repair", "resume")
+	wantText(t, a.cli(2, "repair", "start", "full", "1", "2", "--all", "--watch").out, "not reachable", "full finished")
+	wantText(t, c.cli(1, "status").err, c.address(0)+": connect: connection refused")
 
 	b.kill()
 	await(t, "the loss of the quorum is seen", func() bool { return run(t, nil, "health", "-s", a.address(0)).code == 2 })
-	wantText(t, a.ask(2, "health").err, "1 of 3 nodes reachable, 16384 slots without a quorum")
-	if s := answer[statusJSON](a, 0, "status"); s.Without != 16384 {
+	wantText(t, a.cli(2, "health").err, "1 of 3 nodes reachable, 16384 slots without a quorum")
+	if s := cliJSON[statusJSON](a, 0, "status"); s.Without != 16384 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -366,7 +366,7 @@ func TestToolsTimeout(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
 	n.signal(syscall.SIGSTOP)
-	wantText(t, n.ask(1, "status", "-t", "100ms").err, n.address(0)+": no answer in time")
+	wantText(t, n.cli(1, "status", "-t", "100ms").err, n.address(0)+": no answer in time")
 }
 
 func TestHealth(t *testing.T) {
@@ -376,7 +376,7 @@ func TestHealth(t *testing.T) {
 	await(t, "kindred health succeeds", func() bool { return run(t, nil, "health", "--url", url).code == 0 })
 	r := run(t, []string{"KINDRED_HEALTH_URL=" + url}, "health", "-o", "json")
 	wantText(t, r.out, `"healthy":true`, `"reason":"ready"`)
-	wantText(t, n.ask(0, "health").out, "1 of 1 node reachable")
+	wantText(t, n.cli(0, "health").out, "1 of 1 node reachable")
 	wantText(t, run(t, []string{"KINDRED_SERVER=" + n.address(0)}, "health").out, "1 of 1 node reachable")
 	wantText(t, run(t, []string{"KINDRED_SERVER=nowhere"}, "health", "--url", url).out, "ready")
 	n.stop()
@@ -396,5 +396,5 @@ func TestHealth(t *testing.T) {
 	if r := run(t, nil, "health", "--url", "http://"+waiting.address(httpPort)+"/readyz"); r.code != 2 || !strings.Contains(r.err, "not healthy: ") {
 		t.Errorf("of a node that waits for others it says %+v", r)
 	}
-	wantText(t, waiting.ask(2, "health").err, "not healthy: the node is joining")
+	wantText(t, waiting.cli(2, "health").err, "not healthy: the node is joining")
 }

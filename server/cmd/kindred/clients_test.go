@@ -224,7 +224,8 @@ func eventsComeFromOneMaster(t *testing.T, nodes []*node) {
 			got = append(got, strings.Trim(strings.Fields(message)[2], "]"))
 		}
 		own := strings.Fields(strings.Trim(dial(t, nodes[i].address(clusterPort)).do("KEYS", "event*"), "[]"))
-		if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(own))) {
+		slices.Sort(got)
+		if !slices.Equal(got, slices.Sorted(slices.Values(own))) {
 			t.Errorf("master %d has the keys %v, and events of %v", i, own, got)
 		}
 	}

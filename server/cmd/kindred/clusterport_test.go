@@ -39,7 +39,7 @@ func agreeAsMaster(t *testing.T, server testkit.Server, varies string, lines ...
 }
 
 // prefixed puts a command before each argument.
-func behind(command string, args ...string) (lines []string) {
+func prefixed(command string, args ...string) (lines []string) {
 	for _, arg := range args {
 		lines = append(lines, command+" "+arg)
 	}
@@ -51,22 +51,22 @@ func TestClusterPortAgreesWithValkey(t *testing.T) {
 	const varies = `\b[0-9a-f]{40}\b|\b\d{10}\b|127\.0\.0\.1:\d+|@\d+| 0 0 \d+ connected|cpu-usec \d+`
 	agreeAsMaster(t, testkit.Valkey, varies, slices.Concat(
 		[]string{"set a 1", "rpush {x}1 1"},
-		behind("clusterscan", "0", "0 slot 15495", "0 match {x}*", "0 match a", "0 match a*", "0 match {}*",
+		prefixed("clusterscan", "0", "0 slot 15495", "0 match {x}*", "0 match a", "0 match a*", "0 match {}*",
 			"0-{06S}-0 count 1000 type list", "0-{x}-0", "0-{x}-0 slot 16287", "0-{x}-0 slot 1", "0-{a}-0 slot 15495",
 			"0-{x}-0 match {x}*", "0-{x}-0 match {a}*", "0 match {a}* slot 1", "0-{x}-x", "1", "0 slot 16384",
 			"0-{06S}-0 match {x}*", "0 slot 1 slot 2", "0 count 0", "0 count x", "0 count", "0 type x", "0 x y",
 			"0 novalues"),
-		behind("cluster slot-stats", "slotsrange 15495 15496", "slotsrange 2 1", "slotsrange x 1", "slotsrange 1 16384",
+		prefixed("cluster slot-stats", "slotsrange 15495 15496", "slotsrange 2 1", "slotsrange x 1", "slotsrange 1 16384",
 			"slotsrange 1", "orderby key-count limit 3", "orderby key-count asc limit 2", "orderby cpu-usec", "x y",
 			"orderby key-count limit 0", "orderby key-count asc desc", "orderby key-count limit 1 limit 1",
 			"orderby key-count limit"),
 		[]string{"config set cluster-slot-stats-enabled yes", "config resetstat", "set a 12345", "get a"},
-		behind("cluster slot-stats", "slotsrange 15495 15495", "orderby network-bytes-out limit 1"),
+		prefixed("cluster slot-stats", "slotsrange 15495 15495", "orderby network-bytes-out limit 1"),
 		[]string{
 			"config set commandlog-request-larger-than 31 commandlog-reply-larger-than 11 slowlog-log-slower-than -1",
 			"commandlog reset slow", "commandlog reset large-request", "set a 1234", "get a", "set a 12345", "get a",
 		},
-		behind("commandlog", "get -1 large-reply", "get 3 LARGE-REQUEST", "len large-request", "len slow", "get 1 slow",
+		prefixed("commandlog", "get -1 large-reply", "get 3 LARGE-REQUEST", "len large-request", "len slow", "get 1 slow",
 			"get -2 x", "get 1 x", "len x", "reset large-reply", "len large-reply", "len"),
 		[]string{"config set cluster-announce-port 7 cluster-announce-ip 10.0.0.1", "cluster slots", "cluster nodes"},
 		[]string{"config set cluster-announce-client-ipv4 10.0.0.2 cluster-announce-client-port 8", "cluster slots"},
@@ -81,9 +81,9 @@ func TestHotkeysAgreeWithRedis(t *testing.T) {
 	t.Parallel()
 	const varies = `-(us|ms) \d+|by-cpu-time-us \[[^]]*]`
 	agreeAsMaster(t, testkit.Redis8, varies, slices.Concat(
-		behind("hotkeys", "get", "stop", "reset", "x", "get x", "start", "start metrics 0", "start metrics 2 cpu",
+		prefixed("hotkeys", "get", "stop", "reset", "x", "get x", "start", "start metrics 0", "start metrics 2 cpu",
 			"start metrics 1 x", "start metrics 2 cpu cpu", "start metrics 2 net net"),
-		behind("hotkeys start metrics 1 net", "count 0", "count 65", "duration 0", "sample 0", "x 1", "count",
+		prefixed("hotkeys start metrics 1 net", "count 0", "count 65", "duration 0", "sample 0", "x 1", "count",
 			"slots 0", "slots 2 1", "slots 1 x", "slots 2 1 1", "slots 1 1 slots 1 2"),
 		[]string{
 			"hotkeys start metrics 2 net cpu count 2", "hotkeys start metrics 1 net", "hotkeys reset",
@@ -113,7 +113,8 @@ func TestClusterPortOfThreeNodes(t *testing.T) {
 	for cursor, step := "0", 0; step == 0 || cursor != "0"; step++ {
 		reply := masters[step%3].do("CLUSTERSCAN", cursor)
 		words := strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(reply))
-		if cursor = words[0]; cursor[0] == '-' {
+		cursor = words[0]
+		if cursor[0] == '-' {
 			t.Fatal(reply)
 		}
 		for _, key := range words[1:] {

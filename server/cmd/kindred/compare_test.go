@@ -101,7 +101,7 @@ func TestCompareFindsEachDifference(t *testing.T) {
 					side.onKey(fmt.Sprint("k", i), key.both)
 				}
 			}
-			wantText(t, n.ask(0, "compare", url).out, "1 function library compared: 0 differences")
+			wantText(t, n.cli(0, "compare", url).out, "1 function library compared: 0 differences")
 
 			want := map[string]string{"0 lib": "function library", `12 "\xff"`: "key"}
 			c.want("lib", "FUNCTION", "LOAD", "REPLACE", library+" ")
@@ -110,7 +110,7 @@ func TestCompareFindsEachDifference(t *testing.T) {
 				want[fmt.Sprint("9 k", i)] = key.what
 			}
 			c.all("SELECT 12\nSET \xff v")
-			found := answer[compareJSON](n, 2, "compare", url, "--settle", "1ms")
+			found := cliJSON[compareJSON](n, 2, "compare", url, "--settle", "1ms")
 			for _, d := range found.Differences {
 				key := fmt.Sprint(d.DB, " ", d.Key)
 				if d.What != want[key] || d.Redis == d.Kindred {
@@ -121,7 +121,7 @@ func TestCompareFindsEachDifference(t *testing.T) {
 			if len(want) > 0 || !found.Complete {
 				t.Errorf("complete: %v; not found: %v", found.Complete, want)
 			}
-			found = answer[compareJSON](n, 2, "compare", url, "--settle", "1ms", "--limit", "3")
+			found = cliJSON[compareJSON](n, 2, "compare", url, "--settle", "1ms", "--limit", "3")
 			if len(found.Differences) != 3 || found.Complete {
 				t.Errorf("with a limit: %+v", found)
 			}
@@ -134,7 +134,7 @@ func TestCompareNamesWhatKindredCannotHold(t *testing.T) {
 	source, n := comparedServer(t, testkit.Redis8, "--databases", "20"), serve(t, t.TempDir())
 	source.client().all("ARSET sparse 5 v\nHSET h f v\nHEXPIRE h 1000 FIELDS 1 f\nSELECT 19\nSET k v")
 	n.client().all("HSET h f v")
-	out := n.ask(2, "compare", "redis://"+source.address(0), "--settle", "1ms").out
+	out := n.cli(2, "compare", "redis://"+source.address(0), "--settle", "1ms").out
 	wantText(t, strings.Join(strings.Fields(out), " "),
 		"0 sparse unsupported type array missing", `0 h deadline of field "f"`, "19 * database 1 key missing")
 }
@@ -145,13 +145,13 @@ func TestCompareWhileClientsWrite(t *testing.T) {
 	n, writer := serve(t, t.TempDir()), source.client()
 	url := "redis://" + source.address(0)
 	writer.all(everyType)
-	n.ask(0, "follow", url, "--wait")
+	n.cli(0, "follow", url, "--wait")
 	compared := make(chan struct{})
 	var comparing sync.WaitGroup
 	comparing.Go(func() {
 		defer close(compared)
 		for range 3 {
-			n.ask(0, "compare", url, "--settle", "10s")
+			n.cli(0, "compare", url, "--settle", "10s")
 		}
 	})
 	defer comparing.Wait()
@@ -181,9 +181,9 @@ func TestCompareWithRedisCluster(t *testing.T) {
 	b.all("SET a 2") // slot 15495
 	n.client().all("MSET b 1 a 2")
 	url := "redis://:secret@" + first.address(0)
-	wantText(t, n.ask(0, "compare", url).out, "2 keys and")
+	wantText(t, n.cli(0, "compare", url).out, "2 keys and")
 	n.client().all("MSET a 3 d 4\nSELECT 1\nSET k v")
-	wantText(t, n.ask(2, "compare", url, "--settle", "1ms").out, "3 differences")
+	wantText(t, n.cli(2, "compare", url, "--settle", "1ms").out, "3 differences")
 }
 
 func TestCompareLogsIn(t *testing.T) {

@@ -29,13 +29,13 @@ func (n *node) page() *page {
 // want sends a console request and checks the response.
 func (p *page) want(status int, text, route, body string) {
 	p.n.t.Helper()
-	if got := p.ask(status, route, body); !strings.Contains(got, text) {
+	if got := p.request(status, route, body); !strings.Contains(got, text) {
 		p.n.t.Errorf("%s %s answers %.300s, want %s", route, body, got, text)
 	}
 }
 
 // request sends a console request and returns the response body.
-func (p *page) ask(status int, route, body string) string {
+func (p *page) request(status int, route, body string) string {
 	p.n.t.Helper()
 	r, err := http.NewRequest("POST", p.scheme+"://"+p.n.address(p.port)+"/console/"+route, strings.NewReader(body))
 	if err != nil {
@@ -121,7 +121,7 @@ func TestConsoleWantsCertificate(t *testing.T) {
 	for want, with := range map[int]*tls.Config{200: trust, 403: {RootCAs: trust.RootCAs}} {
 		p := n.page()
 		p.scheme, p.client.Transport = "https", &http.Transport{TLSClientConfig: with}
-		p.ask(want, "session", `{}`)
+		p.request(want, "session", `{}`)
 		answer, err := p.client.Get("https://" + n.address(httpPort) + "/healthz")
 		if err != nil {
 			t.Fatal(err)

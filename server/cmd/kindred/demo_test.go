@@ -58,7 +58,7 @@ func (d *demonstration) state() (p struct {
 	Events []struct{ Text string }
 }) {
 	d.t.Helper()
-	if err := json.Unmarshal([]byte(d.page.ask(http.StatusOK, "demo/state", "{}")), &p); err != nil {
+	if err := json.Unmarshal([]byte(d.page.request(http.StatusOK, "demo/state", "{}")), &p); err != nil {
 		d.t.Fatal(err)
 	}
 	return p

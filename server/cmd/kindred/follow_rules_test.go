@@ -17,7 +17,7 @@ func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 	t.Parallel()
 	from, nodes := source(t, testkit.Redis8, t.TempDir()), moveCluster(t)
 	c, to, link := from.client(), nodes[1].client(), relayTo(from)
-	nodes[0].ask(0, "follow", link.url, "--wait")
+	nodes[0].cli(0, "follow", link.url, "--wait")
 	link.holding(func() { // all arrives after the first deadlines
 		c.all("MULTI\nSET session v PX 1000\nRPUSH list a\nPEXPIRE list 1000\nHSETEX hash PX 1000 FIELDS 1 f v")
 		c.all("SET brief v PX 1000\nEXPIRE session 3600\nRPUSH list b\nMOVE list 1\nHPERSIST hash FIELDS 1 f")
@@ -25,7 +25,7 @@ func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 		c.outlive(1000)
 		c.want("0", "EXISTS", "brief")
 	})
-	nodes[0].ask(0, "follow", "--wait")
+	nodes[0].cli(0, "follow", "--wait")
 	to.want("v", "GET", "session")
 	wantSame(t, "after a lag", nodes[1].conn(), from.conn())
 
@@ -33,7 +33,7 @@ func TestFollowLeavesExpiryToTheMaster(t *testing.T) {
 	to.outlive(2000) // longer than expired keys are normally kept
 	to.want("0", "EXISTS", "mine")
 	to.want("4", "DBSIZE")
-	nodes[0].ask(0, "follow", "--stop")
+	nodes[0].cli(0, "follow", "--stop")
 	await(t, "expired keys are removed", func() bool { return to.do("DBSIZE") == "2" })
 }
 
@@ -42,13 +42,13 @@ func TestFollowReplacesExpiredKeys(t *testing.T) {
 	t.Parallel()
 	first, second := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
 	n := serve(t, t.TempDir())
-	n.ask(0, "follow", first.url(), "--wait")
+	n.cli(0, "follow", first.url(), "--wait")
 	to := n.client()
 	to.all("RPUSH list old\nPEXPIRE list 50")
 	to.outlive(50)
-	n.ask(0, "follow", second.url(), "--replace", "--wait")
+	n.cli(0, "follow", second.url(), "--replace", "--wait")
 	second.client().all("RPUSH list new")
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	to.want("[new]", "LRANGE", "list", "0", "-1")
 }
 
@@ -56,11 +56,11 @@ func TestFollowFlushesHashesWithExpiredFields(t *testing.T) {
 	t.Parallel()
 	from, nodes := source(t, testkit.Redis8, t.TempDir(), "--enable-debug-command", "local"), moveCluster(t)
 	c, to := from.client(), nodes[1].client()
-	nodes[0].ask(0, "follow", from.url(), "--wait")
+	nodes[0].cli(0, "follow", from.url(), "--wait")
 	c.all("DEBUG SET-ACTIVE-EXPIRE 0\nHSETEX key PX 50 FIELDS 1 f v")
 	c.outlive(50)
 	c.all("FLUSHALL\nRPUSH key new")
-	nodes[0].ask(0, "follow", "--wait")
+	nodes[0].cli(0, "follow", "--wait")
 	to.want("[new]", "LRANGE", "key", "0", "-1")
 }
 
@@ -71,12 +71,12 @@ func TestReplicaOfKeepsWhatClientsWrote(t *testing.T) {
 	n := serve(t, t.TempDir())
 	to := n.client()
 	to.want("OK", "REPLICAOF", "127.0.0.1", strconv.Itoa(from.port))
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	to.all("MSET a new b new")
 	to.want("OK", "REPLICAOF", "127.0.0.1", strconv.Itoa(other.port))
-	wantText(t, n.ask(2, "follow", "--wait").err, "clients have written")
+	wantText(t, n.cli(2, "follow", "--wait").err, "clients have written")
 	wantText(t, to.do("REPLICAOF", "NO", "ONE"), "FORCE")
-	n.ask(0, "follow", "--stop", "--force")
+	n.cli(0, "follow", "--stop", "--force")
 	wantText(t, to.do("REPLICAOF", "127.0.0.1", strconv.Itoa(from.port)), "--replace")
 	to.want("[new new]", "MGET", "a", "b")
 }
@@ -98,7 +98,7 @@ func TestReplicaOfWithTLS(t *testing.T) {
 	c := n.client()
 	wantText(t, c.do("REPLICAOF", "127.0.0.1", port), "unknown authority")
 	c.all("CONFIG SET tls-ca-cert-file " + theirs + "\nREPLICAOF 127.0.0.1 " + port)
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	c.want("1", "GET", "a")
 }
 
@@ -109,10 +109,10 @@ func TestFollowAReplica(t *testing.T) {
 	c, n := master.client(), serve(t, t.TempDir())
 	c.all("SELECT 5\nSET first 1")
 	awaitOffset(replica.client(), c)
-	n.ask(0, "follow", replica.url(), "--wait")
+	n.cli(0, "follow", replica.url(), "--wait")
 	c.all("SET second 1")
 	awaitOffset(replica.client(), c)
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	wantSame(t, "following a replica", n.conn(), master.conn())
 }
 
@@ -121,15 +121,15 @@ func TestFollowNamesWhatItSkips(t *testing.T) {
 	from, n := source(t, testkit.Redis8, t.TempDir()), serve(t, t.TempDir(), "--databases", "4")
 	c, to := from.client(), n.client()
 	c.all("SET plain 1\nSELECT 1\nARSET sparse 0 x\nSELECT 0")
-	wantText(t, n.ask(2, "follow", from.url()).err, `"sparse" in database 1`, "array")
+	wantText(t, n.cli(2, "follow", from.url()).err, `"sparse" in database 1`, "array")
 	to.want("0", "DBSIZE")
-	wantText(t, n.ask(2, "follow", from.url(), "--force", "--wait").err, `"sparse"`)
+	wantText(t, n.cli(2, "follow", from.url(), "--force", "--wait").err, `"sparse"`)
 	c.all("MULTI\nINCR plain\nARSET other 0 x\nEXEC\nSELECT 9\nSET far 1\nSELECT 0\nSET later 1")
-	wantText(t, n.ask(2, "follow", "--wait").err, `ARSET "other"`, `SET "far"`, "database 9")
+	wantText(t, n.cli(2, "follow", "--wait").err, `ARSET "other"`, `SET "far"`, "database 9")
 	to.want("[2 (nil) 1]", "MGET", "plain", "far", "later")
-	wantText(t, n.ask(2, "follow", "--stop").err, "--force")
-	wantText(t, n.ask(2, "follow", "--stop", "--now").err, "--force")
-	n.ask(0, "follow", "--stop", "--force")
+	wantText(t, n.cli(2, "follow", "--stop").err, "--force")
+	wantText(t, n.cli(2, "follow", "--stop", "--now").err, "--force")
+	n.cli(0, "follow", "--stop", "--force")
 }
 
 // A failover by Sentinel is followed without a new snapshot, which clients' writes would forbid.
@@ -138,7 +138,7 @@ func TestFollowThroughSentinelFailover(t *testing.T) {
 	master, replica := source(t, testkit.Redis7, t.TempDir()), source(t, testkit.Redis7, t.TempDir())
 	replica.replicate(master)
 	n := serve(t, t.TempDir())
-	n.ask(0, "follow", master.url(), "--wait")
+	n.cli(0, "follow", master.url(), "--wait")
 	n.client().all("SET mine 1")
 	sentinel := &node{t: t, port: freePort(t), log: &output{}, done: make(chan struct{})}
 	conf := writeFile(t, "bind 127.0.0.1\nsentinel monitor m 127.0.0.1 "+strconv.Itoa(master.port)+" 1\n")
@@ -146,13 +146,13 @@ func TestFollowThroughSentinelFailover(t *testing.T) {
 	sentinel.cmd.Stdout, sentinel.cmd.Stderr = sentinel.log, sentinel.log
 	sentinel.start()
 	await(t, "the Sentinel knows the replica", func() bool { return sentinel.logged("+slave") })
-	wantText(t, n.ask(1, "follow", sentinel.url(), "--replace").err, "is a Sentinel", master.address(0))
+	wantText(t, n.cli(1, "follow", sentinel.url(), "--replace").err, "is a Sentinel", master.address(0))
 	s, to := sentinel.client(), n.client()
 	await(t, "a failover begins", func() bool { return s.do("SENTINEL", "FAILOVER", "m") == "OK" })
 	await(t, "the replica is promoted", func() bool { return sentinel.logged("+promoted-slave") })
 	replica.client().all("SET after 1")
 	await(t, "the new master is followed", func() bool { return to.field("master_port") == strconv.Itoa(replica.port) })
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	to.want("[1 1]", "MGET", "mine", "after")
 }
 
@@ -186,7 +186,7 @@ func TestFollowRedisCluster(t *testing.T) {
 	first, second, replica := clients[0], clients[1], clients[2]
 	first.all("RPUSH moved a\nRPUSH stays a")
 	n := serve(t, t.TempDir())
-	n.ask(0, "follow", nodes[0].url(), "--wait")
+	n.cli(0, "follow", nodes[0].url(), "--wait")
 
 	slot, target := first.do("CLUSTER", "KEYSLOT", "moved"), second.do("CLUSTER", "MYID")
 	second.all("CLUSTER SETSLOT " + slot + " IMPORTING " + first.do("CLUSTER", "MYID"))
@@ -196,7 +196,7 @@ func TestFollowRedisCluster(t *testing.T) {
 	to.want("0", "FOLLOW", "WAIT", "60000")
 	second.all("CLUSTER SETSLOT " + slot + " NODE " + target + "\nRPUSH moved b")
 	first.all("CLUSTER SETSLOT " + slot + " NODE " + target + "\nRPUSH stays b")
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	to.want("[a b]", "LRANGE", "moved", "0", "-1")
 
 	awaitOffset(replica, first)
@@ -204,7 +204,7 @@ func TestFollowRedisCluster(t *testing.T) {
 	replica.all("CLUSTER FAILOVER TAKEOVER")
 	await(t, "the replica takes writes", func() bool { return replica.do("RPUSH", "stays", "c") == "3" })
 	second.all("MULTI\nFLUSHALL\nRPUSH moved c\nEXEC")
-	n.ask(0, "follow", "--wait")
+	n.cli(0, "follow", "--wait")
 	to.want("[a b c]", "LRANGE", "stays", "0", "-1")
 	to.want("[c]", "LRANGE", "moved", "0", "-1")
 }
@@ -225,7 +225,7 @@ func TestImportReplaysInIsolation(t *testing.T) {
 	n := serve(t, t.TempDir())
 	c := n.client()
 	c.all("SADD theirs y\nMSET other mine gone mine\nSELECT 1\nRPUSH l before\nSELECT 2\nSET two 2\nSELECT 0")
-	n.ask(0, "import", filepath.Join(dir, "appendonly.aof"))
+	n.cli(0, "import", filepath.Join(dir, "appendonly.aof"))
 	c.want("[v mine mine]", "MGET", "session", "other", "gone")
 	c.want("[x]", "SMEMBERS", "u")
 	c.want("[y]", "SMEMBERS", "theirs")

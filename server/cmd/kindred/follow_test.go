@@ -30,7 +30,7 @@ func (n *node) caughtUp(c *client) (by string) {
 		}
 	}
 	await(n.t, "the cluster has caught up", func() bool {
-		got := answer[followJSON](n, 0, "follow")
+		got := cliJSON[followJSON](n, 0, "follow")
 		if len(got.Masters) != 1 {
 			return false
 		}
@@ -76,7 +76,7 @@ func TestFollow(t *testing.T) {
 	}
 	awaitMembers(t, nodes...)
 	url := "redis://" + from.address(0)
-	wantText(t, nodes[0].ask(1, "follow", url).err, "NOAUTH")
+	wantText(t, nodes[0].cli(1, "follow", url).err, "NOAUTH")
 	secret := "KINDRED_FOLLOW_AUTH=" + followedPassword
 	if r := run(t, []string{secret}, "follow", url, "-s", nodes[0].address(0)); r.code != 0 {
 		t.Fatalf("%+v", r)
@@ -115,8 +115,8 @@ func TestFollow(t *testing.T) {
 	if text := rest[1].client().do("BACKUP", "SETTINGS"); strings.Contains(text, followedPassword) {
 		t.Error("a copy of the settings has the password")
 	}
-	rest[0].ask(0, "follow", "--stop")
-	wantText(t, rest[1].ask(0, "follow").out, "follows no Redis")
+	rest[0].cli(0, "follow", "--stop")
+	wantText(t, rest[1].cli(0, "follow").out, "follows no Redis")
 	c.all("SET number 1")
 	rest[1].client().want("1", "GET", "mine")
 	for _, n := range nodes {

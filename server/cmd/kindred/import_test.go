@@ -37,7 +37,7 @@ func TestImport(t *testing.T) {
 	to := n.client()
 	to.all("RPUSH list before\nSET mine 1")
 	for _, name := range []string{"dump.rdb", "appendonlydir", "appendonlydir", "dump.rdb"} {
-		got := answer[importJSON](n, 0, "import", filepath.Join(dir, name))
+		got := cliJSON[importJSON](n, 0, "import", filepath.Join(dir, name))
 		if got.Keys != 10 || got.Commands > 0 != (name == "appendonlydir") {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -49,7 +49,7 @@ func TestImport(t *testing.T) {
 		to.want("7", "FCALL", "seven", "0")
 	}
 	to.all("SET string mine\nDEL hash")
-	if got := answer[importJSON](n, 0, "import", "--keep", filepath.Join(dir, "dump.rdb")); got.Kept != got.Keys-1 || got.Refused > 0 {
+	if got := cliJSON[importJSON](n, 0, "import", "--keep", filepath.Join(dir, "dump.rdb")); got.Kept != got.Keys-1 || got.Refused > 0 {
 		t.Errorf("all but one are there: %+v", got)
 	}
 	to.want("mine", "GET", "string")
@@ -66,17 +66,17 @@ func TestImportRefuses(t *testing.T) {
 		}
 		return name
 	}
-	wantText(t, n.ask(1, "import", file("REDIS0011\x00\x01k\x01v")).err, "unexpected EOF", "Nothing was imported")
+	wantText(t, n.cli(1, "import", file("REDIS0011\x00\x01k\x01v")).err, "unexpected EOF", "Nothing was imported")
 	sound, damaged := file(encode("SET", "first", "1")), file("REDIS0011\x00\x01k\x01v\xffchecksum")
-	wantText(t, n.ask(1, "import", sound, damaged).err, "checksum", "Nothing was imported")
+	wantText(t, n.cli(1, "import", sound, damaged).err, "checksum", "Nothing was imported")
 	n.client().want("0", "DBSIZE")
-	wantText(t, n.ask(1, "import", file("hello\n")).err, "bad format of commands")
-	wantText(t, n.ask(1, "import", file("REDIS0003\xfe\x07\x00\x01k\x01v\xff")).err, "databases")
-	wantText(t, n.ask(1, "import", "none.rdb").err, "no such file")
+	wantText(t, n.cli(1, "import", file("hello\n")).err, "bad format of commands")
+	wantText(t, n.cli(1, "import", file("REDIS0003\xfe\x07\x00\x01k\x01v\xff")).err, "databases")
+	wantText(t, n.cli(1, "import", "none.rdb").err, "no such file")
 	n.client().all("SET k v")
-	n.ask(0, "import", file(encode("FLUSHALL")))
+	n.cli(0, "import", file(encode("FLUSHALL")))
 	n.client().want("v", "GET", "k")
-	got := answer[importJSON](n, 2, "import", file(encode("SET", "k", "v")+encode("INCR", "k")+encode("INCR", "n")[:9]))
+	got := cliJSON[importJSON](n, 2, "import", file(encode("SET", "k", "v")+encode("INCR", "k")+encode("INCR", "n")[:9]))
 	if got.Refused != 1 || got.Cut != 9 || len(got.Reasons) != 1 {
 		t.Errorf("%+v", got)
 	}

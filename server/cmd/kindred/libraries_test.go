@@ -362,7 +362,8 @@ func (r rueidisLibrary) scan(match string) (names []string, err error) {
 				return nil, err
 			}
 			names = append(names, entry.Elements...)
-			if cursor = entry.Cursor; cursor == 0 {
+			cursor = entry.Cursor
+			if cursor == 0 {
 				break
 			}
 		}
@@ -424,7 +425,8 @@ func (r redigo) scan(match string) (names []string, err error) {
 		for _, name := range reply[1].([]any) {
 			names = append(names, name.(string))
 		}
-		if cursor = reply[0].(string); cursor == "0" {
+		cursor = reply[0].(string)
+		if cursor == "0" {
 			return names, nil
 		}
 	}

@@ -61,12 +61,12 @@ func TestMain(m *testing.M) {
 }
 
 // awaitTimeout is how long a test waits for a condition. It is not a performance bound.
-const patience = time.Minute
+const awaitTimeout = time.Minute
 
 // await waits for a condition.
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(awaitTimeout); !holds(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("waited in vain: %s", what)
 		}
@@ -241,7 +241,7 @@ func (n *node) wait() int {
 	n.t.Helper()
 	select {
 	case <-n.done:
-	case <-time.After(patience):
+	case <-time.After(awaitTimeout):
 		n.t.Fatalf("the process does not end:\n%s", n.log)
 	}
 	return n.cmd.ProcessState.ExitCode()
@@ -318,7 +318,7 @@ func (n *node) client() *client {
 // wait renews the connection's deadline.
 func (c *client) wait() {
 	c.t.Helper()
-	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(awaitTimeout)); err != nil {
 		c.t.Fatal(err)
 	}
 }

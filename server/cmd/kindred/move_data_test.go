@@ -16,7 +16,7 @@ import (
 // conn connects to a node or a Redis until the end of the test.
 func (n *node) conn() redis.Conn {
 	n.t.Helper()
-	c, err := redis.Dial("tcp", n.address(0), redis.DialReadTimeout(patience), redis.DialWriteTimeout(patience))
+	c, err := redis.Dial("tcp", n.address(0), redis.DialReadTimeout(awaitTimeout), redis.DialWriteTimeout(awaitTimeout))
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -219,7 +219,8 @@ func (d *drawer) arguments(words []string, list []argumentDoc) []string {
 		}
 		times := 1
 		if slices.Contains(a.flags, "multiple") {
-			if times = d.announced; times == 0 {
+			times = d.announced
+			if times == 0 {
 				times = 1 + d.IntN(3)
 			}
 			if d.doc.name == "xreadgroup" { // as many IDs as keys

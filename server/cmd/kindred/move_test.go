@@ -49,9 +49,9 @@ func TestMove(t *testing.T) {
 			for round := range rounds {
 				m.round(round, round == rounds*2/3)
 			}
-			m.nodes[2].ask(0, "follow", "--stop")
+			m.nodes[2].cli(0, "follow", "--stop")
 			m.wantFollowed("after follow --stop")
-			m.wayBack(max(1, rounds/10))
+			m.reverseReplicate(max(1, rounds/10))
 		})
 	}
 }
@@ -89,7 +89,7 @@ func (m *move) begin() {
 
 // follow waits until the cluster has caught up, through one of its nodes.
 func (m *move) follow(node int, url ...string) {
-	if r := m.nodes[node].ask(0, append([]string{"follow", "--wait"}, url...)...); r.code != 0 {
+	if r := m.nodes[node].cli(0, append([]string{"follow", "--wait"}, url...)...); r.code != 0 {
 		m.t.FailNow()
 	}
 }
@@ -189,7 +189,7 @@ func (m *move) imports(name string) {
 	pipelined(m.t, c, [][]string{{"FLUSHALL"}, {"FUNCTION", "FLUSH"}})
 	master.all("CLIENT PAUSE 600000 WRITE") // expiry would append to the file while it is read
 	m.awaitOracle()
-	m.importer.ask(0, "import", filepath.Join(m.oracleDir, name))
+	m.importer.cli(0, "import", filepath.Join(m.oracleDir, name))
 	master.all("CLIENT UNPAUSE")
 	have := holdingsOf(m.t, c)
 	want := m.expected(have)
@@ -248,14 +248,14 @@ func (m *move) wantEqual(when string, have, want holdings) {
 }
 
 // reverseReplicate makes a real server the replica of the cluster, and writes to the cluster.
-func (m *move) wayBack(rounds int) {
+func (m *move) reverseReplicate(rounds int) {
 	back := source(m.t, m.kind, m.t.TempDir())
 	back.replicate(m.nodes[0])
 	replica, writer := back.conn(), m.nodes[2].conn()
 	for round := range rounds {
 		m.write(writer, moveRound)
 		list := differences(m.t, replica, m.cluster)
-		for began := time.Now(); len(list) > 0 && time.Since(began) < patience; time.Sleep(50 * time.Millisecond) {
+		for began := time.Now(); len(list) > 0 && time.Since(began) < awaitTimeout; time.Sleep(50 * time.Millisecond) {
 			list = differences(m.t, replica, m.cluster)
 		}
 		if len(list) > 0 {

@@ -68,7 +68,7 @@ func TestBytesThatAreNoUTF8(t *testing.T) {
 		wantText(t, metrics, `redis_errors_total{err="`+label+`"} 1`)
 	}
 	for _, command := range []string{"status", "top", "hotkeys"} {
-		if out := n.ask(0, command).out; !utf8.ValidString(out) {
+		if out := n.cli(0, command).out; !utf8.ValidString(out) {
 			t.Errorf("kindred %s prints %q", command, out)
 		}
 	}

@@ -52,7 +52,8 @@ func TestScriptsThatAskOtherNodes(t *testing.T) {
 				p := c.Pipeline()
 				p.Do(ctx, "QUORUM", "W", min(size, 3)) // DBSIZE counts each key at one replica
 				p.FlushAll(ctx)
-				if p.Eval(ctx, fill, nil); way != "in a pipeline" {
+				p.Eval(ctx, fill, nil)
+				if way != "in a pipeline" {
 					if _, err := p.Exec(ctx); err != nil {
 						t.Fatal(err)
 					}

@@ -158,7 +158,7 @@ func typeDocument(t *testing.T, all []block) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	gaveUp := time.AfterFunc(2*patience, func() { _ = cmd.Process.Kill() })
+	gaveUp := time.AfterFunc(2*awaitTimeout, func() { _ = cmd.Process.Kill() })
 	failed := cmd.Wait()
 	gaveUp.Stop()
 	text, err := os.ReadFile(out.Name())

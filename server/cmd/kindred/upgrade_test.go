@@ -40,7 +40,7 @@ type checkedLoad struct {
 // run writes until stop is set. Every command must succeed.
 func (l *checkedLoad) run(t *testing.T, n *node, stop *atomic.Bool) {
 	ctx := context.Background()
-	c := redis.NewClient(&redis.Options{Addr: n.address(0), MaxRetries: -1, ReadTimeout: patience, Protocol: 2})
+	c := redis.NewClient(&redis.Options{Addr: n.address(0), MaxRetries: -1, ReadTimeout: awaitTimeout, Protocol: 2})
 	defer c.Close()
 	for !stop.Load() {
 		round := l.rounds.Load()
@@ -105,7 +105,7 @@ func TestRollingUpgrade(t *testing.T) {
 			nodes[i] = launchProgram(t, binary, nodes[i].port, dirs[i], join[i]...)
 			nodes[i].ready()
 			awaitMembers(t, nodes[:]...)
-			nodes[i].ask(0, "health", "-w")
+			nodes[i].cli(0, "health", "-w")
 			progress()
 			stop.Store(true)
 			clients.Wait()

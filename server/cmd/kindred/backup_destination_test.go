@@ -13,16 +13,16 @@ func TestBackupRefusesDestinationOfAnotherCluster(t *testing.T) {
 	one.client().want("OK", "SET", "of", "one")
 	two.client().want("OK", "SET", "of", "two")
 	dir := t.TempDir()
-	wantText(t, one.ask(1, "backup", dir, "--verify").err, "has no backup")
-	wantText(t, one.ask(1, "backup", filepath.Join(dir, "missing"), "--verify").err, "has no backup")
-	one.ask(0, "backup", dir)
-	wantText(t, two.ask(1, "backup", dir, "--keep", "1").err, "another cluster", "--adopt")
-	fresh.ask(0, "restore", dir)
+	wantText(t, one.cli(1, "backup", dir, "--verify").err, "has no backup")
+	wantText(t, one.cli(1, "backup", filepath.Join(dir, "missing"), "--verify").err, "has no backup")
+	one.cli(0, "backup", dir)
+	wantText(t, two.cli(1, "backup", dir, "--keep", "1").err, "another cluster", "--adopt")
+	fresh.cli(0, "restore", dir)
 	fresh.client().want("one", "GET", "of")
 
-	wantText(t, fresh.ask(0, "backup", dir, "--adopt", "--keep", "1").out, "Removed 1 older backup")
-	fresh.ask(0, "backup", dir)
-	wantText(t, one.ask(1, "backup", dir).err, "another cluster")
+	wantText(t, fresh.cli(0, "backup", dir, "--adopt", "--keep", "1").out, "Removed 1 older backup")
+	fresh.cli(0, "backup", dir)
+	wantText(t, one.cli(1, "backup", dir).err, "another cluster")
 }
 
 // A release without the BACKUP command can be backed up, and restored to itself and to this one.
@@ -40,18 +40,18 @@ func TestLogicalBackup(t *testing.T) {
 	c.want("1-1", "XADD", "s", "1-1", "f", "v")
 	c.want("OK", "XGROUP", "CREATE", "s", "g", "0")
 	dir := t.TempDir()
-	wantText(t, old.ask(0, "backup", dir).out, "603 keys", "not one snapshot")
-	wantText(t, old.ask(0, "backup", dir, "--verify").out, "0 damaged")
+	wantText(t, old.cli(0, "backup", dir).out, "603 keys", "not one snapshot")
+	wantText(t, old.cli(0, "backup", dir, "--verify").out, "0 damaged")
 	for _, flags := range [][]string{nil, withoutBackup} {
 		to := serve(t, t.TempDir(), flags...)
-		wantText(t, to.ask(0, "restore", dir).out, "603 keys written")
+		wantText(t, to.cli(0, "restore", dir).out, "603 keys written")
 		if got, want := to.dataset(), old.dataset(); got != want {
 			t.Errorf("with %q the restored data differs:\n%.500s\nwant:\n%.500s", flags, got, want)
 		}
 		to.client().want("99999999999999", "PEXPIRETIME", "long\xff")
 		to.client().want("OK", "SET", "k1", "later")
-		wantText(t, to.ask(0, "restore", dir, "--keep", "--match", "k?").out, "0 keys written, 10 kept")
-		wantText(t, to.ask(0, "restore", dir, "--replace", "--match", "k1").out, "1 key written")
+		wantText(t, to.cli(0, "restore", dir, "--keep", "--match", "k?").out, "0 keys written, 10 kept")
+		wantText(t, to.cli(0, "restore", dir, "--replace", "--match", "k1").out, "1 key written")
 		to.client().want("1", "GET", "k1")
 	}
 }

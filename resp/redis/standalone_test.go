@@ -8,17 +8,18 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// soleKeyspace is that of a node that is alone.
-type soleKeyspace struct{ listedKeys }
+// standaloneKeyspace is the keyspace of a standalone node.
+type standaloneKeyspace struct{ listedKeys }
 
-func (soleKeyspace) Preference(object.Slot) (primaries, fallbacks []string) {
+func (standaloneKeyspace) Preference(object.Slot) (primaries, fallbacks []string) {
 	return []string{"a"}, nil
 }
 
-// TestNodeThatIsAloneRepliesAlike compares it with a node that has others: what goes from key to key takes other ways there.
-func TestNodeThatIsAloneRepliesAlike(t *testing.T) {
+// TestStandaloneRepliesAlike compares a standalone node with one that has peers, where commands that move data between
+// keys take different paths.
+func TestStandaloneRepliesAlike(t *testing.T) {
 	alone, other := newKeyspace(t), newKeyspace(t)
-	alone.Handler.Cluster = soleKeyspace{listedKeys{alone.cluster}}
+	alone.Handler.Cluster = standaloneKeyspace{listedKeys{alone.cluster}}
 	alone.cluster.store.SetSole(true)
 	members := func(command string, from, to int, each func(int) string) string {
 		var b strings.Builder
@@ -60,7 +61,8 @@ func TestNodeThatIsAloneRepliesAlike(t *testing.T) {
 	}
 }
 
-// TestWatchSeesWhatWasThereMeanwhile: a client may have acted on a value that was set and removed since WATCH, though nothing is left of it.
+// TestWatchSeesWhatWasThereMeanwhile checks that WATCH detects a value that was set and then removed. Nothing is left
+// of it, but a client may have acted on it.
 func TestWatchSeesWhatWasThereMeanwhile(t *testing.T) {
 	for _, sole := range []bool{false, true} {
 		n := newKeyspace(t)
