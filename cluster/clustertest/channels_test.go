@@ -31,7 +31,7 @@ func (l *listener) hear(payload []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil || n <= l.last {
-		l.t.Errorf("%.20q came behind %d", payload, l.last)
+		l.t.Errorf("%.20q came after %d", payload, l.last)
 	}
 	l.last, l.got = n, l.got+1
 }

@@ -55,7 +55,7 @@ func (c *clients) countOverFlakyLinks(t *testing.T, round int) {
 		sent, acknowledged, seen = sent|s.sent, acknowledged|s.acknowledged, seen|s.seen
 	}
 	if twice, lost, undone := sum&^sent, acknowledged&^sum, seen&^sum; twice|lost|undone != 0 {
-		t.Errorf("round %d: twice %x, acknowledged and lost %x, seen and taken back %x", round, twice>>1, lost, undone)
+		t.Errorf("round %d: twice %x, acknowledged and lost %x, seen and rolled back %x", round, twice>>1, lost, undone)
 	}
 }
 

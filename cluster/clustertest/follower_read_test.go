@@ -45,37 +45,37 @@ func TestFollowerReads(t *testing.T) {
 	get := []string{"GET", "k"}
 	for _, row := range []struct {
 		name      string
-		before    func(c *clients, lead, near int)
+		before    func(c *clients, lead, replica int)
 		read      []string
 		want      string
 		forwarded uint64
 	}{
 		{"both hold the same", func(*clients, int, int) {}, get, "v", 0},
-		{"the replica lacks the key", func(c *clients, _, near int) { c.forget(near, "k") }, get, "v", 1},
+		{"the replica lacks the key", func(c *clients, _, replica int) { c.forget(replica, "k") }, get, "v", 1},
 		{"the coordinator lacks it", func(c *clients, lead, _ int) { c.forget(lead, "k") }, get, "v", 1},
 		{"one replica is the quorum",
 			func(*clients, int, int) {}, []string{"QUORUM", "R", "1", "--", "GET", "k"}, "v", 1},
 		{"the deadline is far", func(c *clients, lead, _ int) { c.do(lead, []string{"EXPIRE", "k", "60"}) }, get,
 			"v", 0},
-		{"the replica's clock is past the deadline", func(c *clients, lead, near int) {
+		{"the replica's clock is past the deadline", func(c *clients, lead, replica int) {
 			c.do(lead, []string{"EXPIRE", "k", "3"})
-			c.SetClock(near, 5*time.Second)
+			c.SetClock(replica, 5*time.Second)
 		}, get, "v", 1},
-		{"it is past the deadline by nearly all the drift", func(c *clients, lead, near int) {
+		{"it is past the deadline by nearly all the drift", func(c *clients, lead, replica int) {
 			c.do(lead, []string{"EXPIRE", "k", "3"})
-			c.SetClock(near, 40*time.Second)
+			c.SetClock(replica, 40*time.Second)
 		}, get, "v", 1},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			withCoordinators(t, 3, func(t *testing.T, c *clients) {
 				primaries := c.primariesOf("k")
-				lead, near := primaries[0], primaries[2]
+				lead, replica := primaries[0], primaries[2]
 				c.do(lead, []string{"SET", "k", "v"})
 				synctest.Wait()
-				row.before(c, lead, near)
+				row.before(c, lead, replica)
 				synctest.Wait()
-				got := c.do(near, row.read)
-				forwarded := c.Nodes[near].Stats().Forwarded
+				got := c.do(replica, row.read)
+				forwarded := c.Nodes[replica].Stats().Forwarded
 				if !slices.Equal(got, []string{row.want}) || forwarded != row.forwarded {
 					t.Errorf("the reply is %q after %d commands were forwarded, want %q after %d",
 						got, forwarded, row.want, row.forwarded)

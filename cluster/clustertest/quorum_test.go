@@ -32,7 +32,7 @@ func TestQuorumArithmetic(t *testing.T) {
 					})
 					got := c.do(list[0], []string{"SET", "k", "second"})[0]
 					if down := strings.HasPrefix(got, "(error) CLUSTERDOWN"); down != (w == 3) || !down && got != "OK" {
-						t.Fatalf("one of three away: SET answers %q", got)
+						t.Fatalf("one of three down: SET answers %q", got)
 					}
 					read := c.do(list[1], []string{"GET", "k"})[0]
 					want := "second"
@@ -41,7 +41,7 @@ func TestQuorumArithmetic(t *testing.T) {
 					}
 					if r == 3 {
 						if !strings.HasPrefix(read, "(error) CLUSTERDOWN") {
-							t.Fatalf("one of three away: GET answers %q", read)
+							t.Fatalf("one of three down: GET answers %q", read)
 						}
 						return
 					}

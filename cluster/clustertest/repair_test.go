@@ -59,7 +59,7 @@ func TestFlippedTreeIsRepaired(t *testing.T) {
 		}
 		c.Await("alike", c.alike)
 		if n := c.Nodes[1].RepairStatus().Mended; n != 1 {
-			t.Errorf("%d buckets were mended", n)
+			t.Errorf("%d buckets were repaired", n)
 		}
 		for i := range c.Nodes {
 			if s := c.Nodes[i].RepairStatus(); s.Pulled+s.Pushed > 0 || i != 1 && s.Mended > 0 {

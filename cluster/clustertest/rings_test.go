@@ -31,28 +31,28 @@ func TestOldRingIsNoQuorum(t *testing.T) {
 		config.Nodes, config.Settings.Quorum.Strict = 3, quorum.Strict
 		c := newClients(t, config)
 		defer c.Close()
-		const behind, friend, other = 0, 1, 2
-		c.BlockGossip(behind, true)
-		c.cutAllBut(behind, behind)
+		const stale, friend, other = 0, 1, 2
+		c.BlockGossip(stale, true)
+		c.cutAllBut(stale, stale)
 		time.Sleep(4 * time.Second)
 		for range 2 {
 			c.Add()
 			joined := c.Nodes[len(c.Nodes)-1]
-			c.Net.CutBoth(c.Nodes[behind].Host, joined.Host, memnet.Silent)
+			c.Net.CutBoth(c.Nodes[stale].Host, joined.Host, memnet.Silent)
 			c.Await("a member", func() bool { return !joined.Joining() && !c.Nodes[other].Ring().Changing() })
 		}
-		c.Net.HealBoth(c.Nodes[behind].Host, c.Nodes[friend].Host)
+		c.Net.HealBoth(c.Nodes[stale].Host, c.Nodes[friend].Host)
 		c.Await("a connection to the friend",
-			func() bool { return c.reaches(behind, friend) && c.reaches(friend, behind) })
-		key := c.keyWithout(other, behind, friend)
+			func() bool { return c.reaches(stale, friend) && c.reaches(friend, stale) })
+		key := c.keyWithout(other, stale, friend)
 		if reply := c.do(other, []string{"SET", key, "old"})[0]; reply != "OK" {
 			t.Fatal(reply)
 		}
-		seen := c.do(behind, []string{"GET", key})[0]
+		seen := c.do(stale, []string{"GET", key})[0]
 		if seen != "old" && !strings.HasPrefix(seen, "(error)") {
 			t.Errorf("a read by a ring that is no more shows %s", seen)
 		}
-		written := c.do(behind, []string{"SET", key, "new"})[0]
+		written := c.do(stale, []string{"SET", key, "new"})[0]
 		if got := c.do(other, []string{"GET", key})[0]; written == "OK" && got != "new" {
 			t.Errorf("a write by a ring that is no more is acknowledged, and a read shows %s", got)
 		}
@@ -82,8 +82,8 @@ func TestStaleWriterCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClients(t, DefaultConfig())
 		defer c.Close()
-		const behind = 0
-		c.BlockGossip(behind, true)
+		const stale = 0
+		c.BlockGossip(stale, true)
 		c.Add()
 		joined := c.Nodes[len(c.Nodes)-1]
 		written := 0
@@ -91,10 +91,10 @@ func TestStaleWriterCatchesUp(t *testing.T) {
 			if time.Since(start) > awaitLimit {
 				t.Fatal("the change does not come about")
 			}
-			if reply := c.do(behind, []string{"SET", fmt.Sprint("k", written), "v"})[0]; reply != "OK" {
+			if reply := c.do(stale, []string{"SET", fmt.Sprint("k", written), "v"})[0]; reply != "OK" {
 				t.Fatalf("write %d: %s", written, reply)
 			}
-			if reply := c.do(behind, []string{"GET", fmt.Sprint("k", written)})[0]; reply != "v" {
+			if reply := c.do(stale, []string{"GET", fmt.Sprint("k", written)})[0]; reply != "v" {
 				t.Fatalf("read %d: %s", written, reply)
 			}
 			written++

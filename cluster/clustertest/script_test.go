@@ -208,7 +208,7 @@ func (s *script) event(words []string) {
 		}
 	case "aside":
 		if s.c.Nodes[s.node(words[1])].Quarantined() == "" {
-			s.fatalf("nothing was set aside")
+			s.fatalf("nothing was quarantined")
 		}
 	case "free":
 		s.c.SetFree(s.node(words[1]), uint64(s.number(words[2]))<<20)

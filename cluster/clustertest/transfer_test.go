@@ -60,7 +60,7 @@ func TestBootstrapRateAndProgress(t *testing.T) {
 			}
 			time.Sleep(10 * time.Millisecond)
 			if len(looks) > 10_000 { // fake time
-				t.Fatal("the node is not filled")
+				t.Fatal("the node has not bootstrapped")
 			}
 		}
 		var took time.Duration // until all slots were done
@@ -109,7 +109,7 @@ func TestBootstrapResumesAfterRestart(t *testing.T) {
 			_, keys, _ := c.Nodes[1].Transfers()
 			return keys
 		}
-		c.Await("half filled", func() bool { return fetched() > keys/2 })
+		c.Await("half bootstrapped", func() bool { return fetched() > keys/2 })
 		first, firstBytes := fetched(), c.Nodes[1].RingStatus().Bytes
 		store := c.Nodes[1].Store
 		c.Kill(1, 100)

@@ -12,14 +12,19 @@ import (
 
 // ruleWords are the building blocks of random rules, besides commands and categories. Some are invalid.
 var ruleWords = []string{
-	"on", "off", "ON", "nopass", "resetpass", ">pw", ">other", "<pw", "<nope", "#" + strings.Repeat("0a", 32), "!" + strings.Repeat("0a", 32), "#12",
+	"on", "off", "ON", "nopass", "resetpass", ">pw", ">other", "<pw", "<nope", "#" + strings.Repeat("0a", 32),
+	"!" + strings.Repeat("0a", 32), "#12",
 	"~*", "allkeys", "resetkeys", "~foo*", "~b?r", "%R~r*", "%W~r*", "%RW~x", "%RR~x", "%Q~x", "~a b", "%r~low",
-	"&*", "allchannels", "resetchannels", "&ch*", "&news", "+@all", "-@all", "allcommands", "nocommands", "+@nope", "+nope", "-nope", "nope", "",
-	"reset", "clearselectors", "sanitize-payload", "skip-sanitize-payload", "+select|0", "+select|1", "-select|0", "+get|", "+config|get|x", "+config|nope", "+config|",
+	"&*", "allchannels", "resetchannels", "&ch*", "&news", "+@all", "-@all", "allcommands", "nocommands", "+@nope",
+	"+nope", "-nope", "nope", "",
+	"reset", "clearselectors", "sanitize-payload", "skip-sanitize-payload",
+	"+select|0", "+select|1", "-select|0", "+get|", "+config|get|x", "+config|nope", "+config|",
 	"(+get ~sel*)", "(%R~one +@read)", "(+@all", "~x)", "(", "()", "(+nope)", "(on)", "( ~a  +set )",
 }
 
-var dryWords = []string{"foo1", "bar", "r1", "x", "sel9", "one", "low", "0", "1", "2", "get", "store", "by", "limit", "left", "ex", "ch1"}
+var dryWords = []string{
+	"foo1", "bar", "r1", "x", "sel9", "one", "low", "0", "1", "2", "get", "store", "by", "limit", "left", "ex", "ch1",
+}
 
 type ruleRandom struct {
 	*rand.Rand
@@ -82,7 +87,8 @@ func TestRulesAgreeWithRedis(t *testing.T) {
 		if spec.Since == command.Kindred || len(spec.Subcommands) > 0 && spec.Arity == -2 && r.IntN(4) > 0 {
 			continue
 		}
-		if known := redis.do([]byte("command"), []byte("info"), []byte(spec.FullName())).([]any)[0]; known != (replyNull{}) {
+		known := redis.do([]byte("command"), []byte("info"), []byte(spec.FullName())).([]any)[0]
+		if known != (replyNull{}) {
 			r.commands = append(r.commands, spec)
 		}
 	}
@@ -132,7 +138,8 @@ func compareRules(t *testing.T, redis *redisServer, n *node, s *frontend.Session
 				}
 				// later versions name a different one of several
 				const unmatched = "ERR Unmatched parenthesis in acl selector"
-				if our, _ := ours[i].(replyError); strings.HasPrefix(string(reply), unmatched) && strings.HasPrefix(string(our), unmatched) {
+				if our, _ := ours[i].(replyError); strings.HasPrefix(string(reply), unmatched) &&
+					strings.HasPrefix(string(our), unmatched) {
 					continue
 				}
 			}

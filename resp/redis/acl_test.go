@@ -20,18 +20,26 @@ func TestUsersAgreeWithRedis(t *testing.T) {
 	s := n.session()
 	older := before72(redis)
 	for _, line := range []string{
-		"acl whoami", "acl users", "acl setuser", "acl setuser alice on >pw ~a:* +get +set +acl|whoami +sort +select|1 (%R~b:* +get +mget)", "acl getuser alice x", "acl getuser nobody",
-		"acl setuser 'a b'", "acl deluser", "acl deluser default", "acl deluser nobody alice2", "acl dryrun", "acl dryrun nobody get a", "acl dryrun alice nope", "acl dryrun alice get",
-		"acl dryrun alice client nope", "acl genpass 0", "acl genpass 4097", "acl genpass x", "acl genpass 1 2", "acl log x", "acl log 1 2", "acl log reset", "acl load", "acl save", "acl cat nope", "acl cat a b", "acl nope",
-		"auth alice", "auth alice no", "auth nobody pw", "auth alice pw", "acl whoami", "acl users", "get a:1", "get b:1", "get c", "set b:1 x", "mget b:1 b:2", "mget a:1 b:1", "select 0", "select 1", "ping", "echo x",
+		"acl whoami", "acl users", "acl setuser",
+		"acl setuser alice on >pw ~a:* +get +set +acl|whoami +sort +select|1 (%R~b:* +get +mget)",
+		"acl getuser alice x", "acl getuser nobody",
+		"acl setuser 'a b'", "acl deluser", "acl deluser default", "acl deluser nobody alice2",
+		"acl dryrun", "acl dryrun nobody get a", "acl dryrun alice nope", "acl dryrun alice get",
+		"acl dryrun alice client nope", "acl genpass 0", "acl genpass 4097", "acl genpass x", "acl genpass 1 2",
+		"acl log x", "acl log 1 2", "acl log reset", "acl load", "acl save", "acl cat nope", "acl cat a b", "acl nope",
+		"auth alice", "auth alice no", "auth nobody pw", "auth alice pw", "acl whoami", "acl users", "get a:1",
+		"get b:1", "get c", "set b:1 x", "mget b:1 b:2", "mget a:1 b:1", "select 0", "select 1", "ping", "echo x",
 		"sort a:l", "sort a:l by nosort", "sort a:l by w_*", "sort a:l get #", "auth default any", "acl whoami",
-		"acl setuser alice +@all ~*", "auth alice pw", "sort a:l by w_* get #", "acl setuser alice off", "get x", "auth alice pw", "client kill user nobody",
-		"acl setuser default >secret", "reset", "get x", "auth secret", "acl setuser default nopass", "acl setuser default -@all +acl +auth ~*", "get x", "acl setuser default +@all",
+		"acl setuser alice +@all ~*", "auth alice pw", "sort a:l by w_* get #", "acl setuser alice off",
+		"get x", "auth alice pw", "client kill user nobody",
+		"acl setuser default >secret", "reset", "get x", "auth secret", "acl setuser default nopass",
+		"acl setuser default -@all +acl +auth ~*", "get x", "acl setuser default +@all",
 		"acl setuser default off", "get x", "reset", "get x", "auth default any", "auth alice pw",
 	} {
 		batch := batchOf(line)
 		ours, theirs := n.reply(t, s, batch), redis.do(batch[0]...)
-		if older && (strings.HasPrefix(line, "acl getuser") || strings.HasPrefix(line, "acl dryrun") || refused(ours) && refused(theirs)) {
+		if older && (strings.HasPrefix(line, "acl getuser") || strings.HasPrefix(line, "acl dryrun") ||
+			refused(ours) && refused(theirs)) {
 			continue // the texts differ
 		}
 		if !reflect.DeepEqual(ours, theirs) {
@@ -108,7 +116,8 @@ func TestConfiguredUsersApplyOnce(t *testing.T) {
 			t.Errorf("after a start with %q there are %s, want %s", lines, got, want)
 		}
 	}
-	const alice, edited = "user alice on sanitize-payload ~a resetchannels -@all +get", "user alice on sanitize-payload ~b resetchannels -@all +get"
+	const alice, edited = "user alice on sanitize-payload ~a resetchannels -@all +get",
+		"user alice on sanitize-payload ~b resetchannels -@all +get"
 	begin(a, "user alice on ~a +get", alice)
 	begin(b, "user alice on ~a +get", alice)
 	a.run(s, "acl deluser alice")
@@ -142,7 +151,8 @@ func TestConfiguredUsersApplyOnce(t *testing.T) {
 func TestLogOfRefusals(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.run(s, "acl setuser bob on nopass +get ~b", "auth bob x", "get a", "get a", "set b 1", "auth nobody x", "auth default x", "hello 3")
+	n.run(s, "acl setuser bob on nopass +get ~b",
+		"auth bob x", "get a", "get a", "set b 1", "auth nobody x", "auth default x", "hello 3")
 	log := n.reply(t, s, batchOf("acl log")).([]any)
 	want := [][]any{{"auth", "auth", "nobody", 1}, {"command", "set", "bob", 1}, {"key", "a", "bob", 2}}
 	if len(log) != len(want) {
@@ -150,11 +160,13 @@ func TestLogOfRefusals(t *testing.T) {
 	}
 	for i, e := range log {
 		entry := e.(replyMap)
-		if got := []any{entry["reason"], entry["object"], entry["username"], int(entry["count"].(int64))}; !reflect.DeepEqual(got, want[i]) {
+		got := []any{entry["reason"], entry["object"], entry["username"], int(entry["count"].(int64))}
+		if !reflect.DeepEqual(got, want[i]) {
 			t.Errorf("entry %d is %v, want %v", i, got, want[i])
 		}
 	}
-	if info, _ := infoOf(t, n, s, "info stats"); info["acl_access_denied_key"] != "2" || info["acl_access_denied_auth"] != "1" {
+	info, _ := infoOf(t, n, s, "info stats")
+	if info["acl_access_denied_key"] != "2" || info["acl_access_denied_auth"] != "1" {
 		t.Errorf("INFO has %v", info)
 	}
 }
@@ -165,7 +177,10 @@ func TestSubscribersObeyChangedRules(t *testing.T) {
 	admin := n.session()
 	n.run(admin, "acl setuser bob on nopass +@all &news.* &other")
 	sessions := map[string]*frontend.Session{}
-	for i, line := range []string{"subscribe news.1", "subscribe other", "psubscribe news.*", "ssubscribe news.2", "psubscribe o*", "publish other x", "publish no x"} {
+	for i, line := range []string{
+		"subscribe news.1", "subscribe other", "psubscribe news.*", "ssubscribe news.2", "psubscribe o*",
+		"publish other x", "publish no x",
+	} {
 		s := n.session()
 		s.ID = uint64(100 + i)
 		n.run(s, "auth bob x", "hello 3")

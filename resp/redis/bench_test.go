@@ -26,7 +26,8 @@ func BenchmarkServe(b *testing.B) {
 		name  string
 		lines []string
 	}{
-		{"get", []string{"t.get key:000000000001"}}, {"set", []string{"t.set key:000000000001 value"}}, {"ping", []string{"ping"}},
+		{"get", []string{"t.get key:000000000001"}}, {"set", []string{"t.set key:000000000001 value"}},
+		{"ping", []string{"ping"}},
 		{"mget10", []string{"t.mget a b c d e f g h i j"}}, {"unknown", []string{"nope"}},
 	} {
 		for _, depth := range []int{1, 16, 128} {

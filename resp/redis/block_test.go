@@ -46,7 +46,9 @@ func TestBlockedClientsAreServedInOrder(t *testing.T) {
 		a.wait("blpop other k 0")
 		b.wait("brpop k 0")
 		c.wait("blmpop 0 1 k right count 5")
-		for _, command := range []struct{ line, want string }{{"rpush k 1", "1"}, {"llen k", "0"}, {"rpush k 2 3 4 5", "4"}, {"llen k", "0"}} {
+		for _, command := range []struct{ line, want string }{
+			{"rpush k 1", "1"}, {"llen k", "0"}, {"rpush k 2 3 4 5", "4"}, {"llen k", "0"},
+		} {
 			pusher.send(command.line)
 			pusher.expect(command.want)
 		}
@@ -90,7 +92,7 @@ func TestBlockedPipeline(t *testing.T) {
 		a.wait("set s 1\r\nblpop k 0\r\nincr s\r\nquorum r 1 -- blpop k 0\r\nincr s")
 		a.expect("OK")
 		if got := pusher.do("get s"); got != "1" {
-			t.Errorf("%v: what stands behind a blocking command was run", got)
+			t.Errorf("%v: the command after a blocking one ran", got)
 		}
 		pusher.do("rpush k x")
 		a.expect("[k x]")
@@ -142,7 +144,8 @@ func TestUnblock(t *testing.T) {
 		}
 		a.wait("blpop k 0")
 		for _, line := range strings.Split(b.do("client list").(string), "\n") {
-			if waits := strings.HasPrefix(line, fmt.Sprintf("id=%v ", id)); line != "" && waits != strings.Contains(line, " flags=b ") {
+			waits := strings.HasPrefix(line, fmt.Sprintf("id=%v ", id))
+			if line != "" && waits != strings.Contains(line, " flags=b ") {
 				t.Error(line)
 			}
 		}
@@ -245,7 +248,8 @@ func TestBlockedClientPaused(t *testing.T) {
 // push simulates a push by another node.
 func (c *fakeCluster) push(t *testing.T, key, value string) {
 	t.Helper()
-	cmd := (&command.Request{Handler: c.handler, Session: &frontend.Session{}}).Command([]byte("rpush"), []byte(key), []byte(value))
+	cmd := (&command.Request{Handler: c.handler, Session: &frontend.Session{}}).Command([]byte("rpush"),
+		[]byte(key), []byte(value))
 	done := make(chan struct{})
 	if !c.run([]*cluster.Command{cmd}, func() { close(done) }) {
 		<-done
@@ -321,7 +325,8 @@ func TestBlockedWrongType(t *testing.T) {
 		if got := pusher.do("llen k"); got != int64(1) {
 			t.Errorf("%v elements are left", got)
 		}
-		if got := fmt.Sprint(b.do("blpop " + strings.Repeat("key ", command.MaxWaitKeys+1) + "0")); got != command.ErrManyKeys {
+		if got := fmt.Sprint(b.do("blpop " + strings.Repeat("key ", command.MaxWaitKeys+1) + "0")); got !=
+			command.ErrManyKeys {
 			t.Error(got)
 		}
 	})
@@ -410,7 +415,8 @@ func TestBlockedAsynchronously(t *testing.T) {
 // awaitSpec returns a command that blocks with Await until its key is a string, and returns the value.
 func awaitSpec() command.Spec {
 	return command.Spec{
-		Name: "t.await", Arity: 3, Flags: command.ReadOnly | command.Blocking, FirstKey: 1, LastKey: 1, Step: 1, KeyFlags: []command.KeyFlags{command.KeyRO},
+		Name: "t.await", Arity: 3, Flags: command.ReadOnly | command.Blocking, FirstKey: 1, LastKey: 1, Step: 1,
+		KeyFlags: []command.KeyFlags{command.KeyRO},
 		MayWait: func(r *command.Request) {
 			seconds, ok := data.WaitTime(r, 2)
 			if !ok {

@@ -89,8 +89,10 @@ func TestClientsSeeEachOther(t *testing.T) {
 		id := b.do("client id").(int64)
 		list := a.do("client list").(string)
 		lines := strings.Split(strings.TrimSuffix(list, "\n"), "\n")
-		if len(lines) != 2 || !strings.Contains(lines[0], " cmd=client|list ") || !strings.Contains(lines[1], " cmd=client|id ") ||
-			!strings.Contains(lines[1], " name=b ") || !strings.Contains(lines[1], " db=3 ") || !strings.Contains(lines[1], " lib-name=lib ") {
+		if len(lines) != 2 || !strings.Contains(lines[0], " cmd=client|list ") ||
+			!strings.Contains(lines[1], " cmd=client|id ") ||
+			!strings.Contains(lines[1], " name=b ") || !strings.Contains(lines[1], " db=3 ") ||
+			!strings.Contains(lines[1], " lib-name=lib ") {
 			t.Errorf("%q", list)
 		}
 		if info := b.do("client info").(string); !strings.Contains(info, " cmd=client|info ") {
@@ -213,7 +215,8 @@ func TestLongRepliesAreNotMixedUp(t *testing.T) {
 						want = append(want, fmt.Sprint([]any{whole, letter}))
 					case 2:
 						batch = append(batch, fmt.Sprintf("lrange %sl%d 0 -1", letter, length))
-						want = append(want, fmt.Sprint(strings.Fields(strings.Repeat(letter+" ", min(length/10, 5_000)+1))))
+						want = append(want,
+							fmt.Sprint(strings.Fields(strings.Repeat(letter+" ", min(length/10, 5_000)+1))))
 					default:
 						batch, want = append(batch, fmt.Sprintf("get %s%d", letter, length)), append(want, whole)
 					}
@@ -221,7 +224,8 @@ func TestLongRepliesAreNotMixedUp(t *testing.T) {
 				go c.conn.Write([]byte(strings.Join(batch, "\r\n") + "\r\n"))
 				for j, want := range want {
 					if got := fmt.Sprint(c.receive()); got != want {
-						t.Errorf("%s: %d bytes %.60q instead of %d bytes %.60q", batch[j], len(got), got, len(want), want)
+						t.Errorf("%s: %d bytes %.60q instead of %d bytes %.60q",
+							batch[j], len(got), got, len(want), want)
 						return
 					}
 				}

@@ -12,14 +12,16 @@ func (g *generator) bit() string {
 	if g.rng.IntN(10) == 0 { // in a long string
 		return fmt.Sprint(g.rng.IntN(100_000))
 	}
-	return g.pick(fmt.Sprint(g.rng.IntN(70)), fmt.Sprint(g.rng.IntN(2000)), "0", "7", "8", "-1", "x", "", "4294967296", "1 ")
+	return g.pick(fmt.Sprint(g.rng.IntN(70)), fmt.Sprint(g.rng.IntN(2000)),
+		"0", "7", "8", "-1", "x", "", "4294967296", "1 ")
 }
 
 func (g *generator) bitValue() string { return g.pick("0", "1", "1", "2", "-1", "x") }
 
 func (g *generator) bitRange() []string {
 	end := func() string { return g.pick(fmt.Sprint(g.rng.IntN(60)-30), fmt.Sprint(g.rng.IntN(60)-30), g.int()) }
-	return []string{end(), end(), g.pick("bit", "byte", "BIT", "BIT", "nope"), "more"}[:g.pickInt(0, 0, 1, 2, 2, 2, 3, 3, 3, 4)]
+	return []string{end(), end(), g.pick("bit", "byte", "BIT", "BIT", "nope"), "more"}[:g.pickInt(0, 0,
+		1, 2, 2, 2, 3, 3, 3, 4)]
 }
 
 func (g *generator) bitmapWords() []string {
@@ -37,7 +39,10 @@ func (g *generator) bitmapWords() []string {
 		out := []string{"bitop", g.pick("and", "or", "xor", "not", "nope"), g.key(), k, "bits", g.key()}
 		return out[:4+g.rng.IntN(3)]
 	case 7:
-		return []string{g.pick("setrange", "setbit"), "bits", fmt.Sprint(g.rng.IntN(g.pickInt(40, 40, 10_000))), g.pick("1", "0", "\xff\xff", "\x00")}
+		return []string{
+			g.pick("setrange", "setbit"), "bits", fmt.Sprint(g.rng.IntN(g.pickInt(40, 40, 10_000))),
+			g.pick("1", "0", "\xff\xff", "\x00"),
+		}
 	default:
 		return append([]string{g.pick("bitfield", "bitfield", "bitfield_ro"), k}, g.bitSteps()...)
 	}
@@ -52,9 +57,11 @@ func (g *generator) bitSteps() (out []string) {
 			out = append(out, g.caseOf("get"), kind, at)
 		case 1:
 			// With the minimum integer, Redis's overflow check itself overflows, and it saturates to the maximum.
-			out = append(out, "set", kind, at, strings.Replace(g.value(), "-9223372036854775808", "-4611686018427387904", 1))
+			out = append(out, "set", kind, at,
+				strings.Replace(g.value(), "-9223372036854775808", "-4611686018427387904", 1))
 		case 2:
-			out = append(out, "incrby", kind, at, g.pick(g.value(), "9223372036854775807", "-9223372036854775808", "100"))
+			out = append(out, "incrby", kind, at,
+				g.pick(g.value(), "9223372036854775807", "-9223372036854775808", "100"))
 		default:
 			out = append(out, "overflow", g.pick("wrap", "sat", "fail", "SAT", "nope"))
 		}

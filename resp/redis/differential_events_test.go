@@ -32,7 +32,10 @@ func compareEvents(t *testing.T, f *family, commands int) {
 	n := newKeyspaceOver(t, engine.DefaultOptions())
 	n.settings.Events, _ = events.Parse("KEAnm")
 	seed := testkit.Seed
-	d := &differential{t: t, redis: startRedis(t), node: n, session: n.session(), generator: newGenerator(seed, f), name: fmt.Sprint("seed ", seed)}
+	d := &differential{
+		t: t, redis: startRedis(t), node: n, session: n.session(), generator: newGenerator(seed, f),
+		name: fmt.Sprint("seed ", seed),
+	}
 	d.redis.do([]byte("config"), []byte("set"), []byte("notify-keyspace-events"), []byte("EAnm"))
 	heard := d.redis.again()
 	heard.do([]byte("psubscribe"), []byte("__keyevent@*"))
@@ -156,7 +159,9 @@ func TestEvents(t *testing.T) {
 		t.Errorf("COPY over a string: %q", got)
 	}
 	n.settings.Events, _ = events.Parse("Kg")
-	for _, c := range [][2]string{{"set other v ex 100", "expire other"}, {"get nothing", ""}, {"del other", "del other"}} {
+	for _, c := range [][2]string{
+		{"set other v ex 100", "expire other"}, {"get nothing", ""}, {"del other", "del other"},
+	} {
 		n.run(s, c[0])
 		if got := strings.Join(n.cluster.events(), ", "); got != c[1] {
 			t.Errorf("%s: %q, want %q", c[0], got, c[1])

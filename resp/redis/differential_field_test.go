@@ -15,7 +15,8 @@ import (
 // replies.
 func TestFieldDeadlinesBehaveLikeRedis(t *testing.T) {
 	skipWithoutFieldDeadlines(t, startRedis(t))
-	compareFamily(t, &family{name: "field deadlines", words: (*generator).deadlineWords, keys: []string{"h"}}, commandsPerType)
+	compareFamily(t, &family{name: "field deadlines", words: (*generator).deadlineWords, keys: []string{"h"}},
+		commandsPerType)
 }
 
 // deadlineWords are commands on hashes and the deadlines of their fields.
@@ -40,7 +41,9 @@ func (g *generator) deadlineWords() []string {
 	if g.rng.IntN(20) == 0 {
 		count = g.count()
 	}
-	return slices.Concat(words, []string{g.caseOf(g.pick("fields", "fields", "fields", "fields", "fields", "fields", "fields", "field")), count}, fields)
+	return slices.Concat(words, []string{
+		g.caseOf(g.pick("fields", "fields", "fields", "fields", "fields", "fields", "fields", "field")), count,
+	}, fields)
 }
 
 // nearAll compares lists of times.
@@ -95,7 +98,8 @@ func TestFieldDeadlinesAsRecorded(t *testing.T) {
 }
 
 func skipWithoutFieldDeadlines(t *testing.T, r *redisServer) {
-	if info, ok := r.do([]byte("command"), []byte("info"), []byte("hexpire")).([]any); !ok || len(info) != 1 || info[0] == (replyNull{}) {
+	info, ok := r.do([]byte("command"), []byte("info"), []byte("hexpire")).([]any)
+	if !ok || len(info) != 1 || info[0] == (replyNull{}) {
 		t.Skip("redis-server is older than 7.4")
 	}
 }

@@ -32,7 +32,8 @@ func (g *generator) spot() []string {
 func (g *generator) geoUnit() string { return g.pick("m", "km", "km", "KM", "ft", "mi", "nope") }
 
 func (g *generator) distance() string {
-	return g.pick("0", "10", "100", "200", "500", "1000", "5000", "20000", "100000", "-1", "x", fmt.Sprintf("%.3f", g.rng.Float64()*800))
+	return g.pick("0", "10", "100", "200", "500", "1000", "5000", "20000", "100000", "-1", "x",
+		fmt.Sprintf("%.3f", g.rng.Float64()*800))
 }
 
 // geoKey picks a sorted set whose scores are all positions.
@@ -54,7 +55,8 @@ func (g *generator) geoOptions() []string {
 	if g.rng.IntN(4) == 0 {
 		return append(order, g.options("any", "any", "count 100000", "count 0", "withdist")...)
 	}
-	return append(order, g.options("withdist", "withcoord", "withhash", "count 3", "count 100", "count 0", "count x", "count")...)
+	return append(order,
+		g.options("withdist", "withcoord", "withhash", "count 3", "count 100", "count 0", "count x", "count")...)
 }
 
 func (g *generator) geoWords() []string {
@@ -87,7 +89,9 @@ func (g *generator) geoWords() []string {
 		words = append([]string{g.pick("georadius", "georadius_ro"), k}, g.position()...)
 		return append(append(words, g.distance(), g.geoUnit()), g.geoOptions()...)
 	case 7:
-		return append([]string{g.pick("georadiusbymember", "georadiusbymember_ro"), k, g.field(), g.distance(), g.geoUnit()}, g.geoOptions()...)
+		return append([]string{
+			g.pick("georadiusbymember", "georadiusbymember_ro"), k, g.field(), g.distance(), g.geoUnit(),
+		}, g.geoOptions()...)
 	case 8, 9:
 		return append(append(append([]string{"geosearch", k}, center()...), shape()...), g.geoOptions()...)
 	case 10:
@@ -100,7 +104,8 @@ func (g *generator) geoWords() []string {
 	default:
 		to, distances := g.geoStore()
 		words = append([]string{"georadius", k}, g.position()...)
-		words = append(words, g.distance(), g.geoUnit(), map[bool]string{true: "storedist", false: "store"}[distances], to)
+		words = append(words, g.distance(), g.geoUnit(), map[bool]string{true: "storedist", false: "store"}[distances],
+			to)
 		return append(words, g.options("asc", "count 3", "withdist")...)
 	}
 }

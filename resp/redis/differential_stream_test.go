@@ -12,7 +12,8 @@ import (
 func (g *generator) streamID() string {
 	switch g.rng.IntN(16) {
 	case 0:
-		return g.pick("0", "0-0", "0-1", "x", "", "1-x", "-", "+", "18446744073709551615", "18446744073709551616", "1-2-3", "01-01", "(5-1")
+		return g.pick("0", "0-0", "0-1", "x", "", "1-x", "-", "+", "18446744073709551615", "18446744073709551616",
+			"1-2-3", "01-01", "(5-1")
 	case 1:
 		return fmt.Sprint(g.rng.IntN(60))
 	default:
@@ -103,7 +104,8 @@ func (g *generator) streamWords() []string {
 	case 9, 10:
 		return append([]string{"xdel", k}, g.streamIDs()...)
 	case 11, 12:
-		return append([]string{g.pick("xrange", "xrevrange"), k, g.bound(), g.bound()}, g.options("count %i", "count %i", "count")...)
+		return append([]string{g.pick("xrange", "xrevrange"), k, g.bound(), g.bound()},
+			g.options("count %i", "count %i", "count")...)
 	case 13:
 		return g.setIDWords()
 	case 14:
@@ -135,7 +137,8 @@ func (g *generator) streamIDs() (ids []string) {
 
 // setIDWords uses a stream that XDEL has not touched: Redis 7.2 refuses an ID below a deleted one, and 7.0 does not.
 func (g *generator) setIDWords() []string {
-	return append([]string{"xsetid", "trimmed", g.streamID()}, g.options("entriesadded %i", "maxdeletedid 0-0", "maxdeletedid")...)
+	return append([]string{"xsetid", "trimmed", g.streamID()},
+		g.options("entriesadded %i", "maxdeletedid 0-0", "maxdeletedid")...)
 }
 
 // readID generates an ID to read after. Redis 7.0 does not accept + there.
@@ -161,7 +164,8 @@ func (g *generator) xReadWords(k string) []string {
 }
 
 func (g *generator) xReadGroupWords(k, group, consumer string) []string {
-	words := append([]string{"xreadgroup", "group", group, consumer}, g.options("count %i", "count 2", "count 1", "noack", "block x")...)
+	words := append([]string{"xreadgroup", "group", group, consumer},
+		g.options("count %i", "count 2", "count 1", "noack", "block x")...)
 	switch g.rng.IntN(6) {
 	case 0:
 		return append(words, "streams", k, "{x}1", ">", g.pick(">", "0", "$", "x"))
@@ -196,7 +200,8 @@ func (g *generator) claimWords(k, group string) []string {
 			g.options("count 1", "count 3", "count 0", "count x", "justid", "count")...)
 	}
 	words := append([]string{"xclaim", k, group, g.pick("k", "l"), idle}, g.streamIDs()...)
-	return append(words, g.options("justid", "force", "idle 5", "time 5", "retrycount 3", "retrycount -1", "idle x", "lastid x")...)
+	return append(words,
+		g.options("justid", "force", "idle 5", "time 5", "retrycount 3", "retrycount -1", "idle x", "lastid x")...)
 }
 
 func (g *generator) groupWords(k, group, consumer string) []string {
@@ -204,7 +209,8 @@ func (g *generator) groupWords(k, group, consumer string) []string {
 	case 0:
 		return []string{"xgroup", "destroy", k, group}
 	case 1, 2:
-		return append([]string{"xgroup", "setid", k, group, g.pick("$", "0", g.streamID())}, g.options("entriesread %i", "mkstream")...)
+		return append([]string{"xgroup", "setid", k, group, g.pick("$", "0", g.streamID())},
+			g.options("entriesread %i", "mkstream")...)
 	case 3:
 		return []string{"xgroup", "createconsumer", k, group, g.pick("m", "n")}
 	case 4:
@@ -241,7 +247,8 @@ func withoutClocks(v any) any {
 	list = slices.Clone(list)
 	for i := range list {
 		list[i] = withoutClocks(list[i])
-		if name, _ := list[i].(string); i+1 < len(list) && (name == "consumers" || strings.HasPrefix(name, "radix-tree")) {
+		name, _ := list[i].(string)
+		if i+1 < len(list) && (name == "consumers" || strings.HasPrefix(name, "radix-tree")) {
 			list[i+1] = "not compared"
 		}
 	}
@@ -259,8 +266,10 @@ func TestStreamArguments(t *testing.T) {
 	s := n.session()
 	n.run(s, "xadd x 1-0 f v", "xadd x 5-0 f v", "xdel x 5-0")
 	n.expect(t, s,
-		"xread streams x y 0", "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.",
-		"XREADGROUP group g c streams x y 0", "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
+		"xread streams x y 0",
+		"ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.",
+		"XREADGROUP group g c streams x y 0",
+		"ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.",
 		"xsetid x 4-0", "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id",
 		"xsetid x 5-0", "OK",
 	)

@@ -105,7 +105,8 @@ func (d *differential) compare(batch [][][]byte) {
 		if name := string(args[0]); name == "hello" || alike(name, theirs[i], ours[i], d.skew) {
 			continue
 		}
-		d.t.Fatalf("%s, after\n%sours   %.500s\ntheirs %.500s", d.name, d.recent(), fmt.Sprintf("%#v", ours[i]), fmt.Sprintf("%#v", theirs[i]))
+		d.t.Fatalf("%s, after\n%sours   %.500s\ntheirs %.500s",
+			d.name, d.recent(), fmt.Sprintf("%#v", ours[i]), fmt.Sprintf("%#v", theirs[i]))
 	}
 }
 
@@ -176,7 +177,8 @@ func (g *generator) value() string {
 	case 1, 2, 3:
 		return fmt.Sprint(g.rng.IntN(200) - 100)
 	case 4:
-		return g.pick("9223372036854775807", "-9223372036854775808", "9223372036854775806", "9223372036854775808", "-0", "007", "+1", " 1", "1 ")
+		return g.pick("9223372036854775807", "-9223372036854775808", "9223372036854775806", "9223372036854775808", "-0",
+			"007", "+1", " 1", "1 ")
 	case 5:
 		return g.float()
 	case 6:
@@ -187,7 +189,8 @@ func (g *generator) value() string {
 }
 
 func (g *generator) float() string {
-	return g.pick("0.1", "-0.5", "3.0e3", "1e18", "1.5", "inf", "-inf", "nan", "0x1p4", "1e4932", "1e-20", "123456789.123456789", "1e5000", "12.", ".5",
+	return g.pick("0.1", "-0.5", "3.0e3", "1e18", "1.5", "inf", "-inf", "nan", "0x1p4", "1e4932", "1e-20",
+		"123456789.123456789", "1e5000", "12.", ".5",
 		fmt.Sprintf("%g", g.rng.NormFloat64()*1000))
 }
 
@@ -203,7 +206,8 @@ func (g *generator) int() string {
 // time generates a time in the option's unit that is either past or beyond the end of the test.
 func (g *generator) time(unit string) string {
 	if g.rng.IntN(8) == 0 {
-		return g.pick("0", "-1", "x", "", "9223372036854775807", "9223372036854775", "9223372036854776", "-9223372036854775808", "1.5")
+		return g.pick("0", "-1", "x", "", "9223372036854775807", "9223372036854775", "9223372036854776",
+			"-9223372036854775808", "1.5")
 	}
 	// GT and LT must not depend on one server running a command slightly later. So no two times are within the test's
 	// duration of each other, whether relative or absolute.
@@ -294,7 +298,8 @@ func (g *generator) stringWords() []string {
 	k := g.key()
 	switch g.rng.IntN(22) {
 	case 0, 1, 2:
-		return append([]string{"set", k, g.value()}, g.options("nx", "xx", "get", "keepttl", "ex %t", "px %t", "exat %t", "pxat %t")...)
+		return append([]string{"set", k, g.value()},
+			g.options("nx", "xx", "get", "keepttl", "ex %t", "px %t", "exat %t", "pxat %t")...)
 	case 3:
 		return []string{"append", k, g.value()}
 	case 4:
@@ -310,11 +315,14 @@ func (g *generator) stringWords() []string {
 	case 11:
 		return []string{g.pick("setex", "psetex"), k, g.pick("3000300", "0", "-1", "x", "2000300"), g.value()}
 	case 12:
-		return []string{g.pick("getrange", "substr"), k, g.pick(g.int(), g.int(), fmt.Sprint(g.rng.IntN(10_000))), g.int()}
+		return []string{
+			g.pick("getrange", "substr"), k, g.pick(g.int(), g.int(), fmt.Sprint(g.rng.IntN(10_000))), g.int(),
+		}
 	case 13:
 		return []string{"setrange", k, g.pick(g.int(), g.int(), fmt.Sprint(g.rng.IntN(10_000))), g.value()}
 	case 14:
-		return append([]string{"lcs", k, g.key()}, g.options("len", "idx", "withmatchlen", "minmatchlen %i", "idx", "idx")...)
+		return append([]string{"lcs", k, g.key()},
+			g.options("len", "idx", "withmatchlen", "minmatchlen %i", "idx", "idx")...)
 	case 15:
 		return []string{"mget", k, g.key(), g.key(), g.key()}
 	case 16:
@@ -347,7 +355,8 @@ func (g *generator) keyWords() []string {
 	case 9, 10:
 		return []string{g.pick("rename", "renamenx"), k, g.key()}
 	case 11, 12:
-		return append([]string{"copy", k, g.key()}, g.options("replace", "replace", "db 1", "db 0", "db 16", "db %i")...)
+		return append([]string{"copy", k, g.key()},
+			g.options("replace", "replace", "db 1", "db 0", "db 16", "db %i")...)
 	case 13:
 		return []string{"move", k, g.pick("0", "1", "1", "2", "16", "-1", "x", "99999999999")}
 	case 14:
@@ -367,9 +376,12 @@ func (g *generator) keyspaceWords() []string {
 	case 0:
 		return []string{"keys", g.pick("*", "?", "{a}*", "[a-c]", "nope", "*1", "\\a", "")}
 	case 1:
-		return append([]string{"scan", "0", "count", "1000"}, g.options("match *", "match {a}*", "match ", "type string", "type hash", "type list", "type nope")...)
+		return append([]string{"scan", "0", "count", "1000"},
+			g.options("match *", "match {a}*", "match ", "type string", "type hash", "type list", "type nope")...)
 	case 2:
-		return []string{"scan", g.pick("x", "-", "1x", "99999999999999999999999"), "count", g.pick("1000", "0", "-1", "x")}
+		return []string{
+			"scan", g.pick("x", "-", "1x", "99999999999999999999999"), "count", g.pick("1000", "0", "-1", "x"),
+		}
 	default:
 		return []string{"randomkey"}
 	}

@@ -35,11 +35,13 @@ func (g *generator) fieldsAndValues() (out []string) {
 
 // scanOptions are those of a scan that sees everything.
 func (g *generator) scanOptions() []string {
-	return append([]string{"count", "100000"}, g.options("match *", "match f*", "match *1", "count x", "count 0", "type hash")...)
+	return append([]string{"count", "100000"},
+		g.options("match *", "match f*", "match *1", "count x", "count 0", "type hash")...)
 }
 
 func (g *generator) count() string {
-	return g.pick(fmt.Sprint(g.rng.IntN(12)-4), "0", "1", "1000", "-1", "x", "9223372036854775807", "-9223372036854775808", "")
+	return g.pick(fmt.Sprint(g.rng.IntN(12)-4),
+		"0", "1", "1000", "-1", "x", "9223372036854775807", "-9223372036854775808", "")
 }
 
 func (g *generator) hashWords() []string {
@@ -138,19 +140,24 @@ func (g *generator) listWords() []string {
 	case 12, 13:
 		return []string{"lset", k, g.int(), g.field()}
 	case 14, 15, 16:
-		return []string{"linsert", k, g.caseOf(g.pick("before", "before", "after", "after", "beside")), g.field(), g.field()}
+		return []string{
+			"linsert", k, g.caseOf(g.pick("before", "before", "after", "after", "beside")), g.field(), g.field(),
+		}
 	case 17:
 		return []string{"lrem", k, g.count(), g.field()}
 	case 18:
 		return []string{"ltrim", k, g.int(), g.int()}
 	case 19:
-		return append([]string{"lpos", k, g.field()}, g.options("rank 2", "rank -2", "rank x", "rank 0", "rank -1", "count %i", "count 0", "maxlen %i", "maxlen 5", "rank")...)
+		return append([]string{"lpos", k, g.field()}, g.options("rank 2", "rank -2", "rank x", "rank 0", "rank -1",
+			"count %i", "count 0", "maxlen %i", "maxlen 5", "rank")...)
 	case 20, 21:
 		return []string{"lmove", k, key(), side(), side()}
 	case 22:
 		return []string{"rpoplpush", k, key()}
 	case 23:
-		return append([]string{"lmpop", g.pick("1", "2", "2", "2", "3", "4", "0", "x", "-1"), k, g.pick(k, key(), "{l}1", "{l}2"), side()}, g.options("count %i", "count 2", "count 0", "limit 1")...)
+		return append([]string{
+			"lmpop", g.pick("1", "2", "2", "2", "3", "4", "0", "x", "-1"), k, g.pick(k, key(), "{l}1", "{l}2"), side(),
+		}, g.options("count %i", "count 2", "count 0", "limit 1")...)
 	default:
 		return []string{"llen", k}
 	}
@@ -167,12 +174,20 @@ func (g *generator) blockWords() []string {
 	case 1:
 		return []string{g.pick("blpop", "brpop", "bzpopmin", "bzpopmax"), key(), key(), key(), seconds}
 	case 2:
-		return []string{"blmove", key(), key(), g.caseOf(g.pick("left", "right")), g.pick("left", "right", "middle"), seconds}
+		return []string{
+			"blmove", key(), key(), g.caseOf(g.pick("left", "right")), g.pick("left", "right", "middle"), seconds,
+		}
 	case 3:
 		return []string{"brpoplpush", key(), key(), seconds}
 	case 4:
-		return append([]string{"blmpop", seconds, g.pick("1", "2", "2", "3", "0", "x", "-1"), key(), key(), g.caseOf(g.pick("left", "right", "middle"))}, count()...)
+		return append([]string{
+			"blmpop", seconds, g.pick("1", "2", "2", "3", "0", "x", "-1"), key(), key(),
+			g.caseOf(g.pick("left", "right", "middle")),
+		}, count()...)
 	default:
-		return append([]string{"bzmpop", seconds, g.pick("1", "2", "2", "3", "0", "x", "-1"), key(), key(), g.caseOf(g.pick("min", "max", "left"))}, count()...)
+		return append([]string{
+			"bzmpop", seconds, g.pick("1", "2", "2", "3", "0", "x", "-1"), key(), key(),
+			g.caseOf(g.pick("min", "max", "left")),
+		}, count()...)
 	}
 }

@@ -19,7 +19,8 @@ func (g *generator) score() string {
 }
 
 func (g *generator) scoreReach() string {
-	return g.pick("-inf", "+inf", "inf", "(-inf", "(+inf", g.score(), g.score(), "("+g.score(), "("+g.score(), " 3", "( 3")
+	return g.pick("-inf", "+inf", "inf", "(-inf", "(+inf", g.score(), g.score(), "("+g.score(),
+		"("+g.score(), " 3", "( 3")
 }
 
 func (g *generator) memberReach() string {
@@ -27,7 +28,8 @@ func (g *generator) memberReach() string {
 }
 
 func (g *generator) rank() string {
-	return g.pick("0", "-1", "1", "-2", "5", fmt.Sprint(g.rng.IntN(80)-40), "x", "", "9223372036854775807", "-9223372036854775808")
+	return g.pick("0", "-1", "1", "-2", "5", fmt.Sprint(g.rng.IntN(80)-40),
+		"x", "", "9223372036854775807", "-9223372036854775808")
 }
 
 func (g *generator) scoresAndMembers() (out []string) {
@@ -64,16 +66,20 @@ func (g *generator) zsetWords() []string {
 		if g.rng.IntN(3) > 0 {
 			return nil
 		}
-		return []string{g.caseOf("limit"), g.pick("0", "1", "2", "5", "-1", "x"), g.pick("0", "1", "2", "5", "-1", "-3", "x")}
+		return []string{
+			g.caseOf("limit"), g.pick("0", "1", "2", "5", "-1", "x"), g.pick("0", "1", "2", "5", "-1", "-3", "x"),
+		}
 	}
 	switch g.rng.IntN(26) {
 	case 0, 1, 2, 3, 4:
 		if k == alphabet {
 			return []string{"zadd", k, "0", g.field(), "0", g.field(), "0", g.field()}
 		}
-		return append(append([]string{"zadd", k}, g.options("nx", "xx", "gt", "lt", "ch", "ch", "incr")...), g.scoresAndMembers()...)
+		return append(append([]string{"zadd", k}, g.options("nx", "xx", "gt", "lt", "ch", "ch", "incr")...),
+			g.scoresAndMembers()...)
 	case 5:
-		return append(append([]string{"zadd", "{z}1"}, g.options("gt", "lt", "nx", "incr", "incr")...), g.score(), g.field())
+		return append(append([]string{"zadd", "{z}1"}, g.options("gt", "lt", "nx", "incr", "incr")...), g.score(),
+			g.field())
 	case 6:
 		return []string{"zincrby", g.pick("z", "y", "{z}1", "s"), g.score(), g.field()}
 	case 7:
@@ -89,7 +95,8 @@ func (g *generator) zsetWords() []string {
 	case 12:
 		return []string{"zremrangebyrank", k, g.rank(), g.rank()}
 	case 13:
-		return append([]string{g.pick("zrange", "zrevrange"), k, g.rank(), g.rank()}, limits("rev", "byscore", "limit 1", "nope")...)
+		return append([]string{g.pick("zrange", "zrevrange"), k, g.rank(), g.rank()},
+			limits("rev", "byscore", "limit 1", "nope")...)
 	case 14, 15:
 		words := []string{g.pick("zrangebyscore", "zrevrangebyscore"), k, g.scoreReach(), g.scoreReach()}
 		return append(append(words, limit()...), limits("withscores")...)
@@ -97,7 +104,8 @@ func (g *generator) zsetWords() []string {
 		words := []string{g.pick("zrangebylex", "zrevrangebylex"), alphabet, g.memberReach(), g.memberReach()}
 		return append(append(words, limit()...), g.options("withscores", "rev")...)
 	case 17:
-		return append(append([]string{"zrange", k, g.scoreReach(), g.scoreReach(), "byscore"}, limit()...), limits("rev", "rev", "bylex")...)
+		return append(append([]string{"zrange", k, g.scoreReach(), g.scoreReach(), "byscore"}, limit()...),
+			limits("rev", "rev", "bylex")...)
 	case 18:
 		words := []string{"zrange", alphabet, g.memberReach(), g.memberReach(), "bylex"}
 		return append(append(words, limit()...), g.options("rev", "rev", "withscores")...)
@@ -109,20 +117,29 @@ func (g *generator) zsetWords() []string {
 		}
 		return append([]string{"zrangestore", g.zsetTarget(), from, g.rank(), g.rank()}, g.options("rev")...)
 	case 20:
-		return append([]string{g.pick("zpopmin", "zpopmax"), k}, []string{g.pick("0", "1", "2", "5", "-1", "x", "1")}[:g.rng.IntN(2)]...)
+		return append([]string{g.pick("zpopmin", "zpopmax"), k},
+			[]string{g.pick("0", "1", "2", "5", "-1", "x", "1")}[:g.rng.IntN(2)]...)
 	case 21:
-		return append([]string{"zmpop", g.pick("2", "2", "2", "1", "0", "x", "9"), k, g.zsetKey(), g.pick("min", "max", "nope")},
+		return append([]string{
+			"zmpop", g.pick("2", "2", "2", "1", "0", "x", "9"), k, g.zsetKey(), g.pick("min", "max", "nope"),
+		},
 			g.options("count 1", "count 3", "count 0", "count x", "count")...)
 	case 22:
-		return append([]string{g.pick("zunion", "zinter", "zdiff"), g.pick("2", "2", "2", "3", "1", "0", "x"), k, g.zsetKey()},
-			g.options("weights 2", "withscores", "withscores", "aggregate max", "aggregate min", "aggregate x", "weights")...)
+		return append([]string{
+			g.pick("zunion", "zinter", "zdiff"), g.pick("2", "2", "2", "3", "1", "0", "x"), k, g.zsetKey(),
+		},
+			g.options("weights 2", "withscores", "withscores", "aggregate max", "aggregate min",
+				"aggregate x", "weights")...)
 	case 23:
 		weights := []string{"weights", g.weight(), g.weight()}[:g.pickInt(0, 3, 3, 2)]
-		return append(append([]string{g.pick("zunionstore", "zinterstore"), g.zsetTarget(), "2", k, g.zsetKey()}, weights...),
+		return append(append([]string{g.pick("zunionstore", "zinterstore"), g.zsetTarget(), "2", k, g.zsetKey()},
+			weights...),
 			g.options("aggregate max", "aggregate min", "aggregate sum", "withscores")...)
 	case 24:
-		return g.pickWords([]string{"zdiffstore", g.zsetTarget(), "2", k, g.zsetKey()}, []string{"zcard", k}, []string{"zrandmember", k},
-			append([]string{"zintercard", "2", k, g.zsetKey()}, g.options("limit 0", "limit 1", "limit %i", "nope", "limit")...),
+		return g.pickWords([]string{"zdiffstore", g.zsetTarget(), "2", k, g.zsetKey()}, []string{"zcard", k},
+			[]string{"zrandmember", k},
+			append([]string{"zintercard", "2", k, g.zsetKey()},
+				g.options("limit 0", "limit 1", "limit %i", "nope", "limit")...),
 			append([]string{"zrandmember", k, g.count()}, g.options("withscores", "withscores")...))
 	default:
 		return append([]string{"zscan", k, g.pick("0", "0", "0", "", "x", "-1 ")}, g.scanOptions()...)

@@ -14,16 +14,20 @@ const internalPrefix = "kindred."
 
 // groups lists the command groups in page order, with their titles.
 var groups = []struct{ name, title string }{
-	{command.Kindred, "Kindred's own"}, {"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hyperloglog", "HyperLogLogs"}, {"hash", "Hashes"}, {"list", "Lists"},
-	{"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"geo", "Places"}, {"stream", "Streams"}, {"generic", "Keys"}, {"pubsub", "Publish and subscribe"},
-	{"transactions", "Transactions"}, {"scripting", "Scripts and functions"}, {"connection", "Connections"}, {"server", "Server"}, {"cluster", "Cluster"},
+	{command.Kindred, "Kindred's own"}, {"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hyperloglog", "HyperLogLogs"},
+	{"hash", "Hashes"}, {"list", "Lists"},
+	{"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"geo", "Places"}, {"stream", "Streams"}, {"generic", "Keys"},
+	{"pubsub", "Publish and subscribe"},
+	{"transactions", "Transactions"}, {"scripting", "Scripts and functions"}, {"connection", "Connections"},
+	{"server", "Server"}, {"cluster", "Cluster"},
 }
 
 // The commands page lists each command with its arguments, as COMMAND DOCS and HELP describe it.
 func TestPageCommands(t *testing.T) {
 	lines := map[string]*strings.Builder{}
 	for _, s := range Table().All {
-		if strings.HasPrefix(s.FullName(), internalPrefix) || s.Name == "help" || len(s.Subcommands) > 0 && s.Usage == "" {
+		if strings.HasPrefix(s.FullName(), internalPrefix) || s.Name == "help" ||
+			len(s.Subcommands) > 0 && s.Usage == "" {
 			continue // containers are documented through their subcommands
 		}
 		group := s.Group

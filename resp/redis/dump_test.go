@@ -25,10 +25,13 @@ func dumpedKeys() (makes, shows [][]string) {
 	numbers := func(i int) []string { return []string{fmt.Sprint((i - 5) * (i + 1) * 1234567)} }
 	words := func(i int) []string { return []string{fmt.Sprint("word ", i)} }
 	makes = [][]string{
-		{"set", "k", ""}, {"set", "k", "12"}, {"set", "k", "-30000"}, {"set", "k", "2000000000"}, {"set", "k", "99999999999"}, {"set", "k", "text\x00\xff"},
+		{"set", "k", ""}, {"set", "k", "12"}, {"set", "k", "-30000"}, {"set", "k", "2000000000"},
+		{"set", "k", "99999999999"}, {"set", "k", "text\x00\xff"},
 		{"set", "k", long}, {"set", "k", strings.Repeat("a", 100_000)},
-		many("rpush", 5, words), many("rpush", 9, numbers), many("rpush", 3000, words), {"rpush", "k", long, "", strings.Repeat("b", 70_000), "-1", "4095", "-4097", "1e3"},
-		many("sadd", 5, words), many("sadd", 9, numbers), many("sadd", 700, words), many("sadd", 700, numbers), {"sadd", "k", "1", "70000", "5000000000"},
+		many("rpush", 5, words), many("rpush", 9, numbers), many("rpush", 3000, words),
+		{"rpush", "k", long, "", strings.Repeat("b", 70_000), "-1", "4095", "-4097", "1e3"},
+		many("sadd", 5, words), many("sadd", 9, numbers), many("sadd", 700, words), many("sadd", 700, numbers),
+		{"sadd", "k", "1", "70000", "5000000000"},
 		many("hset", 5, func(i int) []string { return []string{fmt.Sprint(i), fmt.Sprint("v", i)} }),
 		many("hset", 400, func(i int) []string { return []string{fmt.Sprint(i), long} }),
 		{"hset", "k", "", "", "f", "-8388608", "g", "8388607", "h", "-2147483648", "i", "9223372036854775807"},
@@ -37,7 +40,10 @@ func dumpedKeys() (makes, shows [][]string) {
 		{"zadd", "k", "inf", "a", "-inf", "b", "1234567.5", "c", "-0.5", "d", "0", long},
 		{"pfadd", "k", "a", "b", "c"}, {"setbit", "k", "1000", "1"},
 	}
-	shows = [][]string{{"get", "k"}, {"lrange", "k", "0", "-1"}, {"smembers", "k"}, {"hgetall", "k"}, {"zrange", "k", "0", "-1", "withscores"}, {"type", "k"}, {"pttl", "k"}}
+	shows = [][]string{
+		{"get", "k"}, {"lrange", "k", "0", "-1"}, {"smembers", "k"}, {"hgetall", "k"},
+		{"zrange", "k", "0", "-1", "withscores"}, {"type", "k"}, {"pttl", "k"},
+	}
 	return makes, shows
 }
 
@@ -95,22 +101,28 @@ func dumpedStreams() map[string][]string {
 	for i := range 350 {
 		many = append(many, fmt.Sprintf("xadd k %d-%d field%d %d same value", 1000+i/3*7, i%3+i/100, i/40, i*i-500))
 	}
-	groups := append([]string{"xgroup create k all 0 mkstream", "xgroup create k new $", "xgroup create k part 1300-1 entriesread 7", "xgroup create k 'empty group' 0"}, many...)
+	groups := append([]string{"xgroup create k all 0 mkstream", "xgroup create k new $",
+		"xgroup create k part 1300-1 entriesread 7", "xgroup create k 'empty group' 0"}, many...)
 	groups = append(groups,
-		"xreadgroup group all alice count 200 streams k >", "xreadgroup group all bob count 20 streams k >", "xreadgroup group new alice count 5 streams k >",
-		"xreadgroup group part carol count 3 noack streams k >", "xgroup createconsumer k part idle", "xack k all 1000-0 1000-1 1035-2", "xdel k 1000-2 1007-0 1049-2",
+		"xreadgroup group all alice count 200 streams k >", "xreadgroup group all bob count 20 streams k >",
+		"xreadgroup group new alice count 5 streams k >",
+		"xreadgroup group part carol count 3 noack streams k >", "xgroup createconsumer k part idle",
+		"xack k all 1000-0 1000-1 1035-2", "xdel k 1000-2 1007-0 1049-2",
 		"xclaim k all dora 0 1028-1 1028-2 retrycount 9 time 1700000000000",
 	)
 	return map[string][]string{
-		"one entry":       {"xadd k 5-3 f v"},
-		"empty":           {"xgroup create k g 0 mkstream"},
-		"emptied":         {"xadd k 5-3 f v", "xadd k 6-1 f v", "xdel k 5-3 6-1", "xgroup create k g 0 entriesread 1"},
-		"long":            {"xadd k 5-3 f " + long, "xadd k 5-4 " + long + " v", "xadd k 18446744073709551615-18446744073709551614 f v"},
-		"many":            many,
-		"removed":         append(many, "xtrim k minid 1300", "xdel k 1400-2 1400-3 1407-2", "xsetid k 9000000-1 entriesadded 5000 maxdeletedid 8000000-1"),
-		"groups":          groups,
-		"far apart":       {"xadd k 1-18446744073709551615 f v", "xadd k 2-0 f v", "xadd k 9223372036854775809-1 f v"},
-		"of other fields": {"xadd k 1-1 a 1 b 2", "xadd k 1-2 a 3 b 4", "xadd k 1-3 b 5 a 6", "xadd k 1-4 a 7", "xadd k 1-5 a 8 b 9"},
+		"one entry": {"xadd k 5-3 f v"},
+		"empty":     {"xgroup create k g 0 mkstream"},
+		"emptied":   {"xadd k 5-3 f v", "xadd k 6-1 f v", "xdel k 5-3 6-1", "xgroup create k g 0 entriesread 1"},
+		"long": {"xadd k 5-3 f " + long, "xadd k 5-4 " + long + " v",
+			"xadd k 18446744073709551615-18446744073709551614 f v"},
+		"many": many,
+		"removed": append(many, "xtrim k minid 1300", "xdel k 1400-2 1400-3 1407-2",
+			"xsetid k 9000000-1 entriesadded 5000 maxdeletedid 8000000-1"),
+		"groups":    groups,
+		"far apart": {"xadd k 1-18446744073709551615 f v", "xadd k 2-0 f v", "xadd k 9223372036854775809-1 f v"},
+		"of other fields": {"xadd k 1-1 a 1 b 2", "xadd k 1-2 a 3 b 4", "xadd k 1-3 b 5 a 6", "xadd k 1-4 a 7",
+			"xadd k 1-5 a 8 b 9"},
 	}
 }
 
@@ -126,7 +138,9 @@ func TestStreamsGoToRedisAndComeFromIt(t *testing.T) {
 	for name, script := range dumpedStreams() {
 		compare := func(where string) {
 			for _, line := range []string{
-				"xinfo groups k", "xinfo consumers k all", "xinfo stream k full", "xinfo stream k full count 2", "xinfo stream k", "xinfo stream k full count 0", "xrange k - +", "xrevrange k + -", "xpending k all", "xpending k all - + 500", "xadd k nomkstream 1-1 f v",
+				"xinfo groups k", "xinfo consumers k all", "xinfo stream k full", "xinfo stream k full count 2",
+				"xinfo stream k", "xinfo stream k full count 0", "xrange k - +", "xrevrange k + -", "xpending k all",
+				"xpending k all - + 500", "xadd k nomkstream 1-1 f v",
 				"xreadgroup group all bob count 3 streams k 0", "xautoclaim k all zoe 1000000 0 justid",
 			} {
 				words := strings.Fields(line)
@@ -155,7 +169,8 @@ func TestStreamsGoToRedisAndComeFromIt(t *testing.T) {
 			t.Fatalf("%s: RESTORE there: %v", name, got)
 		}
 		compare("restored there")
-		for _, line := range []string{"xreadgroup group all eve count 5 streams k >", "xadd k 18446744073709551615-18446744073709551615 f v"} {
+		for _, line := range []string{"xreadgroup group all eve count 5 streams k >",
+			"xadd k 18446744073709551615-18446744073709551615 f v"} {
 			theirs(strings.Fields(line)...)
 			ours(strings.Fields(line)...)
 		}
@@ -177,7 +192,9 @@ func withoutTimestamps(v any, deliveries bool) any {
 	case replyMap:
 		out := replyMap{}
 		for name, of := range v {
-			if !slices.Contains([]string{"seen-time", "active-time", "inactive", "idle", "radix-tree-keys", "radix-tree-nodes"}, name) {
+			if !slices.Contains([]string{
+				"seen-time", "active-time", "inactive", "idle", "radix-tree-keys", "radix-tree-nodes",
+			}, name) {
 				out[name] = withoutTimestamps(of, deliveries)
 			}
 		}
@@ -210,7 +227,8 @@ func TestDumpKeepsDeadlinesOfFields(t *testing.T) {
 		}
 		restore := func(want string) {
 			t.Helper()
-			if got := n.reply(t, s, [][][]byte{args([]string{"restore", "k", "0", payload, "replace"})}); got != replyStatus("OK") {
+			got := n.reply(t, s, [][][]byte{args([]string{"restore", "k", "0", payload, "replace"})})
+			if got != replyStatus("OK") {
 				t.Fatal(got)
 			}
 			n.expect(t, s, "hpttl k fields 4 a b c d", want)
@@ -242,13 +260,20 @@ func TestRestoreOptions(t *testing.T) {
 	broken := strings.Replace(payload, "value", "valve", 1)
 	began := time.Now()
 	for _, words := range [][]string{
-		{"restore", "k", "0", payload}, {"restore", "k", "0", payload}, {"restore", "k", "0", broken}, {"restore", "k", "x", payload, "replace"},
-		{"restore", "k", "-1", payload, "replace"}, {"restore", "k", "0", broken, "replace"}, {"restore", "k", "0", "", "replace"},
-		{"restore", "k", "0", payload, "nope"}, {"restore", "k", "0", payload, "replace", "idletime"}, {"restore", "k", "0", payload, "replace", "idletime", "-1"},
-		{"restore", "k", "0", payload, "replace", "freq", "256"}, {"restore", "k", "0", payload, "replace", "freq", "x"},
-		{"restore", "k", "0", payload, "replace", "freq", "1", "idletime", "1"}, {"restore", "k", "0", payload, "replace", "idletime", "7"},
-		{"restore", "k", "99999999999999", payload, "replace", "absttl"}, {"pexpiretime", "k"}, {"get", "k"}, {"restore", "k", "1000000", payload, "replace"}, {"ttl", "k"},
-		{"restore", "k", "1", payload, "replace", "absttl"}, {"exists", "k"}, {"restore", "k", "1", payload, "absttl"}, {"exists", "k"}, {"dump", "k"}, {"restore", "k", "0"},
+		{"restore", "k", "0", payload}, {"restore", "k", "0", payload}, {"restore", "k", "0", broken},
+		{"restore", "k", "x", payload, "replace"},
+		{"restore", "k", "-1", payload, "replace"}, {"restore", "k", "0", broken, "replace"},
+		{"restore", "k", "0", "", "replace"},
+		{"restore", "k", "0", payload, "nope"}, {"restore", "k", "0", payload, "replace", "idletime"},
+		{"restore", "k", "0", payload, "replace", "idletime", "-1"},
+		{"restore", "k", "0", payload, "replace", "freq", "256"},
+		{"restore", "k", "0", payload, "replace", "freq", "x"},
+		{"restore", "k", "0", payload, "replace", "freq", "1", "idletime", "1"},
+		{"restore", "k", "0", payload, "replace", "idletime", "7"},
+		{"restore", "k", "99999999999999", payload, "replace", "absttl"}, {"pexpiretime", "k"}, {"get", "k"},
+		{"restore", "k", "1000000", payload, "replace"}, {"ttl", "k"},
+		{"restore", "k", "1", payload, "replace", "absttl"}, {"exists", "k"}, {"restore", "k", "1", payload, "absttl"},
+		{"exists", "k"}, {"dump", "k"}, {"restore", "k", "0"},
 	} {
 		theirs, ours := redis.do(args(words)...), n.reply(t, s, [][][]byte{args(words)})
 		if !alike(words[0], theirs, ours, time.Since(began)) {

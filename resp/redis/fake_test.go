@@ -95,7 +95,7 @@ func (c *fakeCluster) Here(bodies iter.Seq[engine.Body]) bool {
 	return c.Sole() && c.store.ViewAtOnce(bodies)
 }
 
-// Together runs a step in the store, each key a part.
+// Together runs a transaction in the store, with one part per key.
 func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) bool {
 	s.Leads, s.Err = true, nil
 	c.txns++
@@ -126,8 +126,11 @@ func (c *fakeCluster) Together(_ context.Context, s *cluster.Step, done func()) 
 // newWaiting returns the blocking service of a one-node cluster.
 func (c *fakeCluster) newWaiting() *blocking.Service {
 	s := blocking.New(blocking.Options{
-		Self: "self", Store: c, Coordinator: func(object.Key) ring.NodeID { return "self" }, Timeout: func() time.Duration { return time.Second },
-		Stored: func(db uint8) uint8 { return c.Databases().Stored(db) }, Shown: func(db uint8) uint8 { return c.Databases().Shown(db) },
+		Self: "self", Store: c, Coordinator: func(object.Key) ring.NodeID { return "self" },
+		Timeout: func() time.Duration { return time.Second },
+		Stored: func(db uint8) uint8 {
+			return c.Databases().Stored(db)
+		}, Shown: func(db uint8) uint8 { return c.Databases().Shown(db) },
 		Standalone: c.Sole,
 	})
 	c.store.SetWatcher(s.Changed)
@@ -263,12 +266,13 @@ func (c *fakeCluster) slots(scope keyspace.Scope, slot object.Slot) *engine.Slot
 }
 
 func (c *fakeCluster) Scan(_ context.Context, r keyspace.ScanRequest) (out keyspace.ScanResult, err error) {
-	err = c.store.Scan(c.slots(r.Scope, r.Slot), engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
-		if key.DB == r.DB && !o.Tombstone() {
-			out.Keys = append(out.Keys, key.Name)
-		}
-		return true
-	})
+	err = c.store.Scan(c.slots(r.Scope, r.Slot), engine.Place{},
+		func(_ engine.Place, key object.Key, o *object.Object) bool {
+			if key.DB == r.DB && !o.Tombstone() {
+				out.Keys = append(out.Keys, key.Name)
+			}
+			return true
+		})
 	slices.Sort(out.Keys)
 	return out, err
 }

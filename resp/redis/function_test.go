@@ -14,9 +14,10 @@ func TestFunctionsBehaveLikeRedis(t *testing.T) {
 	const (
 		library = "#!lua name=lib\nlocal function get(keys, args) return redis.call('get', keys[1]) end\n" +
 			"redis.register_function{function_name='look', callback=get, flags={'no-writes'}, description='looks'}"
-		changed = "#!lua name=lib\nredis.register_function('put', function(keys, args) return redis.call('set', keys[1], args[1]) end)"
-		other   = "#!lua name=other\nredis.register_function('look', function() return 1 end)"
-		third   = "#!lua name=third\nredis.register_function('one', function() return 1 end)"
+		changed = "#!lua name=lib\nredis.register_function('put', function(keys, args) return redis.call('set', " +
+			"keys[1], args[1]) end)"
+		other = "#!lua name=other\nredis.register_function('look', function() return 1 end)"
+		third = "#!lua name=third\nredis.register_function('one', function() return 1 end)"
 	)
 	for _, proto := range []string{"2", "3"} {
 		r, n := startRedis(t), newKeyspace(t)
@@ -24,17 +25,26 @@ func TestFunctionsBehaveLikeRedis(t *testing.T) {
 		dump := ""
 		for _, args := range [][]string{
 			{"hello", proto},
-			{"function", "list"}, {"function", "stats"}, {"fcall", "look", "0"}, {"function", "load", library}, {"function", "load", library},
-			{"function", "load", other}, {"function", "load", "REPLACE", other}, {"function", "load", "again", library}, {"function", "load", "x"},
+			{"function", "list"}, {"function", "stats"}, {"fcall", "look", "0"}, {"function", "load", library},
+			{"function", "load", library},
+			{"function", "load", other}, {"function", "load", "REPLACE", other}, {"function", "load", "again", library},
+			{"function", "load", "x"},
 			{"function", "load", "replace", "replace", library},
-			{"function", "list"}, {"function", "list", "withcode"}, {"function", "list", "libraryname", "l*"}, {"function", "list", "libraryname", "x*"},
+			{"function", "list"}, {"function", "list", "withcode"}, {"function", "list", "libraryname", "l*"},
+			{"function", "list", "libraryname", "x*"},
 			{"function", "list", "libraryname"}, {"function", "list", "what"}, {"function", "stats"},
-			{"set", "k", "v"}, {"fcall", "look", "1", "k"}, {"fcall_ro", "look", "1", "k"}, {"fcall", "look", "x"}, {"fcall", "look", "2", "k"}, {"fcall", "look", "-1"},
-			{"fcall", "put", "1", "k", "w"}, {"function", "load", "replace", changed}, {"fcall", "put", "1", "k", "w"}, {"fcall_ro", "put", "1", "k", "w"},
-			{"fcall", "look", "1", "k"}, {"get", "k"}, {"function", "dump"}, {"function", "restore", dump}, {"function", "restore", dump, "replace"},
-			{"function", "load", third}, {"function", "restore", dump, "append"}, {"function", "restore", dump, "flush"}, {"function", "list"},
-			{"function", "restore", "x"}, {"function", "restore", dump, "what"}, {"function", "restore", dump, "append", "x"},
-			{"function", "delete", "lib"}, {"function", "delete", "lib"}, {"function", "restore", dump}, {"function", "flush", "soon"}, {"function", "flush", "sync"},
+			{"set", "k", "v"}, {"fcall", "look", "1", "k"}, {"fcall_ro", "look", "1", "k"}, {"fcall", "look", "x"},
+			{"fcall", "look", "2", "k"}, {"fcall", "look", "-1"},
+			{"fcall", "put", "1", "k", "w"}, {"function", "load", "replace", changed}, {"fcall", "put", "1", "k", "w"},
+			{"fcall_ro", "put", "1", "k", "w"},
+			{"fcall", "look", "1", "k"}, {"get", "k"}, {"function", "dump"}, {"function", "restore", dump},
+			{"function", "restore", dump, "replace"},
+			{"function", "load", third}, {"function", "restore", dump, "append"},
+			{"function", "restore", dump, "flush"}, {"function", "list"},
+			{"function", "restore", "x"}, {"function", "restore", dump, "what"},
+			{"function", "restore", dump, "append", "x"},
+			{"function", "delete", "lib"}, {"function", "delete", "lib"}, {"function", "restore", dump},
+			{"function", "flush", "soon"}, {"function", "flush", "sync"},
 			{"function", "flush", "sync", "x"}, {"function", "list"}, {"function", "kill"}, {"function", "dump"},
 		} {
 			var command [][]byte

@@ -13,9 +13,12 @@ import (
 // FuzzServe sends any commands: each gets one whole reply, unless it asks for none or ends the connection.
 func FuzzServe(f *testing.F) {
 	for _, seed := range []string{
-		"ping", "t.set a b\nt.get a", "t.mget a b c", "client kill id 1 skipme no", "quorum r 1 -- quorum", "hello 3 setname x", "command",
-		"command getkeys t.mset a b c d", "command docs client|id", "cluster slots", "slowlog get -1", "ring tokens x", "select 3\nt.get a",
-		"config set maxmemory 1", "client reply off\nping\nclient reply on", "memory usage x samples 0", "acl cat read", "wait 0 1", "help",
+		"ping", "t.set a b\nt.get a", "t.mget a b c", "client kill id 1 skipme no",
+		"quorum r 1 -- quorum", "hello 3 setname x", "command",
+		"command getkeys t.mset a b c d", "command docs client|id",
+		"cluster slots", "slowlog get -1", "ring tokens x", "select 3\nt.get a",
+		"config set maxmemory 1", "client reply off\nping\nclient reply on", "memory usage x samples 0",
+		"acl cat read", "wait 0 1", "help",
 	} {
 		f.Add([]byte(seed), true)
 	}

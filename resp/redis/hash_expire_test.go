@@ -50,7 +50,8 @@ func TestFieldsExpire(t *testing.T) {
 		n.expect(t, s, "hlen h", "5", "httl h fields 1 a", "[1]", "hpttl h fields 1 a", "[1]")
 		pass(time.Millisecond)
 		n.expect(t, s,
-			"hlen h", "4", "hget h a", "{}", "hexists h a", "0", "hmget h a b", "[{} 2]", "hstrlen h a", "0", "httl h fields 1 a", "[-2]", "hdel h a", "0",
+			"hlen h", "4", "hget h a", "{}", "hexists h a", "0", "hmget h a b", "[{} 2]", "hstrlen h a", "0",
+			"httl h fields 1 a", "[-2]", "hdel h a", "0",
 			"hexpire h 10 fields 1 a", "[-2]", "hpersist h fields 1 a", "[-2]",
 		)
 		for _, line := range []string{"hkeys h", "hrandfield h 10", "hvals h", "hgetall h"} {
@@ -68,7 +69,8 @@ func TestFieldsExpire(t *testing.T) {
 func TestFieldsExpireInEachCommand(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
 		for i, pair := range [][2]string{
-			{"hset h a 7", "1"}, {"hsetnx h a 7", "1"}, {"hincrby h a 7", "7"}, {"hincrbyfloat h a 7", "7"}, {"hmset h a 7", "OK"},
+			{"hset h a 7", "1"}, {"hsetnx h a 7", "1"}, {"hincrby h a 7", "7"}, {"hincrbyfloat h a 7", "7"},
+			{"hmset h a 7", "OK"},
 		} {
 			n.expect(t, s, "hset h a 1 b 2", fmt.Sprint(2-min(i, 1)*2), "hexpire h 1 fields 1 a", "[1]")
 			pass(time.Second)
@@ -76,14 +78,16 @@ func TestFieldsExpireInEachCommand(t *testing.T) {
 		}
 		n.expect(t, s, "hexpire h 1 fields 2 a b", "[1 1]", "expire h 100", "1")
 		pass(time.Second)
-		n.expect(t, s, "exists h", "0", "type h", "none", "ttl h", "-2", "get h", "{}", "hset h a 1", "1", "ttl h", "-1", "hlen h", "1")
+		n.expect(t, s, "exists h", "0", "type h", "none", "ttl h", "-2", "get h", "{}", "hset h a 1", "1",
+			"ttl h", "-1", "hlen h", "1")
 	})
 }
 
 // Expired fields are removed without being accessed, and the key goes with the last one.
 func TestExpiredFieldsAreRemoved(t *testing.T) {
 	bothWays(t, func(t *testing.T, n *node, s *frontend.Session, pass func(time.Duration)) {
-		n.expect(t, s, "hset h a 1 b 2", "2", "hexpire h 1 fields 1 a", "[1]", "hexpire h 3 fields 1 b", "[1]", "kindred.expire h", "0")
+		n.expect(t, s, "hset h a 1 b 2", "2", "hexpire h 1 fields 1 a", "[1]", "hexpire h 3 fields 1 b",
+			"[1]", "kindred.expire h", "0")
 		pass(2 * time.Second)
 		n.expect(t, s, "kindred.expire h", "0")
 		// b, its deadline, its expiry index entry, the insertion order
@@ -103,7 +107,8 @@ func TestFieldDeadlineConditions(t *testing.T) {
 	n.run(s, "hset h f 1 g 2")
 	n.expect(t, s,
 		"hexpire h 10 xx fields 1 f", "[0]", "hexpire h 10 GT fields 1 f", "[0]", "hexpire h 100 lt fields 1 f", "[1]",
-		"hexpire h 10 nx fields 2 f g", "[0 1]", "hexpire h 50 gt fields 2 f g", "[0 1]", "hexpire h 50 lt fields 2 f g", "[1 0]",
+		"hexpire h 10 nx fields 2 f g", "[0 1]", "hexpire h 50 gt fields 2 f g",
+		"[0 1]", "hexpire h 50 lt fields 2 f g", "[1 0]",
 		"hexpire h 70 xx fields 1 f", "[1]", "httl h fields 2 f g", "[70 50]",
 		"hexpire h 0 fields 1 g", "[2]", "hexists h g", "0",
 		"hexpire h 5 fields 2 f f", "[1 1]", "hpersist h fields 2 f f", "[1 -1]",
@@ -113,9 +118,12 @@ func TestFieldDeadlineConditions(t *testing.T) {
 	at := n.Handler.Now().Unix()/1000*1000 + 1_000_000
 	n.expect(t, s,
 		fmt.Sprint("hexpireat h ", at, " fields 1 f"), "[1]", "hexpiretime h fields 1 f", fmt.Sprint("[", at, "]"),
-		fmt.Sprint("hpexpireat h ", at*1000+1, " fields 1 f"), "[1]", "hpexpiretime h fields 1 f", fmt.Sprint("[", at*1000+1, "]"),
-		"hexpiretime h fields 1 f", fmt.Sprint("[", at+1, "]"), "httl nothing fields 2 f g", "[-2 -2]", "hexpire nothing 1 fields 2 f g", "[-2 -2]",
-		"hpersist nothing fields 1 f", "[-2]", "rename h {h}2", "OK", "hexpiretime {h}2 fields 1 f", fmt.Sprint("[", at+1, "]"),
+		fmt.Sprint("hpexpireat h ", at*1000+1, " fields 1 f"), "[1]", "hpexpiretime h fields 1 f",
+		fmt.Sprint("[", at*1000+1, "]"),
+		"hexpiretime h fields 1 f", fmt.Sprint("[", at+1, "]"), "httl nothing fields 2 f g",
+		"[-2 -2]", "hexpire nothing 1 fields 2 f g", "[-2 -2]",
+		"hpersist nothing fields 1 f", "[-2]", "rename h {h}2", "OK", "hexpiretime {h}2 fields 1 f",
+		fmt.Sprint("[", at+1, "]"),
 		"rename {h}2 k", "OK", "hexpiretime k fields 1 f", fmt.Sprint("[", at+1, "]"), "copy k {k}2", "1",
 		"hpexpiretime {k}2 fields 1 f", fmt.Sprint("[", at*1000+1, "]"),
 	)
@@ -128,14 +136,19 @@ func TestFieldDeadlineErrors(t *testing.T) {
 	n.run(s, "set s v", "hset h f 1")
 	const fields = "ERR Mandatory argument FIELDS is missing or not at the right position"
 	n.expect(t, s,
-		"hexpire s 1 fields 1 f", command.ErrWrongType, "httl s fields 1 f", command.ErrWrongType, "hpersist s fields 1 f", command.ErrWrongType,
-		"hexpire h x fields 1 f", command.ErrNotInteger, "hexpire h -1 fields 1 f", "ERR invalid expire time, must be >= 0",
+		"hexpire s 1 fields 1 f", command.ErrWrongType, "httl s fields 1 f", command.ErrWrongType,
+		"hpersist s fields 1 f", command.ErrWrongType,
+		"hexpire h x fields 1 f", command.ErrNotInteger, "hexpire h -1 fields 1 f",
+		"ERR invalid expire time, must be >= 0",
 		"hexpire h 9223372036854775807 fields 1 f", "ERR invalid expire time in 'hexpire' command",
 		"hpexpireat h 70368744177664 fields 1 f", "ERR invalid expire time in 'hpexpireat' command",
-		"hexpire h 1 nx nope 1 f", fields, "hexpire h 1 nope 1 f", fields, "httl h nope 1 f", fields, "hexpire h 1 nx fields 1", "ERR The `numfields` parameter must match the number of arguments",
-		"httl h fields 0 f", "ERR Number of fields must be a positive integer", "hexpire h 1 fields x f", "ERR Parameter `numFields` should be greater than 0",
+		"hexpire h 1 nx nope 1 f", fields, "hexpire h 1 nope 1 f", fields, "httl h nope 1 f", fields,
+		"hexpire h 1 nx fields 1", "ERR The `numfields` parameter must match the number of arguments",
+		"httl h fields 0 f", "ERR Number of fields must be a positive integer", "hexpire h 1 fields x f",
+		"ERR Parameter `numFields` should be greater than 0",
 		"httl h fields 2 f", "ERR The `numfields` parameter must match the number of arguments",
 		"hpersist h fields 1 f g", "ERR The `numfields` parameter must match the number of arguments",
-		"httl h fields 1", "ERR wrong number of arguments for 'httl' command", "hexpire h 1 fields 1", "ERR wrong number of arguments for 'hexpire' command",
+		"httl h fields 1", "ERR wrong number of arguments for 'httl' command",
+		"hexpire h 1 fields 1", "ERR wrong number of arguments for 'hexpire' command",
 	)
 }

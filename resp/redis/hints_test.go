@@ -18,13 +18,22 @@ func TestHints(t *testing.T) {
 	}
 	n.cluster.hints = cluster.HintStatus{Keys: 3, Bytes: 500, Owners: []cluster.HintOwner{
 		{ID: "a", Keys: 2, Bytes: 400, Oldest: 90 * time.Second, Status: hints.Status{Replaying: true}},
-		{ID: "b", Keys: 1, Bytes: 100, Oldest: time.Second, Status: hints.Status{LastError: "gone", Retry: 7 * time.Second}},
+		{
+			ID: "b", Keys: 1, Bytes: 100, Oldest: time.Second,
+			Status: hints.Status{LastError: "gone", Retry: 7 * time.Second},
+		},
 	}}
 	n.cluster.status.Stats.HintsDropped, n.cluster.status.Stats.HintsReplayed = 4, 5
 	n.run(s, "hello 3")
 	want := []any{
-		replyMap{"owner": "a", "keys": int64(2), "bytes": int64(400), "oldest-seconds": int64(90), "replaying": "#t", "last-error": ""},
-		replyMap{"owner": "b", "keys": int64(1), "bytes": int64(100), "oldest-seconds": int64(1), "replaying": "#f", "last-error": "gone; again in 7s"},
+		replyMap{
+			"owner": "a", "keys": int64(2), "bytes": int64(400), "oldest-seconds": int64(90),
+			"replaying": "#t", "last-error": "",
+		},
+		replyMap{
+			"owner": "b", "keys": int64(1), "bytes": int64(100), "oldest-seconds": int64(1), "replaying": "#f",
+			"last-error": "gone; again in 7s",
+		},
 	}
 	if got := n.reply(t, s, batchOf("hints")); !reflect.DeepEqual(got, want) {
 		t.Errorf("%v", got)

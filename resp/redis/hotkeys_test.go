@@ -20,7 +20,8 @@ func TestHotkeys(t *testing.T) {
 		t.Fatalf("HOTKEYS answers %v", got)
 	}
 	key := keys[0].([]any)
-	if reads := key[2].(int64); key[0] != "hot" || key[1] != int64(3) || reads < 50 || reads > 400 || key[3] != int64(0) {
+	reads := key[2].(int64)
+	if key[0] != "hot" || key[1] != int64(3) || reads < 50 || reads > 400 || key[3] != int64(0) {
 		t.Errorf("the key is %v", key)
 	}
 	for text, want := range map[string]string{

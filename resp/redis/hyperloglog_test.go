@@ -74,14 +74,23 @@ func TestSketchErrors(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
 	n.run(s, "sadd set x", "set text HYLL", "set corrupt HYLLXYZ", "pfadd sparse a b")
-	n.reply(t, s, [][][]byte{{[]byte("set"), []byte("corrupt"), []byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f")}})
+	n.reply(t, s, [][][]byte{
+		{[]byte("set"), []byte("corrupt"), []byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f")},
+	})
 	n.expect(t, s,
-		"pfadd set x", command.ErrWrongType, "pfadd text x", data.ErrNoSketch, "pfadd corrupt x", data.ErrBrokenSketch, "pfcount corrupt", data.ErrBrokenSketch,
-		"pfcount nothing", "0", "pfcount nothing nobody", "0", "pfcount sparse text", data.ErrNoSketch, "pfmerge to sparse set", command.ErrWrongType,
-		"pfcount sparse text set", data.ErrNoSketch, "pfcount set text", command.ErrWrongType, "pfmerge to text set", data.ErrNoSketch, "pfcount corrupt set", data.ErrBrokenSketch,
-		"pfmerge text sparse", data.ErrNoSketch, "pfmerge to sparse nothing", "OK", "pfcount to", "2", "pfdebug encoding to", "sparse",
-		"pfdebug todense to", "1", "pfdebug todense to", "0", "pfmerge sparse to", "OK", "pfdebug encoding sparse", "dense",
-		"pfdebug decode to", "ERR HLL encoding is not sparse", "pfdebug getreg nothing", "ERR The specified key does not exist",
-		"pfmerge empty", "OK", "pfcount empty", "0", "pfdebug decode empty", "Z:16384", "strlen empty", "18", "pfselftest", "OK",
+		"pfadd set x", command.ErrWrongType, "pfadd text x", data.ErrNoSketch, "pfadd corrupt x", data.ErrBrokenSketch,
+		"pfcount corrupt", data.ErrBrokenSketch,
+		"pfcount nothing", "0", "pfcount nothing nobody",
+		"0", "pfcount sparse text", data.ErrNoSketch, "pfmerge to sparse set", command.ErrWrongType,
+		"pfcount sparse text set", data.ErrNoSketch, "pfcount set text", command.ErrWrongType,
+		"pfmerge to text set", data.ErrNoSketch, "pfcount corrupt set", data.ErrBrokenSketch,
+		"pfmerge text sparse", data.ErrNoSketch, "pfmerge to sparse nothing",
+		"OK", "pfcount to", "2", "pfdebug encoding to", "sparse",
+		"pfdebug todense to", "1", "pfdebug todense to", "0", "pfmerge sparse to", "OK", "pfdebug encoding sparse",
+		"dense",
+		"pfdebug decode to", "ERR HLL encoding is not sparse", "pfdebug getreg nothing",
+		"ERR The specified key does not exist",
+		"pfmerge empty", "OK", "pfcount empty", "0", "pfdebug decode empty", "Z:16384", "strlen empty",
+		"18", "pfselftest", "OK",
 	)
 }

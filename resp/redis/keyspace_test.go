@@ -34,12 +34,13 @@ func newKeyspaceOver(t testing.TB, o engine.Options, change ...func(*command.Opt
 }
 
 func (k listedKeys) names(db uint8, kind object.Kind, now int64) (names []string, err error) {
-	err = k.store.Scan(k.slots(keyspace.Whole, 0), engine.Place{}, func(_ engine.Place, key object.Key, o *object.Object) bool {
-		if key.DB == db && !o.Tombstone() && !o.Expired(now) && (kind == object.None || o.Kind() == kind) {
-			names = append(names, key.Name)
-		}
-		return true
-	})
+	err = k.store.Scan(k.slots(keyspace.Whole, 0), engine.Place{},
+		func(_ engine.Place, key object.Key, o *object.Object) bool {
+			if key.DB == db && !o.Tombstone() && !o.Expired(now) && (kind == object.None || o.Kind() == kind) {
+				names = append(names, key.Name)
+			}
+			return true
+		})
 	return names, err
 }
 
@@ -143,7 +144,9 @@ func TestKeysAndScan(t *testing.T) {
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("KEYS: %v", got)
 	}
-	for _, options := range []string{"", " match *", " count 7", " count 1 type string", " type STRING match key:* count 100"} {
+	for _, options := range []string{
+		"", " match *", " count 7", " count 1 type string", " type STRING match key:* count 100",
+	} {
 		names, cursor := map[string]bool{}, "0"
 		for step := 0; step == 0 || cursor != "0"; step++ {
 			page := n.reply(t, s, batchOf("scan "+cursor+options)).([]any)
@@ -156,5 +159,6 @@ func TestKeysAndScan(t *testing.T) {
 			t.Errorf("SCAN%s: %d names", options, n)
 		}
 	}
-	n.expect(t, s, "scan 0 type hash count 100", "[0 []]", "scan 0 type nope count 100", "[0 []]", "keys ''", "[]", "keys nope", "[]")
+	n.expect(t, s, "scan 0 type hash count 100", "[0 []]", "scan 0 type nope count 100",
+		"[0 []]", "keys ''", "[]", "keys nope", "[]")
 }

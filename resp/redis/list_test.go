@@ -31,11 +31,13 @@ func TestRotationKeepsTheDeadline(t *testing.T) {
 func TestListsAsOtherKeys(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.run(s, "rpush l a b c", "linsert l before b x", "expireat l 9999999999", "rpush large"+strings.Repeat(" 0123456789", 1000))
+	n.run(s, "rpush l a b c", "linsert l before b x", "expireat l 9999999999",
+		"rpush large"+strings.Repeat(" 0123456789", 1000))
 	n.expect(t, s, "type l", "list", "object encoding l", "listpack", "object encoding large", "quicklist",
 		"scan 0 type list count 100", "[0 [large l]]",
 		"copy l other", "1", "lrange other 0 -1", "[a x b c]", "expiretime other", "9999999999",
-		"rename other {l}again", "OK", "rpush {l}again last", "5", "lpush {l}again first", "6", "lrange {l}again 0 -1", "[first a x b c last]",
+		"rename other {l}again", "OK", "rpush {l}again last", "5", "lpush {l}again first", "6", "lrange {l}again 0 -1",
+		"[first a x b c last]",
 		"rename {l}again l", "OK", "llen l", "6")
 }
 

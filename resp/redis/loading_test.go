@@ -10,7 +10,8 @@ import (
 func TestLoading(t *testing.T) {
 	n := newNode(t)
 	n.Load(true)
-	if got := n.run(n.session(), "SET k v", "GET k", "SELECT 1"); strings.Count(got, "-LOADING ") != 2 || !strings.HasSuffix(got, "+OK\r\n") {
+	if got := n.run(n.session(), "SET k v", "GET k", "SELECT 1"); strings.Count(got, "-LOADING ") != 2 ||
+		!strings.HasSuffix(got, "+OK\r\n") {
 		t.Errorf("while it loads: %q", got)
 	}
 	if got := string(n.NewInner("x").Run(batchOf("SET k v"))); got != "+OK\r\n" {
@@ -18,7 +19,7 @@ func TestLoading(t *testing.T) {
 	}
 	n.Load(false)
 	if got := n.run(n.session(), "GET k"); got != "$1\r\nv\r\n" {
-		t.Errorf("behind that: %q", got)
+		t.Errorf("after that: %q", got)
 	}
 }
 

@@ -62,28 +62,33 @@ func TestMigrate(t *testing.T) {
 		{"migrate HOST PORT none 0 1000", "+NOKEY"},
 		{"migrate HOST PORT a 0 1000 copy", "+OK"},
 		{"exists a", ":1"},
-		{"migrate HOST PORT a 0 1000", "-ERR Target instance replied with error: BUSYKEY Target key name already exists."},
+		{"migrate HOST PORT a 0 1000",
+			"-ERR Target instance replied with error: BUSYKEY Target key name already exists."},
 		{"exists a", ":1"},
 		{"migrate HOST PORT '' 0 1000 replace keys a h none", "+OK"},
 		{"exists a h", ":0"},
-		{"migrate HOST PORT '' 0 1000 keys b c", "-ERR Target instance replied with error: BUSYKEY Target key name already exists."},
+		{"migrate HOST PORT '' 0 1000 keys b c",
+			"-ERR Target instance replied with error: BUSYKEY Target key name already exists."},
 		{"exists b c", ":1"}, // migrated keys are gone here
 		{"migrate HOST PORT x 0 1000 keys b c", "-ERR When using MIGRATE KEYS option"},
 		{"migrate HOST PORT b 0 x", "-ERR value is not an integer"},
 		{"migrate HOST PORT b 0 1000 nope", "-ERR syntax error"},
 		{"migrate HOST PORT b 99 1000", "-ERR Target instance replied with error: ERR DB index is out of range"},
-		{"eval 'return redis.call([[migrate]],[[HOST]],[[PORT]],[[b]],0,1000)' 0", "-ERR This Redis command is not allowed from script"},
+		{"eval 'return redis.call([[migrate]],[[HOST]],[[PORT]],[[b]],0,1000)' 0",
+			"-ERR This Redis command is not allowed from script"},
 	} {
 		line := strings.NewReplacer("HOST", host, "PORT", port).Replace(c.line)
 		if got := from.run(s, line); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.line, got, c.want)
 		}
 	}
-	if got, want := to.run(there, "pexpiretime a", "hget h f", "get b", "get c"), "$1\r\nv\r\n$3\r\nold\r\n$1\r\n3\r\n"; !strings.HasPrefix(got, ":41024448") || !strings.HasSuffix(got, want) {
+	if got, want := to.run(there, "pexpiretime a", "hget h f", "get b", "get c"),
+		"$1\r\nv\r\n$3\r\nold\r\n$1\r\n3\r\n"; !strings.HasPrefix(got, ":41024448") || !strings.HasSuffix(got, want) {
 		t.Errorf("the target has %q, want %q", got, want)
 	}
 
-	if got := from.run(s, "multi", "migrate "+host+" "+port+" b 0 1000", "exec"); !strings.HasSuffix(got, "*1\r\n-ERR MIGRATE is not possible in transactions\r\n") {
+	if got := from.run(s, "multi", "migrate "+host+" "+port+" b 0 1000",
+		"exec"); !strings.HasSuffix(got, "*1\r\n-ERR MIGRATE is not possible in transactions\r\n") {
 		t.Errorf("in a transaction: %q", got)
 	}
 
@@ -96,7 +101,8 @@ func TestMigrate(t *testing.T) {
 	}
 	changes = 1000
 	from.run(s, "set busy x")
-	if got := from.run(s, fmt.Sprintf("migrate %s %s busy 0 1000 replace", host, port), "exists busy"); !strings.HasPrefix(got, "-ERR keys change all the time") || !strings.HasSuffix(got, ":1\r\n") {
+	if got := from.run(s, fmt.Sprintf("migrate %s %s busy 0 1000 replace", host, port),
+		"exists busy"); !strings.HasPrefix(got, "-ERR keys change all the time") || !strings.HasSuffix(got, ":1\r\n") {
 		t.Errorf("a key that never rests: %q", got)
 	}
 }

@@ -71,30 +71,38 @@ func testSpecs() []command.Spec {
 		c.Reply.SimpleString("OK")
 	}
 	specs := []command.Spec{
-		row(command.Spec{Name: "t.get", Arity: 2, Flags: command.ReadOnly, Mode: cluster.Read, Run: func(c *command.Call) { get(c, 1) }}),
+		row(command.Spec{
+			Name: "t.get", Arity: 2, Flags: command.ReadOnly, Mode: cluster.Read,
+			Run: func(c *command.Call) { get(c, 1) },
+		}),
 		row(command.Spec{Name: "t.set", Arity: 3, Flags: command.WriteFlag, Mode: cluster.Write, Run: set}),
-		row(command.Spec{Name: "t.mget", Arity: -2, Flags: command.ReadOnly, Mode: cluster.Read, Merge: command.MergeArrays, Run: func(c *command.Call) {
-			c.Reply.Array(len(c.Args) - 1)
-			each(c, func(i int) { get(c, i) })
-		}}),
-		row(command.Spec{Name: "t.count", Arity: -2, Flags: command.ReadOnly, Mode: cluster.Read, Merge: command.MergeSum, Run: func(c *command.Call) {
-			n := int64(0)
-			each(c, func(i int) {
-				if c.Access.Object(c.Key(i)) != nil {
-					n++
-				}
-			})
-			c.Reply.Int(n)
-		}}),
+		row(command.Spec{Name: "t.mget", Arity: -2, Flags: command.ReadOnly, Mode: cluster.Read,
+			Merge: command.MergeArrays, Run: func(c *command.Call) {
+				c.Reply.Array(len(c.Args) - 1)
+				each(c, func(i int) { get(c, i) })
+			}}),
+		row(command.Spec{Name: "t.count", Arity: -2, Flags: command.ReadOnly, Mode: cluster.Read,
+			Merge: command.MergeSum, Run: func(c *command.Call) {
+				n := int64(0)
+				each(c, func(i int) {
+					if c.Access.Object(c.Key(i)) != nil {
+						n++
+					}
+				})
+				c.Reply.Int(n)
+			}}),
 		row(command.Spec{Name: "t.same", Arity: 3, LastKey: 2, Mode: cluster.Write, Run: set}),
-		row(command.Spec{Name: "t.fail", Arity: 2, Mode: cluster.Read, Run: func(c *command.Call) { c.Fail(command.ErrWrongType) }}),
+		row(command.Spec{
+			Name: "t.fail", Arity: 2, Mode: cluster.Read, Run: func(c *command.Call) { c.Fail(command.ErrWrongType) },
+		}),
 	}
-	mset := row(command.Spec{Name: "t.mset", Arity: -3, Flags: command.WriteFlag, Mode: cluster.Write, Merge: command.MergeOK, Run: func(c *command.Call) {
-		for i := 1; i < len(c.Args); i += 2 {
-			c.Access.Edit(c.Key(i)).Put(cell, slices.Clone(c.Args[i+1]))
-		}
-		c.Reply.SimpleString("OK")
-	}})
+	mset := row(command.Spec{Name: "t.mset", Arity: -3, Flags: command.WriteFlag, Mode: cluster.Write,
+		Merge: command.MergeOK, Run: func(c *command.Call) {
+			for i := 1; i < len(c.Args); i += 2 {
+				c.Access.Edit(c.Key(i)).Put(cell, slices.Clone(c.Args[i+1]))
+			}
+			c.Reply.SimpleString("OK")
+		}})
 	mset.Step = 2
 	return append(specs, mset, awaitSpec())
 }
@@ -122,7 +130,8 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 		cluster: fake,
 		clients: &fakeClients{},
 		settings: &command.Settings{
-			Databases: 16, Replicas: 3, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1, SlowlogMaxLen: 128, ACLLogMaxLen: 128, TrackingTableMaxKeys: 1000,
+			Databases: 16, Replicas: 3, ReadQuorum: 2, WriteQuorum: 2, SlowlogSlowerThan: -1, SlowlogMaxLen: 128,
+			ACLLogMaxLen: 128, TrackingTableMaxKeys: 1000,
 			LatencyTracking: true, LatencyPercentiles: []float64{50, 99, 99.9}, EnableDebugCommand: "local",
 		},
 	}
@@ -131,18 +140,26 @@ func newNodeOver(t testing.TB, o engine.Options, change ...func(*command.Options
 		Serves: true,
 		Self:   0, Replicas: 3, RingVersion: 7,
 		Nodes: []cluster.NodeStatus{
-			{ID: strings.Repeat("a", 40), Host: "127.0.0.1", Port: 6379, ClusterPort: 7379, GossipPort: 17379, State: "member", Alive: true,
+			{ID: strings.Repeat("a", 40), Host: "127.0.0.1", Port: 6379, ClusterPort: 7379, GossipPort: 17379,
+				State: "member", Alive: true,
 				Slots: []cluster.SlotRange{{First: 0, Last: 99}, {First: 101, Last: 16383}}},
-			{ID: strings.Repeat("b", 40), Host: "127.0.0.2", Port: 6379, ClusterPort: 7379, GossipPort: 17379, State: "member", Alive: true,
+			{ID: strings.Repeat("b", 40), Host: "127.0.0.2", Port: 6379, ClusterPort: 7379, GossipPort: 17379,
+				State: "member", Alive: true,
 				Slots: []cluster.SlotRange{{First: 100, Last: 100}}},
-			{ID: strings.Repeat("c", 40), Host: "127.0.0.3", Port: 6379, ClusterPort: 7379, GossipPort: 17379, State: "member"},
+			{
+				ID: strings.Repeat("c", 40), Host: "127.0.0.3", Port: 6379, ClusterPort: 7379,
+				GossipPort: 17379, State: "member",
+			},
 		},
 	}
 	parts := command.Options{
 		Table:   command.NewTable(append(families(), testSpecs()...)),
-		Cluster: n.cluster, Config: &fakeConfig{}, Settings: func() *command.Settings { return n.settings }, Clients: n.clients,
+		Cluster: n.cluster, Config: &fakeConfig{}, Settings: func() *command.Settings { return n.settings },
+		Clients: n.clients,
 		Stopper: n,
-		Process: command.Process{Version: "test", RunID: strings.Repeat("f", 40), Port: 6379, ClusterPort: 7379, Started: time.Now()},
+		Process: command.Process{
+			Version: "test", RunID: strings.Repeat("f", 40), Port: 6379, ClusterPort: 7379, Started: time.Now(),
+		},
 		Store: func() command.StoreFacts {
 			return command.StoreFacts{InMemory: true, Policy: "noeviction", AppendFsync: "everysec"}
 		},

@@ -28,8 +28,10 @@ func TestOptionsOfRedis74(t *testing.T) {
 		"xread streams x +", "[[x [[1-1 [f old]]]]]",
 		"xread streams s +", command.ErrWrongType,
 		"xgroup create x g 0", "OK",
-		"xreadgroup group g c streams x +", "ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by "+
-			"specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.",
+		"xreadgroup group g c streams x +", "ERR The + ID is meaningless in the context of XREADGROUP: you want to "+
+			"read the history of this consumer by "+
+			"specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty "+
+			"result set.",
 
 		"client kill maxage 100", "0",
 		"client kill maxage 0", "ERR maxage should be greater than 0",

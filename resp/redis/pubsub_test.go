@@ -102,16 +102,25 @@ func TestSubscribingAgreesWithRedis(t *testing.T) {
 		return conn
 	}}
 	for _, line := range []string{
-		"1: ping", "1: ping a b", "1: subscribe", "1: subscribe a b a", "1: ping", "1: ping x y", "1: get k", "1: client id", "1: hello 3", "1: nope", "1: multi",
+		"1: ping", "1: ping a b", "1: subscribe", "1: subscribe a b a", "1: ping", "1: ping x y", "1: get k",
+		"1: client id", "1: hello 3", "1: nope", "1: multi",
 		"2: publish a hello", "2: publish b ''", "2: publish c x", "2: publish", "2: publish a", "2: publish a b c",
-		"1: psubscribe a* *b [cd] nothing", "2: publish b x", "2: publish c x", "1: unsubscribe b nope", "2: publish b x", "1: unsubscribe", "1: unsubscribe", "1: get k",
-		"2: publish a x", "1: punsubscribe a* nope", "2: publish a y", "1: ssubscribe a s", "2: publish a z", "2: spublish a z", "2: spublish s z", "2: spublish c z",
-		"2: pubsub channels", "2: pubsub numpat", "2: pubsub shardnumsub a s c", "2: pubsub numsub a b", "2: pubsub numsub", "2: pubsub shardnumsub",
-		"1: sunsubscribe a a", "1: sunsubscribe", "1: sunsubscribe", "2: pubsub shardchannels", "2: pubsub numpat x", "2: pubsub channels a b", "2: pubsub nope", "2: pubsub",
-		"1: punsubscribe [cd]", "1: punsubscribe *b", "1: punsubscribe", "1: punsubscribe", "1: get k", "1: subscribe a", "1: reset", "2: publish a x", "1: get k",
-		"3: hello 3 setname x", "3: subscribe a", "3: psubscribe a", "3: get k", "3: ping", "3: ping x", "2: publish a x", "1: ssubscribe a", "2: spublish a x", "3: ssubscribe a", "2: spublish a x",
-		"2: pubsub channels *", "2: pubsub channels b*", "2: pubsub shardchannels", "2: pubsub shardchannels b*", "2: pubsub numsub a a b",
-		"3: unsubscribe nope", "3: unsubscribe a", "3: punsubscribe", "3: punsubscribe", "3: sunsubscribe", "3: unsubscribe",
+		"1: psubscribe a* *b [cd] nothing", "2: publish b x", "2: publish c x", "1: unsubscribe b nope",
+		"2: publish b x", "1: unsubscribe", "1: unsubscribe", "1: get k",
+		"2: publish a x", "1: punsubscribe a* nope", "2: publish a y", "1: ssubscribe a s", "2: publish a z",
+		"2: spublish a z", "2: spublish s z", "2: spublish c z",
+		"2: pubsub channels", "2: pubsub numpat", "2: pubsub shardnumsub a s c",
+		"2: pubsub numsub a b", "2: pubsub numsub", "2: pubsub shardnumsub",
+		"1: sunsubscribe a a", "1: sunsubscribe", "1: sunsubscribe", "2: pubsub shardchannels",
+		"2: pubsub numpat x", "2: pubsub channels a b", "2: pubsub nope", "2: pubsub",
+		"1: punsubscribe [cd]", "1: punsubscribe *b", "1: punsubscribe", "1: punsubscribe", "1: get k",
+		"1: subscribe a", "1: reset", "2: publish a x", "1: get k",
+		"3: hello 3 setname x", "3: subscribe a", "3: psubscribe a", "3: get k", "3: ping", "3: ping x",
+		"2: publish a x", "1: ssubscribe a", "2: spublish a x", "3: ssubscribe a", "2: spublish a x",
+		"2: pubsub channels *", "2: pubsub channels b*", "2: pubsub shardchannels", "2: pubsub shardchannels b*",
+		"2: pubsub numsub a a b",
+		"3: unsubscribe nope", "3: unsubscribe a", "3: punsubscribe", "3: punsubscribe",
+		"3: sunsubscribe", "3: unsubscribe",
 		"3: subscribe a", "3: hello 2", "3: get k", "2: publish a x", "2: pubsub numsub a",
 	} {
 		want, got := theirs.say(line), ours.say(line)
@@ -133,7 +142,9 @@ func TestPublishInPipeline(t *testing.T) {
 		a.do("hello 3")
 		a.do("subscribe c")
 		a.send("publish c 1", "set k 1", "publish c 2", "get k")
-		for _, want := range []any{int64(1), replyStatus("OK"), int64(1), "1", []any{"message", "c", "1"}, []any{"message", "c", "2"}} {
+		for _, want := range []any{
+			int64(1), replyStatus("OK"), int64(1), "1", []any{"message", "c", "1"}, []any{"message", "c", "2"},
+		} {
 			if got := a.receive(); fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
@@ -177,10 +188,12 @@ func TestSubscriptionsShow(t *testing.T) {
 		a.do("psubscribe a*")
 		a.do("psubscribe b*")
 		a.do("ssubscribe s")
-		if list := b.do("client list type pubsub").(string); !strings.Contains(list, " flags=P ") || !strings.Contains(list, " sub=1 psub=2 ssub=1 ") {
+		if list := b.do("client list type pubsub").(string); !strings.Contains(list, " flags=P ") ||
+			!strings.Contains(list, " sub=1 psub=2 ssub=1 ") {
 			t.Errorf("%q", list)
 		}
-		if list := b.do("client list type normal").(string); !strings.Contains(list, " sub=0 ") || strings.Count(list, "\n") != 1 {
+		if list := b.do("client list type normal").(string); !strings.Contains(list, " sub=0 ") ||
+			strings.Count(list, "\n") != 1 {
 			t.Errorf("%q", list)
 		}
 		for _, want := range []string{"pubsub_channels:1\r\n", "pubsub_patterns:2\r\n", "pubsubshard_channels:1\r\n"} {

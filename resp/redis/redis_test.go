@@ -230,8 +230,10 @@ func compareInfo(t *testing.T, spec *command.Spec, theirs, ours []any) {
 // deviates reports the differences between Redis 7.2, which the table follows, and 7.0, which may be installed.
 func deviates(s *command.Spec, field string) bool {
 	return slices.Contains([]string{
-		"acl|deluser tips", "acl|save tips", "acl|setuser tips", "client|setname tips", "cluster|shards flags", "cluster|slots flags", "command|getkeys arity", "command|getkeysandflags arity",
-		"config|resetstat tips", "config|rewrite tips", "config|set tips", "latency|reset tips", "sort key specs", "sort_ro key specs", "wait flags", "zrank arity", "zrevrank arity",
+		"acl|deluser tips", "acl|save tips", "acl|setuser tips", "client|setname tips", "cluster|shards flags",
+		"cluster|slots flags", "command|getkeys arity", "command|getkeysandflags arity",
+		"config|resetstat tips", "config|rewrite tips", "config|set tips", "latency|reset tips", "sort key specs",
+		"sort_ro key specs", "wait flags", "zrank arity", "zrevrank arity",
 	}, s.FullName()+" "+field)
 }
 
@@ -241,37 +243,65 @@ func TestRepliesAgreeWithRedis(t *testing.T) {
 	n.settings.RequirePass, n.settings.EnableDebugCommand = "pw", "no"
 	s := n.session()
 	for _, line := range []string{
-		"ping", "echo", "nope", "auth", "auth x", "auth default x", "auth nobody pw", "auth a b c", "hello", "hello 1", "hello x",
-		"hello 2 auth default x", "hello 2 nope", "hello 2 auth x", "client id x", "quit1", "auth pw", "auth default pw",
+		"ping", "echo", "nope", "auth", "auth x", "auth default x", "auth nobody pw", "auth a b c",
+		"hello", "hello 1", "hello x",
+		"hello 2 auth default x",
+		"hello 2 nope", "hello 2 auth x", "client id x", "quit1", "auth pw", "auth default pw",
 		"ping", "ping x", "ping x y", "PING", "echo", "echo x y", "echo ''", "nope a b c", "nope", "'' x", "no'pe' x",
-		"nope " + strings.Repeat("0123456789abcdef ", 20), strings.Repeat("x", 200) + " y", "nope " + strings.Repeat("y", 300),
+		"nope " + strings.Repeat("0123456789abcdef ", 20), strings.Repeat("x", 200) + " y",
+		"nope " + strings.Repeat("y", 300),
 		"select", "select x", "select -1", "select 16", "select 15", "select 99999999999999999999", "select 0",
-		"client", "client nope", "client nope x", "client id x", "client setname", "client setname 'a b'", "client setname x",
-		"client getname", "client setname ''", "client getname", "client reply", "client reply x", "client no-evict x", "client no-evict on",
-		"client kill", "client kill x", "client kill 127.0.0.1:1", "client kill id", "client kill id x", "client kill id 0", "client kill type x",
-		"client kill user x", "client kill skipme x", "client kill id 99999", "client kill a b", "client list x", "client list type x",
-		"client list type replica", "client list id x", "client pause", "client pause x", "client pause -1", "client pause 1 x", "client pause 1 write x",
-		"client unblock x", "client unblock 9", "client unblock 9 x", "client caching yes", "client getredir", "client trackinginfo",
+		"client", "client nope", "client nope x", "client id x", "client setname",
+		"client setname 'a b'", "client setname x",
+		"client getname", "client setname ''", "client getname", "client reply", "client reply x",
+		"client no-evict x", "client no-evict on",
+		"client kill", "client kill x", "client kill 127.0.0.1:1",
+		"client kill id", "client kill id x", "client kill id 0", "client kill type x",
+		"client kill user x", "client kill skipme x", "client kill id 99999", "client kill a b",
+		"client list x", "client list type x",
+		"client list type replica", "client list id x", "client pause", "client pause x", "client pause -1",
+		"client pause 1 x", "client pause 1 write x",
+		"client unblock x", "client unblock 9", "client unblock 9 x", "client caching yes", "client getredir",
+		"client trackinginfo",
 		"client tracking x", "client tracking off",
-		"command count x", "command info nope", "command getkeys", "command getkeys nope", "command getkeys ping", "command getkeys sort k by store store a limit store 1 get store store b", "command getkeys sort k store", "command list filterby",
-		"command getkeysandflags set a b", "command getkeysandflags set a b nx ex 10", "command getkeysandflags set a b ex 10 get",
-		"command getkeysandflags bitfield a get u8 0", "command getkeysandflags bitfield a get u8 0 overflow sat incrby u8 0 1", "command getkeysandflags bitfield a set u8 0 1",
-		"command getkeysandflags get a", "command getkeysandflags mset a 1 b 2", "command getkeysandflags lmove a b left right", "command getkeysandflags copy a b",
-		"command getkeysandflags sort a", "command getkeysandflags sort a store b", "command getkeysandflags zunionstore a 2 b c", "command getkeysandflags zunion 2 b c",
-		"command getkeysandflags georadius a 1 2 3 m", "command getkeysandflags georadius a 1 2 3 m store b", "command getkeysandflags georadius a 1 2 3 m storedist b",
-		"command getkeysandflags xread streams a b 0 0", "command getkeysandflags xreadgroup group g c streams a >", "command getkeysandflags bitop and a b c",
-		"command getkeysandflags pfcount a b", "command getkeysandflags pfmerge a b c", "command getkeysandflags blmpop 0 2 a b left", "command getkeysandflags object encoding a",
-		"command getkeysandflags lmpop 2 a b left", "command getkeysandflags getex a", "command getkeysandflags sort_ro a by x",
-		"command getkeys eval x 0 a", "command getkeysandflags eval x 0 a", "command getkeys eval_ro x 1", "command getkeys evalsha x y", "command getkeys fcall f 0", "command getkeys fcall_ro f 1 a b",
-		"command getkeys ssubscribe a b", "command getkeysandflags spublish a b", "command getkeysandflags migrate h 1 '' 0 1 keys a b",
+		"command count x", "command info nope", "command getkeys", "command getkeys nope", "command getkeys ping",
+		"command getkeys sort k by store store a limit store 1 get store store b", "command getkeys sort k store",
+		"command list filterby",
+		"command getkeysandflags set a b", "command getkeysandflags set a b nx ex 10",
+		"command getkeysandflags set a b ex 10 get",
+		"command getkeysandflags bitfield a get u8 0",
+		"command getkeysandflags bitfield a get u8 0 overflow sat incrby u8 0 1",
+		"command getkeysandflags bitfield a set u8 0 1",
+		"command getkeysandflags get a", "command getkeysandflags mset a 1 b 2",
+		"command getkeysandflags lmove a b left right", "command getkeysandflags copy a b",
+		"command getkeysandflags sort a", "command getkeysandflags sort a store b",
+		"command getkeysandflags zunionstore a 2 b c", "command getkeysandflags zunion 2 b c",
+		"command getkeysandflags georadius a 1 2 3 m", "command getkeysandflags georadius a 1 2 3 m store b",
+		"command getkeysandflags georadius a 1 2 3 m storedist b",
+		"command getkeysandflags xread streams a b 0 0", "command getkeysandflags xreadgroup group g c streams a >",
+		"command getkeysandflags bitop and a b c",
+		"command getkeysandflags pfcount a b", "command getkeysandflags pfmerge a b c",
+		"command getkeysandflags blmpop 0 2 a b left", "command getkeysandflags object encoding a",
+		"command getkeysandflags lmpop 2 a b left", "command getkeysandflags getex a",
+		"command getkeysandflags sort_ro a by x",
+		"command getkeys eval x 0 a", "command getkeysandflags eval x 0 a", "command getkeys eval_ro x 1",
+		"command getkeys evalsha x y", "command getkeys fcall f 0", "command getkeys fcall_ro f 1 a b",
+		"command getkeys ssubscribe a b", "command getkeysandflags spublish a b",
+		"command getkeysandflags migrate h 1 '' 0 1 keys a b",
 		"command list filterby x y", "command list filterby pattern nope", "command docs nope", "command nope",
 		"config", "config get", "config nope", "config set maxmemory", "config resetstat", "config resetstat x",
 		"slowlog", "slowlog get x", "slowlog get -2", "slowlog get 1 2", "slowlog reset", "slowlog len", "slowlog nope",
-		"dbsize", "dbsize x", "flushall", "flushall x", "flushall async", "flushdb sync", "flushdb async x", "role", "wait", "wait x 0", "wait 0 x",
-		"wait 0 -1", "wait 0 0", "memory", "memory usage", "memory nope", "module list", "latency latest", "latency history x", "latency reset",
-		"acl whoami", "acl users", "acl cat", "acl cat nope", "acl nope", "shutdown nope", "shutdown save nosave", "shutdown abort", "shutdown abort now",
-		"lastsave x", "time x", "swapdb 1", "swapdb x 1", "swapdb 1 x", "swapdb 0 99", "swapdb -1 0", "swapdb 3 3", "cluster slots", "cluster", "cluster nope", "readonly", "readwrite", "asking", "debug", "debug nope", "info nope",
-		"reset", "ping", "auth pw", "hello 3", "client trackinginfo", "client getname", "command info nope", "command docs nope",
+		"dbsize", "dbsize x", "flushall", "flushall x", "flushall async", "flushdb sync", "flushdb async x", "role",
+		"wait", "wait x 0", "wait 0 x",
+		"wait 0 -1", "wait 0 0", "memory", "memory usage", "memory nope", "module list", "latency latest",
+		"latency history x", "latency reset",
+		"acl whoami", "acl users", "acl cat", "acl cat nope", "acl nope", "shutdown nope", "shutdown save nosave",
+		"shutdown abort", "shutdown abort now",
+		"lastsave x", "time x", "swapdb 1", "swapdb x 1", "swapdb 1 x", "swapdb 0 99", "swapdb -1 0", "swapdb 3 3",
+		"cluster slots", "cluster", "cluster nope", "readonly", "readwrite", "asking", "debug",
+		"debug nope", "info nope",
+		"reset", "ping", "auth pw", "hello 3", "client trackinginfo", "client getname",
+		"command info nope", "command docs nope",
 		"reset",
 	} {
 		batch := batchOf(line)
@@ -286,7 +316,8 @@ func TestRepliesAgreeWithRedis(t *testing.T) {
 func differs(line string, ours, theirs any) bool {
 	switch line {
 	case "command getkeys nope", "command getkeys ping": // arity -4 in Redis 7.0, -3 in 7.2
-		return ours == replyError("ERR Invalid command specified") || ours == replyError("ERR The command has no key arguments")
+		return ours == replyError("ERR Invalid command specified") ||
+			ours == replyError("ERR The command has no key arguments")
 	case "hello": // the text names the version since Redis 7.2
 		return strings.HasPrefix(string(ours.(replyError)), "NOAUTH HELLO must be called")
 	case "hello 3":

@@ -19,7 +19,8 @@ func newRenamed(t *testing.T, renames ...command.Rename) *node {
 
 // TestRenamedCommands has the replies of redis-server 7.0 with the same renames, on both client ports.
 func TestRenamedCommands(t *testing.T) {
-	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "FLUSHALL", To: ""}, command.Rename{From: "set", To: "SETT"}, command.Rename{From: "cfg", To: strings.Repeat("c", 40)},
+	n := newRenamed(t, command.Rename{From: "CONFIG", To: "cfg"}, command.Rename{From: "FLUSHALL", To: ""},
+		command.Rename{From: "set", To: "SETT"}, command.Rename{From: "cfg", To: strings.Repeat("c", 40)},
 		command.Rename{From: "GEOSEARCHSTORE", To: "gss"}, command.Rename{From: "xread", To: "xr"})
 	for _, persona := range []frontend.Persona{frontend.Single, frontend.Cluster} {
 		s := n.session()
@@ -44,8 +45,10 @@ func TestRenamedCommands(t *testing.T) {
 // A pipeline continues after a disabled command, and other nodes receive commands under their original names.
 func TestRenamedInPipeline(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "SET", To: "put"}, command.Rename{From: "FLUSHALL", To: ""})
-	got := n.replies(t, n.session(), batchOf("PUT k 1", "get k", "flushall", "set k 2", "incr k", "quorum w 1 -- put k 5", "get k"))
-	want := "[OK 1 ERR unknown command 'flushall', with args beginning with:  ERR unknown command 'set', with args beginning with: 'k' '2'  2 OK 5]"
+	got := n.replies(t, n.session(),
+		batchOf("PUT k 1", "get k", "flushall", "set k 2", "incr k", "quorum w 1 -- put k 5", "get k"))
+	want := "[OK 1 ERR unknown command 'flushall', with args beginning with:  ERR unknown command 'set', with args " +
+		"beginning with: 'k' '2'  2 OK 5]"
 	if text := fmt.Sprint(got); text != want {
 		t.Errorf("the replies are %s, want %s", text, want)
 	}
@@ -61,7 +64,9 @@ func TestRenamedAfterQuorumInTransaction(t *testing.T) {
 	n := newRenamed(t, command.Rename{From: "SET", To: "put"}, command.Rename{From: "DEL", To: ""})
 	s := n.session()
 	n.run(s, "multi", "quorum w 1 -- put k 1", "quorum w 1 -- del k", "get k")
-	if got, want := fmt.Sprint(n.reply(t, s, batchOf("exec"))), "[OK ERR unknown command 'del', with args beginning with: 'k'  1]"; got != want {
+	got, want := fmt.Sprint(n.reply(t, s, batchOf("exec"))),
+		"[OK ERR unknown command 'del', with args beginning with: 'k'  1]"
+	if got != want {
 		t.Errorf("EXEC replied %s, want %s", got, want)
 	}
 }
@@ -92,7 +97,8 @@ func TestListingsOfRenamedCommands(t *testing.T) {
 func TestRenamesThatCannotBe(t *testing.T) {
 	table := Table()
 	for r, want := range map[command.Rename]error{
-		{From: "nosuch", To: ""}: command.ErrNoCommand, {From: "config|set", To: ""}: command.ErrNoCommand, {From: "get", To: "SET"}: command.ErrNameTaken, {From: "get", To: "GET"}: nil,
+		{From: "nosuch", To: ""}: command.ErrNoCommand, {From: "config|set", To: ""}: command.ErrNoCommand,
+		{From: "get", To: "SET"}: command.ErrNameTaken, {From: "get", To: "GET"}: nil,
 		{From: "get", To: strings.Repeat("x", command.MaxRenamed+1)}: command.ErrLongName,
 	} {
 		if _, err := table.Renamed(r); !errors.Is(err, want) {

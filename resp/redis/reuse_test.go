@@ -9,8 +9,10 @@ import (
 // must survive being split into batches anywhere.
 func TestATransactionOutlivesItsBatches(t *testing.T) {
 	for _, keys := range [][]string{{"A", "{k}a", "B", "{k}b"}, {"A", "a", "B", "b"}} {
-		lines := strings.Split(strings.NewReplacer(keys...).Replace("multi|set A one|set B two|append A more|mget A B|exec|get A"), "|")
-		want := "+OK\r\n" + strings.Repeat("+QUEUED\r\n", 4) + "*4\r\n+OK\r\n+OK\r\n:7\r\n*2\r\n$7\r\nonemore\r\n$3\r\ntwo\r\n$7\r\nonemore\r\n"
+		lines := strings.Split(
+			strings.NewReplacer(keys...).Replace("multi|set A one|set B two|append A more|mget A B|exec|get A"), "|")
+		want := "+OK\r\n" + strings.Repeat("+QUEUED\r\n", 4) +
+			"*4\r\n+OK\r\n+OK\r\n:7\r\n*2\r\n$7\r\nonemore\r\n$3\r\ntwo\r\n$7\r\nonemore\r\n"
 		n := newKeyspace(t)
 		s, other := n.session(), n.session()
 		for cuts := range 1 << (len(lines) - 1) {

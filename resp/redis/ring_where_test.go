@@ -31,15 +31,18 @@ func TestRingWhere(t *testing.T) {
 	}
 	const name = "000000000000000a-000000000000000b-000000000000000c"
 	want := replyMap{
-		"node": "b", "role": "primary", "error": "", "kind": "string", "deadline": int64(7), "cells": int64(1), "versions": int64(1),
-		"bytes": int64(99), "digest": where["replicas"].([]any)[0].(replyMap)["digest"], "dots": []any{name}, "context": []any{name},
+		"node": "b", "role": "primary", "error": "", "kind": "string", "deadline": int64(7),
+		"cells": int64(1), "versions": int64(1),
+		"bytes": int64(99), "digest": where["replicas"].([]any)[0].(replyMap)["digest"], "dots": []any{name},
+		"context": []any{name},
 	}
 	replicas := where["replicas"].([]any)
 	if !reflect.DeepEqual(replicas[1], want) {
 		t.Errorf("%v", replicas[1])
 	}
 	away := replicas[2].(replyMap)
-	if away["role"] != "fallback" || away["error"] != "away" || away["kind"] != (replyNull{}) || len(away) != len(want) {
+	if away["role"] != "fallback" || away["error"] != "away" || away["kind"] != (replyNull{}) ||
+		len(away) != len(want) {
 		t.Errorf("%v", away)
 	}
 }
@@ -53,13 +56,17 @@ func TestEqualPrimaries(t *testing.T) {
 		replicas []keyspace.Replica
 		want     bool
 	}{
-		"no primaries":      {nil, false},
-		"one":               {[]keyspace.Replica{primary(context(1))}, true},
-		"alike":             {[]keyspace.Replica{primary(context(1)), primary(context(1))}, true},
-		"different":         {[]keyspace.Replica{primary(context(1)), primary(context(2))}, false},
-		"one without":       {[]keyspace.Replica{primary(context(1)), primary(keyspace.Holding{})}, false},
-		"one away":          {[]keyspace.Replica{primary(context(1)), {Role: keyspace.Primary, Err: errors.New("away")}}, false},
-		"other roles aside": {[]keyspace.Replica{primary(context(1)), {Role: keyspace.Fallback, Err: errors.New("away")}, {Role: keyspace.Pending}}, true},
+		"no primaries": {nil, false},
+		"one":          {[]keyspace.Replica{primary(context(1))}, true},
+		"alike":        {[]keyspace.Replica{primary(context(1)), primary(context(1))}, true},
+		"different":    {[]keyspace.Replica{primary(context(1)), primary(context(2))}, false},
+		"one without":  {[]keyspace.Replica{primary(context(1)), primary(keyspace.Holding{})}, false},
+		"one away": {[]keyspace.Replica{
+			primary(context(1)), {Role: keyspace.Primary, Err: errors.New("away")},
+		}, false},
+		"other roles aside": {[]keyspace.Replica{
+			primary(context(1)), {Role: keyspace.Fallback, Err: errors.New("away")}, {Role: keyspace.Pending},
+		}, true},
 	} {
 		if got := admin.EqualPrimaries(c.replicas); got != c.want {
 			t.Errorf("%s: %v", name, got)

@@ -64,8 +64,10 @@ func TestRedisLoadsWhatSaveWrites(t *testing.T) {
 	digest := batchOf("debug digest")
 	long := strings.Repeat("long ", 1<<18)
 	lines := []string{
-		"set s value", "set long '" + long + "'", "set n 12", "set leaves soon pxat 4102444800123", "hset h a 1 b 2", "sadd set a b c", "sadd numbers 1 2 3",
-		"zadd z -inf a 1.5 b +inf c", "rpush l a b c", "xadd x 1-1 a b", "xadd x 2-1 a c", "xgroup create x g 1-1", "xreadgroup group g me count 1 streams x >", "pfadd p a b",
+		"set s value", "set long '" + long + "'", "set n 12", "set leaves soon pxat 4102444800123",
+		"hset h a 1 b 2", "sadd set a b c", "sadd numbers 1 2 3",
+		"zadd z -inf a 1.5 b +inf c", "rpush l a b c", "xadd x 1-1 a b", "xadd x 2-1 a c", "xgroup create x g 1-1",
+		"xreadgroup group g me count 1 streams x >", "pfadd p a b",
 		"set empty ''", "select 3", "set s other", "expire s 1000000000", "persist s", "select 0", "swapdb 3 4",
 		"function load '#!lua name=lib\nredis.register_function([[f]], function() return 1 end)'",
 	}
@@ -88,7 +90,8 @@ func TestRedisLoadsWhatSaveWrites(t *testing.T) {
 	}
 	loaded := startRedis(t, "--enable-debug-command", "yes", "--dir", dir)
 	for _, ask := range []string{"dbsize", "pexpiretime leaves", "fcall f 0", "xinfo groups x"} {
-		if got, want := loaded.do(batchOf(ask)[0]...), redis.do(batchOf(ask)[0]...); ask != "xinfo groups x" && got != want {
+		got, want := loaded.do(batchOf(ask)[0]...), redis.do(batchOf(ask)[0]...)
+		if ask != "xinfo groups x" && got != want {
 			t.Errorf("%s: %v, want %v", ask, got, want)
 		}
 	}

@@ -105,16 +105,19 @@ func iterate(t *testing.T, n *node, s *frontend.Session, rng *rand.Rand, command
 func TestScanByType(t *testing.T) {
 	n := newKeyspace(t)
 	s := n.session()
-	n.run(s, "set string v", "pfadd sketch a", "hset hash f v", "sadd set m", "zadd zset 1 m", "geoadd geo 1 1 m", "rpush list v", "xadd stream 1-1 f v")
+	n.run(s, "set string v", "pfadd sketch a", "hset hash f v", "sadd set m", "zadd zset 1 m", "geoadd geo 1 1 m",
+		"rpush list v", "xadd stream 1-1 f v")
 	for kind, want := range map[string]string{
-		"string": "sketch string", "hash": "hash", "set": "set", "zset": "geo zset", "LIST": "list", "Stream": "stream", "none": "",
+		"string": "sketch string", "hash": "hash", "set": "set", "zset": "geo zset", "LIST": "list",
+		"Stream": "stream", "none": "",
 	} {
 		page := n.reply(t, s, batchOf("scan 0 count 1000 type "+kind)).([]any)
 		if got := strings.Trim(fmt.Sprint(sorted(page[1])), "[]"); got != want {
 			t.Errorf("SCAN TYPE %s: %q, want %q", kind, got, want)
 		}
 	}
-	n.expect(t, s, "scan 0 type", command.ErrSyntax, "hscan hash 0 type hash", command.ErrSyntax, "scan 18446744073709551616", data.ErrCursor, "scan x", data.ErrCursor, "scan -", data.ErrCursor)
+	n.expect(t, s, "scan 0 type", command.ErrSyntax, "hscan hash 0 type hash", command.ErrSyntax,
+		"scan 18446744073709551616", data.ErrCursor, "scan x", data.ErrCursor, "scan -", data.ErrCursor)
 	for _, cursor := range []string{"18446744073709551615", "9223372036854775808", "-1"} {
 		if page := n.reply(t, s, batchOf("scan "+cursor)).([]any); page[0] != "0" || len(page[1].([]any)) != 0 {
 			t.Errorf("SCAN %s: %v, want the end", cursor, page)

@@ -28,16 +28,23 @@ func TestScriptsInPipelines(t *testing.T) {
 		takes time.Duration // how much the clock advances at each reading
 	}{
 		{"one key", []line{incr(raise), incr(raise), incr(raise)}, []any{int64(1), int64(2), int64(3)}, 1, 0},
-		{"several slots, and other commands around", []line{{"set", "n", "5"}, incr(raise), {"eval", raise, "1", "m"}, {"mget", "n", "m"}},
+		{"several slots, and other commands around",
+			[]line{{"set", "n", "5"}, incr(raise), {"eval", raise, "1", "m"}, {"mget", "n", "m"}},
 			[]any{"OK", int64(6), int64(1), []any{"6", "1"}}, 1, 0},
 		{"keys that are not declared", []line{incr(raise), {"eval", raiseAny, "0", "x"}, {"eval", raiseAny, "0", "x"}},
 			[]any{int64(1), int64(1), int64(2)}, 2, 0},
-		{"an error", []line{incr(raise), {"eval", "return {err='E x'}", "0"}, incr(raise)}, []any{int64(1), "E x", int64(2)}, 1, 0},
+		{"an error", []line{incr(raise), {"eval", "return {err='E x'}", "0"}, incr(raise)},
+			[]any{int64(1), "E x", int64(2)}, 1, 0},
 		{"the effects before an error", []line{{"eval", fail, "1", "n"}, incr(raise)},
-			[]any{"ERR Unknown Redis command called from script script: a5b3620af91d9b62669992f7af7fec4118e55932, on @user_script:1.", int64(2)}, 1, 0},
-		{"another quorum", []line{{"quorum", "w", "1", "--", "eval", raise, "1", "n"}, incr(raise), incr(raise)}, []any{int64(1), int64(2), int64(3)}, 2, 0},
+			[]any{
+				"ERR Unknown Redis command called from script script: a5b3620af91d9b62669992f7af7fec4118e55932, on " +
+					"@user_script:1.", int64(2),
+			}, 1, 0},
+		{"another quorum", []line{{"quorum", "w", "1", "--", "eval", raise, "1", "n"}, incr(raise), incr(raise)},
+			[]any{int64(1), int64(2), int64(3)}, 2, 0},
 		{"all keys", []line{incr(raise), {"eval", empty, "0"}, incr(raise)}, []any{int64(1), int64(1), int64(1)}, 4, 0},
-		{"slow ones", []line{incr(raise), incr(raise), incr(raise), incr(raise)}, []any{int64(1), int64(2), int64(3), int64(4)}, 5, 10 * time.Millisecond},
+		{"slow ones", []line{incr(raise), incr(raise), incr(raise), incr(raise)},
+			[]any{int64(1), int64(2), int64(3), int64(4)}, 5, 10 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var passed atomic.Int64
@@ -60,7 +67,7 @@ func TestScriptsInPipelines(t *testing.T) {
 				}
 			}
 			if n.cluster.txns != c.steps {
-				t.Errorf("%d steps, want %d", n.cluster.txns, c.steps)
+				t.Errorf("%d transactions, want %d", n.cluster.txns, c.steps)
 			}
 		})
 	}

@@ -282,7 +282,7 @@ func TestScriptsOfOtherNodesAreKilled(t *testing.T) {
 	s.RemoteAddr, asked = command.PeerAddress, nil
 	n.expect(t, s, "script kill", eval.ErrNotBusy)
 	if asked != nil {
-		t.Errorf("a node on an errand has asked %q", asked)
+		t.Errorf("a node serving a forwarded request asked %q", asked)
 	}
 }
 

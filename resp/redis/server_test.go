@@ -21,12 +21,17 @@ func TestAuthentication(t *testing.T) {
 		want     string // the first word of each reply
 	}{
 		{"", []string{"t.get a", "auth x", "auth default x"}, "$-1 -ERR +OK"},
-		{"pw", []string{"t.get a", "t.get", "nope", "ping", "command", "client id"}, "-NOAUTH -ERR -ERR -NOAUTH -NOAUTH -NOAUTH"},
+		{"pw", []string{"t.get a", "t.get", "nope", "ping", "command", "client id"},
+			"-NOAUTH -ERR -ERR -NOAUTH -NOAUTH -NOAUTH"},
 		{"pw", []string{"auth nope", "t.get a", "auth pw", "t.get a"}, "-WRONGPASS -NOAUTH +OK $-1"},
-		{"pw", []string{"auth other pw", "auth default pw", "t.get a", "auth default no", "t.get a"}, "-WRONGPASS +OK $-1 -WRONGPASS $-1"},
-		{"pw", []string{"hello 3", "hello 2 auth default no", "t.get a", "hello 2 auth default pw setname me", "client getname"},
+		{"pw", []string{"auth other pw", "auth default pw", "t.get a", "auth default no", "t.get a"},
+			"-WRONGPASS +OK $-1 -WRONGPASS $-1"},
+		{"pw", []string{
+			"hello 3", "hello 2 auth default no", "t.get a", "hello 2 auth default pw setname me", "client getname",
+		},
 			"-NOAUTH -WRONGPASS -NOAUTH *14 $2"},
-		{"pw", []string{"auth pw", "select 1", "reset", "t.get a", "auth pw", "t.get a", "quit"}, "+OK +OK +RESET -NOAUTH +OK $-1 +OK"},
+		{"pw", []string{"auth pw", "select 1", "reset", "t.get a", "auth pw", "t.get a", "quit"},
+			"+OK +OK +RESET -NOAUTH +OK $-1 +OK"},
 		{"pw", []string{"auth pw", "quorum r 1 -- auth default no", "t.get a"}, "+OK -WRONGPASS $-1"},
 		{"pw", []string{"quorum r 1 -- t.get a", "quorum"}, "-NOAUTH -NOAUTH"},
 	} {
@@ -49,7 +54,8 @@ func TestSlowlogKeepsBoundedEntriesWithoutSecrets(t *testing.T) {
 	n.settings.SlowlogSlowerThan, n.settings.SlowlogMaxLen = 0, 8
 	s := n.session()
 	n.run(s, "t.mset"+strings.Repeat(" k v", 20), "t.set k '"+strings.Repeat("x", 130)+"'", "auth default hidden",
-		"hello 3 auth default hidden setname shown", "config set requirepass hidden", "quorum r 1 -- auth hidden", "nope")
+		"hello 3 auth default hidden setname shown", "config set requirepass hidden",
+		"quorum r 1 -- auth hidden", "nope")
 	got := n.reply(t, s, batchOf("slowlog get")).([]any)
 	var commands [][]any
 	for _, e := range got {
@@ -116,16 +122,19 @@ func TestInfo(t *testing.T) {
 	s := n.session()
 	n.run(s, "t.set a 1", "t.get a", "t.get b", "t.fail a", "nope", "t.get")
 	fields, sections := infoOf(t, n, s, "info everything")
-	if want := []string{"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Modules", "Commandstats",
+	if want := []string{"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU",
+		"Modules", "Commandstats",
 		"Errorstats", "Latencystats", "Cluster", "Keyspace", "Kindred"}; !slices.Equal(sections, want) {
 		t.Errorf("sections %v", sections)
 	}
 	for name, want := range map[string]string{
-		"redis_version": "7.4.0", "redis_mode": "standalone", "tcp_port": "6379", "connected_clients": "3", "role": "master",
+		"redis_version": "7.4.0", "redis_mode": "standalone", "tcp_port": "6379",
+		"connected_clients": "3", "role": "master",
 		"keyspace_hits": "1", "keyspace_misses": "1", "total_error_replies": "3", "errorstat_ERR": "count=2",
 		"errorstat_WRONGTYPE": "count=1", "db0": "keys=1,expires=0,avg_ttl=0,subexpiry=0",
 		"members_known": "3", "members_alive": "2",
-		"total_commands_processed": "4", "kindred_version": "test", "cluster_enabled": "0", "maxmemory_policy": "noeviction",
+		"total_commands_processed": "4", "kindred_version": "test", "cluster_enabled": "0",
+		"maxmemory_policy": "noeviction",
 	} {
 		if fields[name] != want {
 			t.Errorf("%s is %q, want %q", name, fields[name], want)
@@ -136,14 +145,17 @@ func TestInfo(t *testing.T) {
 			t.Errorf("%s: %q", name, c)
 		}
 	}
-	if got := fields["latency_percentiles_usec_t.get"]; !strings.HasPrefix(got, "p50=") || !strings.Contains(got, ",p99.9=") {
+	got := fields["latency_percentiles_usec_t.get"]
+	if !strings.HasPrefix(got, "p50=") || !strings.Contains(got, ",p99.9=") {
 		t.Errorf("latency of t.get: %q", got)
 	}
-	if _, sections := infoOf(t, n, s, "info server nope KEYSPACE"); !slices.Equal(sections, []string{"Server", "Keyspace"}) {
+	if _, sections := infoOf(t, n, s,
+		"info server nope KEYSPACE"); !slices.Equal(sections, []string{"Server", "Keyspace"}) {
 		t.Errorf("some sections: %v", sections)
 	}
 	n.run(s, "config resetstat")
-	if fields, _ := infoOf(t, n, s, "info all"); fields["keyspace_hits"] != "0" || fields["cmdstat_t.get"] != "" || fields["errorstat_ERR"] != "" {
+	if fields, _ := infoOf(t, n, s, "info all"); fields["keyspace_hits"] != "0" || fields["cmdstat_t.get"] != "" ||
+		fields["errorstat_ERR"] != "" {
 		t.Errorf("after a reset: %v", fields)
 	}
 }
@@ -161,7 +173,9 @@ func TestLatencyHistogram(t *testing.T) {
 	}
 	of("t.get", 0, 1, 3, 100, 33, 120_000, 2_000_000)
 	of("client|id", 5)
-	steps := replyMap{"1": int64(4), "4": int64(6), "33": int64(8), "132": int64(10), "135266": int64(12), "2164260": int64(14)}
+	steps := replyMap{
+		"1": int64(4), "4": int64(6), "33": int64(8), "132": int64(10), "135266": int64(12), "2164260": int64(14),
+	}
 	get := replyMap{"calls": int64(14), "histogram_usec": steps}
 	id := replyMap{"calls": int64(2), "histogram_usec": replyMap{"8": int64(2)}}
 	for line, want := range map[string]replyMap{
@@ -186,7 +200,8 @@ func TestInfoForAgents(t *testing.T) {
 	n.run(s, "set a 1 ex 100", "set b 1", "hset h f v", "expire h 100", "hexpire h 50 fields 1 f")
 	n.run(s, "select 1", "set c 1 ex 5", "persist c")
 	fields, _ := infoOf(t, n, s, "info")
-	for _, name := range []string{"lru_clock", "expired_stale_perc", "expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds",
+	for _, name := range []string{"lru_clock", "expired_stale_perc", "expired_time_cap_reached_count",
+		"expire_cycle_cpu_milliseconds",
 		"aof_buffer_length", "aof_pending_rewrite", "aof_pending_bio_fsync", "aof_delayed_fsync"} {
 		if _, err := strconv.ParseFloat(fields[name], 64); err != nil {
 			t.Errorf("%s is %q", name, fields[name])
@@ -205,7 +220,8 @@ func TestInfoRates(t *testing.T) {
 		s := n.session()
 		rates := func() (out []string) {
 			fields, _ := infoOf(t, n, s, "info stats")
-			return append(out, fields["instantaneous_ops_per_sec"], fields["instantaneous_input_kbps"], fields["instantaneous_output_kbps"])
+			return append(out, fields["instantaneous_ops_per_sec"], fields["instantaneous_input_kbps"],
+				fields["instantaneous_output_kbps"])
 		}
 		n.clients.input, n.clients.output = 4096, 1024
 		n.run(s, "t.set a 1", "t.get a", "t.get a", "t.get a")
@@ -226,7 +242,8 @@ func TestInfoCountsWrongPasswords(t *testing.T) {
 	n.settings.RequirePass = "pw"
 	s := n.session()
 	n.run(s, "auth wrong", "auth pw", "nope")
-	if fields, _ := infoOf(t, n, s, "info stats"); fields["acl_access_denied_auth"] != "1" || fields["acl_access_denied_cmd"] != "0" {
+	fields, _ := infoOf(t, n, s, "info stats")
+	if fields["acl_access_denied_auth"] != "1" || fields["acl_access_denied_cmd"] != "0" {
 		t.Errorf("denied %s and %s", fields["acl_access_denied_auth"], fields["acl_access_denied_cmd"])
 	}
 }
@@ -247,15 +264,18 @@ func TestClusterMaps(t *testing.T) {
 	shards := n.reply(t, s, batchOf("cluster shards")).([]any)
 	first, last := shards[0].(replyMap), shards[2].(replyMap)
 	if !reflect.DeepEqual(first["slots"], []any{int64(0), int64(99), int64(101), int64(16383)}) ||
-		first["nodes"].([]any)[0].(replyMap)["health"] != "online" || last["nodes"].([]any)[0].(replyMap)["health"] != "fail" {
+		first["nodes"].([]any)[0].(replyMap)["health"] != "online" ||
+		last["nodes"].([]any)[0].(replyMap)["health"] != "fail" {
 		t.Errorf("shards %v", shards)
 	}
 	lines := strings.Split(n.reply(t, s, batchOf("cluster nodes")).(string), "\n")
 	if len(lines) != 4 || lines[0] != a+" 127.0.0.1:7379@17379 myself,master - 0 0 1 connected 0-99 101-16383" ||
-		lines[1] != b+" 127.0.0.2:7379@17379 master - 0 0 2 connected 100" || !strings.HasSuffix(lines[2], " master,fail - 0 0 3 disconnected") {
+		lines[1] != b+" 127.0.0.2:7379@17379 master - 0 0 2 connected 100" ||
+		!strings.HasSuffix(lines[2], " master,fail - 0 0 3 disconnected") {
 		t.Errorf("nodes %q", lines)
 	}
-	if text := n.reply(t, s, batchOf("cluster info")).(string); !strings.HasPrefix(text, "cluster_state:ok\r\ncluster_slots_assigned:16384\r\n") {
+	if text := n.reply(t, s, batchOf("cluster info")).(string); !strings.HasPrefix(text,
+		"cluster_state:ok\r\ncluster_slots_assigned:16384\r\n") {
 		t.Errorf("info %q", text)
 	}
 	var links []string
@@ -287,7 +307,8 @@ func TestKeysOfASlot(t *testing.T) {
 	n.run(s, "t.set {a}1 x", "t.set {a}2 x", "t.set b x")
 	got := n.run(s, "cluster countkeysinslot 15495", "cluster getkeysinslot 15495 1", "cluster getkeysinslot 15495 10",
 		"cluster countkeysinslot 16384", "cluster getkeysinslot -1 1")
-	want := ":2\r\n*1\r\n$4\r\n{a}1\r\n*2\r\n$4\r\n{a}1\r\n$4\r\n{a}2\r\n-ERR Invalid slot\r\n-ERR Invalid slot or number of keys\r\n"
+	want := ":2\r\n*1\r\n$4\r\n{a}1\r\n*2\r\n$4\r\n{a}1\r\n$4\r\n{a}2\r\n-ERR Invalid slot\r\n-ERR Invalid slot or " +
+		"number of keys\r\n"
 	if got != want {
 		t.Errorf("%q", got)
 	}
@@ -305,7 +326,9 @@ func TestClientFilters(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	want := []frontend.Filter{
-		{Addr: "1.2.3.4:5"}, {Addr: "1.2.3.4:5", LocalAddr: "5.6.7.8:9", User: "default", Type: frontend.NormalClient, Skip: s}, {IDs: []uint64{7}},
+		{Addr: "1.2.3.4:5"}, {
+			Addr: "1.2.3.4:5", LocalAddr: "5.6.7.8:9", User: "default", Type: frontend.NormalClient, Skip: s,
+		}, {IDs: []uint64{7}},
 		{Type: frontend.SubscribedClient, Skip: s}, {IDs: []uint64{3, 4}},
 	}
 	if !reflect.DeepEqual(n.clients.filters, want) {
@@ -317,16 +340,19 @@ func TestRing(t *testing.T) {
 	n := newNode(t)
 	s := n.session()
 	n.run(s, "hello 3")
-	if got := n.reply(t, s, batchOf("ring lookup foo")).(replyMap); got["slot"] != int64(12182) || got["coordinator"] != strings.Repeat("a", 40) {
+	if got := n.reply(t, s, batchOf("ring lookup foo")).(replyMap); got["slot"] != int64(12182) ||
+		got["coordinator"] != strings.Repeat("a", 40) {
 		t.Errorf("lookup %v", got)
 	}
 	if got := n.reply(t, s, batchOf("ring slots")).([]any); len(got) != 3 {
 		t.Errorf("slots %v", got)
 	}
-	if got := n.reply(t, s, batchOf("ring nodes")).([]any); len(got) != 3 || got[0].(replyMap)["coordinates"] != int64(16383) {
+	if got := n.reply(t, s, batchOf("ring nodes")).([]any); len(got) != 3 ||
+		got[0].(replyMap)["coordinates"] != int64(16383) {
 		t.Errorf("nodes %v", got)
 	}
-	if got := n.reply(t, s, batchOf("ring tokens")).([]any); !slices.Equal(got, []any{"0000000000000001", "0000000000000abc"}) {
+	if got := n.reply(t, s,
+		batchOf("ring tokens")).([]any); !slices.Equal(got, []any{"0000000000000001", "0000000000000abc"}) {
 		t.Errorf("tokens %v", got)
 	}
 	if got := n.run(s, "ring tokens nope"); got != "-ERR no such node\r\n" {
@@ -344,7 +370,8 @@ func TestWaits(t *testing.T) {
 			takes      time.Duration
 		}{
 			{"wait 1 0", ":1\r\n", 0}, {"wait 0 0", ":1\r\n", 0}, {"wait 2 250", ":1\r\n", 250 * time.Millisecond},
-			{"debug sleep 1.5", "+OK\r\n", 1500 * time.Millisecond}, {"debug sleep x", "-ERR value is not a valid float\r\n", 0},
+			{"debug sleep 1.5", "+OK\r\n", 1500 * time.Millisecond},
+			{"debug sleep x", "-ERR value is not a valid float\r\n", 0},
 			{"debug sleep 1e300", "-ERR value is not a valid float\r\n", 0}, {"waitaof 0 0 0", "*2\r\n:0\r\n:0\r\n", 0},
 			{"waitaof 2 0 0", "-ERR value is out of range, value must between 0 and 1\r\n", 0},
 			{"waitaof 2 x 0", "-ERR value is out of range, value must between 0 and 1\r\n", 0},
@@ -374,7 +401,8 @@ func TestDebugIsRestricted(t *testing.T) {
 		setting, address string
 		allowed          bool
 	}{
-		{"no", "127.0.0.1:1", false}, {"yes", "10.0.0.1:1", true}, {"local", "127.0.0.1:1", true}, {"local", "[::1]:1", true},
+		{"no", "127.0.0.1:1", false}, {"yes", "10.0.0.1:1", true}, {"local", "127.0.0.1:1", true},
+		{"local", "[::1]:1", true},
 		{"local", "10.0.0.1:1", false}, {"local", "", false},
 	} {
 		n.settings.EnableDebugCommand, s.RemoteAddr = c.setting, c.address
@@ -386,10 +414,12 @@ func TestDebugIsRestricted(t *testing.T) {
 
 func TestMemoryUsage(t *testing.T) {
 	n := newNode(t)
-	got := n.run(n.session(), "t.set a 1", "memory usage a", "memory usage b", "memory usage a samples 5", "memory usage a samples",
+	got := n.run(n.session(), "t.set a 1", "memory usage a", "memory usage b", "memory usage a samples 5",
+		"memory usage a samples",
 		"memory usage a samples -1", "memory usage a samples x")
 	parts := strings.SplitAfter(got, "\r\n")
-	if !strings.HasPrefix(parts[1], ":") || parts[2] != "$-1\r\n" || parts[3] != parts[1] || parts[4] != "-"+command.ErrSyntax+"\r\n" ||
+	if !strings.HasPrefix(parts[1], ":") || parts[2] != "$-1\r\n" || parts[3] != parts[1] ||
+		parts[4] != "-"+command.ErrSyntax+"\r\n" ||
 		parts[5] != parts[4] || parts[6] != "-"+command.ErrNotInteger+"\r\n" {
 		t.Errorf("%q", got)
 	}
@@ -420,19 +450,23 @@ func TestDebugReplies(t *testing.T) {
 		{"debug protocol null", "$-1\r\n", "_\r\n"},
 		{"debug protocol array", "*3\r\n:0\r\n:1\r\n:2\r\n", ""},
 		{"debug protocol set", "*3\r\n:0\r\n:1\r\n:2\r\n", "~3\r\n:0\r\n:1\r\n:2\r\n"},
-		{"debug protocol map", "*6\r\n:0\r\n:0\r\n:1\r\n:1\r\n:2\r\n:0\r\n", "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n"},
+		{"debug protocol map", "*6\r\n:0\r\n:0\r\n:1\r\n:1\r\n:2\r\n:0\r\n",
+			"%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n"},
 		{
 			"debug protocol attrib", "$39\r\nSome real reply following the attribute\r\n",
-			"|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the attribute\r\n",
+			"|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the " +
+				"attribute\r\n",
 		},
 		{
 			"debug protocol push", "-ERR RESP2 is not supported by this command\r\n",
 			">2\r\n$16\r\nserver-cpu-usage\r\n:42\r\n$40\r\nSome real reply following the push reply\r\n",
 		},
-		{"debug protocol verbatim", "$25\r\nThis is a verbatim\nstring\r\n", "=29\r\ntxt:This is a verbatim\nstring\r\n"},
+		{"debug protocol verbatim", "$25\r\nThis is a verbatim\nstring\r\n",
+			"=29\r\ntxt:This is a verbatim\nstring\r\n"},
 		{"debug protocol true", ":1\r\n", "#t\r\n"},
 		{"debug protocol false", ":0\r\n", "#f\r\n"},
-		{"debug protocol bignum", "$37\r\n1234567999999999999999999999999999999\r\n", "(1234567999999999999999999999999999999\r\n"},
+		{"debug protocol bignum", "$37\r\n1234567999999999999999999999999999999\r\n",
+			"(1234567999999999999999999999999999999\r\n"},
 	} {
 		if got := n.run(two, c.line); got != c.two {
 			t.Errorf("%s: %q, want %q", c.line, got, c.two)

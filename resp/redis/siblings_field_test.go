@@ -30,18 +30,22 @@ func TestSiblingsOfFields(t *testing.T) {
 		n.elsewhere(t, "h", nil, fieldTo("f", "theirs"))
 		n.expect(t, s, "hget h f", "theirs")
 		reply := n.reply(t, s, batchOf("siblings h field f"))
-		if text := fmt.Sprint(reply); !strings.Contains(text, "[theirs ") || !strings.Contains(text, "[mine ") || len(reply.([]any)) != 3 {
+		text := fmt.Sprint(reply)
+		if !strings.Contains(text, "[theirs ") || !strings.Contains(text, "[mine ") || len(reply.([]any)) != 3 {
 			t.Fatalf("SIBLINGS of a field: %s", text)
 		}
 		token := tokenOf(reply)
 		n.elsewhere(t, "h", nil, fieldTo("f", "later"))
-		n.expect(t, s, "resolve h "+token+" both field f", "2", "hget h f", "both", "hget h g", "1", "httl h fields 1 f", "[-1]")
+		n.expect(t, s, "resolve h "+token+" both field f",
+			"2", "hget h f", "both", "hget h g", "1", "httl h fields 1 f", "[-1]")
 		token = tokenOf(n.reply(t, s, batchOf("siblings h field f")))
 		n.expect(t, s, "resolve h "+token+" all field f", "1", "hget h f", "all",
 			"resolve h "+token+" new field new", "1", "hget h new", "new", "hlen h", "3")
 		n.run(s, "set k v", "sadd set m")
-		n.expect(t, s, "siblings k field f", command.ErrWrongType, "siblings h", command.ErrWrongType, "siblings h nope f", command.ErrSyntax, "siblings h field", command.ErrSyntax,
-			"resolve h "+token+" v nope f", command.ErrSyntax, "resolve h "+token+" v field", command.ErrSyntax, "resolve h nonsense v field f", "ERR malformed context token")
+		n.expect(t, s, "siblings k field f", command.ErrWrongType, "siblings h", command.ErrWrongType,
+			"siblings h nope f", command.ErrSyntax, "siblings h field", command.ErrSyntax,
+			"resolve h "+token+" v nope f", command.ErrSyntax, "resolve h "+token+" v field", command.ErrSyntax,
+			"resolve h nonsense v field f", "ERR malformed context token")
 		token = tokenOf(n.reply(t, s, batchOf("siblings nothing field f")))
 		n.expect(t, s, "resolve nothing "+token+" v field f", "1", "hget nothing f", "v")
 	}
@@ -72,7 +76,8 @@ func TestConflictReplyForFields(t *testing.T) {
 	n.run(s, "hset h f 1 g 2")
 	n.elsewhere(t, "h", nil, fieldTo("f", "3"))
 	lines := []string{
-		"hget h f", "hmget h g f", "hgetall h", "hvals h", "hstrlen h f", "hincrby h f 1", "hincrbyfloat h f 1", "hscan h 0", "hrandfield h 5 withvalues",
+		"hget h f", "hmget h g f", "hgetall h", "hvals h", "hstrlen h f", "hincrby h f 1", "hincrbyfloat h f 1",
+		"hscan h 0", "hrandfield h 5 withvalues",
 	}
 	for _, line := range lines {
 		if got := fmt.Sprint(n.reply(t, s, batchOf(line))); strings.HasPrefix(got, "CONFLICT") {
@@ -99,7 +104,8 @@ func TestSiblingsOfKinds(t *testing.T) {
 			n.elsewhere(t, "k", nil, setTo("text"))
 			reply := n.reply(t, s, batchOf("siblings k"))
 			list := reply.([]any)
-			if len(list) != 4 || list[1].([]any)[0] != "text" || list[1].([]any)[3] != "string" || list[2].([]any)[3] != "set" || list[3].([]any)[3] != "hash" {
+			if len(list) != 4 || list[1].([]any)[0] != "text" || list[1].([]any)[3] != "string" ||
+				list[2].([]any)[3] != "set" || list[3].([]any)[3] != "hash" {
 				t.Fatalf("SIBLINGS of three types: %v", reply)
 			}
 			token := list[0].(string)
@@ -111,7 +117,8 @@ func TestSiblingsOfKinds(t *testing.T) {
 				continue
 			}
 			n.expect(t, s, "resolve k "+token+" kind "+keep, "1", "type k", keep, "resolve k "+token+" kind "+keep, "1",
-				"resolve k "+token+" kind list", "ERR the key has no value of that type", "resolve k "+token+" kind nope", "ERR unknown type")
+				"resolve k "+token+" kind list", "ERR the key has no value of that type",
+				"resolve k "+token+" kind nope", "ERR unknown type")
 			if kinds := n.object(t, "k").Kinds(); len(kinds) != 1 {
 				t.Errorf("%v are left of %s", kinds, keep)
 			}
@@ -137,7 +144,8 @@ func TestResolvingCountsOtherKinds(t *testing.T) {
 // Moving a key preserves its siblings: their types, string and field values, and order.
 func TestMovingSiblings(t *testing.T) {
 	for _, line := range []string{
-		"rename k {k}2", "renamenx k {k}2", "copy k {k}2", "rename k other", "renamenx k other", "copy k other", "copy k k db 1", "move k 1",
+		"rename k {k}2", "renamenx k {k}2", "copy k {k}2", "rename k other", "renamenx k other", "copy k other",
+		"copy k k db 1", "move k 1",
 	} {
 		n := newKeyspace(t)
 		s := n.session()
@@ -156,7 +164,8 @@ func TestMovingSiblings(t *testing.T) {
 		}
 		n.run(s, "hset k f mine g 1")
 		for _, change := range []func(*object.Edit){
-			fieldTo("f", "theirs"), func(e *object.Edit) { kind.SetScore(e, []byte("m"), 2) }, setTo("text"), setTo("newer"),
+			fieldTo("f", "theirs"), func(e *object.Edit) { kind.SetScore(e, []byte("m"), 2) },
+			setTo("text"), setTo("newer"),
 			func(e *object.Edit) { kind.AddMember(e, []byte("m")) },
 		} {
 			time.Sleep(2 * time.Millisecond)

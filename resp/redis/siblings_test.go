@@ -114,11 +114,13 @@ func TestSetWithContext(t *testing.T) {
 	n.expect(t, s,
 		"set k both context "+token+" ex 1000", "OK", "get k", "both", "ttl k", "1000",
 		"set k late context "+token, "OK", "get k", "late", "ttl k", "-1",
-		"set k x nx context "+token, "{}", "set k x context "+token+" nx", "{}", "get k", "late", "set k x context", command.ErrSyntax,
+		"set k x nx context "+token, "{}", "set k x context "+token+" nx",
+		"{}", "get k", "late", "set k x context", command.ErrSyntax,
 		"set k x get context "+token, "late", "set missing x xx context "+token, "ERR context token of another key",
 	)
 	token, _ = n.siblingsOf(t, s, "k")
-	n.expect(t, s, "pexpireat k 99999999999999", "1", "set k y keepttl context "+token, "OK", "pexpiretime k", "99999999999999")
+	n.expect(t, s, "pexpireat k 99999999999999",
+		"1", "set k y keepttl context "+token, "OK", "pexpiretime k", "99999999999999")
 }
 
 // With a token, NX and XX test whether there is a value, and a value that the token does not cover counts.
@@ -171,7 +173,9 @@ func TestInvalidTokenIsRefused(t *testing.T) {
 	s := n.session()
 	n.run(s, "set k v", "set other v")
 	token, _ := n.siblingsOf(t, s, "k")
-	future := causal.Context{{Actor: causal.Actor{Node: 1, Birth: 1}, Time: causal.TimeAt(time.Now().Add(24 * time.Hour).UnixMilli())}}
+	future := causal.Context{
+		{Actor: causal.Actor{Node: 1, Birth: 1}, Time: causal.TimeAt(time.Now().Add(24 * time.Hour).UnixMilli())},
+	}
 	for _, c := range []struct{ token, want string }{
 		{"nonsense", "ERR malformed context token"},
 		{"''", "ERR malformed context token"},

@@ -26,7 +26,8 @@ func TestCutCommandsAnswerAsWhole(t *testing.T) {
 		}
 		asked := names.Draw(t, "asked")
 		got := cutUp.run(a, "t.mset"+keys, "t.mget "+strings.Join(asked, " "), "t.count "+strings.Join(asked, " "))
-		want := whole.run(b, "t.mset"+tagged, "t.mget {t}"+strings.Join(asked, " {t}"), "t.count {t}"+strings.Join(asked, " {t}"))
+		want := whole.run(b, "t.mset"+tagged, "t.mget {t}"+strings.Join(asked, " {t}"),
+			"t.count {t}"+strings.Join(asked, " {t}"))
 		if got != want {
 			t.Fatalf("cut:   %q\nwhole: %q", got, want)
 		}
@@ -34,7 +35,9 @@ func TestCutCommandsAnswerAsWhole(t *testing.T) {
 }
 
 func TestPartsOfAnotherFormAreAnError(t *testing.T) {
-	for _, reply := range []string{"", "+OK\r\n", "*2\r\n+OK\r\n", "*1\r\n", "*1\r\n$5\r\nabc\r\n", "*1\r\n*2\r\n:1\r\n", ":1", "%1\r\n"} {
+	for _, reply := range []string{
+		"", "+OK\r\n", "*2\r\n+OK\r\n", "*1\r\n", "*1\r\n$5\r\nabc\r\n", "*1\r\n*2\r\n:1\r\n", ":1", "%1\r\n",
+	} {
 		w := resp.Writer{Proto: 2}
 		command.MergeArrays(&w, []command.Part{{Reply: []byte(reply), Keys: []int{0}}})
 		if string(w.Buf) != "-"+command.ErrBadPart+"\r\n" {

@@ -19,9 +19,12 @@ func TestModeOfSet(t *testing.T) {
 		"set k v xx": all, "set k v keepttl": all, "set k v context x keepttl": all,
 		"set k v nx":  cluster.Read | cluster.Write,
 		"set k v get": cluster.Read | cluster.Write, "set k v xx get": cluster.Read | cluster.Write,
-		"setnx k v": cluster.Read | cluster.Write, "incr k": cluster.Read | cluster.Write, "getdel k": cluster.Read | cluster.Write,
-		"getex k": cluster.Read | cluster.Idempotent, "getex k ex 5": all, "getex k pxat 5": cluster.Read | cluster.Write,
-		"get k": cluster.Read | cluster.Idempotent, "del k": all, "expire k 5": all, "expire k 5 gt": cluster.Read | cluster.Write,
+		"setnx k v": cluster.Read | cluster.Write, "incr k": cluster.Read | cluster.Write,
+		"getdel k": cluster.Read | cluster.Write,
+		"getex k":  cluster.Read | cluster.Idempotent, "getex k ex 5": all,
+		"getex k pxat 5": cluster.Read | cluster.Write,
+		"get k":          cluster.Read | cluster.Idempotent, "del k": all, "expire k 5": all,
+		"expire k 5 gt": cluster.Read | cluster.Write,
 		"resolve k t v": all, "rename k k": cluster.Read | cluster.Write,
 	} {
 		args := batchOf(line)[0]
@@ -56,7 +59,8 @@ func TestConflictsCanBeErrors(t *testing.T) {
 	n.expect(t, s, "get k", "3", "strlen k", "1")
 	n.settings.ConflictError = true
 	for _, line := range []string{
-		"get k", "mget a k", "strlen k", "getrange k 0 1", "append k x", "setrange k 0 x", "incr k", "incrbyfloat k 1", "getset k x",
+		"get k", "mget a k", "strlen k", "getrange k 0 1", "append k x", "setrange k 0 x", "incr k",
+		"incrbyfloat k 1", "getset k x",
 		"getdel k", "getex k", "set k x get", "lcs k k",
 	} {
 		n.expect(t, s, line, data.ErrConflict)
@@ -81,7 +85,8 @@ func TestLCSAgainstItsDefinition(t *testing.T) {
 		n.run(s, "set "+a+" '"+c.a+"'", "set "+b+" '"+c.b+"'")
 		got := n.reply(t, s, batchOf("lcs "+a+" "+b)).(string)
 		length := n.reply(t, s, batchOf("lcs "+a+" "+b+" len")).(int64)
-		if !isSubsequence(got, c.a) || !isSubsequence(got, c.b) || len(got) != lcsLength(c.a, c.b) || length != int64(len(got)) {
+		if !isSubsequence(got, c.a) || !isSubsequence(got, c.b) || len(got) != lcsLength(c.a, c.b) ||
+			length != int64(len(got)) {
 			t.Errorf("%q and %q: %q, %d", c.a, c.b, got, length)
 		}
 	}
@@ -118,8 +123,12 @@ func lcsLength(a, b string) int {
 func TestRepeatedValuesMakeNoHugeReply(t *testing.T) {
 	n := newNode(t, func(o *command.Options) { o.LongestReply = 10_000 })
 	value := strings.Repeat("x", 1000)
-	got := n.run(n.session(), "set k "+value, "hset h f "+value, "mget"+strings.Repeat(" k", 20), "hmget h"+strings.Repeat(" f", 20), "mget k", "hmget h f")
-	for _, line := range []string{"sadd s " + value, "srandmember s -100", "zadd z 1 " + value, "zrandmember z -100 withscores", "hrandfield h -100 withvalues"} {
+	got := n.run(n.session(), "set k "+value, "hset h f "+value, "mget"+strings.Repeat(" k", 20),
+		"hmget h"+strings.Repeat(" f", 20), "mget k", "hmget h f")
+	for _, line := range []string{
+		"sadd s " + value, "srandmember s -100", "zadd z 1 " + value, "zrandmember z -100 withscores",
+		"hrandfield h -100 withvalues",
+	} {
 		if got := n.run(n.session(), line); got != ":1\r\n" && got != "-"+command.ErrReplyTooLong+"\r\n" {
 			t.Errorf("%.20s: %.300q", line, got)
 		}

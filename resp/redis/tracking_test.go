@@ -57,46 +57,77 @@ func heard(said string) map[string]string {
 func TestTrackingAgreesWithRedis(t *testing.T) {
 	for name, lines := range map[string][]string{
 		"default": {
-			"1: hello 3", "2: ping", "2: set a 1", "1: get a", "2: set a 2", "1: client trackinginfo", "1: client getredir", "1: client tracking on", "1: client tracking on",
-			"1: client trackinginfo", "1: client getredir", "1: get a", "1: get a", "2: set a 3", "2: set a 4", "1: get a", "2: get a", "2: del a", "2: set b 1", "1: get a",
-			"2: set a 5", "1: mget a b c", "2: set b 1", "2: set c 1", "2: set a 1", "1: hgetall h", "2: hset h f 1", "1: hgetall h", "2: hset h f 2 g 3", "1: set a 1", "2: set a 2",
-			"1: get a", "1: set a 3", "1: get a", "1: incr a", "1: getrange a 0 1", "1: decr a", "1: exists a b", "2: expire a 100", "2: rename b c", "1: get a", "2: persist a", "1: dbsize",
-			"1: multi; get a; get b; exec", "2: set a 1", "2: set b 1", "1: multi; get a; discard", "2: set a 1", "1: get a", "2: flushall",
-			"1: get a", "2: set a 1", "1: get a", "2: select 3", "2: set a 1", "1: get a", "1: client tracking off", "2: set a 1", "1: client trackinginfo", "1: get a", "2: set a 1",
+			"1: hello 3", "2: ping", "2: set a 1", "1: get a", "2: set a 2", "1: client trackinginfo",
+			"1: client getredir", "1: client tracking on", "1: client tracking on",
+			"1: client trackinginfo", "1: client getredir", "1: get a", "1: get a", "2: set a 3", "2: set a 4",
+			"1: get a", "2: get a", "2: del a", "2: set b 1", "1: get a",
+			"2: set a 5", "1: mget a b c", "2: set b 1", "2: set c 1", "2: set a 1", "1: hgetall h", "2: hset h f 1",
+			"1: hgetall h", "2: hset h f 2 g 3", "1: set a 1", "2: set a 2",
+			"1: get a", "1: set a 3", "1: get a", "1: incr a", "1: getrange a 0 1", "1: decr a", "1: exists a b",
+			"2: expire a 100", "2: rename b c", "1: get a", "2: persist a", "1: dbsize",
+			"1: multi; get a; get b; exec", "2: set a 1", "2: set b 1", "1: multi; get a; discard",
+			"2: set a 1", "1: get a", "2: flushall",
+			"1: get a", "2: set a 1", "1: get a", "2: select 3", "2: set a 1", "1: get a", "1: client tracking off",
+			"2: set a 1", "1: client trackinginfo", "1: get a", "2: set a 1",
 			"1: client tracking on", "1: get a", "1: reset", "1: client trackinginfo", "2: set a 1",
 		},
 		"broadcasting": {
-			"1: hello 3", "1: client tracking on bcast", "1: client trackinginfo", "1: get a", "2: set a 1", "2: set a 2", "2: set c 1", "1: set a 1", "1: set x 1", "2: flushall",
-			"1: client tracking off", "1: client tracking on bcast prefix user: prefix item:", "1: client trackinginfo", "2: mset user:1 1 item 1 other 1", "2: mset user 1 item:2 1",
-			"1: client tracking on bcast prefix x", "2: mset x 1 user 1 y 1", "2: set user: 1", "1: client tracking on bcast prefix user:1", "1: client tracking on bcast prefix u", "1: client tracking on bcast prefix ab prefix abc",
-			"1: client tracking on", "1: client tracking on optin bcast", "1: client tracking off", "2: set x 1", "1: client trackinginfo",
+			"1: hello 3", "1: client tracking on bcast", "1: client trackinginfo",
+			"1: get a", "2: set a 1", "2: set a 2", "2: set c 1", "1: set a 1", "1: set x 1", "2: flushall",
+			"1: client tracking off", "1: client tracking on bcast prefix user: prefix item:", "1: client trackinginfo",
+			"2: mset user:1 1 item 1 other 1", "2: mset user 1 item:2 1",
+			"1: client tracking on bcast prefix x", "2: mset x 1 user 1 y 1", "2: set user: 1",
+			"1: client tracking on bcast prefix user:1", "1: client tracking on bcast prefix u",
+			"1: client tracking on bcast prefix ab prefix abc",
+			"1: client tracking on", "1: client tracking on optin bcast", "1: client tracking off",
+			"2: set x 1", "1: client trackinginfo",
 		},
 		"chosen reads": {
-			"1: hello 3", "1: client caching yes", "1: client tracking on optin", "1: client trackinginfo", "1: get a", "2: set a 1", "1: client caching yes", "1: client trackinginfo", "1: get a", "1: get b",
-			"1: client trackinginfo", "2: set a 1", "2: set b 1", "1: client caching no", "1: client caching maybe", "1: client caching yes", "1: multi; get a; get b; exec", "2: set a 1", "2: set b 1", "1: get a", "2: set a 1",
-			"1: client tracking on optout", "1: client tracking on", "1: client tracking off", "1: client tracking on optout", "1: client trackinginfo", "1: get a", "2: set a 1", "1: client caching no", "1: client trackinginfo",
-			"1: get a", "2: set a 1", "1: client caching yes", "1: client tracking on optin", "1: client tracking on optin optout", "1: client caching", "1: client caching yes no",
+			"1: hello 3", "1: client caching yes", "1: client tracking on optin", "1: client trackinginfo",
+			"1: get a", "2: set a 1", "1: client caching yes", "1: client trackinginfo", "1: get a", "1: get b",
+			"1: client trackinginfo", "2: set a 1", "2: set b 1", "1: client caching no", "1: client caching maybe",
+			"1: client caching yes", "1: multi; get a; get b; exec",
+			"2: set a 1", "2: set b 1", "1: get a", "2: set a 1",
+			"1: client tracking on optout", "1: client tracking on", "1: client tracking off",
+			"1: client tracking on optout", "1: client trackinginfo",
+			"1: get a", "2: set a 1", "1: client caching no", "1: client trackinginfo",
+			"1: get a", "2: set a 1", "1: client caching yes", "1: client tracking on optin",
+			"1: client tracking on optin optout", "1: client caching", "1: client caching yes no",
 		},
 		"own changes": {
-			"1: hello 3", "1: client tracking on noloop", "1: client trackinginfo", "1: get a", "1: set a 1", "1: get a", "2: set a 1", "1: client tracking off", "1: client tracking on noloop bcast", "1: set a 1", "2: set a 1",
+			"1: hello 3", "1: client tracking on noloop", "1: client trackinginfo", "1: get a", "1: set a 1",
+			"1: get a", "2: set a 1", "1: client tracking off", "1: client tracking on noloop bcast",
+			"1: set a 1", "2: set a 1",
 			"1: mset a 1 b 1", "1: multi; set a 1; exec",
 		},
 		"redirected": {
-			"3: subscribe __redis__:invalidate", "1: client tracking on redirect ID", "1: client trackinginfo", "1: client getredir", "1: get a", "2: set a 1", "2: set a 1", "1: get a", "2: flushall",
-			"1: client tracking off", "1: client tracking on bcast redirect ID", "2: set b 1", "1: set a 1", "3: unsubscribe", "2: set a 1", "3: hello 3", "2: set a 1", "1: client tracking on redirect 99",
-			"1: client tracking on redirect x", "1: client tracking on redirect ID redirect ID", "1: client tracking on redirect", "1: client tracking on redirect 0", "1: client tracking on redirect -1",
+			"3: subscribe __redis__:invalidate", "1: client tracking on redirect ID", "1: client trackinginfo",
+			"1: client getredir", "1: get a", "2: set a 1", "2: set a 1", "1: get a", "2: flushall",
+			"1: client tracking off", "1: client tracking on bcast redirect ID", "2: set b 1", "1: set a 1",
+			"3: unsubscribe", "2: set a 1", "3: hello 3", "2: set a 1", "1: client tracking on redirect 99",
+			"1: client tracking on redirect x", "1: client tracking on redirect ID redirect ID",
+			"1: client tracking on redirect", "1: client tracking on redirect 0", "1: client tracking on redirect -1",
 		},
 		"reads inside others": {
-			"1: hello 3", "1: client tracking on", `1: eval 'return redis.call("get", KEYS[1])' 1 a`, "2: set a 1", "2: set a 2",
-			`1: eval_ro 'return redis.call("hgetall", KEYS[1])' 1 h`, "2: hset h f 1", "1: multi; get a; exec", `2: eval 'return redis.call("set", KEYS[1], "7")' 1 a`, "1: get a", "2: multi; set a 1; exec",
+			"1: hello 3", "1: client tracking on", `1: eval 'return redis.call("get", KEYS[1])' 1 a`,
+			"2: set a 1", "2: set a 2",
+			`1: eval_ro 'return redis.call("hgetall", KEYS[1])' 1 h`, "2: hset h f 1", "1: multi; get a; exec",
+			`2: eval 'return redis.call("set", KEYS[1], "7")' 1 a`, "1: get a", "2: multi; set a 1; exec",
 			`1: multi; get a; eval 'return redis.call("get", KEYS[1])' 1 b; exec`, "2: set a 1", "2: set b 1",
-			"2: function load replace '#!lua name=l\nredis.register_function(\"f\", function(keys) return redis.call(\"get\", keys[1]) end)'", "1: fcall f 1 a", "2: set a 3", "2: set a 4",
-			"1: client tracking off", "1: client tracking on optin", `1: eval 'return redis.call("get", KEYS[1])' 1 a`, "2: set a 1", "1: client caching yes", `1: eval 'return redis.call("get", KEYS[1])' 1 a`,
-			`1: eval 'return redis.call("get", KEYS[1])' 1 b`, "2: set a 1", "2: set b 1", "1: client caching yes", `1: multi; eval 'return redis.call("get", KEYS[1])' 1 a; get b; exec`, "1: get c", "2: set a 1", "2: set b 1", "2: set c 1",
+			"2: function load replace '#!lua name=l\nredis.register_function(\"f\", function(keys) return " +
+				"redis.call(\"get\", keys[1]) end)'", "1: fcall f 1 a", "2: set a 3", "2: set a 4",
+			"1: client tracking off", "1: client tracking on optin", `1: eval 'return redis.call("get", KEYS[1])' 1 a`,
+			"2: set a 1", "1: client caching yes", `1: eval 'return redis.call("get", KEYS[1])' 1 a`,
+			`1: eval 'return redis.call("get", KEYS[1])' 1 b`, "2: set a 1", "2: set b 1", "1: client caching yes",
+			`1: multi; eval 'return redis.call("get", KEYS[1])' 1 a; get b; exec`,
+			"1: get c", "2: set a 1", "2: set b 1", "2: set c 1",
 		},
 		"errors": {
-			"1: client tracking", "1: client tracking maybe", "1: client tracking on prefix a", "1: client tracking on nope", "1: client tracking off nope", "1: client tracking on bcast optout", "1: client tracking on bcast prefix",
-			"1: client getredir x", "1: client trackinginfo x", "1: client tracking on", "1: get a", "2: set a 1", "1: client trackinginfo",
+			"1: client tracking", "1: client tracking maybe", "1: client tracking on prefix a",
+			"1: client tracking on nope", "1: client tracking off nope", "1: client tracking on bcast optout",
+			"1: client tracking on bcast prefix",
+			"1: client getredir x", "1: client trackinginfo x", "1: client tracking on",
+			"1: get a", "2: set a 1", "1: client trackinginfo",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,7 +162,7 @@ func TestTrackingHasBounds(t *testing.T) {
 			t.Errorf("%v", got)
 		}
 		if got := a.receive(); fmt.Sprint(got) != "[invalidate [a]]" {
-			t.Errorf("nobody hears of changes, and the client is told %v", got)
+			t.Errorf("nobody hears of changes, and the client got %v", got)
 		}
 		n.cluster.deaf = false
 		b.do("set a 1")
@@ -150,16 +181,19 @@ func TestTrackingHasBounds(t *testing.T) {
 			told := fmt.Sprint(a.receive())
 			gone := strings.TrimSuffix(strings.TrimPrefix(told, "[invalidate ["), "]]")
 			if !kept[gone] {
-				t.Fatalf("told %s, and %v are kept", told, kept)
+				t.Fatalf("got %s, and %v are kept", told, kept)
 			}
 			delete(kept, gone)
 		}
-		if info := b.do("info").(string); !strings.Contains(info, "tracking_total_keys:3\r\ntracking_total_items:3\r\ntracking_total_prefixes:0\r\n") || !strings.Contains(info, "tracking_clients:1\r\n") {
+		info := b.do("info").(string)
+		if !strings.Contains(info,
+			"tracking_total_keys:3\r\ntracking_total_items:3\r\ntracking_total_prefixes:0\r\n") ||
+			!strings.Contains(info, "tracking_clients:1\r\n") {
 			t.Errorf("%d keys are kept, and INFO says %q", len(kept), info)
 		}
 		n.Lost()
 		if got := a.receive(); fmt.Sprint(got) != "[invalidate {}]" {
-			t.Errorf("changes were lost, and the client is told %v", got)
+			t.Errorf("changes were lost, and the client got %v", got)
 		}
 	})
 }
@@ -190,7 +224,9 @@ func TestTrackingInsideScripts(t *testing.T) {
 			dial := serveClients(t, n)
 			a, b := dial(), dial()
 			b.do("set a 1")
-			b.do(fmt.Sprintf("function load %q", "#!lua name=l\nredis.register_function{function_name='read', callback=function() return "+get+" end, flags={'no-writes'}}"))
+			b.do(fmt.Sprintf("function load %q",
+				"#!lua name=l\nredis.register_function{function_name='read', callback=function() return "+get+
+					" end, flags={'no-writes'}}"))
 			a.do("hello 3")
 			a.do("client tracking on")
 			for _, line := range strings.Split(c.read, ";") {
@@ -201,8 +237,9 @@ func TestTrackingInsideScripts(t *testing.T) {
 			b.do("set a 2")
 			synctest.Wait()
 			b.do("flushall") // invalidates everything
-			if got, want := fmt.Sprint(a.receive()), map[bool]string{true: "[invalidate [a]]", false: "[invalidate {}]"}[c.told]; got != want {
-				t.Errorf("%s: told %s, want %s", c.read, got, want)
+			if got, want := fmt.Sprint(a.receive()),
+				map[bool]string{true: "[invalidate [a]]", false: "[invalidate {}]"}[c.told]; got != want {
+				t.Errorf("%s: got %s, want %s", c.read, got, want)
 			}
 			time.Sleep(10 * time.Second) // until the script watchdog ends
 		})
@@ -244,18 +281,19 @@ func TestTrackingIsRedirected(t *testing.T) {
 		a.do("hello 3")
 		id := b.do("client id")
 		a.do(fmt.Sprintf("client tracking on bcast redirect %d", id))
-		if list := c.do("client list").(string); !strings.Contains(list, " flags=tB ") || !strings.Contains(list, fmt.Sprintf(" redir=%d ", id)) {
+		if list := c.do("client list").(string); !strings.Contains(list, " flags=tB ") ||
+			!strings.Contains(list, fmt.Sprintf(" redir=%d ", id)) {
 			t.Errorf("%q", list)
 		}
 		c.do("set k 1")
 		if got := b.receive(); fmt.Sprint(got) != "[invalidate [k]]" {
-			t.Errorf("told %v", got)
+			t.Errorf("got %v", got)
 		}
 		_ = b.conn.Close()
 		synctest.Wait()
 		c.do("set k 2")
 		if got := a.receive(); fmt.Sprint(got) != fmt.Sprintf("[tracking-redir-broken %d]", id) {
-			t.Errorf("told %v", got)
+			t.Errorf("got %v", got)
 		}
 		if list := c.do("client list").(string); !strings.Contains(list, " flags=tRB ") {
 			t.Errorf("%q", list)

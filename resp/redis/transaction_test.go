@@ -149,7 +149,7 @@ func TestTransactionIsNotSplit(t *testing.T) {
 		n.run(s, "multi", "set a 1", between, "incr b")
 		got := fmt.Sprint(n.reply(t, s, batchOf("exec")))
 		if !strings.HasPrefix(got, "[OK "+want) || !strings.HasSuffix(got, " 1]") || n.cluster.txns != 1 {
-			t.Errorf("with %s: %s in %d steps", between, got, n.cluster.txns)
+			t.Errorf("with %s: %s in %d transactions", between, got, n.cluster.txns)
 		}
 	}
 }

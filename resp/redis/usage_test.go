@@ -74,7 +74,8 @@ func fieldOf(pairs any, name string) any {
 func shapeOf(arguments any) (out string) {
 	list, _ := arguments.([]any)
 	for _, a := range list {
-		out += fmt.Sprint(fieldOf(a, "type"), " ", fieldOf(a, "token"), " ", fieldOf(a, "flags"), " (", shapeOf(fieldOf(a, "arguments")), ") ")
+		out += fmt.Sprint(fieldOf(a, "type"), " ", fieldOf(a, "token"), " ", fieldOf(a, "flags"),
+			" (", shapeOf(fieldOf(a, "arguments")), ") ")
 	}
 	return out
 }

@@ -18,7 +18,9 @@ func TestUnblockWaitAndWaitAOF(t *testing.T) {
 			n.Store = func() command.StoreFacts { return command.StoreFacts{} }
 			a, b := dial(), dial()
 			id := a.do("client id")
-			for _, how := range []struct{ why, want string }{{"", unconfirmed}, {" timeout", unconfirmed}, {" error", command.ErrUnblocked}} {
+			for _, how := range []struct{ why, want string }{
+				{"", unconfirmed}, {" timeout", unconfirmed}, {" error", command.ErrUnblocked},
+			} {
 				a.wait(line)
 				time.Sleep(command.WaitRetry)
 				synctest.Wait()
@@ -26,7 +28,8 @@ func TestUnblockWaitAndWaitAOF(t *testing.T) {
 					t.Errorf("%s: %s", line, info)
 				}
 				name, _, _ := strings.Cut(line, " ")
-				if list := b.do("client list").(string); !strings.Contains(list, " flags=b ") || !strings.Contains(list, " cmd="+name+" ") {
+				list := b.do("client list").(string)
+				if !strings.Contains(list, " flags=b ") || !strings.Contains(list, " cmd="+name+" ") {
 					t.Errorf("%s: %s", line, list)
 				}
 				if got := b.do(fmt.Sprint("client unblock ", id, how.why)); got != int64(1) {
@@ -52,7 +55,7 @@ func TestWaitInAPipeline(t *testing.T) {
 		a.wait("set s 1\r\nwait 1 5000\r\nincr s")
 		a.expect("OK")
 		if got := b.do("get s"); got != "1" {
-			t.Errorf("%v: what stands behind WAIT was run", got)
+			t.Errorf("%v: the command after WAIT ran", got)
 		}
 		a.expect("0")
 		a.expect("2")

@@ -9,7 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/kind"
 )
 
-// overStores runs a test over a store that keeps collections with their objects, and over another that keeps them in rows.
+// overStores runs a test over a store that keeps collections with their objects, and over another that keeps them in
+// rows.
 func overStores(t *testing.T, test func(*testing.T, *node)) {
 	for _, inline := range []int{2 << 10, 0} {
 		t.Run(fmt.Sprint("inline bytes ", inline), func(t *testing.T) {
@@ -29,7 +30,8 @@ func TestSortedSetsMoveAcrossSlots(t *testing.T) {
 			"copy x y", "1",
 			"zrange y 0 -1 withscores", "[a 1.25 b 2 e 2.5 c 3 d 4]",
 			"zrange y 3 4 limit 1 -1", "[c d]",
-			"zrange y 3 4 limit 1 2", "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
+			"zrange y 3 4 limit 1 2",
+			"ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
 			"rename y {x}1", "OK",
 			"zscore {x}1 a", "1.25",
 			"type {x}1", "zset",
@@ -56,7 +58,8 @@ func TestSortedSetsMoveAcrossSlots(t *testing.T) {
 func TestSortedSetGoesWithItsLastMember(t *testing.T) {
 	overStores(t, func(t *testing.T, n *node) {
 		for _, last := range []string{
-			"zrem z a", "zpopmin z", "zpopmax z 5", "zmpop 1 z min", "zremrangebyrank z 0 -1", "zremrangebyscore z 1 1", "zremrangebylex z - +",
+			"zrem z a", "zpopmin z", "zpopmax z 5", "zmpop 1 z min", "zremrangebyrank z 0 -1", "zremrangebyscore z 1 1",
+			"zremrangebylex z - +",
 		} {
 			n.expect(t, n.session(), "zadd z 1 a", "1", "expire z 1000", "1")
 			n.run(n.session(), last)
@@ -81,8 +84,10 @@ func TestEncodingOfSortedSets(t *testing.T) {
 func TestRankWithScore(t *testing.T) {
 	overStores(t, func(t *testing.T, n *node) {
 		n.expect(t, n.session(),
-			"zadd z 1 a 2 b 3 c", "3", "zrank z b withscore", "[1 2]", "zrevrank z a WITHSCORE", "[2 1]", "zrank z x withscore", "{}",
-			"zrank z b nope", "ERR syntax error", "zrank z b withscore x", "ERR wrong number of arguments for 'zrank' command",
+			"zadd z 1 a 2 b 3 c", "3", "zrank z b withscore", "[1 2]", "zrevrank z a WITHSCORE",
+			"[2 1]", "zrank z x withscore", "{}",
+			"zrank z b nope", "ERR syntax error", "zrank z b withscore x",
+			"ERR wrong number of arguments for 'zrank' command",
 		)
 	})
 }

@@ -151,17 +151,20 @@ func TestBackupAndRestore(t *testing.T) {
 		there++
 	}
 	if there < before || there > after+1 {
-		t.Errorf("%d of the chain are there; %d were acknowledged before the backup, and %d at its end", there, before, after)
+		t.Errorf("%d of the chain are there; %d were acknowledged before the backup, and %d at its end",
+			there, before, after)
 	}
 	for i := there; i <= after; i++ {
 		r.want("0", "EXISTS", fmt.Sprint("chain", i))
 	}
 
 	// Existing data is not overwritten by accident.
-	if out, err := exec.Command(binary, "restore", dir, "-s", to[2].address(0)).CombinedOutput(); err == nil || !strings.Contains(string(out), "the cluster has keys") {
+	out, err := exec.Command(binary, "restore", dir, "-s", to[2].address(0)).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "the cluster has keys") {
 		t.Errorf("a restore over keys: %v\n%s", err, out)
 	}
-	wantText(t, kindred(t, "restore", dir, "-s", to[2].address(0), "--keep", "--match", "k?"), "0 keys written, 10 kept")
+	wantText(t, kindred(t, "restore", dir, "-s", to[2].address(0), "--keep", "--match", "k?"),
+		"0 keys written, 10 kept")
 	wantText(t, kindred(t, "restore", dir, "-s", to[2].address(0), "--replace", "--match", "k0"), "1 key written")
 	r.want("later", "GET", "k0")
 }

@@ -69,8 +69,9 @@ func TestBrokenStore(t *testing.T) {
 
 	a.stop()
 	corrupt(t, dirs[0])
-	wantText(t, refused(t, "--port", strconv.Itoa(a.port), "--dir", dirs[0]), "the store is broken", "It is left as it is", "join")
+	wantText(t, refused(t, "--port", strconv.Itoa(a.port), "--dir", dirs[0]),
+		"the store is broken", "It is left as it is", "join")
 	if left, _ := filepath.Glob(filepath.Join(dirs[0], "set-aside-*")); len(left) > 0 {
-		t.Errorf("a store that nobody can fill again was set aside: %s", strings.Join(left, " "))
+		t.Errorf("a store without peers was quarantined: %s", strings.Join(left, " "))
 	}
 }

@@ -19,7 +19,9 @@ func TestClientSideCaching(t *testing.T) {
 		nodes = append(nodes, serveFile(t, file, joining(nodes[0])...))
 	}
 	awaitMembers(t, nodes...)
-	cache, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{nodes[0].address(0)}, ForceSingleClient: true})
+	cache, err := rueidis.NewClient(rueidis.ClientOption{
+		InitAddress: []string{nodes[0].address(0)}, ForceSingleClient: true,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +41,7 @@ func TestClientSideCaching(t *testing.T) {
 		for i := from; i < to; i++ {
 			key, value := fmt.Sprint("key", i%keys), strconv.Itoa(i)
 			writers[i%len(writers)].want("OK", "SET", key, value)
-			await(t, key+" is read anew", func() bool {
+			await(t, key+" is read again", func() bool {
 				got, _ := get(key)
 				return got == value
 			})

@@ -117,7 +117,8 @@ func threeZones(t *testing.T, flags ...string) [3]*node {
 	a := serve(t, t.TempDir(), append([]string{"--zone", "z0"}, flags...)...)
 	nodes := [3]*node{a}
 	for i := range nodes[1:] {
-		nodes[i+1] = serve(t, t.TempDir(), append(append([]string{"--zone", "z" + strconv.Itoa(i+1)}, joining(a)...), flags...)...)
+		nodes[i+1] = serve(t, t.TempDir(),
+			append(append([]string{"--zone", "z" + strconv.Itoa(i+1)}, joining(a)...), flags...)...)
 	}
 	awaitMembers(t, nodes[:]...)
 	return nodes
@@ -147,7 +148,8 @@ func TestToolsOnThreeNodes(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 	for _, r := range w.Replicas {
-		if r.Role != "primary" || r.Kind != "string" || len(r.Dots) != 1 || r.Digest != w.Replicas[0].Digest || r.Error != "" {
+		if r.Role != "primary" || r.Kind != "string" || len(r.Dots) != 1 ||
+			r.Digest != w.Replicas[0].Digest || r.Error != "" {
 			t.Errorf("%+v", r)
 		}
 	}
@@ -166,7 +168,8 @@ func checkRing(t *testing.T, n *node) {
 		}
 		next = s.Last + 1
 	}
-	if next != 16384 || len(r.Tokens) != 3*256 || len(r.Nodes) != 3 || r.Nodes[2].Tokens != 256 || r.Nodes[2].Replicates != 16384 {
+	if next != 16384 || len(r.Tokens) != 3*256 || len(r.Nodes) != 3 || r.Nodes[2].Tokens != 256 ||
+		r.Nodes[2].Replicates != 16384 {
 		t.Errorf("%d slots, %d tokens, %+v", next, len(r.Tokens), r.Nodes)
 	}
 	if r := cliJSON[ringJSON](n, 0, "ring"); len(r.Slots)+len(r.Tokens) != 0 {
@@ -207,7 +210,8 @@ func checkRepair(t *testing.T, nodes [3]*node) {
 		t.Errorf("after a pause of one: %s", got)
 	}
 	// The command does not wait for a paused run, which continues later.
-	wantText(t, a.cli(2, "repair", "start", "incremental", "7", "9", "-w").err, "repair is paused at 1 node", "kindred repair resume")
+	wantText(t, a.cli(2, "repair", "start", "incremental", "7", "9", "-w").err, "repair is paused at 1 node",
+		"kindred repair resume")
 	a.cli(0, "repair", "resume", "--all")
 	a.cli(0, "repair", "status", "-w")
 	if got := states(a); got != "active/incremental/finished/7" {
@@ -257,14 +261,16 @@ func TestChangesByTools(t *testing.T) {
 	if r := a.cli(0, "changes"); r.out != "The ring is at rest.\n" {
 		t.Errorf("%q", r.out)
 	}
-	if r := a.cli(0, "leave", id[:8], "-w"); !strings.HasSuffix(r.out, "The ring is at rest.\n") || !strings.Contains(r.out, "leaving") {
+	if r := a.cli(0, "leave", id[:8], "-w"); !strings.HasSuffix(r.out, "The ring is at rest.\n") ||
+		!strings.Contains(r.out, "leaving") {
 		t.Errorf("%q", r.out)
 	}
 	if s := cliJSON[statusJSON](a, 0, "status"); s.Members != 2 {
 		t.Errorf("%+v", s)
 	}
 	left := nodes[2] // it names itself, and nobody else's id
-	await(t, "the node knows that it has left", func() bool { return strings.Contains(left.client().do("INFO", "kindred"), "node_state:removed") })
+	await(t, "the node knows that it has left",
+		func() bool { return strings.Contains(left.client().do("INFO", "kindred"), "node_state:removed") })
 	if got, my := left.id(), dial(t, left.address(clusterPort)).do("CLUSTER", "MYID"); got != id || my != id {
 		t.Errorf("the node that left, %s, calls itself %s and %s", id, got, my)
 	}
@@ -305,7 +311,8 @@ func TestToolsWithoutNodes(t *testing.T) {
 	wantText(t, c.cli(1, "status").err, c.address(0)+": connect: connection refused")
 
 	b.kill()
-	await(t, "the loss of the quorum is seen", func() bool { return run(t, nil, "health", "-s", a.address(0)).code == 2 })
+	await(t, "the loss of the quorum is seen",
+		func() bool { return run(t, nil, "health", "-s", a.address(0)).code == 2 })
 	wantText(t, a.cli(2, "health").err, "1 of 3 nodes reachable, 16384 slots without a quorum")
 	if s := cliJSON[statusJSON](a, 0, "status"); s.Without != 16384 {
 		t.Errorf("%+v", s)
@@ -336,7 +343,8 @@ func TestToolsWithPassword(t *testing.T) {
 	}
 	open := serve(t, t.TempDir())
 	wantText(t, run(t, []string{"KINDRED_AUTH=x"}, "status", "-s", open.address(0)).err, "the node has no password")
-	if help := run(t, []string{"KINDRED_AUTH=pass-4e1c"}, "status", "--help"); strings.Contains(help.out+help.err, "4e1c") {
+	help := run(t, []string{"KINDRED_AUTH=pass-4e1c"}, "status", "--help")
+	if strings.Contains(help.out+help.err, "4e1c") {
 		t.Errorf("the help shows the password: %s", help.out)
 	}
 }
@@ -353,7 +361,8 @@ func TestToolsRefuse(t *testing.T) {
 		{[]string{"status", "-s", n.address(0), "-t", "0s"}, 1, "the timeout must be positive"},
 		{[]string{"status", "-s", n.address(0), "-o", "xml"}, 80, "--output"},
 		{[]string{"repair", "start", "some", "-s", n.address(0)}, 80, "full"},
-		{[]string{"status", "-s", n.address(httpPort), "-t", "5s"}, 1, n.address(httpPort) + ": the server does not speak RESP"},
+		{[]string{"status", "-s", n.address(httpPort), "-t", "5s"}, 1,
+			n.address(httpPort) + ": the server does not speak RESP"},
 	} {
 		if r := run(t, nil, c.args...); r.code != c.code || !strings.Contains(r.err, c.says) {
 			t.Errorf("%q: %d\n%s%s", c.args, r.code, r.out, r.err)
@@ -393,7 +402,8 @@ func TestHealth(t *testing.T) {
 	}
 
 	waiting := serve(t, t.TempDir(), "--join", (&node{port: freePort(t)}).address(0))
-	if r := run(t, nil, "health", "--url", "http://"+waiting.address(httpPort)+"/readyz"); r.code != 2 || !strings.Contains(r.err, "not healthy: ") {
+	if r := run(t, nil, "health", "--url", "http://"+waiting.address(httpPort)+"/readyz"); r.code != 2 ||
+		!strings.Contains(r.err, "not healthy: ") {
 		t.Errorf("of a node that waits for others it says %+v", r)
 	}
 	wantText(t, waiting.cli(2, "health").err, "not healthy: the node is joining")

@@ -21,7 +21,8 @@ func awaitMembers(t *testing.T, nodes ...*node) {
 	t.Helper()
 	for _, n := range nodes {
 		c := n.client()
-		await(t, "a cluster of all nodes", func() bool { return members(c) == len(nodes) && status(t, n, "/readyz") == 200 })
+		await(t, "a cluster of all nodes",
+			func() bool { return members(c) == len(nodes) && status(t, n, "/readyz") == 200 })
 	}
 }
 
@@ -72,7 +73,9 @@ func TestThreeNodes(t *testing.T) {
 	// With two gone, the last one says that it cannot serve.
 	a.stop()
 	last := dial(t, c.address(clusterPort))
-	await(t, "cluster_state:fail", func() bool { return strings.Contains(last.do("CLUSTER", "INFO"), "cluster_state:fail") })
+	await(t, "cluster_state:fail", func() bool {
+		return strings.Contains(last.do("CLUSTER", "INFO"), "cluster_state:fail")
+	})
 	if reply := last.do("SET", "k1", "x"); !strings.HasPrefix(reply, "-CLUSTERDOWN ") {
 		t.Errorf("without a quorum SET answers %q", reply)
 	}
@@ -88,7 +91,8 @@ func TestAnotherSecret(t *testing.T) {
 	await(t, "the member logs the refusal", func() bool {
 		return strings.Contains(problems(a), "a node was refused\" reason=\"another secret\" address=127.0.0.1")
 	})
-	await(t, "the stranger logs the refusal", func() bool { return strings.Contains(problems(stranger), "no member answers") })
+	await(t, "the stranger logs the refusal",
+		func() bool { return strings.Contains(problems(stranger), "no member answers") })
 	for _, n := range []*node{a, b} {
 		if got := members(n.client()); got != 2 {
 			t.Errorf("there are %d members", got)
@@ -135,7 +139,8 @@ func TestWithoutSecret(t *testing.T) {
 			}
 		}
 	}
-	wantText(t, refused(t, "--join", "192.0.2.1:6379"), "join: '192.0.2.1:6379", "not on loopback, which needs a secret")
+	wantText(t, refused(t, "--join", "192.0.2.1:6379"), "join: '192.0.2.1:6379",
+		"not on loopback, which needs a secret")
 }
 
 // bound are the addresses on which a TCP or UDP port is open on this machine.
@@ -192,7 +197,7 @@ func TestRemovedWhileDown(t *testing.T) {
 	}
 	id := dial(t, c.address(clusterPort)).do("CLUSTER", "MYID")
 	c.kill()
-	await(t, "it is known to be away", func() bool { return client.do("RING", "REMOVE", id) == "OK" })
+	await(t, "it is known to be down", func() bool { return client.do("RING", "REMOVE", id) == "OK" })
 	awaitMembers(t, a, b)
 
 	c = launch(t, c.port, "", append([]string{"--port", strconv.Itoa(c.port), "--dir", dir}, joining(a)...)...)
@@ -214,7 +219,7 @@ func TestOtherDatabases(t *testing.T) {
 	t.Parallel()
 	a := serve(t, t.TempDir())
 	b := serve(t, t.TempDir(), append(joining(a), "--databases", "20")...)
-	await(t, "both tell of it", func() bool {
+	await(t, "both report it", func() bool {
 		return a.logged("another number of databases") && b.logged("another number of databases")
 	})
 }

@@ -74,7 +74,8 @@ func TestConsole(t *testing.T) {
 	app.want(200, `"user":"app"`, "session", `{"user":"app","password":"pw"}`)
 	app.want(200, `[{"error":"NOPERM No permissions to access a key"},"OK",{"error":"NOPERM`, "run",
 		`{"asks":[{"commands":[["GET","secret"],["SET","app:k","v"],["RING","COMMIT"]]}]}`)
-	app.want(200, `[false,true,false]`, "may", `{"commands":[["GET","secret"],["GET","app:k"],["REPAIR","START","full"]]}`)
+	app.want(200,
+		`[false,true,false]`, "may", `{"commands":[["GET","secret"],["GET","app:k"],["REPAIR","START","full"]]}`)
 
 	c.want("OK", "CONFIG", "SET", "console", "no")
 	app.want(404, "console is disabled", "session", `{}`)

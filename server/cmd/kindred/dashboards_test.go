@@ -111,7 +111,8 @@ func TestDashboardsAndAlertsHaveMetrics(t *testing.T) {
 			}
 		}
 	}
-	for name, want := range map[string]string{"redis_up": "1", "redis_db_keys": "1", "redis_db_keys_expiring": "1", "redis_cluster_state": "1",
+	for name, want := range map[string]string{"redis_up": "1", "redis_db_keys": "1", "redis_db_keys_expiring": "1",
+		"redis_cluster_state":          "1",
 		"redis_rdb_last_bgsave_status": "1", "redis_keyspace_hits_total": "2"} {
 		if values[name] != want {
 			t.Errorf("%s is %q, want %s", name, values[name], want)

@@ -67,7 +67,10 @@ func TestNoEviction(t *testing.T) {
 	}
 	c.want(strconv.Itoa(stored), "DBSIZE")
 	c.want("0", "EXISTS", "new")
-	for _, command := range [][]string{{"SET", "new", "v"}, {"APPEND", "k1", "v"}, {"INCR", "n"}, {"MSET", "{a}1", "v", "{a}2", "v"}, {"COPY", "k1", "new"}} {
+	for _, command := range [][]string{
+		{"SET", "new", "v"}, {"APPEND", "k1", "v"}, {"INCR", "n"}, {"MSET", "{a}1", "v", "{a}2", "v"},
+		{"COPY", "k1", "new"},
+	} {
 		c.want(errOOM, command...)
 	}
 	c.want(strings.Repeat("x", 100), "GET", "k1")
@@ -136,7 +139,8 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 			t.Errorf("%s: %d keys are left and %d evicted of %d", policy, left, evicted, hot+cold)
 		}
 		if found < hot*8/10 {
-			t.Errorf("%s: %d of %d keys that were in use are left, of the others %d of %d", policy, found, hot, left-found, cold)
+			t.Errorf("%s: %d of %d keys that were in use are left, of the others %d of %d",
+				policy, found, hot, left-found, cold)
 		}
 	}
 }
@@ -163,7 +167,8 @@ func TestVolatileEviction(t *testing.T) {
 			left += c.number("EXISTS", fmt.Sprint("late", k))
 		}
 		if kept != 300 || policy == "volatile-ttl" && left != 300 {
-			t.Errorf("%s: of 300 keys without a deadline %d are left, and %d of 300 with a late one", policy, kept, left)
+			t.Errorf("%s: of 300 keys without a deadline %d are left, and %d of 300 with a late one",
+				policy, kept, left)
 		}
 		if c.info("evicted_keys") == 0 {
 			t.Errorf("%s: nothing was evicted", policy)
@@ -238,7 +243,8 @@ func TestEvictionInCluster(t *testing.T) {
 	// No replica has a key that its coordinator lacks.
 	for i := 0; i < 12_000; i += 50 {
 		key := fmt.Sprint("k", i)
-		if one, all := c.do("QUORUM", "R", "1", "--", "EXISTS", key), c.do("QUORUM", "R", "3", "--", "EXISTS", key); one != all {
+		one, all := c.do("QUORUM", "R", "1", "--", "EXISTS", key), c.do("QUORUM", "R", "3", "--", "EXISTS", key)
+		if one != all {
 			t.Fatalf("%s: R=1 says %s, R=3 %s", key, one, all)
 		}
 	}

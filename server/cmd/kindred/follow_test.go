@@ -82,7 +82,8 @@ func TestFollow(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	by := nodes[1].caughtUp(c)
-	wantText(t, nodes[2].client().do("INFO", "replication"), "role:slave", "master_link_status:up", "master_port:"+strconv.Itoa(from.port))
+	wantText(t, nodes[2].client().do("INFO", "replication"), "role:slave", "master_link_status:up",
+		"master_port:"+strconv.Itoa(from.port))
 	for range 20 {
 		c.all(changes)
 	}

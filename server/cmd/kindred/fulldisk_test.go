@@ -24,7 +24,9 @@ func smallDisk(t *testing.T, megabytes int64) string {
 	}
 	folder := t.TempDir()
 	image, at := filepath.Join(folder, "image"), filepath.Join(folder, "disk")
-	for _, err := range []error{os.WriteFile(image, nil, 0o600), os.Truncate(image, megabytes<<20), os.Mkdir(at, 0o755)} {
+	for _, err := range []error{
+		os.WriteFile(image, nil, 0o600), os.Truncate(image, megabytes<<20), os.Mkdir(at, 0o755),
+	} {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +82,8 @@ func TestFullDisk(t *testing.T) {
 	b := serve(t, t.TempDir(), joining(a)...)
 	port := freePort(t)
 	start := func() *node {
-		n := launch(t, port, "", append([]string{"--port", strconv.Itoa(port), "--dir", filepath.Join(disk, "data")}, joining(a)...)...)
+		n := launch(t, port,
+			"", append([]string{"--port", strconv.Itoa(port), "--dir", filepath.Join(disk, "data")}, joining(a)...)...)
 		n.ready()
 		return n
 	}

@@ -17,14 +17,17 @@ func TestHabits(t *testing.T) {
 			t.Errorf("kindred %s prints %q, %q", flag, r.out, r.err)
 		}
 	}
-	if r := run(t, nil, writeFile(t, "maxmemry 1gb\n")); r.code == 0 || !strings.Contains(r.err, "kindred.conf:1: maxmemry: unknown directive") {
+	if r := run(t, nil, writeFile(t, "maxmemry 1gb\n")); r.code == 0 ||
+		!strings.Contains(r.err, "kindred.conf:1: maxmemry: unknown directive") {
 		t.Errorf("kindred FILE ends with %d: %s", r.code, r.err)
 	}
 	port := freePort(t)
 	file := writeFile(t, "dir \"\"\nrename-command GET take\nrename-command FLUSHALL \"\"\n")
 	n := launch(t, port, "", file, "-p", strconv.Itoa(port))
 	n.ready()
-	for _, args := range [][]string{{"-p", strconv.Itoa(port)}, {"-h", "localhost", "-p", strconv.Itoa(port)}, {"-s", strconv.Itoa(port)}} {
+	for _, args := range [][]string{
+		{"-p", strconv.Itoa(port)}, {"-h", "localhost", "-p", strconv.Itoa(port)}, {"-s", strconv.Itoa(port)},
+	} {
 		r := run(t, nil, append([]string{"status"}, args...)...)
 		if r.code != 0 || !strings.HasPrefix(r.out, "1 node, 1 reachable") {
 			t.Errorf("kindred status %q ends with %d: %s%s", args, r.code, r.out, r.err)

@@ -33,7 +33,10 @@ func TestHealthChecks(t *testing.T) {
 	t.Parallel()
 	n := serve(t, t.TempDir())
 	await(t, "the node is ready", func() bool { return status(t, n, "/readyz") == 200 })
-	for path, want := range map[string]int{"/healthz": 200, "/readyz": 200, "/metrics": 200, "/": 200, "/console/": 200, "/nothing": 404, "/debug/pprof/": 404, "/debug/pprof/profile": 404} {
+	for path, want := range map[string]int{
+		"/healthz": 200, "/readyz": 200, "/metrics": 200, "/": 200, "/console/": 200, "/nothing": 404,
+		"/debug/pprof/": 404, "/debug/pprof/profile": 404,
+	} {
 		if got := status(t, n, path); got != want {
 			t.Errorf("%s answers %d, want %d", path, got, want)
 		}
@@ -63,7 +66,8 @@ func TestProfiles(t *testing.T) {
 
 var (
 	comment = regexp.MustCompile(`^# (HELP|TYPE) ([a-zA-Z_:][a-zA-Z0-9_:]*) \S.*$`)
-	sample  = regexp.MustCompile(`^([a-zA-Z_:][a-zA-Z0-9_:]*)(\{([a-zA-Z_]\w*="([^"\\]|\\.)*",?)*\})? ([-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?|NaN|[-+]Inf)$`)
+	sample  = regexp.MustCompile(`^([a-zA-Z_:][a-zA-Z0-9_:]*)(\{([a-zA-Z_]\w*="([^"\\]|\\.)*",?)*\})? ` +
+		`([-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?|NaN|[-+]Inf)$`)
 )
 
 func TestMetrics(t *testing.T) {
@@ -94,15 +98,19 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("%s has %d lines of help and type", name, described[name])
 		}
 	}
-	for name, want := range map[string]string{"kindred_members": "1", "kindred_members_alive": "1", "kindred_connections_rejected_total": "0", "kindred_noquorum_total": "0",
-		"kindred_store_keys": "1", "kindred_commands_processed_total": "5", "kindred_error_replies_total": "1", "kindred_keyspace_hits_total": "2",
+	for name, want := range map[string]string{"kindred_members": "1", "kindred_members_alive": "1",
+		"kindred_connections_rejected_total": "0", "kindred_noquorum_total": "0",
+		"kindred_store_keys": "1", "kindred_commands_processed_total": "5", "kindred_error_replies_total": "1",
+		"kindred_keyspace_hits_total":  "2",
 		"kindred_slots_without_quorum": "0", "kindred_blocked_clients": "0"} {
 		if values[name] != want {
 			t.Errorf("%s is %q, want %s", name, values[name], want)
 		}
 	}
-	for _, name := range []string{"kindred_connected_clients", "kindred_net_input_bytes_total", "kindred_store_batches_total", "kindred_used_memory_bytes",
-		"process_cpu_seconds_total", "process_resident_memory_bytes", "process_open_fds", "process_start_time_seconds", "go_goroutines"} {
+	for _, name := range []string{"kindred_connected_clients", "kindred_net_input_bytes_total",
+		"kindred_store_batches_total", "kindred_used_memory_bytes",
+		"process_cpu_seconds_total", "process_resident_memory_bytes",
+		"process_open_fds", "process_start_time_seconds", "go_goroutines"} {
 		if values[name] == "" || values[name] == "0" {
 			t.Errorf("%s is %q", name, values[name])
 		}

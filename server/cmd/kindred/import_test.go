@@ -49,7 +49,8 @@ func TestImport(t *testing.T) {
 		to.want("7", "FCALL", "seven", "0")
 	}
 	to.all("SET string mine\nDEL hash")
-	if got := cliJSON[importJSON](n, 0, "import", "--keep", filepath.Join(dir, "dump.rdb")); got.Kept != got.Keys-1 || got.Refused > 0 {
+	if got := cliJSON[importJSON](n, 0, "import", "--keep", filepath.Join(dir, "dump.rdb")); got.Kept != got.Keys-1 ||
+		got.Refused > 0 {
 		t.Errorf("all but one are there: %+v", got)
 	}
 	to.want("mine", "GET", "string")
@@ -76,7 +77,8 @@ func TestImportRefuses(t *testing.T) {
 	n.client().all("SET k v")
 	n.cli(0, "import", file(encode("FLUSHALL")))
 	n.client().want("v", "GET", "k")
-	got := cliJSON[importJSON](n, 2, "import", file(encode("SET", "k", "v")+encode("INCR", "k")+encode("INCR", "n")[:9]))
+	got := cliJSON[importJSON](n, 2,
+		"import", file(encode("SET", "k", "v")+encode("INCR", "k")+encode("INCR", "n")[:9]))
 	if got.Refused != 1 || got.Cut != 9 || len(got.Reasons) != 1 {
 		t.Errorf("%+v", got)
 	}
@@ -103,5 +105,6 @@ func TestRedisDataIsImportedAtStartup(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(broken, "dump.rdb"), []byte("REDIS0011\x00\x01k\x01v"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, refused(t, "--dir", broken, "--port", strconv.Itoa(freePort(t))), "dump.rdb", "unexpected EOF", "To start without it")
+	wantText(t, refused(t, "--dir", broken, "--port", strconv.Itoa(freePort(t))),
+		"dump.rdb", "unexpected EOF", "To start without it")
 }

@@ -38,7 +38,8 @@ func TestJoinIsForgotten(t *testing.T) {
 			}
 			last[i] = n
 		}
-		if reply := c.do("SET", fmt.Sprint("lock", i), "taken", "NX"); reply != "(nil)" && !strings.HasPrefix(reply, "-") {
+		if reply := c.do("SET", fmt.Sprint("lock", i), "taken", "NX"); reply != "(nil)" &&
+			!strings.HasPrefix(reply, "-") {
 			t.Fatalf("a lock that is held is granted: %s", reply)
 		}
 	}
@@ -169,7 +170,9 @@ func TestFirstIsNoSeed(t *testing.T) {
 // nothing from it. Started with join, it is a member again.
 func TestDirectoryIsLost(t *testing.T) {
 	t.Parallel()
-	for name, flags := range map[string][]string{"another id": nil, "the same id": {"--node-id", strings.Repeat("1", 40)}} {
+	for name, flags := range map[string][]string{
+		"another id": nil, "the same id": {"--node-id", strings.Repeat("1", 40)},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
@@ -193,11 +196,12 @@ func TestDirectoryIsLost(t *testing.T) {
 			a = a.again(dir, flags...)
 			a.ready()
 			said := func(n *node) bool { return strings.Contains(problems(n), "with join, on an empty directory") }
-			await(t, "all tell of it", func() bool { return said(a) && said(b) && said(c) })
+			await(t, "all report it", func() bool { return said(a) && said(b) && said(c) })
 			// several times as long as the others take to connect
 			for begin := time.Now(); time.Since(begin) < 3*time.Second; {
 				for i := range 100 {
-					if got := client.do("GET", fmt.Sprint("c", i)); got != "1000" && !strings.HasPrefix(got, "-CLUSTERDOWN ") {
+					got := client.do("GET", fmt.Sprint("c", i))
+					if got != "1000" && !strings.HasPrefix(got, "-CLUSTERDOWN ") {
 						t.Fatalf("c%d is %s", i, got)
 					}
 				}

@@ -22,8 +22,11 @@ func TestLargeValues(t *testing.T) {
 		clients.Go(func() {
 			key, value := fmt.Sprint("k", i), strings.Repeat(string(rune('a'+i)), 4<<20)
 			c.send(encode("PING") + encode("SET", key, value) + encode("GET", key) + encode("BLPOP", "none", "0.01") +
-				encode("APPEND", key, "!") + encode("GETRANGE", key, "0", "-3") + encode("STRLEN", key) + encode("PING"))
-			for _, want := range []string{"PONG", "OK", value, "", strconv.Itoa(len(value) + 1), value[1:], strconv.Itoa(len(value) + 1), "PONG"} {
+				encode("APPEND", key, "!") + encode("GETRANGE", key,
+				"0", "-3") + encode("STRLEN", key) + encode("PING"))
+			for _, want := range []string{
+				"PONG", "OK", value, "", strconv.Itoa(len(value) + 1), value[1:], strconv.Itoa(len(value) + 1), "PONG",
+			} {
 				got, err := c.r.reply()
 				if err != nil || want != "" && got != want {
 					t.Errorf("a reply of %d bytes, %v, instead of %d", len(got), err, len(want))

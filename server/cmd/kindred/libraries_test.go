@@ -67,7 +67,8 @@ func awaitWhole(t *testing.T, nodes []*node) {
 	for _, n := range nodes {
 		c := n.client()
 		c.want("OK", "AUTH", password)
-		await(t, "a cluster of all nodes", func() bool { return members(c) == len(nodes) && status(t, n, "/readyz") == 200 })
+		await(t, "a cluster of all nodes",
+			func() bool { return members(c) == len(nodes) && status(t, n, "/readyz") == 200 })
 	}
 }
 
@@ -130,7 +131,8 @@ func checkErrors(t *testing.T, l library) {
 	} {
 		_, err := l.do("text", strings.Fields(command)...)
 		// rueidis leaves out the code ERR, and all trim.
-		if err == nil || strings.TrimPrefix(strings.TrimSpace(err.Error()), "ERR ") != strings.TrimSpace(strings.TrimPrefix(text, "ERR ")) {
+		if err == nil || strings.TrimPrefix(strings.TrimSpace(err.Error()),
+			"ERR ") != strings.TrimSpace(strings.TrimPrefix(text, "ERR ")) {
 			t.Errorf("%s: %v", command, err)
 		}
 	}
@@ -357,7 +359,8 @@ func (r rueidisLibrary) pipeline(commands [][]string) (out []any, err error) {
 func (r rueidisLibrary) scan(match string) (names []string, err error) {
 	for _, node := range r.c.Nodes() {
 		for cursor := uint64(0); ; {
-			entry, err := node.Do(context.Background(), node.B().Scan().Cursor(cursor).Match(match).Count(100).Build()).AsScanEntry()
+			entry, err := node.Do(context.Background(), node.B().Scan().Cursor(cursor).Match(match).Count(100).Build()).
+				AsScanEntry()
 			if err != nil {
 				return nil, err
 			}

@@ -19,7 +19,7 @@ func TestMaxClients(t *testing.T) {
 	second.want("PONG", "PING")
 	third := n.client()
 	if reply, err := third.r.reply(); reply != "-ERR max number of clients reached" {
-		t.Errorf("the third is told %q, %v", reply, err)
+		t.Errorf("the third got %q, %v", reply, err)
 	}
 	first.want("PONG", "PING")
 	if err := second.Close(); err != nil {

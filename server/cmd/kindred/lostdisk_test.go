@@ -17,21 +17,23 @@ func TestLostDirectory(t *testing.T) {
 	c.want("OK", "SET", "k", "v")
 	again := func(flags ...string) *node {
 		lost.kill()
-		flags = append(append(flags, joining(a)...), "--port", strconv.Itoa(lost.port), "--dir", t.TempDir(), "--request-timeout", "500ms")
+		flags = append(append(flags, joining(a)...), "--port", strconv.Itoa(lost.port), "--dir", t.TempDir(),
+			"--request-timeout", "500ms")
 		n := launch(t, lost.port, "", flags...)
 		n.ready()
 		return n
 	}
 	ring := func(words ...string) {
 		t.Helper()
-		await(t, "RING "+strings.Join(words, " "), func() bool { return c.do(append([]string{"RING"}, words...)...) == "OK" })
+		await(t, "RING "+strings.Join(words, " "),
+			func() bool { return c.do(append([]string{"RING"}, words...)...) == "OK" })
 		awaitMembers(t, a, nodes[1], lost)
 	}
 
 	old := lost.id()
 	lost = again("--node-id", old)
 	awaitMembers(t, a, nodes[1], lost)
-	await(t, "it is filled", func() bool { return lost.client().do("QUORUM", "R", "1", "--", "GET", "k") == "v" })
+	await(t, "it has bootstrapped", func() bool { return lost.client().do("QUORUM", "R", "1", "--", "GET", "k") == "v" })
 
 	lost = again("--standby", "yes")
 	await(t, "it knows of what it was", func() bool { return lost.logged("RING REPLACE " + old + " " + lost.id()) })
@@ -44,9 +46,12 @@ func TestLostDirectory(t *testing.T) {
 	old = lost.id()
 	lost = again()
 	await(t, "it knows of what it was", func() bool { return lost.logged("RING REMOVE " + old) })
-	await(t, "it is a member", func() bool { return strings.Contains(lost.client().do("INFO", "kindred"), "node_state:member") })
+	await(t, "it is a member", func() bool {
+		return strings.Contains(lost.client().do("INFO", "kindred"), "node_state:member")
+	})
 	await(t, "it has to stay what it is", func() bool {
-		return strings.Contains(c.do("RING", "REPLACE", old, lost.id()), "RING REMOVE "+old[:8]+" has the members take over")
+		return strings.Contains(c.do("RING", "REPLACE", old, lost.id()),
+			"RING REMOVE "+old[:8]+" has the members take over")
 	})
 	ring("REMOVE", old)
 }

@@ -55,6 +55,6 @@ func TestPageInfo(t *testing.T) {
 	slices.Sort(told)
 	slices.Sort(there)
 	if !slices.Equal(told, there) {
-		t.Errorf("the page tells of\n%q\nINFO has\n%q", told, there)
+		t.Errorf("the page lists\n%q\nINFO has\n%q", told, there)
 	}
 }

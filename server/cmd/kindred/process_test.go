@@ -107,7 +107,8 @@ func TestNotifySocket(t *testing.T) {
 	}
 	defer l.Close()
 	port := freePort(t)
-	n := launchIn(t, port, func(c *exec.Cmd) { c.Env = append(os.Environ(), "NOTIFY_SOCKET="+socket) }, basics(port, t.TempDir())...)
+	n := launchIn(t, port, func(c *exec.Cmd) { c.Env = append(os.Environ(), "NOTIFY_SOCKET="+socket) },
+		basics(port, t.TempDir())...)
 	told := make(chan string, 100)
 	go func() {
 		defer close(told)
@@ -124,7 +125,8 @@ func TestNotifySocket(t *testing.T) {
 			if strings.Contains("\n"+message+"\n", "\n"+want+"\n") {
 				return message
 			}
-			if strings.HasPrefix(message, "READY") || strings.HasPrefix(message, "RELOADING") || strings.HasPrefix(message, "STOPPING") {
+			if strings.HasPrefix(message, "READY") || strings.HasPrefix(message, "RELOADING") ||
+				strings.HasPrefix(message, "STOPPING") {
 				t.Errorf("%q comes instead of %s", message, want)
 			}
 		}
@@ -166,7 +168,7 @@ func TestLimitOfOpenFiles(t *testing.T) {
 	}
 	for range 200 {
 		if reply, err := n.client().r.reply(); reply != "-ERR max number of clients reached" {
-			t.Fatalf("a client too many is told %q, %v", reply, err)
+			t.Fatalf("a client too many got %q, %v", reply, err)
 		}
 	}
 	const keys = 4000 // more than the store keeps in memory
@@ -222,12 +224,14 @@ func TestWildcards(t *testing.T) {
 		"*": {"127.0.0.1"}, "0.0.0.0": {"127.0.0.1"}, "::*": {"::1"}, "* -::*": {"127.0.0.1", "::1"},
 	} {
 		port := freePort(t)
-		n := launch(t, port, "", append(basics(port, t.TempDir()), append([]string{"--bind"}, strings.Fields(bind)...)...)...)
+		n := launch(t, port,
+			"", append(basics(port, t.TempDir()), append([]string{"--bind"}, strings.Fields(bind)...)...)...)
 		n.ready()
 		for _, host := range []string{"127.0.0.1", "::1"} {
 			for _, offset := range []int{0, clusterPort, httpPort} {
 				address := net.JoinHostPort(host, strconv.Itoa(port+offset))
-				if got, want := refusesConnections(address), !strings.Contains(strings.Join(open, " "), host); got != want {
+				got, want := refusesConnections(address), !strings.Contains(strings.Join(open, " "), host)
+				if got != want {
 					t.Errorf("bind %s: %s refuses connections: %v", bind, address, got)
 				}
 			}

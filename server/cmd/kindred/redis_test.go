@@ -24,7 +24,8 @@ func redisServerAt(t *testing.T, port int, dir string, args ...string) *node {
 		t.Skip(err)
 	}
 	n := &node{t: t, port: port, log: &output{}, done: make(chan struct{})}
-	n.cmd = exec.Command("redis-server", append([]string{"--port", strconv.Itoa(port), "--dir", dir, "--save", ""}, args...)...)
+	n.cmd = exec.Command("redis-server",
+		append([]string{"--port", strconv.Itoa(port), "--dir", dir, "--save", ""}, args...)...)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
 	n.start()
 	await(t, "redis-server takes clients", func() bool { return n.logged("Ready to accept connections") || n.ended() })

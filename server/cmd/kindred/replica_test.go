@@ -28,7 +28,8 @@ func TestReplica(t *testing.T) {
 	equal("the snapshot")
 	a.client().all(strings.ReplaceAll(changes, "SELECT 0", "SELECT 3\nSET only-there 1\nSELECT 0"))
 	equal("what another node changed")
-	wantText(t, b.client().do("INFO", "replication"), "role:master", "connected_slaves:1", "state=online", "port="+strconv.Itoa(to.port))
+	wantText(t, b.client().do("INFO", "replication"),
+		"role:master", "connected_slaves:1", "state=online", "port="+strconv.Itoa(to.port))
 	c.all("CLIENT KILL TYPE master")
 	a.client().all(changes + "DEL string")
 	equal("what was changed while it was away")
@@ -51,7 +52,8 @@ func TestFileOverTheWire(t *testing.T) {
 	if _, err := exec.LookPath("redis-cli"); err != nil {
 		t.Skip(err)
 	}
-	if out, err := exec.Command("redis-cli", "-p", strconv.Itoa(n.port), "--rdb", filepath.Join(dir, "dump.rdb")).CombinedOutput(); err != nil {
+	if out, err := exec.Command("redis-cli", "-p", strconv.Itoa(n.port), "--rdb", filepath.Join(dir, "dump.rdb")).
+		CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	if got, want := redisServer(t, dir).dataset(), n.dataset(); got != want {

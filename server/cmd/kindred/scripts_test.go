@@ -20,9 +20,12 @@ var askingScripts = []struct {
 			for _, key in ipairs(page[2]) do n = n + redis.call('del', key) end
 		until cursor == '0'
 		return n`, "20", 0},
-	{"take effect once", `return {redis.call('dbsize'), redis.call('incr', KEYS[1]), #redis.call('keys', 'p:*'), redis.call('incr', KEYS[1])}`, "[20 1 20 2]", 21},
-	{"see own changes", `redis.call('del', 'p:1') redis.call('set', 'q:1', 1) redis.call('set', 'q:3', 1) return redis.call('keys', '?:[12]')`, "[p:2 q:1]", 21},
-	{"ask by what was read", `local n = 0 for i = 0, 19 do n = n + #redis.call('keys', redis.call('get', 'p:' .. i) or 'none') end return n`, "20", 20},
+	{"take effect once", `return {redis.call('dbsize'), redis.call('incr', KEYS[1]), #redis.call('keys', 'p:*'), ` +
+		`redis.call('incr', KEYS[1])}`, "[20 1 20 2]", 21},
+	{"see own changes", `redis.call('del', 'p:1') redis.call('set', 'q:1', 1) redis.call('set', 'q:3', 1) return ` +
+		`redis.call('keys', '?:[12]')`, "[p:2 q:1]", 21},
+	{"ask by what was read", `local n = 0 for i = 0, 19 do n = n + #redis.call('keys', redis.call('get', 'p:' .. i) ` +
+		`or 'none') end return n`, "20", 20},
 	{"draw a key", `return redis.call('del', redis.call('randomkey'))`, "1", 19},
 	{"count own changes", `redis.call('del', 'p:1', 'p:2') redis.call('set', 'q', 1) redis.call('set', 'p:3', 1)
 		return redis.call('dbsize')`, "19", 19},
@@ -31,7 +34,8 @@ var askingScripts = []struct {
 	{"flush last", `redis.call('set', 'new', 1) redis.call('flushall') return redis.call('dbsize')`, "0", 0},
 	{"swap", `redis.call('swapdb', 0, 1) redis.call('set', 'new', 1) return redis.call('exists', 'p:1')`, "0", 1},
 	{"count subscribers", `return redis.call('pubsub', 'numsub', 'news')`, "[news 0]", 20},
-	{"catch errors", `for i = 1, 3 do local ok, n = pcall(redis.call, 'dbsize') if ok then return {i, n} end end`, "[1 20]", 20},
+	{"catch errors", `for i = 1, 3 do local ok, n = pcall(redis.call, 'dbsize') if ok then return {i, n} end end`,
+		"[1 20]", 20},
 }
 
 // Scripts may call commands that query other nodes: on their own, in transactions and in pipelines, even at a node that
@@ -39,7 +43,8 @@ var askingScripts = []struct {
 func TestScriptsThatAskOtherNodes(t *testing.T) {
 	t.Parallel()
 	nodes := []*node{serve(t, t.TempDir())}
-	c, ctx := goredis.NewClient(&goredis.Options{Addr: nodes[0].address(0), MaxRetries: -1, ReadTimeout: -1}), t.Context()
+	c, ctx := goredis.NewClient(&goredis.Options{Addr: nodes[0].address(0), MaxRetries: -1, ReadTimeout: -1}),
+		t.Context()
 	defer c.Close()
 	const fill = `for i = 0, 19 do redis.call('set', 'p:' .. i, 'p:' .. i) end return 1`
 	for _, size := range []int{1, 4} {
@@ -63,8 +68,10 @@ func TestScriptsThatAskOtherNodes(t *testing.T) {
 				}
 				got := p.Eval(ctx, s.script, []string{"declared"})
 				_, err := p.Exec(ctx)
-				if left := len(c.Keys(ctx, "*").Val()); err != nil || fmt.Sprint(got.Val()) != s.want || left != s.left {
-					t.Errorf("%d nodes, %s, %s: %v, %v, and %d keys are left; want %s and %d", size, s.name, way, got.Val(), err, left, s.want, s.left)
+				left := len(c.Keys(ctx, "*").Val())
+				if err != nil || fmt.Sprint(got.Val()) != s.want || left != s.left {
+					t.Errorf("%d nodes, %s, %s: %v, %v, and %d keys are left; want %s and %d",
+						size, s.name, way, got.Val(), err, left, s.want, s.left)
 				}
 			}
 		}

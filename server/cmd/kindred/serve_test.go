@@ -45,7 +45,8 @@ func TestUnknownDirective(t *testing.T) {
 
 func TestBadValues(t *testing.T) {
 	t.Parallel()
-	said := refused(t, "--port", "70000", "--appendfsync", "sometimes", "--maxmemory", "much", "--request-timeout", "soon", "--vnodes", "0")
+	said := refused(t, "--port", "70000", "--appendfsync", "sometimes", "--maxmemory", "much", "--request-timeout",
+		"soon", "--vnodes", "0")
 	wantText(t, said, "--port: ", "--appendfsync: ", "--maxmemory: ", "--request-timeout: ", "--vnodes: ")
 	file := writeFile(t, "port 7000\nweight none\n")
 	wantText(t, refused(t, file), file+":2: weight: ")
@@ -73,7 +74,8 @@ func TestDirectoryInUse(t *testing.T) {
 	first := serve(t, dir)
 	c := first.client()
 	c.want("OK", "SET", "k", "v")
-	wantText(t, refused(t, "--port", strconv.Itoa(freePort(t)), "--dir", dir), strconv.Quote(dir), "in use by another node")
+	wantText(t, refused(t, "--port", strconv.Itoa(freePort(t)), "--dir", dir), strconv.Quote(dir),
+		"in use by another node")
 	c.want("v", "GET", "k")
 	c.want("OK", "SET", "k", "w")
 	first.client().want("w", "GET", "k")
@@ -99,7 +101,9 @@ func TestDirectoryThatCannotBe(t *testing.T) {
 
 func TestPortInUse(t *testing.T) {
 	t.Parallel()
-	for name, offset := range map[string]int{"port": 0, "cluster-port": clusterPort, "http-port": httpPort, "peer-port": peerPort, "gossip-port": gossipPort} {
+	for name, offset := range map[string]int{
+		"port": 0, "cluster-port": clusterPort, "http-port": httpPort, "peer-port": peerPort, "gossip-port": gossipPort,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			port, dir := freePort(t), t.TempDir()
@@ -108,7 +112,8 @@ func TestPortInUse(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			wantText(t, refused(t, "--port", strconv.Itoa(port), "--dir", dir), fmt.Sprint(name, " ", port+offset, ": "), "address already in use")
+			wantText(t, refused(t, "--port", strconv.Itoa(port), "--dir", dir),
+				fmt.Sprint(name, " ", port+offset, ": "), "address already in use")
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -136,7 +141,9 @@ func TestStoreInMemory(t *testing.T) {
 func TestDebugCommand(t *testing.T) {
 	t.Parallel()
 	outward := outwardAddress(t)
-	for setting, want := range map[string]struct{ own, other bool }{"": {}, "no": {}, "local": {own: true}, "yes": {own: true, other: true}} {
+	for setting, want := range map[string]struct{ own, other bool }{
+		"": {}, "no": {}, "local": {own: true}, "yes": {own: true, other: true},
+	} {
 		args := []string{"--bind", "0.0.0.0", "--protected-mode", "no"}
 		if setting != "" {
 			args = append(args, "--enable-debug-command", setting)
@@ -145,7 +152,8 @@ func TestDebugCommand(t *testing.T) {
 		if got := n.client().do("DEBUG", "SLEEP", "0") == "OK"; got != want.own {
 			t.Errorf("with %q, DEBUG from loopback: %v", setting, got)
 		}
-		if got := dial(t, net.JoinHostPort(outward, strconv.Itoa(n.port))).do("DEBUG", "SLEEP", "0") == "OK"; got != want.other {
+		if got := dial(t, net.JoinHostPort(outward, strconv.Itoa(n.port))).do("DEBUG", "SLEEP",
+			"0") == "OK"; got != want.other {
 			t.Errorf("with %q, DEBUG from another address: %v", setting, got)
 		}
 	}
@@ -194,11 +202,11 @@ func TestConfigSet(t *testing.T) {
 	c = n.client()
 	c.want("OK", "CONFIG", "SET", "maxclients", "1")
 	if reply, err := n.client().r.reply(); reply != "-ERR max number of clients reached" {
-		t.Errorf("with maxclients 1 another is told %q, %v", reply, err)
+		t.Errorf("with maxclients 1 another got %q, %v", reply, err)
 	}
 	c.want("OK", "CONFIG", "SET", "timeout", "1")
 	if reply, err := c.r.reply(); reply != "" || err == nil {
-		t.Errorf("an idle client is told %q, %v", reply, err)
+		t.Errorf("an idle client got %q, %v", reply, err)
 	}
 }
 
@@ -224,7 +232,9 @@ func TestSecretsAreNotLogged(t *testing.T) {
 	if _, err := broken.r.reply(); err != nil {
 		t.Error(err)
 	}
-	for _, command := range [][]string{{"SLOWLOG", "GET", "-1"}, {"INFO", "everything"}, {"CLIENT", "LIST"}, {"CLIENT", "INFO"}} {
+	for _, command := range [][]string{
+		{"SLOWLOG", "GET", "-1"}, {"INFO", "everything"}, {"CLIENT", "LIST"}, {"CLIENT", "INFO"},
+	} {
 		if got := c.do(command...); strings.Contains(got, password) || strings.Contains(got, secret) {
 			t.Errorf("%q shows a secret: %s", command, got)
 		}

@@ -23,7 +23,7 @@ func TestStopAndStartAgain(t *testing.T) {
 		n = serve(t, dir)
 		n.client().want(how.String(), "GET", "k")
 		if n.logged("level=WARN") || n.logged("level=ERROR") {
-			t.Errorf("after a stop in good order the log of the next start has warnings:\n%s", n.log)
+			t.Errorf("after a clean shutdown the log of the next start has warnings:\n%s", n.log)
 		}
 		n.stop()
 	}
@@ -58,7 +58,9 @@ func sleeperIn(t *testing.T, dir string, args ...string) (*node, *client) {
 	id := c.do("CLIENT", "ID")
 	c.send(encode("DEBUG", "SLEEP", "3600"))
 	other := n.client()
-	await(t, "the command runs", func() bool { return !strings.Contains(other.do("CLIENT", "LIST", "ID", id), " qbuf=0 ") })
+	await(t, "the command runs", func() bool {
+		return !strings.Contains(other.do("CLIENT", "LIST", "ID", id), " qbuf=0 ")
+	})
 	return n, c
 }
 
@@ -172,7 +174,7 @@ func TestStopWaitsForReplies(t *testing.T) {
 		}
 	}
 	if reply, err := c.r.reply(); !errors.Is(err, io.EOF) {
-		t.Errorf("behind the last reply there is %q, %v", reply, err)
+		t.Errorf("after the last reply there is %q, %v", reply, err)
 	}
 	if code := n.wait(); code != 0 {
 		t.Errorf("the exit code is %d", code)

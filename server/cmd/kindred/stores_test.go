@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestStoresOfEarlierVersions opens a store of each format that a released version has written, as a killed node left it: with tables and a log.
-// testdata/stores has one for each format, by its number.
+// TestStoresOfEarlierVersions opens a store of each format that a released version has written, as a killed node left
+// it: with tables and a log. testdata/stores has one for each format, by its number.
 func TestStoresOfEarlierVersions(t *testing.T) {
 	t.Parallel()
 	stores, err := filepath.Glob("testdata/stores/*.tgz")

@@ -23,7 +23,8 @@ func TestTransactionOfGoRedis(t *testing.T) {
 				p.Set(ctx, "other", "x", 0)
 				return nil
 			}
-			if out, err := c.TxPipelined(ctx, incremented); err != nil || len(out) != 2 || out[0].(*goredis.IntCmd).Val() != 2 {
+			if out, err := c.TxPipelined(ctx, incremented); err != nil || len(out) != 2 ||
+				out[0].(*goredis.IntCmd).Val() != 2 {
 				t.Errorf("RESP%d: a transaction ends in %v, %v", protocol, out, err)
 			}
 			err := c.Watch(ctx, func(tx *goredis.Tx) error {

@@ -110,7 +110,8 @@ func script(all []block) string {
 		switch {
 		case b.language != "sh" || b.needs != "":
 		case b.stays != "":
-			fmt.Fprintf(&s, "( %s ) >terminal%d 2>&1 </dev/null &\nuntil grep -q %q terminal%d; do sleep 0.1; done\n", b.text, i, b.stays, i)
+			fmt.Fprintf(&s, "( %s ) >terminal%d 2>&1 </dev/null &\nuntil grep -q %q terminal%d; do sleep 0.1; done\n",
+				b.text, i, b.stays, i)
 		default:
 			s.WriteString(b.text)
 		}

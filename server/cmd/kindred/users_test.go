@@ -33,7 +33,7 @@ func TestUsers(t *testing.T) {
 	alice.want("-NOPERM No permissions to access a key", "GET", "b")
 	c.want("2", "ACL", "DELUSER", "alice", "bob")
 	if reply, err := alice.r.reply(); err == nil {
-		t.Errorf("the connection of a user that was removed is told %q", reply)
+		t.Errorf("the connection of a user that was removed got %q", reply)
 	}
 	n.stop()
 
@@ -43,7 +43,8 @@ func TestUsers(t *testing.T) {
 	c.want("OK", "ACL", "SETUSER", "carol", "on", ">geheim", "allkeys", "+get")
 	c.want("OK", "CONFIG", "REWRITE")
 	text, err := os.ReadFile(file)
-	if err != nil || !strings.Contains(string(text), "user carol on") || strings.Contains(string(text), "alice") || strings.Contains(string(text), "geheim") {
+	if err != nil || !strings.Contains(string(text), "user carol on") || strings.Contains(string(text), "alice") ||
+		strings.Contains(string(text), "geheim") {
 		t.Errorf("the file is %s, %v", text, err)
 	}
 	c.want("OK", "CONFIG", "SET", "requirepass", "locked")
@@ -72,7 +73,8 @@ func serveTLS(t *testing.T, auth string) (*node, *tls.Config) {
 		}
 	}
 	port := freePort(t)
-	n := launch(t, port, "", "--port", "0", "--tls-port", strconv.Itoa(port), "--dir", filepath.Join(dir, "data"), "--tls-auth-clients", auth, "--tls-ca-cert-file", filepath.Join(dir, "cert.pem"),
+	n := launch(t, port, "", "--port", "0", "--tls-port", strconv.Itoa(port), "--dir", filepath.Join(dir, "data"),
+		"--tls-auth-clients", auth, "--tls-ca-cert-file", filepath.Join(dir, "cert.pem"),
 		"--tls-cert-file", filepath.Join(dir, "cert.pem"), "--tls-key-file", filepath.Join(dir, "key.pem"))
 	n.ready()
 	own, err := tls.X509KeyPair(cert, key)

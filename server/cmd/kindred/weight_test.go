@@ -25,7 +25,8 @@ func TestWeightAndZone(t *testing.T) {
 	c.want("OK", "RING", "COMMIT")
 	becomes("2", "")
 	c.want("OK", "CONFIG", "SET", "zone", "east")
-	if reply := c.do("CONFIG", "SET", "weight", "3"); !strings.HasPrefix(reply, "-ERR CONFIG SET failed (possibly related to argument 'weight')") ||
+	reply := c.do("CONFIG", "SET", "weight", "3")
+	if !strings.HasPrefix(reply, "-ERR CONFIG SET failed (possibly related to argument 'weight')") ||
 		!strings.Contains(reply, "under way") {
 		t.Errorf("while a change is under way: %q", reply)
 	}
@@ -38,7 +39,8 @@ func TestWeightAndZone(t *testing.T) {
 	becomes("4", "east")
 
 	n.stop()
-	n = launch(t, n.port, "", "--port", strconv.Itoa(n.port), "--dir", dir, "--zone", "west", "--request-timeout", "500ms")
+	n = launch(t, n.port, "", "--port", strconv.Itoa(n.port), "--dir", dir,
+		"--zone", "west", "--request-timeout", "500ms")
 	n.ready()
 	c = n.client()
 	becomes("4", "west")
