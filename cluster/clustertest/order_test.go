@@ -25,26 +25,7 @@ func TestSlowCoordinatorsDoNotUndoLaterWrites(t *testing.T) {
 		c := newClients(t, config)
 		defer c.Close()
 		rng := rand.New(rand.NewPCG(1, 1))
-		slow := func() {
-			stalled, stall := c.Nodes[rng.IntN(3)], time.Duration(0)
-			if rng.IntN(4) == 0 {
-				stall = time.Duration(rng.IntN(500)) * time.Millisecond
-			}
-			for _, from := range c.Nodes {
-				for _, to := range c.Nodes {
-					delay := time.Duration(rng.IntN(300)) * time.Microsecond
-					if rng.IntN(4) == 0 {
-						delay = time.Duration(rng.IntN(40)) * time.Millisecond
-					}
-					if from == stalled || to == stalled {
-						delay += stall
-					}
-					if from != to {
-						c.Net.SetDelay(from.Host, to.Host, delay)
-					}
-				}
-			}
-		}
+		slow := func() { c.slowDown(rng) }
 		at, wrong, moved := 0, 0, uint64(0)
 		want := func(round int, reply []string, args ...string) {
 			failovers := c.Nodes[at].Stats().Failovers
@@ -94,4 +75,26 @@ func TestSlowCoordinatorsDoNotUndoLaterWrites(t *testing.T) {
 			t.Errorf("%d replies were wrong", wrong)
 		}
 	})
+}
+
+// slowDown gives each link of a three-node cluster a random delay, and sometimes stalls all links of one node.
+func (c *clients) slowDown(rng *rand.Rand) {
+	stalled, stall := c.Nodes[rng.IntN(3)], time.Duration(0)
+	if rng.IntN(4) == 0 {
+		stall = time.Duration(rng.IntN(500)) * time.Millisecond
+	}
+	for _, from := range c.Nodes {
+		for _, to := range c.Nodes {
+			delay := time.Duration(rng.IntN(300)) * time.Microsecond
+			if rng.IntN(4) == 0 {
+				delay = time.Duration(rng.IntN(40)) * time.Millisecond
+			}
+			if from == stalled || to == stalled {
+				delay += stall
+			}
+			if from != to {
+				c.Net.SetDelay(from.Host, to.Host, delay)
+			}
+		}
+	}
 }

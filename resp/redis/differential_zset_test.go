@@ -120,16 +120,14 @@ func (g *generator) zsetWords() []string {
 		return append([]string{g.pick("zpopmin", "zpopmax"), k},
 			[]string{g.pick("0", "1", "2", "5", "-1", "x", "1")}[:g.rng.IntN(2)]...)
 	case 21:
-		return append([]string{
-			"zmpop", g.pick("2", "2", "2", "1", "0", "x", "9"), k, g.zsetKey(), g.pick("min", "max", "nope"),
-		},
+		return append(
+			[]string{"zmpop", g.pick("2", "2", "2", "1", "0", "x", "9"), k, g.zsetKey(), g.pick("min", "max", "nope")},
 			g.options("count 1", "count 3", "count 0", "count x", "count")...)
 	case 22:
-		return append([]string{
-			g.pick("zunion", "zinter", "zdiff"), g.pick("2", "2", "2", "3", "1", "0", "x"), k, g.zsetKey(),
-		},
-			g.options("weights 2", "withscores", "withscores", "aggregate max", "aggregate min",
-				"aggregate x", "weights")...)
+		return append(
+			[]string{g.pick("zunion", "zinter", "zdiff"), g.pick("2", "2", "2", "3", "1", "0", "x"), k, g.zsetKey()},
+			g.options("weights 2", "withscores", "withscores", "aggregate max", "aggregate min", "aggregate x",
+				"weights")...)
 	case 23:
 		weights := []string{"weights", g.weight(), g.weight()}[:g.pickInt(0, 3, 3, 2)]
 		return append(append([]string{g.pick("zunionstore", "zinterstore"), g.zsetTarget(), "2", k, g.zsetKey()},

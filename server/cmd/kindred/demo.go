@@ -13,8 +13,8 @@ import (
 
 // demoCommand is kindred demo.
 type demoCommand struct {
-	Dir     string `placeholder:"DIR" help:"Keep the data in this folder. Without it nothing is left behind."`
-	Port    int    `short:"p" placeholder:"PORT" help:"Port of the console; the nodes have the next five. Without it the first that are free from 7100 on."`
+	Dir     string `placeholder:"DIR" help:"Keep the data in this directory. By default it is deleted."`
+	Port    int    `short:"p" placeholder:"PORT" help:"Console port; the nodes use the next five. Default: the first free ports from 7100."`
 	Browser bool   `default:"true" negatable:"" help:"Open the console in a browser, where there is a desktop."`
 }
 
@@ -34,7 +34,7 @@ func (c *demoCommand) Run(out io.Writer) error {
 
 // demoNodeCommand is the subcommand with which the demo starts its nodes.
 type demoNodeCommand struct {
-	Args []string `arg:"" optional:"" help:"The folder to be removed at the end, and the arguments of serve."`
+	Args []string `arg:"" optional:"" help:"The directory to remove on exit, and the arguments of serve."`
 }
 
 // Run runs the node until the demo ends.
