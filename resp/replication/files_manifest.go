@@ -26,7 +26,7 @@ func parseManifest(text string) (names []string, err error) {
 		seq, notNumber := strconv.Atoi(fields["seq"])
 		name := fields["file"]
 		if err != nil || notNumber != nil || name == "" || filepath.Base(name) != name {
-			return nil, fmt.Errorf("%w: %.100q is not a valid manifest line", ErrFormat, line)
+			return nil, fmt.Errorf("%w: %.100q is no line of a manifest", ErrFormat, line)
 		}
 		switch fields["type"] {
 		case "b":
@@ -38,7 +38,7 @@ func parseManifest(text string) (names []string, err error) {
 			increments = append(increments, increment{seq, name})
 		case "h":
 		default:
-			return nil, fmt.Errorf("%w: %.100q is not a valid manifest line", ErrFormat, line)
+			return nil, fmt.Errorf("%w: %.100q is no line of a manifest", ErrFormat, line)
 		}
 	}
 	if base != "" {
