@@ -12,7 +12,7 @@ import (
 func TestEditsOfManyKeys(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
-	const keys = 100 // more than are looked through for one
+	const keys = 100 // more than find searches linearly
 	key := func(i int) object.Key { return object.Key{Name: fmt.Sprint("{slot}", i)} }
 	task := do(t, s, key(0), func(access *Access) {
 		for round := range 2 {

@@ -7,83 +7,82 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-// What a store keeps account of beside its keys: hints, those who want to be told of changes, and memory. The packages explain it.
+// Types of hints and change notification.
 type (
-	// Owner is the id of a node that a hint is owed to, and Debt what the node is owed.
+	// Owner is the id of a node that a hint is for, and Debt records since when that node has missed writes.
 	Owner = row.Owner
 	Debt  = row.Debt
-	// HintStats are figures of a store's hints, and OwnerStats of those for one node.
+	// HintStats are the statistics of all hints, and OwnerStats of the hints for one node.
 	HintStats  = hint.Stats
 	OwnerStats = hint.OwnerStats
-	// HintPlace is where a scan of hints goes on, and HintRow what it shows.
+	// HintCursor is where a scan of hints resumes, and HintRow is one result of such a scan.
 	HintPlace = hint.Cursor
 	HintRow   = hint.Shown
-	// Observed is a key that has changed in the store.
+	// Observed describes a changed key to the observer.
 	Observed = watch.Change
 )
 
-// SetHintBound changes the bytes that hints may take. What is there stays.
+// SetHintBound sets the maximum bytes of hints. Existing hints are kept.
 func (s *Store) SetHintBound(bytes int64) { s.hints.Bound(bytes) }
 
-// HintsOf is how many hints of a slot the store keeps.
+// HintsOf returns the number of hints in a slot.
 func (s *Store) HintsOf(slot object.Slot) int { return s.hints.In(slot) }
 
-// HintsFor is how many hints the store keeps for a node.
+// HintsFor returns the number of hints for a node.
 func (s *Store) HintsFor(owner row.Owner) int64 { return s.hints.For(owner) }
 
-// HintStats are the figures of now.
+// HintStats returns the current statistics of hints.
 func (s *Store) HintStats() HintStats { return s.hints.Stats() }
 
-// Hint returns the object that the store keeps of a key for others, nil when it keeps none.
+// Hint returns the object in a key's hint, or nil if there is no hint.
 func (s *Store) Hint(key object.Key) (*object.Object, error) { return s.hints.Object(key) }
 
-// ScanHints visits the hints that are owed to an owner, from a place on, until visit returns false. It returns the place
-// behind the last that was visited; nil when there are no more.
+// ScanHints visits the hints for an owner, starting at from, until visit returns false. It returns the cursor after the
+// last hint visited, or nil at the end.
 func (s *Store) ScanHints(owner row.Owner, from HintPlace, visit func(*HintRow) bool) (next HintPlace, err error) {
 	return s.hints.Scan(owner, from, visit)
 }
 
-// WalkHints visits the objects that are kept for others of the slots in the set, as Scan does those of the store itself.
+// ScanHintObjects is like Scan, but visits the objects in hints.
 func (s *Store) WalkHints(slots *object.SlotSet, from Place, visit func(Place, object.Key, *object.Object) bool) error {
 	return s.hints.Walk(slots, from, visit)
 }
 
-// CountHints is the number of keys of a database that are kept for others, in the slots of the set. What was removed does not count. It
-// reads them all.
+// CountHints returns the number of live keys of a database among the hints in slots. It reads all those hints.
 func (s *Store) CountHints(slots *object.SlotSet, db uint8) (n int64, err error) {
 	return s.hints.Count(slots, db)
 }
 
-// SetWatcher has tell called with watched keys that have changed, by whatever way the change came: on the applier's
-// goroutine, when it is committed and before its sender is told. It must not wait; the slice is valid until it returns.
+// SetWatcher registers a callback for changes of watched keys, whatever their origin. It is called on the shard's
+// goroutine, after the commit and before the submitter is notified. It must not block or retain the slice.
 func (s *Store) SetWatcher(tell func(keys []object.Key)) { s.watched.Call(tell) }
 
-// Watch has changes of a key told, of its hint too, from the next commit on.
+// Watch reports changes of a key, and of its hint, to the watcher from the next commit on.
 func (s *Store) Watch(key object.Key) { s.watched.Add(key) }
 
-// Unwatch ends Watch.
+// Unwatch undoes Watch.
 func (s *Store) Unwatch(key object.Key) { s.watched.Remove(key) }
 
-// SetObserver has tell called with all keys that change, as SetWatcher does with those that are watched, while Observe says so. all means that
-// the store was emptied.
+// SetObserver is like SetWatcher, but for all keys, and only while Observe has enabled it. all means that the store was
+// cleared.
 func (s *Store) SetObserver(tell func(changed []Observed, all bool)) { s.observer.Call(tell) }
 
-// Observe says whether the observer is told of what changes from the next commit on.
+// Observe enables or disables the observer from the next commit on.
 func (s *Store) Observe(on bool) { s.observer.Switch(on) }
 
-// SetMemoryBound changes the bytes that a store in memory may hold, 0 for no bound. Nothing is refused or removed by the store itself: that is for
-// readers of Room. A store on disk has no bound.
+// SetMemoryBound sets the maximum bytes of an in-memory store; 0 means no limit. The store itself neither refuses
+// writes nor evicts: callers do, based on FreeMemory. A store on disk has no limit.
 func (s *Store) SetMemoryBound(bytes int64) {
 	if s.disk.InMemory() {
 		s.room.Bound(bytes)
 	}
 }
 
-// Room is the bytes that the store may still take, negative when it holds too much. It costs an atomic load.
+// FreeMemory returns the bytes left below the memory limit, negative above it. It costs one atomic load.
 func (s *Store) Room() int64 { return s.room.Left() }
 
-// Held is the bytes that a store in memory holds by its own account.
+// UsedMemory returns the estimated bytes that an in-memory store holds.
 func (s *Store) Held() int64 { return s.room.Held() }
 
-// Pressed is told when the store holds too much.
+// MemoryPressure returns a channel that is signalled when the store exceeds its memory limit.
 func (s *Store) Pressed() <-chan struct{} { return s.room.Pressed() }

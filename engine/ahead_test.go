@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/engine/runs"
 )
 
-// A list that is popped to its end gives all values in their order, for few reads of the store. What is read ahead is bounded in bytes.
+// Popping a whole list returns all values in order with few disk reads. Read-ahead is bounded in bytes.
 func TestPopsReadAhead(t *testing.T) {
 	for _, c := range []struct {
 		side                     kind.Side
@@ -56,7 +56,7 @@ func TestPopsReadAhead(t *testing.T) {
 	}
 }
 
-// membership is a body that names its member beforehand.
+// membership is a txn function that declares its member.
 type membership struct {
 	key    object.Key
 	member string
@@ -72,7 +72,7 @@ func (m *membership) Run(access *Access) {
 	m.is = o != nil && o.Kind() == object.Set && kind.HasMember(o, []byte(m.member))
 }
 
-// Reads that name members beforehand find what is there, whatever their keys hold.
+// Reads that declare their members get correct results, whatever their keys hold.
 func TestMembersThatAreSoughtAhead(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

@@ -17,7 +17,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// filled is a disk with a store of some keys, in tables and in the log.
+// filled returns a disk with a store that has keys both in tables and in the WAL.
 func filled(t *testing.T) *disktest.Mem {
 	t.Helper()
 	mem := disktest.NewCrashable()
@@ -81,9 +81,9 @@ func flip(t *testing.T, fs *disktest.Mem, name string, rng *rand.Rand) bool {
 	return f.Sync() == nil
 }
 
-// TestDamagedFiles flips bits in every file of a store, and takes each file away. The store opens or is ErrBroken, and what is
-// read of it while it is open is right or stops it; then it does not open again, and is set aside. Options that can be read and
-// are others may be refused otherwise, for a later version may have written them.
+// TestDamagedFiles flips bits in every file of a store, and deletes each file. The store either opens or fails with
+// ErrBroken. Reads return correct data or stop the store, which then does not reopen and is quarantined. Readable but
+// different options may be refused with another error, since a later version may have written them.
 func TestDamagedFiles(t *testing.T) {
 	flips := 20
 	if testing.Short() {
@@ -159,7 +159,7 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
-// TestSetAsideKeepsOtherFiles: a directory may hold more than the store.
+// A directory may hold other files than the store's.
 func TestSetAsideKeepsOtherFiles(t *testing.T) {
 	fs := filled(t)
 	o := testOptions(t, fs)
@@ -190,7 +190,7 @@ func TestSetAsideKeepsOtherFiles(t *testing.T) {
 	}
 }
 
-// TestOtherErrorsSetNothingAside: a store in use, or a store that cannot be read, may well be whole.
+// A store that is in use or unreadable may well be intact.
 func TestOtherErrorsSetNothingAside(t *testing.T) {
 	fs := filled(t)
 	o := testOptions(t, fs)
@@ -225,7 +225,7 @@ func (unmakeable) MkdirAll(name string, _ os.FileMode) error {
 	return &fs.PathError{Op: "mkdir", Path: name, Err: syscall.ENOENT}
 }
 
-// TestOnlyHeldLocksAreInUse: what else keeps a directory from being locked or made is told as it is, and sets nothing aside.
+// Any other failure to lock or create a directory is reported as it is, and quarantines nothing.
 func TestOnlyHeldLocksAreInUse(t *testing.T) {
 	denied := &fs.PathError{Op: "open", Path: "/data/LOCK", Err: syscall.EACCES}
 	for _, c := range []struct {

@@ -5,8 +5,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// SetBacklog bounds the memory, in bytes, that the latest changes of collections in rows are kept in, for replicas that miss some of them. 0, as
-// at the beginning: none are kept.
+// SetBacklog sets the size in bytes of the backlog, which keeps recent deltas of collections in rows for replicas that
+// miss some. The default, 0, disables it.
 func (s *Store) SetBacklog(bytes int64) {
 	s.appliers.Log(bytes > 0)
 	all := s.appliers.Batches()
@@ -15,7 +15,7 @@ func (s *Store) SetBacklog(bytes int64) {
 	}
 }
 
-// BacklogSize is how many bytes they take.
+// BacklogSize returns the bytes that the backlog holds.
 func (s *Store) BacklogSize() (n int64) {
 	for _, b := range s.appliers.Batches() {
 		n += b.Backlog.Size()
@@ -23,8 +23,9 @@ func (s *Store) BacklogSize() (n int64) {
 	return n
 }
 
-// DeltasSince is what a replica of a collection in rows that has seen a context lacks of this store's: encodings of deltas, to be applied in
-// order, of up to about so many bytes; it may lack more after that. ok is false when that is not known, and only the whole object helps.
+// DeltasSince returns the encoded deltas of a collection in rows that a replica with context seen misses, in the order
+// to apply them. It stops at about limit bytes, so the replica may miss more. ok is false if the backlog cannot tell,
+// and the replica needs the whole object.
 func (s *Store) DeltasSince(key object.Key, seen causal.Context, most int) (deltas [][]byte, ok bool) {
 	own, err := s.Get(key)
 	if err != nil || own == nil || own.Outline == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// BenchmarkApplier writes 100-byte values to a million keys, in batches as pipelines bring them.
+// BenchmarkApplier writes 100-byte values to a million keys, in batches like those of pipelines.
 func BenchmarkApplier(b *testing.B) {
 	for _, batch := range []int{1, 16, 256} {
 		b.Run(fmt.Sprintf("batch=%d", batch), func(b *testing.B) {
@@ -88,8 +88,8 @@ func benchNames() []string {
 	return names
 }
 
-// BenchmarkField writes and reads random fields of one hash, in batches as pipelines bring them. The cost must not follow the
-// number of fields.
+// BenchmarkField writes and reads random fields of one hash, in batches as pipelines bring them. The cost must not
+// follow the number of fields.
 func BenchmarkField(b *testing.B) {
 	for _, size := range []int{1_000, 1_000_000} {
 		s := benchStore(b)
@@ -134,7 +134,7 @@ type hashBench struct {
 
 func (h *hashBench) field() []byte { return []byte(h.names[rand.IntN(len(h.names))]) }
 
-// run runs a body some times in one batch.
+// run runs a txn function several times in one batch.
 func (h *hashBench) run(times int, body func(*Access)) {
 	tasks := make([]*Task, times)
 	for i := range tasks {
@@ -205,7 +205,7 @@ func BenchmarkOrder(b *testing.B) {
 	}
 }
 
-// BenchmarkForgetDue forgets keys that have expired, as a node without others does.
+// BenchmarkForgetDue forgets expired keys, as a standalone node does.
 func BenchmarkForgetDue(b *testing.B) {
 	s := benchStore(b)
 	s.SetSole(true)

@@ -31,8 +31,8 @@ func payloadOf(access *Access, key object.Key) string {
 	return string(o.Cell(cell).Newest().Value())
 }
 
-// While one body changes a long value others change keys of its slot. What waits is on the same key, or its submitter wants it done behind
-// the first, or behind whatever came before.
+// While one task changes a long value, other keys of its slot can be changed. Only tasks on the same key, later tasks
+// of the same submission, and barriers wait.
 func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := testOptions(t, disktest.New())
@@ -90,7 +90,7 @@ func TestLongRowsHoldUpNoOtherKeys(t *testing.T) {
 	})
 }
 
-// A task that says that it is large is not run in the applier at all.
+// A task marked Large never runs in the shard.
 func TestLargeTasksHoldUpNoOtherKeys(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 1
@@ -114,7 +114,7 @@ func TestLargeTasksHoldUpNoOtherKeys(t *testing.T) {
 	})
 }
 
-// Whatever else changes a key meanwhile, no change of a long value is lost, and nothing is left of the pieces that were written in vain.
+// No change to a long value is lost under concurrent writes, and pieces from failed attempts are dropped.
 func TestLongRowsLoseNoChange(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 8))
 	o := testOptions(t, disktest.New())
@@ -136,7 +136,7 @@ func TestLongRowsLoseNoChange(t *testing.T) {
 		})
 		task := &Task{Slot: key.Slot(), Body: onKey{add, key}}
 		if rng.IntN(4) == 0 {
-			task.Body = add // it waits for nobody
+			task.Body = add // declares no keys, so it does not wait
 		}
 		want[key]++
 		open = append(open, submit(s, task))

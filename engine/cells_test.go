@@ -45,7 +45,7 @@ func openTwin(t *rapid.T, o Options) *Store {
 	return s
 }
 
-// do runs bodies as one batch at both stores.
+// do runs txn functions as one batch in both stores.
 func (w *twin) do(bodies ...func(*Access)) {
 	for _, s := range []*Store{w.rows, w.inline} {
 		tasks := make([]*Task, len(bodies))
@@ -120,7 +120,7 @@ func (w *twin) command() func(*Access) {
 	}
 }
 
-// rename gives what a key has to the other.
+// rename moves one key's contents to the other.
 func (w *twin) rename(to object.Key) func(*Access) {
 	from := twinKeys[0]
 	if from == to {
@@ -142,7 +142,7 @@ func (w *twin) rename(to object.Key) func(*Access) {
 	}
 }
 
-// duplicate makes a key what the other is.
+// duplicate copies one key to the other.
 func (w *twin) duplicate(to object.Key) func(*Access) {
 	from := twinKeys[0]
 	if from == to {
@@ -218,7 +218,8 @@ func (w *twin) compare(o *object.Object, held map[string]string, there bool) {
 	}
 }
 
-// TestRowsAreLikeCellsWithTheObject also reopens the store with rows, after which nothing of dropped generations is left.
+// TestRowsAreLikeCellsWithTheObject also reopens the store with rows, after which nothing of dropped generations is
+// left.
 func TestRowsAreLikeCellsWithTheObject(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &twin{t: t, fs: disktest.New(), oracle: map[string]map[string]string{}}
@@ -248,7 +249,7 @@ func closeTwin(t *rapid.T, s *Store) {
 	}
 }
 
-// nothingIsLeftBehind drops what is to be dropped, and compares the rows of cells with what objects know of them.
+// nothingIsOrphaned drops the marked generations, and compares the cell rows with the objects' outlines.
 func (w *twin) nothingIsLeftBehind() {
 	for n := 1; n > 0; {
 		var err error
@@ -295,7 +296,7 @@ func sizeOf(o *object.Object) (n int, size int64) {
 	return n, size
 }
 
-// What shows of concurrent types is the same however the cells are kept, also when the newest element is removed.
+// The visible one of several concurrent types does not depend on the layout, even when the newest element is removed.
 func TestNewestTypeShows(t *testing.T) {
 	for _, inline := range []int{-1, 1 << 20} {
 		options := testOptions(t, disktest.New())
@@ -346,7 +347,7 @@ func raw(t *testing.T, s *Store, key object.Key) *object.Object {
 	return o
 }
 
-// A view that has read an object finds what the key has become when its rows are gone.
+// A view whose object's rows were dropped finds the key's new state.
 func TestViewSurvivesDroppedRows(t *testing.T) {
 	options := testOptions(t, disktest.New())
 	options.InlineBytes = -1

@@ -2,7 +2,7 @@ package engine
 
 import "github.com/kindredkv/kindred/engine/changelog"
 
-// ChangeLog is the log of the store's commits. It is off until somebody starts it.
+// ChangeLog returns the log of the store's commits. It is off until a consumer starts it.
 func (s *Store) ChangeLog() *changelog.Log { return s.appliers.ChangeLog() }
 
 // LogMessage adds a command that changes no key to the change log, after all writes that were committed before.
@@ -10,7 +10,8 @@ func (s *Store) LogMessage(command []byte) {
 	s.logNow(changelog.Record{Kind: changelog.Message, Changes: []changelog.Change{{Effect: command}}})
 }
 
-// logClear logs that the store was emptied. Only a sole store has removed keys by that; any other has left its cluster.
+// logClear logs that the store was cleared. That deletes keys only in a standalone store; any other store is cleared
+// because it has left its cluster.
 func (s *Store) logClear() {
 	if s.Sole() {
 		s.logNow(changelog.Record{Kind: changelog.Flush})

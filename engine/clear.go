@@ -7,14 +7,14 @@ import (
 	"github.com/kindredkv/kindred/engine/summary"
 )
 
-// Clear removes every object without a trace: no tombstones, no contexts. It is only for a store that no other replica
-// shares a key with; what another replica still holds would come back.
+// Clear removes every object and leaves no tombstones or contexts. It is only for a store that shares no key with
+// another replica, since that replica would bring the key back.
 func (s *Store) Clear() error {
 	_, err := s.clearIf(func(*summary.Shard) bool { return true })
 	return err
 }
 
-// ClearOnly is Clear when all keys are of one database. Otherwise it reports false, and does nothing.
+// ClearOnly calls Clear if all keys are in database db. Otherwise it does nothing and reports false.
 func (s *Store) ClearOnly(db uint8) (cleared bool, err error) {
 	return s.clearIf(func(shard *summary.Shard) bool { return shard.HasOnly(db) })
 }
@@ -46,7 +46,7 @@ func (s *Store) clear(may func(*summary.Shard) bool) (cleared bool, err error) {
 			return false, err
 		}
 	}
-	// Last, for a row of a deadline may be there without its object, but no object without the row of its deadline.
+	// Clear the expiry index last: an index row may outlive its object, but no object may lose its index row.
 	start, end := row.LocalRange(row.TagDue)
 	b := s.disk.NewBatch()
 	defer b.Close()
@@ -67,7 +67,7 @@ func (s *Store) clear(may func(*summary.Shard) bool) (cleared bool, err error) {
 	s.hints.Clear()
 	s.room.Empty()
 	s.disk.NoteEmptied()
-	// What the rows took is given back when storage has written down that they are gone.
+	// Disk space is reclaimed only once the deletions are flushed.
 	if err := s.disk.FlushSoon(); err != nil {
 		return false, fmt.Errorf("clear: %w", err)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// TestChangesBringTheObject gives another store what each change of a batch is sent as, and demands that it has the object then:
-// also where cells go into rows, or the key is removed and made anew, within the batch.
+// TestChangesBringTheObject replicates each change of a batch to another store, and checks that it then has the object,
+// even if cells move to rows or the key is deleted and recreated within the batch.
 func TestChangesBringTheObject(t *testing.T) {
 	seeds := uint64(15)
 	if !testkit.Soak {

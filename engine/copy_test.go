@@ -18,7 +18,7 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// fatals is what these tests need of a test.
+// fatals is the part of testing.T that these tests need.
 type fatals interface {
 	Helper()
 	Fatal(...any)
@@ -128,8 +128,8 @@ func rowsOfCells(t fatals, s *Store, slot object.Slot) map[causal.Time]int {
 	return out
 }
 
-// checkRows compares what a store holds of a key, and all that it notes and derives of it, with a store that was given the same object in
-// one piece.
+// checkRows compares what a store holds of a key, and all that it notes and derives of it, with a store that was given
+// the same object in one piece.
 func checkRows(t *rapid.T, s *Store, key object.Key, want *object.Object) {
 	got := wholeOf(t, s, key)
 	if !bytes.Equal(object.Append(nil, got), object.Append(nil, want)) {
@@ -168,8 +168,8 @@ func checkRows(t *rapid.T, s *Store, key object.Key, want *object.Object) {
 	}
 }
 
-// TestCopyIsAJoin copies an object page by page to a store that holds something else of the key and writes it meanwhile. What comes of it
-// is what a join of both makes, and nothing else is left.
+// TestCopyIsAJoin streams an object to a store that holds another version of the key and writes to it meanwhile. The
+// result must be the join of both, with no orphaned rows.
 func TestCopyIsAJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		key, w := twinKeys[0], &twin{t: t}
@@ -219,7 +219,7 @@ func TestCopyIsAJoin(t *testing.T) {
 	})
 }
 
-// writeFields writes a hash of so many fields.
+// writeFields writes a hash with the given number of fields.
 func writeFields(t *testing.T, s *Store, key object.Key, fields int) {
 	t.Helper()
 	do(t, s, key, func(access *Access) {
@@ -230,8 +230,8 @@ func writeFields(t *testing.T, s *Store, key object.Key, fields int) {
 	})
 }
 
-// TestCopyThatEndsEarly gives copies up in the middle, and ends a store in the middle of one: it holds what it held before, and nothing is
-// left of what had come.
+// TestCopyThatEndsEarly abandons copies halfway, and stops a store during one. The store keeps its previous object and
+// none of the received rows.
 func TestCopyThatEndsEarly(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		t.Run(fmt.Sprint("crash ", crash), func(t *testing.T) {
@@ -312,7 +312,8 @@ func TestCopySurvivesACrashAfterwards(t *testing.T) {
 	}
 }
 
-// TestCopyRefusesWhatIsMalformed adds cells out of order, of names that are not for cells, and that the context does not cover.
+// TestCopyRefusesWhatIsMalformed adds cells out of order, of names that are not for cells, and that the context does
+// not cover.
 func TestCopyRefusesWhatIsMalformed(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

@@ -52,7 +52,7 @@ func TestTooManyOpenFiles(t *testing.T) {
 	}
 }
 
-// A store that is to be opened says what it lacks, and is not taken for a broken one.
+// Opening a store without file descriptors reports that cause, and not ErrBroken.
 func TestOpenWithoutDescriptors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lacking atomic.Int64

@@ -47,7 +47,8 @@ func TestFullDisk(t *testing.T) {
 			left := disktest.Crash(mem, 0, nil)
 			_ = s.Close()
 
-			// While the disk is full the store does not open, and says why: storage would try for ever to write what is in its log.
+			// While the disk is full the store does not open, and says why: storage would try for ever to write what is
+			// in its log.
 			o.FS = disktest.Refusing(left, func(op disktest.Op) error {
 				if disktest.Writes(op) {
 					return syscall.ENOSPC
@@ -77,13 +78,13 @@ func tryPut(s *Store, key string, value []byte) error {
 	return task.Err
 }
 
-// Tasks that are with a shard when the store fails, or come back to it from a detour, are told so, and so is a step.
+// When the store fails, queued tasks, tasks returning from the slow path and transactions all get an error.
 func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
 	for name, run := range map[string]func(s *Store, body Body) error{
 		"tasks": func(s *Store, body Body) error {
 			k := object.Key{Name: "k"}
 			first, second := &Task{Slot: k.Slot(), Body: body}, &Task{Slot: k.Slot(), Body: body}
-			s.Hold() // for both to be with the applier
+			s.Hold() // so that both are queued at the shard
 			for _, task := range []*Task{first, second} {
 				s.Do([]*Task{task}, func() {})
 			}

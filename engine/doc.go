@@ -1,5 +1,8 @@
-// Package engine is the local store of one node, as others see it.
+// Package engine is the local store of one node.
 //
-// Store opens the disk, puts the rooms of the house together (see DESIGN.md), and keeps what runs beside them. Tasks change keys: package apply has them run, one after
-// the other for each slot. What only reads runs in views: package view. Both give the body of a task an Access to keys: package txn.
+// Store opens the disk, wires the other engine packages together and runs their background work. Writes are tasks
+// (Store.Do) or transactions (Store.Transact), which package apply runs serially per slot. Reads run concurrently in
+// views (Store.Read, package view). In both, a txn function reaches its keys through an Access (package txn).
+//
+// Start with task.go and store.go. DESIGN.md has the invariants and the design.
 package engine

@@ -14,7 +14,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// drafted is a body of several commands on one key. plain is an edit that gets the same and looks at all its changes for each command.
+// drafted is a txn function of several commands on one key. plain is an edit that gets the same commands but uses no
+// drafts.
 type drafted struct {
 	t      *rapid.T
 	access *Access
@@ -80,7 +81,8 @@ func (d *drafted) command() {
 	run(d.plain)
 }
 
-// settled reports whether an object tells its newest elements of each type. An edit does not when it has removed them from rows, and a draft does.
+// settled reports whether an object tells its newest elements of each type. An edit does not when it has removed them
+// from rows, and a draft does.
 func settled(o *object.Object) bool {
 	for k := object.String + 1; o.Outline != nil && k <= object.Stream; k++ {
 		if o.Outline.Count(k).Inexact {
@@ -133,7 +135,8 @@ func (d *drafted) check() {
 	}
 }
 
-// However many commands a body runs on a key, each sees what looking at all changes would show, and what becomes of the key is the same.
+// However many commands a txn function runs on a key, drafts show each the same as evaluating all changes, and give the
+// same result.
 func TestDraftsShowWhatTheChangesMake(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := twinOptions(t, disktest.New(), rapid.SampledFrom([]int{-1, 100, 1 << 20}).Draw(t, "inline"))
@@ -167,7 +170,8 @@ func TestDraftsShowWhatTheChangesMake(t *testing.T) {
 	})
 }
 
-// The work for a command does not grow with the number of those before it. What it allocates tells of it, for each look at all changes is a copy.
+// The cost of a command does not grow with the number of earlier ones. Allocations measure it, since evaluating all
+// changes makes a copy.
 func TestManyCommandsOnAKeyTakeWorkThatGrowsWithThem(t *testing.T) {
 	const few, times = 500, 8
 	name := func(i int) []byte { return fmt.Appendf(nil, "%08d", i) }

@@ -30,7 +30,7 @@ func openSet(t *testing.T, size int) (*Store, object.Key) {
 	return s, key
 }
 
-// Members that are drawn one by one, as SPOP does, are each about as likely, those at the ends of the order of places as well.
+// Members drawn one at a time, as by SPOP, are about equally likely, including those at the ends of the hash order.
 func TestDrawFromRunsIsFair(t *testing.T) {
 	if testing.Short() {
 		t.Skip("statistics: not for the race detector")
@@ -135,7 +135,7 @@ func TestDrawFromSetOfTheBatch(t *testing.T) {
 	}
 }
 
-// A set that is popped to the end within one batch takes few runs: each is a walk over all that was popped before.
+// Popping a whole set in one batch loads few runs, since each load scans everything popped before.
 func TestPopAllInOneBatchTakesFewRuns(t *testing.T) {
 	const size = 700
 	s, key := openSet(t, size)

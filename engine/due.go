@@ -9,40 +9,42 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// DuePlace is where a look for expired objects goes on. The zero value is the start.
+// ExpiryCursor is a position in the expiry index. The zero value is the start.
 type DuePlace = expiry.Place
 
-// DueAt is the place of the first deadline that is not before a Unix millisecond.
+// ExpiryCursorAt returns the position of the first deadline at or after a Unix millisecond.
 func DueAt(deadline int64) DuePlace { return expiry.At(deadline) }
 
-// DueRange is the earliest and the latest deadline; ok is false when there is none.
+// DeadlineRange returns the earliest and the latest deadline in the expiry index; ok is false if it is empty.
 func (s *Store) DueRange() (first, last int64, ok bool, err error) { return expiry.Range(s.disk) }
 
-// Expiring is the number of keys of a database, in the slots of the set, that have a deadline. Keys that have expired and are not
-// yet removed count.
+// Expiring returns the number of keys of a database in slots that have a deadline, including expired keys that are not
+// yet removed.
 func (s *Store) Expiring(slots *object.SlotSet, db uint8) int64 { return s.expiring.Of(slots, db) }
 
-// ExpiringFields is Expiring for the hashes that have a field with a deadline.
+// ExpiringFields is like Expiring, but counts hashes that have a field with a deadline.
 func (s *Store) ExpiringFields(slots *object.SlotSet, db uint8) int64 {
 	return s.expiring.WithFields(slots, db)
 }
 
-// Due returns at most limit keys whose deadlines, or the first of whose fields, have passed at a Unix millisecond, in the order of the rows that
-// tell so from a place on, and the place behind them; nil when there are no more. A key whose deadline became later has the row of an earlier one.
+// ExpiredKeys returns up to limit keys that have expired, or have an expired field, at the Unix millisecond now. It
+// reads the expiry index in order, starting at from; a key whose deadline was extended may be indexed under the earlier
+// one. next is where to resume, or nil at the end.
 func (s *Store) Due(now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {
 	return s.DueIn(nil, now, from, limit)
 }
 
-// DueIn is Due for the keys of some slots; nil is for all.
+// ExpiredKeysIn is ExpiredKeys restricted to slots; nil means all.
 func (s *Store) DueIn(slots *object.SlotSet, now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {
 	next, err = s.ScanDue(slots, now, from, limit, func(key object.Key, _ *object.Object) { keys = append(keys, key) })
 	return keys, next, err
 }
 
-// leftToOthers is how long the row of a key in other slots is not looked at. A node that coordinates the key removes it soon, and the row goes with it.
+// otherSlotsGrace is how long an expired index row outside the requested slots is ignored. The key's coordinator will
+// soon remove the key, and the row with it.
 const leftToOthers = time.Minute
 
-// ScanDue is DueIn for keys with their objects.
+// ScanExpired is like ExpiredKeysIn, but visits each key with its object.
 func (s *Store) ScanDue(
 	slots *object.SlotSet, now int64, from DuePlace, limit int, visit func(object.Key, *object.Object),
 ) (next DuePlace, err error) {
@@ -77,8 +79,8 @@ func (s *Store) ScanDue(
 	return next, err
 }
 
-// dropDue deletes the row of a deadline that is no more, unless it is again: a row that a Clear has left behind when it was cut
-// short, or of a field whose deadline has changed.
+// dropExpiryRow deletes a stale row of the expiry index, unless it has become valid again. An interrupted Clear leaves
+// such rows, as does a change of a field's deadline.
 func (s *Store) dropDue(d expiry.Row) {
 	s.appliers.Control(d.Key.Slot(), func() {
 		o, err := s.Get(d.Key)
@@ -100,15 +102,15 @@ func (s *Store) dropDue(d expiry.Row) {
 	})
 }
 
-// lapse sees to a key that has the row of a deadline that has passed.
+// expiryTask handles a key whose row in the expiry index has passed.
 type lapse struct {
 	Task
 	expiry.Row
-	forgets bool // the key goes when it has expired, where no other store knows of it
-	moved   bool // the row stands for a later deadline, and gets that
+	forgets bool // forget the key if it has expired and the store is standalone
+	moved   bool // result: the deadline was extended, and the row has moved there
 }
 
-// Run forgets the key, or writes its row again: see stageDue.
+// Run forgets the key or moves its index row: see stageExpiry in package batch.
 func (l *lapse) Run(access *Access) {
 	if l.forgets && access.Sole() && access.Expired(l.Key) {
 		access.Forget(l.Key)
@@ -118,7 +120,7 @@ func (l *lapse) Run(access *Access) {
 	l.moved = access.MoveDue(l.Key, l.Deadline)
 }
 
-// lapse runs a lapse for each of some rows, all at once.
+// runExpiryTasks submits one expiryTask per row, all together, and waits for them.
 func (s *Store) lapse(due []expiry.Row, forgets bool) []lapse {
 	lapses, tasks := make([]lapse, len(due)), make([]*Task, len(due))
 	for i := range lapses {
@@ -133,10 +135,11 @@ func (s *Store) lapse(due []expiry.Row, forgets bool) []lapse {
 	return lapses
 }
 
-// Keys is the key.
+// Keys implements Keyed.
 func (l *lapse) Keys(yield func(object.Key) bool) { yield(l.Key) }
 
-// ForgetDue is Due for a store that is sole: it forgets the keys that have expired, and returns them beside those that are left.
+// ForgetExpired is ExpiredKeys for a standalone store. It forgets the expired keys and returns them in gone; left has
+// the keys that the caller still has to handle.
 func (s *Store) ForgetDue(now int64, from DuePlace, limit int) (gone, left []object.Key, next DuePlace, err error) {
 	var due []expiry.Row
 	next, err = expiry.Each(s.disk, now, from, limit, func(d expiry.Row) (bool, error) {

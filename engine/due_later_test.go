@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// dueRowsOf are the deadlines that the store has rows of, by the names of keys.
+// expiryRowsOf returns the deadlines in the expiry index, by key name.
 func dueRowsOf(t *testing.T, s *Store) map[string][]int64 {
 	t.Helper()
 	out := map[string][]int64{}
@@ -46,7 +46,7 @@ func expireAt(t *testing.T, s *Store, name string, at int64) {
 	})
 }
 
-// A deadline that becomes later leaves its row where it is, until that is due.
+// Extending a deadline leaves its index row in place until that row's time.
 func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 	o, now := clockedStore(t)
 	s := open(t, o)
@@ -156,7 +156,7 @@ func TestRenamedKeyHasItsRow(t *testing.T) {
 	}
 }
 
-// The row of a key in others' slots is looked at when they had a minute to remove the key.
+// An index row outside the requested slots is ignored for a minute, so that the key's coordinator can remove it.
 func TestDeadlinesInOtherSlots(t *testing.T) {
 	o, now := clockedStore(t)
 	s := open(t, o)

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// due returns the names of all keys whose deadlines have passed, taken a few at a time.
+// expired returns the names of all expired keys, fetched a few at a time.
 func due(t *testing.T, s *Store, now int64) (names []string) {
 	t.Helper()
 	var place DuePlace
@@ -123,7 +123,7 @@ func TestDueFollowsFieldDeadlines(t *testing.T) {
 	}
 }
 
-// TestDueWithoutObject is what a Clear leaves that was cut short.
+// An interrupted Clear leaves an index row without an object.
 func TestDueWithoutObject(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

@@ -8,26 +8,26 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What a store tells of its disk, and of itself.
+// Types of package disk that are part of the store's API.
 type (
 	// SyncPolicy says when an acknowledged write is on disk.
 	SyncPolicy = disk.SyncPolicy
-	// SyncMark names a moment in the order of a store's commits.
+	// SyncMark is a point in the order of a store's commits.
 	SyncMark = disk.SyncMark
-	// Lineage is how far a store has come.
+	// Lineage describes a store's progress, by which peers detect a restore from an older copy.
 	Lineage = disk.Lineage
-	// Snapshot is what a store knew of a key at one moment.
+	// Snapshot is a consistent view of one key.
 	Snapshot = disk.Snapshot
 )
 
-// The sync policies, as package disk explains them.
+// The sync policies; see package disk.
 const (
 	SyncEverySecond = disk.SyncEverySecond
 	SyncAlways      = disk.SyncAlways
 	SyncNever       = disk.SyncNever
 )
 
-// Errors of the disk, as package disk explains them.
+// Disk errors; see package disk.
 var (
 	ErrClosed = disk.ErrClosed
 	ErrFailed = disk.ErrFailed
@@ -35,58 +35,57 @@ var (
 	ErrBroken = disk.ErrBroken
 )
 
-// Node is the number that this store's dots carry.
+// Node returns the store's id, which its dots carry.
 func (s *Store) Node() causal.Node { return s.disk.Node() }
 
-// Epoch counts the times that this store was opened, from 1.
+// Epoch returns how often the store has been opened, counting from 1.
 func (s *Store) Epoch() uint64 { return s.disk.Epoch() }
 
-// Now is the wall clock, as the store reads it.
+// Now reads the store's wall clock.
 func (s *Store) Now() time.Time { return s.options.Now() }
 
-// MaxDrift is by how much the clocks of nodes may differ.
+// MaxDrift returns the maximum tolerated difference between the clocks of nodes.
 func (s *Store) MaxDrift() time.Duration { return s.options.MaxDrift }
 
-// SetSync changes the sync policy of the writes to come.
+// SetSync sets the sync policy for later writes.
 func (s *Store) SetSync(p SyncPolicy) { s.disk.SetSync(p) }
 
-// Sync returns when all that was committed before the call is on disk.
+// Sync blocks until all earlier commits are on disk.
 func (s *Store) Sync() error { return s.disk.Sync() }
 
-// SyncMark is the mark of now.
+// SyncMark returns the current point in the order of commits.
 func (s *Store) SyncMark() SyncMark { return s.disk.SyncMark() }
 
-// Synced reports whether all that was committed before the mark was taken is on disk. It is false for a mark that was
-// taken before the store was opened.
+// Synced reports whether all commits before m are on disk. It is false for a SyncMark from before the store was opened.
 func (s *Store) Synced(m SyncMark) bool { return s.disk.Synced(m) }
 
-// Short reports that the store's disk is nearly full: what adds to the store must be refused with ErrNoRoom.
+// DiskNearlyFull reports whether writes that add data must be refused with ErrDiskFull.
 func (s *Store) Short() bool { return s.disk.Short() }
 
-// Snapshot opens one of a key. It must be closed, before the store is.
+// Snapshot opens a snapshot of a key. It must be closed before the store is.
 func (s *Store) Snapshot(key object.Key) (*Snapshot, error) { return s.disk.Snapshot(key) }
 
-// Lineage tells how far the store has come.
+// Lineage returns the store's current lineage.
 func (s *Store) Lineage() Lineage { return s.disk.Lineage() }
 
-// Begun is a time that is not before any that earlier runs of this store have issued, and before all that this one does.
+// StartTime returns a time at or after all times issued before the store was opened, and before all issued since.
 func (s *Store) Begun() causal.Time { return s.disk.Begun() }
 
-// Condemn stops the node and leaves word that the store must not be used any more: the next start sets it aside.
+// MarkBroken stops the node and records that the store is unusable, so that the next start quarantines it.
 func (s *Store) Condemn(reason error) { s.disk.Condemn(reason) }
 
-// LoadMeta returns a fact that another package keeps beside the data, nil when there is none.
+// LoadMeta returns a metadata entry that another package has saved, or nil if there is none.
 func (s *Store) LoadMeta(name string) ([]byte, error) { return s.disk.LoadMeta(name) }
 
-// SaveMeta keeps a small fact beside the data. It is on disk when SaveMeta returns.
+// SaveMeta durably stores a small metadata entry.
 func (s *Store) SaveMeta(name string, value []byte) error { return s.disk.SaveMeta(name, value) }
 
-// ChangeMeta keeps several facts and removes others, all or none. They are on disk when it returns.
+// ChangeMeta stores and removes several metadata entries, atomically and durably.
 func (s *Store) ChangeMeta(keep map[string][]byte, remove []string) error {
 	return s.disk.ChangeMeta(keep, remove)
 }
 
-// EachMeta visits the facts whose names begin with a prefix, in the order of their names, up to the first error of visit.
+// EachMeta visits the metadata entries with a prefix in name order, and stops at the first error from visit.
 func (s *Store) EachMeta(prefix string, visit func(name string, value []byte) error) error {
 	return s.disk.EachMeta(prefix, visit)
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// farList is a list that commands walk over beside the applier, another that is sent their changes, and what both must hold.
+// scannedList is a list that commands scan on the slow path, a replica that receives their changes, and the expected
+// values.
 type farList struct {
 	t         *rapid.T
 	key       object.Key
@@ -23,7 +24,7 @@ type farList struct {
 	made      int
 }
 
-// command draws a command on the list, applies it to the values, and returns its body.
+// command draws a command on the list, applies it to the values, and returns its txn function.
 func (f *farList) command() func(*Access) {
 	n := len(f.values)
 	op := rapid.SampledFrom([]string{"push", "push", "trim", "trim", "pop", "remove", "set", "insert"}).Draw(f.t, "op")
@@ -99,7 +100,7 @@ func (f *farList) check(s *Store) {
 	}
 }
 
-// checking compares a list with what it must hold, by walks and by ranks.
+// checking compares a list with the expected values, by scans and by ranks.
 func (f *farList) checking(want []string) func(*Access) {
 	at := rapid.IntRange(0, len(want)).Draw(f.t, "look at")
 	return func(access *Access) {
@@ -123,13 +124,13 @@ func (f *farList) checking(want []string) func(*Access) {
 	}
 }
 
-// together runs a task, and another in the batch in which what the first has done beside the applier is committed, if that is where it runs.
+// together runs a task and, if it takes the slow path, another task in the batch that commits its result.
 func (f *farList) together(s *Store, first, second *Task) {
 	done := make(chan struct{})
 	if !s.Do([]*Task{first}, func() { close(done) }) {
 		s.Hold()
 		for s.appliers.Beside() > 0 && !isClosed(done) {
-			runtime.Gosched() // until it waits for its applier again
+			runtime.Gosched() // until it is queued at its shard again
 		}
 		next := make(chan struct{})
 		if s.Do([]*Task{second}, func() { close(next) }) {
@@ -143,8 +144,8 @@ func (f *farList) together(s *Store, first, second *Task) {
 	finish(s, second)
 }
 
-// TestFarCommandsOnLists runs commands on a list that go beside the applier after some rows, several at a time. The list is then what they make of
-// it one after the other, and so is that of a store which is sent their changes.
+// TestLongScansOnLists runs several list commands at a time that move to the slow path after a few rows. The list, and
+// a replica that receives the changes, must match a serial execution.
 func TestFarCommandsOnLists(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &farList{t: t, key: twinKeys[0]}
@@ -216,7 +217,8 @@ func TestFarCommandsOnLists(t *testing.T) {
 	})
 }
 
-// TestRanksOfAListThatIsCut asks for ranks that nobody has counted while many elements go. The counts are then those of what is left.
+// TestRanksDuringRangeDeletes builds a rank index while many elements are deleted. It must count exactly those that
+// remain.
 func TestRanksOfAListThatIsCut(t *testing.T) {
 	const stay, more, rounds = 3000, 1000, 40
 	o := testOptions(t, disktest.New())

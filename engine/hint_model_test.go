@@ -6,7 +6,7 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// The part of hints in the model: a hint is a further replica within a store, which comes and goes.
+// Hints in the model: a hint is an extra replica within a store, which comes and goes.
 
 var modelOwners = []row.Owner{"away"}
 
@@ -18,7 +18,7 @@ func (m *model) hint(i int) *object.Object {
 	return o
 }
 
-// writeHint runs one operation at a store that stands in for an owner.
+// writeHint runs one operation at a store that is a fallback for an owner.
 func (m *model) writeHint(i int) {
 	s := m.stores[i]
 	op := m.draw(s.hinted)

@@ -105,7 +105,7 @@ func TestHintsAreNoPartOfTheStoresOwnData(t *testing.T) {
 	}
 }
 
-// TestAHintIsStruckOffOwnerByOwner also tries what must not strike.
+// TestAHintIsAckedOwnerByOwner also checks the acknowledgements that must be ignored.
 func TestAHintIsStruckOffOwnerByOwner(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -197,7 +197,7 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 	if kept == 0 || kept == 50 || stats.Bytes > 2000 || stats.Keys != int64(kept) {
 		t.Fatalf("%d of 50 kept, %+v", kept, stats)
 	}
-	// What this store writes itself in place of owners nobody else may have.
+	// The store's own writes as a fallback may be the only copy.
 	key := object.Key{Name: "own"}
 	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: bodyFunc(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) })})
 	if hintOf(t, s, key) == nil {
@@ -205,7 +205,7 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 	}
 }
 
-// TestHintsFollowTheModel keeps, strikes, passes on and loses hints at random, and compares with what is to be expected.
+// TestHintsFollowTheModel keeps, acknowledges, reassigns and loses hints at random, and compares with a model.
 func TestHintsFollowTheModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := &hintWorld{t: t, r: rt, fs: disktest.NewCrashable(), want: map[object.Key]*hintWant{}}

@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// TestLongReadsRunElsewhere reads a few fields and all of a large hash. The former is done when Read returns, the latter when
-// done is called, and is whole.
+// TestLongReadsRunElsewhere reads a few fields, and then all, of a large hash. The first read has finished when Read
+// returns; the second finishes, complete, when done is called.
 func TestLongReadsRunElsewhere(t *testing.T) {
 	const fields = 3 * txn.Patience
 	s := openOrdered(t)
@@ -76,7 +76,7 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 	}
 }
 
-// TestAloneSeesOneMoment writes to a hash while a body that runs by itself walks over it twice, and lets the task end before the body.
+// TestLongReadSeesASnapshot writes to a hash while a long read scans it twice and finishes its task early.
 func TestAloneSeesOneMoment(t *testing.T) {
 	const fields = 2 * txn.Patience
 	s := openOrdered(t)
@@ -136,7 +136,7 @@ func TestAloneSeesOneMoment(t *testing.T) {
 	}
 }
 
-// TestAbandonedWalksEnd closes the store while a body waits for somebody to take what it has found.
+// TestAbandonedScansEnd closes the store while a long read waits for its consumer.
 func TestAbandonedWalksEnd(t *testing.T) {
 	o := DefaultOptions()
 	o.Dir, o.FS, o.Shards = "/s", disktest.New(), 1

@@ -19,8 +19,8 @@ import (
 
 // The model test runs random schedules of one object on several real stores: adds, removals and clears at any of them;
 // deltas that are lost, late or out of order; joins; a store that hands the object over and forgets it; a store that
-// crashes and loses what it had not synced. Each store may also keep a hint of the object, write to that instead, deliver it
-// and forget it (hint_model_test.go). An oracle follows which write truly knew of which.
+// crashes and loses what it had not synced. Each store may also keep a hint of the object, write to that instead,
+// deliver it and forget it (hint_model_test.go). An oracle follows which write truly knew of which.
 //
 // Afterwards all stores join until nothing changes. Then all objects must be equal, and an add must be alive just when
 // no operation that knew it removed it, unless no store that knew it is left.
@@ -86,10 +86,10 @@ func (m *model) open(fs *disktest.Mem) *Store {
 	return s
 }
 
-// do runs a body at a store. When the clock's ceiling had to be raised for it, all that was written before is synced.
+// do runs a txn function at a store. If that raises the clock's ceiling, all earlier writes are synced.
 func (m *model) do(i int, f func(*Access)) *Task { return m.doFor(i, nil, f) }
 
-// doFor is do for a body that stands in for owners.
+// doFor is do for a fallback task.
 func (m *model) doFor(i int, standsFor []row.Owner, f func(*Access)) *Task {
 	task := &Task{Slot: modelKey.Slot(), Body: bodyFunc(f), StandsFor: standsFor}
 	m.watch(i, func() {

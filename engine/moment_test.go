@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestMoment: what is written during the visits is not seen, and long values and large collections are complete.
+// A snapshot scan does not see concurrent writes, and its long values and large collections are complete.
 func TestMoment(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

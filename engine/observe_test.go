@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// An observer is told of every key that is not what it was, and whose doing that is.
+// An observer is notified of every changed key, and of the writer.
 func TestObserve(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -76,7 +76,7 @@ func TestObserve(t *testing.T) {
 	expect("nobody observes any more")
 }
 
-// A key that several have changed in one batch is nobody's doing.
+// A key that several writers changed in one batch has no origin.
 func TestObservedByNobody(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A step that leaves lets tasks of its shard run during its body, and loses none of their changes.
+// An optimistic transaction lets its shard run other tasks meanwhile, and loses none of their changes.
 func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 	own, other := object.Key{Name: "own"}, object.Key{Name: "other"}
 	refusal := errors.New("refused")
@@ -39,7 +39,7 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 					return
 				}
 				add(access, own, 100)
-				if runs++; runs == 1 { // this never returns while the applier is held
+				if runs++; runs == 1 { // this would never return if the shard were held
 					do(t, s, c.meanwhile, func(access *Access) { add(access, c.meanwhile, 10) })
 				}
 				c.last(access)

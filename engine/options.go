@@ -15,33 +15,36 @@ import (
 type Options struct {
 	disk.Options
 
-	// Shards is the number of appliers.
+	// Shards is the number of shards, each the single writer of a range of slots.
 	Shards int
 	// CacheBytes bounds the hot cache.
 	CacheBytes int64
-	// MaxSiblings bounds, to begin with, the versions of a cell that a write leaves: of more, the newest are kept. 0 is no bound.
+	// MaxSiblings is the initial limit on the versions of a cell that a write leaves; the newest are kept. 0 means no
+	// limit.
 	MaxSiblings int
-	// WholeCells is the number of cells up to which changes come without a delta: the whole object is no larger, and no
-	// gap can stop it. −1: every change has one.
+	// WholeCells is the number of cells up to which a change has no delta: the whole object is no larger, and a replica
+	// can merge it even after missing earlier changes. With -1, every change has a delta.
 	WholeCells int
-	// InlineBytes is how many bytes of cells of a collection are kept with the object; with more each cell has a row, unless
-	// there are very few. −1: every cell has one.
+	// InlineBytes is the maximum size of a collection's cells in the object's row. Above it each cell gets its own row,
+	// unless there are very few. With -1, every cell has its own row.
 	InlineBytes int
-	// RowBytes is how long a row of an object may be. A longer one is kept in pieces.
+	// RowBytes is the maximum size of an object's row. A longer one is stored in pieces.
 	RowBytes int
-	// RowsWithin is how many rows a command that may walk far comes to in the applier, before it begins again beside it.
+	// MaxShardScan is how many rows a command that allows long scans may read in its shard before it restarts on the
+	// slow path.
 	RowsWithin int
-	// MaxWhole bounds the cells, in bytes, of an object that goes to another store in one message. Of a larger one a Copy is made.
+	// MaxWhole is the maximum bytes of cells of an object that is sent in one message. A larger object is streamed with
+	// a Copy.
 	MaxWhole int64
-	// MaxTaken bounds the cells, in bytes, of an object that a command has in memory as a whole.
+	// MaxTaken is the maximum bytes of cells of an object that a command loads into memory whole.
 	MaxTaken int64
-	// HintBytes bounds, to begin with, what hints take.
+	// HintBytes is the initial limit on the size of all hints.
 	HintBytes int64
 	// MaxDrift is how far ahead of this node's clock a merged write may be; writes beyond it are refused.
 	MaxDrift time.Duration
 }
 
-// DefaultOptions are the options of a store kept in memory.
+// DefaultOptions returns the options of an in-memory store.
 func DefaultOptions() Options {
 	return Options{
 		Options: disk.Options{
@@ -75,11 +78,11 @@ func (o *Options) validate() error {
 		}
 	}
 	check(o.FS != nil && o.Now != nil && o.Random != nil && o.Fatal != nil && o.Logger != nil,
-		"a seam is missing: FS, Now, Random, Fatal and Logger must be set")
+		"FS, Now, Random, Fatal and Logger must be set")
 	check(o.Shards > 0 && o.Shards <= maxShards, "shards is %d, must be 1 to %d", o.Shards, maxShards)
 	check(o.OpenFiles >= 0, "open files is %d, must not be negative", o.OpenFiles)
 	check(o.RowBytes > 0, "row bytes is %d, must be positive", o.RowBytes)
-	check(o.RowsWithin > 0, "rows within is %d, must be positive", o.RowsWithin)
+	check(o.RowsWithin > 0, "max shard scan is %d, must be positive", o.RowsWithin)
 	check(o.CacheBytes > 0, "cache bytes is %d, must be positive", o.CacheBytes)
 	check(o.MaxSiblings >= 0, "max siblings is %d, must not be negative", o.MaxSiblings)
 	check(o.HintBytes >= 0, "hint bytes is %d, must not be negative", o.HintBytes)

@@ -19,7 +19,7 @@ type sequence struct {
 	store *Store
 	key   object.Key
 	held  []string // in order
-	next  int      // of positions behind the end
+	next  int      // of positions after the end
 	first int      // of positions before the beginning
 }
 
@@ -134,8 +134,8 @@ func (q *sequence) walk(how string, got func(func(kind.Spot) bool), want []strin
 	}
 }
 
-// TestOrderFollowsTheElements compares rank, position and walks in both directions with a slice, while elements come and go
-// at the ends and between, within a task, in a view, and after a restart.
+// TestOrderFollowsTheElements compares ranks, positions and scans in both directions with a slice, while elements are
+// added and removed anywhere: within a task, in a view, and after a restart.
 func TestOrderFollowsTheElements(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fs := disktest.New()
@@ -178,7 +178,7 @@ func TestOrderFollowsTheElements(t *testing.T) {
 	})
 }
 
-// TestOrderOfManyElements is about as large as reaches the topmost level of the counts.
+// TestOrderOfManyElements is large enough to reach the top level of the rank index.
 func TestOrderOfManyElements(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long, and has one goroutine")
@@ -238,7 +238,7 @@ func openOrdered(t *testing.T) *Store {
 	return s
 }
 
-// TestRanksAreOfOneMoment asks for the rank of the last element while others come and go in front of it.
+// TestRanksAreConsistent asks for the rank of the last element while others are added and removed before it.
 func TestRanksAreOfOneMoment(t *testing.T) {
 	const elements, rounds = 300, 500
 	s := openOrdered(t)
@@ -281,7 +281,7 @@ func TestRanksAreOfOneMoment(t *testing.T) {
 	for i := range rounds {
 		write(func(e *object.Edit) { e.Put(position(i), nil) })
 		write(func(e *object.Edit) { e.Remove(position(i)) })
-		if i%100 == 0 { // counts are made anew
+		if i%100 == 0 { // the rank index is rebuilt
 			for _, b := range s.appliers.Batches() {
 				b.Ranks.Clear()
 			}

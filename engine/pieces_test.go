@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/text"
 )
 
-// pieceRows counts the rows of pieces, and the notes of generations that are to be dropped.
+// pieceRows counts the rows of pieces, and the drop markers.
 func pieceRows(t *testing.T, s *Store) (rows, notes int) {
 	t.Helper()
 	for {
@@ -64,8 +64,9 @@ func isClosed(c chan struct{}) bool {
 	}
 }
 
-// TestPiecesSurviveCrashes overwrites and removes values that are longer than a row and some that are not, and crashes. What is there
-// then is whole, no older than the last sync, found in every way of reading, and nothing else is left of the pieces.
+// TestPiecesSurviveCrashes overwrites and removes values that are longer than a row and some that are not, and crashes.
+// What is there then is whole, no older than the last sync, found in every way of reading, and nothing else is left of
+// the pieces.
 func TestPiecesSurviveCrashes(t *testing.T) {
 	w := &piecesWorld{rng: rand.New(rand.NewPCG(5, 6))}
 	fs := disktest.NewCrashable()
@@ -82,7 +83,7 @@ func TestPiecesSurviveCrashes(t *testing.T) {
 		}
 		verifySummaries(t, s)
 		stop, stopped := make(chan struct{}), make(chan struct{})
-		go func() { // what is being written is noted to be dropped, and must not be
+		go func() { // a generation being written has a drop marker, but must not be dropped
 			defer close(stopped)
 			for !isClosed(stop) {
 				if _, err := s.generations.Drop(s.appliers.Settle); err != nil {
@@ -102,7 +103,7 @@ func TestPiecesSurviveCrashes(t *testing.T) {
 	}
 }
 
-// piecesWorld knows what a store may hold after a crash.
+// piecesEnv knows what a store may hold after a crash.
 type piecesWorld struct {
 	rng             *rand.Rand
 	write           int     // the number of the last write
@@ -117,7 +118,7 @@ func (w *piecesWorld) cell(key int) object.CellName {
 	return "\x02field"
 }
 
-// text is the value of a write; "" stands for a removal.
+// text returns the value of a write; "" means a removal.
 func (w *piecesWorld) text(write int) string {
 	if write%7 == 0 {
 		return ""
@@ -198,8 +199,8 @@ func (w *piecesWorld) check(t *testing.T, s *Store, i int) int {
 	return piecesIn(r.Row(), s)
 }
 
-// TestLongRowsAreReadAside reads a value that is longer than a row and not in the hot cache: the caller does not wait for it, others read its
-// digest meanwhile, and from then on it is cached.
+// TestLongRowsAreReadInBackground reads an uncached value that is longer than a row. The caller does not block, others
+// can read its digest meanwhile, and afterwards it is cached.
 func TestLongRowsAreReadAside(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.RowBytes = 1000

@@ -11,10 +11,10 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// presentCheck is how often is looked whether most keys that the store knows of may be gone.
+// presentCheck is the interval at which the presence filter is checked for a rebuild.
 const presentCheck = 10 * time.Second
 
-// presentLoop keeps the filter of what is present.
+// presentLoop rebuilds the presence filter when needed.
 func (s *Store) presentLoop() {
 	ticker := time.NewTicker(presentCheck)
 	defer ticker.Stop()
@@ -30,10 +30,10 @@ func (s *Store) presentLoop() {
 	}
 }
 
-// buildPresent builds a new filter. It returns false when the store closes or has failed.
+// buildPresent builds a new presence filter. It returns false if the store is closing or has failed.
 func (s *Store) buildPresent() bool { return s.present.Build(s.appliers.Settle, s.addRows) }
 
-// addRows tells the hashes of all keys that have rows, and of cells that the hot cache would have.
+// addRows calls add with the hash of every stored key and every cacheable cell.
 func (s *Store) addRows(add func(hash uint64)) bool {
 	err := s.eachHash(add)
 	if err != nil {
@@ -67,15 +67,16 @@ func (s *Store) eachHash(add func(hash uint64)) error {
 	return iter.Close()
 }
 
-// What is not urgent is most often done just after a start, when a node has much else to do. Between so many rows it rests leisureRest times as long as it
-// has worked, leisureLongest at most: the process may have been stopped meanwhile, and a store that closes waits for the rest.
+// Background scans mostly run just after startup, when the node is busy. After every throttleRows rows they pause
+// throttleRatio times as long as they worked. The pause is capped at maxThrottlePause, because the process may have
+// been suspended in between, and Close waits for the pause to end.
 const (
 	leisureRun     = 1 << 10
 	leisureRest    = 4
 	leisureLongest = 50 * time.Millisecond
 )
 
-// leisure returns a function that rests. It returns false when the store closes.
+// throttle returns a function that pauses a background scan, and returns false once the store is closing.
 func (s *Store) leisure() (rest func() bool) {
 	began := time.Now()
 	return func() bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// No key that has a row is ever taken for a key without a row, however often the filter is built anew meanwhile.
+// The presence filter never misses a stored key, however often it is rebuilt meanwhile.
 func TestFilterIsBuiltWhileKeysAreAdded(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -80,8 +80,7 @@ func TestFilterOfAnOpenedStore(t *testing.T) {
 	}
 }
 
-// No cell of a large object is ever taken for an absent one, whether the hot cache has it or not, the filter is built anew
-// meanwhile, or the store was opened with it.
+// The presence filter never misses a cell of a large object: cached or not, during a rebuild, or after reopening.
 func TestFilterOfCells(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.InlineBytes = 0

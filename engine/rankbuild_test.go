@@ -11,13 +11,13 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestRanksAreMadeBesideWrites asks for ranks that nobody has counted while members come and go and lists are pushed to. The counts
-// are then those of what is there, and in force: writes that were under way have not undone them.
+// TestRanksAreBuiltDuringWrites builds rank indexes while members change and lists are pushed to. The indexes must be
+// correct and installed: concurrent writes have not invalidated them.
 func TestRanksAreMadeBesideWrites(t *testing.T) {
 	const members, rounds = 4000, 12
 	s := openOrdered(t)
 	keys := map[object.Kind]object.Key{object.ZSet: {Name: "{k}zset"}, object.List: {Name: "{k}list"}}
-	var mu sync.Mutex // guards held, and stands for a pause of the writer
+	var mu sync.Mutex // guards held, and pauses the writer
 	held := map[object.Kind]map[string]bool{object.ZSet: {}, object.List: {}}
 	toggle := func(access *Access, n int) {
 		spot := kind.ScoreSpot(float64(n%100), fmt.Sprint(n))

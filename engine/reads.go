@@ -11,13 +11,14 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// What others read without a body: single keys (package lookup), and the objects of many slots (package scan).
+// Reads without a txn function: of single keys (package lookup) and of whole slots (package scan).
 
-// Get returns what the store knows of a key, tombstones and expired objects included; nil when it knows nothing. Cells in rows
-// are read when they are looked at, and may be newer than the object: see Whole.
+// Get returns a key's object, which may be a tombstone or expired, or nil if there is none. Cells in rows are read
+// lazily and may be newer than the object: see Whole.
 func (s *Store) Get(key object.Key) (*object.Object, error) { return s.keys.Get(key) }
 
-// Peek is Get for callers that look at the context or the size: long payloads may be missing, see object.Object.Cut, and cells in rows are not to be read.
+// Peek is Get for callers that need only the context or the size. Long payloads may be missing (see object.Object.Cut),
+// and cells in rows must not be read.
 func (s *Store) Peek(key object.Key) (*object.Object, error) {
 	r, err := s.keys.LoadShort(key)
 	if err != nil {
@@ -26,29 +27,29 @@ func (s *Store) Peek(key object.Key) (*object.Object, error) {
 	return s.keys.Decode(r)
 }
 
-// Digest is that of the context of what the store knows of a key, 0 when it knows nothing.
+// Digest returns the digest of a key's context, or 0 if the store has no object for it.
 func (s *Store) Digest(key object.Key) (causal.Digest, error) { return s.keys.Digest(key) }
 
-// ErrTooLarge says that an object is too large to be sent in one piece.
+// ErrTooLarge means that an object is too large to be loaded or sent whole.
 var ErrTooLarge = lookup.ErrTooLarge
 
-// Whole is what the store knows of a key with all its cells, as of one moment; nil when it knows nothing. It fails with
-// ErrTooLarge for more than Options.MaxWhole.
+// Whole returns a snapshot of a key's object with all its cells, or nil if there is none. It fails with ErrTooLarge
+// above Options.MaxWhole.
 func (s *Store) Whole(key object.Key) (*object.Object, error) {
 	return s.keys.Whole(key, s.options.MaxWhole)
 }
 
-// InPages reports whether an object is too large for Whole, and for a message.
+// InPages reports whether an object is too large for Whole and for one message.
 func (s *Store) InPages(o *object.Object) bool {
 	return o.Outline != nil && o.Outline.Bytes > s.options.MaxWhole
 }
 
-// WholeEncoding is the encoding of Whole.
+// WholeEncoding returns the encoded result of Whole.
 func (s *Store) WholeEncoding(key object.Key) ([]byte, error) {
 	return s.WholeEncodingWithin(key, s.options.MaxWhole)
 }
 
-// WholeEncodingWithin is WholeEncoding with another bound on the cells in rows.
+// WholeEncodingWithin is WholeEncoding with a different limit on the bytes of cells in rows.
 func (s *Store) WholeEncodingWithin(key object.Key, most int64) ([]byte, error) {
 	o, err := s.keys.Whole(key, most)
 	if err != nil {
@@ -63,24 +64,24 @@ func (s *Store) WholeEncodingWithin(key object.Key, most int64) ([]byte, error) 
 // SlotSet is a set of slots.
 type SlotSet = object.SlotSet
 
-// Place is where a scan goes on.
+// Cursor is where a scan resumes.
 type Place = merkle.Place
 
-// Scan visits the objects of the slots in the set, tombstones and expired ones included, in the order of slot and
-// position from a place on, until visit returns false. It sees each object as it was at some time during the scan.
-// The object is valid only during the visit, and has no long payloads where its row would be too long with them: see object.Object.Cut.
+// Scan visits the objects in slots, including tombstones and expired ones, in order of slot and position, starting at
+// from, until visit returns false. It sees each object as of some time during the scan. An object is valid only during
+// its visit, and lacks its long payloads if its row is stored in pieces: see object.Object.Cut.
 func (s *Store) Scan(slots *object.SlotSet, from Place, visit func(Place, object.Key, *object.Object) bool) error {
 	return scan.Objects(s.disk, s.begunOf(slots), from, visit)
 }
 
-// Sample visits the next few objects from each of several places on, as Scan does. At the end of the slots it goes on at
-// their beginning.
+// Sample is like Scan, but visits a few objects from each of several cursors. It wraps around after the last slot.
 func (s *Store) Sample(slots *object.SlotSet, places []Place, few int, visit func(object.Key, *object.Object)) error {
 	return scan.Sample(s.disk, s.begunOf(slots), places, few, visit)
 }
 
-// Moment visits all that the store holds now, tombstones and expired objects included, however long the visits take. An object is complete,
-// and valid only during its visit. An error of visit ends it, and is returned. It must be over before the store is closed.
+// ScanSnapshot visits a snapshot of the whole store, including tombstones and expired objects. Each object is complete,
+// and valid only during its visit. The scan stops at the first error from visit and returns it. It must finish before
+// the store is closed.
 func (s *Store) Moment(visit func(object.Key, *object.Object) error) error {
 	now, err := scan.Hold(s.disk)
 	if err != nil {
@@ -89,10 +90,10 @@ func (s *Store) Moment(visit func(object.Key, *object.Object) error) error {
 	return errors.Join(now.All(s.begun(), visit), now.Close())
 }
 
-// Still is all that a store held at one moment.
+// FullSnapshot is a consistent view of the whole store.
 type Still = scan.Still
 
-// Still holds on to what the store holds now. It must be closed, before the store is.
+// FullSnapshot opens a snapshot of the whole store. It must be closed before the store is.
 func (s *Store) Still() (*Still, error) {
 	before := map[object.Slot]uint64{}
 	for slot := range s.begun().All() {

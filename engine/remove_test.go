@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestRemove looks at what a body removes, as it sees it and as it is left, where others may hold replicas and where none do.
+// TestRemove checks removals as the txn function sees them and as they are stored, with and without other replicas.
 func TestRemove(t *testing.T) {
 	for _, sole := range []bool{false, true} {
 		t.Run(fmt.Sprint("sole ", sole), func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestRefusedRemoval leaves all as it was, also for the bodies behind it.
+// A refused removal changes nothing, even for later tasks.
 func TestRefusedRemoval(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -75,7 +75,7 @@ func TestRefusedRemoval(t *testing.T) {
 	}
 }
 
-// TestStepRemoves has a step remove keys of all shards, or of none when it is refused.
+// TestTxnRemoves checks that a transaction removes keys in all shards, or in none if it is refused.
 func TestStepRemoves(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 3
@@ -113,7 +113,8 @@ func TestStepRemoves(t *testing.T) {
 	verifySummaries(t, s)
 }
 
-// TestRemovedKeysStayAway has another store join after removals. What both say of the keys leaves them removed, and what is written later is kept.
+// TestRemovedKeysStayRemoved lets another store join after removals. Merging leaves the keys removed, and keeps later
+// writes.
 func TestRemovedKeysStayAway(t *testing.T) {
 	first, second := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, first)

@@ -19,7 +19,7 @@ import (
 	"github.com/kindredkv/kindred/engine/runs"
 )
 
-// Runs hold what is in the store between their ends, after each batch of whatever is done at the ends of a collection and elsewhere.
+// After each batch, cached runs match the store, wherever the collection was changed.
 func TestRunsFollowTheStore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it has one goroutine")
@@ -116,7 +116,7 @@ func (c *ends) removeLast() {
 	c.removeEnd(len(c.held)-1, kind.Descend, "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff")
 }
 
-// removeEnd removes the element that a walk comes to first, which must be that with an index.
+// removeEnd removes the first element of a scan, which must have the given index.
 func (c *ends) removeEnd(index int, walk func(*object.Object, object.Kind, kind.Spot) iter.Seq[kind.Spot], from kind.Spot) {
 	if len(c.held) == 0 {
 		return
@@ -162,7 +162,7 @@ func (c *ends) elsewhere() {
 	})
 }
 
-// look reads from an end of the collection beside the applier, some times, and compares what it finds.
+// look reads from an end of the collection in a view, several times, and checks the result.
 func (c *ends) look() {
 	n := rapid.SampledFrom([]int{1, 3, 20, 300}).Draw(c.t, "elements")
 	back := rapid.Bool().Draw(c.t, "back")
@@ -194,7 +194,7 @@ func (c *ends) look() {
 	}
 }
 
-// number is that of the element at a spot.
+// number returns the number of the element with a sort key.
 func (c *ends) number(spot kind.Spot) int {
 	text := string(spot[:min(8, len(spot))])
 	if c.kind == object.ZSet {
@@ -210,7 +210,7 @@ func (c *ends) number(spot kind.Spot) int {
 	return n
 }
 
-// beside reads beside the appliers.
+// inView reads in a view.
 func beside(t testing.TB, s *Store, key object.Key, body func(*Access)) {
 	t.Helper()
 	task, done := &Task{Slot: key.Slot(), Body: bodyFunc(body)}, make(chan struct{})
@@ -222,7 +222,7 @@ func beside(t testing.TB, s *Store, key object.Key, body func(*Access)) {
 	}
 }
 
-// check compares the runs with the rows of the store, and returns how many there are, for the applier and for readers.
+// check compares the runs with the stored rows, and returns how many the shard and the readers have.
 func (c *ends) check() (applier, readers int) {
 	b := c.store.appliers.Batch(c.key.Slot())
 	c.store.appliers.Settle() // what readers have offered is taken
@@ -269,8 +269,8 @@ func (c *ends) compare(at causal.Time, r *runs.Run) int {
 	return bytes
 }
 
-// TestWalksAreOfOneMoment has elements of a list go at its beginning and come at its end, one of each in a batch, while others walk over
-// it, partly in runs and partly behind their end: elements are so large that a run does not hold all. Nobody may find more or fewer.
+// TestScansAreConsistent pops and pushes one list element per batch while others scan the list. The elements are too
+// large for one run, so scans continue past its end. Every scan must find the same number.
 func TestWalksAreOfOneMoment(t *testing.T) {
 	const elements, rounds = 24, 200
 	o := testOptions(t, disktest.New())

@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// TestSearchFindsWhatAWalkFinds searches lists for values that are ends of others: one with the object, one whose elements have rows, and one that
-// the same edit has changed.
+// TestSearchFindsWhatAScanFinds searches for values that are suffixes of others: in an inline list, a list in rows, and
+// a list that the same edit has changed.
 func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 	s := openOrdered(t)
 	check := func(access *Access, key object.Key) {
@@ -31,7 +31,7 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 					for n, it := range kind.Search(o, side, []byte(value), most) {
 						got = append(got, fmt.Sprintf("%d %x", n, it.Spot))
 					}
-					if access.Failed() == nil && !slices.Equal(want, got) { // else the body begins again
+					if access.Failed() == nil && !slices.Equal(want, got) { // otherwise the function restarts
 						t.Errorf("%s, %q from the right %v, at most %d: %d found, want %d", key.Name, value, side, most, len(got), len(want))
 					}
 				}
@@ -46,7 +46,7 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 			}
 		})
 		do(t, s, key, func(access *Access) { kind.Pop(access.Edit(key), kind.Left, 2) })
-		var alone []bool // for each time that the body has run
+		var alone []bool // one per run of the function
 		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
 			alone = append(alone, access.Alone())
 			check(access, key)
@@ -55,7 +55,8 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 		if !s.Read([]*Task{task}, func() { close(done) }) {
 			<-done
 		}
-		// Reads begin beside others. A short list is read alone afterwards only if what readers keep of it has changed during the walk.
+		// Reads start in the foreground. A short list restarts as a long read only if its cached runs changed during
+		// the scan.
 		if task.Err != nil || alone[0] || name == "long" && !alone[len(alone)-1] {
 			t.Errorf("%s: read alone %v: %v", name, alone, task.Err)
 		}
@@ -66,7 +67,8 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 	}
 }
 
-// TestSearchSeesEveryChange searches a long list again and again while elements come, go and get other values at all places, and compares with a walk.
+// TestSearchSeesEveryChange searches a long list repeatedly while elements are added, removed and changed anywhere, and
+// compares with a scan.
 func TestSearchSeesEveryChange(t *testing.T) {
 	s, key, random := openOrdered(t), object.Key{Name: "list"}, rand.New(rand.NewPCG(1, 2))
 	const values = 400

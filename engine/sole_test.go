@@ -57,7 +57,7 @@ func TestRenameAndDuplicateKeepTheObject(t *testing.T) {
 	})
 }
 
-// TestOnlyASoleStoreRenames does nothing, and leaves it to the caller.
+// Any other store does nothing, and leaves the rename to the caller.
 func TestOnlyASoleStoreRenames(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -85,7 +85,7 @@ func TestOnlyASoleStoreRenames(t *testing.T) {
 	}
 }
 
-// TestRenamedObjectGoesToAnotherStore is what happens when somebody joins right after: the change says that the whole is needed.
+// A store that joins right after a rename learns from the change that it needs the whole object.
 func TestRenamedObjectGoesToAnotherStore(t *testing.T) {
 	s, other := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -211,7 +211,8 @@ func TestFill(t *testing.T) {
 	})
 }
 
-// TestViewDoesNotFollowARename reads a key whose object it has looked up before: what the rows say by then is another key's.
+// TestViewDoesNotFollowARename reads a key whose object it has looked up before: what the rows say by then is another
+// key's.
 func TestViewDoesNotFollowARename(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

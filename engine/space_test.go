@@ -8,13 +8,14 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// setFree has a disk of a gigabyte say how much of it is free.
+// setFree sets the free space that a one-gigabyte disk reports.
 func setFree(s *Store, disk *disktest.Mem, free uint64) {
 	disktest.SetFree(disk, free)
 	s.disk.LookForRoom()
 }
 
-// A store that is short of room takes what removes from other replicas and refuses what adds, until there is room again.
+// On a nearly full disk, a store accepts merges that remove data and refuses those that add, until there is space
+// again.
 func TestShortOfRoom(t *testing.T) {
 	t.Run("short rows", func(t *testing.T) { testShortOfRoom(t, 1<<20) })
 	t.Run("rows in pieces", func(t *testing.T) { testShortOfRoom(t, 4) })

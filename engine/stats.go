@@ -4,35 +4,35 @@ import (
 	"time"
 )
 
-// Stats are figures of a store.
+// Stats are the statistics of a store.
 type Stats struct {
-	// DiskBytes is what the store's files hold, CacheBytes what the hot cache does. Logs are laid out ahead and take more, and what was set aside
-	// is no part of the store.
+	// DiskBytes is the data in the store's files, excluding preallocated WAL space and quarantined files. CacheBytes is
+	// the size of the hot cache.
 	DiskBytes, CacheBytes int64
-	// DiskFree is what the disk has free, 0 where that is not known. DiskShort says that it is so little that what adds to the store is refused,
-	// and DiskRefused how many tasks were.
+	// DiskFree is the free disk space, or 0 if unknown. DiskShort means that the disk is so full that writes which add
+	// data are refused, and DiskRefused counts the tasks refused for that reason.
 	DiskFree    int64
 	DiskShort   bool
 	DiskRefused uint64
 	// Batches counts commits since the store was opened.
 	Batches uint64
-	// Changes counts the writes and merges since then that have changed a key for clients.
+	// Changes counts the writes and merges since the store was opened that changed a key visibly to clients.
 	Changes uint64
-	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
+	// Stalls counts the unsynced commits that took more than 20 ms. LongestCommit is the longest unsynced commit.
 	Stalls        uint64
 	LongestCommit time.Duration
-	// DirtyRows is how many rows are in the log and in memory, and not in the tables yet.
+	// DirtyRows is the number of rows that are in the WAL and in memory, but not yet in the tables.
 	DirtyRows int
-	// SiblingsDropped counts versions beyond the bound on siblings that writes dropped.
+	// SiblingsDropped counts the versions that writes dropped because of MaxSiblings.
 	SiblingsDropped uint64
-	// LastSync is when the log was last synced; zero before the first time.
+	// LastSync is when the WAL was last synced, or zero if it never was.
 	LastSync time.Time
-	// Levels and compaction, for operators that look for the cause of a slow disk.
+	// Pebble's statistics, for diagnosing a slow disk.
 	Flushes, Compactions int64
 	ReadAmplification    int
 }
 
-// Stats are the store's figures now.
+// Stats returns the current statistics.
 func (s *Store) Stats() Stats {
 	d := s.disk.Stats()
 	out := Stats{
@@ -58,5 +58,5 @@ func (s *Store) Stats() Stats {
 	return out
 }
 
-// DataInMemory is about how many bytes of keys and values the store keeps in memory. It is cheap to ask.
+// DataInMemory estimates the bytes of keys and values in memory. It is cheap.
 func (s *Store) DataInMemory() int64 { return s.cache.Bytes() + s.Held() }

@@ -22,13 +22,13 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-// Store is the local store of one node. All its methods may be called from any goroutine.
+// Store is the local store of one node. It is safe for concurrent use.
 type Store struct {
 	options  Options
 	disk     *disk.Disk
 	cache    *cache.Cache
-	keys     *lookup.Keys // as readers find them
-	base     txn.Base     // what all bodies have in common
+	keys     *lookup.Keys // key lookup for readers
+	base     txn.Base     // state shared by all txn functions
 	appliers *apply.Appliers
 
 	views    *view.Views
@@ -41,19 +41,19 @@ type Store struct {
 	expiring    expiry.Counts
 	generations *generation.Keeper
 
-	shrink  chan struct{} // the hot cache has a smaller bound
+	shrink  chan struct{} // signalled when the hot cache is resized
 	stop    chan struct{}
 	running sync.WaitGroup
 }
 
-// How many bytes of rows may be in memory and in the log only. They are mostly in the hot cache, too.
+// Limits on the bytes of dirty rows, most of which are also in the hot cache.
 const (
-	dirtyPart  = 8 // of the hot cache
+	dirtyPart  = 8 // an eighth of the hot cache
 	leastDirty = 1 << 20
 	mostDirty  = 128 << 20
 )
 
-// Open opens the store in o.Dir, or makes a new one there. A directory that another process uses is refused.
+// Open opens or creates the store in o.Dir. It fails if another process uses the directory.
 func Open(o Options) (*Store, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// begin makes what is above the disk, as the rows have it.
+// load builds the layers above the disk from the stored rows.
 func (s *Store) begin(d *disk.Disk) (err error) {
 	s.disk, s.base.Base = d, &batch.Base{}
 	s.generations = generation.New(d, &s.present, s.options.RowBytes)
@@ -103,7 +103,7 @@ func (s *Store) begin(d *disk.Disk) (err error) {
 	return err
 }
 
-// beginAppliers makes the appliers, and shows readers what they share with them.
+// initShards creates the shards, and the views and key lookup that share state with them.
 func (s *Store) beginAppliers() {
 	b := s.base.Base
 	b.Disk, b.Cache, b.Present, b.Expiring, b.Generations, b.Hints = s.disk, s.cache, &s.present, &s.expiring, s.generations, s.hints
@@ -118,7 +118,7 @@ func (s *Store) beginAppliers() {
 	s.views = view.New(&s.base, s.appliers, s.stop)
 }
 
-// Close waits for the tasks that were submitted, syncs, and marks the store clean. Nothing may be submitted after.
+// Close waits for submitted tasks, syncs, and records a clean shutdown. Nothing may be submitted afterwards.
 func (s *Store) Close() error {
 	s.appliers.Close()
 	close(s.stop)
@@ -132,20 +132,20 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.disk.Close())
 }
 
-// SetCacheBytes changes the bound of the hot cache.
+// SetCacheBytes resizes the hot cache.
 func (s *Store) SetCacheBytes(n int64) {
 	s.cache.Resize(s.divideCache(n))
 	notify(s.shrink)
 }
 
-// divideCache gives runs for readers their part of the hot cache, and returns what is left.
+// divideCache gives the readers' cached runs their share of n bytes, and returns the remainder for the hot cache.
 func (s *Store) divideCache(n int64) int64 {
 	runs := min(n/runs.CachePart, runs.MostBytes)
 	s.base.RunBytes.Store(runs / int64(s.options.Shards))
 	return n - runs
 }
 
-// SetMaxSiblings changes the bound of the versions that a write leaves of a cell.
+// SetMaxSiblings sets the limit on the versions of a cell that a write leaves.
 func (s *Store) SetMaxSiblings(n int) { s.base.MaxSiblings.Store(int64(n)) }
 
 func notify(c chan struct{}) {
@@ -155,7 +155,7 @@ func notify(c chan struct{}) {
 	}
 }
 
-// shrinkLoop makes the hot cache smaller when its bound becomes so.
+// shrinkLoop evicts from the hot cache after its limit was lowered.
 func (s *Store) shrinkLoop() {
 	for s.await(s.shrink, 20*time.Millisecond) {
 		if !s.cache.Shrink() {
@@ -164,7 +164,8 @@ func (s *Store) shrinkLoop() {
 	}
 }
 
-// await waits for a notice and then for a while, so that one round serves many. It returns false when the store closes.
+// await waits for a signal and then for a delay, so that one pass serves many signals. It returns false if the store
+// closes.
 func (s *Store) await(notice chan struct{}, while time.Duration) bool {
 	select {
 	case <-notice:
@@ -181,21 +182,22 @@ func (s *Store) await(notice chan struct{}, while time.Duration) bool {
 	}
 }
 
-// SetSole says whether the store is sole. When it returns false, all that was done on the strength of it can be read.
+// SetStandalone sets whether the store is standalone. When a call that clears the flag returns, all writes that relied
+// on the flag are visible to readers.
 func (s *Store) SetSole(sole bool) {
 	if s.base.SetSole(sole) && !sole {
 		s.appliers.Settle()
 	}
 }
 
-// Sole reports whether no other store has anything of what this one holds.
+// Standalone reports whether no other store holds any of this store's data.
 func (s *Store) Sole() bool { return s.base.Sole() }
 
-// SetClockBehind says by how much the wall clock is behind those of most other nodes: their writes are not refused for it.
+// SetClockLag sets how far the wall clock lags behind most other nodes, so that their writes are not refused as drift.
 func (s *Store) SetClockBehind(d time.Duration) { s.base.Behind.Store(int64(d)) }
 
-// OpenOrSetAside is Open for a node that others can fill again: what is broken is set aside, and a new store opened in
-// its place. aside is where the broken one is kept, empty when there was none.
+// OpenOrQuarantine is Open for a node that can bootstrap from its peers: a broken store is moved away and replaced by
+// an empty one. quarantine is the directory that it was moved to, or empty.
 func OpenOrSetAside(o Options) (s *Store, aside string, err error) {
 	s, err = Open(o)
 	if !errors.Is(err, ErrBroken) {
@@ -203,7 +205,7 @@ func OpenOrSetAside(o Options) (s *Store, aside string, err error) {
 	}
 	aside, failed := disk.SetAside(o.FS, o.Dir, o.Now())
 	if failed != nil {
-		return nil, "", fmt.Errorf("%w; setting it aside: %w", err, failed)
+		return nil, "", fmt.Errorf("%w; quarantining it: %w", err, failed)
 	}
 	o.Logger.Error("the store is broken and has been set aside; this node starts with an empty one", "reason", err, "kept", aside)
 	s, err = Open(o)

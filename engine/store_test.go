@@ -19,12 +19,12 @@ import (
 
 const cell object.CellName = "\x01"
 
-// bodyFunc is a task's body as a function.
+// funcOf adapts a function to a txn function.
 type bodyFunc func(*Access)
 
 func (f bodyFunc) Run(access *Access) { f(access) }
 
-// onKey is a body that names its key.
+// onKey is a txn function that declares its key.
 type onKey struct {
 	bodyFunc
 	key object.Key
@@ -71,7 +71,7 @@ func finish(s *Store, tasks ...*Task) {
 	}
 }
 
-// do runs one body in the key's applier and returns the task.
+// do runs one txn function in the key's shard and returns the task.
 func do(t testing.TB, s *Store, key object.Key, f func(*Access)) *Task {
 	t.Helper()
 	task := &Task{Slot: key.Slot(), Body: onKey{f, key}}
@@ -97,7 +97,7 @@ func value(t *testing.T, s *Store, name string) string {
 	return string(o.Cell(cell).Newest().Value())
 }
 
-// setRow writes an empty row past the appliers.
+// setRow writes an empty row, bypassing the shards.
 func setRow(s *Store, key []byte) error {
 	b := s.disk.NewBatch()
 	return errors.Join(b.Set(key, nil), s.disk.ApplyLazily(b), b.Close())
@@ -164,7 +164,7 @@ func TestAfterACrashBirthsAreNew(t *testing.T) {
 	if both.Birth != dot.Birth {
 		t.Fatal("merging forgot the birth")
 	}
-	// A row that is merely rewritten in the new epoch must not revive the old birth.
+	// A row that is merely rewritten in the new store epoch must not revive the old actor epoch.
 	if again := deltaOf(t, put(t, s, "k", "4").Changes[0]).Dot; again.Birth != dot.Birth {
 		t.Fatalf("birth %d, then %d", dot.Birth, again.Birth)
 	}

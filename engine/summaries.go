@@ -9,19 +9,19 @@ import (
 	"github.com/kindredkv/kindred/engine/summary"
 )
 
-// Verification is what Verify found in a slot.
+// Verification is the result of Verify.
 type Verification struct {
-	// Keys and Bytes are what was read.
+	// Keys and Bytes count what was read.
 	Keys, Bytes int
-	// Buckets is the number of buckets of the tree that were wrong, Counts that of wrong counts of keys.
+	// Buckets is the number of wrong buckets in the Merkle tree, and Counts the number of wrong key counts.
 	Buckets, Counts int
 }
 
-// Verify compares the tree and the counts of a slot with its rows, and mends them where they differ.
+// Verify compares a slot's Merkle tree and key counts with its rows, and repairs them if they differ.
 //
-// Snapshot and tree are taken by the applier, between two batches, so they are of the same moment; the rows are read
-// beside it. What is wrong is mended as a difference: leaves are XORed and counts added, so it makes none to the mending
-// what was written meanwhile.
+// The shard takes a snapshot and a copy of the tree between two batches, so the two match; the rows are then read
+// outside the shard. The repair is applied as a difference. Leaves are XORed and counts added, so concurrent writes do
+// not affect it.
 func (s *Store) Verify(slot object.Slot) (Verification, error) {
 	var v Verification
 	b := s.appliers.Batch(slot)
@@ -73,8 +73,7 @@ func (s *Store) loadSummaries() error {
 	return nil
 }
 
-// Count is the number of live keys of a database in the slots of the set. Keys that have expired and are not yet
-// removed count.
+// Count returns the number of live keys of a database in slots, including expired keys that are not yet removed.
 func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
 	for slot := range s.begunOf(slots).All() {
 		n += s.appliers.Batch(slot).Summaries.Count(slot, db)
@@ -82,7 +81,7 @@ func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
 	return n
 }
 
-// SlotAt is the slot of the n-th of the keys that Count counts, in the order of slots; false when there are fewer.
+// SlotAt returns the slot of the n-th key that Count counts, in slot order, or false if there are too few.
 func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, bool) {
 	for slot := range s.begunOf(slots).All() {
 		if n -= s.appliers.Batch(slot).Summaries.Count(slot, db); n < 0 {
@@ -92,7 +91,7 @@ func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, b
 	return 0, false
 }
 
-// Keys is the number of keys of the slots in all databases, tombstones included.
+// Keys returns the number of keys in slots over all databases, including tombstones.
 func (s *Store) Keys(slots *object.SlotSet) (n int64) {
 	for slot := range s.begunOf(slots).All() {
 		n += s.appliers.Batch(slot).Summaries.Keys(slot)
@@ -100,12 +99,12 @@ func (s *Store) Keys(slots *object.SlotSet) (n int64) {
 	return n
 }
 
-// Tree is a copy of the slot's tree.
+// Tree returns a copy of a slot's Merkle tree.
 func (s *Store) Tree(slot object.Slot) merkle.Tree {
 	return s.appliers.Batch(slot).Summaries.Tree(slot)
 }
 
-// Holding is the slots that the store holds anything of, tombstones included.
+// NonEmptySlots returns the slots that hold any object or tombstone.
 func (s *Store) Holding() *object.SlotSet {
 	out := &object.SlotSet{}
 	for slot := range s.begun().All() {
@@ -116,7 +115,7 @@ func (s *Store) Holding() *object.SlotSet {
 	return out
 }
 
-// Tombstones is the number of tombstones in the slots of the set.
+// Tombstones returns the number of tombstones in slots.
 func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
 	for slot := range s.begunOf(slots).All() {
 		n += s.appliers.Batch(slot).Summaries.Tombstones(slot)
@@ -124,7 +123,7 @@ func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
 	return n
 }
 
-// Buried is the slots that have tombstones.
+// SlotsWithTombstones returns the slots that hold a tombstone.
 func (s *Store) Buried() *object.SlotSet {
 	out := &object.SlotSet{}
 	for slot := range s.begun().All() {
@@ -135,7 +134,7 @@ func (s *Store) Buried() *object.SlotSet {
 	return out
 }
 
-// begun is the slots that have or had anything: in a store with little in it, far fewer than there are.
+// usedSlots returns the slots that hold or once held data. In a small store these are few.
 func (s *Store) begun() *object.SlotSet {
 	out := &object.SlotSet{}
 	for _, b := range s.appliers.Batches() {
@@ -144,7 +143,7 @@ func (s *Store) begun() *object.SlotSet {
 	return out
 }
 
-// begunOf is those of a set.
+// usedSlotsIn returns the intersection of usedSlots and slots.
 func (s *Store) begunOf(slots *object.SlotSet) *object.SlotSet {
 	out := s.begun()
 	for i := range out {
@@ -153,7 +152,7 @@ func (s *Store) begunOf(slots *object.SlotSet) *object.SlotSet {
 	return out
 }
 
-// Changed is the number of the last batch that changed anything in the slot, its hints included; 0 when none has.
+// Changed returns the sequence number of the last batch that changed a slot or its hints, or 0 if none has.
 func (s *Store) Changed(slot object.Slot) uint64 {
 	return max(s.appliers.Batch(slot).Summaries.Changed(slot), s.hints.Changed(slot))
 }

@@ -9,20 +9,20 @@ import (
 	"iter"
 )
 
-// What runs on keys: packages txn, apply and view explain it.
+// Types for running code on keys; see packages txn, apply and view.
 type (
-	// Access is the view that one task has of keys, Body what a task does, and Keyed a Body that names its keys.
+	// Func is a txn function, Access its interface to keys, and Keyed a Func that declares its keys.
 	Access = txn.Access
 	Body   = txn.Body
 	Keyed  = txn.Keyed
 	// Change is one key that a task changed.
 	Change = txn.Change
-	// Task is one unit of work on the keys of one slot, and Step one body on the keys of several tasks.
+	// Task is a unit of work on the keys of one slot. Txn is a transaction: one Func on the keys of several tasks.
 	Task = apply.Task
 	Step = apply.Step
-	// Copy joins an object that another store holds into this one, cell by cell.
+	// Copy streams an object from another store and merges it into this one, cell by cell.
 	Copy = apply.Copy
-	// View runs bodies that only read, beside the appliers.
+	// View runs read-only txn functions concurrently with the shards.
 	View = view.View
 )
 
@@ -32,49 +32,50 @@ var (
 	ErrNoRoom = txn.ErrNoRoom
 )
 
-// NewChange returns the change that leaves a key as an object; the delta may be nil.
+// NewChange returns a change whose result is the object o. delta may be nil.
 func NewChange(key object.Key, o *object.Object, delta []byte) Change {
 	return txn.NewChange(key, o, delta)
 }
 
-// Do runs tasks in their slots' appliers. Tasks of one slot run in the order they were submitted, and those of one Do
-// that share an applier run in their order there. It returns true when all are finished; otherwise done, which may be
-// nil when nobody waits, is called once, later, from another goroutine.
+// Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
+// share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
+// another goroutine.
 func (s *Store) Do(tasks []*Task, done func()) bool { return s.appliers.Do(tasks, done) }
 
-// Together runs a step. It returns true when that is done; otherwise done is called once, later, from another goroutine.
+// Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
+// goroutine.
 func (s *Store) Together(step *Step, done func()) bool { return s.appliers.Together(step, done) }
 
-// Copy begins a copy of an object with a context. It must be closed, before the store is.
+// Copy starts a streamed copy of an object with the given context. The Copy must be closed before the store is.
 func (s *Store) Copy(key object.Key, context causal.Context) (*Copy, error) {
 	return s.appliers.Copy(key, context)
 }
 
-// Hold keeps what is submitted from now on waiting until Release, and reads too: a caller that is about to submit much, task by task, has it
-// run together. The time between must be short, for the tasks of others wait too.
+// Hold queues submitted writes and reads until Release, so that a caller about to submit many tasks one by one has them
+// run as one batch. The hold must be short, because it delays other callers' tasks too.
 func (s *Store) Hold() { s.appliers.Hold() }
 
-// Release runs what waits, on this goroutine. Every Hold is followed by one Release.
+// Release runs the queued work on the calling goroutine. Every Hold must be paired with one Release.
 func (s *Store) Release() {
 	s.appliers.Release()
 	s.views.Release()
 }
 
-// round runs a function while the store is held.
+// whileHeld calls f between Hold and Release.
 func (s *Store) round(f func()) {
 	s.Hold()
 	defer s.Release()
 	f()
 }
 
-// Read is Do for tasks that only read: they run in a view, and see the clock at one time.
+// Read is Do for read-only tasks. They run in a view and share one reading of the clock.
 func (s *Store) Read(tasks []*Task, done func()) bool { return s.views.Read(tasks, done) }
 
-// View runs one body in a view, however many rows it walks over.
+// View runs one txn function in a view, without a scan limit.
 func (s *Store) View(body Body) error { return s.views.Run(body) }
 
-// ViewAtOnce is View for several bodies. It reports whether all have run, and have seen the store as of one moment.
+// ViewAtOnce is View for several txn functions. It reports whether all ran and saw the same snapshot.
 func (s *Store) ViewAtOnce(bodies iter.Seq[Body]) bool { return s.views.RunAtOnce(bodies) }
 
-// OpenView returns a view, to be closed after use.
+// OpenView returns a view, which must be closed after use.
 func (s *Store) OpenView() *View { return s.views.Open() }

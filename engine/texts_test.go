@@ -108,8 +108,8 @@ func bring(t *testing.T, from, to *Store, c *Change) {
 	}
 }
 
-// TestTextsAreLikeStrings changes strings at two stores by turns. Each store tells the other, or the other gets the whole string later. Both
-// show what a string in memory would be, also after a restart.
+// TestTextsAreLikeStrings changes strings at two stores alternately. Each change is replicated at once, or later as the
+// whole string. Both stores must match a plain string, also after a restart.
 func TestTextsAreLikeStrings(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testkit.Seed, 2))
 	var files [2]*disktest.Mem
@@ -183,8 +183,8 @@ func checkBlocks(t *testing.T, s *Store, of map[object.Key][]byte) {
 	}
 }
 
-// TestConcurrentTextsBecomeEqual changes one string at two stores that hear of each other only now and then. After they have exchanged all, they show
-// the same values.
+// TestConcurrentTextsBecomeEqual changes one string at two stores that hear of each other only now and then. After they
+// have exchanged all, they show the same values.
 func TestConcurrentTextsBecomeEqual(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testkit.Seed, 3))
 	o := testOptions(t, disktest.New())
@@ -231,7 +231,8 @@ func TestConcurrentTextsBecomeEqual(t *testing.T) {
 	}
 }
 
-// TestTextsSurviveCrashes changes strings in parts and crashes. Each is then as it was after a change since the last sync, and nothing else is left.
+// TestTextsSurviveCrashes changes strings in parts and crashes. Each is then as it was after a change since the last
+// sync, and nothing else is left.
 func TestTextsSurviveCrashes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testkit.Seed, 4))
 	fs := disktest.NewCrashable()

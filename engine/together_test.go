@@ -16,7 +16,7 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// together runs a step on keys, which belong to its tasks in their order.
+// transact runs a transaction with one task per key.
 func together(t testing.TB, s *Store, keys []object.Key, f func(*Access)) *Step {
 	t.Helper()
 	step := &Step{Body: bodyFunc(f), Part: func(key object.Key) int { return slices.Index(keys, key) }}
@@ -30,7 +30,7 @@ func together(t testing.TB, s *Store, keys []object.Key, f func(*Access)) *Step 
 	return step
 }
 
-// amount is what a body sees of a key that holds a number.
+// amount returns the number that a key holds.
 func amount(access *Access, key object.Key) int {
 	o := access.Object(key)
 	if o == nil {
@@ -40,7 +40,8 @@ func amount(access *Access, key object.Key) int {
 	return n
 }
 
-// Steps move amounts between keys of all shards while tasks change single keys. None gets lost, also when the machine stops at any moment.
+// Transactions move amounts between keys of all shards while tasks change single keys. Nothing is lost, even in a
+// crash.
 func TestStepsAreWholeAndAlone(t *testing.T) {
 	const accounts, workers, rounds = 12, 8, 150
 	fs := disktest.NewCrashable()
@@ -92,7 +93,7 @@ func TestStepsAreWholeAndAlone(t *testing.T) {
 	}
 }
 
-// A body that refuses changes nothing of any key, and what it reads of keys of other tasks is there.
+// A refused transaction changes no key, and can read the keys of all its tasks.
 func TestAStepThatIsRefusedChangesNothing(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 3
@@ -124,7 +125,8 @@ func TestAStepThatIsRefusedChangesNothing(t *testing.T) {
 	}
 }
 
-// Steps that come while the store is held see what those before them have left, and are one write. A step that is refused has no part in it.
+// Transactions submitted during a hold see the earlier ones' changes and share one write, which excludes the refused
+// ones.
 func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 3
@@ -178,7 +180,7 @@ func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 	}
 }
 
-// A step that walks far begins again by itself, and those that waited with it have their effect.
+// A transaction that exceeds the scan limit restarts alone, and the others in its group take effect.
 func TestALongStepBeginsAgainByItself(t *testing.T) {
 	const fields = 3 * txn.Patience
 	o := testOptions(t, disktest.New())
@@ -223,7 +225,7 @@ func TestALongStepBeginsAgainByItself(t *testing.T) {
 	}
 }
 
-// However many parts a step has, each key is looked for a few times only.
+// However many tasks a transaction has, each key's task is looked up only a few times.
 func TestAStepLooksForEachKeyAFewTimes(t *testing.T) {
 	const parts, most = 500, 10
 	s := open(t, testOptions(t, disktest.NewCrashable()))
@@ -254,7 +256,7 @@ func TestAStepLooksForEachKeyAFewTimes(t *testing.T) {
 	}
 }
 
-// Steps that come while an applier is at work share one commit.
+// Transactions that arrive while a shard is busy share one commit.
 func TestWaitingStepsShareACommit(t *testing.T) {
 	const steps = 20
 	s := open(t, testOptions(t, disktest.NewCrashable()))

@@ -16,8 +16,8 @@ import (
 	"github.com/kindredkv/kindred/engine/summary"
 )
 
-// BenchmarkTrees commits rows of 150 bytes of a million keys as an applier does, without what keeps the trees and with it: the leaves,
-// the journal, the summaries that are written back, and the trees in memory. An op is a key; compactions are part of what it costs.
+// BenchmarkTrees commits 150-byte rows of a million keys as a shard does, with and without Merkle tree maintenance:
+// leaves, journal, summary rows and in-memory trees. An op is one key, and includes compactions.
 func BenchmarkTrees(b *testing.B) {
 	for _, size := range []int{1, 16, 256} {
 		for _, trees := range []bool{false, true} {

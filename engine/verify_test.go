@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/engine/summary"
 )
 
-// verify runs Verify and tells what it found.
+// verify runs Verify and returns its findings.
 func verify(t *testing.T, s *Store, slot object.Slot) Verification {
 	t.Helper()
 	v, err := s.Verify(slot)
@@ -21,7 +21,7 @@ func verify(t *testing.T, s *Store, slot object.Slot) Verification {
 	return v
 }
 
-// damage changes the summary of a slot between two batches, for the applier reads its summaries without the lock.
+// damage changes a slot's summary between two batches, because the shard reads its summaries without the lock.
 func damage(s *Store, slot object.Slot, difference *summary.Slot) {
 	b := s.appliers.Batch(slot)
 	s.appliers.Control(slot, func() { b.Summaries.Mend(slot, difference, b.Summaries.Changed(slot)) })
@@ -47,7 +47,7 @@ func TestVerifyMendsTreesAndCounts(t *testing.T) {
 	if v := verify(t, s, slot); v.Buckets+v.Counts != 0 {
 		t.Fatalf("after mending: %+v", v)
 	}
-	// What was mended is mended on disk too, and the journal of before does not count twice.
+	// The repair is on disk too, and the earlier journal is not applied twice.
 	if err := s.Sync(); err != nil {
 		t.Fatal(err)
 	}
@@ -58,8 +58,8 @@ func TestVerifyMendsTreesAndCounts(t *testing.T) {
 	verifySummaries(t, s)
 }
 
-// TestVerifyBesideWrites verifies a slot over and over while it is written: sound trees must never look wrong, and a wrong
-// one is mended exactly.
+// TestVerifyDuringWrites verifies a slot repeatedly while it is written. Correct trees must never look wrong, and a
+// wrong one is repaired exactly.
 func TestVerifyBesideWrites(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
@@ -96,8 +96,7 @@ func TestVerifyBesideWrites(t *testing.T) {
 	verifySummaries(t, s)
 }
 
-// TestVerifyBesideClear has the store emptied between the look at a slot and its mending: what was found out then no longer
-// holds.
+// TestVerifyDuringClear clears the store between the check of a slot and its repair, which makes the findings obsolete.
 func TestVerifyBesideClear(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// A watcher of a key is told of every way in which it changes, before the sender is, and may submit tasks then.
+// A watcher is notified of every kind of change to its key, before the submitter, and may submit tasks then.
 func TestWatch(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)

@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// adopt has the applier make the rows those of their key's object, between two batches: the backlog has all changes then. It reports
-// false when this store has changed the key since the copy began by more than so many bytes of changes, or by others than the backlog has.
+// adopt has the shard give the rows to the key's object. It runs between two batches, when the backlog is complete. It
+// reports false if the local changes since the copy began exceed limit bytes or are not all in the backlog.
 func (r *copyRows) adopt(most int) (adopted bool, err error) {
 	sh := r.all.shard(r.Slot)
 	ran := sh.control(func() {
@@ -29,7 +29,7 @@ func (r *copyRows) adopt(most int) (adopted bool, err error) {
 	return adopted && err == nil, err
 }
 
-// adoption is the body that does so.
+// adoption is the txn function of adopt.
 type adoption struct {
 	sh      *shard
 	rows    *copyRows
@@ -37,7 +37,7 @@ type adoption struct {
 	adopted bool
 }
 
-// Run puts the rows in place of what the key has, with what was changed meanwhile.
+// Run replaces the key's object with the copied rows plus the local changes made in the meantime.
 func (a *adoption) Run(access *txn.Access) {
 	r, sh := a.rows, a.sh
 	if r.Void() {
@@ -49,7 +49,7 @@ func (a *adoption) Run(access *txn.Access) {
 		return
 	}
 	if own != nil && own.Context.CoversAll(r.context) {
-		a.adopted = true // it has all that has come
+		a.adopted = true // the local object already covers the copy
 		return
 	}
 	var missed []*object.Delta
@@ -63,13 +63,14 @@ func (a *adoption) Run(access *txn.Access) {
 		return
 	}
 	if own != nil {
-		p.Object.Birth = own.Birth // it forgets nothing
+		p.Object.Birth = own.Birth // no local write is forgotten, so the actor epoch stays valid
 	}
 	access.Adopt(r.key, p)
 	a.adopted = true
 }
 
-// missedBy are the changes that lead from the context of a copy to a context that covers until, nil when they are too many bytes or not known.
+// missedBy returns the deltas that lead from the copy's context to one that covers until, or nil if they are unknown or
+// reach limit bytes.
 func (sh *shard) missedBy(r *copyRows, until causal.Context, most int) (out []*object.Delta) {
 	encoded, ok := sh.batch.Backlog.Since(r.key, r.context, until, most)
 	size := 0
@@ -89,7 +90,7 @@ func (sh *shard) missedBy(r *copyRows, until causal.Context, most int) (out []*o
 	return out
 }
 
-// grow applies changes to what has come, as the applier does it to what it has. It reports false when one of them builds on something else.
+// catchUp applies deltas to the copied object. It reports false if one of them depends on a missing change.
 func (sh *shard) grow(r *copyRows, missed []*object.Delta) (*batch.Key, bool) {
 	p := sh.batch.Adopted(r.key, r.Generation, r.object(func(error) {}))
 	for _, d := range missed {

@@ -1,11 +1,12 @@
-// Package apply has the appliers of a store, which alone change its keys.
+// Package apply implements a store's shards, the only writers of its keys.
 //
-// Each has a run of slots, and runs the tasks on them in the order they were submitted: an atomic command needs no lock. All tasks that wait are one batch, which is
-// written and then shown to readers (shard.go). What a task makes of its keys is told by packages txn and batch.
+// Each shard owns a range of slots and runs their tasks in submission order, so an atomic command needs no lock. All
+// queued tasks form one group commit, which is written and then published to readers. Start with shard.go. Package txn
+// is the tasks' interface to keys, and package batch holds their uncommitted changes.
 //
-//   - A task that would hold up others runs beside its applier: beside.go.
-//   - A step on keys of several slots takes their appliers over: together.go, and boarding.go where it has to wait.
-//   - An object that is too large for one message comes cell by cell: copy.go.
+//   - A task that would delay others runs on the slow path, outside its shard: slowpath.go.
+//   - A transaction over several slots acquires their shards: txn.go, group_commit.go and group_wait.go.
+//   - An object too large for one message is streamed cell by cell: copy.go.
 package apply
 
 import (
@@ -20,22 +21,24 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// Appliers are those of one store. All methods may be called from any goroutine.
+// Shards is the set of a store's shards. It is safe for concurrent use.
 type Appliers struct {
-	// Round runs a function while the store is held, so that what it submits runs together. It is set before the first step.
+	// WhileHeld calls a function while the store is held, so that the tasks it submits run as one batch. It must be set
+	// before the first transaction.
 	Round func(func())
 
 	base    *txn.Base
 	shards  []*shard
-	batches []*batch.Batch // theirs
-	logs    atomic.Bool    // changes of large collections are kept in the backlog
+	batches []*batch.Batch // one per shard
+	logs    atomic.Bool    // whether deltas of large collections go to the backlog
 
-	held     atomic.Int32 // Hold without Release
+	held     atomic.Int32 // calls of Hold not yet released
 	steps    Waiting[*Step]
-	joints   sync.Pool // of *joint
+	joints   sync.Pool // of *commitGroup
 	boarding boarding
 
-	// room is one for each task that runs beside an applier, besides counts those that do or are about to, and returned says that one is back.
+	// slowTokens is a semaphore for slow runs, slowCount counts those running or about to, and returned is signalled
+	// when one ends.
 	room     chan struct{}
 	besides  atomic.Int32
 	returned chan struct{}
@@ -44,12 +47,12 @@ type Appliers struct {
 	changeLog changelog.Log
 }
 
-// New returns so many appliers. base is complete when the first task comes.
+// New creates the given number of shards. base must be complete before the first task is submitted.
 func New(base *txn.Base, shards int) *Appliers {
 	all := &Appliers{base: base, room: make(chan struct{}, besideAtOnce), returned: make(chan struct{}, 1)}
 	all.joints.New = func() any { return &joint{all: all} }
 	for i := range shards {
-		// The slots of applier i are those with slot·shards/Slots = i.
+		// Shard i owns the slots with slot*shards/Slots == i.
 		first, end := (i*object.Slots+shards-1)/shards, ((i+1)*object.Slots+shards-1)/shards
 		b := batch.New(base.Base, i, first, end)
 		all.batches, all.shards = append(all.batches, b), append(all.shards, newShard(all, b))
@@ -61,7 +64,7 @@ func (all *Appliers) shard(slot object.Slot) *shard { return all.shards[all.inde
 
 func (all *Appliers) index(slot object.Slot) int { return int(slot) * len(all.shards) / object.Slots }
 
-// Parts are what the appliers share with readers, in the order of their slots.
+// Parts returns the state that each shard shares with readers, in slot order.
 func (all *Appliers) Parts() (parts []*lookup.Part) {
 	for _, sh := range all.shards {
 		parts = append(parts, &sh.batch.Part)
@@ -69,18 +72,19 @@ func (all *Appliers) Parts() (parts []*lookup.Part) {
 	return parts
 }
 
-// Batch is that of a slot's applier, and Batches are all. Others may use what has locks of its own: summaries, the backlog, and what readers share.
+// Batch returns the batch of a slot's shard. Other goroutines may use only the parts with their own locks: the
+// summaries, the backlog and the state shared with readers.
 func (all *Appliers) Batch(slot object.Slot) *batch.Batch { return all.shard(slot).batch }
 
-// Batches are those of all appliers.
+// Batches returns the batches of all shards; see Batch.
 func (all *Appliers) Batches() []*batch.Batch { return all.batches }
 
-// Log says whether changes of large collections are kept in the backlog.
+// EnableBacklog sets whether deltas of large collections are kept in the backlog.
 func (all *Appliers) Log(on bool) { all.logs.Store(on) }
 
-// Do runs tasks in their slots' appliers. Tasks of one slot run in the order they were submitted, and those of one Do
-// that share an applier run in their order there. It returns true when all are finished; otherwise done, which may be
-// nil when nobody waits, is called once, later, from another goroutine.
+// Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
+// share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
+// another goroutine.
 func (all *Appliers) Do(tasks []*Task, done func()) bool {
 	if len(tasks) == 0 {
 		return true
@@ -104,7 +108,7 @@ func (all *Appliers) Do(tasks []*Task, done func()) bool {
 	return g.left.Add(-1) == 0
 }
 
-// scatter submits each task to its applier, runs of the same applier together.
+// scatter submits each task to its shard, with one submission per shard.
 func (all *Appliers) scatter(tasks []*Task) {
 	var buf [64]*Task
 	for i, sh := range all.shards {
@@ -120,19 +124,19 @@ func (all *Appliers) scatter(tasks []*Task) {
 	}
 }
 
-// Hold keeps what is submitted from now on waiting until Release: a caller that is about to submit much, task by task, has it
-// run together. The time between must be short, for the tasks of others wait too.
+// Hold queues submitted tasks until Release, so that a caller about to submit many tasks one by one has them run as one
+// batch. The hold must be short, because it delays other callers' tasks too.
 func (all *Appliers) Hold() { all.held.Add(1) }
 
-// Held reports whether what is submitted waits.
+// Held reports whether a Hold is in effect.
 func (all *Appliers) Held() bool { return all.held.Load() > 0 }
 
-// Release runs what waits, on this goroutine. Every Hold is followed by one Release.
+// Release runs the queued work on the calling goroutine. Every Hold must be paired with one Release.
 //
-// A task is queued and held looked at under the applier's lock. So a task that saw the hold is in the queue before Release
-// looks there.
+// A shard queues a task and reads held under its lock, so a task that saw the hold is in the queue before Release
+// looks.
 //
-// What the submitters of steps go on with waits in turn, so that it runs together, too.
+// The hold stays in effect while queued transactions run, so that the work their callbacks submit is batched too.
 func (all *Appliers) Release() {
 	for all.steps.some() {
 		all.releaseTasks()
@@ -149,10 +153,12 @@ func (all *Appliers) releaseTasks() {
 	}
 }
 
-// Control runs a function as the applier of a slot, between two batches. It returns false when the store has failed and the function did not run.
+// Control runs f as the writer of a slot's shard, between two batches. It returns false if the store has failed and f
+// did not run.
 func (all *Appliers) Control(slot object.Slot, f func()) bool { return all.shard(slot).control(f) }
 
-// Settle returns when all have ended the batches that they are at: what was committed before is shown to readers then. It returns false when the store has failed.
+// AwaitBatches waits until every shard has finished its current batch, so that all earlier commits are visible to
+// readers. It returns false if the store has failed.
 func (all *Appliers) Settle() bool {
 	for _, sh := range all.shards {
 		if !sh.control(func() {}) {
@@ -162,7 +168,7 @@ func (all *Appliers) Settle() bool {
 	return true
 }
 
-// Pause holds every applier between two batches until resume is called. Their batches are the caller's meanwhile.
+// Pause stops every shard between two batches until resume is called. Meanwhile the caller owns their batches.
 func (all *Appliers) Pause() (resume func()) {
 	release := make(chan struct{})
 	var held, left sync.WaitGroup
@@ -185,10 +191,10 @@ func (all *Appliers) Pause() (resume func()) {
 	}
 }
 
-// Beside is how many tasks run beside the appliers.
+// SlowRuns returns the number of slow runs in progress.
 func (all *Appliers) Beside() int { return int(all.besides.Load()) }
 
-// Close waits for all tasks that were submitted. Nothing may be submitted after.
+// Close waits for all submitted tasks. Nothing may be submitted afterwards.
 func (all *Appliers) Close() {
 	for {
 		before := all.besides.Load()

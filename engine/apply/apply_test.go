@@ -27,7 +27,7 @@ type bodyFunc func(*txn.Access)
 
 func (f bodyFunc) Run(access *txn.Access) { f(access) }
 
-// onKey is a body that names its key.
+// onKey is a txn function that declares its key.
 type onKey struct {
 	bodyFunc
 	key object.Key
@@ -117,7 +117,7 @@ func TestTasksOfASlotAreInOrder(t *testing.T) {
 	}
 }
 
-// What is submitted while the appliers are held is one batch.
+// Tasks submitted while the shards are held form one batch.
 func TestHeldTasksAreOneBatch(t *testing.T) {
 	all, base := open(t, 1)
 	before, ended := base.Sequence.Load(), 0
@@ -133,7 +133,7 @@ func TestHeldTasksAreOneBatch(t *testing.T) {
 	}
 }
 
-// A step changes keys of several appliers, all or none.
+// A transaction changes keys of several shards atomically.
 func TestSteps(t *testing.T) {
 	all, base := open(t, 4)
 	var keys []object.Key
@@ -169,7 +169,7 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// A large task runs beside its applier. Others on its key wait for it, and see what it has done.
+// A large task runs on the slow path. Other tasks on its key wait for it and see its result.
 func TestBeside(t *testing.T) {
 	all, base := open(t, 1)
 	key, other := object.Key{Name: "{s}large"}, object.Key{Name: "{s}other"}
@@ -198,7 +198,7 @@ func TestBeside(t *testing.T) {
 	}
 }
 
-// Nobody changes anything while the appliers pause.
+// Nothing changes while the shards are paused.
 func TestPause(t *testing.T) {
 	all, base := open(t, 2)
 	key := object.Key{Name: "k"}

@@ -7,29 +7,33 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// A change of a long row copies and writes all of it, and the other keys of its shard would wait for that. So a body that meets or makes one
-// is stopped, and begins again beside the applier. A task that is known to be large begins there.
+// The slow path. Changing a long row copies and writes all of it, which would delay the shard's other keys. A txn
+// function that reads or produces such a row is therefore stopped, and restarted outside the shard. A task that is
+// known to be large starts there.
 //
-//  1. The applier notes what the body's keys are. Tasks on them, and what their submitters want done in the slot behind them, wait.
-//  2. A goroutine reads the objects, runs the body, and writes the pieces of the long rows that come of it. Nothing refers to these yet.
-//  3. The task comes to the applier again. If its keys are as the body found them, what it has done becomes part of the batch. Else the body
-//     begins again: tasks that do not name their keys wait for nobody.
-//  4. Those that waited run next, in their order.
+//  1. The shard records the function's keys. Tasks on those keys wait, as do later tasks of the same submission and
+//     slot.
+//  2. A goroutine reads the objects, runs the function and writes the pieces of the resulting long rows. Nothing
+//     references these yet.
+//  3. The task returns to the shard. If its keys are unchanged, its result joins the batch. Otherwise it restarts; this
+//     can happen because tasks that declare no keys do not wait.
+//  4. The waiting tasks run next, in order.
 //
-// Bodies that do not name their keys, or work on hints, run in the applier, and so do those on cells in rows unless they say that they may go far: see txn.Access.Far. A command
-// on a list may have to walk over most of it, for a value, for an index that nobody has counted, or for all that it removes. Beside the applier it sees the object as of
-// one moment. The applier takes into rows what the body has changed, if the object is the same still.
+// Functions that declare no keys or work on hints always run in the shard. So do those on cells in rows, unless they
+// call txn.Access.AllowLongScan: a list command may scan most of the list to find a value, reach an index without a
+// rank index, or remove many elements. On the slow path such a function reads a snapshot of the object, and the shard
+// writes its changes to rows if the object is unchanged.
 
-// besideAtOnce bounds the bodies that run beside the appliers at a time: each has a long value in memory, and two copies of it.
+// maxSlowRuns limits concurrent slow runs. Each holds a long value in memory, and two copies of it.
 const besideAtOnce = 2
 
-// besideRounds is how often a body begins beside the applier, before it runs in it.
+// maxSlowAttempts is how often a task is tried on the slow path before it runs in the shard.
 const besideRounds = 3
 
-// errWithin stops a body beside the applier that has to run in it.
-var errWithin = errors.New("cells in rows, or hints")
+// errNeedsShard stops a txn function that runs outside its shard and needs to run in it.
+var errWithin = errors.New("cells in rows and hints need the shard")
 
-// mayLeave reports whether a task may run beside the applier.
+// mayRunSlow reports whether a task may take the slow path.
 func mayLeave(t *Task) bool {
 	if t.StandsFor != nil || t.beside != nil && t.beside.rounds >= besideRounds {
 		return false
@@ -38,7 +42,7 @@ func mayLeave(t *Task) bool {
 	return ok
 }
 
-// makesLong reports whether a body has made a long row.
+// makesLong reports whether an outcome includes a long row.
 func (sh *shard) makesLong(out *txn.Outcome) bool {
 	if len(out.Hints) > 0 {
 		return false
@@ -52,7 +56,7 @@ func (sh *shard) makesLong(out *txn.Outcome) bool {
 	return slices.ContainsFunc(out.Merged, func(m txn.Merged) bool { return base.IsLong(m.Object) })
 }
 
-// leave has a task that was stopped run beside the applier once the batch is committed.
+// deferSlow schedules a task for the slow path, to start once the batch is committed.
 func (sh *shard) leave(t *Task) {
 	b := t.beside
 	if b == nil {
@@ -68,7 +72,7 @@ func (sh *shard) leave(t *Task) {
 	sh.leaving = append(sh.leaving, b)
 }
 
-// waits reports whether a task has to wait for another that runs beside the applier, and has it do so.
+// waitForSlowRun queues a task after a slow run that it must follow, and reports whether there is one.
 func (sh *shard) waits(t *Task) bool {
 	if t.beside != nil {
 		return false
@@ -89,7 +93,7 @@ func (sh *shard) waits(t *Task) bool {
 	return false
 }
 
-// holds reports whether a task is on a key of this one, or is to run behind it.
+// blocks reports whether t uses one of the run's keys, or is a barrier in its slot.
 func (b *detour) holds(t *Task) bool {
 	if t.Slot != b.tasks[0].Slot {
 		return false
@@ -106,7 +110,7 @@ func (b *detour) holds(t *Task) bool {
 	return false
 }
 
-// depart begins what is to run beside the applier. The batch is over: nobody else touches these tasks.
+// startSlowRuns starts the scheduled slow runs. The batch has ended, so nothing else touches their tasks.
 func (sh *shard) depart() {
 	for _, b := range sh.leaving {
 		b.join()
@@ -118,7 +122,7 @@ func (sh *shard) depart() {
 	sh.leaving = sh.leaving[:0]
 }
 
-// join has those tasks that wait run, too, as long as they are on no other keys.
+// absorbWaiting adds waiting tasks to the run, up to the first that uses other keys.
 func (b *detour) join() {
 	joins := func(t *Task) bool {
 		body, ok := t.Body.(txn.Keyed)
@@ -138,13 +142,13 @@ func (b *detour) join() {
 	}
 }
 
-// part has all but the first n tasks wait again.
+// requeueFrom moves all but the first n tasks back to the wait queue.
 func (b *detour) part(n int) {
 	b.waiting = append(slices.Clone(b.tasks[n:]), b.waiting...)
 	b.tasks = b.tasks[:n:n]
 }
 
-// ended follows a task that has run in the applier after all.
+// endSlowRun ends the task's slow run, if it has one, so that the tasks waiting for it resume after this batch.
 func (sh *shard) ended(t *Task) {
 	if t.beside != nil {
 		sh.returned = append(sh.returned, t.beside)
@@ -152,7 +156,8 @@ func (sh *shard) ended(t *Task) {
 	}
 }
 
-// back takes the results of a body that ran beside the applier into the batch. It reports false when that is to begin again.
+// finishSlow handles a task that returns from the slow path, adding its result to the batch if that is still valid. It
+// reports false if the task must run again.
 func (sh *shard) back(t *Task) bool {
 	b := t.beside
 	if b.err == nil && sh.unchanged(b) {
@@ -181,7 +186,7 @@ func (sh *shard) back(t *Task) bool {
 	return false
 }
 
-// takeBack makes what the bodies have done part of the batch, and those tasks that had joined the first.
+// acceptSlow adds the results of a slow run to the batch, along with the tasks that the run absorbed.
 func (sh *shard) takeBack(b *detour) {
 	b.part(len(b.done))
 	by := b.tasks[0].By
@@ -208,7 +213,7 @@ func (sh *shard) takeBack(b *detour) {
 	sh.ended(b.tasks[0])
 }
 
-// unchanged reports whether the keys are as the body has found them.
+// unchanged reports whether the keys still are as the slow run read them.
 func (sh *shard) unchanged(b *detour) bool {
 	for i := range b.made {
 		if b.made[i].Void() {
@@ -220,7 +225,7 @@ func (sh *shard) unchanged(b *detour) bool {
 		if !sh.batch.IsStill(r.key, r.record) {
 			return false
 		}
-		if inRows(r.object) { // the applier has rows of its own for it
+		if inRows(r.object) { // the batch needs its own Rows for the key
 			if _, err := sh.batch.Find(r.key); err != nil {
 				return false
 			}
@@ -229,7 +234,7 @@ func (sh *shard) unchanged(b *detour) bool {
 	return true
 }
 
-// resume returns the tasks that waited for those that are back.
+// resume returns the tasks that waited for slow runs which have ended.
 func (sh *shard) resume() (tasks []*Task) {
 	for _, b := range sh.returned {
 		sh.besides = slices.DeleteFunc(sh.besides, func(other *detour) bool { return other == b })
@@ -243,7 +248,7 @@ func (sh *shard) resume() (tasks []*Task) {
 	return tasks
 }
 
-// runWaiting runs those tasks.
+// runWaiting runs the tasks that resume returns.
 func (sh *shard) runWaiting() {
 	for tasks := sh.resume(); len(tasks) > 0; tasks = sh.resume() {
 		for rest := tasks; len(rest) > 0; {

@@ -7,24 +7,24 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// A joint that finds an applier at work waits for it on a goroutine. Steps that come meanwhile board that joint. Else each would wait by itself and have a commit
-// of its own, and keep the applier at work for the next: such a line does not end while clients go on.
+// While a commit group waits on a goroutine for a busy shard, new transactions join that group. Otherwise each would
+// wait alone, commit alone and keep the shard busy for the next, and under steady load that convoy would never end.
 
-// boarding is the joint that takes further steps.
+// pendingGroup is the waiting commit group that accepts more transactions.
 type boarding struct {
-	mu      sync.Mutex // guards the rest, and the steps of joint
+	mu      sync.Mutex // guards the fields below and group.txns
 	joint   *joint
 	awaited *shard
 }
 
-// open has a joint take further steps, in place of any other.
+// open makes g the group that accepts transactions, replacing any other.
 func (b *boarding) open(j *joint, awaited *shard) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.joint, b.awaited = j, awaited
 }
 
-// close ends that.
+// close stops g from accepting transactions.
 func (b *boarding) close(j *joint) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -33,7 +33,8 @@ func (b *boarding) close(j *joint) {
 	}
 }
 
-// board moves the steps of a joint to that which waits, if they would wait for the same applier and need no further one. Steps without keys may take any time, and stay.
+// absorb moves the transactions of from to the waiting group, if they need the shard it waits for and no shard that it
+// will not acquire. Transactions without keys may take any time, and are not moved.
 func (b *boarding) board(from *joint) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -52,7 +53,8 @@ func (b *boarding) board(from *joint) bool {
 	return true
 }
 
-// start runs the steps. It returns true when that is done; otherwise another goroutine tells their submitters.
+// start runs the group's transactions. It returns true if they have finished; otherwise another goroutine notifies
+// their submitters.
 func (j *joint) start() bool {
 	if j.all.boarding.board(j) {
 		j.giveBack()
@@ -73,7 +75,7 @@ func (j *joint) start() bool {
 	return true
 }
 
-// runPatiently takes over the shards that the joint does not have yet, and runs the steps. One by itself may walk over any number of rows.
+// acquireAndRun waits for the missing shards and runs the transactions. A single transaction has no scan limit.
 func (j *joint) runPatiently(missing []*shard) {
 	for _, sh := range missing {
 		if free := sh.seize(); free != nil {

@@ -6,21 +6,21 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// ChangeLog takes what the appliers commit, while it is on.
+// ChangeLog returns the log that receives the shards' commits while it is on.
 func (all *Appliers) ChangeLog() *changelog.Log { return &all.changeLog }
 
-// writes are the records of the bodies in a batch, until that is committed.
+// writes holds the change log records of a batch until it is committed.
 type writes []*changelog.Record
 
-// add takes a record, which is nil for a body that has written nothing, and while the change log is off.
+// add appends a record. r is nil if the txn function wrote nothing or the change log is off.
 func (w *writes) add(r *changelog.Record) {
 	if r != nil {
 		*w = append(*w, r)
 	}
 }
 
-// logCommit logs one commit of some shards, unless it has failed: its writes, and the versions of the keys that it has
-// changed in other ways. The batches must not be forgotten yet.
+// logCommit logs a successful commit of some shards: its writes, and the versions of keys that it changed in other
+// ways. It must be called before the batches are reset.
 func (all *Appliers) logCommit(w *writes, failed error, shards ...*shard) {
 	taken := *w
 	*w = nil

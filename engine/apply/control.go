@@ -1,6 +1,7 @@
 package apply
 
-// wake sees to it that offers are taken: on a goroutine of its own, for a reader may hold what the tasks of others wait for.
+// wake makes the shard process readers' cache offers. It uses a new goroutine, because the calling reader may hold
+// something that queued tasks wait for.
 func (sh *shard) wake() {
 	sh.mu.Lock()
 	start := !sh.draining && !sh.dead
@@ -13,12 +14,12 @@ func (sh *shard) wake() {
 	}
 }
 
-// idle reports whether there is nothing to do. mu is held.
+// idle reports whether the shard has no work. mu must be held.
 func (sh *shard) idle() bool {
 	return len(sh.queue)+len(sh.controls) == 0 && !sh.batch.Offers.Some() && !sh.batch.Reading.Offered()
 }
 
-// control runs f as the applier, between two batches. It returns false when the shard is dead and f did not run.
+// control runs f as the shard's writer, between two batches. It returns false if the shard is dead and f did not run.
 func (sh *shard) control(f func()) bool {
 	done := make(chan struct{})
 	sh.mu.Lock()

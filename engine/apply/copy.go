@@ -9,20 +9,21 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Copy joins an object that another store holds into this one, cell by cell, for it is too large to be in memory:
+// Copy merges another store's object into this store cell by cell, for objects too large to hold in memory:
 //
-//  1. The cells come in the order of their names. They are joined with those that this store held when the copy began, and what
-//     comes of it is written to rows of a new generation, beside the appliers (copyrows.go). Nobody sees these, for no object has that
-//     generation.
-//  2. When all have come, the applier gives the key that generation, in one step (adopt.go). Nothing may claim the context before:
-//     it would say of each cell that is not there yet that it was removed.
-//  3. What this store has changed of the key meanwhile is applied in that step, from the backlog. Where that does not reach back far
-//     enough, or would take the applier too long, what has come is joined again with what the store holds by now, and 2 follows.
+//  1. Cells arrive in name order. They are merged with the cells that this store held when the copy began, and written
+//     outside the shard to rows of a new generation (copyrows.go). No object references that generation, so the rows
+//     are invisible.
+//  2. When all have arrived, the shard atomically gives the key that generation (adopt.go). The key must not take the
+//     context earlier, since that would imply that the missing cells were deleted.
+//  3. The same commit applies, from the backlog, the local changes made in the meantime. If the backlog does not reach
+//     back far enough, or applying it would take too long, the rows are merged with the current local object and phase
+//     2 is retried.
 //
-// Before its first row there is a note that the generation is to be dropped, and the step takes it away. So whatever ends a copy
-// before that, a crash or the loss of the sender, leaves nothing.
+// A drop marker for the generation is written before its first row, and removed in phase 2. A copy that a crash or the
+// loss of the sender interrupts therefore leaves nothing behind.
 //
-// One goroutine at a time may use a Copy.
+// A Copy is not safe for concurrent use.
 type Copy struct {
 	all  *Appliers
 	key  object.Key
@@ -30,17 +31,18 @@ type Copy struct {
 }
 
 const (
-	// copyRounds is how often step 2 is tried.
+	// copyRounds is how often phase 2 is tried.
 	copyRounds = 6
-	// catchUpBytes is how many bytes of changes are applied in it the first time. Four times as many each time after that: each
-	// is shorter than the one before, for nothing is waited for, but a key can be written to faster than it is copied.
+	// catchUpBytes limits the deltas applied in the first round, and each retry allows four times as much. Retries are
+	// faster than the first round, since they do not wait for the sender, but a key can still be written faster than it
+	// is copied.
 	catchUpBytes = 256 << 10
 )
 
-// errOutrun says that a key is written to so much that a copy of it cannot catch up.
+// errOutrun means that a key is written so often that its copy cannot catch up.
 var errOutrun = errors.New("the key changes faster than it can be copied")
 
-// Copy begins a copy of an object with a context. It must be closed, before the store is.
+// Copy starts a streamed copy of an object with the given context. The Copy must be closed before the store is.
 func (all *Appliers) Copy(key object.Key, context causal.Context) (*Copy, error) {
 	if err := all.base.Observe(context.Newest()); err != nil {
 		return nil, err
@@ -52,10 +54,10 @@ func (all *Appliers) Copy(key object.Key, context causal.Context) (*Copy, error)
 	return &Copy{all: all, key: key, rows: rows}, nil
 }
 
-// Add takes the next cells, as Snapshot.Page has encoded them. They must stay as they are.
+// Add takes the next cells, as encoded by Snapshot.Page. The caller must not modify page afterwards.
 func (c *Copy) Add(page []byte) error { return object.DecodeCells(page, c.rows.add) }
 
-// Finish makes the object part of what the store holds. All of its cells have been added.
+// Finish makes the object part of the store. All its cells must have been added.
 func (c *Copy) Finish() error {
 	for round := range copyRounds {
 		if err := c.rows.end(); err != nil {
@@ -72,7 +74,7 @@ func (c *Copy) Finish() error {
 	return errOutrun
 }
 
-// again joins what has come with what the store holds now.
+// remerge merges the received rows with the current local object, into a new generation.
 func (c *Copy) again() (err error) {
 	before := c.rows
 	defer before.close()
@@ -89,8 +91,8 @@ func (c *Copy) again() (err error) {
 	return err
 }
 
-// Close ends the copy. What has come is dropped unless Finish was successful.
+// Close ends the copy. The received rows are dropped unless Finish succeeded.
 func (c *Copy) Close() { c.rows.close() }
 
-// errVoid says that the store was emptied while an object was copied.
-var errVoid = fmt.Errorf("the store was emptied: %w", disk.ErrClosed)
+// errCleared means that the store was cleared during a copy.
+var errVoid = fmt.Errorf("the store was cleared: %w", disk.ErrClosed)

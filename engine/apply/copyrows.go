@@ -12,22 +12,22 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// copyRows is what a Copy makes: rows of a generation that no object has yet, and what an object would know of them.
+// copyRows is the output of a Copy: the rows of a generation that no object references yet, and their outline.
 type copyRows struct {
 	*generation.Writer
 	all     *Appliers
 	key     object.Key
-	context causal.Context // of what comes, and after end of both
+	context causal.Context // of the incoming object; after end, merged with the local one
 
-	// What this store held when the copy began, and its next cell, nil behind the last.
+	// The local object as of the start of the copy, and its next cell, which is nil after the last.
 	own  *disk.Snapshot
 	held causal.Context
 	next func() (*object.Cell, bool)
 	stop func()
 	cell *object.Cell
 
-	last object.CellName // of those that have come
-	some bool            // one has
+	last object.CellName // the last cell received
+	some bool            // whether any cell was received
 }
 
 func (all *Appliers) newCopyRows(key object.Key, context causal.Context) (*copyRows, error) {
@@ -53,7 +53,7 @@ func (all *Appliers) newCopyRows(key object.Key, context causal.Context) (*copyR
 
 func (r *copyRows) step() { r.cell, _ = r.next() }
 
-// add joins a cell that comes. Those that this store held before it are joined first, with nothing.
+// add merges an incoming cell, after merging the local cells that sort before it with no incoming versions.
 func (r *copyRows) add(c *object.Cell) error {
 	if r.some && c.Name <= r.last || c.Name >= object.CellsEnd || !covers(r.context, c.Versions) {
 		return fmt.Errorf("copy: %w", row.ErrCorrupt)
@@ -70,7 +70,7 @@ func (r *copyRows) add(c *object.Cell) error {
 	return r.Put(c.Name, causal.Join(nil, r.held, c.Versions, r.context))
 }
 
-// covers reports whether a context covers versions, which are in order.
+// covers reports whether the versions are sorted and all covered by the context.
 func covers(context causal.Context, versions []causal.Version) bool {
 	for i := range versions {
 		if !context.Covers(versions[i].Dot) || i > 0 && versions[i-1].Dot.Compare(versions[i].Dot) >= 0 {
@@ -80,14 +80,14 @@ func covers(context causal.Context, versions []causal.Version) bool {
 	return true
 }
 
-// addHeld joins the next cell that this store held with the versions that come of it.
+// addHeld merges the next local cell with its incoming versions.
 func (r *copyRows) addHeld(theirs []causal.Version) error {
 	own := r.cell.Clone()
 	r.step()
 	return r.Put(own.Name, causal.Join(own.Versions, r.held, theirs, r.context))
 }
 
-// end joins what this store held behind the last cell that came. All rows are written then.
+// end merges the local cells after the last incoming one, and writes the remaining rows.
 func (r *copyRows) end() error {
 	for r.cell != nil {
 		if err := r.addHeld(nil); err != nil {
@@ -101,14 +101,14 @@ func (r *copyRows) end() error {
 	return r.Flush()
 }
 
-// object is what the rows are to be, after end.
+// object returns the object that the rows make up. It is valid after end.
 func (r *copyRows) object(fail func(error)) *object.Object {
 	kept := r.Kept
 	kept.Rows = r.all.base.Keys.Rows(r.Generation, fail)
 	return &object.Object{Context: r.context, Cells: r.Inline, Outline: &kept}
 }
 
-// close ends the use of the rows by the copy. If no object has them they are dropped.
+// close releases the rows. They are dropped unless an object has adopted them.
 func (r *copyRows) close() {
 	if r.own == nil {
 		return

@@ -15,25 +15,25 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// detour is tasks that run beside their applier, one after the other: the first met a long row, the others are on the same keys and came before it
-// began. So many changes of a long value that come together write it once.
+// slowRun is a sequence of tasks that run outside their shard. The first needed the slow path; the others use the same
+// keys and were queued before it started. Many changes to a long value thus write it only once.
 type detour struct {
 	sh      *shard
 	tasks   []*Task
-	keys    []object.Key // of the first
-	waiting []*Task      // the applier's
+	keys    []object.Key // of the first task
+	waiting []*Task      // tasks that wait for the run; owned by the shard
 	rounds  int
 
-	// What follows is of one round.
+	// The state of one attempt.
 	run  txn.Run
-	err  error // of all
+	err  error // of the whole attempt
 	read []besideKey
-	held []*lookup.Moment // of objects with cells in rows
-	made []batch.Prepared // what the bodies have made of the keys
-	done []besideTask     // what became of the tasks that have run; the others have to wait
+	held []*lookup.Moment // snapshots of objects with cells in rows
+	made []batch.Prepared // the resulting objects
+	done []besideTask     // results of the tasks that ran; the others go back to waiting
 }
 
-// besideTask is what one body has done.
+// slowResult is the result of one task in a slow run.
 type besideTask struct {
 	err     error
 	changes []txn.Change
@@ -41,17 +41,17 @@ type besideTask struct {
 	record  *changelog.Record
 }
 
-// besideKey is a key as the body found it.
+// readKey is a key as a txn function outside the shard read it.
 type besideKey struct {
 	key    object.Key
 	record cache.Record
-	object *object.Object // its cells in rows, if any, are those of one moment
+	object *object.Object // its cells in rows, if any, come from a snapshot
 }
 
-// begin runs the bodies, and brings the tasks back to the applier.
+// execute runs the tasks and then resubmits the first to the shard.
 func (b *detour) begin() {
 	s := b.sh.all
-	b.err = disk.ErrFailed // should storage end the goroutine
+	b.err = disk.ErrFailed // in case a storage failure ends the goroutine
 	defer func() {
 		b.sh.submit(b.tasks[0])
 		s.besides.Add(-1)
@@ -67,13 +67,13 @@ func (b *detour) begin() {
 				b.err = err
 				return
 			}
-			break // it begins again by itself
+			break // this task is retried separately
 		}
 	}
 	b.err = b.prepare()
 }
 
-// runTask runs one body on what those before it have left. An error says that it cannot run here.
+// runTask runs one task on the results of the previous ones. An error means that it cannot run here.
 func (b *detour) runTask(t *Task, now int64) error {
 	s := b.sh.all
 	b.run.Begin(s.base, (*aside)(b), txn.Terms{Now: now})
@@ -119,7 +119,7 @@ func (b *detour) make(key object.Key, o *object.Object) {
 	b.made = append(b.made, batch.Prepared{Key: key, Object: o})
 }
 
-// prepare writes what can be written before the applier has it.
+// prepare does the writes that need not wait for the shard.
 func (b *detour) prepare() error {
 	for i := range b.made {
 		if err := b.sh.all.base.Prepare(&b.made[i]); err != nil {
@@ -130,15 +130,15 @@ func (b *detour) prepare() error {
 	return nil
 }
 
-// aside is a detour as the source of its bodies.
+// slowSource is the txn.Source of a slow run.
 type aside detour
 
-// Load finds a key beside the applier, or as the bodies before have left it.
+// Load returns a key as earlier tasks of the run left it, or else as committed.
 func (b *aside) Load(key object.Key) (*object.Object, error) {
 	for i := range b.made {
 		if b.made[i].Key == key {
 			if b.made[i].Object.Outline != nil {
-				return nil, errWithin // what has changed is for the applier to take into rows first
+				return nil, errWithin // the shard must first write the changed cells to rows
 			}
 			return b.made[i].Object, nil
 		}
@@ -172,7 +172,7 @@ func (b *aside) Load(key object.Key) (*object.Object, error) {
 	return o, nil
 }
 
-// hold reads an object with cells in rows as of one moment.
+// snapshot reads a snapshot of an object with cells in rows.
 func (b *aside) hold(key object.Key) (*object.Object, error) {
 	s := b.sh.all
 	for {
@@ -197,12 +197,12 @@ func (b *aside) hold(key object.Key) (*object.Object, error) {
 	}
 }
 
-// sameRows reports whether an object has the rows and the context of another.
+// sameRows reports whether two objects have the same generation of rows and the same context.
 func sameRows(a, b *object.Object) bool {
 	return inRows(b) && a.Outline.Generation == b.Outline.Generation && a.Context.Equal(b.Context)
 }
 
-// release ends the reading of rows.
+// release closes the snapshots.
 func (b *detour) release() {
 	for _, m := range b.held {
 		if err := m.Close(); err != nil {
@@ -212,7 +212,7 @@ func (b *detour) release() {
 	b.held = nil
 }
 
-// Whole is Load. Cells in rows are for the applier.
+// Whole is Load, except that objects with cells in rows need the shard.
 func (b *aside) Whole(key object.Key) (*object.Object, error) {
 	o, err := b.Load(key)
 	if o != nil && o.Outline != nil {
@@ -221,10 +221,10 @@ func (b *aside) Whole(key object.Key) (*object.Object, error) {
 	return o, err
 }
 
-// Hint is for the applier.
+// Hint fails: hints need the shard.
 func (b *aside) Hint(object.Key) (*row.Hint, error) { return nil, errWithin }
 
-// Batch is none: the applier takes what has been made.
+// Batch returns nil: the function runs outside the shard.
 func (b *aside) Batch(object.Key) *batch.Batch { return nil }
 
 // inRows reports whether an object has cells in rows.

@@ -2,14 +2,15 @@ package apply
 
 import "github.com/kindredkv/kindred/internal/mem"
 
-// groups divide what a body has done among the parts of its step.
+// partitioner splits the outcome of a transaction among its tasks.
 type groups[T any] struct {
 	numbers mem.Arena[int]
 	sorted  mem.Arena[T]
 	parts   mem.Arena[[]T]
 }
 
-// divide divides what there is among parts, in its order. What is of no part is left out. The result is valid until clear.
+// divide splits all into parts, preserving order. Items with a negative part are omitted. The result is valid until
+// clear.
 func (g *groups[T]) divide(parts int, all []T, partOf func(*T) int) [][]T {
 	out := g.parts.Take(parts)
 	if len(all) == 0 {

@@ -4,21 +4,21 @@ import (
 	"sync"
 )
 
-// Waiting are reads, or steps, that have come while the appliers were held.
+// WaitQueue holds the reads or transactions submitted while the shards are held.
 type Waiting[T any] struct {
-	mu    sync.Mutex // guards both below
+	mu    sync.Mutex // guards the fields below
 	queue []T
 	spare []T
 }
 
-// some reports whether any wait.
+// nonEmpty reports whether anything is queued.
 func (h *Waiting[T]) some() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return len(h.queue) > 0
 }
 
-// Add queues one while the appliers are held, and reports whether it is. As for a shard, that is looked at under the lock.
+// Add queues an item if the shards are held, and reports whether it did. Like a shard, it checks that under its lock.
 func (h *Waiting[T]) Add(one T, s *Appliers) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -29,7 +29,7 @@ func (h *Waiting[T]) Add(one T, s *Appliers) bool {
 	return true
 }
 
-// Take returns all that wait, for GiveBack to follow.
+// Take removes and returns all queued items. The caller must pass them to Recycle.
 func (h *Waiting[T]) Take() []T {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -38,7 +38,7 @@ func (h *Waiting[T]) Take() []T {
 	return all
 }
 
-// GiveBack ends the use of what Take has returned.
+// Recycle returns the slice from Take for reuse.
 func (h *Waiting[T]) GiveBack(all []T) {
 	clear(all)
 	h.mu.Lock()

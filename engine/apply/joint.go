@@ -14,23 +14,23 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// joint is steps that run one after the other, each on what those before it have left. What they have changed is written in one batch of storage. A step that
-// is refused has no part in that.
+// commitGroup is a sequence of transactions that run one after another, each seeing the previous ones' changes, and are
+// committed in one disk batch. A refused transaction contributes nothing.
 type joint struct {
 	all     *Appliers
 	steps   []*Step
-	shards  []*shard    // that are taken over, in their order
-	body    txn.Run     // that runs
-	part    txn.Outcome // what it has done for one of its tasks
+	shards  []*shard    // to acquire, in ascending order
+	body    txn.Run     // runs the current txn function
+	part    txn.Outcome // the share of its outcome that belongs to one task
 	edits   groups[txn.Edited]
 	merges  groups[txn.Merged]
-	writes  writes        // of the steps
+	writes  writes        // of the transactions
 	batches []*disk.Batch // of the shards that have something to write
 
-	expected bool // the keys of the steps have been looked up
+	expected bool // the transactions' keys have been looked up
 }
 
-// join returns a joint of steps.
+// newGroup returns a commit group of the given transactions.
 func (all *Appliers) join(steps ...*Step) *joint {
 	j := all.joints.Get().(*joint)
 	j.steps = append(j.steps, steps...)
@@ -46,7 +46,7 @@ func (all *Appliers) join(steps ...*Step) *joint {
 	return j
 }
 
-// giveBack ends the use of a joint.
+// recycle returns the group to the pool.
 func (j *joint) giveBack() {
 	j.body.Begin(nil, nil, txn.Terms{})
 	j.part = txn.Outcome{}
@@ -59,7 +59,7 @@ func (j *joint) giveBack() {
 	j.all.joints.Put(j)
 }
 
-// run runs the bodies and commits, while the shards are the joint's.
+// run runs the transactions, commits, and releases the shards, which the group must have acquired.
 func (j *joint) run(patience int) {
 	returned := false
 	defer func() {
@@ -75,7 +75,7 @@ func (j *joint) run(patience int) {
 		returned = true
 		return
 	}
-	j.refuse(disk.ErrFailed) // should storage end the goroutine: it may have been committed
+	j.refuse(disk.ErrFailed) // in case a storage failure ends the goroutine; the commit is then in doubt
 	j.expected = false
 	for _, step := range j.steps {
 		step.refuse(j.runStep(step, patience))
@@ -101,7 +101,7 @@ func (j *joint) run(patience int) {
 	returned = true
 }
 
-// refuse refuses the steps that have no other error yet.
+// refuse fails the transactions that have no error yet.
 func (j *joint) refuse(err error) {
 	for _, step := range j.steps {
 		if step.err == nil {
@@ -110,7 +110,7 @@ func (j *joint) refuse(err error) {
 	}
 }
 
-// runStep makes what the body of a step does part of the batches.
+// runTxn runs a transaction, or validates its optimistic run, and adds the outcome to the batches.
 func (j *joint) runStep(step *Step, patience int) (err error) {
 	body, record := &j.body, (*changelog.Record)(nil)
 	if step.ahead != nil {
@@ -137,7 +137,7 @@ func (j *joint) runBody(step *Step, patience int) (*changelog.Record, error) {
 	})
 	record, err := j.body.DoLogged(step.Body, &j.all.changeLog)
 	if err != nil {
-		j.all.base.Logger.Error("a step failed", "error", err)
+		j.all.base.Logger.Error("a transaction failed", "error", err)
 		return nil, err
 	}
 	step.leaves = j.body.Refused() == errLeave
@@ -145,7 +145,8 @@ func (j *joint) runBody(step *Step, patience int) (*changelog.Record, error) {
 	return record, j.body.Refused()
 }
 
-// distribute makes what a body has done part of the batches of the shards, or nothing of it. Those of the hints that it has changed are of tasks that stand in.
+// distribute adds the outcome of a transaction to the batches of its shards, entirely or not at all. Edits that belong
+// to fallback tasks become hints.
 func (j *joint) distribute(step *Step, body *txn.Run) error {
 	out := body.Outcome()
 	defer j.edits.clear()
@@ -172,7 +173,7 @@ func (j *joint) distribute(step *Step, body *txn.Run) error {
 	return nil
 }
 
-// commitAll commits the batches of all shards. Readers see the keys that one step has changed at once.
+// commitAll commits the batches of all shards. Readers see all changes of a transaction at once.
 func (j *joint) commitAll() error {
 	commits := &j.all.base.Underway
 	defer commits.Open(commits.Close(func(yield func(object.Key) bool) {
@@ -187,7 +188,7 @@ func (j *joint) commitAll() error {
 	return j.commit(0)
 }
 
-// commit has the shards from the i-th on write their batches as one, and publish them when that is done.
+// commit has the shards from index i on write their batches as one, and then publish them.
 func (j *joint) commit(i int) error {
 	if i == len(j.shards) {
 		return j.write()
@@ -223,11 +224,11 @@ func (j *joint) write() error {
 	return j.all.base.Disk.Apply(all)
 }
 
-// joined is a step as the source of its body: the applier of each key, or what that keeps for others.
+// txnSource is the txn.Source of a transaction. It reads each key from its shard, or from its hint for a fallback task.
 type joined Step
 
-// errNoPart says that a body has read a key of no task, and wants to change it.
-var errNoPart = errors.New("a key that the step does not have")
+// errNoPart means that a txn function wants the hint of a key that belongs to none of its tasks.
+var errNoPart = errors.New("the key is not part of the transaction")
 
 func (st *joined) source(part int) txn.Source {
 	t := st.Tasks[part]
@@ -238,14 +239,14 @@ func (st *joined) source(part int) txn.Source {
 	return (*applied)(sh)
 }
 
-// Load is what is known of a key.
+// Load implements txn.Source.
 func (st *joined) Load(key object.Key) (*object.Object, error) {
 	st.with.expect()
 	if part := st.Part(key); part >= 0 {
 		return st.source(part).Load(key)
 	}
 	if sh := st.with.all.shard(key.Slot()); slices.Contains(st.with.shards, sh) {
-		return (*applied)(sh).Load(key) // a reader beside the applier may wait for it
+		return (*applied)(sh).Load(key) // a lookup from outside could wait for the shard that the group holds
 	}
 	r, err := st.with.all.base.Keys.Load(key)
 	if err != nil {
@@ -258,7 +259,7 @@ func (st *joined) Load(key object.Key) (*object.Object, error) {
 	return st.with.all.base.Keys.Attach(key, o, r, st.with.body.Reader()), nil
 }
 
-// Whole is Load with all cells.
+// Whole implements txn.Source.
 func (st *joined) Whole(key object.Key) (*object.Object, error) {
 	if part := st.Part(key); part >= 0 {
 		return st.source(part).Whole(key)
@@ -269,7 +270,7 @@ func (st *joined) Whole(key object.Key) (*object.Object, error) {
 	return st.with.all.base.Keys.Whole(key, st.with.all.base.MaxTaken)
 }
 
-// Hint is what is kept of a key of a task.
+// Hint returns the hint of a key that belongs to one of the tasks.
 func (st *joined) Hint(key object.Key) (*row.Hint, error) {
 	if part := st.Part(key); part >= 0 {
 		return st.source(part).Hint(key)
@@ -277,7 +278,7 @@ func (st *joined) Hint(key object.Key) (*row.Hint, error) {
 	return nil, errNoPart
 }
 
-// Batch is that of the key's applier, if the step has it.
+// Batch returns the batch of the key's shard, or nil if the group does not hold that shard.
 func (st *joined) Batch(key object.Key) *batch.Batch {
 	if sh := st.with.all.shard(key.Slot()); slices.Contains(st.with.shards, sh) {
 		return sh.batch
@@ -285,7 +286,8 @@ func (st *joined) Batch(key object.Key) *batch.Batch {
 	return nil
 }
 
-// expect is that of shards, for the keys of steps. It is put off until a key is read, as a body may leave before.
+// prefetch looks up the keys of all transactions. It is deferred until the first read, because a function may ask to
+// run optimistically before that.
 func (j *joint) expect() {
 	if j.expected {
 		return

@@ -12,17 +12,19 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// A step whose body takes long (see txn.Access.Leave) runs optimistically, so that others wait only for its commit:
+// A slow transaction (see txn.Access.RunOptimistically) runs without its shards, so that others wait only for its
+// commit:
 //
-//  1. The body runs without any applier, on what is committed. The record of each key that it reads is kept.
-//  2. The step takes over the appliers. If each key still has that record, the body's outcome is committed.
-//  3. Otherwise the body runs again, in the appliers. So does one that edits a key with rows or pieces of its own,
-//     which only an applier can change.
+//  1. The txn function runs outside the shards, on committed data. The record of each key that it reads is kept.
+//  2. The transaction acquires the shards. If each key still has that record, the outcome is committed.
+//  3. Otherwise the function runs again, in the shards. So does one that edits a key with cell rows or pieces, which
+//     only a shard can change.
 
-// errLeave stops the body of a step that is to run optimistically.
-var errLeave = errors.New("the step begins again beside the appliers")
+// errOptimistic stops a txn function that is to restart optimistically.
+var errLeave = errors.New("the transaction restarts optimistically")
 
-// Leave stops the body, unless the step has left before or stands in for others.
+// RunOptimistically stops the function, unless the transaction has already run optimistically, has no keys, or has a
+// fallback task.
 func (st *joined) Leave() error {
 	if st.left || len(st.Tasks) == 0 || slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
 		return nil
@@ -30,10 +32,10 @@ func (st *joined) Leave() error {
 	return errLeave
 }
 
-// Stay lets the body go on.
+// RequireShards lets the function continue.
 func (st *joined) Stay() error { return nil }
 
-// optimistic is such a run of a step's body, and the body's source.
+// optimistic is an optimistic run of a transaction, and its txn.Source.
 type optimistic struct {
 	all    *Appliers
 	step   *Step
@@ -43,7 +45,7 @@ type optimistic struct {
 	index  map[object.Key]int // into read
 }
 
-// runOptimistically runs a step that was stopped with errLeave, and tells its submitter.
+// runOptimistically runs a transaction that was stopped with errOptimistic, and notifies its submitter.
 func (all *Appliers) runOptimistically(step *Step) {
 	o := &optimistic{all: all, step: step, index: map[object.Key]int{}}
 	step.left = true
@@ -68,7 +70,7 @@ func (o *optimistic) runBody() (err error) {
 	switch {
 	case o.run.Refused() != nil:
 		return o.run.Refused()
-	case err != nil: // a panic may come of rows that changed under the body
+	case err != nil: // rows that changed under the function may cause a panic
 		return errWithin
 	case len(out.Merged)+len(out.Hints) > 0:
 		return errWithin
@@ -79,7 +81,8 @@ func (o *optimistic) runBody() (err error) {
 	return nil
 }
 
-// validate reports whether the keys are as the body found them, and gives them to the batches. The appliers are held.
+// validate reports whether the keys are unchanged since the function read them, and gives them to the batches. The
+// shards must have been acquired.
 func (o *optimistic) validate() bool {
 	for i := range o.read {
 		r := &o.read[i]
@@ -103,7 +106,7 @@ func (r *besideKey) inOneRow() bool {
 	return !long && !inRows(r.object)
 }
 
-// Load returns a key as the body first found it.
+// Load returns a key as the function first read it.
 func (o *optimistic) Load(key object.Key) (*object.Object, error) {
 	if i, ok := o.index[key]; ok {
 		return o.read[i].object, nil
@@ -122,7 +125,7 @@ func (o *optimistic) Load(key object.Key) (*object.Object, error) {
 	return found, nil
 }
 
-// Whole is Load with all cells.
+// Whole implements txn.Source.
 func (o *optimistic) Whole(key object.Key) (*object.Object, error) {
 	if found, err := o.Load(key); err != nil || !inRows(found) {
 		return found, err
@@ -130,10 +133,10 @@ func (o *optimistic) Whole(key object.Key) (*object.Object, error) {
 	return o.all.base.Keys.Whole(key, o.all.base.MaxTaken)
 }
 
-// Hint is for the applier.
+// Hint fails: hints need the shard.
 func (o *optimistic) Hint(object.Key) (*row.Hint, error) { return nil, errWithin }
 
-// Batch is none. A body asks for it when it begins to edit a key, so this stops one that needs the applier.
+// Batch returns nil. A function calls it when it starts to edit a key, so it also stops one that needs the shard.
 func (o *optimistic) Batch(key object.Key) *batch.Batch {
 	if i, ok := o.index[key]; ok && !o.read[i].inOneRow() {
 		o.run.Fail(errWithin)
@@ -141,8 +144,8 @@ func (o *optimistic) Batch(key object.Key) *batch.Batch {
 	return nil
 }
 
-// Leave lets the body go on.
+// RunOptimistically lets the function continue.
 func (o *optimistic) Leave() error { return nil }
 
-// Stay stops the body.
+// RequireShards stops the function.
 func (o *optimistic) Stay() error { return errWithin }

@@ -15,44 +15,45 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// shard is one applier: it alone changes the keys of its slots.
+// shard is the single writer of a range of slots.
 //
-// There is no goroutine of its own behind it. A goroutine that submits to an idle shard becomes its drainer and runs the queue
-// until it is empty, the tasks of others included; a submitter to a busy one leaves the tasks there. A lone
-// writer thus pays for no hand-over, and many writers share batches. After drainRounds the rest of the queue
-// moves to a goroutine, so that no submitter works for the others for long, and so does a queue with a large task.
+// It has no goroutine of its own. A goroutine that submits to an idle shard becomes its drainer and runs the queue
+// until it is empty, including the tasks of others; a submitter to a busy shard only queues its tasks. A single writer
+// thus pays for no handover, and concurrent writers share a group commit. After drainRounds, or when a large task is
+// queued, a new goroutine takes over, so that no submitter works for others for long.
 type shard struct {
 	all *Appliers
 
-	mu       sync.Mutex // guards the seven below
+	mu       sync.Mutex // guards the seven fields below
 	queue    []*Task
 	spare    []*Task // an empty queue for the next swap
 	controls []func()
 	draining bool
-	seizing  []chan struct{} // steps that are to have the shard next
-	heavy    bool            // a task of queue is Large
-	dead     bool            // the store failed while this shard was at work; nothing runs any more
+	seizing  []chan struct{} // commit groups that wait to acquire the shard
+	heavy    bool            // a queued task is Large
+	dead     bool            // the store failed while this shard was working; nothing more runs
 
-	batch *batch.Batch // what the tasks have made of their keys; readers use a part of it
+	batch *batch.Batch // uncommitted changes; readers use a part of it
 
-	// The rest belongs to the drainer.
+	// The remaining fields belong to the drainer.
 	run      txn.Run
-	writes   writes                // of the batch
-	expected func(object.Key) bool // names a key to the batch; made once
-	besides  []*detour             // tasks that run beside the applier, with those that wait for them
-	leaving  []*detour             // those that begin when the batch is committed
-	returned []*detour             // those that end with it
-	joined   []*Task               // tasks of those, but for the first of each
+	writes   writes                // change log records of the batch
+	expected func(object.Key) bool // calls batch.Prefetch; allocated once
+	besides  []*detour             // slow runs in progress, with the tasks that wait for them
+	leaving  []*detour             // slow runs that start when the batch is committed
+	returned []*detour             // slow runs that end with the batch
+	joined   []*Task               // tasks of the ending runs, except the first of each
 }
 
 const (
 	drainRounds = 8
 	maxBatch    = 1024 // tasks in one batch
-	// nearBatch is about how many tasks a batch has whose keys and objects stay in the processor's cache from their look-up to the commit.
+	// targetBatch is about the number of tasks whose keys and objects stay in the CPU cache from lookup to commit.
 	nearBatch = 96
 )
 
-// batchOf is how many of the tasks that wait are the next batch. Those that were submitted together stay together, and where each batch waits for the disk all do.
+// batchSize returns how many queued tasks form the next batch. Tasks submitted together stay together. If every batch
+// is synced, it takes as many as possible.
 func batchOf(tasks []*Task, synced bool) int {
 	most := min(len(tasks), maxBatch)
 	if synced {
@@ -76,7 +77,7 @@ func newShard(all *Appliers, b *batch.Batch) *shard {
 	return sh
 }
 
-// submit queues tasks and, if nobody else does, runs them.
+// submit queues tasks, and drains the queue unless the shard is busy or held.
 func (sh *shard) submit(tasks ...*Task) {
 	sh.mu.Lock()
 	if sh.dead {
@@ -97,7 +98,7 @@ func (sh *shard) submit(tasks ...*Task) {
 	sh.drain(drainRounds)
 }
 
-// release runs what was queued while the store was held, unless somebody else is at it.
+// release runs the tasks queued while the store was held, unless the shard already has a drainer.
 func (sh *shard) release() {
 	sh.mu.Lock()
 	idle := len(sh.queue) == 0 || sh.draining || sh.dead
@@ -110,7 +111,8 @@ func (sh *shard) release() {
 	}
 }
 
-// drain runs queued tasks, batch by batch, until none are left or the rounds are used up.
+// drain runs queued tasks in batches until none are left. After the given number of rounds it continues on a new
+// goroutine; a negative number means no limit.
 func (sh *shard) drain(rounds int) {
 	returned := false
 	defer func() {
@@ -159,14 +161,14 @@ func (sh *shard) drain(rounds int) {
 	}
 }
 
-// runBatch runs tasks one after the other, commits what they changed at once, and only then lets anybody see it.
+// runBatch runs tasks in order, commits their changes atomically, and only then makes them visible.
 func (sh *shard) runBatch(tasks []*Task) {
 	unfinished := tasks
 	defer func() {
 		sh.batch.CloseRows()
 		for _, t := range unfinished {
 			if !t.away {
-				refuse([]*Task{t}, disk.ErrFailed) // it may have been committed
+				refuse([]*Task{t}, disk.ErrFailed) // the commit is in doubt
 			}
 		}
 	}()
@@ -213,7 +215,7 @@ func (sh *shard) runBatch(tasks []*Task) {
 	sh.depart()
 }
 
-// commit commits the batch. Readers see the keys that one task has changed at once.
+// commit commits the batch. Readers see all changes of a task at once.
 func (sh *shard) commit(tasks []*Task) error {
 	commits := &sh.all.base.Underway
 	defer commits.Open(commits.Close(func(yield func(object.Key) bool) {
@@ -226,7 +228,7 @@ func (sh *shard) commit(tasks []*Task) error {
 	return sh.batch.Commit()
 }
 
-// die ends the shard: storage failed in a way that does not return to the caller, and the drainer is going down.
+// die marks the shard dead and fails its queue. It is called when a storage failure ends the drainer's goroutine.
 func (sh *shard) die() {
 	sh.mu.Lock()
 	sh.dead = true
@@ -286,7 +288,7 @@ func (sh *shard) runTask(t *Task, now int64) {
 	sh.writes.add(record)
 }
 
-// take makes what the body of a task has done part of the batch.
+// addOutcome adds the outcome of a task to the batch.
 func (sh *shard) take(t *Task, out *txn.Outcome) {
 	t.Changes = t.room[:0]
 	if n := len(out.Edits) + len(out.Merged); n > len(t.room) {
@@ -329,10 +331,10 @@ func (sh *shard) take(t *Task, out *txn.Outcome) {
 	}
 }
 
-// applied is the applier as the source of its bodies.
+// shardSource is the txn.Source of an ordinary task in its shard.
 type applied shard
 
-// Load returns the object as the tasks before left it.
+// Load returns the object as earlier tasks left it.
 func (a *applied) Load(key object.Key) (*object.Object, error) {
 	k, err := a.batch.Find(key)
 	if err != nil {
@@ -341,7 +343,7 @@ func (a *applied) Load(key object.Key) (*object.Object, error) {
 	return k.Object, nil
 }
 
-// Whole is Load: the cells are not read by anybody else meanwhile.
+// Whole is Load with a size limit. The shard is the only writer, so the cells cannot change meanwhile.
 func (a *applied) Whole(key object.Key) (*object.Object, error) {
 	o, err := a.Load(key)
 	if err == nil && o != nil && o.Outline != nil && o.Outline.Bytes > a.all.base.MaxTaken {
@@ -350,13 +352,13 @@ func (a *applied) Whole(key object.Key) (*object.Object, error) {
 	return o, err
 }
 
-// Hint is the hint as the tasks before left it.
+// Hint returns the hint as earlier tasks left it.
 func (a *applied) Hint(key object.Key) (*row.Hint, error) { return a.batch.Hint(key) }
 
-// Batch is that of all keys.
+// Batch returns the shard's batch.
 func (a *applied) Batch(object.Key) *batch.Batch { return a.batch }
 
-// expect looks up the keys that tasks are going to read.
+// prefetch looks up the keys that tasks will read.
 func (sh *shard) expect(tasks []*Task) {
 	for _, t := range tasks {
 		sh.expectOf(t)
@@ -369,7 +371,7 @@ func (sh *shard) expect(tasks []*Task) {
 	sh.batch.LookUp()
 }
 
-// expectOf names the keys of a task.
+// prefetchKeys adds a task's keys to the batch's next prefetch.
 func (sh *shard) expectOf(t *Task) {
 	if body, ok := t.Body.(txn.Keyed); ok {
 		body.Keys(sh.expected)

@@ -8,10 +8,10 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// standIn is the applier as the source of a task that stands in for owners: it runs on hints in place of objects.
+// hintSource is the txn.Source of a fallback task, which runs on hints instead of objects.
 type standIn shard
 
-// Load is what is kept of a key.
+// Load returns the object in a key's hint.
 func (s *standIn) Load(key object.Key) (*object.Object, error) {
 	h, err := s.batch.Hint(key)
 	if h == nil || err != nil {
@@ -20,17 +20,17 @@ func (s *standIn) Load(key object.Key) (*object.Object, error) {
 	return h.Object, nil
 }
 
-// Whole is Load: the object of a hint has all its cells with it.
+// Whole is Load: a hint has all its cells inline.
 func (s *standIn) Whole(key object.Key) (*object.Object, error) { return s.Load(key) }
 
-// Hint is the hint as the tasks before left it.
+// Hint returns the hint as earlier tasks left it.
 func (s *standIn) Hint(key object.Key) (*row.Hint, error) { return s.batch.Hint(key) }
 
-// Batch is that of all keys.
+// Batch returns the shard's batch.
 func (s *standIn) Batch(object.Key) *batch.Batch { return s.batch }
 
-// takeHints makes the hints that a task changed part of the batch. What a task that stands in for owners edited becomes a
-// hint owed to them; what it only merged, to read it, is not kept.
+// addHints adds the hints that a task changed to the batch. The edits of a fallback task become hints for its owners;
+// what it only merged in order to read is discarded.
 func (sh *shard) takeHints(t *Task, out *txn.Outcome) {
 	for _, h := range out.Hints {
 		sh.batch.PutHint(h.Key, h.Hint)
@@ -42,7 +42,7 @@ func (sh *shard) takeHints(t *Task, out *txn.Outcome) {
 		e := &out.Edits[i]
 		o := e.Result(sh.all.base, sh.batch)
 		var debts []row.Debt
-		if h, _ := sh.batch.Hint(e.Key); h != nil { // it was found before
+		if h, _ := sh.batch.Hint(e.Key); h != nil { // already loaded, so this cannot fail
 			debts = h.Debts
 		}
 		k := sh.batch.PutHint(e.Key, &row.Hint{Debts: row.Owe(debts, t.StandsFor, out.Now), Object: o})

@@ -12,30 +12,31 @@ import (
 type Task struct {
 	Slot object.Slot
 	Body txn.Body
-	// StandsFor are owners that the task stands in for: it reads and edits the hints of its keys in place of the objects, and
-	// what it changes is owed to them. nil: it does not.
+	// FallbackFor lists the owners for which this node acts as a fallback, or is nil. A fallback task reads and edits
+	// the hints of its keys instead of the objects, and its changes become hints for these owners.
 	StandsFor []row.Owner
-	// Large says that the task writes megabytes: it is run on a goroutine of its own, so that its submitter does not wait.
+	// Large means that the task writes megabytes. It runs on its own goroutine, so that its submitter does not block.
 	Large bool
-	// Behind says that the task runs behind whatever came before it for its slot, also where that takes long and is on other keys.
+	// Barrier makes the task wait for all earlier tasks of its slot, including slow ones on other keys.
 	Behind bool
-	// By is whose doing the task is, for an observer; 0 when nobody asks.
+	// Origin identifies the writer to the observer; 0 if nobody needs it.
 	By uint64
-	// Room is memory for Changes, which a submitter may bring for a task on several keys.
+	// ChangeBuf is an optional buffer for Changes, for a task on several keys.
 	Room []txn.Change
 
-	// Changes are the objects that the task made or merged, one for each key that is different now.
+	// Changes has one entry for each key that the task changed by an edit or a merge.
 	Changes []txn.Change
-	// Err is why nothing was changed: the store was closed, or the body panicked. With disk.ErrFailed alone that is not certain.
+	// Err is why the task changed nothing, for example a closed store or a panic. With disk.ErrFailed the outcome is in
+	// doubt.
 	Err error
 
 	group  *group
-	room   [1]txn.Change // for Changes
-	beside *detour       // of a task that has run beside the applier, or does
-	away   bool          // the applier is not to finish it in this batch
+	room   [1]txn.Change // backs Changes in the common case
+	beside *detour       // set from the task's move to the slow path until it ends
+	away   bool          // the task does not finish in this batch
 }
 
-// group is the tasks of one Do.
+// submission tracks the tasks of one call of Do.
 type group struct {
 	left atomic.Int32
 	done func()
@@ -47,18 +48,18 @@ func (t *Task) finish() {
 	}
 }
 
-// refuse finishes tasks that will not run, or not to their end.
+// refuse fails tasks that will not run, or not to completion.
 func refuse(tasks []*Task, why error) {
 	for _, t := range tasks {
 		if b := t.beside; b != nil && !t.away {
-			refuse(b.tasks[1:], why) // they came with it
+			refuse(b.tasks[1:], why) // the tasks that its slow run absorbed
 		}
 		t.Err, t.Changes = why, nil
 		t.finish()
 	}
 }
 
-// changed visits the keys that the task has changed, and reports whether all were wanted.
+// changed visits the keys that the task changed. It returns false as soon as visit does.
 func (t *Task) changed(visit func(object.Key) bool) bool {
 	for i := range t.Changes {
 		if !visit(t.Changes[i].Key) {

@@ -6,31 +6,33 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// A step on keys of several slots takes over the appliers concerned, runs one body, and writes what it has changed in one batch of storage. So a
-// crash leaves all of it or nothing, and no task on those keys runs in between. Steps that come while the store is held run one after the other, and are
-// written together: see joint.go.
+// A transaction over several slots acquires their shards, runs one txn function, and writes its changes in one disk
+// batch. It is therefore atomic across crashes, and no task on its keys runs in between. Transactions submitted while
+// the store is held run one after another and commit together: see group_commit.go.
 //
-// Appliers are taken over in the order of their numbers, so that two steps never wait for each other.
+// Shards are acquired in ascending order, so transactions cannot deadlock.
 
-// Step is one body on the keys of several tasks.
+// Txn is a transaction: one txn function on the keys of several tasks.
 type Step struct {
-	// Tasks are the parts of the step, one for the keys of each slot. Their bodies are not run; their results are those of tasks.
+	// Tasks are the parts of the transaction, one per slot. Their own functions are not run, but they receive the
+	// results.
 	Tasks []*Task
 	Body  txn.Body
-	// Part is the index of the task that a key belongs to, and negative for a key of none. What a body reads of such a key may be of another moment, or not be
-	// there, and the body must have all dropped then: see Access.Drop.
+	// Part returns the index of the task that a key belongs to, or a negative number if there is none. A read of such a
+	// key may be inconsistent or incomplete, so the function must then abort: see txn.Access.Abort.
 	Part func(object.Key) int
 
 	done func()
-	with *joint // while it runs
-	err  error  // why it has changed nothing
-	long bool   // the body was stopped, for it walks over many rows or has asked to leave
+	with *joint // set while it runs
+	err  error  // why it changed nothing
+	long bool   // its function exceeded the scan limit or asked to run optimistically
 
-	leaves, left bool        // the body is to run optimistically, and has done so: see optimistic.go
-	ahead        *optimistic // that run, until it is validated
+	leaves, left bool        // see optimistic.go
+	ahead        *optimistic // the optimistic run, until it is validated
 }
 
-// Together runs a step. It returns true when that is done; otherwise done is called once, later, from another goroutine.
+// Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
+// goroutine.
 func (all *Appliers) Together(step *Step, done func()) bool {
 	step.done, step.left = done, false
 	if all.base.Disk.Failed() {
@@ -50,7 +52,7 @@ func (all *Appliers) Together(step *Step, done func()) bool {
 	return true
 }
 
-// releaseSteps runs the steps that wait.
+// releaseTxns runs the transactions that were queued during a hold.
 func (all *Appliers) releaseSteps() {
 	steps := all.steps.Take()
 	for rest := steps; len(rest) > 0; {
@@ -63,7 +65,7 @@ func (all *Appliers) releaseSteps() {
 	all.steps.GiveBack(steps)
 }
 
-// tell tells the submitters of steps that they are over. Long ones begin again.
+// finishTxns notifies the submitters of finished transactions, and restarts the long ones.
 func (all *Appliers) tell(steps []*Step) {
 	for _, step := range steps {
 		if step.long {
@@ -74,7 +76,7 @@ func (all *Appliers) tell(steps []*Step) {
 	}
 }
 
-// runLongStep runs a step that was stopped, by itself.
+// runLongTxn restarts a stopped transaction on its own goroutine.
 func (all *Appliers) runLongStep(step *Step) {
 	if step.leaves {
 		go all.runOptimistically(step)
@@ -84,7 +86,7 @@ func (all *Appliers) runLongStep(step *Step) {
 	go j.runPatiently(j.shards)
 }
 
-// refuse gives all tasks an error, or none.
+// setErr sets the error, which may be nil, of the transaction and all its tasks.
 func (st *Step) refuse(err error) {
 	st.err = err
 	for _, t := range st.Tasks {
@@ -94,7 +96,8 @@ func (st *Step) refuse(err error) {
 	}
 }
 
-// seize takes an applier over from the goroutine that drains it. Where there is one, the channel is closed when it has let go.
+// acquire takes the shard for a commit group. It returns nil on immediate success, and otherwise a channel that is
+// closed when the shard is handed over.
 func (sh *shard) seize() <-chan struct{} {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -107,7 +110,7 @@ func (sh *shard) seize() <-chan struct{} {
 	return nil
 }
 
-// yield gives the applier to the next that wants to take it over. mu is held.
+// yield hands the shard to the next waiting commit group, and reports whether there is one. mu must be held.
 func (sh *shard) yield() bool {
 	if len(sh.seizing) == 0 {
 		return false
@@ -117,7 +120,7 @@ func (sh *shard) yield() bool {
 	return true
 }
 
-// handBack ends what seize began.
+// relinquish undoes acquire.
 func (sh *shard) handBack() {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

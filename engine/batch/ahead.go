@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// ahead is what the tasks of a batch are going to ask for. Finding a key or a cell among many is a chain of waits for memory.
-// All are named first and looked up together, so that their waits overlap.
+// prefetch lists what the tasks of a batch will read. Finding a key or cell among many is a chain of CPU cache misses,
+// which overlap when all are looked up together.
 type ahead struct {
 	keys     []cache.Sought
 	elements []element
@@ -23,19 +23,19 @@ type element struct {
 	name []byte
 }
 
-// Expect names a key that somebody is going to ask for. LookUp follows when all are named.
+// Prefetch adds a key for the next LookUp.
 func (b *Batch) Expect(key object.Key) {
 	if n := len(b.ahead.keys); n == 0 || b.ahead.keys[n-1].Key != key {
 		b.ahead.keys = append(b.ahead.keys, cache.Sought{Key: key})
 	}
 }
 
-// ExpectElement names a member or field of a key that is expected.
+// PrefetchElement adds a member or field of a key that was passed to Prefetch.
 func (b *Batch) ExpectElement(key object.Key, name []byte) {
 	b.ahead.elements = append(b.ahead.elements, element{key, name})
 }
 
-// LookUp enters the keys that are expected, and brings their elements near.
+// LookUp enters the prefetched keys into the batch, and loads their elements into the CPU cache.
 func (b *Batch) LookUp() {
 	a := &b.ahead
 	b.base.Cache.GetAll(a.keys)
@@ -58,7 +58,7 @@ func (b *Batch) LookUp() {
 	b.approachCells(true)
 }
 
-// inRows is a key that is cached and has its cells in rows, nil for any other.
+// inRows returns a key if it is cached and has its cells in rows, and otherwise nil.
 func (b *Batch) inRows(key object.Key) *Key {
 	k := b.Of(key)
 	if !k.found {
@@ -69,7 +69,7 @@ func (b *Batch) inRows(key object.Key) *Key {
 			return nil
 		}
 		if _, err := b.Find(key); err != nil {
-			return nil // the task meets the error
+			return nil // the task will hit the same error
 		}
 	}
 	if k.Rows == nil {
@@ -78,7 +78,8 @@ func (b *Batch) inRows(key object.Key) *Key {
 	return k
 }
 
-// approachCells has the processor's cache get what a look-up of the named cells reads: the hot cache, and with filter the filter of what is present.
+// warmCells loads into the CPU cache what a lookup of the prefetched cells reads: the hot cache and, if filter is set,
+// the presence filter.
 func (b *Batch) approachCells(filter bool) {
 	if sought := b.ahead.cells.Approach(b.base.Cache); filter && len(sought) > 0 {
 		b.approachFilter(sought)
@@ -86,7 +87,7 @@ func (b *Batch) approachCells(filter bool) {
 	b.ahead.cells.Clear()
 }
 
-// approachFilter has it get what the filter has of those that are not cached.
+// warmFilter loads the presence filter's entries for uncached keys into the CPU cache.
 func (b *Batch) approachFilter(sought []cache.Sought) {
 	hashes := b.ahead.hashes[:0]
 	for _, s := range sought[:min(len(sought), keptKeys)] {

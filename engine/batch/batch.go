@@ -1,13 +1,14 @@
-// Package batch has what the tasks of an applier make of keys, until it is written.
+// Package batch holds the uncommitted changes of a shard, and commits them.
 //
-// A Batch belongs to one applier, and is used again and again:
+// Each shard has one Batch, which it reuses for every group commit:
 //
-//  1. A task asks for a key with Find. The batch loads it when it is the first to ask, and has it from then on (key.go). Cells in rows are read when somebody looks
-//     at them (rows.go).
-//  2. The task puts the object that it has made in the key's place. The tasks after it find that. The cells of a large object go into rows (keep.go).
-//  3. Commit writes all keys that have changed in one batch of storage, and then shows them to readers (commit.go). Forget ends the batch.
+//  1. A task gets a key with Find, which loads it on first use (key.go). Cells in rows are read lazily (rows.go).
+//  2. The task stores its resulting object with Put, and later tasks see it. The cells of a large object go into rows
+//     (keep.go).
+//  3. Commit writes all changed keys in one disk batch and then publishes them to readers (commit.go). Reset ends the
+//     batch.
 //
-// A batch does not know who its tasks are, nor in which order they come.
+// A batch knows nothing of tasks or their order.
 package batch
 
 import (
@@ -32,7 +33,7 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-// Base is what the batches of one store have in common.
+// Base is the state shared by all batches of a store.
 type Base struct {
 	Disk        *disk.Disk
 	Cache       *cache.Cache
@@ -46,31 +47,33 @@ type Base struct {
 	Observer    *watch.Observer
 
 	Now func() time.Time
-	// InlineBytes is how many bytes of cells of a collection are kept with the object, and RowBytes how long a row may be.
+	// InlineBytes is the maximum size of a collection's cells in the object's row, and RowBytes the maximum size of a
+	// row.
 	InlineBytes, RowBytes int
-	// RowsWithin is how many rows a body that may go far comes to, before it is to run beside the applier.
+	// MaxShardScan is how many rows a txn function that allows long scans may read before it moves to the slow path.
 	RowsWithin int
 
-	// Sequence is the number of the last batch, and RunBytes bounds the runs for readers of one applier.
+	// Sequence is the number of the last batch. RunBytes limits the runs that each shard caches for readers.
 	Sequence atomic.Uint64
 	RunBytes atomic.Int64
 	// Changes counts the writes and merges that have changed a key for clients, and the keys that Clear has removed.
 	Changes atomic.Uint64
-	// Underway are the commits that readers may see a part of.
+	// Underway tracks the commits in progress, of which readers could see a part.
 	Underway underway.Commits
 }
 
-// Batch is what an applier has loaded and changed of keys since it last committed. One goroutine at a time may use it.
+// Batch holds the keys that a shard has loaded and changed since its last commit. It is not safe for concurrent use.
 type Batch struct {
-	lookup.Part // what readers use, too
+	lookup.Part // shared with readers
 
-	// Summaries are those of the applier's slots, Backlog their latest changes and Runs the rows that the last walks came to.
+	// Summaries has the Merkle trees and counts of the shard's slots, Backlog their recent deltas, and Runs the rows
+	// cached from the latest scans.
 	Summaries summary.Shard
 	Backlog   *backlog.Log
 	Runs      runs.Applier
-	// Apply writes a batch of storage.
+	// Apply writes a disk batch.
 	Apply func(*disk.Batch) error
-	// Fail takes why a body is to end, when a row cannot be read.
+	// Fail fails the running txn function, for example when a row is unreadable.
 	Fail func(error)
 
 	base  *Base
@@ -78,36 +81,36 @@ type Batch struct {
 	body  body
 
 	keys  map[object.Key]*Key
-	most  int // the most keys that there have been
+	most  int // the peak size of keys
 	order []*Key
 	free  []*Key
-	last  *Key // that was asked for: a task comes to its key several times
+	last  *Key // the last key requested: a task uses its key several times
 	ahead ahead
 	hints hints
 
 	objects object.Arena
 	seen    seenMaps
-	points  disk.Points    // for rows of cells, by name
-	rows    *disk.Iterator // for walks over them
-	blocks  *disk.Iterator // for those of texts
+	points  disk.Points    // for point lookups of cells
+	rows    *disk.Iterator // for scans of cells
+	blocks  *disk.Iterator // for blocks of long strings
 
-	// What is to be written, and taken note of afterwards.
+	// What the commit writes and then publishes.
 	stored    *disk.Batch
-	dues      *disk.Batch // the part of stored that has the rows of deadlines
+	dues      *disk.Batch // the expiry index rows, appended to stored
 	changes   []summary.Change
 	deltas    []backlog.Entry
-	filled    []*generation.Filling // what the batch makes something of
-	long      []*long               // rows whose pieces were written before
+	filled    []*generation.Filling // new generations that the commit attaches to objects
+	long      []*long               // long rows whose pieces were written on the slow path
 	woken     []object.Key          // watched keys that the batch has changed
-	observed  []watch.Change        // all that it has, while somebody observes
-	name, row []byte                // reused, as is cellName
+	observed  []watch.Change        // all changed keys, while the observer is on
+	name, row []byte                // scratch buffers, like cellName
 	cellName  []byte
 }
 
-// keptKeys is for how many keys, and their objects, memory is kept for the next batch.
+// keptKeys is the number of keys whose memory is kept for the next batch.
 const keptKeys = 4 << 10
 
-// New returns the batch of the applier with a number, which has the slots from first on that are below end.
+// New returns the batch of the shard with the given index, which owns the slots in [first, end).
 func New(base *Base, index, first, end int) *Batch {
 	b := &Batch{base: base, Apply: base.Disk.Apply, cache: base.Cache.NewWriter(), keys: map[object.Key]*Key{}, Backlog: backlog.New(0)}
 	b.Summaries.Begin(index, first, end)
@@ -115,24 +118,25 @@ func New(base *Base, index, first, end int) *Batch {
 	return b
 }
 
-// body is how the body that runs may read.
+// funcState tracks whether the running txn function must move to the slow path.
 type body struct {
-	leaves bool // it may begin again beside the applier
-	far    bool // it may walk over many rows
-	left   bool // it is to begin again
+	leaves bool // it may restart on the slow path
+	far    bool // it allows long scans
+	left   bool // it must restart
 	walked int  // rows of large collections
 }
 
-// ErrBeside ends a body that is to begin again beside the applier: it has met a long row, or has walked far.
-var ErrBeside = errors.New("a long row")
+// ErrSlowPath stops a txn function that must restart on the slow path, because it met a long row or scanned too many
+// rows.
+var ErrBeside = errors.New("the task restarts on the slow path")
 
-// Begin begins a body. leaves says that it may end with ErrBeside.
+// Begin starts a txn function. mayRunSlow says whether it may fail with ErrSlowPath.
 func (b *Batch) Begin(leaves bool) { b.body = body{leaves: leaves} }
 
-// Far says that the body may walk over many rows.
+// AllowLongScan declares that the function may scan many rows.
 func (b *Batch) Far() { b.body.far = true }
 
-// Leave returns ErrBeside when the body is to begin again for what it is about to do, else nil.
+// CheckSlowPath returns ErrSlowPath if the upcoming work is expensive and the function may take the slow path.
 func (b *Batch) Leave(much bool) error {
 	if !b.body.leaves || !much {
 		return nil
@@ -141,10 +145,10 @@ func (b *Batch) Leave(much bool) error {
 	return ErrBeside
 }
 
-// left reports whether the body is to begin again.
+// restarting reports whether the function must restart.
 func (b *Batch) left() bool { return b.body.left }
 
-// step is called for each row of the store that a body comes to, and ends the walk when it returns false.
+// countRow counts a scanned row of the store, and reports whether the scan may continue.
 func (b *Batch) step() bool {
 	if !b.body.leaves || !b.body.far {
 		return true
@@ -155,7 +159,8 @@ func (b *Batch) step() bool {
 	return !b.body.left
 }
 
-// mayRead reports whether a body may read so many bytes of a text. Else it begins again beside the applier.
+// mayRead reports whether the function may read the given number of bytes of a long string. If not, it restarts on the
+// slow path.
 func (b *Batch) mayRead(bytes int) bool {
 	err := b.Leave(bytes > b.base.RowBytes)
 	if err != nil {
@@ -164,13 +169,13 @@ func (b *Batch) mayRead(bytes int) bool {
 	return err == nil
 }
 
-// Unreadable ends the body that needed a row, and the node.
+// Unreadable fails both the function that needed a row and the store.
 func (b *Batch) Unreadable(err error) {
 	b.base.Disk.Fail(err)
 	b.Fail(err)
 }
 
-// CloseRows ends the reading of rows. What is read after that is as of then.
+// CloseRows closes the iterators, so that later reads see the current state of the store.
 func (b *Batch) CloseRows() {
 	err := b.points.Close()
 	for _, iter := range []**disk.Iterator{&b.blocks, &b.rows} {
@@ -184,9 +189,10 @@ func (b *Batch) CloseRows() {
 	}
 }
 
-// Forget ends the batch: its keys, and the objects that were decoded or made for it.
+// Reset ends the batch, and frees its keys and the objects decoded or built for it.
 func (b *Batch) Forget() {
-	if n := len(b.order); n > keptKeys || b.most > fewKeys && 16*n < b.most { // a map keeps its size, and each clear goes through it
+	// maps never shrink, and clear takes time proportional to their capacity
+	if n := len(b.order); n > keptKeys || b.most > fewKeys && 16*n < b.most {
 		b.keys, b.most = map[object.Key]*Key{}, 0
 	} else {
 		clear(b.keys)
@@ -211,5 +217,5 @@ func (b *Batch) Forget() {
 	b.hints.forget()
 }
 
-// fewKeys is up to how many keys a map is kept, however few the next batches have.
+// fewKeys is the size up to which a map is reused, however small the next batches are.
 const fewKeys = 1 << 10

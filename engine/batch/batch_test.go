@@ -22,7 +22,7 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-// world is one batch over a disk, without an applier.
+// harness is one batch over a disk, without a shard.
 type world struct {
 	t      *testing.T
 	base   *Base
@@ -99,7 +99,7 @@ func put(value string) func(*object.Edit) {
 	return func(e *object.Edit) { e.Put(object.ValueCell, []byte(value)) }
 }
 
-// The tasks of a batch see what those before have left of a key, and readers see nothing of it before it is committed.
+// Tasks see the earlier tasks' changes, and readers see none of them before the commit.
 func TestReadersSeeWhatIsCommitted(t *testing.T) {
 	w := open(t)
 	key := object.Key{Name: "k"}
@@ -187,7 +187,7 @@ func TestCellsGoIntoRows(t *testing.T) {
 	}
 }
 
-// A body that may leave the applier does so before it reads a long row. What was prepared beside the applier is taken over.
+// A txn function that may take the slow path does so before it reads a long row. The batch accepts the prepared result.
 func TestLongRows(t *testing.T) {
 	w := open(t)
 	key, value := object.Key{Name: "long"}, bytes.Repeat([]byte("x"), 50_000)

@@ -13,7 +13,7 @@ type seenCell struct {
 	cached   bool // the hot cache had it
 }
 
-// cell looks a cell up for the batch.
+// cell looks up a cell in the hot cache, and then in the store.
 func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err error) {
 	if row.Cacheable(name) {
 		var room row.CacheKeyRoom
@@ -29,18 +29,19 @@ func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err er
 	return c, err
 }
 
-// cacheAtOnce bounds the cells of one key that a batch brings into the cache. What brings more is no command that will
-// look at them again soon, but a whole object from elsewhere.
+// maxCachedCells limits the cells of one key that a batch adds to the cache. More than that is a whole object from
+// another node, whose cells are unlikely to be read soon.
 const cacheAtOnce = 1024
 
-// fillCells gives the hot cache the cells that the batch has changed or had to read. seq is the batch's number.
+// cacheCells puts the cells that the batch changed or read from disk into the hot cache. seq is the batch's sequence
+// number.
 func (r *Rows) fillCells(seq uint64) {
 	var room row.CacheKeyRoom
 	many := 0
 	r.Changes.Scan(func(name object.CellName, versions []causal.Version) bool {
 		if row.Cacheable(name) {
 			many++
-			if len(versions) == 0 { // a walk may have come to it, which does not ask the cache
+			if len(versions) == 0 { // it may have been found by a scan, which bypasses the cache
 				r.batch.ahead.cells.Add(r.Generation, name)
 			}
 		}

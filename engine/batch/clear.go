@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/engine/summary"
 )
 
-// Clear empties the applier's slots, between two batches. Rows, summaries and journal go in one batch of storage.
+// Clear empties the shard's slots, between two batches. Rows, summaries and journal are deleted in one disk batch.
 func (b *Batch) Clear() error {
 	out := b.base.Disk.NewBatch()
 	defer out.Close()
@@ -35,11 +35,12 @@ func (b *Batch) Clear() error {
 	}
 	b.Summaries.Reset()
 	b.Reading.Clear()
-	b.Offers.Clear(b.base.Sequence.Add(1)) // a reader that read before this must not offer what it read
+	b.Offers.Clear(b.base.Sequence.Add(1)) // reject cache offers of records read before this
 	return nil
 }
 
-// Mend adds a difference to the slot's summary, in memory and on disk, unless the store was emptied meanwhile. The applier calls it.
+// RepairSummary adds a difference to a slot's summary, in memory and on disk, unless the store was cleared meanwhile.
+// It must be called by the shard.
 func (b *Batch) Mend(slot object.Slot, fault *summary.Slot, resets int) error {
 	if b.Summaries.Resets != resets {
 		return nil
@@ -53,7 +54,7 @@ func (b *Batch) Mend(slot object.Slot, fault *summary.Slot, resets int) error {
 		err = b.base.Disk.Apply(out)
 	}
 	if err != nil {
-		err = fmt.Errorf("mend slot %d: %w", slot, err)
+		err = fmt.Errorf("repair slot %d: %w", slot, err)
 		b.base.Disk.Fail(err)
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Commit writes what the tasks have left of their keys, all at once, and only then shows it to readers.
+// Commit writes all changed keys atomically, and only then publishes them to readers.
 func (b *Batch) Commit() error {
 	b.arrange()
 	b.changes = b.changes[:0]
@@ -46,8 +46,8 @@ func (b *Batch) Commit() error {
 	return err
 }
 
-// arrange brings what the batch has changed into the order of its rows. Neighbours in Pebble's memtable are found by way of the same
-// nodes, which are in the processor's cache then: a tenth of a write in batches of 256.
+// sortKeys sorts the changed keys into row order. Neighbors in Pebble's memtable are reached through the same skip list
+// nodes, which then stay in the CPU cache.
 func (b *Batch) arrange() {
 	for _, k := range b.order {
 		if k.changed {
@@ -57,7 +57,7 @@ func (b *Batch) arrange() {
 	slices.SortFunc(b.order, func(a, b *Key) int { return cmp.Compare(a.place, b.place) })
 }
 
-// changeOf is what a changed key does to its slot's summary. Its record is still that from before.
+// changeOf returns the effect of a changed key on its slot's summary. k.Record must still be the old record.
 func changeOf(k *Key) summary.Change {
 	c := summary.Change{Slot: k.place.Slot(), Bucket: uint8(k.place.Position().Bucket()), DB: k.Key.DB}
 	c.Leaf = merkle.Leaf(k.Key, k.Record.Digest()) ^ merkle.Leaf(k.Key, k.digest)
@@ -73,7 +73,7 @@ func changeOf(k *Key) summary.Change {
 	return c
 }
 
-// write writes one batch of storage: the rows of the keys, of their cells and deadlines, of hints, and what follows of the summaries.
+// write writes one disk batch with the rows of objects, cells, the expiry index, hints and summaries.
 func (b *Batch) write(seq uint64) error {
 	if b.stored == nil {
 		b.stored = b.base.Disk.NewBatch()
@@ -84,7 +84,7 @@ func (b *Batch) write(seq uint64) error {
 	out := b.stored
 	defer b.settleFilled()
 	if b.base.Disk.Failed() {
-		return disk.ErrFailed // storage may still have the batch that it failed with
+		return disk.ErrFailed // Pebble may still be using the batch that failed
 	}
 	for _, k := range b.order {
 		if k.changed {
@@ -93,7 +93,7 @@ func (b *Batch) write(seq uint64) error {
 			}
 		}
 	}
-	if !b.dues.Empty() { // neighbours again: see arrange
+	if !b.dues.Empty() { // added together to keep neighbors adjacent: see sortKeys
 		if err := out.Add(b.dues); err != nil {
 			return err
 		}
@@ -118,10 +118,10 @@ func (b *Batch) write(seq uint64) error {
 	return nil
 }
 
-// maxKeptBatch is the size above which the buffer of a batch of storage, or of a row, is given back rather than kept for the next.
+// maxKeptBatch is the size above which the buffer of a disk batch or a row is freed rather than reused.
 const maxKeptBatch = 1 << 20
 
-// stage adds what a changed key has in rows.
+// stage adds all rows of a changed key to a disk batch.
 func (b *Batch) stage(out *disk.Batch, k *Key, seq uint64) error {
 	b.name = row.AppendKeyAt(b.name[:0], k.place, k.Key)
 	b.Offers.Write(k.Key, seq)
@@ -138,7 +138,8 @@ func (b *Batch) stage(out *disk.Batch, k *Key, seq uint64) error {
 	return b.stageObject(out, k, old)
 }
 
-// stageObject adds the row of a changed key. b.name is that of the row, old the head of the one before.
+// stageObject adds the object row of a changed key. b.name is the row's key, and old describes the previous row's
+// pieces.
 func (b *Batch) stageObject(out *disk.Batch, k *Key, old row.Pieces) error {
 	if k.Object.OrNone() == nil {
 		k.Record = lookup.Absent(k.Key)
@@ -161,7 +162,7 @@ func (b *Batch) stageObject(out *disk.Batch, k *Key, old row.Pieces) error {
 	return b.stageRow(out, b.name, k.Key.Slot(), k.Record.Row(), 0, k.Object)
 }
 
-// publish has all take note of what was written.
+// publish updates Merkle trees, hints, the backlog and memory accounts after a commit.
 func (b *Batch) publish(seq uint64) {
 	b.Summaries.Publish(seq, b.changes)
 	if len(b.hints.changed) > 0 {
@@ -174,11 +175,11 @@ func (b *Batch) publish(seq uint64) {
 	b.account()
 }
 
-// Log has changes kept in the backlog once they are committed. Only what was committed may be given to others: a store that crashed in between would
-// otherwise make another change under the same name.
+// Log queues deltas for the backlog, which receives them after the commit. Replicas must get only committed deltas: a
+// store that crashed before the commit could make a different change under the same dot.
 func (b *Batch) Log(deltas ...backlog.Entry) { b.deltas = append(b.deltas, deltas...) }
 
-// fillCache gives the hot cache what the batch changed, and what it had to read from the store.
+// fillCache puts the keys that the batch changed or read from disk into the hot cache.
 func (b *Batch) fillCache() {
 	for _, k := range b.order {
 		switch gone := k.changed && k.Object.OrNone() == nil; {
@@ -200,13 +201,13 @@ func (b *Batch) fillCache() {
 	}
 }
 
-// TakeOffers takes what readers have offered, between two batches.
+// TakeOffers caches the records and runs that readers have offered. It is called between two batches.
 func (b *Batch) TakeOffers() {
 	b.Offers.Take(b.cache, func(offered, cached cache.Record) bool { return lookup.IsShort(cached) && !lookup.IsShort(offered) })
 	b.Reading.Take(b.Offers.Current, b.base.RunBytes.Load())
 }
 
-// drop has the generations dropped that the batch has cleared.
+// notifyDropped wakes the background deletion of generations if the batch has dropped any.
 func (b *Batch) drop() {
 	if slices.ContainsFunc(b.order, func(k *Key) bool { return len(k.dropped) > 0 }) {
 		b.base.Generations.Notify()

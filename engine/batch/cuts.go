@@ -8,10 +8,10 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Elements that a body has removed by the hundred thousand would take the applier as long as the walk did. Most often they stood together.
-// Storage removes the rows between two names as one change, and the applier looks at none of them.
+// Deleting very many list elements one by one would take the shard as long as scanning them. They are usually adjacent,
+// so one range deletion removes them without the shard visiting any.
 
-// cut is all rows that there were from one name of a list's elements up to another, both included.
+// rangeDelete deletes the n list elements from first to last, inclusive.
 type cut struct {
 	first, last object.CellName
 	n           int64
@@ -19,11 +19,12 @@ type cut struct {
 
 func (c *cut) has(name object.CellName) bool { return c.first <= name && name <= c.last }
 
-// cutsWithin has a cut be no less than one in so many of the rows that the applier walks over: reads look at each for as long as it is in a memtable.
+// rangeDeleteDivisor sets the minimum size of a range deletion to MaxShardScan/rangeDeleteDivisor rows. Small ones do
+// not pay, because every read checks each range deletion in a memtable.
 const cutsWithin = 16
 
-// cutRows takes elements of a list that have gone out of the changes of an object, where many stood together. What the object then knows of its rows
-// is what they are without those.
+// extractRangeDeletes replaces each sequence of at least minLen adjacent deleted list elements in an object's changes
+// with a range deletion. The outline of the returned object excludes those elements.
 func cutRows(o *object.Object, least int) (*object.Object, []cut) {
 	k := o.Outline
 	first, end := placeOf(k.Changed, object.List), placeOf(k.Changed, object.List+1)
@@ -50,23 +51,23 @@ func cutRows(o *object.Object, least int) (*object.Object, []cut) {
 	return &left, c.cuts
 }
 
-// placeOf is where the cells of a type begin among sorted ones.
+// firstOfKind returns the index at which the cells of a type begin in a sorted slice.
 func placeOf(cells []object.Cell, k object.Kind) int {
 	at, _ := slices.BinarySearchFunc(cells, k, func(c object.Cell, k object.Kind) int { return int(c.Name.Kind()) - int(k) })
 	return at
 }
 
-// cutter compares rows with changed cells, both in the order of their names.
+// rangeFinder finds range deletions by comparing stored rows with changed cells, both in name order.
 type cutter struct {
 	least   int
 	changed []object.Cell
-	next    int // among changed
-	begin   int // of those that have gone without a gap, up to next
-	kept    int // those before it are in rest, or cut
+	next    int // index into changed
+	begin   int // changed[begin:next] are adjacent deleted elements
+	kept    int // changed[:kept] are in remainder or in a range
 	rest    []object.Cell
 	cuts    []cut
 
-	count, trial     object.KindCount // without the cuts, and without what has gone since begin too
+	count, trial     object.KindCount // counts without the ranges; trial also excludes changed[begin:next]
 	bytes, lostSince int64
 }
 
@@ -92,7 +93,7 @@ func (c *cutter) visit(row *object.Cell) bool {
 	return true
 }
 
-// end makes a cut of what has gone without a gap, if it is much.
+// end turns the current sequence of deleted elements into a range deletion, if it is long enough.
 func (c *cutter) end() {
 	if n := c.next - c.begin; n >= c.least {
 		c.count, c.bytes = c.trial, c.bytes-c.lostSince
@@ -103,7 +104,7 @@ func (c *cutter) end() {
 	c.begin = c.next
 }
 
-// cut has rows of the store removed. The batch has changed none of them.
+// deleteRanges adds range deletions of stored rows. The batch must not have changed any of these rows.
 func (r *Rows) cut(cuts []cut) {
 	r.cuts = append(r.cuts, cuts...)
 	w := r.Known(object.List)
@@ -126,7 +127,7 @@ func (r *Rows) isCut(name object.CellName) bool {
 	return false
 }
 
-// behindCut is where a walk upwards from a name can begin as well.
+// skipDeletedForward moves the start of an ascending scan past a deleted range.
 func (r *Rows) behindCut(from object.CellName) object.CellName {
 	for i := range r.cuts {
 		if r.cuts[i].has(from) {
@@ -136,7 +137,7 @@ func (r *Rows) behindCut(from object.CellName) object.CellName {
 	return from
 }
 
-// beforeCut is where a walk downwards from below a name can begin as well.
+// skipDeletedBackward moves the exclusive start of a descending scan below a deleted range.
 func (r *Rows) beforeCut(before object.CellName) object.CellName {
 	for i := range r.cuts {
 		if c := &r.cuts[i]; c.first < before && before <= c.last+"\x00" {
@@ -146,7 +147,7 @@ func (r *Rows) beforeCut(before object.CellName) object.CellName {
 	return before
 }
 
-// stageCuts adds the cuts to the batch, before what it writes there.
+// stageRangeDeletes adds the range deletions to a disk batch. They must precede the writes in those ranges.
 func (r *Rows) stageCuts(out *disk.Batch) error {
 	for i := range r.cuts {
 		if err := out.DeleteRange(r.AppendCell(nil, r.cuts[i].first), r.AppendCell(nil, r.cuts[i].last+"\x00")); err != nil {

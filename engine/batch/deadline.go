@@ -10,10 +10,11 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Every key with a deadline has one row that says so, under that deadline or an earlier one. Sessions, locks and counters are given a later deadline with
-// each use, and that changes no row but their own: it notes where the other is. When that is due the store finds that the object is not, and moves the row.
+// Every key with a deadline has one row in the expiry index, under that deadline or an earlier one. Sessions, locks and
+// counters extend their deadline with each use. That rewrites only the object's row, which records where the index row
+// is. When the index row's time comes, the store finds the object still live and moves the row.
 
-// stageDue brings the row of the key's deadline up to date. b.name is the name of the key's own row.
+// stageExpiry updates a key's row in the expiry index. b.name is the key of its object row.
 func (b *Batch) stageDue(out *disk.Batch, k *Key) error {
 	b.base.Expiring.Note(k.Key.DB, k.place.Slot(), k.Before, k.Object.OrNone())
 	before, after := expiry.Deadline(k.Before), expiry.Deadline(k.Object.OrNone())
@@ -40,16 +41,17 @@ func (b *Batch) stageDue(out *disk.Batch, k *Key) error {
 	return b.stageFieldDue(out, k, false)
 }
 
-// staysDue reports whether the row that a key has under a deadline stands for a later one. It must not be due yet, or nobody would move it. A store in
-// memory evicts by these rows, and a long row does not tell where the other is.
+// keepsExpiryRow reports whether a key's index row can stay under at when its deadline becomes after. It must still be
+// in the future, or nothing would move it. An in-memory store evicts by the index and needs it exact, and a long row
+// cannot record where its index row is.
 func (b *Batch) staysDue(k *Key, at, after int64) bool {
 	return at != object.NoDeadline && at < after && !b.base.Disk.InMemory() && len(b.long) == 0 && k.Object.Text() == nil &&
 		k.Object.Size() <= b.base.RowBytes/2 && at > b.base.Now().UnixMilli()
 }
 
-// stageFieldDue sees to it that there is a row under the first deadline of the key's fields. A row that has become too early, as
-// when a deadline was moved, stays until it is due: where cells are in rows, what they were before is not known any more.
-// alike says that the row of the key's own deadline has not changed.
+// stageFieldExpiry ensures an index row under the earliest deadline of a key's fields. A row that has become too early
+// stays until its time, because the previous deadlines of cells in rows are no longer known. unchanged means that the
+// key's own index row has not moved.
 func (b *Batch) stageFieldDue(out *disk.Batch, k *Key, alike bool) error {
 	next := kind.NextDue(k.Object.OrNone())
 	b.base.Expiring.NoteFields(k.Key.DB, k.place.Slot(), k.hadFieldDeadlines, next != object.NoDeadline)

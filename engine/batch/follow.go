@@ -5,12 +5,12 @@ import (
 	"github.com/kindredkv/kindred/engine/runs"
 )
 
-// Runs and counts for ranks are in memory, and follow what a batch does to the rows of cells.
+// Cached runs and rank indexes are in memory, and follow a batch's changes to cell rows.
 
-// changesRows reports whether the batch has changed rows of the key's cells.
+// changesRows reports whether the batch may have changed the key's cell rows.
 func (k *Key) changesRows() bool { return k.Rows != nil || len(k.dropped) > 0 || k.adopted != 0 }
 
-// changedRows is what the batch has done to them.
+// changedRows returns those changes.
 func (k *Key) changedRows() runs.Change {
 	c := runs.Change{Dropped: k.dropped, Adopted: k.adopted}
 	if k.Rows != nil {
@@ -23,7 +23,7 @@ func (k *Key) changedRows() runs.Change {
 	return c
 }
 
-// hideRuns hides runs from readers that the batch is about to change.
+// hideRuns hides from readers the runs that the batch is about to change.
 func (b *Batch) hideRuns() {
 	if b.Reading.None() {
 		return
@@ -36,7 +36,7 @@ func (b *Batch) hideRuns() {
 	}
 }
 
-// withRanks commits, and has the counts for ranks follow.
+// withRanks calls commit and updates the rank indexes with it.
 func (b *Batch) withRanks(commit func() error) error {
 	for _, k := range b.order {
 		if len(k.dropped) > 0 || k.Rows != nil && !k.Rows.ranks.None() {

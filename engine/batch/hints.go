@@ -10,22 +10,22 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// hints are those that the batch has loaded or changed. They are rare, so they have neither a cache nor memory that is used again.
+// hints holds the hints that the batch has loaded or changed. Hints are rare, so they are neither cached nor pooled.
 type hints struct {
 	keys    map[object.Key]*pendingHint
 	changed []*pendingHint
-	grown   int64 // by how many bytes the batch makes hints grow
+	grown   int64 // bytes of hints that the batch adds
 }
 
 // pendingHint is the state of a hint within the batch.
 type pendingHint struct {
-	state  Key        // for changes to refer to
-	before hint.Entry // as the store has it
-	after  *row.Hint  // as the batch leaves it; nil for none
-	stored []byte     // the row of after
+	state  Key        // for a txn.Change to bind to
+	before hint.Entry // as stored
+	after  *row.Hint  // as the batch leaves it; nil if there is none
+	stored []byte     // the encoded row of after
 }
 
-// Hint is the hint of a key as the tasks before have left it, nil for none.
+// Hint returns a key's hint as earlier tasks left it, or nil.
 func (b *Batch) Hint(key object.Key) (*row.Hint, error) {
 	if h := b.hints.keys[key]; h != nil {
 		return h.after, nil
@@ -52,7 +52,7 @@ func (b *Batch) Hint(key object.Key) (*row.Hint, error) {
 	return h.after, nil
 }
 
-// HintRoom is how many bytes of hints may be added.
+// HintCapacity returns how many bytes of hints may still be added.
 func (b *Batch) HintRoom() int64 {
 	if b.base.Disk.Short() {
 		return 0
@@ -60,7 +60,7 @@ func (b *Batch) HintRoom() int64 {
 	return b.base.Hints.Room() - b.hints.grown
 }
 
-// PutHint puts a hint in the place of a key's, which was asked for before.
+// PutHint replaces a key's hint, which must have been loaded with Hint.
 func (b *Batch) PutHint(key object.Key, after *row.Hint) *Key {
 	h := b.hints.keys[key]
 	if !h.state.changed {
@@ -76,7 +76,7 @@ func (b *Batch) PutHint(key object.Key, after *row.Hint) *Key {
 	return &h.state
 }
 
-// hintRow makes the row of a hint.
+// hintRow encodes a hint.
 func (b *Batch) hintRow(h *row.Hint) []byte {
 	size, most := longRow(h.Object, b.base.RowBytes), b.base.RowBytes
 	head := row.AppendDebts(nil, h.Debts)
@@ -93,7 +93,7 @@ func (b *Batch) hintRow(h *row.Hint) []byte {
 	return stored
 }
 
-// writeHints adds the rows of changed hints to a batch of storage.
+// writeHints adds the rows of changed hints to a disk batch.
 func (b *Batch) writeHints(out *disk.Batch) error {
 	for _, h := range b.hints.changed {
 		var err error
@@ -113,7 +113,7 @@ func (b *Batch) writeHints(out *disk.Batch) error {
 	return nil
 }
 
-// publishHints counts what was committed.
+// publishHints updates the counts of hints after a commit.
 func (b *Batch) publishHints(seq uint64) {
 	var grown int64
 	for _, h := range b.hints.changed {

@@ -8,9 +8,9 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Keep decides where the cells of an object that a task has left are to be: with the object, or in rows. What is in rows
-// already stays there until the object has none left; what grows beyond Options.InlineBytes goes there. It returns the object
-// as the batch is to go on with, in room when there is one.
+// Keep decides whether an object's cells are stored inline or in rows. Cells move to rows when they exceed InlineBytes,
+// and stay there until no rows are left. It returns the object for the batch to continue with, allocated in buf unless
+// that is nil.
 func (b *Batch) Keep(k *Key, o *object.Object, room *object.OutlineRoom) *object.Object {
 	switch {
 	case o.Outline != nil:
@@ -32,10 +32,10 @@ func (b *Batch) Keep(k *Key, o *object.Object, room *object.OutlineRoom) *object
 	return b.fold(k, header, &object.Outline{Generation: at}, inRows, nil)
 }
 
-// fewCells is the number of cells up to which an object is one row, however large.
+// fewCells is the number of cells up to which an object is one row, whatever its size.
 const fewCells = 2
 
-// large reports whether the cells that can be in rows are too many bytes for one.
+// large reports whether an object's collection cells exceed InlineBytes.
 func (b *Base) large(o *object.Object) bool {
 	size := 0
 	for i := range o.Cells {
@@ -48,7 +48,7 @@ func (b *Base) large(o *object.Object) bool {
 	return size > b.InlineBytes
 }
 
-// retire lets go of the rows of a key whose cells are all with its object.
+// dropRows drops the rows of a key whose cells are all inline.
 func (k *Key) retire() {
 	if !k.Rows.fresh {
 		k.dropped = append(k.dropped, k.Rows.Generation)
@@ -56,7 +56,7 @@ func (k *Key) retire() {
 	k.Rows = nil
 }
 
-// fold takes changed cells into the rows of a key, and returns its object with new counts, without changes.
+// fold moves changed cells into a key's rows. It returns the header, with updated counts and no pending changes.
 func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []object.Cell, room *object.OutlineRoom) *object.Object {
 	if room == nil {
 		room = &object.OutlineRoom{}
@@ -82,7 +82,7 @@ func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []obj
 	return header
 }
 
-// stageCells adds to the batch what the key's cells need: those that changed, and notes of what is to be dropped.
+// stageCells adds a key's changed cell rows and drop markers to a disk batch.
 func (k *Key) stageCells(out *disk.Batch) error {
 	if k.adopted != 0 {
 		if err := out.Delete(row.DropKey(row.Generation{Slot: k.Key.Slot(), At: k.adopted})); err != nil {
@@ -100,14 +100,14 @@ func (k *Key) stageCells(out *disk.Batch) error {
 	return k.Rows.stage(out)
 }
 
-// Adopted is the state of a key that is to get an object with the rows of a generation, which nobody else has.
+// Adopted returns the state of a key that takes over a generation which no other object references.
 func (b *Batch) Adopted(key object.Key, g row.Generation, o *object.Object) *Key {
 	k := &Key{Key: key, Rows: b.RowsOf(g), adopted: g.At, Object: o}
 	o.Outline.Rows = k.Rows
 	return k
 }
 
-// Given is the state of a key that gets the rows of another, which may be nil.
+// Given returns the state of a key that takes over another key's rows, which may be nil.
 func Given(rows *Rows) *Key {
 	if rows == nil {
 		return &Key{}
@@ -115,7 +115,7 @@ func Given(rows *Rows) *Key {
 	return &Key{Rows: rows, adopted: rows.At}
 }
 
-// Adopt gives the key the rows of such a state in place of its own.
+// Adopt replaces the key's rows with those of a state from Adopted or Given.
 func (k *Key) Adopt(from *Key) {
 	if k.Rows != nil {
 		k.retire()
@@ -124,5 +124,5 @@ func (k *Key) Adopt(from *Key) {
 	k.dropped = append(k.dropped, from.dropped...)
 }
 
-// Leave says that the rows that the key had are another's.
+// ReleaseRows detaches the key from its rows, which now belong to another key.
 func (k *Key) Leave() { k.Rows, k.adopted = nil, 0 }

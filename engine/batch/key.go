@@ -15,31 +15,33 @@ import (
 // Key is the state of a key that the batch has loaded.
 type Key struct {
 	Key    object.Key
-	Record cache.Record   // nil until it is known; as the batch has written it, after Commit
-	Before *object.Object // as the store has it
+	Record cache.Record   // nil until loaded; after Commit, the record written
+	Before *object.Object // as stored
 	Object *object.Object // as the batch leaves it
-	Rows   *Rows          // the cells that are not with Object; nil when all are
+	Rows   *Rows          // the cells in rows; nil if all are inline
 
-	// Removal is the number of the body that has had the key removed. Emptied says that a client has, and may write it again.
+	// Removal is the id of the txn function that removed the key without a tombstone. Emptied means that a client
+	// removed it, and may well write it again.
 	Removal uint64
 	Emptied bool
 
-	digest  causal.Digest    // of Object's context, when changed
-	place   row.Place        // of the row, when changed
-	dropped []row.Generation // of cells that the batch has cleared
-	adopted causal.Time      // a generation that a copy has made, or another key had, and that the key has got by this batch; 0 in most
-	whole   []byte           // the encoding of Object, once somebody needed it
-	by      uint64           // whose doing the change is: see watch.Change
-	due     int64            // the deadline whose row the key has in place of its own, when changed; most often none: see stageDue
-	found   bool             // Before and Object are known
+	digest  causal.Digest    // of Object's context, if changed
+	place   row.Place        // of the row, if changed
+	dropped []row.Generation // generations that the batch has cleared
+	adopted causal.Time      // a generation taken over from a copy or another key in this batch; usually 0
+	whole   []byte           // the encoding of Object, made on demand
+	by      uint64           // the writer: see watch.Change
+	// if changed, the earlier deadline that the key stays indexed under, if any: see stageExpiry
+	due     int64
+	found   bool // Before and Object are set
 	changed bool
 	loaded  bool // read from the store, not the cache
 
 	writes            int  // how often Put was called
-	hadFieldDeadlines bool // of Before, whose rows are not known any more once the key is changed
+	hadFieldDeadlines bool // of Before, whose rows are unknown once the key has changed
 }
 
-// Whole is the encoding of the object, made once.
+// Whole returns the object's encoding, and caches it.
 func (k *Key) Whole() []byte {
 	if k.whole == nil {
 		k.whole = object.Append(nil, k.Object)
@@ -47,7 +49,7 @@ func (k *Key) Whole() []byte {
 	return k.whole
 }
 
-// Of is a key that was found before.
+// Of returns the state of a key that is in the batch, or nil.
 func (b *Batch) Of(key object.Key) *Key {
 	if b.last == nil || b.last.Key != key {
 		b.last = b.keys[key]
@@ -55,7 +57,7 @@ func (b *Batch) Of(key object.Key) *Key {
 	return b.last
 }
 
-// Find is a key as the tasks before have left it.
+// Find returns a key as earlier tasks left it, loading it on first use.
 func (b *Batch) Find(key object.Key) (*Key, error) {
 	k := b.enter(key)
 	if k.found {
@@ -82,7 +84,7 @@ func (b *Batch) Find(key object.Key) (*Key, error) {
 	return k, nil
 }
 
-// load finds the record of a key that is not cached.
+// load reads the record of a key that is not cached.
 func (b *Batch) load(k *Key) error {
 	if !b.base.Keys.MayHave(k.Key) {
 		k.Record = lookup.Absent(k.Key)
@@ -102,7 +104,7 @@ func (b *Batch) load(k *Key) error {
 	return nil
 }
 
-// attach lets the object of a key that was loaded find its cells.
+// attach connects a loaded object to its cell rows.
 func (b *Batch) attach(k *Key) {
 	if k.Before == nil || k.Before.Outline == nil {
 		return
@@ -111,7 +113,7 @@ func (b *Batch) attach(k *Key) {
 	k.Before.Outline.Rows = k.Rows
 }
 
-// enter makes a key part of the batch, with its record if the hot cache has it.
+// enter adds a key to the batch if it is missing, with its record if that is cached.
 func (b *Batch) enter(key object.Key) *Key {
 	k := b.Of(key)
 	if k == nil {
@@ -121,7 +123,7 @@ func (b *Batch) enter(key object.Key) *Key {
 	return k
 }
 
-// add adds a key that the batch does not have.
+// add adds a key that is not in the batch yet.
 func (b *Batch) add(key object.Key) (k *Key) {
 	if n := len(b.free); n > 0 {
 		k, b.free = b.free[n-1], b.free[:n-1]
@@ -134,8 +136,8 @@ func (b *Batch) add(key object.Key) (k *Key) {
 	return k
 }
 
-// Put puts an object in the place of a key's, which was found before. room is where the object lives when its cells are in rows, nil when it lives elsewhere.
-// by is whose doing it is.
+// Put replaces the object of a key that was loaded with Find. buf holds the object if its cells are in rows, and may be
+// nil. origin identifies the writer.
 func (b *Batch) Put(key object.Key, o *object.Object, room *object.OutlineRoom, by uint64) *Key {
 	k := b.Of(key)
 	if k.changed && k.by != by {
@@ -150,10 +152,11 @@ func (b *Batch) Put(key object.Key, o *object.Object, room *object.OutlineRoom, 
 	return k
 }
 
-// Arena is where objects may live until Forget.
+// Arena returns memory for objects that stays valid until Reset.
 func (b *Batch) Arena() *object.Arena { return &b.objects }
 
-// IsStill reports whether a key is what it was when a record of it was found beside the applier. Nobody may have changed it in this batch.
+// Unchanged reports whether a key still has a record that was read outside the shard, and has not been changed in this
+// batch.
 func (b *Batch) IsStill(key object.Key, found cache.Record) bool {
 	k := b.enter(key)
 	if k.changed {
@@ -173,7 +176,8 @@ func (b *Batch) IsStill(key object.Key, found cache.Record) bool {
 	return sameRow(now.Row(), found.Row())
 }
 
-// sameRow reports whether two rows of a key are one. Each row in pieces has a generation of its own, and one with a text another digest.
+// sameRow reports whether two rows of a key are equal. Each row in pieces has its own generation, and each version of a
+// long string its own digest.
 func sameRow(a, b []byte) bool {
 	p, long := row.PiecesOf(a)
 	q, too := row.PiecesOf(b)
@@ -183,19 +187,19 @@ func sameRow(a, b []byte) bool {
 	return bytes.Equal(a, b)
 }
 
-// Found gives the batch what was found of a key beside the applier, after IsStill.
+// SetLoaded gives the batch a key that was read outside the shard. Unchanged must have confirmed it.
 func (b *Batch) Found(key object.Key, r cache.Record, o *object.Object) {
 	k := b.Of(key)
 	k.Record, k.Before, k.Object, k.found = r, o, o, true
 }
 
-// blocks are those of a text that the batch has loaded, as they were before it.
+// blocks reads the blocks of a long string as they were before the batch.
 type blocks struct {
 	b *Batch
 	row.Generation
 }
 
-// Blocks visits some of the blocks.
+// Blocks visits a range of blocks.
 func (t blocks) Blocks(from, to int, visit func(number int, block []byte)) {
 	if err := t.b.openBlocks(); err != nil {
 		t.b.Unreadable(err)

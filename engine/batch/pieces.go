@@ -13,7 +13,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// longRow estimates the length of a row that is long for what few cells hold, for it to be encoded where it is to be; 0 for any other.
+// longRow estimates the row size of an object whose few cells exceed limit bytes, so that it can be encoded in place.
+// It returns 0 for any other object.
 func longRow(o *object.Object, most int) int {
 	if len(o.Cells) > 2*fewCells {
 		return 0
@@ -30,10 +31,10 @@ func longRow(o *object.Object, most int) int {
 	return size + longRest
 }
 
-// longRest is more than the row of few cells takes besides their payloads, in most cases.
+// longRowOverhead usually exceeds what a row of few cells needs besides its payloads.
 const longRest = 1 << 10
 
-// IsLong reports whether an object has a row that is better written beside the applier.
+// IsLong reports whether an object's row is better written on the slow path.
 func (b *Base) IsLong(o *object.Object) bool {
 	if t := o.Text(); t != nil {
 		return t.ToWrite() > b.RowBytes
@@ -41,7 +42,7 @@ func (b *Base) IsLong(o *object.Object) bool {
 	return longRow(o, b.RowBytes) > 0
 }
 
-// encode makes the record of a changed key. A row that is too long for one is to be written in pieces.
+// encode builds the record of a changed key. A row above RowBytes is prepared for writing in pieces.
 func (b *Batch) encode(k *Key) (err error) {
 	if l := b.writtenBefore(k.Object); l != nil {
 		k.Record = l.record
@@ -63,7 +64,7 @@ func (b *Batch) encode(k *Key) (err error) {
 	return err
 }
 
-// appendLong appends the row of an object behind the head of pieces that it is to have.
+// appendLong appends an object's row, prefixed with the header that describes its pieces.
 func (b *Base) appendLong(to []byte, o *object.Object, digest causal.Digest) ([]byte, error) {
 	at, err := b.Disk.Clock().Now()
 	if err != nil {
@@ -77,7 +78,8 @@ func (b *Base) appendLong(to []byte, o *object.Object, digest causal.Digest) ([]
 	return to, nil
 }
 
-// stageRow adds a row to a batch of storage. From at on it is that of the object.
+// stageRow adds a row to a disk batch, writing its pieces first if it is long. stored[at:] is the object's part of the
+// row.
 func (b *Batch) stageRow(out *disk.Batch, name []byte, slot object.Slot, stored []byte, at int, o *object.Object) error {
 	p, ok := row.PiecesOf(stored[at:])
 	if !ok {
@@ -97,13 +99,14 @@ func (b *Batch) stageRow(out *disk.Batch, name []byte, slot object.Slot, stored 
 	return out.Set(name, row.Append(bytes.Clone(stored[:at+row.PiecesHead]), b.base.Disk.Epoch(), row.Cut(o, most)))
 }
 
-// keepsBlocks reports whether an object has the text whose blocks the store has with the row that it replaces.
+// keepsBlocks reports whether an object's long string still uses the blocks of the row that it replaces.
 func keepsBlocks(o *object.Object, old row.Pieces) bool {
 	t := o.Text()
 	return t != nil && old.Text && t.Generation() == uint64(old.Generation)
 }
 
-// stageText adds the row of a key whose value is a text to a batch of storage, and the blocks that are not in the store. old is the head of the row before.
+// stageText adds the row of a long string, and its new or changed blocks, to a disk batch. old describes the previous
+// row's pieces.
 func (b *Batch) stageText(out *disk.Batch, k *Key, old row.Pieces) error {
 	if l := b.writtenBefore(k.Object); l != nil {
 		k.Record = l.record
@@ -130,10 +133,10 @@ func (b *Batch) stageText(out *disk.Batch, k *Key, old row.Pieces) error {
 	return out.Set(b.name, b.row)
 }
 
-// Fill says that the batch makes something of a generation that is being filled.
+// TrackGeneration registers a generation that is being written and that this batch will attach to an object.
 func (b *Batch) Fill(f *generation.Filling) { b.filled = append(b.filled, f) }
 
-// settleFilled follows the batch of storage that has made something of them.
+// endGenerations ends the writing of the tracked generations, after the disk batch.
 func (b *Batch) settleFilled() {
 	for _, f := range b.filled {
 		f.End()
@@ -141,7 +144,7 @@ func (b *Batch) settleFilled() {
 	clear(b.filled)
 	b.filled = b.filled[:0]
 	if len(b.long) > 0 {
-		b.base.Generations.Notify() // those of which nothing was made
+		b.base.Generations.Notify() // to drop the generations that were not used
 		clear(b.long)
 		b.long = b.long[:0]
 	}

@@ -10,24 +10,24 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Prepared is a key as bodies have left it that ran beside the applier. What takes long is done before the applier has it.
+// Prepared is a key's result from the slow path. Its expensive writes are done before the shard gets it.
 type Prepared struct {
 	Key    object.Key
 	Object *object.Object
 
-	cuts []cut // of its rows
-	long *long // nil when its row is not
+	cuts []cut // of its cell rows
+	long *long // nil unless its row is long
 }
 
-// long is a row whose pieces are written, or whose text is in blocks.
+// preparedRow is a long row whose pieces or blocks are already written.
 type long struct {
 	object *object.Object
 	record cache.Record
-	stored []byte // the row, where it is not that of the record
+	stored []byte // the row, if it differs from the record's
 	rows   *generation.Filling
 }
 
-// Prepare writes the pieces of a long row, and finds out which rows of a list go together.
+// Prepare writes the pieces of a long row, or finds the range deletions of a list.
 func (b *Base) Prepare(p *Prepared) (err error) {
 	if p.Object.Outline != nil {
 		p.Object, p.cuts = cutRows(p.Object, max(1, b.RowsWithin/cutsWithin))
@@ -58,7 +58,7 @@ func (b *Base) Prepare(p *Prepared) (err error) {
 	return b.write(p, l, head.Generation, b.Generations.Pieces(stored[row.PiecesHead:]))
 }
 
-// prepareText writes all blocks of a text that is new, or has changed in very many.
+// prepareText writes all blocks of a long string that is new or has many changed blocks.
 func (b *Base) prepareText(p *Prepared, digest causal.Digest) (err error) {
 	o, t, epoch := p.Object, p.Object.Text(), b.Disk.Epoch()
 	in := row.Pieces{Size: t.Len(), Digest: digest, Text: true}
@@ -78,18 +78,18 @@ func (b *Base) write(p *Prepared, l *long, at causal.Time, pieces iter.Seq2[int,
 	return err
 }
 
-// Void reports whether the store was emptied meanwhile, and with it what was written.
+// Void reports whether the store was cleared meanwhile, and the written pieces with it.
 func (p *Prepared) Void() bool { return p.long != nil && p.long.rows.Void() }
 
-// Drop ends what nothing comes of.
+// Drop discards a prepared key that will not be used.
 func (b *Base) Drop(p *Prepared) {
 	if p.long != nil {
-		p.long.rows.End() // and there is a note that it is to be dropped
+		p.long.rows.End() // its drop marker is still in place
 		b.Generations.Notify()
 	}
 }
 
-// PutPrepared is Put for such a key.
+// PutPrepared is Put for a prepared key.
 func (b *Batch) PutPrepared(p *Prepared, by uint64) {
 	if p.long != nil {
 		b.Fill(p.long.rows)
@@ -101,7 +101,7 @@ func (b *Batch) PutPrepared(p *Prepared, by uint64) {
 	b.Put(p.Key, p.Object, nil, by)
 }
 
-// writtenBefore is the row of an object that was prepared, nil for any other.
+// preparedRowOf returns the prepared row of an object, or nil.
 func (b *Batch) writtenBefore(o *object.Object) *long {
 	for _, l := range b.long {
 		if l.object == o {

@@ -13,17 +13,17 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Rows are the cells of a key that are in rows: what the batch has changed of them, over the store.
+// Rows gives access to a key's cells in rows: the batch's changes layered over the store.
 type Rows struct {
 	row.Generation
-	overlay.Rows // what the batch has changed
+	overlay.Rows // the batch's changes
 	batch        *Batch
-	met          object.CellName              // the row that the last walk came to last; "" before there was one
-	atHand       object.Cell                  // the row that a run has given last, as the store has it: a pop comes to it three times
-	fresh        bool                         // nothing of the generation is in the store
-	seen         map[object.CellName]seenCell // cells that were looked up; one of the batch's
+	met          object.CellName              // the last row of the latest scan; "" before the first
+	atHand       object.Cell                  // the stored row last taken from a run: a pop reads it three times
+	fresh        bool                         // no row of the generation is stored yet
+	seen         map[object.CellName]seenCell // cells that were looked up; from the batch's pool
 	ranks        overlay.Counts
-	cuts         []cut // rows of the store that the batch removes together
+	cuts         []cut // range deletions of stored rows
 }
 
 // Versions reads a row.
@@ -49,7 +49,7 @@ func (r *Rows) Versions(name object.CellName) []causal.Version {
 	return c.versions
 }
 
-// inRun is a row of the store that a run tells of.
+// inRun returns a stored row if a cached run covers its name.
 func (r *Rows) inRun(name object.CellName) (versions []causal.Version, known bool) {
 	if r.atHand.Name == name && name != "" {
 		return r.atHand.Versions, true
@@ -57,13 +57,13 @@ func (r *Rows) inRun(name object.CellName) (versions []causal.Version, known boo
 	return r.batch.Runs.Stored(r.Generation, name)
 }
 
-// RowsOf are the rows of a generation that the store has.
+// RowsOf returns the rows of a stored generation.
 func (b *Batch) RowsOf(g row.Generation) *Rows { return &Rows{Generation: g, batch: b} }
 
-// Stored reports whether the batch has changed none of the rows, and all are in the store.
+// Stored reports whether all rows are in the store and unchanged by the batch.
 func (r *Rows) Stored() bool { return !r.fresh && r.Changes.Len()+len(r.cuts) == 0 }
 
-// seenMaps are maps for the cells that a batch looks up. They are used again: making one grow costs as much as what it saves.
+// seenMaps pools the maps of cells that a batch looks up. Growing a new map would cost as much as it saves.
 type seenMaps []map[object.CellName]seenCell
 
 func (s *seenMaps) take() map[object.CellName]seenCell {
@@ -75,7 +75,7 @@ func (s *seenMaps) take() map[object.CellName]seenCell {
 	return map[object.CellName]seenCell{}
 }
 
-// give takes a map back at the end of the batch.
+// give returns a map to the pool at the end of the batch.
 func (s *seenMaps) give(m map[object.CellName]seenCell) {
 	if m == nil || len(m) > fewKeys || len(*s) == keptSeen {
 		return
@@ -87,7 +87,7 @@ func (s *seenMaps) give(m map[object.CellName]seenCell) {
 // keptSeen is how many maps are kept for the next batch.
 const keptSeen = 4
 
-// Each visits the rows of the store with those that the batch has changed in their place.
+// Each visits the rows from a name on in ascending order, with the batch's changes applied.
 func (r *Rows) Each(from object.CellName, visit func(*object.Cell) bool) {
 	if r.fresh {
 		r.Rows.Each(from, visit)
@@ -108,7 +108,7 @@ func (r *Rows) Each(from object.CellName, visit func(*object.Cell) bool) {
 	})
 }
 
-// Back visits the rows below a name in falling order.
+// Back visits the rows below a name in descending order.
 func (r *Rows) Back(before object.CellName, visit func(*object.Cell) bool) {
 	if r.fresh {
 		r.Rows.Back(before, visit)
@@ -129,8 +129,8 @@ func (r *Rows) Back(before object.CellName, visit func(*object.Cell) bool) {
 	})
 }
 
-// near is a row that is in memory. A command that takes elements from an end finds the next one with each that goes, and begins there the
-// next time: that is not worth a walk.
+// inMemory returns a row if it is available without a scan. A command that pops from an end finds the next element with
+// each removal, and the next command starts there.
 func (r *Rows) near(name object.CellName) (object.Cell, bool) {
 	versions, ok := r.Changes.Get(name)
 	if !ok && !r.isCut(name) {
@@ -139,7 +139,7 @@ func (r *Rows) near(name object.CellName) (object.Cell, bool) {
 	return object.Cell{Name: name, Versions: versions}, len(versions) > 0
 }
 
-// Beside is the name of the row next to one that has gone, where that is known without a walk.
+// Beside returns the name of the row next to a deleted one, if that is known without a scan.
 func (r *Rows) Beside(gone object.CellName, back bool) (next object.CellName, known bool) {
 	if r.fresh || len(r.cuts) > 0 {
 		return "", false
@@ -150,7 +150,7 @@ func (r *Rows) Beside(gone object.CellName, back bool) (next object.CellName, kn
 	}
 	r.atHand, next = cell, cell.Name
 	r.Changes.Ascend(min(gone, next), func(name object.CellName, _ []causal.Version) bool {
-		known = name == gone || name > max(gone, next) // else the batch has changed the row, or one before it
+		known = name == gone || name > max(gone, next) // otherwise the batch has changed that row, or one in between
 		return name == gone && !back
 	})
 	if known {
@@ -159,7 +159,7 @@ func (r *Rows) Beside(gone object.CellName, back bool) (next object.CellName, kn
 	return next, known
 }
 
-// Draw is a random element among those that the batch has not changed, nil when none was found so.
+// Draw returns a random element that the batch has not changed, or nil if it finds none.
 func (r *Rows) Draw(k object.Kind, of *object.Outline) *object.Cell {
 	if r.fresh {
 		return nil
@@ -171,19 +171,19 @@ func (r *Rows) Draw(k object.Kind, of *object.Outline) *object.Cell {
 	return c
 }
 
-// Count keeps the ranks of a type up to date with an element that is new or gone.
+// Count updates a type's rank index for an added or removed element.
 func (r *Rows) Count(k object.Kind, spot string, added bool) {
 	r.ranks.Count(r, k, spot, added, r.held)
 }
 
-// Alter has searches find what an element holds.
+// Alter tells the rank index that an element's value has changed, so that searches find it.
 func (r *Rows) Alter(k object.Kind, spot string) {
 	if r.Known(k) != nil {
 		r.ranks.Alter(k, spot, r.held)
 	}
 }
 
-// Ranks are the counts as the batch leaves them.
+// Ranks returns the rank index with the batch's changes, building it if necessary.
 func (r *Rows) Ranks(k object.Kind) (*rank.Widths, object.Rows, func()) {
 	w := r.ranks.Of(k)
 	if w == nil {
@@ -193,14 +193,14 @@ func (r *Rows) Ranks(k object.Kind) (*rank.Widths, object.Rows, func()) {
 			w = kind.Ranks(r, k)
 		}
 		if r.batch.left() {
-			return w, r, func() {} // not all are counted
+			return w, r, func() {} // the index is incomplete
 		}
 		r.ranks.Hold(k, w)
 	}
 	return w, r, func() {}
 }
 
-// Known are the counts as the batch leaves them, nil when there are none. They are not to be changed.
+// Known returns the rank index with the batch's changes, or nil if there is none. The caller must not modify it.
 func (r *Rows) Known(k object.Kind) *rank.Widths {
 	if w := r.ranks.Of(k); w != nil || r.ranks.Changed(k) {
 		return w
@@ -208,7 +208,7 @@ func (r *Rows) Known(k object.Kind) *rank.Widths {
 	return r.held(k)
 }
 
-// held are the counts of what is in the store.
+// storedRanks returns the rank index of the stored rows, or nil.
 func (r *Rows) held(k object.Kind) *rank.Widths {
 	if r.fresh {
 		return nil
@@ -216,7 +216,7 @@ func (r *Rows) held(k object.Kind) *rank.Widths {
 	return r.batch.Ranks.Find(r.At, k)
 }
 
-// stage adds the changed rows to the batch.
+// stage adds the changed rows to a disk batch.
 func (r *Rows) stage(out *disk.Batch) (err error) {
 	if err := r.stageCuts(out); err != nil {
 		return err
@@ -244,11 +244,11 @@ func (r *Rows) stage(out *disk.Batch) (err error) {
 	return err
 }
 
-// The rows that a batch reads are those from before it. One iterator each for cells, blocks and walks serves all of it. The last
-// keeps its bounds while the walks are over one object, and Pebble then goes on from where it stands when one walk begins
-// behind another, as those of a queue do.
+// A batch reads rows as they were before it, with one iterator each for cells, blocks and scans. The scan iterator
+// keeps its bounds while the scans are over one object. Pebble then continues from its position when one scan starts
+// after another, as in a queue.
 
-// openBlocks opens the iterator for the blocks of texts.
+// openBlocks opens the iterator for the blocks of long strings.
 func (b *Batch) openBlocks() (err error) {
 	if b.blocks == nil {
 		if b.blocks, err = b.base.Disk.Finder(); err != nil {
@@ -258,10 +258,10 @@ func (b *Batch) openBlocks() (err error) {
 	return nil
 }
 
-// walkRows walks over rows of the store.
+// scanRows scans stored rows.
 func (b *Batch) walkRows(bounds row.Bounds, walk disk.Walk, visit func(*object.Cell) bool) {
 	iter, err := b.rows, error(nil)
-	b.rows = nil // a walk within a walk gets another
+	b.rows = nil // a nested scan opens another iterator
 	if iter == nil {
 		iter, err = b.base.Disk.Iter(bounds.First, bounds.End)
 	} else {

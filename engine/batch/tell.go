@@ -6,9 +6,9 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-// What was committed is taken into account, and those are told who want to know.
+// Accounting and change notification after a commit.
 
-// account takes note of a batch that was committed.
+// account updates counters and collects notifications for a committed batch.
 func (b *Batch) account() {
 	b.countChanges()
 	if b.base.Watched.Any() {
@@ -24,7 +24,7 @@ func (b *Batch) account() {
 	}
 }
 
-// changedKeys are those that the batch has changed, or changed the hints of.
+// changedKeys yields the keys whose object or hint the batch has changed.
 func (b *Batch) changedKeys(yield func(object.Key) bool) {
 	for _, k := range b.order {
 		if k.changed && !yield(k.Key) {
@@ -38,7 +38,8 @@ func (b *Batch) changedKeys(yield func(object.Key) bool) {
 	}
 }
 
-// noteObserved remembers what the batch has changed, until it is forgotten. That a store lets go of what it knew of a removed key is no change.
+// noteObserved collects the batch's changes for the observer, since Notify runs after Reset. Reaping a tombstone is not
+// a change.
 func (b *Batch) noteObserved() {
 	for _, k := range b.order {
 		if _, watched := k.changedForClients(); watched {
@@ -52,8 +53,8 @@ func (b *Batch) noteObserved() {
 	}
 }
 
-// changedForClients reports whether the batch has changed what a command can read of the key, and what WATCH and
-// caches go by.
+// changedForClients reports whether the batch has changed the key's readable content, and whether it has changed the
+// revision that WATCH and client caches use.
 func (k *Key) changedForClients() (content, watched bool) {
 	if !k.changed || nothing(k.Before) && nothing(k.Object) {
 		return false, false
@@ -61,7 +62,7 @@ func (k *Key) changedForClients() (content, watched bool) {
 	return object.CompareRevisions(k.Before, k.Object)
 }
 
-// CountAs has the last Put of the key count as n changes instead of one.
+// CountAs makes the last Put of the key count as n changes instead of one.
 func (k *Key) CountAs(n int) { k.writes += n - 1 }
 
 // countChanges adds the batch's writes to Base.Changes.
@@ -77,7 +78,7 @@ func (b *Batch) countChanges() {
 
 func nothing(o *object.Object) bool { return o.OrNone() == nil || o.Tombstone() }
 
-// weigh counts the bytes that the batch has added.
+// accountMemory adds the batch's growth to the memory account.
 func (b *Batch) weigh() {
 	var grown int64
 	for _, k := range b.order {
@@ -99,7 +100,7 @@ func (b *Batch) noteRemoved() {
 	b.base.Disk.NoteRemoved(gone)
 }
 
-// Tell tells the watcher and the observer of the batch that was forgotten: they may submit tasks.
+// Notify calls the watcher and the observer. It must follow Reset, because they may submit tasks.
 func (b *Batch) Tell() {
 	if len(b.woken) > 0 {
 		b.base.Watched.Tell(b.woken)

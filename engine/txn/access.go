@@ -1,9 +1,10 @@
-// Package txn has what the body of a task sees of the keys of a store, and what it has made of them.
+// Package txn is the interface through which a txn function reads and changes the keys of a store.
 //
-// A body is a command of a client, or merges what another store has sent. It reads and changes keys through its Access: it sees what it has changed itself, and
-// nobody else does before all of it is committed. It may refuse at any time, and has changed nothing then.
+// A txn function (Func) runs a client's command or merges data from another store. Through its Access it reads its own
+// writes, which nobody else sees until all of them are committed. It may refuse at any time, and then changes nothing.
 //
-// The caller of a body has a Run. It says where keys are found (Source), and takes what the body has made of them (Outcome).
+// The caller runs it with a Runner, which loads keys from a Source and collects an Outcome. Start with access.go and
+// run.go.
 package txn
 
 import (
@@ -15,42 +16,42 @@ import (
 	"github.com/kindredkv/kindred/engine/overlay"
 )
 
-// Access is the view that one body has of keys. What it edits becomes visible to others, all at once, when
-// the batch is committed that it goes into. It is valid only during the body's Run.
+// Access is a txn function's interface to keys. Its edits become visible atomically when their batch is committed. It
+// is valid only during Func.Run.
 type Access struct {
 	base   *Base
 	source Source
 	terms  Terms
 	failed error
-	latest causal.Time // when the command that runs began, as Next has it; 0 before that
-	walked int         // rows of large collections that the body has walked over
-	alone  *Alone      // nil in most bodies
-	far    bool        // see Far
+	latest causal.Time // start of the current command, set by NextCommand; 0 before that
+	walked int         // rows of large collections scanned so far
+	alone  *Alone      // usually nil
+	far    bool        // see AllowLongScan
 
 	replays bool // see Replay
 
 	out     Outcome
-	many    map[object.Key]*object.Edit // the edits by their keys, where there are more than fewEdits; else nil
+	many    map[object.Key]*object.Edit // index of the edits if there are more than fewEdits, else nil
 	removed removals
-	copies  map[object.Key]copied // by their targets; nil in most bodies
+	copies  map[object.Key]copied // by target key; usually nil
 	meter   meter
 	spare   []*object.Edit // for reuse
 }
 
-// ReadOnly reports whether the task edits nothing. Strings of what it reads outlive it then.
+// ReadOnly reports whether the task is read-only. If so, the strings it reads stay valid after it ends.
 func (access *Access) ReadOnly() bool { return access.terms.Reads }
 
-// StandsIn reports whether the body runs on what this store keeps for others, in place of its own objects.
+// IsFallback reports whether the function runs on hints instead of the store's own objects.
 func (access *Access) StandsIn() bool { return access.terms.StandsIn }
 
-// Now is the Unix millisecond that the task runs at: one reading for the whole task.
+// Now returns the task's time in Unix milliseconds, which is constant for the whole task.
 func (access *Access) Now() int64 { return access.out.Now }
 
-// Replay says that the rest of a body that may edit runs commands of a replicated stream. No key and no field has
-// expired for them: the stream says itself when something is removed.
+// Replay declares that the remaining commands of a writing function come from a replication stream. No key or field
+// counts as expired for them, because the stream has explicit removals.
 func (access *Access) Replay() { access.replays = !access.terms.Reads }
 
-// Replays reports whether Replay holds.
+// Replays reports whether Replay is in effect.
 func (access *Access) Replays() bool { return access.replays }
 
 // ExpiryTime is the Unix millisecond up to which deadlines have passed: Now, or 0 after Replay. A command
@@ -62,12 +63,12 @@ func (access *Access) ExpiryTime() int64 {
 	return access.out.Now
 }
 
-// Object is what a client sees of the key: nil when it does not exist, was removed, or has expired. Edits that this
-// task made before are included.
+// Object returns a key as a client sees it, including this task's edits. It returns nil if the key is absent, deleted
+// or expired.
 func (access *Access) Object(key object.Key) *object.Object { return access.Shown(access.Raw(key)) }
 
-// Shown is what a client sees of an object that Raw gave. A command that needs both reads once: in a view the key may change between
-// two reads.
+// Visible returns what a client sees of an object from Raw. A command that needs both should read only once, because in
+// a view the key may change between two reads.
 func (access *Access) Shown(o *object.Object) *object.Object {
 	if o == nil || o.Tombstone() || o.Expired(access.ExpiryTime()) {
 		return nil
@@ -78,13 +79,13 @@ func (access *Access) Shown(o *object.Object) *object.Object {
 	return o
 }
 
-// Expired reports whether the key's deadline has passed and nobody has removed it yet.
+// Expired reports whether a key has expired but is not yet removed.
 func (access *Access) Expired(key object.Key) bool {
 	o := access.Raw(key)
 	return o != nil && o.Expired(access.ExpiryTime())
 }
 
-// Raw is what this store knows of the key, tombstones and expired objects included; nil when it knows nothing.
+// Raw returns a key's object, which may be a tombstone or expired, or nil if there is none.
 func (access *Access) Raw(key object.Key) *object.Object {
 	if e := access.find(key); e != nil {
 		return e.Object()
@@ -105,7 +106,7 @@ func (access *Access) Raw(key object.Key) *object.Object {
 	return o.OrNone()
 }
 
-// Whole is Object with all cells, as of one moment. An object that is too large for that fails the task with ErrTooLarge.
+// Whole is Object with a snapshot of all cells. If the object is too large, the task fails with ErrTooLarge.
 func (access *Access) Whole(key object.Key) *object.Object {
 	o := access.Object(key)
 	if o == nil || o.Outline == nil {
@@ -121,8 +122,8 @@ func (access *Access) Whole(key object.Key) *object.Object {
 	return access.Shown(o.Whole())
 }
 
-// Encoding is that of what this store knows of the key, which must be something. An object that is too large for a message
-// fails the task with ErrTooLarge.
+// Encoding returns the encoding of a key's object, which must exist. If it is too large, the task fails with
+// ErrTooLarge.
 func (access *Access) Encoding(key object.Key) []byte {
 	o := access.Raw(key)
 	if o.Outline != nil {
@@ -135,8 +136,8 @@ func (access *Access) Encoding(key object.Key) []byte {
 	return object.Append(nil, o)
 }
 
-// Edit begins the change of a key, or goes on with that of this task: a task makes one dot a key, but for Later. A
-// key that has expired begins empty, and so does one whose fields all have. Every call must be followed by at least one change.
+// Edit starts or continues this task's edit of a key. A task uses one dot per key, except after AdvanceDot. An expired
+// key starts empty, as does one whose fields have all expired. Every call must be followed by at least one change.
 func (access *Access) Edit(key object.Key) *object.Edit {
 	if access.terms.Reads {
 		panic("txn: edit in a read-only task")
@@ -172,10 +173,10 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 	return e
 }
 
-// fewEdits is how many edits of a task are looked through for one.
+// fewEdits is the number of edits up to which find searches linearly.
 const fewEdits = 32
 
-// Later has what follows in the change of a key be later than what went before, as if another task had made it.
+// AdvanceDot gives further changes to a key a later dot, as if another task made them.
 func (access *Access) Later(key object.Key) {
 	dot, err := access.base.Mint(nil, access.out.Now)
 	if err != nil {
@@ -185,8 +186,9 @@ func (access *Access) Later(key object.Key) {
 	access.Edit(key).Later(dot.Time)
 }
 
-// Next begins the next of several commands that the body runs: what it changes is later than what those before it have changed. A key that they have left
-// expired begins empty, as in Edit. What Object, Raw and Edit have returned is void then.
+// NextCommand starts the next of several commands in one function, whose changes are later than those of the previous
+// commands. A key that they left expired starts empty, as in Edit. It invalidates earlier results of Object, Raw and
+// Edit.
 func (access *Access) Next() {
 	access.terms.Several = true
 	if len(access.out.Edits) == 0 {
@@ -200,8 +202,8 @@ func (access *Access) Next() {
 	access.latest = dot.Time
 }
 
-// advance brings an edit that earlier commands have begun to that which runs, when that comes to its key or the body has ended. So a command costs
-// nothing for the keys that it does not name.
+// advance moves an edit from an earlier command to the current command's time. This happens lazily, when the key is
+// next used or the function ends, so a command costs nothing for keys that it does not name.
 func (access *Access) advance(e *object.Edit) {
 	if e.Dot().Time >= access.latest {
 		return
@@ -212,22 +214,22 @@ func (access *Access) advance(e *object.Edit) {
 	e.Later(access.latest)
 }
 
-// settle ends the changes of a body.
+// finishEdits advances all edits when the function ends.
 func (access *Access) settle() {
 	for i := range access.out.Edits {
 		access.advance(access.out.Edits[i].Edit)
 	}
 }
 
-// Edited is the change of a key that the task has begun, nil when it has begun none.
+// Edited returns the task's edit of a key, or nil if there is none.
 func (access *Access) Edited(key object.Key) *object.Edit { return access.find(key) }
 
-// Changed reports whether the task has edited a key, or had it forgotten.
+// Changed reports whether the task has edited or removed a key.
 func (access *Access) Changed(key object.Key) bool {
 	return access.find(key) != nil || access.isRemoved(key)
 }
 
-// newEdit takes an edit from those of earlier tasks.
+// newEdit returns an edit, reusing one from an earlier task if possible.
 func (access *Access) newEdit() *object.Edit {
 	if n := len(access.spare); n > 0 {
 		e := access.spare[n-1]
@@ -237,7 +239,7 @@ func (access *Access) newEdit() *object.Edit {
 	return &object.Edit{}
 }
 
-// reset makes access that of another body.
+// reset prepares access for another txn function.
 func (access *Access) reset(base *Base, source Source, t Terms) {
 	for i := range access.out.Edits {
 		if len(access.spare) < maxSpareEdits {
@@ -255,11 +257,11 @@ func (access *Access) reset(base *Base, source Source, t Terms) {
 
 const maxSpareEdits = 16
 
-// Observe moves the store's clock past a context that a client has brought along, so that what the task writes after it
-// is newer. It fails with causal.ErrDrift when the context covers times that cannot have been yet.
+// Observe advances the store's clock past a context supplied by a client, so that the task's later writes are newer. It
+// fails with causal.ErrDrift if the context has times in the future.
 func (access *Access) Observe(c causal.Context) error { return access.base.Observe(c.Newest()) }
 
-// find is the edit of a key, as the command that runs is to see it.
+// find returns the edit of a key, advanced to the current command, or nil.
 func (access *Access) find(key object.Key) (e *object.Edit) {
 	if access.many != nil {
 		e = access.many[key]
@@ -273,16 +275,16 @@ func (access *Access) find(key object.Key) (e *object.Edit) {
 	return e
 }
 
-// Refuse ends the task without a change, for a reason that its submitter gets.
+// Refuse makes the task fail with an error and change nothing. The first error wins.
 func (access *Access) Refuse(why error) { access.fail(why) }
 
-// Drop is Refuse, whatever other reason there is by now.
+// Abort is like Refuse, but overrides any earlier error.
 func (access *Access) Drop(why error) { access.failed = why }
 
-// Refused is why the task will change nothing, nil when it may.
+// Refused returns the error that the task will fail with, or nil.
 func (access *Access) Refused() error { return access.failed }
 
-// fail records the first error of the store. The task's edits are dropped and its submitter gets the error.
+// fail records the first error. The task's edits are dropped and its submitter gets the error.
 func (access *Access) fail(err error) {
 	if access.failed == nil {
 		access.failed = err

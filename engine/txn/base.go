@@ -12,37 +12,40 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Base is what the bodies of one store have in common.
+// Base is the state shared by all txn functions of a store.
 type Base struct {
 	*batch.Base
 
 	Logger *slog.Logger
-	// MaxTaken bounds the cells, in bytes, of an object that a body has in memory as a whole.
+	// MaxTaken is the maximum bytes of cells of an object that a function loads into memory whole.
 	MaxTaken int64
 
-	// WholeCells is the number of cells up to which others are sent the object, and not a delta.
+	// WholeCells is the number of cells up to which replicas are sent the object instead of a delta.
 	WholeCells int
-	// MaxDrift is how far ahead of the wall clock times from elsewhere may be, and Behind by how much the wall clock is behind those of most nodes, a time.Duration.
+	// MaxDrift is how far other nodes' times may be ahead of the wall clock. ClockLag, a time.Duration, is how far the
+	// wall clock lags behind most nodes.
 	MaxDrift time.Duration
 	Behind   atomic.Int64
-	// MaxSiblings bounds the versions that a write leaves of a cell; 0 is no bound. SiblingsDropped counts those beyond it.
+	// MaxSiblings limits the versions of a cell that a write leaves; 0 means no limit. SiblingsDropped counts the
+	// versions dropped.
 	MaxSiblings     atomic.Int64
 	SiblingsDropped atomic.Uint64
 
-	sole     atomic.Bool   // no other store has anything of what this one holds
-	removals atomic.Uint64 // counts bodies that have had keys forgotten
+	sole     atomic.Bool   // see Standalone
+	removals atomic.Uint64 // counts the functions that removed keys without a tombstone
 	removed  absences
 
 	noRevisions atomic.Bool // see SetRevisions
 }
 
-// Sole reports whether no other store has anything of what this one holds.
+// Standalone reports whether no other store holds any of this store's data.
 func (b *Base) Sole() bool { return b.sole.Load() }
 
-// SetSole says so, and reports whether that was said before.
+// SetStandalone sets the flag and returns its previous value.
 func (b *Base) SetSole(sole bool) (before bool) { return b.sole.Swap(sole) }
 
-// Mint makes the dot of a change to an object: under its birth while that is valid, else under a new one. at is the Unix millisecond that the task runs at.
+// NewDot returns the dot for a change to an object, under its actor epoch (Birth) if it has one, and otherwise under a
+// new one. at is the task's time in Unix milliseconds.
 func (b *Base) Mint(of *object.Object, at int64) (causal.Dot, error) {
 	now, err := b.Disk.Clock().At(at)
 	if err != nil {
@@ -58,19 +61,19 @@ func (b *Base) Mint(of *object.Object, at int64) (causal.Dot, error) {
 	return dot, nil
 }
 
-// Observe moves the clock past a time that came from another node.
+// Observe advances the clock past a time from another node.
 func (b *Base) Observe(t causal.Time) error {
 	return b.Disk.Clock().Observe(t, b.MaxDrift+time.Duration(b.Behind.Load()))
 }
 
-// bound drops the oldest of too many siblings of what an edit has touched.
+// limitSiblings drops the oldest excess siblings of the cells that an edit touched.
 func (b *Base) bound(e *object.Edit) {
 	if limit := int(b.MaxSiblings.Load()); limit > 0 {
 		b.SiblingsDropped.Add(uint64(e.KeepNewest(limit, kind.IsValue)))
 	}
 }
 
-// sendsDelta reports whether other stores are told of an edit by its delta. All else is sent whole.
+// sendsDelta reports whether an edit that results in o is replicated as a delta rather than as the whole object.
 func (b *Base) sendsDelta(o *object.Object) bool {
 	return o.Outline != nil || len(o.Cells) > b.WholeCells || o.Text() != nil
 }

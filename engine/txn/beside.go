@@ -8,18 +8,19 @@ import (
 	"github.com/kindredkv/kindred/engine/runs"
 )
 
-// A body that does much must not do it where others wait for it. In an applier others wait for the keys, and on the event loop of a client for the loop. So it is stopped
-// there, and begins again elsewhere.
+// Expensive work must not run where others wait for it: in a shard, or on a client's event loop. A txn function that
+// exceeds the limits in this file is stopped, and restarted on another goroutine.
 
-// Takes reports whether a body may go on and make a value of so many bytes. A long one is made beside the applier, where the body begins again.
+// MayAllocate reports whether the function may build a value of the given size here. If not, it must return, and is
+// restarted on the slow path.
 func (access *Access) Takes(bytes int64) bool {
 	return access.stays(bytes > int64(access.base.RowBytes))
 }
 
-// passes reports whether a body may go on and look at so many rows of an object.
+// mayTouch reports whether the function may touch the given number of rows here.
 func (access *Access) passes(rows int) bool { return access.stays(rows > access.base.RowsWithin) }
 
-// stays reports whether a body may go on where it runs. In the applier it may not when it is about to do much.
+// mayContinue reports whether the function may continue here. In a shard, expensive work moves it to the slow path.
 func (access *Access) stays(much bool) bool {
 	if in := access.terms.In; in != nil {
 		if err := in.Leave(much); err != nil {
@@ -29,7 +30,8 @@ func (access *Access) stays(much bool) bool {
 	return access.failed == nil
 }
 
-// Far says that the body may walk over many rows, and change many cells. It comes before the first look at a key.
+// AllowLongScan declares that the function may scan many rows and change many cells, which lets it move to the slow
+// path. It must be called before the first key is read.
 func (access *Access) Far() {
 	access.far = true
 	if in := access.terms.In; in != nil {
@@ -38,25 +40,26 @@ func (access *Access) Far() {
 }
 
 const (
-	// Patience is how many rows a body may walk over on the goroutine of its caller, some milliseconds.
+	// ScanLimit is how many rows a function may scan on its caller's goroutine: a few milliseconds' worth.
 	Patience = runs.MostRows
-	// Boundless patience lets a body walk over any number of rows.
+	// NoScanLimit lets a function scan any number of rows.
 	Boundless = math.MaxInt
 )
 
-// Reader is the body as who reads rows beside the appliers. One that walks over more rows than it may ends with lookup.ErrAgain.
+// Reader is the Access as package lookup sees it when rows are read outside a shard. A function that exceeds its scan
+// limit fails with lookup.ErrAgain.
 type Reader Access
 
-// Reader is the body that runs.
+// Reader returns the Reader of the current function.
 func (r *Run) Reader() *Reader { return (*Reader)(&r.access) }
 
-// Fail takes the error of a row that could not be read.
+// Fail records the error of an unreadable row.
 func (r *Reader) Fail(err error) { (*Access)(r).fail(err) }
 
-// Ended reports whether the body is to end.
+// Ended reports whether the function has failed.
 func (r *Reader) Ended() bool { return r.failed != nil }
 
-// Step counts a row that the body has come to.
+// Step counts a scanned row, and reports whether the scan may continue.
 func (r *Reader) Step() bool {
 	r.walked++
 	if r.walked > r.terms.Patience {
@@ -65,10 +68,10 @@ func (r *Reader) Step() bool {
 	return r.walked <= r.terms.Patience
 }
 
-// MayRepeat reports whether the body can begin again.
+// MayRepeat reports whether the function can be restarted with a higher scan limit.
 func (r *Reader) MayRepeat() bool { return r.terms.Patience < Boundless }
 
-// MayWalk reports whether the body may walk over all elements of a collection.
+// MayWalk reports whether the function may scan a whole collection. If not, it fails with lookup.ErrAgain.
 func (r *Reader) MayWalk() bool {
 	if r.MayRepeat() {
 		r.Fail(lookup.ErrAgain)
@@ -77,25 +80,25 @@ func (r *Reader) MayWalk() bool {
 	return true
 }
 
-// MayRead reports whether the body may read so many bytes of a text.
+// MayRead reports whether the function may read the given number of bytes of a long string.
 func (r *Reader) MayRead(bytes int) bool { return bytes <= r.base.RowBytes || r.MayWalk() }
 
-// Alone is what a body has that runs by itself, on a goroutine of its own. It may have its task end before it does, so that what it
-// found first is on its way while it looks for more.
+// Background holds the hooks of a function that runs on its own goroutine. Such a function may finish its task early,
+// so that its first results are sent while it produces more.
 type Alone struct {
-	// Answered ends the task. It is nil when that has been done.
+	// Finish finishes the task. It is nil once that has happened.
 	Answered func()
-	// Wait lets others run while it calls a function that waits. stop is closed when the store is.
+	// Wait calls a blocking function and lets other long reads run meanwhile. stop is closed when the store closes.
 	Wait func(wait func(stop <-chan struct{}))
 }
 
-// Alone says that the bodies run by themselves; nil: they do not.
+// SetBackground sets the hooks of a function that runs on its own goroutine, or clears them with nil.
 func (r *Run) Alone(a *Alone) { r.access.alone = a }
 
-// Alone reports whether the body runs by itself.
+// InBackground reports whether the function runs on its own goroutine.
 func (access *Access) Alone() bool { return access.alone != nil }
 
-// Answered ends the task, without an error, while its body goes on. The task must not be touched from then on.
+// FinishEarly finishes the task successfully while its function continues. The task must not be touched afterwards.
 func (access *Access) Answered() {
 	if answered := access.alone.Answered; answered != nil {
 		access.alone.Answered = nil
@@ -103,14 +106,14 @@ func (access *Access) Answered() {
 	}
 }
 
-// Wait calls a function that waits, for somebody to take what the body has found. Others may run meanwhile. stop is closed
-// when the store is.
+// Wait calls a function that blocks until a consumer takes the results so far. Other long reads may run meanwhile. stop
+// is closed when the store closes.
 func (access *Access) Wait(wait func(stop <-chan struct{})) { access.alone.Wait(wait) }
 
-// Abandon ends the walks of the body: nobody wants what it would find.
+// Abandon stops the function's scans, because its results are no longer wanted.
 func (access *Access) Abandon() { access.fail(errAbandoned) }
 
-// Failed is why not all could be read.
+// Failed returns the error that interrupted a read, or nil.
 func (access *Access) Failed() error { return access.failed }
 
 var errAbandoned = errors.New("abandoned")

@@ -8,24 +8,27 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Change is one key that a task changed. It is made of bytes, which nobody changes any more, so it may be kept.
+// Change is one key that a task changed. It holds only immutable bytes, so it may be retained.
 type Change struct {
 	Key object.Key
-	// Delta is the encoding of what an edit changed; nil for a merge, and for an object of few cells, which is sent whole.
+	// Delta is the encoded delta of an edit. It is nil for a merge, and for an object with few cells, which is sent
+	// whole.
 	Delta []byte
-	// Patched says that the delta tells what became of parts of a string.
+	// Patched means that the delta is a patch of parts of a string.
 	Patched bool
-	// Sole says that the change cannot be sent, and need not be: the store was sole, so a store that joins is filled with it.
+	// Standalone means that the change has no delta and cannot be sent. The store was standalone, so a joining node
+	// gets the change by bootstrap.
 	Sole bool
 
-	record  cache.Record // the key's after the batch, which may hold later changes too
-	whole   []byte       // the encoding of the object, where record does not have it and there is no delta
-	pending *batch.Key   // until the batch is committed
-	edited  bool         // it is an edit, not a merge
+	record  cache.Record // the key's record after the batch, which may include later changes
+	whole   []byte       // the object's encoding, if record lacks it and there is no delta
+	pending *batch.Key   // set until the batch is committed
+	edited  bool         // an edit rather than a merge
 }
 
-// Settle ends the batch of the change. An object that was small after the change, or gone, may have cells in rows after the batch, or its
-// string in blocks. Of that it keeps what the delta would be for: all of it is of this batch.
+// Resolve fills in the change once its batch is committed. An object that was small or deleted after this change may
+// have cells in rows, or a string in blocks, by the end of the batch. There is no delta then, so the change keeps the
+// whole encoding; all of that object stems from this batch.
 func (c *Change) Settle() {
 	p := c.pending
 	if c.edited && !c.Sole && c.Delta == nil && (p.Object.Outline != nil || lookup.IsShort(p.Record)) {
@@ -34,13 +37,13 @@ func (c *Change) Settle() {
 	c.record, c.pending = p.Record, nil
 }
 
-// NewChange returns the change that leaves a key as an object; the delta may be nil.
+// NewChange returns a change whose result is the object o. delta may be nil.
 func NewChange(key object.Key, o *object.Object, delta []byte) Change {
 	return Change{Key: key, Delta: delta, record: cache.NewRecord(key, o.Context.Digest(), row.Append(nil, 0, o))}
 }
 
-// Encoding is that of the whole object after the change. It reports false for one whose cells are in rows or whose text is in
-// blocks, and of which there is a delta or that was merged: Store.Whole has it.
+// Encoding returns the encoding of the whole object after the change. It reports false if the object has cells in rows
+// or a string in blocks, and the change is a merge or has a delta. Use Store.Whole then.
 func (c *Change) Encoding() (encoding []byte, ok bool) {
 	if c.whole != nil {
 		return c.whole, true
@@ -48,8 +51,7 @@ func (c *Change) Encoding() (encoding []byte, ok bool) {
 	return encodingOf(c.record)
 }
 
-// Object is the object after the change, decoded: the empty one for a key that was forgotten. Cells in rows are not to be
-// read from it.
+// Object decodes the object after the change, which is empty for a forgotten key. Its cells in rows must not be read.
 func (c *Change) Object() *object.Object {
 	stored := c.record.Row()
 	if len(stored) == 0 {
@@ -66,13 +68,13 @@ func (c *Change) Object() *object.Object {
 	return o
 }
 
-// Await says which key's state the change is of, until Settle.
+// Bind ties the change to its key's state in the batch, until Resolve.
 func (c *Change) Await(k *batch.Key) { c.pending = k }
 
 // NoObject is the encoding of the empty object.
 var NoObject = object.Append(nil, &object.Object{})
 
-// encodingOf is the encoding of the object of a record; false when its cells are in rows, or its text is in blocks.
+// encodingOf returns the encoding of a record's object, or false if it has cells in rows or a string in blocks.
 func encodingOf(r cache.Record) (encoding []byte, ok bool) {
 	stored := r.Row()
 	if len(stored) == 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// DoLogged is Do for a body that may write. While the log is on it returns the record of what the body has written.
-// That is made under the body's terms, so a walk over many rows moves beside the applier like one of its own.
+// DoLogged is Do for a function that may write. While the log is on, it returns a record of the writes. The record is
+// built under the function's own options, so a long scan for it also moves to the slow path.
 func (r *Run) DoLogged(body Body, log *changelog.Log) (*changelog.Record, error) {
 	err := r.Do(body)
 	describe := log.Describer()
@@ -21,7 +21,7 @@ func (r *Run) DoLogged(body Body, log *changelog.Log) (*changelog.Record, error)
 	return last.record, err
 }
 
-// recorder is a body that describes what the body before it has written.
+// recorder is a txn function that describes the writes of the previous one.
 type recorder struct {
 	describe changelog.Describer
 	record   *changelog.Record
@@ -46,14 +46,15 @@ func (r *recorder) Run(access *Access) {
 	if len(changes) == 0 {
 		return
 	}
-	// The earliest time: whoever builds on one of the changes has seen only the time of that one.
+	// Use the earliest time: a write that depends on one of the changes has seen only that change's time.
 	r.record = &changelog.Record{Kind: changelog.Write, Time: changes[0].After.Time, Changes: changes}
 	for i := range changes {
 		r.record.Time = min(r.record.Time, changes[i].After.Time)
 	}
 }
 
-// replacements are the writes that a sole store makes without an edit: it forgets keys, and moves objects as they are.
+// replacements returns the writes that a standalone store makes without an edit: forgotten keys, and objects moved as
+// they are.
 func (access *Access) replacements(describe changelog.Describer) (changes []changelog.Change) {
 	var all []Merged
 	if access.base.Sole() {
@@ -85,14 +86,14 @@ func (access *Access) replacements(describe changelog.Describer) (changes []chan
 	return changes
 }
 
-// copied says that a key is a copy of another, for as long as its edit has so many touches.
+// copied records that a key is a copy of another. It holds while the key's edit has this number of touches.
 type copied struct {
 	source  changelog.Source
 	touches int
 }
 
-// Copied notes for the change log that the body has just made a key a copy of o, which Object gave for another. The
-// note is left out unless o is a stored version: one that the body has not edited, and that hides no expired field.
+// Copied notes for the change log that the function has just made to a copy of o, which Object returned for from. The
+// note is omitted unless o is a stored version: not edited by the function, and hiding no expired field.
 func (access *Access) Copied(from, to object.Key, o *object.Object) {
 	if !changelog.IsLarge(o) || access.Changed(from) {
 		return
@@ -112,7 +113,7 @@ func (access *Access) noteCopy(from, to object.Key, o *object.Object) {
 	access.copies[to] = copied{changelog.Source{Key: from, Digest: o.Context.Digest()}, access.touches(to)}
 }
 
-// sourceOf is nil unless the last change of a key was a copy that is noted.
+// sourceOf returns the source of a key if its last change was a noted copy, and otherwise nil.
 func (access *Access) sourceOf(key object.Key) *changelog.Source {
 	if c, ok := access.copies[key]; ok && c.touches == access.touches(key) {
 		return &c.source
@@ -127,7 +128,7 @@ func (access *Access) touches(key object.Key) int {
 	return 0
 }
 
-// stored is a key as it was before the body.
+// stored returns a key as it was before the function.
 func (access *Access) stored(key object.Key) *object.Object {
 	o, err := access.source.Load(key)
 	if err != nil {
@@ -136,8 +137,8 @@ func (access *Access) stored(key object.Key) *object.Object {
 	return o
 }
 
-// RawSnapshot is Raw with a context and rows that are of one moment. A view gets that only as a long read, so it starts
-// again as one.
+// RawSnapshot is Raw with context and rows from one snapshot. A view provides that only to long reads, so the function
+// restarts as one.
 func (access *Access) RawSnapshot(key object.Key) *object.Object {
 	o := access.Raw(key)
 	if access.terms.Reads && inRows(o) && !(*Reader)(access).MayWalk() {

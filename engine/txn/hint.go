@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// KeepHint joins another node's object into the hint of the key, and owes it to more owners. It reports false, and keeps
-// nothing of it, when hints take as much room as they may.
+// KeepHint merges another node's object into a key's hint, and adds owners to it. It reports false and keeps nothing if
+// hints have reached their size limit.
 func (access *Access) KeepHint(key object.Key, owners []row.Owner, o *object.Object) bool {
 	own := access.Hint(key)
 	if access.failed != nil {
@@ -30,9 +30,9 @@ func (access *Access) KeepHint(key object.Key, owners []row.Owner, o *object.Obj
 	return true
 }
 
-// StrikeHint strikes an owner off the hint of a key: it has confirmed an object with this digest. It reports false, and
-// changes nothing, when the hint holds something else by now, or is not owed to it. With its last owner the hint goes, and
-// its birth: the next own write of a hint of this key starts a new one.
+// AckHint removes an owner from a key's hint, after the owner has confirmed an object with this digest. It reports
+// false and changes nothing if the hint has changed since, or is not for that owner. Removing the last owner deletes
+// the hint and ends its actor epoch, so the next local write of a hint for this key starts a new one.
 func (access *Access) StrikeHint(key object.Key, owner row.Owner, confirmed causal.Digest) bool {
 	h := access.Hint(key)
 	if h == nil || !h.Owes(owner) || h.Object.Context.Digest() != confirmed {
@@ -42,7 +42,7 @@ func (access *Access) StrikeHint(key object.Key, owner row.Owner, confirmed caus
 	return true
 }
 
-// PassHint owes the hint of a key to others in place of an owner that is none any more.
+// ReassignHint replaces an owner of a key's hint, which is no longer a replica, with others.
 func (access *Access) PassHint(key object.Key, from row.Owner, to []row.Owner) {
 	h := access.Hint(key)
 	if h == nil {
@@ -54,7 +54,7 @@ func (access *Access) PassHint(key object.Key, from row.Owner, to []row.Owner) {
 	}
 }
 
-// Hint is the hint of a key, nil when there is none. It must not be changed.
+// Hint returns a key's hint, or nil. The caller must not modify it.
 func (access *Access) Hint(key object.Key) *row.Hint {
 	for i := range access.out.Hints {
 		if access.out.Hints[i].Key == key {

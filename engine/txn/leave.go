@@ -1,19 +1,19 @@
 package txn
 
-// Leaver is the Source of a step whose body can run without holding the appliers.
+// Optimistic is the Source of a transaction that can run without holding its shards.
 type Leaver interface {
-	// Leave returns an error when the body is to begin again beside the appliers.
+	// RunOptimistically returns an error if the function must restart outside the shards.
 	Leave() error
-	// Stay returns an error when the body is to begin again in the appliers.
+	// RequireShards returns an error if the function must restart in the shards.
 	Stay() error
 }
 
-// Leave says that the body of a step takes long, and asks that it run without holding the appliers. It reports false
-// when the body has to return, to be run again that way.
+// RunOptimistically declares that a transaction is slow, and asks to run it without holding its shards. If it reports
+// false, the function must return, and is restarted that way.
 func (access *Access) Leave() bool { return access.move(Leaver.Leave) }
 
-// Stay says that the body depends on more than its keys, or has effects of its own, so that it has to hold the
-// appliers. It reports false when the body has to return, to be run again that way.
+// RequireShards declares that the function depends on more than its keys, or has side effects, so it must hold its
+// shards. If it reports false, the function must return, and is restarted that way.
 func (access *Access) Stay() bool { return access.move(Leaver.Stay) }
 
 func (access *Access) move(where func(Leaver) error) bool {

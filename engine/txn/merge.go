@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/internal/mutant"
 )
 
-// Merge joins another replica's object into the key. Nothing is minted.
+// Merge joins another replica's object into the key. It creates no dot.
 func (access *Access) Merge(key object.Key, o *object.Object) {
 	own := access.Raw(key)
 	if access.failed != nil || own != nil && own.Context.CoversAll(o.Context) {
@@ -24,8 +24,8 @@ func (access *Access) Merge(key object.Key, o *object.Object) {
 	access.addMerged(key, Pruned(joined))
 }
 
-// Apply applies another replica's delta to the key. It reports false, and changes nothing, when this store has not
-// seen what the delta builds on and needs the whole object. encoded is the delta's encoding.
+// Apply applies another replica's delta to the key. It reports false and changes nothing if this store misses a change
+// that the delta depends on, and so needs the whole object. encoded is the delta's encoding.
 func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) bool {
 	if len(d.Touched) > Patience {
 		access.Far()
@@ -60,9 +60,9 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 	return true
 }
 
-// Forget removes the key from this store without a trace: it has been given to other replicas, or is a tombstone that
-// all of them hold. The next own write of the key starts a new birth, for from here on this store no longer knows what
-// it wrote under the old one.
+// Forget removes the key from this store without a tombstone, because it was handed to other replicas or is a tombstone
+// that all of them hold. The next local write starts a new actor epoch, since the store no longer knows what it wrote
+// under the old one.
 func (access *Access) Forget(key object.Key) {
 	if access.Raw(key) != nil && access.failed == nil {
 		access.addMerged(key, &object.Object{})
@@ -79,9 +79,9 @@ func (access *Access) addMerged(key object.Key, o *object.Object) {
 	access.out.Merged = append(access.out.Merged, Merged{Key: key, Object: o})
 }
 
-// Pruned is o with a context that was pruned, by its own newest time instead of a clock: replicas prune at different moments.
-// A collection keeps its context: where its cells are in rows it would take a walk over all of them to tell which the context
-// must keep, and where they are is this store's own affair, which must not make replicas differ.
+// Pruned returns o with a pruned context. Age is measured against the context's newest time rather than a clock,
+// because replicas prune at different times. Collections are not pruned: with cells in rows, finding the live actors
+// needs a full scan, and the local choice of layout must not make replicas differ.
 func Pruned(o *object.Object) *object.Object {
 	if len(o.Context) <= causal.PruneAbove || o.Outline != nil {
 		return o
@@ -100,11 +100,11 @@ func Pruned(o *object.Object) *object.Object {
 	return &out
 }
 
-// Retake puts what other replicas hold of a key in the place of what this store does, which has made a change of it that no other has taken. It
-// reports false, and changes nothing, when this store has seen a change of another store that they lack.
+// RollBack replaces the local object with o, the other replicas' version, to undo a local write that none of them
+// accepted. It reports false and changes nothing if this store has seen another store's write that o misses.
 //
-// The next own write of the key starts a new birth, as after Forget. self is the number of this store. Own changes from after until are not given
-// up either; 0 stands for no such bound.
+// self is this store's id. Local writes after until are not given up either; 0 means no such bound. As after Forget,
+// the next local write starts a new actor epoch.
 func (access *Access) Retake(key object.Key, o *object.Object, self causal.Node, until causal.Time) bool {
 	own := access.Raw(key)
 	if o == nil {
@@ -126,6 +126,7 @@ func (access *Access) Retake(key object.Key, o *object.Object, self causal.Node,
 		return false
 	}
 	access.addMerged(key, &object.Object{Context: o.Context, Cells: o.Cells})
-	access.out.Applied = append(access.out.Applied, backlog.Entry{Key: key}) // others must not be given what is taken back
+	// the backlog must not serve what was rolled back
+	access.out.Applied = append(access.out.Applied, backlog.Entry{Key: key})
 	return true
 }

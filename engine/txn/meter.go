@@ -2,20 +2,20 @@ package txn
 
 import "github.com/kindredkv/kindred/engine/object"
 
-// meter counts the memory of a body's edits at the cost of what each command adds to them.
+// meter measures the memory of a function's edits, in time proportional to what each command adds.
 type meter struct {
 	on    bool
 	bytes int
 	open  []opened // the edits that were handed out since the last reading
 }
 
-// opened is an edit with the size that its cells from the first on had then.
+// opened is an edit, with the size that its cells from index first on had when it was handed out.
 type opened struct {
 	edit        *object.Edit
 	first, size int
 }
 
-// fewCells is up to how many cells an edit is measured whole. Of a larger one only new cells count.
+// fewCells is the number of cells up to which an edit is measured whole. In a larger edit only new cells count.
 const fewCells = 8
 
 func (m *meter) note(e *object.Edit) {
@@ -34,8 +34,7 @@ func (m *meter) reset() {
 	*m = meter{open: m.open[:0]}
 }
 
-// Written is about by how many bytes the edits have grown since the task's first call of it. It is called between
-// commands.
+// Written estimates by how many bytes the edits have grown since the task first called it. Call it between commands.
 func (access *Access) Written() int {
 	m := &access.meter
 	for _, o := range m.open {

@@ -6,8 +6,8 @@ import "slices"
 // an earlier release may compare a revision with the digest of a context.
 func (b *Base) SetRevisions(on bool) { b.noRevisions.Store(!on) }
 
-// settleRedundant ends the edits that have changed nothing for clients. They exist to win over concurrent removals on
-// other replicas, so a store without other replicas drops them.
+// finishRedundant handles edits that changed nothing for clients. They exist only to win over concurrent removals on
+// other replicas, so a standalone store drops them.
 func (access *Access) settleRedundant() {
 	out := &access.out
 	if len(out.Edits) == 0 {

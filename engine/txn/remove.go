@@ -10,9 +10,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// removals are the keys that a body has had a sole store forget, until the body is over.
+// removals are the keys that the current function has removed from a standalone store without a tombstone.
 type removals struct {
-	id   uint64 // of the body, where it has removed any; else 0
+	id   uint64 // identifies the function if it has removed any, else 0
 	keys []removedKey
 }
 
@@ -31,13 +31,14 @@ func (r *removals) reset() {
 	}
 }
 
-// keptRemovals is for how many keys memory is kept for the next body.
+// maxKeptRemovals is the largest capacity that is kept for the next function.
 const keptRemovals = 1 << 10
 
-// removedAtOnce is how many keys are looked up together: see Keyed.
+// removeChunk is how many keys are prefetched together: see Keyed.
 const removedAtOnce = 128
 
-// Remove removes keys, and returns how many of them a client saw. A sole store forgets them: no replica may bring them back.
+// Remove deletes keys and returns how many were visible to clients. A standalone store leaves no tombstones, since no
+// replica can bring the keys back.
 func (access *Access) Remove(keys []object.Key) (seen int64) {
 	forgets := access.mayForget()
 	for part := range slices.Chunk(keys, removedAtOnce) {
@@ -53,11 +54,11 @@ func (access *Access) Remove(keys []object.Key) (seen int64) {
 	return seen
 }
 
-// remove removes a key, and reports whether a client saw it.
+// remove deletes a key and reports whether it was visible to clients.
 func (access *Access) remove(key object.Key, forgets bool) bool {
 	o := access.Raw(key)
 	seen := access.Shown(o) != nil
-	// A hash whose fields have all expired goes too: a replayed command would build on it.
+	// A hash whose fields have all expired is deleted too, or a replayed command would build on it.
 	if !seen && (o == nil || o.Tombstone() && !o.Expired(access.out.Now)) {
 		return false
 	}
@@ -71,12 +72,13 @@ func (access *Access) remove(key object.Key, forgets bool) bool {
 	return seen
 }
 
-// mayForget reports whether the body may have keys forgotten. What it has changed before may be of the same keys, and is removed as changes are.
+// mayForget reports whether the function may delete without tombstones. It may not after other changes, which could be
+// to the same keys and must then be deleted by an edit.
 func (access *Access) mayForget() bool {
 	return access.terms.Forgets && len(access.out.Edits)+len(access.out.Merged) == 0 && access.base.Sole()
 }
 
-// expect looks up keys that are about to be removed.
+// prefetch looks up keys that are about to be removed.
 func (access *Access) expect(keys []object.Key) {
 	var room [4]*batch.Batch
 	batches := room[:0]
@@ -92,7 +94,7 @@ func (access *Access) expect(keys []object.Key) {
 	}
 }
 
-// removal is the number of the body among those that have had keys forgotten.
+// removal returns the function's removal id, assigning one on first use.
 func (access *Access) removal() uint64 {
 	if access.removed.id == 0 {
 		access.removed.id = access.base.removals.Add(1)
@@ -100,7 +102,7 @@ func (access *Access) removal() uint64 {
 	return access.removed.id
 }
 
-// isRemoved reports whether the body has had a key forgotten.
+// isRemoved reports whether the function has removed a key without a tombstone.
 func (access *Access) isRemoved(key object.Key) bool {
 	if access.removed.id == 0 {
 		return false
@@ -113,7 +115,8 @@ func (access *Access) isRemoved(key object.Key) bool {
 	return k != nil && k.Removal == access.removed.id
 }
 
-// ForgetRemoved makes the removals of the body part of the batches. What it has changed of the same keys comes after. by is whose doing it is.
+// ForgetRemoved adds the function's removals to the batches. Its edits of the same keys must be added afterwards.
+// origin identifies the writer.
 func (r *Run) ForgetRemoved(by uint64) {
 	for _, k := range r.access.removed.keys {
 		if !k.key.Object.Expired(r.access.out.Now) {
@@ -123,15 +126,15 @@ func (r *Run) ForgetRemoved(by uint64) {
 	}
 }
 
-// absences count the keys that were removed without a tombstone. Keys share a count by their position: a key that seems to have been removed may not have been.
+// absences counts removals without a tombstone. Keys share counters by hash, so there are false positives.
 type absences [1 << 13]atomic.Uint32
 
 func (a *absences) of(key object.Key) *atomic.Uint32 {
 	return &a[uint64(merkle.PositionOf(key))%uint64(len(a))]
 }
 
-// Absence is another number when a key that was not there has been written and removed since, and the store has forgotten it. It is 0 where others may hold
-// replicas: they keep tombstones.
+// Absence returns a counter that changes when an absent key is written and then removed without a tombstone. It is 0 if
+// other replicas may exist, since tombstones are kept then.
 func (access *Access) Absence(key object.Key) uint32 {
 	if access.terms.StandsIn || !access.base.Sole() {
 		return 0

@@ -6,14 +6,15 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// What follows is for the store's own bodies.
+// Methods for the store's own txn functions.
 
-// Adopt gives a key an object with rows of a generation that nobody else has.
+// Adopt gives a key an object whose generation of rows no other object references.
 func (access *Access) Adopt(key object.Key, k *batch.Key) {
 	access.out.Merged = append(access.out.Merged, Merged{Key: key, Object: k.Object, Rows: k})
 }
 
-// MoveDue has the row of a deadline written again that a key has in place of its own. It reports false, and does nothing, when the key has no such row.
+// MoveExpiryRow rewrites a key that is indexed under an earlier deadline than its own, which moves its row in the
+// expiry index. It reports false and does nothing if the key is not indexed that way under deadline.
 func (access *Access) MoveDue(key object.Key, deadline int64) bool {
 	o, b := access.Raw(key), access.source.Batch(key)
 	if b == nil || o == nil || row.DueIn(b.Of(key).Record.Row()) != deadline {

@@ -11,71 +11,71 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Body is what a task does. It must not wait for anything. The objects that it reads through access are valid until Run returns: what is to be kept of one must
-// be copied.
+// Func is a txn function: the work of a task or a transaction. It must not block. Objects read through access are valid
+// only until Run returns, so anything kept must be copied.
 type Body interface {
 	Run(access *Access)
 }
 
-// Keyed is a Body that names the keys it is going to read before it runs. Among more keys than the processor's cache
-// holds, finding one is a chain of waits for memory: the hot cache's table, the object, its value. The keys
-// of a batch are found together, step by step, so that their waits overlap.
+// Keyed is a Func that declares its keys before it runs. In a large store, finding a key is a chain of CPU cache
+// misses: the hot cache's index, the object, its value. The keys of a batch are prefetched together, so that the misses
+// overlap.
 type Keyed interface {
 	Body
-	// Keys calls yield with every key. The names stay as they are until the body has run.
+	// Keys calls yield with every key. The names must not change until the function has run.
 	Keys(yield func(object.Key) bool)
 }
 
-// Pointed is a Keyed that can tell which member or field it is going to read.
+// ElementKeyed is a Keyed that also declares a member or field that it will read.
 type Pointed interface {
 	Keyed
-	// Element is the first of them, with its key. It is false for a body that names none.
+	// Element returns the first such element and its key. ok is false if there is none.
 	Element() (key object.Key, name []byte, ok bool)
 }
 
-// WorthGathering is the number of bodies from which on looking ahead pays.
+// MinPrefetch is the number of tasks from which prefetching pays off.
 const WorthGathering = 4
 
-// Source is where a body finds keys: the uncommitted batch of an applier over the store, or the store alone.
+// Source supplies keys to a txn function: from a shard's uncommitted batch over the store, or from the store alone.
 type Source interface {
-	// Load is what is known of a key, nil for nothing.
+	// Load returns a key's object, or nil.
 	Load(key object.Key) (*object.Object, error)
-	// Whole is Load with all cells as of one moment.
+	// Whole is Load with a snapshot of all cells.
 	Whole(key object.Key) (*object.Object, error)
-	// Hint is what is kept of a key for others, nil for nothing.
+	// Hint returns a key's hint, or nil.
 	Hint(key object.Key) (*row.Hint, error)
-	// Batch is that of the applier that runs the body and has the key. It is nil for a body beside the appliers, and for keys of others.
+	// Batch returns the batch of the key's shard if the function runs in that shard, and otherwise nil.
 	Batch(key object.Key) *batch.Batch
 }
 
-// Terms are those under which a body runs.
+// Options describe how a txn function runs.
 type Terms struct {
-	// Now is the Unix millisecond that it runs at.
+	// Now is its time in Unix milliseconds.
 	Now int64
-	// Reads says that it changes nothing.
+	// ReadOnly forbids changes.
 	Reads bool
-	// Patience is how many rows of large collections a body may walk over that runs beside the appliers.
+	// ScanLimit is how many rows of large collections it may scan outside a shard.
 	Patience int
-	// Several says that it runs several commands, one after the other.
+	// MultiCommand means that it runs several commands in sequence.
 	Several bool
-	// In is the batch that all it does goes into, of the one applier that runs it; nil for any other body.
+	// Batch is the batch that receives all its changes if it is a task in a single shard, and otherwise nil.
 	In *batch.Batch
-	// Forgets says that a sole store may forget keys for it, in the batches of Source.
+	// MayForget lets a standalone store delete without tombstones, in the batches of the Source.
 	Forgets bool
-	// StandsIn says that it runs on hints, in place of objects.
+	// Fallback means that it runs on hints instead of objects.
 	StandsIn bool
 }
 
-// Run runs bodies, one after the other.
+// Runner runs txn functions, one at a time.
 type Run struct{ access Access }
 
-// Begin gives up what the last body has done, and says how the next ones run.
+// Begin discards the previous outcome and configures the next functions.
 func (r *Run) Begin(base *Base, source Source, t Terms) { r.access.reset(base, source, t) }
 
-// ErrPanic says that a body panicked. It is a fault of this software; the task changed nothing.
+// ErrPanic means that a txn function panicked, which is a bug in Kindred. The task changed nothing.
 var ErrPanic = errors.New("internal error")
 
-// Do runs a body. The error is ErrPanic: see Refused for others.
+// Do runs a txn function. It returns only ErrPanic; see Refused for other errors.
 func (r *Run) Do(body Body) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -88,7 +88,7 @@ func (r *Run) Do(body Body) (err error) {
 	return nil
 }
 
-// Read is Do for a body that only reads, as the ones before under the same terms. It returns why not all could be read, too.
+// Read is Do for a read-only function, and may be called repeatedly after one Begin. It also returns read errors.
 func (r *Run) Read(body Body) error {
 	r.access.failed, r.access.walked = nil, 0
 	if err := r.Do(body); err != nil {
@@ -97,52 +97,52 @@ func (r *Run) Read(body Body) error {
 	return r.access.failed
 }
 
-// SetNow changes the time that bodies run at.
+// SetNow sets the time that functions run at.
 func (r *Run) SetNow(now int64) { r.access.out.Now = now }
 
-// SetPatience changes how many rows they may walk over.
+// SetScanLimit sets how many rows a function may scan.
 func (r *Run) SetPatience(rows int) { r.access.terms.Patience = rows }
 
-// Refused is why the last body changes nothing, nil when it may.
+// Refused returns the error that the last function failed with, or nil.
 func (r *Run) Refused() error { return r.access.failed }
 
-// Fail has the body that runs change nothing.
+// Fail makes the running function fail and change nothing.
 func (r *Run) Fail(err error) { r.access.fail(err) }
 
-// GoesFar reports whether the body has said so: see Access.Far.
+// LongScanAllowed reports whether the function has called Access.AllowLongScan.
 func (r *Run) GoesFar() bool { return r.access.far }
 
-// Outcome is what the last body has done, until Begin.
+// Outcome returns the last function's outcome, which is valid until Begin.
 func (r *Run) Outcome() *Outcome { return &r.access.out }
 
-// Outcome is what a body has done.
+// Outcome is the set of changes that a txn function made.
 type Outcome struct {
-	Now      int64 // it ran at
-	StandsIn bool  // what it has edited are hints
+	Now      int64 // the function's time
+	StandsIn bool  // the edits are to hints
 	Edits    []Edited
 	Merged   []Merged
 	Hints    []Hint
 	Applied  []backlog.Entry // the deltas in Merged
 }
 
-// Edited is a key that the body has edited.
+// Edited is a key that the function edited.
 type Edited struct {
 	Key    object.Key
 	Edit   *object.Edit
-	result *object.Object      // once the body has run
-	room   *object.OutlineRoom // of result, when its cells are in rows
+	result *object.Object      // set by Result
+	room   *object.OutlineRoom // holds result if its cells are in rows
 }
 
-// Merged is a key that the body has given an object.
+// Merged is a key whose object the function replaced.
 type Merged struct {
 	Key    object.Key
 	Object *object.Object
-	Rows   *batch.Key // with the rows that the object has come with; nil when they are those that the key has
-	Left   bool       // the rows that the key had are another's
-	Delta  []byte     // for other stores, of an object that has come with rows of this one; see Change.Delta
+	Rows   *batch.Key // the rows that come with the object; nil to keep the key's own
+	Left   bool       // the key's rows now belong to another key
+	Delta  []byte     // for other stores, if the object took over local rows; see Change.Delta
 }
 
-// Hint is what the body has left of what is kept of a key for others.
+// Hint is a key's hint as the function left it.
 type Hint struct {
 	Key  object.Key
 	Hint *row.Hint
@@ -156,7 +156,7 @@ func (o *Outcome) reset() {
 	o.Edits, o.Merged, o.Hints, o.Applied = o.Edits[:0], o.Merged[:0], o.Hints[:0], o.Applied[:0]
 }
 
-// Result is what an edit makes of its object. It lives in a batch, or by itself when there is none.
+// Result returns the object that the edit produces. It is allocated in the batch's arena, or on the heap if in is nil.
 func (e *Edited) Result(base *Base, in *batch.Batch) *object.Object {
 	if e.result != nil {
 		return e.result
@@ -174,7 +174,7 @@ func (e *Edited) Result(base *Base, in *batch.Batch) *object.Object {
 	return e.result
 }
 
-// Change is what others are told of an edit.
+// Change returns the edit as it is replicated. Result must have been called.
 func (e *Edited) Change(base *Base) Change {
 	c := Change{Key: e.Key, edited: true}
 	if base.sendsDelta(e.result) {
@@ -183,7 +183,7 @@ func (e *Edited) Change(base *Base) Change {
 	return c
 }
 
-// SoleChange is Change for a store that is sole, and keeps no backlog. It spares the delta of a collection in rows.
+// StandaloneChange is Change for a standalone store without a backlog. It skips the delta of a collection in rows.
 func (e *Edited) SoleChange(base *Base) Change {
 	if e.result.Outline == nil {
 		return e.Change(base)
@@ -191,7 +191,7 @@ func (e *Edited) SoleChange(base *Base) Change {
 	return Change{Key: e.Key, edited: true, Sole: true}
 }
 
-// Put makes the result part of a batch.
+// Put adds the result to a batch.
 func (e *Edited) Put(in *batch.Batch, by uint64) *batch.Key {
 	k := in.Put(e.Key, e.result, e.room, by)
 	k.CountAs(e.Edit.Changes())

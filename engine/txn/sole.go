@@ -10,18 +10,19 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A store is sole when no other has anything of what it holds, as that of a node without others. Removals need no tombstone then. An object can
-// go to another key as it is, with its context: nobody will join it with a past of that key.
+// A store is standalone when no other store holds any of its data, as on a node without peers. Deletes then need no
+// tombstone, and an object can move to another key with its context, because it will never be merged with that key's
+// history.
 
-// Sole reports whether the store is sole. It is false in tasks that stand in for others, and for bodies of several commands: what one of them takes over as it is, the
-// next may change.
+// Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks, and in
+// functions with several commands, where the next command might change an object that one has moved.
 func (access *Access) Sole() bool {
 	return access.terms.In != nil && !access.terms.Several && access.base.Sole()
 }
 
-// Rename gives a key all that is known of another, which is forgotten. What was known of the first goes. The cells in rows stay where
-// they are, so it takes the same time for all collections. It reports false, and does nothing, where the store is not sole or the task has
-// changed something before.
+// Rename moves an object to another key, replacing what was there, and forgets the source. Cells in rows stay in place,
+// so it takes constant time. It reports false and does nothing if the store is not standalone or the task has already
+// changed something.
 func (access *Access) Rename(from, to object.Key) bool {
 	o := access.takes(from, to)
 	if o == nil {
@@ -35,19 +36,20 @@ func (access *Access) Rename(from, to object.Key) bool {
 	return true
 }
 
-// takes is what is known of a key, if another can have it as it is, else nil.
+// movable returns the object of from if it can move to another key as it is, and otherwise nil.
 func (access *Access) takes(from, to object.Key) *object.Object {
 	if !access.Sole() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 || from == to {
 		return nil
 	}
 	o := access.Raw(from)
-	if access.Raw(to); access.failed != nil || o.Text() != nil { // the blocks of a text are those of one key
+	if access.Raw(to); access.failed != nil || o.Text() != nil { // the blocks of a long string belong to one key
 		return nil
 	}
 	return o
 }
 
-// give makes a key what an object says, with these rows. A store that joins later and hears of this change alone finds that it lacks the rest.
+// assign gives a key an object and its rows. A store that joins later and receives only this change detects that it
+// misses the earlier ones.
 func (access *Access) give(to object.Key, o *object.Object, rows *batch.Rows) bool {
 	dot, err := access.base.Mint(o, access.out.Now)
 	if err != nil {
@@ -63,8 +65,8 @@ func (access *Access) give(to object.Key, o *object.Object, rows *batch.Rows) bo
 	return true
 }
 
-// Duplicate makes a key what another is, whose cells are in rows, without looking at them. It reports false, and does nothing, where the store is
-// not sole, this batch has changed those cells, or there are none.
+// Duplicate copies an object with cells in rows to another key, without decoding the rows. It reports false and does
+// nothing if the store is not standalone, the object has no rows, or this batch has changed them.
 func (access *Access) Duplicate(from, to object.Key) bool {
 	o := access.takes(from, to)
 	if o == nil || o.Outline == nil {
@@ -83,7 +85,7 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 		in.Unreadable(fmt.Errorf("copy rows: %w", err))
 		return false
 	}
-	in.CloseRows() // they are from before
+	in.CloseRows() // open iterators do not see the new rows
 	kept := *o.Outline
 	kept.Generation = f.At
 	access.give(to, &object.Object{Context: o.Context, Cells: o.Cells, Outline: &kept}, in.RowsOf(f.Generation))
@@ -91,8 +93,8 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 	return true
 }
 
-// Fill makes a key an object of many cells in rows, each with a payload, without having them in memory. Their names must differ. It reports false,
-// and does nothing, where the store is not sole.
+// BulkLoad replaces a key with an object of many cells in rows, without holding them in memory. The cell names must be
+// distinct. It reports false and does nothing if the store is not standalone.
 func (access *Access) Fill(key object.Key, cells iter.Seq2[object.CellName, []byte]) bool {
 	if !access.Sole() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 {
 		return false
@@ -117,7 +119,7 @@ func (access *Access) Fill(key object.Key, cells iter.Seq2[object.CellName, []by
 		in.Unreadable(fmt.Errorf("fill rows: %w", err))
 		return false
 	}
-	in.CloseRows() // they are from before
+	in.CloseRows() // open iterators do not see the new rows
 	o := &object.Object{Context: causal.Context{}.With(dot), Cells: w.Inline, Outline: &w.Kept, Birth: dot.Birth}
 	return access.give(key, o, in.RowsOf(w.Generation))
 }

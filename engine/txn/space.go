@@ -7,13 +7,13 @@ import (
 	"github.com/kindredkv/kindred/engine/quota"
 )
 
-// ErrNoRoom says that the disk is nearly full, and that a task was refused because it adds to what is stored. Nothing was changed.
+// ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.
 var ErrNoRoom = errors.New("the disk is nearly full")
 
-// CheckRoom is ErrNoRoom when the store is short of room and the task has merged what another replica has more of. A caller that writes for clients
-// asks Short first, for it knows whether a command may add anything.
+// CheckSpace returns ErrDiskFull if the disk is nearly full and a merge in o has grown an object. Client commands are
+// checked by their caller, with Store.DiskNearlyFull, since only it knows which commands may add data.
 //
-// before is what the store has of a key.
+// before returns a key's stored object.
 func (b *Base) CheckRoom(o *Outcome, before func(object.Key) *object.Object) error {
 	if o.StandsIn || !b.Disk.Short() {
 		return nil
@@ -26,7 +26,7 @@ func (b *Base) CheckRoom(o *Outcome, before func(object.Key) *object.Object) err
 	return nil
 }
 
-// CountRefused counts a task that has ended with an error, when that is a lack of room.
+// CountRefused counts a failed task if err is ErrDiskFull.
 func (b *Base) CountRefused(err error) {
 	if errors.Is(err, ErrNoRoom) {
 		b.Disk.NoteRefused()

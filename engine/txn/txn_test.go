@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// keys are a source in memory. What bodies make of them is put back by the test.
+// keys is an in-memory Source. The test stores the outcomes in it.
 type keys map[object.Key]*object.Object
 
 func (k keys) Load(key object.Key) (*object.Object, error)  { return k[key], nil }
@@ -46,7 +46,7 @@ func open(t *testing.T) *world {
 	return &world{t: t, base: base, keys: keys{}, now: now.UnixMilli()}
 }
 
-// do runs a body, and keeps what it has made unless it was refused.
+// do runs a txn function, and stores its outcome unless it was refused.
 func (w *world) do(body bodyFunc) error {
 	w.run.Begin(w.base, w.keys, Terms{Now: w.now})
 	if err := w.run.Do(body); err != nil {
@@ -76,7 +76,7 @@ func put(access *Access, key object.Key, value string) {
 	access.Edit(key).Put(object.ValueCell, []byte(value))
 }
 
-// A body sees what it has changed. All of that takes effect, or nothing.
+// A txn function reads its own writes, which take effect atomically.
 func TestAllOrNothing(t *testing.T) {
 	w := open(t)
 	a, b := object.Key{Name: "a"}, object.Key{Name: "b"}
@@ -148,7 +148,7 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// A body that reads beside the appliers is stopped when it walks far, and may walk on where it runs by itself.
+// A read outside the shards is stopped at its scan limit, and may continue as a long read.
 func TestPatience(t *testing.T) {
 	w := open(t)
 	walk := bodyFunc(func(access *Access) {

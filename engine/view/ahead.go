@@ -8,20 +8,19 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// ahead is what a view has found of the keys that its next bodies will read, in order.
+// prefetch holds the records of the keys that a view's next functions will read, in order.
 type ahead struct {
 	found []cache.Sought
 	next  int
 	cells lookup.CellsAhead
 }
 
-// add adds one more key.
 func (a *ahead) add(key object.Key) bool {
 	a.found = append(a.found, cache.Sought{Key: key})
 	return true
 }
 
-// take returns the record of a key if it is the next that was expected, and cached.
+// take returns a key's record if it is the next prefetched key and was found.
 func (a *ahead) take(key object.Key) cache.Record {
 	if a.next == len(a.found) || a.found[a.next].Key != key {
 		return nil
@@ -35,7 +34,7 @@ func (a *ahead) clear() {
 	a.found, a.next = a.found[:0], 0
 }
 
-// expect looks up the keys of tasks that the view is about to run. What they find may be as old as this call.
+// prefetchReads looks up the keys of tasks that the view is about to run. The tasks may see data as old as this call.
 func (v *View) expect(reads []read) {
 	a := &v.ahead
 	a.clear()
@@ -55,15 +54,16 @@ func (v *View) expect(reads []read) {
 	a.cells.Clear()
 }
 
-// collection is the key whose members or fields the last bodies have named.
+// collection is the key whose members or fields the latest functions declared.
 type collection struct {
 	key   object.Key
 	times int
-	rows  row.Generation // zero when its cells are not known to be in rows
+	rows  row.Generation // zero unless its cells are known to be in rows
 	kind  object.Kind
 }
 
-// expectElement names the member or field of a body, from the second body on a key on. For a single one the header would be decoded twice, for little gain.
+// prefetchElement prefetches a function's member or field, starting with the second consecutive function on a key. For
+// a single one, decoding the header twice would outweigh the gain.
 func (v *View) expectElement(body txn.Pointed, in *collection) {
 	key, name, ok := body.Element()
 	if !ok {
@@ -80,7 +80,7 @@ func (v *View) expectElement(body txn.Pointed, in *collection) {
 	}
 }
 
-// rowsOf is where the cells of a cached key are, and its type. It is zero for any key without cells in rows.
+// rowsOf returns the generation and type of a cached key, or zero values if it has no cells in rows.
 func (v *View) rowsOf(key object.Key) (g row.Generation, of object.Kind) {
 	r := v.all.base.Cache.Get(key)
 	if r == nil {
@@ -91,7 +91,7 @@ func (v *View) rowsOf(key object.Key) (g row.Generation, of object.Kind) {
 	}
 	o, err := v.all.base.Keys.DecodeIn(r, v.objects.Room())
 	if err != nil || o == nil || o.Outline == nil {
-		return g, of // the body meets the error
+		return g, of // the txn function will hit the same error
 	}
 	return row.Generation{Slot: key.Slot(), At: o.Outline.Generation}, o.Kind()
 }

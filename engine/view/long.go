@@ -13,13 +13,13 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// A command that reads all of a large collection takes long, and views run on the event loops of clients, where others wait
-// meanwhile. So a body that walks over more rows than txn.Patience is stopped, and begins again on a goroutine of its own.
+// Views run on clients' event loops, where reading a whole large collection would delay other clients. A function that
+// scans more than txn.ScanLimit rows is therefore stopped, and restarted on its own goroutine as a long read.
 
-// longAtOnce bounds the long reads that run at the same time, those that wait for their client aside.
+// maxLongReads limits concurrent long reads, not counting those that wait for their client.
 const longAtOnce = 4
 
-// runLong runs the bodies of tasks that were stopped, each by itself.
+// runLong restarts stopped tasks, each on its own goroutine.
 func (all *Views) runLong(tasks []*apply.Task, done func()) {
 	var left atomic.Int32
 	left.Store(int32(len(tasks)))
@@ -35,7 +35,8 @@ func (all *Views) runLong(tasks []*apply.Task, done func()) {
 	}
 }
 
-// runAlone runs the body of a task that was stopped. done is called when the task has ended, which may be before the body does.
+// runInBackground runs a stopped task as a long read. done is called when the task finishes, which may be before its
+// function returns.
 func (all *Views) runAlone(t *apply.Task, done func()) {
 	all.long <- struct{}{}
 	v := all.Open()
@@ -55,15 +56,16 @@ func (all *Views) runAlone(t *apply.Task, done func()) {
 	}
 }
 
-// awaitReader calls a function that waits for somebody to take what a body has found. Others may run meanwhile.
+// awaitReader calls a function that blocks until a consumer takes a long read's results. Another long read may run
+// meanwhile.
 func (all *Views) awaitReader(wait func(stop <-chan struct{})) {
 	<-all.long
 	wait(all.stop)
 	all.long <- struct{}{}
 }
 
-// alone is where a body finds keys that runs by itself, and may take as long as it likes: it sees each object as of
-// one moment, so it may walk over one twice and find the same.
+// longRead supplies keys to a function without a scan limit. It keeps a snapshot of each object, so two scans of one
+// object give the same result.
 type alone struct {
 	keys    *lookup.Keys
 	run     *txn.Run
@@ -85,7 +87,8 @@ func (a *alone) load(key object.Key) (*object.Object, error) {
 	return m.Object, nil
 }
 
-// long is the object of a long row without cells in others, nil for any other. It is put together once, for the hot cache.
+// loadLongRow returns an object that is stored in pieces and has no cells in rows, and nil for any other. Its record is
+// assembled once, for the hot cache.
 func (a *alone) long(key object.Key) (*object.Object, error) {
 	r, err := a.keys.Load(key)
 	if err != nil {

@@ -1,8 +1,8 @@
-// Package view runs what only reads, beside the appliers.
+// Package view runs read-only txn functions concurrently with the shards.
 //
-// A view finds keys by package lookup, on the goroutine of its caller: a read waits only for a commit that changes its key together with others
-// (package underway). What walks over many rows goes on by itself (long.go). Many reads that
-// come together are looked up together (ahead.go).
+// A view finds keys through package lookup, on its caller's goroutine. A read waits only for a commit that changes its
+// key together with others (package underway). Start with view.go. Long scans move to their own goroutine (long.go),
+// and the keys of reads that arrive together are prefetched (prefetch.go).
 package view
 
 import (
@@ -21,19 +21,20 @@ import (
 	"github.com/kindredkv/kindred/engine/underway"
 )
 
-// Views are those of one store. All methods may be called from any goroutine.
+// Views manages the views of one store. It is safe for concurrent use.
 type Views struct {
 	base     *txn.Base
 	appliers *apply.Appliers
 	pool     sync.Pool // of *View
 	waiting  apply.Waiting[read]
 
-	long    chan struct{} // one for each long read
+	long    chan struct{} // semaphore for long reads
 	stop    <-chan struct{}
 	running sync.WaitGroup // long reads
 }
 
-// New returns the views of a store. base is complete when the first is opened, and stop is closed when the store is.
+// New returns the views of a store. base must be complete before the first is opened, and stop is closed when the store
+// closes.
 func New(base *txn.Base, appliers *apply.Appliers, stop <-chan struct{}) *Views {
 	all := &Views{base: base, appliers: appliers, long: make(chan struct{}, longAtOnce), stop: stop}
 	all.pool.New = func() any {
@@ -44,23 +45,23 @@ func New(base *txn.Base, appliers *apply.Appliers, stop <-chan struct{}) *Views 
 	return all
 }
 
-// Close returns when all long reads have ended. stop is closed before.
+// Close waits for all long reads. stop must be closed first.
 func (all *Views) Close() { all.running.Wait() }
 
-// View runs bodies that only read, on the caller's goroutine, beside the appliers. It sees what has been committed, and
-// all bodies at one reading of the clock. A view of several keys is no snapshot: for that, a task has to read them.
+// View runs read-only txn functions on the caller's goroutine. It sees committed data, and its functions share one
+// reading of the clock. Reads of several keys are not a snapshot; that takes a task in the shard.
 type View struct {
 	all      *Views
 	run      txn.Run
-	alone    *alone // nil in most views
+	alone    *alone // nil except in a long read
 	ahead    ahead
-	expected func(object.Key) bool // ahead.add, made once
+	expected func(object.Key) bool // prefetched.add, allocated once
 	objects  object.Arena
 	opened   underway.Mark
-	gates    []*underway.Gate // on keys that the present body has read
+	gates    []*underway.Gate // commits in progress on keys that the current function has read
 }
 
-// Run runs one body in a view, however many rows it walks over.
+// Run runs one txn function in a view, without a scan limit.
 func (all *Views) Run(body txn.Body) error {
 	v := all.Open()
 	defer v.Close()
@@ -72,7 +73,8 @@ func (all *Views) Run(body txn.Body) error {
 	return v.Run(body)
 }
 
-// RunAtOnce runs bodies as Run does, and reports whether all have seen one moment. It gives up at the first commit.
+// RunAtOnce calls Run for each function, and reports whether all saw the same snapshot. It gives up at the first
+// concurrent commit.
 func (all *Views) RunAtOnce(bodies iter.Seq[txn.Body]) bool {
 	began := all.base.Underway.Mark()
 	for body := range bodies {
@@ -83,7 +85,7 @@ func (all *Views) RunAtOnce(bodies iter.Seq[txn.Body]) bool {
 	return all.base.Underway.Calm(began)
 }
 
-// Open returns a view, to be closed after use.
+// Open returns a view, which must be closed after use.
 func (all *Views) Open() *View {
 	v := all.pool.Get().(*View)
 	v.opened = all.base.Underway.Gated.Mark()
@@ -91,7 +93,7 @@ func (all *Views) Open() *View {
 	return v
 }
 
-// Run runs a body.
+// Run runs a txn function.
 func (v *View) Run(body txn.Body) error {
 	err := v.run.Read(body)
 	if err != nil && errors.Is(err, txn.ErrPanic) {
@@ -105,17 +107,17 @@ func (v *View) Run(body txn.Body) error {
 	return err
 }
 
-// Close gives the view back.
+// Close returns the view to the pool.
 func (v *View) Close() {
 	v.ahead.clear()
 	v.objects.Clear()
 	v.all.pool.Put(v)
 }
 
-// viewed is a view as the source of its bodies.
+// viewSource is the txn.Source of a view.
 type viewed View
 
-// Load finds a key.
+// Load implements txn.Source.
 func (v *viewed) Load(key object.Key) (*object.Object, error) {
 	o, err := v.load(key)
 	v.gates = v.all.base.Underway.AppendGates(v.gates, key)
@@ -136,14 +138,14 @@ func (v *viewed) load(key object.Key) (*object.Object, error) {
 		keys.AttachText(key, o, r, v.run.Reader(), v.run.Reader().MayRead)
 	}
 	if err != nil || o == nil || o.Outline == nil {
-		return o, err // without a value of a method, which is an allocation
+		return o, err // return early: a method value would allocate
 	}
 	return keys.Attach(key, o, r, v.run.Reader()), nil
 }
 
-// record looks a key up. A long row that has to be put together is for a body that may take its time.
+// record looks up a key. Only a function without a scan limit may assemble a long row from its pieces.
 func (v *viewed) record(key object.Key) (r cache.Record, err error) {
-	// After a commit of keys that belong together, what was looked up ahead may be older than what the body before has seen.
+	// After a multi-key commit, a prefetched record may be older than what the previous function saw.
 	if r = v.ahead.take(key); r == nil || !v.all.base.Underway.Gated.Calm(v.opened) {
 		if r, err = v.all.base.Keys.LoadShort(key); err != nil {
 			return nil, err
@@ -161,12 +163,12 @@ func (v *viewed) record(key object.Key) (r cache.Record, err error) {
 	return nil, lookup.ErrAgain
 }
 
-// Whole is the key's object with all its cells, as of one moment.
+// Whole returns a snapshot of a key's object with all its cells.
 func (v *viewed) Whole(key object.Key) (*object.Object, error) {
 	return v.all.base.Keys.Whole(key, v.all.base.MaxTaken)
 }
 
-// Hint is what the store keeps of a key for others.
+// Hint implements txn.Source.
 func (v *viewed) Hint(key object.Key) (*row.Hint, error) {
 	stored, err := v.all.base.Hints.Row(key)
 	if stored == nil || err != nil {
@@ -175,17 +177,17 @@ func (v *viewed) Hint(key object.Key) (*row.Hint, error) {
 	return row.DecodeHint(stored, v.all.base.Disk.Epoch())
 }
 
-// Batch is none: a view changes nothing.
+// Batch returns nil: a view changes nothing.
 func (v *viewed) Batch(object.Key) *batch.Batch { return nil }
 
-// Expect names a key that the view is to look up with others: see Look.
+// Prefetch adds a key for the next LookUp.
 func (v *View) Expect(key object.Key) { v.ahead.add(key) }
 
-// Expected is how many keys have been named so far.
+// Prefetched returns the number of keys added so far.
 func (v *View) Expected() int { return len(v.ahead.found) }
 
-// Look looks up all the keys that have been named, together. Bodies that then read them, in the same order, find what was
-// found here, or what is newer. A key that could not be read fails the body that reads it.
+// LookUp looks up all added keys together. Functions that then read them in the same order see these records or newer
+// ones. An unreadable key fails the function that reads it.
 func (v *View) Look() {
 	v.all.base.Cache.GetAll(v.ahead.found)
 	for i := range v.ahead.found {
@@ -195,7 +197,7 @@ func (v *View) Look() {
 	}
 }
 
-// Digest is that of the i-th key that was looked up.
+// Digest returns the digest of the i-th key that was looked up.
 func (v *View) Digest(i int) causal.Digest {
 	if r := v.ahead.found[i].Record; r != nil {
 		return r.Digest()
@@ -203,8 +205,8 @@ func (v *View) Digest(i int) causal.Digest {
 	return 0
 }
 
-// Object is what the i-th key was found to hold, the empty object for nothing. Its cells in rows are not to be read, and long payloads may be
-// missing.
+// Object returns the object of the i-th key that was looked up, which is empty for an absent key. Its cells in rows
+// must not be read, and long payloads may be missing.
 func (v *View) Object(i int) (*object.Object, error) {
 	r := v.ahead.found[i].Record
 	if r == nil {
@@ -217,18 +219,17 @@ func (v *View) Object(i int) (*object.Object, error) {
 	return o, err
 }
 
-// errNotRead says that a key could not be read when it was looked up.
+// errNotRead means that LookUp failed to read a key.
 var errNotRead = errors.New("the key could not be read")
 
-// Read runs the bodies of tasks that only read, at the present time. It is Views.Read for callers that have a view.
+// Read runs read-only tasks at the current time. It is Views.Read for callers that have a view.
 func (v *View) Read(tasks []*apply.Task, done func()) bool {
 	v.run.SetNow(v.all.base.Now().UnixMilli())
 	return v.runAll(tasks, done)
 }
 
-// Read runs tasks that only read: they run in a view, and see the clock at one time. While the appliers are held, a few
-// wait for others to be looked up with; many are enough by themselves, and do better at once, while what was received is
-// still near the processor.
+// Read runs read-only tasks in a view, with one reading of the clock. While the shards are held, a small set of tasks
+// is queued to be prefetched with others. A large set runs at once, while its input is still in the CPU cache.
 func (all *Views) Read(tasks []*apply.Task, done func()) bool {
 	r := read{tasks, done}
 	if len(tasks) < txn.WorthGathering && all.appliers.Held() && all.waiting.Add(r, all.appliers) {
@@ -242,7 +243,8 @@ func (all *Views) Read(tasks []*apply.Task, done func()) bool {
 	return v.runAll(tasks, done)
 }
 
-// runAll runs the bodies of tasks. It returns false when some walk far: they run again elsewhere, and done is called after that.
+// runAll runs tasks. It returns false if some exceeded the scan limit; those restart as long reads, and done is called
+// when they finish.
 func (v *View) runAll(tasks []*apply.Task, done func()) bool {
 	var long []*apply.Task
 	for _, t := range tasks {
@@ -256,13 +258,13 @@ func (v *View) runAll(tasks []*apply.Task, done func()) bool {
 	return len(long) == 0
 }
 
-// read is the tasks of one Read.
+// read is one call of Read.
 type read struct {
 	tasks []*apply.Task
 	done  func()
 }
 
-// Release runs the reads that wait, after it has looked up all their keys.
+// Release prefetches the keys of all queued reads, and runs them.
 func (all *Views) Release() {
 	reads := all.waiting.Take()
 	if len(reads) > 0 {

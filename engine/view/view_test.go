@@ -83,7 +83,7 @@ func TestReadsWaitForNoWrite(t *testing.T) {
 	}
 }
 
-// Reads that come while the appliers are held run together when that ends.
+// Reads submitted while the shards are held run together on release.
 func TestHeldReads(t *testing.T) {
 	views, appliers := open(t)
 	ended := 0
@@ -101,7 +101,7 @@ func TestHeldReads(t *testing.T) {
 	}
 }
 
-// A body that walks far goes on by itself, and sees the object as of one moment then.
+// A read that exceeds the scan limit restarts as a long read, which sees a snapshot of the object.
 func TestLongReads(t *testing.T) {
 	views, appliers := open(t)
 	key := object.Key{Name: "hash"}

@@ -1,12 +1,15 @@
-// Package mem has memory for values whose lives end together, as those of a batch do.
-//
-// Beside a large cache the heap hands out memory that was last used seconds ago, so the processor waits for each allocation. And each brings the next
-// collection nearer, which walks over the whole cache. An arena hands out the same memory batch after batch.
+// Package mem has two memory helpers for low latency: Arena (arena.go) reuses memory from batch to batch, and Copy and
+// Append (bulk.go) copy large buffers without stalling other goroutines.
 package mem
 
 import "unsafe"
 
-// Arena is an arena of values of one type, for one goroutine at a time. The zero value is ready.
+// Arena allocates values of one type that are freed together, like those of a batch. The zero value is ready to use. It
+// is not safe for concurrent use.
+//
+// Next to a large cache, the heap returns memory last used seconds ago, so each allocation is a CPU cache miss. Each
+// also hastens the next garbage collection, which traces the whole cache. An arena returns the same memory for every
+// batch.
 type Arena[T any] struct {
 	chunk []T
 	used  int
@@ -14,13 +17,13 @@ type Arena[T any] struct {
 
 const (
 	leastBytes = 256
-	// mostBytes bounds what an arena keeps. What is taken beyond it comes from the heap.
+	// maxBytes limits the memory that an arena keeps. Further allocations come from the heap.
 	mostBytes = 1 << 20
-	// largeBytes is from how many bytes on a slice comes from the heap in any case.
+	// largeBytes is the size from which a slice always comes from the heap.
 	largeBytes = 32 << 10
 )
 
-// Take returns n zero values, which are the caller's until Clear. The slice has no capacity beyond them.
+// Take returns n zero values that are valid until Clear. The slice has no spare capacity.
 func (a *Arena[T]) Take(n int) []T {
 	size := int(unsafe.Sizeof(*new(T)))
 	if n*size >= largeBytes || n > len(a.chunk)-a.used && !a.grow(n, size) {
@@ -30,7 +33,8 @@ func (a *Arena[T]) Take(n int) []T {
 	return a.chunk[a.used-n : a.used : a.used]
 }
 
-// grow begins a larger chunk, unless there is the largest. The full one is in use until the end, and is left to the collector.
+// grow starts a larger chunk, unless the current one has the maximum size. The old chunk stays in use until Clear, and
+// is then garbage.
 func (a *Arena[T]) grow(n, size int) bool {
 	length := min(max(leastBytes/size, 2*len(a.chunk), n), mostBytes/size)
 	if length == len(a.chunk) {
@@ -40,10 +44,10 @@ func (a *Arena[T]) grow(n, size int) bool {
 	return true
 }
 
-// New returns one zero value, which is the caller's until Clear.
+// New returns one zero value that is valid until Clear.
 func (a *Arena[T]) New() *T { return &a.Take(1)[0] }
 
-// Clear ends the lives of all values.
+// Clear frees all values.
 func (a *Arena[T]) Clear() {
 	clear(a.chunk[:a.used])
 	a.used = 0

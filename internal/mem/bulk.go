@@ -1,9 +1,3 @@
-// Package mem copies bytes that may be very many without holding others up.
-//
-// Nothing in a Go process can be stopped in the midst of a copy. While the garbage collector waits for one to end nobody runs, and a
-// signal that comes in the midst is without effect: what copies 100 MB in a loop of pieces is rarely met between two of them. So
-// there are calls between the pieces, where the runtime can take over, and the processor is offered to others from time to time: where
-// all are at work, a small command that waits would else run only when the time slice ends, after 10 ms.
 package mem
 
 import (
@@ -12,14 +6,19 @@ import (
 	"unsafe"
 )
 
-// piece is how much is copied at a time: some microseconds, a millisecond where the memory is new to the process and the machine slow to
-// give it.
+// piece is how many bytes are copied at a time. That takes microseconds, or a millisecond if the pages are new and the
+// machine is slow to map them.
 const piece = 64 << 10
 
-// tail is the room that Append leaves for what little may follow.
+// tail is the spare capacity that Append leaves for a short suffix.
 const tail = 64
 
-// Copy is copy for a destination that is at least as long as p.
+// Copy is like the built-in copy, but preemptible. to must be at least as long as p.
+//
+// Go cannot preempt a copy. While the garbage collector waits for one to end, no goroutine runs, and a preemption
+// signal during the copy is lost; even a loop of small copies is rarely caught between two of them. Copy therefore
+// makes a function call per piece, where the runtime can preempt it. It also yields periodically, because with all CPUs
+// busy a small command would otherwise wait for the end of the 10 ms time slice.
 func Copy(to, p []byte) {
 	if len(p) <= piece {
 		copy(to, p)
@@ -34,12 +33,12 @@ func Copy(to, p []byte) {
 	copy(to, p)
 }
 
-// copyPiece is a call, at which the runtime can stop the goroutine.
+// copyPiece is a separate function so that the runtime can preempt the goroutine at the call.
 //
 //go:noinline
 func copyPiece(to, p []byte) { copy(to, p) }
 
-// Append is append.
+// Append is like the built-in append, but preemptible: see Copy.
 func Append(b, p []byte) []byte {
 	if len(p) <= piece {
 		return append(b, p...)
@@ -54,22 +53,23 @@ func Append(b, p []byte) []byte {
 	return b[:n]
 }
 
-// Room returns an empty slice with room for n bytes or a little more. What is in the room is not cleared, which for many megabytes takes as
-// long as to fill them: nobody may see a byte of it that was not written before.
+// Uninitialized returns an empty slice with a capacity of at least n. Its memory is not zeroed, which for many
+// megabytes would take as long as filling it, so no byte may be exposed before it is written.
 func Room(n int) []byte {
-	var b strings.Builder // the only memory of the standard library that is not cleared
+	var b strings.Builder // the standard library's only source of memory that is not zeroed
 	b.Grow(max(n, 1))
 	b.WriteByte(0)
 	return unsafe.Slice(unsafe.StringData(b.String()), b.Cap())[:0]
 }
 
-// Turn is for work in many small steps: it lets others have the processor from time to time. The zero Turn has just begun.
+// Yielder yields the CPU periodically during long work in small pieces. The zero value is ready to use.
 type Turn struct{ bytes int }
 
-// turnBytes is how many bytes are a turn. More often would be slow where others are always at work, for each end of a turn may cost their time slice.
+// yieldBytes is the number of bytes between yields. Yielding more often would be slow on busy CPUs, where each yield
+// may cost a time slice.
 const turnBytes = 1 << 20
 
-// Pass is called between the steps, with the bytes that were handled in the last.
+// Add records the bytes just processed, and yields after every yieldBytes.
 func (t *Turn) Pass(bytes int) {
 	if t.bytes += bytes; t.bytes >= turnBytes {
 		t.bytes = 0

@@ -25,7 +25,7 @@ func String(b []byte) string {
 // Clone is strings.Clone.
 func Clone(s string) string { return String(unsafe.Slice(unsafe.StringData(s), len(s))) }
 
-// Grow returns a copy of b with a capacity of exactly size. As with Room, what is beyond its length is not cleared.
+// Grow returns a copy of b with a capacity of exactly size. As with Uninitialized, the spare capacity is not zeroed.
 func Grow(b []byte, size int) []byte {
 	if size <= piece {
 		return append(make([]byte, 0, size), b...)

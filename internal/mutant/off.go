@@ -2,82 +2,83 @@
 
 package mutant
 
-// The rules, none of them broken.
+// The mutants, all disabled. Each comment describes the bug that the mutant introduces.
 const (
-	// AcknowledgesEarly: a write is acknowledged when its coordinator alone has it.
+	// AcknowledgesEarly: a write is acknowledged when only its coordinator has it.
 	AcknowledgesEarly = false
-	// ReusesForgottenBirths: a store writes a key that it has forgotten under the birth it had before.
+	// ReusesForgottenEpochs: a store writes a key that it has forgotten under its earlier actor epoch.
 	ReusesForgottenBirths = false
-	// KeepsBirthsAfterCrash: rows from before an unclean stop are written on under their births.
+	// KeepsEpochsAfterCrash: rows from before a crash keep their actor epochs.
 	KeepsBirthsAfterCrash = false
-	// AppliesOverGaps: a delta is applied by a store that has not seen what it builds on.
+	// AppliesOverGaps: a store applies a delta although it misses a change that the delta depends on.
 	AppliesOverGaps = false
-	// TreesMissMerges: a merge of what others wrote does not show in the tree.
+	// TreesMissMerges: merging another store's write does not update the Merkle tree.
 	TreesMissMerges = false
 	// LastArrivalWins: of two concurrent objects the later replaces the other.
 	LastArrivalWins = false
-	// SkipsHintsOfEarlierRuns: hints that were kept before a restart are not replayed.
+	// SkipsHintsOfEarlierRuns: hints from before a restart are not delivered.
 	SkipsHintsOfEarlierRuns = false
-	// DropsHintsUnconfirmed: a hint goes when it is sent, whether or not its owner has confirmed it.
+	// DropsHintsUnconfirmed: a hint is deleted when it is sent, whether or not its owner confirms it.
 	DropsHintsUnconfirmed = false
-	// DropsUncovered: a store drops its copy of a slot that it is no longer to hold before the primaries cover it.
+	// DropsUncovered: a store drops a slot that it no longer owns before the primaries cover its data.
 	DropsUncovered = false
-	// AcceptsOtherRings: a store confirms and answers what was planned by another ring than it has.
+	// AcceptsOtherRings: a store serves requests that were planned with a different ring than its own.
 	AcceptsOtherRings = false
-	// ReapsWhatDiffers: a tombstone goes at once, also while a primary holds something else. If it waited as it should,
-	// anti-entropy would most often have made the primaries equal.
+	// ReapsWhatDiffers: a tombstone is reaped at once, even while a primary holds something else. It skips the usual
+	// delay too, during which anti-entropy would mostly make the primaries equal.
 	ReapsWhatDiffers = false
-	// ReapsUnsynced: a tombstone goes while it is not on every primary's disk.
+	// ReapsUnsynced: a tombstone is reaped before it is on every primary's disk.
 	ReapsUnsynced = false
-	// TakesOvertaken: a store takes the changes of an attempt although it has promised a later one not to.
+	// AcceptsFenced: a store accepts the writes of an attempt that a later attempt has fenced.
 	TakesOvertaken = false
-	// KeepsOvertaken: a coordinator keeps the changes that other stores have refused for a later attempt.
+	// KeepsFenced: a coordinator does not roll back writes that other stores have refused as fenced.
 	KeepsOvertaken = false
-	// ShowsDoubtful: keys of commands that another node may have run are shown before that is settled. It includes ShowsUnshared and ReadsUnshared.
+	// ShowsInDoubt: keys are readable while a write that another node may have run is in doubt. It implies
+	// ShowsUnreplicated and ReadsUnreplicated.
 	ShowsDoubtful = false
-	// KeepsOvertakenHints: a fallback keeps the changes of an attempt although it has promised a later one not to.
+	// KeepsFencedHints: a fallback keeps the writes of an attempt that a later attempt has fenced.
 	KeepsOvertakenHints = false
-	// HidesRiders: a whole object brings the changes of other commands without their marks.
+	// OmitsPiggybackedIDs: a whole object carries the writes of other commands without their request ids.
 	HidesRiders = false
-	// ShowsUnshared: another coordinator is answered with a change that no other store holds.
+	// ShowsUnreplicated: a response to another coordinator includes a write that no other store holds.
 	ShowsUnshared = false
-	// ReadsUnshared: so is a client.
+	// ReadsUnreplicated: a reply to a client includes such a write.
 	ReadsUnshared = false
-	// ClaimsPrimariesOnly: the coordinator of a further attempt does not ask fallbacks.
+	// PreparesPrimariesOnly: the coordinator of a retry sends no prepare to fallbacks.
 	ClaimsPrimariesOnly = false
-	// ClaimsWithoutAnswers: it goes on although stores that may hold the effect have not answered.
+	// PreparesWithoutResponses: it proceeds although stores that may hold the write have not responded.
 	ClaimsWithoutAnswers = false
-	// RepairsUnsettled: read repair sends the effects of marked commands that are not settled.
+	// RepairsInDoubt: read repair sends writes whose request ids are still in doubt.
 	RepairsUnsettled = false
-	// LeavesAttempts: a client gets the reply of an attempt while a later one may still take effect.
+	// LeavesAttempts: a client gets the reply of one attempt while a later one may still take effect.
 	LeavesAttempts = false
-	// ForgetsBundles: a node that has the changes of a lost node's step does not bring them.
+	// ForgetsBatchLog: a node does not replay the batch log of a failed node's transaction.
 	ForgetsBundles = false
-	// SkipsTurns: a coordinator lets every step have its turn at once.
+	// SkipsLocks: a coordinator grants every lock at once.
 	SkipsTurns = false
-	// RunsInPart: a step runs although one of its parts was refused.
+	// RunsInPart: a transaction runs although one of its parts was refused.
 	RunsInPart = false
-	// StepsAskNobody: a step runs on what its node has of the keys, and R stores are not asked.
+	// TxnsSkipQuorumRead: a transaction runs on its node's copy of the keys, without reading R stores.
 	StepsAskNobody = false
-	// ReapsEarly: a tombstone goes while messages from before it may be under way.
+	// ReapsEarly: a tombstone is reaped while older messages may still be in flight.
 	ReapsEarly = false
 	// PublishesAgain: a message is sent again when a node does not confirm it in time.
 	PublishesAgain = false
-	// OvertakesLong: a node sends messages behind a long message that is under way.
+	// ReordersLong: a node sends later messages while a long message is still in flight.
 	OvertakesLong = false
-	// SubscribesEarly: a subscriber has its reply before the nodes that publish know of it.
+	// SubscribesEarly: a subscriber gets its reply before the publishing nodes know of it.
 	SubscribesEarly = false
-	// RunsWithoutLostTurns: a step goes on though the node was lost that let it have its turn.
+	// RunsWithLostLocks: a transaction continues although the node that granted its lock has failed.
 	RunsWithoutLostTurns = false
-	// LeadsAtOnce: a node that comes back coordinates for each other node as soon as that reaches it.
+	// CoordinatesAtOnce: a node that returns coordinates for each peer as soon as that peer reaches it.
 	LeadsAtOnce = false
-	// TakesOverAtOnce: a node runs commands on the slots of a lost coordinator while what that has begun is under way.
+	// TakesOverAtOnce: a node runs commands on a failed coordinator's slots while that one's writes are in flight.
 	TakesOverAtOnce = false
-	// KeepsCaches: clients are not told to forget what they have read when a node is lost.
+	// KeepsCaches: client caches are not invalidated when a node fails.
 	KeepsCaches = false
-	// ConfirmsInTurns: a coordinator confirms near reads while a step has its turn.
+	// ConfirmsWhileLocked: a coordinator confirms follower reads while a transaction holds the lock.
 	ConfirmsInTurns = false
 )
 
-// Reach marks a point.
+// Reach reports that a store has reached a crash point.
 func Reach(Point, uint64) {}

@@ -9,7 +9,7 @@ import (
 
 var broken = os.Getenv("KINDRED_MUTANT")
 
-// Off.go says what the rules are.
+// The mutants are described in off.go.
 var (
 	AcknowledgesEarly       = broken == "acknowledges-early"
 	ReusesForgottenBirths   = broken == "reuses-forgotten-births"
@@ -51,10 +51,10 @@ var (
 
 var onReach atomic.Pointer[func(Point, uint64)]
 
-// OnReach has f called at every point, on the goroutine that reaches it.
+// OnReach registers f to be called at every crash point, on the goroutine that reaches it.
 func OnReach(f func(p Point, store uint64)) { onReach.Store(&f) }
 
-// Reach marks a point.
+// Reach reports that a store has reached a crash point.
 func Reach(p Point, store uint64) {
 	if f := onReach.Load(); f != nil {
 		(*f)(p, store)

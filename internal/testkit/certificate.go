@@ -1,4 +1,3 @@
-// Package testkit makes certificates for tests.
 package testkit
 
 import (
@@ -15,7 +14,7 @@ import (
 	"time"
 )
 
-// Certificate makes a certificate for an address or a name, and what trusts it.
+// Certificate returns a certificate for an IP address or host name, and a pool that trusts it.
 func Certificate(t testing.TB, host string) (tls.Certificate, *x509.CertPool) {
 	t.Helper()
 	certPEM, keyPEM := PEM(t, host)
@@ -28,7 +27,8 @@ func Certificate(t testing.TB, host string) (tls.Certificate, *x509.CertPool) {
 	return cert, roots
 }
 
-// PEM makes a certificate that signs itself, and its key, as files have them. It is good for servers and clients; host is its common name, too.
+// PEM returns a self-signed certificate and its key in PEM form. It is valid for servers and clients, and host is also
+// its common name.
 func PEM(t testing.TB, host string) (cert, key []byte) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

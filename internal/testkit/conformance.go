@@ -1,5 +1,3 @@
-// Package testkit reads the cases of the compatibility test suite for Redis (github.com/tair-opensource, MIT licence),
-// which tests run: what is sent to an empty server, and what it answers.
 package testkit
 
 import (
@@ -12,22 +10,23 @@ import (
 	"strings"
 )
 
-// ConformanceVariable names the environment variable that has the path of the cases.
+// ConformanceVariable is the environment variable with the path of the conformance cases.
 const ConformanceVariable = "KINDRED_CONFORMANCE"
 
-// ConformanceCase is some commands and their replies.
+// ConformanceCase is a case from the Redis compatibility test suite (github.com/tair-opensource, MIT licence): commands
+// for an empty server, and the expected replies.
 type ConformanceCase struct {
 	Name       string
-	Command    []string // as lines, whose words may be in quotes
+	Command    []string // one line each; arguments may be quoted
 	Result     []any    // strings, numbers, nil and lists
 	Since      string
 	Tags       string // "standalone" or "cluster": the case is for such a server only
 	SortResult bool   `json:"sort_result"`
-	Binary     bool   `json:"command_binary"` // words have \x escapes
+	Binary     bool   `json:"command_binary"` // arguments have \x escapes
 	Skipped    bool   // by the suite itself
 }
 
-// LoadConformance reads the cases from the file that Variable names.
+// LoadConformance reads the cases from the file that ConformanceVariable names.
 func LoadConformance() ([]ConformanceCase, error) {
 	path := os.Getenv(ConformanceVariable)
 	data, err := os.ReadFile(path)
@@ -43,12 +42,12 @@ func LoadConformance() ([]ConformanceCase, error) {
 	return cases, nil
 }
 
-// For reports whether the case is for a server that clients take for a cluster, or for a single one.
+// For reports whether the case applies to a server in cluster mode, or to a standalone one.
 func (c *ConformanceCase) For(cluster bool) bool {
 	return !c.Skipped && (c.Tags != "cluster" || cluster) && (c.Tags != "standalone" || !cluster)
 }
 
-// needs are the commands that are not part of Kindred yet, by what they belong to.
+// needs lists, by feature, the commands whose cases the conformance tests skip.
 var needs = map[string][]string{
 	"transactions": {"multi", "exec", "discard", "watch", "unwatch"},
 	"publish and subscribe": {
@@ -56,7 +55,7 @@ var needs = map[string][]string{
 	},
 }
 
-// NotYet tells what the case needs that Kindred does not have yet; empty when it has all.
+// SkippedFeature returns the feature in needs that the case uses, or "" if it uses none.
 func (c *ConformanceCase) NotYet() string {
 	for i := range c.Command {
 		name := strings.ToLower(string(c.Args(i)[0]))
@@ -69,7 +68,7 @@ func (c *ConformanceCase) NotYet() string {
 	return ""
 }
 
-// Args are the words of the i-th command. Quotes keep blanks together and are taken off.
+// Args splits the i-th command into arguments. Quotes group words and are removed.
 func (c *ConformanceCase) Args(i int) (args [][]byte) {
 	line := c.Command[i]
 	var word []byte
@@ -102,8 +101,8 @@ func (c *ConformanceCase) Args(i int) (args [][]byte) {
 	return args
 }
 
-// Differs tells how a reply to the i-th command is not what it must be; empty when it is. The reply has the form that it has in
-// JSON, but numbers may be of any type.
+// Differs describes how a reply to the i-th command differs from the expected one, or returns "". The reply must have
+// its JSON shape, but numbers may be of any type.
 func (c *ConformanceCase) Differs(i int, reply any) string {
 	got, want := reply, c.Result[i]
 	if c.SortResult {
@@ -115,7 +114,7 @@ func (c *ConformanceCase) Differs(i int, reply any) string {
 	return fmt.Sprintf("%s: %v, want %v", c.Command[i], got, want)
 }
 
-// Sorted is a list, and those in it, in the order of what they show. What is no list stays as it is.
+// Sorted sorts a list, and the lists nested in it, by printed form. Other values are returned unchanged.
 func Sorted(v any) any {
 	list, ok := v.([]any)
 	if !ok {

@@ -1,10 +1,3 @@
-// Package testkit keeps what the pages beside it tell of the code equal to the code. A part of a page that is made from code stands between two
-// comments, which readers do not see:
-//
-//	<!-- made from the code: NAME -->
-//	<!-- end -->
-//
-// The tests of the packages that know a part compare it. `make pages` has them write it.
 package testkit
 
 import (
@@ -14,10 +7,10 @@ import (
 	"testing"
 )
 
-// rewrite is the variable of the environment by which tests write parts in place of comparing them.
+// rewrite is the environment variable that makes PagePart write sections instead of comparing them.
 const rewrite = "KINDRED_PAGES"
 
-// PagePath is where a document is, named as from the folder of the module. Tests run in the folder of their package, which is within it.
+// PagePath resolves a path relative to the module root, from the package directory in which a test runs.
 func PagePath(name string) string {
 	root := "."
 	for range 10 {
@@ -29,7 +22,7 @@ func PagePath(name string) string {
 	return filepath.Join(root, filepath.FromSlash(name))
 }
 
-// ReadPage returns a document.
+// ReadPage returns the text of a document.
 func ReadPage(t testing.TB, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(PagePath(name))
@@ -39,7 +32,11 @@ func ReadPage(t testing.TB, name string) string {
 	return string(text)
 }
 
-// PagePart fails the test when a part of a page is not what the code makes of it.
+// PagePart fails the test if a generated section of a page differs from made. `make pages` rewrites the section
+// instead. It lies between two HTML comments:
+//
+//	<!-- made from the code: NAME -->
+//	<!-- end -->
 func PagePart(t testing.TB, page, part, made string) {
 	t.Helper()
 	text := ReadPage(t, page)
@@ -51,7 +48,7 @@ func PagePart(t testing.TB, page, part, made string) {
 		t.Errorf("%s has no part %q", page, part)
 	case told == made:
 	case os.Getenv(rewrite) == "":
-		t.Errorf("%s tells something else of %s than the code: `make pages` writes it anew", page, part)
+		t.Errorf("%s: section %s differs from the code; run `make pages`", page, part)
 	default:
 		if err := os.WriteFile(PagePath(page), []byte(before+begin+made+end+after), 0o644); err != nil {
 			t.Error(err)

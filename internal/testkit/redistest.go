@@ -1,4 +1,3 @@
-// Package testkit runs the real servers that tests compare Kindred with.
 package testkit
 
 import (
@@ -19,7 +18,7 @@ type Server struct {
 	program  string // looked up in PATH when the variable is not set; "" for none
 }
 
-// The servers that users move from.
+// The servers that Kindred is compared with.
 var (
 	Redis7 = Server{name: "redis-7.0", variable: "KINDRED_REDIS7", program: "redis-server"}
 	Redis8 = Server{name: "redis-8.8", variable: "KINDRED_REDIS8"}
@@ -60,7 +59,7 @@ func StartRedis(t testing.TB, flags ...string) (socket string) {
 func (s Server) Start(t testing.TB, flags ...string) (socket string) {
 	t.Helper()
 	program := s.Path(t)
-	dir, err := os.MkdirTemp("", "redis") // that of the test may be longer than the name of a socket can be
+	dir, err := os.MkdirTemp("", "redis") // t.TempDir may be too long for a socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +79,8 @@ func (s Server) Start(t testing.TB, flags ...string) (socket string) {
 		_ = cmd.Wait()
 	})
 	log := bufio.NewScanner(output)
-	for log.Scan() && !strings.Contains(strings.ToLower(log.Text()), "ready to accept connections") { // versions word it differently
+	// versions word it differently
+	for log.Scan() && !strings.Contains(strings.ToLower(log.Text()), "ready to accept connections") {
 	}
 	go func() { _, _ = io.Copy(io.Discard, output) }()
 	return socket

@@ -1,6 +1,3 @@
-// Package testkit gives tests that try things at random their seed. It is the same in every run, so that what fails once fails again.
-//
-// KINDRED_SEED names another: a number, or "new" for a number that no run has had. Tests of a package that imports this draw from it with rapid, too.
 package testkit
 
 import (
@@ -13,7 +10,8 @@ import (
 	_ "pgregory.net/rapid" // has the flag that init sets
 )
 
-// Seed is what tests begin their random numbers with.
+// Seed seeds randomized tests. It is the same in every run, so that failures reproduce. KINDRED_SEED overrides it with
+// a number, or with "new" for a random one. It also seeds rapid in every package that imports testkit.
 var Seed = choose(os.Getenv("KINDRED_SEED"))
 
 func choose(wanted string) uint64 {
@@ -21,7 +19,7 @@ func choose(wanted string) uint64 {
 	case "":
 		return 1
 	case "new":
-		return rand.Uint64() | 1 // rapid takes 0 for none
+		return rand.Uint64() | 1 // rapid treats 0 as unset
 	}
 	seed, err := strconv.ParseUint(wanted, 10, 64)
 	if err != nil || seed == 0 {
