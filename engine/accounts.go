@@ -55,7 +55,7 @@ func (s *Store) CountHints(slots *object.SlotSet, db uint8) (n int64, err error)
 
 // SetWatcher registers a callback for changes of watched keys, whatever their origin. It is called on the shard's
 // goroutine, after the commit and before the submitter is notified. It must not block or retain the slice.
-func (s *Store) SetWatcher(tell func(keys []object.Key)) { s.watched.Call(tell) }
+func (s *Store) SetWatcher(callback func(keys []object.Key)) { s.watched.Call(callback) }
 
 // Watch reports changes of a key, and of its hint, to the watcher from the next commit on.
 func (s *Store) Watch(key object.Key) { s.watched.Add(key) }
@@ -65,7 +65,7 @@ func (s *Store) Unwatch(key object.Key) { s.watched.Remove(key) }
 
 // SetObserver is like SetWatcher, but for all keys, and only while Observe has enabled it. all means that the store was
 // cleared.
-func (s *Store) SetObserver(tell func(changed []Observed, all bool)) { s.observer.Call(tell) }
+func (s *Store) SetObserver(callback func(changed []Observed, all bool)) { s.observer.Call(callback) }
 
 // Observe enables or disables the observer from the next commit on.
 func (s *Store) Observe(on bool) { s.observer.Switch(on) }
@@ -74,15 +74,15 @@ func (s *Store) Observe(on bool) { s.observer.Switch(on) }
 // writes nor evicts: callers do, based on FreeMemory. A store on disk has no limit.
 func (s *Store) SetMemoryBound(bytes int64) {
 	if s.disk.InMemory() {
-		s.room.Bound(bytes)
+		s.memory.Bound(bytes)
 	}
 }
 
 // FreeMemory returns the bytes left below the memory limit, negative above it. It costs one atomic load.
-func (s *Store) Room() int64 { return s.room.Left() }
+func (s *Store) Room() int64 { return s.memory.Left() }
 
 // UsedMemory returns the estimated bytes that an in-memory store holds.
-func (s *Store) Held() int64 { return s.room.Held() }
+func (s *Store) Held() int64 { return s.memory.Held() }
 
 // MemoryPressure returns a channel that is signalled when the store exceeds its memory limit.
-func (s *Store) Pressed() <-chan struct{} { return s.room.Pressed() }
+func (s *Store) Pressed() <-chan struct{} { return s.memory.Pressed() }

@@ -18,15 +18,15 @@ func BenchmarkApplier(b *testing.B) {
 			names := benchNames()
 			payload := make([]byte, 100)
 			tasks := make([]*Task, batch)
-			bodies := make([]putBody, batch)
+			fns := make([]putFunc, batch)
 			finished := make(chan struct{}, 1)
 			done := func() { finished <- struct{}{} }
 			b.ReportAllocs()
 			b.ResetTimer()
 			for n := 0; n < b.N; n += batch {
 				for i := range tasks {
-					bodies[i] = putBody{object.Key{Name: names[rand.IntN(len(names))]}, payload}
-					tasks[i] = &Task{Slot: bodies[i].key.Slot(), Body: &bodies[i]}
+					fns[i] = putFunc{object.Key{Name: names[rand.IntN(len(names))]}, payload}
+					tasks[i] = &Task{Slot: fns[i].key.Slot(), Body: &fns[i]}
 				}
 				if !s.Do(tasks, done) {
 					<-finished
@@ -43,7 +43,7 @@ func BenchmarkGet(b *testing.B) {
 	for _, name := range names {
 		key := object.Key{Name: name}
 		finished := make(chan struct{})
-		if !s.Do([]*Task{{Slot: key.Slot(), Body: &putBody{key, make([]byte, 100)}}}, func() { close(finished) }) {
+		if !s.Do([]*Task{{Slot: key.Slot(), Body: &putFunc{key, make([]byte, 100)}}}, func() { close(finished) }) {
 			<-finished
 		}
 	}
@@ -56,14 +56,14 @@ func BenchmarkGet(b *testing.B) {
 	}
 }
 
-type putBody struct {
+type putFunc struct {
 	key     object.Key
 	payload []byte
 }
 
-func (p *putBody) Keys(yield func(object.Key) bool) { yield(p.key) }
+func (p *putFunc) Keys(yield func(object.Key) bool) { yield(p.key) }
 
-func (p *putBody) Run(access *Access) { access.Edit(p.key).Put(cell, p.payload) }
+func (p *putFunc) Run(access *Access) { access.Edit(p.key).Put(cell, p.payload) }
 
 func benchStore(b *testing.B) *Store {
 	o := DefaultOptions()
@@ -111,7 +111,7 @@ func BenchmarkField(b *testing.B) {
 		b.Run(fmt.Sprintf("get/size=%d", size), func(b *testing.B) {
 			b.ReportAllocs()
 			for range b.N {
-				err := s.View(bodyFunc(func(access *Access) {
+				err := s.View(funcOf(func(access *Access) {
 					if _, ok := kind.Field(access.Object(h.key), h.field()); !ok {
 						b.Fatal("no field")
 					}
@@ -135,10 +135,10 @@ type hashBench struct {
 func (h *hashBench) field() []byte { return []byte(h.names[rand.IntN(len(h.names))]) }
 
 // run runs a txn function several times in one batch.
-func (h *hashBench) run(times int, body func(*Access)) {
+func (h *hashBench) run(times int, fn func(*Access)) {
 	tasks := make([]*Task, times)
 	for i := range tasks {
-		tasks[i] = &Task{Slot: h.key.Slot(), Body: bodyFunc(body)}
+		tasks[i] = &Task{Slot: h.key.Slot(), Body: funcOf(fn)}
 	}
 	finish(h.store, tasks...)
 }
@@ -185,11 +185,11 @@ func BenchmarkOrder(b *testing.B) {
 				}
 			})
 		}
-		look := func(body func(o *object.Object)) func(b *testing.B) {
+		look := func(fn func(o *object.Object)) func(b *testing.B) {
 			return func(b *testing.B) {
 				b.ReportAllocs()
 				for range b.N {
-					if err := s.View(bodyFunc(func(access *Access) { body(access.Object(h.key)) })); err != nil {
+					if err := s.View(funcOf(func(access *Access) { fn(access.Object(h.key)) })); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -212,8 +212,8 @@ func BenchmarkForgetDue(b *testing.B) {
 	for n := range b.N {
 		key := object.Key{Name: fmt.Sprint("key ", n)}
 		finished := make(chan struct{})
-		body := &shortLived{key: key, deadline: int64(1 + n%1000)}
-		if !s.Do([]*Task{{Slot: key.Slot(), Body: body}}, func() { close(finished) }) {
+		fn := &shortLived{key: key, deadline: int64(1 + n%1000)}
+		if !s.Do([]*Task{{Slot: key.Slot(), Body: fn}}, func() { close(finished) }) {
 			<-finished
 		}
 	}
@@ -254,7 +254,7 @@ func BenchmarkWalk(b *testing.B) {
 	}
 	b.ResetTimer()
 	for range b.N {
-		if err := s.View(bodyFunc(func(access *Access) { kind.SpotsOf(access.Object(key), kind.Left, []byte("none"), 1) })); err != nil {
+		if err := s.View(funcOf(func(access *Access) { kind.SpotsOf(access.Object(key), kind.Left, []byte("none"), 1) })); err != nil {
 			b.Fatal(err)
 		}
 	}

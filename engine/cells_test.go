@@ -46,11 +46,11 @@ func openTwin(t *rapid.T, o Options) *Store {
 }
 
 // do runs txn functions as one batch in both stores.
-func (w *twin) do(bodies ...func(*Access)) {
+func (w *twin) do(fns ...func(*Access)) {
 	for _, s := range []*Store{w.rows, w.inline} {
-		tasks := make([]*Task, len(bodies))
-		for i, b := range bodies {
-			tasks[i] = &Task{Slot: twinKeys[0].Slot(), Body: bodyFunc(b)}
+		tasks := make([]*Task, len(fns))
+		for i, b := range fns {
+			tasks[i] = &Task{Slot: twinKeys[0].Slot(), Body: funcOf(b)}
 		}
 		finish(s, tasks...)
 		for _, task := range tasks {
@@ -165,7 +165,7 @@ func (w *twin) check() {
 		for _, key := range twinKeys {
 			held, there := w.oracle[key.Name]
 			look := func(access *Access) { w.compare(access.Object(key), held, there) }
-			if err := s.View(bodyFunc(look)); err != nil {
+			if err := s.View(funcOf(look)); err != nil {
 				w.t.Fatal(err)
 			}
 			w.doAt(s, look)
@@ -186,8 +186,8 @@ func (w *twin) check() {
 	}
 }
 
-func (w *twin) doAt(s *Store, body func(*Access)) {
-	task := &Task{Slot: twinKeys[0].Slot(), Body: bodyFunc(body)}
+func (w *twin) doAt(s *Store, fn func(*Access)) {
+	task := &Task{Slot: twinKeys[0].Slot(), Body: funcOf(fn)}
 	finish(s, task)
 	if task.Err != nil {
 		w.t.Fatal(task.Err)
@@ -237,7 +237,7 @@ func TestRowsAreLikeCellsWithTheObject(t *testing.T) {
 				w.rows = openTwin(t, twinOptions(t, w.fs, w.bound))
 			}
 		}
-		w.nothingIsLeftBehind()
+		w.nothingIsOrphaned()
 		closeTwin(t, w.rows)
 		closeTwin(t, w.inline)
 	})
@@ -250,10 +250,10 @@ func closeTwin(t *rapid.T, s *Store) {
 }
 
 // nothingIsOrphaned drops the marked generations, and compares the cell rows with the objects' outlines.
-func (w *twin) nothingIsLeftBehind() {
+func (w *twin) nothingIsOrphaned() {
 	for n := 1; n > 0; {
 		var err error
-		if n, err = w.rows.generations.Drop(w.rows.appliers.Settle); err != nil {
+		if n, err = w.rows.generations.Drop(w.rows.shards.AwaitBatches); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -362,10 +362,10 @@ func TestViewSurvivesDroppedRows(t *testing.T) {
 		})
 	}
 	write("old")
-	err := s.View(bodyFunc(func(access *Access) {
+	err := s.View(funcOf(func(access *Access) {
 		o := access.Object(key)
 		write("new")
-		if _, err := s.generations.Drop(s.appliers.Settle); err != nil {
+		if _, err := s.generations.Drop(s.shards.AwaitBatches); err != nil {
 			t.Error(err)
 		}
 		s.cache.Clear() // cached cells of dropped rows are as the view found the object

@@ -3,7 +3,7 @@ package engine
 import "github.com/kindredkv/kindred/engine/changelog"
 
 // ChangeLog returns the log of the store's commits. It is off until a consumer starts it.
-func (s *Store) ChangeLog() *changelog.Log { return s.appliers.ChangeLog() }
+func (s *Store) ChangeLog() *changelog.Log { return s.shards.ChangeLog() }
 
 // LogMessage adds a command that changes no key to the change log, after all writes that were committed before.
 func (s *Store) LogMessage(command []byte) {

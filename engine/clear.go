@@ -29,17 +29,17 @@ func (s *Store) clearIf(may func(*summary.Shard) bool) (cleared bool, err error)
 }
 
 func (s *Store) clear(may func(*summary.Shard) bool) (cleared bool, err error) {
-	resume := s.appliers.Pause()
+	resume := s.shards.Pause()
 	defer resume()
 	if s.disk.Failed() {
 		return false, ErrClosed
 	}
-	for _, b := range s.appliers.Batches() {
+	for _, b := range s.shards.Batches() {
 		if !may(&b.Summaries) {
 			return false, nil
 		}
 	}
-	for _, b := range s.appliers.Batches() {
+	for _, b := range s.shards.Batches() {
 		if err := b.Clear(); err != nil {
 			err = fmt.Errorf("clear: %w", err)
 			s.disk.Fail(err)
@@ -65,7 +65,7 @@ func (s *Store) clear(may func(*summary.Shard) bool) (cleared bool, err error) {
 	s.present.Clear()
 	s.expiring.Clear()
 	s.hints.Clear()
-	s.room.Empty()
+	s.memory.Empty()
 	s.disk.NoteEmptied()
 	// Disk space is reclaimed only once the deletions are flushed.
 	if err := s.disk.FlushSoon(); err != nil {

@@ -29,10 +29,10 @@ func TestChangesBringTheObject(t *testing.T) {
 				stores[i] = open(t, o)
 			}
 			key := object.Key{Name: "k"}
-			for step := range 30 {
+			for tx := range 30 {
 				tasks := make([]*Task, 1+rng.IntN(4))
 				for i := range tasks {
-					tasks[i] = &Task{Slot: key.Slot(), Body: bodyFunc(drawnEdit(rng, key))}
+					tasks[i] = &Task{Slot: key.Slot(), Body: funcOf(drawnEdit(rng, key))}
 				}
 				doAll(t, stores[0], tasks)
 				doAll(t, stores[1], asMessages(t, tasks))
@@ -41,7 +41,7 @@ func TestChangesBringTheObject(t *testing.T) {
 					continue
 				}
 				if !bytes.Equal(object.Append(nil, theirs), object.Append(nil, ours)) {
-					t.Fatalf("inline bytes %d, seed %d, step %d:\n%+v\nbecame\n%+v", inline, seed, step, theirs, ours)
+					t.Fatalf("inline bytes %d, seed %d, step %d:\n%+v\nbecame\n%+v", inline, seed, tx, theirs, ours)
 				}
 			}
 			closeStore(t, stores[0])
@@ -92,7 +92,7 @@ func asMessages(t *testing.T, tasks []*Task) (out []*Task) {
 			if c.Delta == nil && !ok {
 				t.Fatal("a change is neither a delta nor an object")
 			}
-			out = append(out, &Task{Slot: c.Key.Slot(), Body: bodyFunc(func(access *Access) {
+			out = append(out, &Task{Slot: c.Key.Slot(), Body: funcOf(func(access *Access) {
 				if c.Delta == nil {
 					o, err := object.Decode(encoding)
 					if err != nil {

@@ -206,7 +206,7 @@ func TestCopyIsAJoin(t *testing.T) {
 		}
 		for left := 1; left > 0; {
 			var err error
-			if left, err = to.generations.Drop(to.appliers.Settle); err != nil {
+			if left, err = to.generations.Drop(to.shards.AwaitBatches); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -248,7 +248,7 @@ func TestCopyThatEndsEarly(t *testing.T) {
 			for range 100 { // about half of it
 				c.page(20_000)
 			}
-			if _, err := to.generations.Drop(to.appliers.Settle); err != nil {
+			if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
 				t.Fatal(err)
 			}
 			rows := 0
@@ -269,7 +269,7 @@ func TestCopyThatEndsEarly(t *testing.T) {
 				to = open(t, o)
 			}
 			defer func() { closeStore(t, to) }()
-			if _, err := to.generations.Drop(to.appliers.Settle); err != nil {
+			if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
 				t.Fatal(err)
 			}
 			if got := raw(t, to, key); !reflect.DeepEqual(got.Context, held.Context) || !reflect.DeepEqual(got.Cells, held.Cells) {
@@ -304,7 +304,7 @@ func TestCopySurvivesACrashAfterwards(t *testing.T) {
 	o.FS = left
 	to = open(t, o)
 	defer closeStore(t, to)
-	if _, err := to.generations.Drop(to.appliers.Settle); err != nil {
+	if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := raw(t, to, key), raw(t, from, key); !reflect.DeepEqual(got.Cells, want.Cells) || !got.Context.Equal(want.Context) {

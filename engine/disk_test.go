@@ -73,17 +73,17 @@ func TestFullDisk(t *testing.T) {
 
 func tryPut(s *Store, key string, value []byte) error {
 	k := object.Key{Name: key}
-	task := &Task{Slot: k.Slot(), Body: bodyFunc(func(access *Access) { access.Edit(k).Put(cell, value) })}
+	task := &Task{Slot: k.Slot(), Body: funcOf(func(access *Access) { access.Edit(k).Put(cell, value) })}
 	finish(s, task)
 	return task.Err
 }
 
 // When the store fails, queued tasks, tasks returning from the slow path and transactions all get an error.
 func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
-	for name, run := range map[string]func(s *Store, body Body) error{
-		"tasks": func(s *Store, body Body) error {
+	for name, run := range map[string]func(s *Store, fn Body) error{
+		"tasks": func(s *Store, fn Body) error {
 			k := object.Key{Name: "k"}
-			first, second := &Task{Slot: k.Slot(), Body: body}, &Task{Slot: k.Slot(), Body: body}
+			first, second := &Task{Slot: k.Slot(), Body: fn}, &Task{Slot: k.Slot(), Body: fn}
 			s.Hold() // so that both are queued at the shard
 			for _, task := range []*Task{first, second} {
 				s.Do([]*Task{task}, func() {})
@@ -91,8 +91,8 @@ func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
 			s.Release()
 			return errors.Join(first.Err, second.Err)
 		},
-		"a step": func(s *Store, body Body) error {
-			return together(t, s, []object.Key{{Name: "k"}}, body.Run).Tasks[0].Err
+		"a step": func(s *Store, fn Body) error {
+			return transact(t, s, []object.Key{{Name: "k"}}, fn.Run).Tasks[0].Err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
 			o.Fatal = func(error) {}
 			s := open(t, o)
 			defer func() { _ = s.Close() }()
-			err := run(s, bodyFunc(func(access *Access) {
+			err := run(s, funcOf(func(access *Access) {
 				access.Edit(object.Key{Name: "k"}).Put(cell, []byte("v"))
 				s.disk.Fail(syscall.EIO)
 			}))

@@ -144,7 +144,7 @@ func TestDraftsShowWhatTheChangesMake(t *testing.T) {
 		defer closeTwin(t, s)
 		d := &drafted{t: t, key: object.Key{Name: "k"}}
 		for range 3 {
-			task := &Task{Slot: d.key.Slot(), Body: bodyFunc(func(access *Access) {
+			task := &Task{Slot: d.key.Slot(), Body: funcOf(func(access *Access) {
 				d.access, d.plain = access, nil
 				for range rapid.IntRange(1, 12).Draw(t, "commands") {
 					d.command()

@@ -28,13 +28,13 @@ func written(node causal.Node, at causal.Time, value string) *object.Object {
 
 func keep(t testing.TB, s *Store, key object.Key, o *object.Object, owners ...row.Owner) (kept bool) {
 	t.Helper()
-	runOn(t, s, &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { kept = access.KeepHint(key, owners, o) })})
+	runOn(t, s, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { kept = access.KeepHint(key, owners, o) })})
 	return kept
 }
 
 func strike(t testing.TB, s *Store, key object.Key, owner row.Owner, digest causal.Digest) (struck bool) {
 	t.Helper()
-	runOn(t, s, &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { struck = access.StrikeHint(key, owner, digest) })})
+	runOn(t, s, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { struck = access.StrikeHint(key, owner, digest) })})
 	return struck
 }
 
@@ -106,7 +106,7 @@ func TestHintsAreNoPartOfTheStoresOwnData(t *testing.T) {
 }
 
 // TestAHintIsAckedOwnerByOwner also checks the acknowledgements that must be ignored.
-func TestAHintIsStruckOffOwnerByOwner(t *testing.T) {
+func TestAHintIsAckedOwnerByOwner(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
@@ -128,13 +128,13 @@ func TestAHintIsStruckOffOwnerByOwner(t *testing.T) {
 	}
 }
 
-func TestAStandInsWritesHaveABirthForAsLongAsTheHint(t *testing.T) {
+func TestActorEpochOfAFallbackEndsWithItsHint(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
 	edit := func(value string) (causal.Dot, *Task) {
 		var dot causal.Dot
-		task := &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: bodyFunc(func(access *Access) {
+		task := &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) {
 			access.Edit(key).Put(cell, []byte(value))
 			dot = access.Edited(key).Dot()
 		})}
@@ -162,19 +162,19 @@ func TestAStandInsWritesHaveABirthForAsLongAsTheHint(t *testing.T) {
 	}
 }
 
-func TestReadingAsAStandInKeepsNothing(t *testing.T) {
+func TestReadingAsAFallbackKeepsNothing(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
 	var seen string
-	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: bodyFunc(func(access *Access) {
+	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) {
 		access.Merge(key, written(7, 100, "v"))
 		seen = string(access.Object(key).Cell(cell).Newest().Value())
 	})})
 	if seen != "v" || hintOf(t, s, key) != nil {
 		t.Fatalf("read %q, and keeps %v", seen, hintOf(t, s, key))
 	}
-	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: bodyFunc(func(access *Access) {
+	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) {
 		access.Merge(key, written(7, 100, "v"))
 		access.Edit(key).Put("\x02more", nil)
 	})})
@@ -199,7 +199,7 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 	}
 	// The store's own writes as a fallback may be the only copy.
 	key := object.Key{Name: "own"}
-	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: bodyFunc(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) })})
+	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) })})
 	if hintOf(t, s, key) == nil {
 		t.Fatal("its own write was dropped")
 	}
@@ -208,7 +208,7 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 // TestHintsFollowTheModel keeps, acknowledges, reassigns and loses hints at random, and compares with a model.
 func TestHintsFollowTheModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := &hintWorld{t: t, r: rt, fs: disktest.NewCrashable(), want: map[object.Key]*hintWant{}}
+		w := &hintEnv{t: t, r: rt, fs: disktest.NewCrashable(), want: map[object.Key]*hintWant{}}
 		w.s = open(t, w.options())
 		defer func() { closeStore(t, w.s) }()
 		rt.Repeat(map[string]func(*rapid.T){
@@ -222,7 +222,7 @@ type hintWant struct {
 	owners map[row.Owner]int64 // since
 }
 
-type hintWorld struct {
+type hintEnv struct {
 	t    *testing.T
 	r    *rapid.T
 	fs   *disktest.Mem
@@ -231,7 +231,7 @@ type hintWorld struct {
 	want map[object.Key]*hintWant
 }
 
-func (w *hintWorld) options() Options {
+func (w *hintEnv) options() Options {
 	o := testOptions(w.t, w.fs)
 	o.Sync, o.Shards, o.MaxDrift, o.RowBytes = SyncAlways, 2, time.Hour, 100
 	o.Random = rand.New(rand.NewPCG(uint64(w.now.Load()), 2))
@@ -239,13 +239,13 @@ func (w *hintWorld) options() Options {
 	return o
 }
 
-func (w *hintWorld) draw(t *rapid.T) (object.Key, row.Owner) {
+func (w *hintEnv) draw(t *rapid.T) (object.Key, row.Owner) {
 	w.now.Add(rapid.Int64Range(0, 3000).Draw(t, "passes"))
 	return object.Key{Name: rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).Draw(t, "key")},
 		rapid.SampledFrom([]row.Owner{"x", "y", "z"}).Draw(t, "owner")
 }
 
-func (w *hintWorld) keep(t *rapid.T) {
+func (w *hintEnv) keep(t *rapid.T) {
 	key, owner := w.draw(t)
 	node, at := causal.Node(rapid.Uint64Range(1, 3).Draw(t, "node")), causal.Time(1+rapid.Uint64Range(0, 50).Draw(t, "time"))
 	o := written(node, at, strings.Repeat("v", 30*int(at%11))) // some are longer than a row
@@ -263,7 +263,7 @@ func (w *hintWorld) keep(t *rapid.T) {
 	}
 }
 
-func (w *hintWorld) strike(t *rapid.T) {
+func (w *hintEnv) strike(t *rapid.T) {
 	key, owner := w.draw(t)
 	digest := causal.Digest(1)
 	h := w.want[key]
@@ -282,17 +282,17 @@ func (w *hintWorld) strike(t *rapid.T) {
 	}
 }
 
-func (w *hintWorld) drop(key object.Key, owner row.Owner) {
+func (w *hintEnv) drop(key object.Key, owner row.Owner) {
 	if delete(w.want[key].owners, owner); len(w.want[key].owners) == 0 {
 		delete(w.want, key)
 	}
 }
 
-func (w *hintWorld) pass(t *rapid.T) {
+func (w *hintEnv) pass(t *rapid.T) {
 	key, owner := w.draw(t)
 	to := rapid.SliceOfNDistinct(rapid.SampledFrom([]row.Owner{"x", "y", "z"}), 0, 2, rapid.ID).Draw(t, "to")
 	to = slices.DeleteFunc(to, func(o row.Owner) bool { return o == owner })
-	runOn(w.t, w.s, &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { access.PassHint(key, owner, to) })})
+	runOn(w.t, w.s, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { access.PassHint(key, owner, to) })})
 	h := w.want[key]
 	if h == nil {
 		return
@@ -309,7 +309,7 @@ func (w *hintWorld) pass(t *rapid.T) {
 	w.drop(key, owner)
 }
 
-func (w *hintWorld) restart(t *rapid.T) {
+func (w *hintEnv) restart(t *rapid.T) {
 	before := w.s.HintStats().Bytes
 	if rapid.Bool().Draw(t, "crash") {
 		left := disktest.Crash(w.fs, 0, nil)
@@ -324,7 +324,7 @@ func (w *hintWorld) restart(t *rapid.T) {
 	}
 }
 
-func (w *hintWorld) check(t *rapid.T) {
+func (w *hintEnv) check(t *rapid.T) {
 	var stats HintStats
 	bySlot, pieces := map[object.Slot]int{}, 0
 	owned := map[row.Owner]map[object.Key]causal.Digest{"x": {}, "y": {}, "z": {}}

@@ -159,7 +159,7 @@ func TestListsInRows(t *testing.T) {
 				kind.End(e)
 				m.check(access.Object(key))
 			})
-			if err := s.View(bodyFunc(func(access *Access) { m.check(access.Object(key)) })); err != nil {
+			if err := s.View(funcOf(func(access *Access) { m.check(access.Object(key)) })); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -170,18 +170,18 @@ func TestListsInRows(t *testing.T) {
 // as small as in the beginning.
 func TestQueueLeavesNothing(t *testing.T) {
 	const depth, batch = 100, 500
-	steps := 200_000
+	txns := 200_000
 	if !testkit.Soak {
-		steps = 20_000
+		txns = 20_000
 	}
 	s := openOrdered(t)
 	key := twinKeys[0]
 	value := bytes.Repeat([]byte("x"), 50)
-	do := func(bodies ...func(*Access)) {
+	do := func(fns ...func(*Access)) {
 		t.Helper()
-		tasks := make([]*Task, len(bodies))
-		for i, b := range bodies {
-			tasks[i] = &Task{Slot: key.Slot(), Body: bodyFunc(b)}
+		tasks := make([]*Task, len(fns))
+		for i, b := range fns {
+			tasks[i] = &Task{Slot: key.Slot(), Body: funcOf(b)}
 		}
 		finish(s, tasks...)
 	}
@@ -195,7 +195,7 @@ func TestQueueLeavesNothing(t *testing.T) {
 	}
 	do(slices.Repeat([]func(*Access){push}, depth)...)
 	first := headerSize(t, s, key)
-	for range steps / batch {
+	for range txns / batch {
 		var tasks []func(*Access)
 		for range batch / 2 {
 			tasks = append(tasks, push, pop)

@@ -13,10 +13,10 @@ import (
 // TestLongReadsRunElsewhere reads a few fields, and then all, of a large hash. The first read has finished when Read
 // returns; the second finishes, complete, when done is called.
 func TestLongReadsRunElsewhere(t *testing.T) {
-	const fields = 3 * txn.Patience
+	const fields = 3 * txn.ScanLimit
 	s := openOrdered(t)
 	key := object.Key{Name: "{k}hash"}
-	write := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+	write := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 		e := access.Edit(key)
 		for i := range fields {
 			kind.SetField(e, fmt.Append(nil, i), []byte("v"))
@@ -29,9 +29,9 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 	if write.Err != nil {
 		t.Fatal(write.Err)
 	}
-	read := func(body func(access *Access)) (atOnce bool) {
+	read := func(fn func(access *Access)) (atOnce bool) {
 		t.Helper()
-		task := &Task{Slot: key.Slot(), Body: bodyFunc(body)}
+		task := &Task{Slot: key.Slot(), Body: funcOf(fn)}
 		done := make(chan struct{})
 		atOnce = s.Read([]*Task{task}, func() { close(done) })
 		if !atOnce {
@@ -77,13 +77,13 @@ func TestLongReadsRunElsewhere(t *testing.T) {
 }
 
 // TestLongReadSeesASnapshot writes to a hash while a long read scans it twice and finishes its task early.
-func TestAloneSeesOneMoment(t *testing.T) {
-	const fields = 2 * txn.Patience
+func TestLongReadSeesASnapshot(t *testing.T) {
+	const fields = 2 * txn.ScanLimit
 	s := openOrdered(t)
 	key := object.Key{Name: "hash"}
-	do := func(body func(access *Access)) {
+	do := func(fn func(access *Access)) {
 		t.Helper()
-		do(t, s, key, body)
+		do(t, s, key, fn)
 	}
 	set := func(from, to int, value string) {
 		do(func(access *Access) {
@@ -104,7 +104,7 @@ func TestAloneSeesOneMoment(t *testing.T) {
 		return n
 	}
 	var first, again, counted, point int
-	task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+	task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 		if !access.Alone() {
 			walk(access)
 			return
@@ -137,7 +137,7 @@ func TestAloneSeesOneMoment(t *testing.T) {
 }
 
 // TestAbandonedScansEnd closes the store while a long read waits for its consumer.
-func TestAbandonedWalksEnd(t *testing.T) {
+func TestAbandonedScansEnd(t *testing.T) {
 	o := DefaultOptions()
 	o.Dir, o.FS, o.Shards = "/s", disktest.New(), 1
 	s, err := Open(o)
@@ -145,16 +145,16 @@ func TestAbandonedWalksEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := object.Key{Name: "hash"}
-	write := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
-		for i := range 2 * txn.Patience {
+	write := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
+		for i := range 2 * txn.ScanLimit {
 			kind.SetField(access.Edit(key), fmt.Append(nil, i), []byte("v"))
 		}
 	})}
 	finish(s, write)
 	waits, n := make(chan struct{}), 0
-	read := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+	read := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 		for range kind.All(access.Object(key), object.Hash) {
-			if n++; access.Alone() && n == 2*txn.Patience+txn.Patience/2 {
+			if n++; access.Alone() && n == 2*txn.ScanLimit+txn.ScanLimit/2 {
 				access.Answered()
 				close(waits)
 				access.Wait(func(stop <-chan struct{}) { <-stop })

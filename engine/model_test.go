@@ -91,7 +91,7 @@ func (m *model) do(i int, f func(*Access)) *Task { return m.doFor(i, nil, f) }
 
 // doFor is do for a fallback task.
 func (m *model) doFor(i int, standsFor []row.Owner, f func(*Access)) *Task {
-	task := &Task{Slot: modelKey.Slot(), Body: bodyFunc(f), StandsFor: standsFor}
+	task := &Task{Slot: modelKey.Slot(), Body: funcOf(f), StandsFor: standsFor}
 	m.watch(i, func() {
 		finish(m.stores[i].Store, task)
 	})
@@ -305,7 +305,7 @@ func sameCells(a, b *object.Object) bool {
 	})
 }
 
-func runModel(t *testing.T, seed uint64, steps, inline int) error {
+func runModel(t *testing.T, seed uint64, txns, inline int) error {
 	long := []int{50, 1 << 20}[seed%2] // rows in pieces, and whole
 	m := &model{
 		t: t, inline: inline, long: long, rng: rand.New(rand.NewPCG(seed, 0)), now: time.UnixMilli(1_700_000_000_000), ops: map[causal.Dot]*modelOp{},
@@ -324,7 +324,7 @@ func runModel(t *testing.T, seed uint64, steps, inline int) error {
 			}
 		}
 	}()
-	for range steps {
+	for range txns {
 		// The wall clock mostly moves on, and now and then jumps back.
 		m.now = m.now.Add(time.Duration(m.rng.IntN(5)) * time.Millisecond)
 		if m.rng.IntN(20) == 0 {

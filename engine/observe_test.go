@@ -21,9 +21,9 @@ func TestObserve(t *testing.T) {
 		}
 		told = append(told, changed...)
 	})
-	run := func(by uint64, standsFor []Owner, body bodyFunc) {
+	run := func(by uint64, standsFor []Owner, fn funcOf) {
 		t.Helper()
-		task := &Task{Slot: key.Slot(), Body: body, By: by, StandsFor: standsFor}
+		task := &Task{Slot: key.Slot(), Body: fn, By: by, StandsFor: standsFor}
 		finish(s, task)
 		if task.Err != nil {
 			t.Fatal(task.Err)
@@ -89,7 +89,7 @@ func TestObservedByNobody(t *testing.T) {
 	})
 	s.Observe(true)
 	put := func(by uint64) *Task {
-		return &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }), By: by}
+		return &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }), By: by}
 	}
 	finish(s, put(1), put(1))
 	finish(s, put(1), put(2))

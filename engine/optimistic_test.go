@@ -34,7 +34,7 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 			s := open(t, o)
 			do(t, s, own, func(access *Access) { add(access, own, 1) })
 			runs := 0
-			step := together(t, s, []object.Key{own}, func(access *Access) {
+			tx := transact(t, s, []object.Key{own}, func(access *Access) {
 				if !access.Leave() {
 					return
 				}
@@ -46,7 +46,7 @@ func TestStepThatLeavesHoldsNoApplier(t *testing.T) {
 			})
 			got := 0
 			do(t, s, own, func(access *Access) { got = amount(access, own) })
-			if err := step.Tasks[0].Err; err != c.err || runs != c.runs || got != c.amount {
+			if err := tx.Tasks[0].Err; err != c.err || runs != c.runs || got != c.amount {
 				t.Errorf("error %v, %d runs, amount %d; want %v, %d, %d", err, runs, got, c.err, c.runs, c.amount)
 			}
 		})

@@ -62,7 +62,7 @@ func DefaultOptions() Options {
 		WholeCells:  2,
 		InlineBytes: 2 << 10,
 		RowBytes:    1 << 20,
-		RowsWithin:  4 * txn.Patience,
+		RowsWithin:  4 * txn.ScanLimit,
 		MaxWhole:    16 << 20,
 		MaxTaken:    256 << 20,
 		HintBytes:   1 << 30,

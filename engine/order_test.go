@@ -171,7 +171,7 @@ func TestOrderFollowsTheElements(t *testing.T) {
 			}
 			look := func(access *Access) { q.check(access.Object(q.key)) }
 			w.doAt(q.store, look)
-			if err := q.store.View(bodyFunc(look)); err != nil {
+			if err := q.store.View(funcOf(look)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -187,9 +187,9 @@ func TestOrderOfManyElements(t *testing.T) {
 	s := openOrdered(t)
 	key := twinKeys[0]
 	position := func(i int) object.CellName { return object.CellName(fmt.Sprintf("\x05%08d", i)) }
-	write := func(body func(*Access)) {
+	write := func(fn func(*Access)) {
 		t.Helper()
-		do(t, s, key, body)
+		do(t, s, key, fn)
 	}
 	for start := 0; start < elements; start += atOnce {
 		write(func(access *Access) {
@@ -205,7 +205,7 @@ func TestOrderOfManyElements(t *testing.T) {
 			e.Remove(position(2 * i))
 		}
 	})
-	err := s.View(bodyFunc(func(access *Access) {
+	err := s.View(funcOf(func(access *Access) {
 		o := access.Object(key)
 		for rank := 0; rank < elements/2; rank += 997 {
 			want := kind.Spot(position(2*rank + 1)[1:])
@@ -239,13 +239,13 @@ func openOrdered(t *testing.T) *Store {
 }
 
 // TestRanksAreConsistent asks for the rank of the last element while others are added and removed before it.
-func TestRanksAreOfOneMoment(t *testing.T) {
+func TestRanksAreConsistent(t *testing.T) {
 	const elements, rounds = 300, 500
 	s := openOrdered(t)
 	key := twinKeys[0]
 	position := func(i int) object.CellName { return object.CellName(fmt.Sprintf("\x05%08d", i)) }
-	write := func(body func(*object.Edit)) {
-		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { body(access.Edit(key)) })}
+	write := func(fn func(*object.Edit)) {
+		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { fn(access.Edit(key)) })}
 		finish(s, task)
 		if task.Err != nil {
 			t.Error(task.Err)
@@ -266,7 +266,7 @@ func TestRanksAreOfOneMoment(t *testing.T) {
 					return
 				default:
 				}
-				err := s.View(bodyFunc(func(access *Access) {
+				err := s.View(funcOf(func(access *Access) {
 					last := kind.Spot(position(rounds + elements - 1)[1:])
 					if rank := kind.RankOf(access.Object(key), object.List, last); rank != elements-1 && rank != elements {
 						t.Errorf("the last has rank %d", rank)
@@ -282,7 +282,7 @@ func TestRanksAreOfOneMoment(t *testing.T) {
 		write(func(e *object.Edit) { e.Put(position(i), nil) })
 		write(func(e *object.Edit) { e.Remove(position(i)) })
 		if i%100 == 0 { // the rank index is rebuilt
-			for _, b := range s.appliers.Batches() {
+			for _, b := range s.shards.Batches() {
 				b.Ranks.Clear()
 			}
 		}

@@ -17,7 +17,7 @@ import (
 func pieceRows(t *testing.T, s *Store) (rows, notes int) {
 	t.Helper()
 	for {
-		n, err := s.generations.Drop(s.appliers.Settle)
+		n, err := s.generations.Drop(s.shards.AwaitBatches)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func isClosed(c chan struct{}) bool {
 // What is there then is whole, no older than the last sync, found in every way of reading, and nothing else is left of
 // the pieces.
 func TestPiecesSurviveCrashes(t *testing.T) {
-	w := &piecesWorld{rng: rand.New(rand.NewPCG(5, 6))}
+	w := &piecesEnv{rng: rand.New(rand.NewPCG(5, 6))}
 	fs := disktest.NewCrashable()
 	for round := range 12 {
 		o := testOptions(t, fs)
@@ -86,7 +86,7 @@ func TestPiecesSurviveCrashes(t *testing.T) {
 		go func() { // a generation being written has a drop marker, but must not be dropped
 			defer close(stopped)
 			for !isClosed(stop) {
-				if _, err := s.generations.Drop(s.appliers.Settle); err != nil {
+				if _, err := s.generations.Drop(s.shards.AwaitBatches); err != nil {
 					t.Error(err)
 				}
 			}
@@ -104,14 +104,14 @@ func TestPiecesSurviveCrashes(t *testing.T) {
 }
 
 // piecesEnv knows what a store may hold after a crash.
-type piecesWorld struct {
+type piecesEnv struct {
 	rng             *rand.Rand
 	write           int     // the number of the last write
 	synced, written [20]int // by key: the write that it had at the last sync, and its last
 }
 
 // cell is where a key has its value. A string has blocks, and any other cell pieces.
-func (w *piecesWorld) cell(key int) object.CellName {
+func (w *piecesEnv) cell(key int) object.CellName {
 	if key%2 == 0 {
 		return cell
 	}
@@ -119,7 +119,7 @@ func (w *piecesWorld) cell(key int) object.CellName {
 }
 
 // text returns the value of a write; "" means a removal.
-func (w *piecesWorld) text(write int) string {
+func (w *piecesEnv) text(write int) string {
 	if write%7 == 0 {
 		return ""
 	}
@@ -127,7 +127,7 @@ func (w *piecesWorld) text(write int) string {
 }
 
 // writeSome writes and removes keys, and syncs now and then.
-func (w *piecesWorld) writeSome(t *testing.T, s *Store) {
+func (w *piecesEnv) writeSome(t *testing.T, s *Store) {
 	t.Helper()
 	for range 100 {
 		w.write++
@@ -151,7 +151,7 @@ func (w *piecesWorld) writeSome(t *testing.T, s *Store) {
 }
 
 // check reads a key in every way after a start, and returns the number of its pieces.
-func (w *piecesWorld) check(t *testing.T, s *Store, i int) int {
+func (w *piecesEnv) check(t *testing.T, s *Store, i int) int {
 	t.Helper()
 	key := object.Key{Name: fmt.Sprint("k", i)}
 	got, n, cell := "", 0, w.cell(i)
@@ -201,7 +201,7 @@ func (w *piecesWorld) check(t *testing.T, s *Store, i int) int {
 
 // TestLongRowsAreReadInBackground reads an uncached value that is longer than a row. The caller does not block, others
 // can read its digest meanwhile, and afterwards it is cached.
-func TestLongRowsAreReadAside(t *testing.T) {
+func TestLongRowsAreReadInBackground(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.RowBytes = 1000
 	s := open(t, o)
@@ -222,7 +222,7 @@ func TestLongRowsAreReadAside(t *testing.T) {
 	read := func(name string) (got string, atOnce bool) {
 		key := object.Key{Name: name}
 		done := make(chan struct{})
-		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 			if o := access.Object(key); o != nil && access.Failed() == nil {
 				got = string(o.Cell(cell).Newest().Value())
 			}
@@ -241,7 +241,7 @@ func TestLongRowsAreReadAside(t *testing.T) {
 	if got, atOnce := read("k"); got != want || atOnce {
 		t.Errorf("a long value has %d bytes, read at once: %v", len(got), atOnce)
 	}
-	s.appliers.Settle() // takes what was read into the cache
+	s.shards.AwaitBatches() // takes what was read into the cache
 	s.cache.Wait()
 	if got, atOnce := read("k"); got != want || !atOnce {
 		t.Errorf("the second time it has %d bytes, read at once: %v", len(got), atOnce)

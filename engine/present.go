@@ -31,7 +31,7 @@ func (s *Store) presentLoop() {
 }
 
 // buildPresent builds a new presence filter. It returns false if the store is closing or has failed.
-func (s *Store) buildPresent() bool { return s.present.Build(s.appliers.Settle, s.addRows) }
+func (s *Store) buildPresent() bool { return s.present.Build(s.shards.AwaitBatches, s.addRows) }
 
 // addRows calls add with the hash of every stored key and every cacheable cell.
 func (s *Store) addRows(add func(hash uint64)) bool {
@@ -50,7 +50,7 @@ func (s *Store) eachHash(add func(hash uint64)) error {
 	if err != nil {
 		return err
 	}
-	n, rest := 0, s.leisure()
+	n, rest := 0, s.throttle()
 	for ok := iter.First(); ok; ok = iter.Next() {
 		switch stored := iter.Key(); {
 		case bytes.Compare(stored, []byte(row.CellsPrefix)) >= 0:
@@ -60,7 +60,7 @@ func (s *Store) eachHash(add func(hash uint64)) error {
 		case len(stored) >= row.ObjectPrefix && stored[2] == row.TagObject:
 			add(merkle.Hash(stored[row.ObjectPrefix-1], xxh3.Hash(stored[row.ObjectPrefix:])))
 		}
-		if n++; n%leisureRun == 0 && !rest() {
+		if n++; n%throttleRows == 0 && !rest() {
 			break
 		}
 	}
@@ -71,19 +71,19 @@ func (s *Store) eachHash(add func(hash uint64)) error {
 // throttleRatio times as long as they worked. The pause is capped at maxThrottlePause, because the process may have
 // been suspended in between, and Close waits for the pause to end.
 const (
-	leisureRun     = 1 << 10
-	leisureRest    = 4
-	leisureLongest = 50 * time.Millisecond
+	throttleRows     = 1 << 10
+	throttleRatio    = 4
+	maxThrottlePause = 50 * time.Millisecond
 )
 
 // throttle returns a function that pauses a background scan, and returns false once the store is closing.
-func (s *Store) leisure() (rest func() bool) {
+func (s *Store) throttle() (rest func() bool) {
 	began := time.Now()
 	return func() bool {
 		if s.closing() {
 			return false
 		}
-		time.Sleep(min(leisureRest*time.Since(began), leisureLongest))
+		time.Sleep(min(throttleRatio*time.Since(began), maxThrottlePause))
 		began = time.Now()
 		return true
 	}

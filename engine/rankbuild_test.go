@@ -13,7 +13,7 @@ import (
 
 // TestRanksAreBuiltDuringWrites builds rank indexes while members change and lists are pushed to. The indexes must be
 // correct and installed: concurrent writes have not invalidated them.
-func TestRanksAreMadeBesideWrites(t *testing.T) {
+func TestRanksAreBuiltDuringWrites(t *testing.T) {
 	const members, rounds = 4000, 12
 	s := openOrdered(t)
 	keys := map[object.Kind]object.Key{object.ZSet: {Name: "{k}zset"}, object.List: {Name: "{k}list"}}
@@ -58,7 +58,7 @@ func TestRanksAreMadeBesideWrites(t *testing.T) {
 			mu.Unlock()
 		}
 	})
-	ranks := &s.appliers.Batch(keys[object.ZSet].Slot()).Ranks
+	ranks := &s.shards.Batch(keys[object.ZSet].Slot()).Ranks
 	for range rounds {
 		for k, key := range keys {
 			ranks.Clear()

@@ -50,8 +50,8 @@ func (s *Store) WholeEncoding(key object.Key) ([]byte, error) {
 }
 
 // WholeEncodingWithin is WholeEncoding with a different limit on the bytes of cells in rows.
-func (s *Store) WholeEncodingWithin(key object.Key, most int64) ([]byte, error) {
-	o, err := s.keys.Whole(key, most)
+func (s *Store) WholeEncodingWithin(key object.Key, limit int64) ([]byte, error) {
+	o, err := s.keys.Whole(key, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -65,18 +65,18 @@ func (s *Store) WholeEncodingWithin(key object.Key, most int64) ([]byte, error) 
 type SlotSet = object.SlotSet
 
 // Cursor is where a scan resumes.
-type Place = merkle.Place
+type Place = merkle.Cursor
 
 // Scan visits the objects in slots, including tombstones and expired ones, in order of slot and position, starting at
 // from, until visit returns false. It sees each object as of some time during the scan. An object is valid only during
 // its visit, and lacks its long payloads if its row is stored in pieces: see object.Object.Cut.
 func (s *Store) Scan(slots *object.SlotSet, from Place, visit func(Place, object.Key, *object.Object) bool) error {
-	return scan.Objects(s.disk, s.begunOf(slots), from, visit)
+	return scan.Objects(s.disk, s.usedSlotsIn(slots), from, visit)
 }
 
 // Sample is like Scan, but visits a few objects from each of several cursors. It wraps around after the last slot.
-func (s *Store) Sample(slots *object.SlotSet, places []Place, few int, visit func(object.Key, *object.Object)) error {
-	return scan.Sample(s.disk, s.begunOf(slots), places, few, visit)
+func (s *Store) Sample(slots *object.SlotSet, cursors []Place, few int, visit func(object.Key, *object.Object)) error {
+	return scan.Sample(s.disk, s.usedSlotsIn(slots), cursors, few, visit)
 }
 
 // ScanSnapshot visits a snapshot of the whole store, including tombstones and expired objects. Each object is complete,
@@ -87,23 +87,23 @@ func (s *Store) Moment(visit func(object.Key, *object.Object) error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(now.All(s.begun(), visit), now.Close())
+	return errors.Join(now.All(s.usedSlots(), visit), now.Close())
 }
 
 // FullSnapshot is a consistent view of the whole store.
-type Still = scan.Still
+type Still = scan.FullSnapshot
 
 // FullSnapshot opens a snapshot of the whole store. It must be closed before the store is.
 func (s *Store) Still() (*Still, error) {
 	before := map[object.Slot]uint64{}
-	for slot := range s.begun().All() {
+	for slot := range s.usedSlots().All() {
 		before[slot] = s.Changed(slot)
 	}
 	st, err := scan.Hold(s.disk)
 	if err != nil {
 		return nil, err
 	}
-	for slot := range s.begun().All() {
+	for slot := range s.usedSlots().All() {
 		tree := s.Tree(slot)
 		same := before[slot] == s.Changed(slot)
 		if same && tree == (merkle.Tree{}) {

@@ -10,11 +10,11 @@ import (
 
 // TestRemove checks removals as the txn function sees them and as they are stored, with and without other replicas.
 func TestRemove(t *testing.T) {
-	for _, sole := range []bool{false, true} {
-		t.Run(fmt.Sprint("sole ", sole), func(t *testing.T) {
+	for _, standalone := range []bool{false, true} {
+		t.Run(fmt.Sprint("sole ", standalone), func(t *testing.T) {
 			s := open(t, testOptions(t, disktest.New()))
 			defer closeStore(t, s)
-			s.SetSole(sole)
+			s.SetSole(standalone)
 			key := func(i int) object.Key { return object.Key{Name: fmt.Sprint("{slot}", i)} }
 			const keys = 400 // more than are looked up together
 			var all []object.Key
@@ -45,7 +45,7 @@ func TestRemove(t *testing.T) {
 					t.Errorf("key %d is %q, want %q", i, got, want)
 				}
 			}
-			if left := raw(t, s, key(1)) != nil; left == sole {
+			if left := raw(t, s, key(1)) != nil; left == standalone {
 				t.Errorf("something is left of a removed key: %v", left)
 			}
 			put(t, s, key(1).Name, "new")
@@ -63,12 +63,12 @@ func TestRefusedRemoval(t *testing.T) {
 	s.SetSole(true)
 	put(t, s, "k", "v")
 	key := object.Key{Name: "k"}
-	refused := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+	refused := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 		access.Remove([]object.Key{key})
 		access.Refuse(ErrNoRoom)
 	})}
 	var seen string
-	behind := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { seen = payloadOf(access, key) })}
+	behind := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { seen = payloadOf(access, key) })}
 	<-submit(s, refused, behind)
 	if seen != "v" || value(t, s, "k") != "v" {
 		t.Errorf("the next body has seen %q, and the store has %q", seen, value(t, s, "k"))
@@ -76,7 +76,7 @@ func TestRefusedRemoval(t *testing.T) {
 }
 
 // TestTxnRemoves checks that a transaction removes keys in all shards, or in none if it is refused.
-func TestStepRemoves(t *testing.T) {
+func TestTxnRemoves(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 3
 	s := open(t, o)
@@ -88,7 +88,7 @@ func TestStepRemoves(t *testing.T) {
 		put(t, s, all[i].Name, "v")
 	}
 	for _, refused := range []bool{true, false} {
-		step := together(t, s, all, func(access *Access) {
+		tx := transact(t, s, all, func(access *Access) {
 			if n := access.Remove(all); n != int64(len(all)) {
 				t.Errorf("%d keys were there", n)
 			}
@@ -97,8 +97,8 @@ func TestStepRemoves(t *testing.T) {
 				access.Refuse(ErrNoRoom)
 			}
 		})
-		if (step.Tasks[0].Err != nil) != refused {
-			t.Errorf("the step ended with %v", step.Tasks[0].Err)
+		if (tx.Tasks[0].Err != nil) != refused {
+			t.Errorf("the step ended with %v", tx.Tasks[0].Err)
 		}
 		for i, key := range all {
 			want := map[bool]string{true: "v", false: ""}[refused]
@@ -115,7 +115,7 @@ func TestStepRemoves(t *testing.T) {
 
 // TestRemovedKeysStayRemoved lets another store join after removals. Merging leaves the keys removed, and keeps later
 // writes.
-func TestRemovedKeysStayAway(t *testing.T) {
+func TestRemovedKeysStayRemoved(t *testing.T) {
 	first, second := open(t, testOptions(t, disktest.New())), open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, first)
 	defer closeStore(t, second)

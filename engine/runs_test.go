@@ -211,9 +211,9 @@ func (c *ends) number(spot kind.Spot) int {
 }
 
 // inView reads in a view.
-func beside(t testing.TB, s *Store, key object.Key, body func(*Access)) {
+func beside(t testing.TB, s *Store, key object.Key, fn func(*Access)) {
 	t.Helper()
-	task, done := &Task{Slot: key.Slot(), Body: bodyFunc(body)}, make(chan struct{})
+	task, done := &Task{Slot: key.Slot(), Body: funcOf(fn)}, make(chan struct{})
 	if !s.Read([]*Task{task}, func() { close(done) }) {
 		<-done
 	}
@@ -224,8 +224,8 @@ func beside(t testing.TB, s *Store, key object.Key, body func(*Access)) {
 
 // check compares the runs with the stored rows, and returns how many the shard and the readers have.
 func (c *ends) check() (applier, readers int) {
-	b := c.store.appliers.Batch(c.key.Slot())
-	c.store.appliers.Settle() // what readers have offered is taken
+	b := c.store.shards.Batch(c.key.Slot())
+	c.store.shards.AwaitBatches() // what readers have offered is taken
 	for _, in := range []struct {
 		count *int
 		each  func(func(causal.Time, *runs.Run)) int
@@ -271,7 +271,7 @@ func (c *ends) compare(at causal.Time, r *runs.Run) int {
 
 // TestScansAreConsistent pops and pushes one list element per batch while others scan the list. The elements are too
 // large for one run, so scans continue past its end. Every scan must find the same number.
-func TestWalksAreOfOneMoment(t *testing.T) {
+func TestScansAreConsistent(t *testing.T) {
 	const elements, rounds = 24, 200
 	o := testOptions(t, disktest.New())
 	o.CacheBytes = 64 << 20
@@ -293,7 +293,7 @@ func TestWalksAreOfOneMoment(t *testing.T) {
 			}
 		})
 	}
-	s.appliers.Settle() // a first run is there, whether or not later ones are made between two writes
+	s.shards.AwaitBatches() // a first run is there, whether or not later ones are made between two writes
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
 	for range 3 {
@@ -323,7 +323,7 @@ func TestWalksAreOfOneMoment(t *testing.T) {
 	}
 	shown := 0
 	for round := 1; round <= rounds; round++ {
-		if n := s.appliers.Batch(key.Slot()).Reading.Find(row.Generation{At: generationOf(t, s, key)}); n != nil {
+		if n := s.shards.Batch(key.Slot()).Reading.Find(row.Generation{At: generationOf(t, s, key)}); n != nil {
 			shown++
 		}
 		do(t, s, key, func(access *Access) {

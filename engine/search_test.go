@@ -13,32 +13,32 @@ import (
 
 // TestSearchFindsWhatAScanFinds searches for values that are suffixes of others: in an inline list, a list in rows, and
 // a list that the same edit has changed.
-func TestSearchFindsWhatAWalkFinds(t *testing.T) {
+func TestSearchFindsWhatAScanFinds(t *testing.T) {
 	s := openOrdered(t)
 	check := func(access *Access, key object.Key) {
 		o := access.Object(key)
 		for _, value := range []string{"", "1", "11", "111", "none"} {
 			for _, side := range []kind.Side{kind.Left, kind.Right} {
-				for _, most := range []int64{0, 1, 5, 1 << 40} {
+				for _, limit := range []int64{0, 1, 5, 1 << 40} {
 					var want, got []string
 					before := int64(0)
 					for it := range kind.Items(o, side, "") {
-						if (most == 0 || before < most) && string(it.Value()) == value {
+						if (limit == 0 || before < limit) && string(it.Value()) == value {
 							want = append(want, fmt.Sprintf("%d %x", before, it.Spot))
 						}
 						before++
 					}
-					for n, it := range kind.Search(o, side, []byte(value), most) {
+					for n, it := range kind.Search(o, side, []byte(value), limit) {
 						got = append(got, fmt.Sprintf("%d %x", n, it.Spot))
 					}
 					if access.Failed() == nil && !slices.Equal(want, got) { // otherwise the function restarts
-						t.Errorf("%s, %q from the right %v, at most %d: %d found, want %d", key.Name, value, side, most, len(got), len(want))
+						t.Errorf("%s, %q from the right %v, at most %d: %d found, want %d", key.Name, value, side, limit, len(got), len(want))
 					}
 				}
 			}
 		}
 	}
-	for name, elements := range map[string]int{"short": 8, "long": 2 * txn.Patience} {
+	for name, elements := range map[string]int{"short": 8, "long": 2 * txn.ScanLimit} {
 		key := object.Key{Name: name}
 		do(t, s, key, func(access *Access) {
 			for i := range elements {
@@ -47,7 +47,7 @@ func TestSearchFindsWhatAWalkFinds(t *testing.T) {
 		})
 		do(t, s, key, func(access *Access) { kind.Pop(access.Edit(key), kind.Left, 2) })
 		var alone []bool // one per run of the function
-		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 			alone = append(alone, access.Alone())
 			check(access, key)
 		})}
@@ -78,7 +78,7 @@ func TestSearchSeesEveryChange(t *testing.T) {
 		return latest
 	}
 	do(t, s, key, func(access *Access) {
-		for range 3 * txn.Patience {
+		for range 3 * txn.ScanLimit {
 			kind.Push(access.Edit(key), kind.Right, value())
 		}
 	})
@@ -103,7 +103,7 @@ func TestSearchSeesEveryChange(t *testing.T) {
 	found, remembered := 0, 0
 	for range 60 {
 		wanted, side := latest, kind.Side(random.IntN(2) == 0)
-		task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+		task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 			o := access.Object(key)
 			var want, got []string
 			before := 0
@@ -122,7 +122,7 @@ func TestSearchSeesEveryChange(t *testing.T) {
 			if found += len(want); !slices.Equal(want, got) {
 				t.Errorf("%s from the right %v: %d found, want %d", wanted, side, len(got), len(want))
 			}
-			if s.appliers.Batch(key.Slot()).Ranks.Have(o.Outline.Generation, object.List) {
+			if s.shards.Batch(key.Slot()).Ranks.Have(o.Outline.Generation, object.List) {
 				remembered++
 			}
 		})}

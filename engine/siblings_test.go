@@ -29,12 +29,12 @@ func TestBoundsOnSiblingsLeaveReplicasEqual(t *testing.T) {
 			}
 		}
 		seen := []causal.Context{nil} // what clients know
-		for step := range 60 {
+		for tx := range 60 {
 			at := replicas[rng.IntN(len(replicas))]
 			know := seen[rng.IntN(len(seen))]
 			switch rng.IntN(5) {
 			case 0, 1:
-				do(t, at, key, func(access *Access) { access.Edit(key).PutSeen(object.ValueCell, fmt.Append(nil, step), know) })
+				do(t, at, key, func(access *Access) { access.Edit(key).PutSeen(object.ValueCell, fmt.Append(nil, tx), know) })
 			case 2:
 				do(t, at, key, func(access *Access) {
 					if o := access.Object(key); o != nil {

@@ -16,7 +16,7 @@ func setFree(s *Store, disk *disktest.Mem, free uint64) {
 
 // On a nearly full disk, a store accepts merges that remove data and refuses those that add, until there is space
 // again.
-func TestShortOfRoom(t *testing.T) {
+func TestNearlyFullDisk(t *testing.T) {
 	t.Run("short rows", func(t *testing.T) { testShortOfRoom(t, 1<<20) })
 	t.Run("rows in pieces", func(t *testing.T) { testShortOfRoom(t, 4) })
 }

@@ -52,7 +52,7 @@ func (s *Store) Stats() Stats {
 		Compactions:       d.Compactions,
 		ReadAmplification: d.ReadAmplification,
 	}
-	for _, b := range s.appliers.Batches() {
+	for _, b := range s.shards.Batches() {
 		out.CacheBytes += b.Reading.Size()
 	}
 	return out

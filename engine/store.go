@@ -24,15 +24,15 @@ import (
 
 // Store is the local store of one node. It is safe for concurrent use.
 type Store struct {
-	options  Options
-	disk     *disk.Disk
-	cache    *cache.Cache
-	keys     *lookup.Keys // key lookup for readers
-	base     txn.Base     // state shared by all txn functions
-	appliers *apply.Appliers
+	options Options
+	disk    *disk.Disk
+	cache   *cache.Cache
+	keys    *lookup.Keys // key lookup for readers
+	base    txn.Base     // state shared by all txn functions
+	shards  *apply.Shards
 
 	views    *view.Views
-	room     *quota.Account
+	memory   *quota.Account
 	hints    *hint.Ledger
 	watched  watch.Keys
 	observer watch.Observer
@@ -48,9 +48,9 @@ type Store struct {
 
 // Limits on the bytes of dirty rows, most of which are also in the hot cache.
 const (
-	dirtyPart  = 8 // an eighth of the hot cache
-	leastDirty = 1 << 20
-	mostDirty  = 128 << 20
+	dirtyPart = 8 // an eighth of the hot cache
+	minDirty  = 1 << 20
+	maxDirty  = 128 << 20
 )
 
 // Open opens or creates the store in o.Dir. It fails if another process uses the directory.
@@ -60,13 +60,13 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{
 		options: o,
-		room:    quota.New(),
+		memory:  quota.New(),
 		shrink:  make(chan struct{}, 1),
 		stop:    make(chan struct{}),
 	}
 	s.base.MaxSiblings.Store(int64(o.MaxSiblings))
-	o.DirtyBytes = min(max(o.CacheBytes/dirtyPart, leastDirty), mostDirty)
-	if _, err := disk.Open(o.Options, s.begin); err != nil {
+	o.DirtyBytes = min(max(o.CacheBytes/dirtyPart, minDirty), maxDirty)
+	if _, err := disk.Open(o.Options, s.load); err != nil {
 		if s.cache != nil {
 			s.cache.Close()
 		}
@@ -74,12 +74,12 @@ func Open(o Options) (*Store, error) {
 	}
 	s.running.Go(s.shrinkLoop)
 	s.running.Go(s.presentLoop)
-	s.running.Go(func() { s.generations.Run(s.await, s.appliers.Settle) })
+	s.running.Go(func() { s.generations.Run(s.await, s.shards.AwaitBatches) })
 	return s, nil
 }
 
 // load builds the layers above the disk from the stored rows.
-func (s *Store) begin(d *disk.Disk) (err error) {
+func (s *Store) load(d *disk.Disk) (err error) {
 	s.disk, s.base.Base = d, &batch.Base{}
 	s.generations = generation.New(d, &s.present, s.options.RowBytes)
 	if s.hints, err = hint.Open(d, s.options.HintBytes); err != nil {
@@ -88,14 +88,14 @@ func (s *Store) begin(d *disk.Disk) (err error) {
 	if s.cache, err = cache.New(s.divideCache(s.options.CacheBytes)); err != nil {
 		return err
 	}
-	s.beginAppliers()
+	s.initShards()
 	if err = s.loadSummaries(); err != nil {
 		return err
 	}
 	rest, err := s.expiring.Load(d)
 	if rest != nil {
 		s.running.Go(func() {
-			if err := rest.Run(s.leisure()); err != nil {
+			if err := rest.Run(s.throttle()); err != nil {
 				s.options.Logger.Error("the keys with a deadline could not be counted", "error", err)
 			}
 		})
@@ -104,23 +104,23 @@ func (s *Store) begin(d *disk.Disk) (err error) {
 }
 
 // initShards creates the shards, and the views and key lookup that share state with them.
-func (s *Store) beginAppliers() {
+func (s *Store) initShards() {
 	b := s.base.Base
 	b.Disk, b.Cache, b.Present, b.Expiring, b.Generations, b.Hints = s.disk, s.cache, &s.present, &s.expiring, s.generations, s.hints
-	b.Room, b.Watched, b.Observer, b.Now = s.room, &s.watched, &s.observer, s.options.Now
-	b.InlineBytes, b.RowBytes, b.RowsWithin = s.options.InlineBytes, s.options.RowBytes, s.options.RowsWithin
+	b.Memory, b.Watched, b.Observer, b.Now = s.memory, &s.watched, &s.observer, s.options.Now
+	b.InlineBytes, b.RowBytes, b.MaxShardScan = s.options.InlineBytes, s.options.RowBytes, s.options.RowsWithin
 	s.base.WholeCells, s.base.MaxDrift = s.options.WholeCells, s.options.MaxDrift
 	s.base.Logger, s.base.MaxTaken = s.options.Logger, s.options.MaxTaken
-	s.appliers = apply.New(&s.base, s.options.Shards)
-	s.appliers.Round = s.round
-	s.keys = lookup.New(s.disk, s.cache, &s.present, s.appliers.Parts())
+	s.shards = apply.New(&s.base, s.options.Shards)
+	s.shards.WhileHeld = s.whileHeld
+	s.keys = lookup.New(s.disk, s.cache, &s.present, s.shards.Parts())
 	b.Keys = s.keys
-	s.views = view.New(&s.base, s.appliers, s.stop)
+	s.views = view.New(&s.base, s.shards, s.stop)
 }
 
 // Close waits for submitted tasks, syncs, and records a clean shutdown. Nothing may be submitted afterwards.
 func (s *Store) Close() error {
-	s.appliers.Close()
+	s.shards.Close()
 	close(s.stop)
 	s.running.Wait()
 	s.views.Close()
@@ -166,13 +166,13 @@ func (s *Store) shrinkLoop() {
 
 // await waits for a signal and then for a delay, so that one pass serves many signals. It returns false if the store
 // closes.
-func (s *Store) await(notice chan struct{}, while time.Duration) bool {
+func (s *Store) await(notice chan struct{}, delay time.Duration) bool {
 	select {
 	case <-notice:
 	case <-s.stop:
 		return false
 	}
-	timer := time.NewTimer(while)
+	timer := time.NewTimer(delay)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -184,9 +184,9 @@ func (s *Store) await(notice chan struct{}, while time.Duration) bool {
 
 // SetStandalone sets whether the store is standalone. When a call that clears the flag returns, all writes that relied
 // on the flag are visible to readers.
-func (s *Store) SetSole(sole bool) {
-	if s.base.SetSole(sole) && !sole {
-		s.appliers.Settle()
+func (s *Store) SetSole(standalone bool) {
+	if s.base.SetStandalone(standalone) && !standalone {
+		s.shards.AwaitBatches()
 	}
 }
 
@@ -194,20 +194,20 @@ func (s *Store) SetSole(sole bool) {
 func (s *Store) Sole() bool { return s.base.Sole() }
 
 // SetClockLag sets how far the wall clock lags behind most other nodes, so that their writes are not refused as drift.
-func (s *Store) SetClockBehind(d time.Duration) { s.base.Behind.Store(int64(d)) }
+func (s *Store) SetClockBehind(d time.Duration) { s.base.ClockLag.Store(int64(d)) }
 
 // OpenOrQuarantine is Open for a node that can bootstrap from its peers: a broken store is moved away and replaced by
 // an empty one. quarantine is the directory that it was moved to, or empty.
-func OpenOrSetAside(o Options) (s *Store, aside string, err error) {
+func OpenOrSetAside(o Options) (s *Store, quarantine string, err error) {
 	s, err = Open(o)
 	if !errors.Is(err, ErrBroken) {
 		return s, "", err
 	}
-	aside, failed := disk.SetAside(o.FS, o.Dir, o.Now())
+	quarantine, failed := disk.SetAside(o.FS, o.Dir, o.Now())
 	if failed != nil {
 		return nil, "", fmt.Errorf("%w; quarantining it: %w", err, failed)
 	}
-	o.Logger.Error("the store is broken and has been set aside; this node starts with an empty one", "reason", err, "kept", aside)
+	o.Logger.Error("the store is broken and has been set aside; this node starts with an empty one", "reason", err, "kept", quarantine)
 	s, err = Open(o)
-	return s, aside, err
+	return s, quarantine, err
 }

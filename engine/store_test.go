@@ -20,13 +20,13 @@ import (
 const cell object.CellName = "\x01"
 
 // funcOf adapts a function to a txn function.
-type bodyFunc func(*Access)
+type funcOf func(*Access)
 
-func (f bodyFunc) Run(access *Access) { f(access) }
+func (f funcOf) Run(access *Access) { f(access) }
 
 // onKey is a txn function that declares its key.
 type onKey struct {
-	bodyFunc
+	funcOf
 	key object.Key
 }
 
@@ -130,7 +130,7 @@ func TestWritesAreThereAfterACleanRestart(t *testing.T) {
 	}
 }
 
-func TestAfterACrashBirthsAreNew(t *testing.T) {
+func TestActorEpochsAreNewAfterACrash(t *testing.T) {
 	fs := disktest.NewCrashable()
 	o := testOptions(t, fs)
 	s := open(t, o)
@@ -170,7 +170,7 @@ func TestAfterACrashBirthsAreNew(t *testing.T) {
 	}
 }
 
-func TestMergedRowAfterACrashHasNoBirth(t *testing.T) {
+func TestMergedRowAfterACrashHasNoActorEpoch(t *testing.T) {
 	fs := disktest.NewCrashable()
 	o := testOptions(t, fs)
 	s := open(t, o)
@@ -215,7 +215,7 @@ func TestSummariesSurviveCrashes(t *testing.T) {
 		o.Shards = 1 + round%3
 		s := open(t, o)
 		s.SetSole(round > 2) // what is removed leaves no tombstones
-		for _, b := range s.appliers.Batches() {
+		for _, b := range s.shards.Batches() {
 			b.Summaries.TurnWorth = 100
 		}
 		verifySummaries(t, s)
@@ -310,13 +310,13 @@ func TestConcurrentSubmittersSeeTheirOwnWrites(t *testing.T) {
 	wg.Wait()
 }
 
-func TestPanickingBodyChangesNothing(t *testing.T) {
+func TestPanickingFuncChangesNothing(t *testing.T) {
 	o := DefaultOptions()
 	o.Logger = slog.New(slog.DiscardHandler)
 	s := open(t, o)
 	defer closeStore(t, s)
 	key := object.Key{Name: "k"}
-	task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+	task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 		access.Edit(key).Put(cell, []byte("x"))
 		panic("broken")
 	})}
@@ -340,7 +340,7 @@ func TestClockFarAheadIsRefused(t *testing.T) {
 	e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 9, Birth: future}, Time: future})
 	e.Put(cell, []byte("x"))
 	o2, _ := e.Finish()
-	task := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) { access.Merge(key, o2) })}
+	task := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { access.Merge(key, o2) })}
 	finish(s, task)
 	if task.Err == nil {
 		t.Fatal("a write from an hour ahead was merged")

@@ -24,12 +24,12 @@ type Verification struct {
 // not affect it.
 func (s *Store) Verify(slot object.Slot) (Verification, error) {
 	var v Verification
-	b := s.appliers.Batch(slot)
+	b := s.shards.Batch(slot)
 	var snapshot *disk.Moment
 	var kept summary.Slot
 	var resets int
 	var err error
-	ran := s.appliers.Control(slot, func() {
+	ran := s.shards.Control(slot, func() {
 		snapshot, err = s.disk.MomentOf(slot)
 		kept, resets = b.Summaries.CopyOf(slot)
 	})
@@ -47,12 +47,12 @@ func (s *Store) Verify(slot object.Slot) (Verification, error) {
 		return v, fmt.Errorf("verify slot %d: %w", slot, err)
 	}
 	v.Keys, v.Bytes = built.Keys, built.Bytes
-	fault := kept.DifferenceTo(&built.Slot)
-	v.Buckets, v.Counts = fault.Wrong()
+	diff := kept.DifferenceTo(&built.Slot)
+	v.Buckets, v.Counts = diff.Wrong()
 	if v.Buckets+v.Counts == 0 {
 		return v, nil
 	}
-	if !s.appliers.Control(slot, func() { err = b.Mend(slot, fault, resets) }) {
+	if !s.shards.Control(slot, func() { err = b.RepairSummary(slot, diff, resets) }) {
 		return v, ErrClosed
 	}
 	return v, err
@@ -67,7 +67,7 @@ func (s *Store) loadSummaries() error {
 	s.base.Sequence.Store(last)
 	for slot, sum := range all {
 		if sum != nil {
-			s.appliers.Batch(object.Slot(slot)).Summaries.Put(object.Slot(slot), sum)
+			s.shards.Batch(object.Slot(slot)).Summaries.Put(object.Slot(slot), sum)
 		}
 	}
 	return nil
@@ -75,16 +75,16 @@ func (s *Store) loadSummaries() error {
 
 // Count returns the number of live keys of a database in slots, including expired keys that are not yet removed.
 func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
-	for slot := range s.begunOf(slots).All() {
-		n += s.appliers.Batch(slot).Summaries.Count(slot, db)
+	for slot := range s.usedSlotsIn(slots).All() {
+		n += s.shards.Batch(slot).Summaries.Count(slot, db)
 	}
 	return n
 }
 
 // SlotAt returns the slot of the n-th key that Count counts, in slot order, or false if there are too few.
 func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, bool) {
-	for slot := range s.begunOf(slots).All() {
-		if n -= s.appliers.Batch(slot).Summaries.Count(slot, db); n < 0 {
+	for slot := range s.usedSlotsIn(slots).All() {
+		if n -= s.shards.Batch(slot).Summaries.Count(slot, db); n < 0 {
 			return slot, true
 		}
 	}
@@ -93,21 +93,21 @@ func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, b
 
 // Keys returns the number of keys in slots over all databases, including tombstones.
 func (s *Store) Keys(slots *object.SlotSet) (n int64) {
-	for slot := range s.begunOf(slots).All() {
-		n += s.appliers.Batch(slot).Summaries.Keys(slot)
+	for slot := range s.usedSlotsIn(slots).All() {
+		n += s.shards.Batch(slot).Summaries.Keys(slot)
 	}
 	return n
 }
 
 // Tree returns a copy of a slot's Merkle tree.
 func (s *Store) Tree(slot object.Slot) merkle.Tree {
-	return s.appliers.Batch(slot).Summaries.Tree(slot)
+	return s.shards.Batch(slot).Summaries.Tree(slot)
 }
 
 // NonEmptySlots returns the slots that hold any object or tombstone.
 func (s *Store) Holding() *object.SlotSet {
 	out := &object.SlotSet{}
-	for slot := range s.begun().All() {
+	for slot := range s.usedSlots().All() {
 		if s.Tree(slot) != (merkle.Tree{}) {
 			out.Add(slot)
 		}
@@ -117,8 +117,8 @@ func (s *Store) Holding() *object.SlotSet {
 
 // Tombstones returns the number of tombstones in slots.
 func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
-	for slot := range s.begunOf(slots).All() {
-		n += s.appliers.Batch(slot).Summaries.Tombstones(slot)
+	for slot := range s.usedSlotsIn(slots).All() {
+		n += s.shards.Batch(slot).Summaries.Tombstones(slot)
 	}
 	return n
 }
@@ -126,8 +126,8 @@ func (s *Store) Tombstones(slots *object.SlotSet) (n int64) {
 // SlotsWithTombstones returns the slots that hold a tombstone.
 func (s *Store) Buried() *object.SlotSet {
 	out := &object.SlotSet{}
-	for slot := range s.begun().All() {
-		if s.appliers.Batch(slot).Summaries.Tombstones(slot) > 0 {
+	for slot := range s.usedSlots().All() {
+		if s.shards.Batch(slot).Summaries.Tombstones(slot) > 0 {
 			out.Add(slot)
 		}
 	}
@@ -135,17 +135,17 @@ func (s *Store) Buried() *object.SlotSet {
 }
 
 // usedSlots returns the slots that hold or once held data. In a small store these are few.
-func (s *Store) begun() *object.SlotSet {
+func (s *Store) usedSlots() *object.SlotSet {
 	out := &object.SlotSet{}
-	for _, b := range s.appliers.Batches() {
+	for _, b := range s.shards.Batches() {
 		b.Summaries.AddBegun(out)
 	}
 	return out
 }
 
 // usedSlotsIn returns the intersection of usedSlots and slots.
-func (s *Store) begunOf(slots *object.SlotSet) *object.SlotSet {
-	out := s.begun()
+func (s *Store) usedSlotsIn(slots *object.SlotSet) *object.SlotSet {
+	out := s.usedSlots()
 	for i := range out {
 		out[i] &= slots[i]
 	}
@@ -154,5 +154,5 @@ func (s *Store) begunOf(slots *object.SlotSet) *object.SlotSet {
 
 // Changed returns the sequence number of the last batch that changed a slot or its hints, or 0 if none has.
 func (s *Store) Changed(slot object.Slot) uint64 {
-	return max(s.appliers.Batch(slot).Summaries.Changed(slot), s.hints.Changed(slot))
+	return max(s.shards.Batch(slot).Summaries.Changed(slot), s.hints.Changed(slot))
 }

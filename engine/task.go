@@ -13,13 +13,13 @@ import (
 type (
 	// Func is a txn function, Access its interface to keys, and Keyed a Func that declares its keys.
 	Access = txn.Access
-	Body   = txn.Body
+	Body   = txn.Func
 	Keyed  = txn.Keyed
 	// Change is one key that a task changed.
 	Change = txn.Change
 	// Task is a unit of work on the keys of one slot. Txn is a transaction: one Func on the keys of several tasks.
 	Task = apply.Task
-	Step = apply.Step
+	Step = apply.Txn
 	// Copy streams an object from another store and merges it into this one, cell by cell.
 	Copy = apply.Copy
 	// View runs read-only txn functions concurrently with the shards.
@@ -29,7 +29,7 @@ type (
 // Errors of tasks.
 var (
 	ErrPanic  = txn.ErrPanic
-	ErrNoRoom = txn.ErrNoRoom
+	ErrNoRoom = txn.ErrDiskFull
 )
 
 // NewChange returns a change whose result is the object o. delta may be nil.
@@ -40,29 +40,29 @@ func NewChange(key object.Key, o *object.Object, delta []byte) Change {
 // Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
 // share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.
-func (s *Store) Do(tasks []*Task, done func()) bool { return s.appliers.Do(tasks, done) }
+func (s *Store) Do(tasks []*Task, done func()) bool { return s.shards.Do(tasks, done) }
 
 // Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
 // goroutine.
-func (s *Store) Together(step *Step, done func()) bool { return s.appliers.Together(step, done) }
+func (s *Store) Together(tx *Step, done func()) bool { return s.shards.Transact(tx, done) }
 
 // Copy starts a streamed copy of an object with the given context. The Copy must be closed before the store is.
 func (s *Store) Copy(key object.Key, context causal.Context) (*Copy, error) {
-	return s.appliers.Copy(key, context)
+	return s.shards.Copy(key, context)
 }
 
 // Hold queues submitted writes and reads until Release, so that a caller about to submit many tasks one by one has them
 // run as one batch. The hold must be short, because it delays other callers' tasks too.
-func (s *Store) Hold() { s.appliers.Hold() }
+func (s *Store) Hold() { s.shards.Hold() }
 
 // Release runs the queued work on the calling goroutine. Every Hold must be paired with one Release.
 func (s *Store) Release() {
-	s.appliers.Release()
+	s.shards.Release()
 	s.views.Release()
 }
 
 // whileHeld calls f between Hold and Release.
-func (s *Store) round(f func()) {
+func (s *Store) whileHeld(f func()) {
 	s.Hold()
 	defer s.Release()
 	f()
@@ -72,10 +72,10 @@ func (s *Store) round(f func()) {
 func (s *Store) Read(tasks []*Task, done func()) bool { return s.views.Read(tasks, done) }
 
 // View runs one txn function in a view, without a scan limit.
-func (s *Store) View(body Body) error { return s.views.Run(body) }
+func (s *Store) View(fn Body) error { return s.views.Run(fn) }
 
 // ViewAtOnce is View for several txn functions. It reports whether all ran and saw the same snapshot.
-func (s *Store) ViewAtOnce(bodies iter.Seq[Body]) bool { return s.views.RunAtOnce(bodies) }
+func (s *Store) ViewAtOnce(fns iter.Seq[Body]) bool { return s.views.RunAtOnce(fns) }
 
 // OpenView returns a view, which must be closed after use.
 func (s *Store) OpenView() *View { return s.views.Open() }

@@ -18,7 +18,7 @@ import (
 
 // textEdit is a random change of a string: mostly of a part, sometimes of all, or of the deadline.
 func textEdit(rng *rand.Rand, value []byte) (change func(*object.Edit), after []byte) {
-	letters := func(most int) []byte { return bytes.Repeat([]byte{byte('a' + rng.IntN(26))}, 1+rng.IntN(most)) }
+	letters := func(limit int) []byte { return bytes.Repeat([]byte{byte('a' + rng.IntN(26))}, 1+rng.IntN(limit)) }
 	switch rng.IntN(12) {
 	case 0:
 		return kind.Clear, nil
@@ -44,7 +44,7 @@ const farDeadline = 4e12
 // stringOf is the string that a store shows under a key, found in one of several ways.
 func stringOf(t *testing.T, s *Store, key object.Key, way int) (got []byte) {
 	t.Helper()
-	read := bodyFunc(func(access *Access) {
+	read := funcOf(func(access *Access) {
 		o := access.Object(key)
 		switch {
 		case o == nil:
@@ -294,7 +294,7 @@ func TestReadersSeeWholeChanges(t *testing.T) {
 	}()
 	for range 2000 {
 		var got []byte
-		task, done := &Task{Slot: key.Slot(), Body: bodyFunc(func(access *Access) {
+		task, done := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) {
 			got = bytes.Clone(kind.Substring(access.Object(key), text.BlockBytes/2, text.BlockBytes/2+size))
 		})}, make(chan struct{})
 		if !s.Read([]*Task{task}, func() { close(done) }) {

@@ -23,7 +23,7 @@ func BenchmarkTrees(b *testing.B) {
 		for _, trees := range []bool{false, true} {
 			b.Run(fmt.Sprintf("batch=%d/trees=%t", size, trees), func(b *testing.B) {
 				s := benchStore(b)
-				sums := &s.appliers.Batches()[0].Summaries
+				sums := &s.shards.Batches()[0].Summaries
 				names, stored := benchNames(), make([]byte, 150)
 				changes := make([]summary.Change, 0, size)
 				var rowKey []byte

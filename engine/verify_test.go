@@ -23,11 +23,11 @@ func verify(t *testing.T, s *Store, slot object.Slot) Verification {
 
 // damage changes a slot's summary between two batches, because the shard reads its summaries without the lock.
 func damage(s *Store, slot object.Slot, difference *summary.Slot) {
-	b := s.appliers.Batch(slot)
-	s.appliers.Control(slot, func() { b.Summaries.Mend(slot, difference, b.Summaries.Changed(slot)) })
+	b := s.shards.Batch(slot)
+	s.shards.Control(slot, func() { b.Summaries.Mend(slot, difference, b.Summaries.Changed(slot)) })
 }
 
-func TestVerifyMendsTreesAndCounts(t *testing.T) {
+func TestVerifyRepairsTreesAndCounts(t *testing.T) {
 	fs := disktest.NewCrashable()
 	s := open(t, testOptions(t, fs))
 	for i := range 50 {
@@ -60,7 +60,7 @@ func TestVerifyMendsTreesAndCounts(t *testing.T) {
 
 // TestVerifyDuringWrites verifies a slot repeatedly while it is written. Correct trees must never look wrong, and a
 // wrong one is repaired exactly.
-func TestVerifyBesideWrites(t *testing.T) {
+func TestVerifyDuringWrites(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	put(t, s, "{a}", "x")
@@ -97,20 +97,20 @@ func TestVerifyBesideWrites(t *testing.T) {
 }
 
 // TestVerifyDuringClear clears the store between the check of a slot and its repair, which makes the findings obsolete.
-func TestVerifyBesideClear(t *testing.T) {
+func TestVerifyDuringClear(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	put(t, s, "{a}1", "x")
 	slot := object.SlotOf("{a}")
-	_, resets := s.appliers.Batch(slot).Summaries.CopyOf(slot)
+	_, resets := s.shards.Batch(slot).Summaries.CopyOf(slot)
 	if err := s.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	fault := &summary.Slot{Tombstones: 7}
-	fault.Tree[2] = 5
-	b := s.appliers.Batch(slot)
-	if !s.appliers.Control(slot, func() {
-		if err := b.Mend(slot, fault, resets); err != nil {
+	diff := &summary.Slot{Tombstones: 7}
+	diff.Tree[2] = 5
+	b := s.shards.Batch(slot)
+	if !s.shards.Control(slot, func() {
+		if err := b.RepairSummary(slot, diff, resets); err != nil {
 			t.Error(err)
 		}
 	}) {

@@ -10,16 +10,16 @@ import (
 
 // adopt has the shard give the rows to the key's object. It runs between two batches, when the backlog is complete. It
 // reports false if the local changes since the copy began exceed limit bytes or are not all in the backlog.
-func (r *copyRows) adopt(most int) (adopted bool, err error) {
+func (r *copyRows) adopt(limit int) (adopted bool, err error) {
 	sh := r.all.shard(r.Slot)
 	ran := sh.control(func() {
 		if r.all.base.Disk.Failed() {
 			err = disk.ErrClosed
 			return
 		}
-		a := &adoption{sh: sh, rows: r, most: most}
-		task := &Task{Slot: r.Slot, Body: a, group: &group{}}
-		task.group.left.Store(1)
+		a := &adoption{sh: sh, rows: r, limit: limit}
+		task := &Task{Slot: r.Slot, Body: a, submission: &submission{}}
+		task.submission.left.Store(1)
 		sh.runBatch([]*Task{task})
 		adopted, err = a.adopted, task.Err
 	})
@@ -33,7 +33,7 @@ func (r *copyRows) adopt(most int) (adopted bool, err error) {
 type adoption struct {
 	sh      *shard
 	rows    *copyRows
-	most    int
+	limit   int
 	adopted bool
 }
 
@@ -41,7 +41,7 @@ type adoption struct {
 func (a *adoption) Run(access *txn.Access) {
 	r, sh := a.rows, a.sh
 	if r.Void() {
-		access.Refuse(errVoid)
+		access.Refuse(errCleared)
 		return
 	}
 	own := access.Raw(r.key)
@@ -54,11 +54,11 @@ func (a *adoption) Run(access *txn.Access) {
 	}
 	var missed []*object.Delta
 	if own != nil && !r.context.CoversAll(own.Context) {
-		if missed = sh.missedBy(r, own.Context, a.most); missed == nil {
+		if missed = sh.missedBy(r, own.Context, a.limit); missed == nil {
 			return
 		}
 	}
-	p, ok := sh.grow(r, missed)
+	p, ok := sh.catchUp(r, missed)
 	if !ok {
 		return
 	}
@@ -71,13 +71,13 @@ func (a *adoption) Run(access *txn.Access) {
 
 // missedBy returns the deltas that lead from the copy's context to one that covers until, or nil if they are unknown or
 // reach limit bytes.
-func (sh *shard) missedBy(r *copyRows, until causal.Context, most int) (out []*object.Delta) {
-	encoded, ok := sh.batch.Backlog.Since(r.key, r.context, until, most)
+func (sh *shard) missedBy(r *copyRows, until causal.Context, limit int) (out []*object.Delta) {
+	encoded, ok := sh.batch.Backlog.Since(r.key, r.context, until, limit)
 	size := 0
 	for _, b := range encoded {
 		size += len(b)
 	}
-	if !ok || size >= most {
+	if !ok || size >= limit {
 		return nil
 	}
 	for _, b := range encoded {
@@ -91,7 +91,7 @@ func (sh *shard) missedBy(r *copyRows, until causal.Context, most int) (out []*o
 }
 
 // catchUp applies deltas to the copied object. It reports false if one of them depends on a missing change.
-func (sh *shard) grow(r *copyRows, missed []*object.Delta) (*batch.Key, bool) {
+func (sh *shard) catchUp(r *copyRows, missed []*object.Delta) (*batch.Key, bool) {
 	p := sh.batch.Adopted(r.key, r.Generation, r.object(func(error) {}))
 	for _, d := range missed {
 		next, ok := object.Apply(p.Object, d)

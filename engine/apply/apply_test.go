@@ -23,25 +23,25 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-type bodyFunc func(*txn.Access)
+type funcOf func(*txn.Access)
 
-func (f bodyFunc) Run(access *txn.Access) { f(access) }
+func (f funcOf) Run(access *txn.Access) { f(access) }
 
 // onKey is a txn function that declares its key.
 type onKey struct {
-	bodyFunc
+	funcOf
 	key object.Key
 }
 
 func (b onKey) Keys(yield func(object.Key) bool) { yield(b.key) }
 
-func open(t *testing.T, shards int) (*apply.Appliers, *txn.Base) {
+func open(t *testing.T, shards int) (*apply.Shards, *txn.Base) {
 	t.Helper()
 	d := disktest.Open(t, disktest.New(), time.Now)
 	var err error
 	base := &txn.Base{Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, Base: &batch.Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Room: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
-		Now: time.Now, InlineBytes: 200, RowBytes: 1000, RowsWithin: 100,
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
+		Now: time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
 	}}
 	base.Generations = generation.New(d, base.Present, base.RowBytes)
 	if base.Hints, err = hint.Open(d, 1000); err != nil {
@@ -86,7 +86,7 @@ func value(t *testing.T, base *txn.Base, key object.Key) string {
 }
 
 // do runs tasks, and waits for their end.
-func do(all *apply.Appliers, tasks ...*apply.Task) {
+func do(all *apply.Shards, tasks ...*apply.Task) {
 	done := make(chan struct{})
 	if !all.Do(tasks, func() { close(done) }) {
 		<-done
@@ -134,7 +134,7 @@ func TestHeldTasksAreOneBatch(t *testing.T) {
 }
 
 // A transaction changes keys of several shards atomically.
-func TestSteps(t *testing.T) {
+func TestTxns(t *testing.T) {
 	all, base := open(t, 4)
 	var keys []object.Key
 	for i := 0; len(keys) < 3; i++ {
@@ -145,37 +145,37 @@ func TestSteps(t *testing.T) {
 		}
 	}
 	for _, refuses := range []bool{true, false} {
-		step := &apply.Step{Part: func(key object.Key) int { return slices.Index(keys, key) }}
+		tx := &apply.Txn{Part: func(key object.Key) int { return slices.Index(keys, key) }}
 		for _, key := range keys {
-			step.Tasks = append(step.Tasks, &apply.Task{Slot: key.Slot()})
+			tx.Tasks = append(tx.Tasks, &apply.Task{Slot: key.Slot()})
 		}
-		step.Body = bodyFunc(func(access *txn.Access) {
+		tx.Body = funcOf(func(access *txn.Access) {
 			for _, key := range keys {
 				access.Edit(key).Put(object.ValueCell, []byte("v"))
 			}
 			if refuses {
-				access.Refuse(txn.ErrNoRoom)
+				access.Refuse(txn.ErrDiskFull)
 			}
 		})
 		done := make(chan struct{})
-		if !all.Together(step, func() { close(done) }) {
+		if !all.Transact(tx, func() { close(done) }) {
 			<-done
 		}
 		for i, key := range keys {
-			if got := value(t, base, key); (got == "v") == refuses || (step.Tasks[i].Err != nil) != refuses {
-				t.Errorf("refused %t: %s is %q, %v", refuses, key.Name, got, step.Tasks[i].Err)
+			if got := value(t, base, key); (got == "v") == refuses || (tx.Tasks[i].Err != nil) != refuses {
+				t.Errorf("refused %t: %s is %q, %v", refuses, key.Name, got, tx.Tasks[i].Err)
 			}
 		}
 	}
 }
 
 // A large task runs on the slow path. Other tasks on its key wait for it and see its result.
-func TestBeside(t *testing.T) {
+func TestSlowPath(t *testing.T) {
 	all, base := open(t, 1)
 	key, other := object.Key{Name: "{s}large"}, object.Key{Name: "{s}other"}
 	began, goOn := make(chan struct{}), make(chan struct{})
 	large := &apply.Task{Slot: key.Slot(), Large: true, Body: onKey{func(access *txn.Access) {
-		if access.Edit(key).Put(object.ValueCell, make([]byte, 5000)); all.Beside() > 0 {
+		if access.Edit(key).Put(object.ValueCell, make([]byte, 5000)); all.SlowRuns() > 0 {
 			close(began)
 			<-goOn
 		}
@@ -208,7 +208,7 @@ func TestPause(t *testing.T) {
 	}
 	resume()
 	<-done
-	if got := value(t, base, key); got != "x" || !all.Settle() {
+	if got := value(t, base, key); got != "x" || !all.AwaitBatches() {
 		t.Errorf("the key is %q", got)
 	}
 }

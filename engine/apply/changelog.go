@@ -7,7 +7,7 @@ import (
 )
 
 // ChangeLog returns the log that receives the shards' commits while it is on.
-func (all *Appliers) ChangeLog() *changelog.Log { return &all.changeLog }
+func (all *Shards) ChangeLog() *changelog.Log { return &all.changeLog }
 
 // writes holds the change log records of a batch until it is committed.
 type writes []*changelog.Record
@@ -21,7 +21,7 @@ func (w *writes) add(r *changelog.Record) {
 
 // logCommit logs a successful commit of some shards: its writes, and the versions of keys that it changed in other
 // ways. It must be called before the batches are reset.
-func (all *Appliers) logCommit(w *writes, failed error, shards ...*shard) {
+func (all *Shards) logCommit(w *writes, failed error, shards ...*shard) {
 	taken := *w
 	*w = nil
 	if failed != nil || !all.changeLog.On() {

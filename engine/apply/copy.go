@@ -25,7 +25,7 @@ import (
 //
 // A Copy is not safe for concurrent use.
 type Copy struct {
-	all  *Appliers
+	all  *Shards
 	key  object.Key
 	rows *copyRows
 }
@@ -43,7 +43,7 @@ const (
 var errOutrun = errors.New("the key changes faster than it can be copied")
 
 // Copy starts a streamed copy of an object with the given context. The Copy must be closed before the store is.
-func (all *Appliers) Copy(key object.Key, context causal.Context) (*Copy, error) {
+func (all *Shards) Copy(key object.Key, context causal.Context) (*Copy, error) {
 	if err := all.base.Observe(context.Newest()); err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (c *Copy) Finish() error {
 		if adopted || err != nil {
 			return err
 		}
-		if err := c.again(); err != nil {
+		if err := c.remerge(); err != nil {
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func (c *Copy) Finish() error {
 }
 
 // remerge merges the received rows with the current local object, into a new generation.
-func (c *Copy) again() (err error) {
+func (c *Copy) remerge() (err error) {
 	before := c.rows
 	defer before.close()
 	if c.rows, err = c.all.newCopyRows(c.key, before.context); err != nil {
@@ -95,4 +95,4 @@ func (c *Copy) again() (err error) {
 func (c *Copy) Close() { c.rows.close() }
 
 // errCleared means that the store was cleared during a copy.
-var errVoid = fmt.Errorf("the store was cleared: %w", disk.ErrClosed)
+var errCleared = fmt.Errorf("the store was cleared: %w", disk.ErrClosed)

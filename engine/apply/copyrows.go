@@ -15,7 +15,7 @@ import (
 // copyRows is the output of a Copy: the rows of a generation that no object references yet, and their outline.
 type copyRows struct {
 	*generation.Writer
-	all     *Appliers
+	all     *Shards
 	key     object.Key
 	context causal.Context // of the incoming object; after end, merged with the local one
 
@@ -26,11 +26,11 @@ type copyRows struct {
 	stop func()
 	cell *object.Cell
 
-	last object.CellName // the last cell received
-	some bool            // whether any cell was received
+	last    object.CellName // the last cell received
+	started bool            // whether any cell was received
 }
 
-func (all *Appliers) newCopyRows(key object.Key, context causal.Context) (*copyRows, error) {
+func (all *Shards) newCopyRows(key object.Key, context causal.Context) (*copyRows, error) {
 	w, err := all.base.Generations.NewWriter(key.Slot())
 	if err != nil {
 		all.base.Disk.Fail(err)
@@ -47,18 +47,18 @@ func (all *Appliers) newCopyRows(key object.Key, context causal.Context) (*copyR
 	}
 	r.held = own.Context
 	r.next, r.stop = iter.Pull(own.From(""))
-	r.step()
+	r.advance()
 	return r, nil
 }
 
-func (r *copyRows) step() { r.cell, _ = r.next() }
+func (r *copyRows) advance() { r.cell, _ = r.next() }
 
 // add merges an incoming cell, after merging the local cells that sort before it with no incoming versions.
 func (r *copyRows) add(c *object.Cell) error {
-	if r.some && c.Name <= r.last || c.Name >= object.CellsEnd || !covers(r.context, c.Versions) {
+	if r.started && c.Name <= r.last || c.Name >= object.CellsEnd || !covers(r.context, c.Versions) {
 		return fmt.Errorf("copy: %w", row.ErrCorrupt)
 	}
-	r.last, r.some = c.Name, true
+	r.last, r.started = c.Name, true
 	for r.cell != nil && r.cell.Name < c.Name {
 		if err := r.addHeld(nil); err != nil {
 			return err
@@ -83,7 +83,7 @@ func covers(context causal.Context, versions []causal.Version) bool {
 // addHeld merges the next local cell with its incoming versions.
 func (r *copyRows) addHeld(theirs []causal.Version) error {
 	own := r.cell.Clone()
-	r.step()
+	r.advance()
 	return r.Put(own.Name, causal.Join(own.Versions, r.held, theirs, r.context))
 }
 

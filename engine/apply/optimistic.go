@@ -21,59 +21,59 @@ import (
 //     only a shard can change.
 
 // errOptimistic stops a txn function that is to restart optimistically.
-var errLeave = errors.New("the transaction restarts optimistically")
+var errOptimistic = errors.New("the transaction restarts optimistically")
 
 // RunOptimistically stops the function, unless the transaction has already run optimistically, has no keys, or has a
 // fallback task.
-func (st *joined) Leave() error {
-	if st.left || len(st.Tasks) == 0 || slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
+func (st *txnSource) RunOptimistically() error {
+	if st.ranOptimistic || len(st.Tasks) == 0 || slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
 		return nil
 	}
-	return errLeave
+	return errOptimistic
 }
 
 // RequireShards lets the function continue.
-func (st *joined) Stay() error { return nil }
+func (st *txnSource) RequireShards() error { return nil }
 
 // optimistic is an optimistic run of a transaction, and its txn.Source.
 type optimistic struct {
-	all    *Appliers
-	step   *Step
-	run    txn.Run
+	all    *Shards
+	step   *Txn
+	runner txn.Runner
 	record *changelog.Record
-	read   []besideKey
+	read   []readKey
 	index  map[object.Key]int // into read
 }
 
 // runOptimistically runs a transaction that was stopped with errOptimistic, and notifies its submitter.
-func (all *Appliers) runOptimistically(step *Step) {
-	o := &optimistic{all: all, step: step, index: map[object.Key]int{}}
-	step.left = true
-	switch err := o.runBody(); err {
+func (all *Shards) runOptimistically(tx *Txn) {
+	o := &optimistic{all: all, step: tx, index: map[object.Key]int{}}
+	tx.ranOptimistic = true
+	switch err := o.runFunc(); err {
 	case nil:
-		step.ahead = o
-	case errWithin, lookup.ErrAgain:
+		tx.optimistic = o
+	case errNeedsShard, lookup.ErrAgain:
 	default:
-		step.refuse(err)
-		step.done()
+		tx.setErr(err)
+		tx.done()
 		return
 	}
-	j := all.join(step)
-	j.runPatiently(j.shards)
+	g := all.newGroup(tx)
+	g.acquireAndRun(g.shards)
 }
 
-func (o *optimistic) runBody() (err error) {
+func (o *optimistic) runFunc() (err error) {
 	base := o.all.base
-	o.run.Begin(base, o, txn.Terms{Now: base.Now().UnixMilli(), Several: true, Patience: txn.Boundless})
-	o.record, err = o.run.DoLogged(o.step.Body, &o.all.changeLog)
-	out := o.run.Outcome()
+	o.runner.Begin(base, o, txn.Options{Now: base.Now().UnixMilli(), MultiCommand: true, ScanLimit: txn.NoScanLimit})
+	o.record, err = o.runner.DoLogged(o.step.Body, &o.all.changeLog)
+	out := o.runner.Outcome()
 	switch {
-	case o.run.Refused() != nil:
-		return o.run.Refused()
+	case o.runner.Refused() != nil:
+		return o.runner.Refused()
 	case err != nil: // rows that changed under the function may cause a panic
-		return errWithin
+		return errNeedsShard
 	case len(out.Merged)+len(out.Hints) > 0:
-		return errWithin
+		return errNeedsShard
 	}
 	for i := range out.Edits {
 		out.Edits[i].Result(base, nil)
@@ -90,18 +90,18 @@ func (o *optimistic) validate() bool {
 			continue
 		}
 		b := o.all.shard(r.key.Slot()).batch
-		if !b.IsStill(r.key, r.record) {
+		if !b.Unchanged(r.key, r.record) {
 			return false
 		}
 		if r.inOneRow() {
-			b.Found(r.key, r.record, r.object)
+			b.SetLoaded(r.key, r.record, r.object)
 		}
 	}
 	return true
 }
 
 // inOneRow reports whether the record is all that is stored of the key.
-func (r *besideKey) inOneRow() bool {
+func (r *readKey) inOneRow() bool {
 	_, long := row.PiecesOf(r.record.Row())
 	return !long && !inRows(r.object)
 }
@@ -121,7 +121,7 @@ func (o *optimistic) Load(key object.Key) (*object.Object, error) {
 		return nil, err
 	}
 	o.index[key] = len(o.read)
-	o.read = append(o.read, besideKey{key, r, keys.Attach(key, found, r, o.run.Reader())})
+	o.read = append(o.read, readKey{key, r, keys.Attach(key, found, r, o.runner.Reader())})
 	return found, nil
 }
 
@@ -134,18 +134,18 @@ func (o *optimistic) Whole(key object.Key) (*object.Object, error) {
 }
 
 // Hint fails: hints need the shard.
-func (o *optimistic) Hint(object.Key) (*row.Hint, error) { return nil, errWithin }
+func (o *optimistic) Hint(object.Key) (*row.Hint, error) { return nil, errNeedsShard }
 
 // Batch returns nil. A function calls it when it starts to edit a key, so it also stops one that needs the shard.
 func (o *optimistic) Batch(key object.Key) *batch.Batch {
 	if i, ok := o.index[key]; ok && !o.read[i].inOneRow() {
-		o.run.Fail(errWithin)
+		o.runner.Fail(errNeedsShard)
 	}
 	return nil
 }
 
 // RunOptimistically lets the function continue.
-func (o *optimistic) Leave() error { return nil }
+func (o *optimistic) RunOptimistically() error { return nil }
 
 // RequireShards stops the function.
-func (o *optimistic) Stay() error { return errWithin }
+func (o *optimistic) RequireShards() error { return errNeedsShard }

@@ -22,57 +22,57 @@ import (
 // thus pays for no handover, and concurrent writers share a group commit. After drainRounds, or when a large task is
 // queued, a new goroutine takes over, so that no submitter works for others for long.
 type shard struct {
-	all *Appliers
+	all *Shards
 
-	mu       sync.Mutex // guards the seven fields below
-	queue    []*Task
-	spare    []*Task // an empty queue for the next swap
-	controls []func()
-	draining bool
-	seizing  []chan struct{} // commit groups that wait to acquire the shard
-	heavy    bool            // a queued task is Large
-	dead     bool            // the store failed while this shard was working; nothing more runs
+	mu        sync.Mutex // guards the seven fields below
+	queue     []*Task
+	spare     []*Task // an empty queue for the next swap
+	controls  []func()
+	draining  bool
+	acquiring []chan struct{} // commit groups that wait to acquire the shard
+	heavy     bool            // a queued task is Large
+	dead      bool            // the store failed while this shard was working; nothing more runs
 
 	batch *batch.Batch // uncommitted changes; readers use a part of it
 
 	// The remaining fields belong to the drainer.
-	run      txn.Run
-	writes   writes                // change log records of the batch
-	expected func(object.Key) bool // calls batch.Prefetch; allocated once
-	besides  []*detour             // slow runs in progress, with the tasks that wait for them
-	leaving  []*detour             // slow runs that start when the batch is committed
-	returned []*detour             // slow runs that end with the batch
-	joined   []*Task               // tasks of the ending runs, except the first of each
+	runner      txn.Runner
+	writes      writes                // change log records of the batch
+	prefetchKey func(object.Key) bool // calls batch.Prefetch; allocated once
+	slowRuns    []*slowRun            // slow runs in progress, with the tasks that wait for them
+	starting    []*slowRun            // slow runs that start when the batch is committed
+	ending      []*slowRun            // slow runs that end with the batch
+	absorbed    []*Task               // tasks of the ending runs, except the first of each
 }
 
 const (
 	drainRounds = 8
 	maxBatch    = 1024 // tasks in one batch
 	// targetBatch is about the number of tasks whose keys and objects stay in the CPU cache from lookup to commit.
-	nearBatch = 96
+	targetBatch = 96
 )
 
 // batchSize returns how many queued tasks form the next batch. Tasks submitted together stay together. If every batch
 // is synced, it takes as many as possible.
-func batchOf(tasks []*Task, synced bool) int {
-	most := min(len(tasks), maxBatch)
+func batchSize(tasks []*Task, synced bool) int {
+	limit := min(len(tasks), maxBatch)
 	if synced {
-		return most
+		return limit
 	}
-	n := min(most, nearBatch)
-	for n < most && tasks[n].group == tasks[n-1].group {
+	n := min(limit, targetBatch)
+	for n < limit && tasks[n].submission == tasks[n-1].submission {
 		n++
 	}
 	return n
 }
 
-func newShard(all *Appliers, b *batch.Batch) *shard {
+func newShard(all *Shards, b *batch.Batch) *shard {
 	sh := &shard{all: all, batch: b}
-	sh.expected = func(key object.Key) bool {
-		b.Expect(key)
+	sh.prefetchKey = func(key object.Key) bool {
+		b.Prefetch(key)
 		return true
 	}
-	b.Fail = sh.run.Fail
+	b.Fail = sh.runner.Fail
 	b.Ranks.Control, b.Wake = sh.control, sh.wake
 	return sh
 }
@@ -146,7 +146,7 @@ func (sh *shard) drain(rounds int) {
 
 		sh.batch.TakeOffers()
 		for rest := tasks; len(rest) > 0; {
-			n := batchOf(rest, sh.all.base.Disk.SyncsEach())
+			n := batchSize(rest, sh.all.base.Disk.SyncsEach())
 			sh.runBatch(rest[:n])
 			sh.runWaiting()
 			rest = rest[n:]
@@ -167,25 +167,25 @@ func (sh *shard) runBatch(tasks []*Task) {
 	defer func() {
 		sh.batch.CloseRows()
 		for _, t := range unfinished {
-			if !t.away {
+			if !t.deferred {
 				refuse([]*Task{t}, disk.ErrFailed) // the commit is in doubt
 			}
 		}
 	}()
 	now := sh.all.base.Now().UnixMilli()
-	if len(tasks) >= txn.WorthGathering {
-		sh.expect(tasks)
+	if len(tasks) >= txn.MinPrefetch {
+		sh.prefetch(tasks)
 	}
 	for _, t := range tasks {
-		if len(sh.besides) == 0 || !sh.waits(t) {
+		if len(sh.slowRuns) == 0 || !sh.waitForSlowRun(t) {
 			sh.runTask(t, now)
 		}
 	}
-	if len(sh.joined) > 0 {
-		tasks = slices.Concat(tasks, sh.joined)
+	if len(sh.absorbed) > 0 {
+		tasks = slices.Concat(tasks, sh.absorbed)
 		unfinished = tasks
-		clear(sh.joined)
-		sh.joined = sh.joined[:0]
+		clear(sh.absorbed)
+		sh.absorbed = sh.absorbed[:0]
 	}
 	err := sh.commit(tasks)
 	sh.all.logCommit(&sh.writes, err, sh)
@@ -193,26 +193,26 @@ func (sh *shard) runBatch(tasks []*Task) {
 		sh.all.base.Disk.Fail(fmt.Errorf("write: %w", err))
 	}
 	for _, t := range tasks {
-		if t.away {
+		if t.deferred {
 			continue
 		}
 		if err != nil && t.Err == nil {
 			t.Err, t.Changes = disk.ErrFailed, nil
 		}
 		for i := range t.Changes {
-			t.Changes[i].Settle()
+			t.Changes[i].Resolve()
 		}
 	}
-	sh.batch.Forget()
+	sh.batch.Reset()
 	sh.batch.CloseRows()
-	sh.batch.Tell()
+	sh.batch.Notify()
 	for _, t := range tasks {
 		unfinished = unfinished[1:]
-		if !t.away {
+		if !t.deferred {
 			t.finish()
 		}
 	}
-	sh.depart()
+	sh.startSlowRuns()
 }
 
 // commit commits the batch. Readers see all changes of a task at once.
@@ -220,7 +220,7 @@ func (sh *shard) commit(tasks []*Task) error {
 	commits := &sh.all.base.Underway
 	defer commits.Open(commits.Close(func(yield func(object.Key) bool) {
 		for _, t := range tasks {
-			if !t.away && len(t.Changes) > 1 && !t.changed(yield) {
+			if !t.deferred && len(t.Changes) > 1 && !t.changed(yield) {
 				return
 			}
 		}
@@ -238,10 +238,10 @@ func (sh *shard) die() {
 	sh.queue, sh.controls = nil, nil
 	sh.mu.Unlock()
 	refuse(tasks, disk.ErrClosed)
-	for _, b := range sh.besides {
+	for _, b := range sh.slowRuns {
 		refuse(b.waiting, disk.ErrClosed)
 	}
-	for _, b := range sh.leaving {
+	for _, b := range sh.starting {
 		refuse(b.tasks[:1], disk.ErrClosed)
 	}
 	for _, f := range controls {
@@ -250,32 +250,32 @@ func (sh *shard) die() {
 }
 
 func (sh *shard) runTask(t *Task, now int64) {
-	if t.beside != nil && sh.back(t) {
+	if t.slow != nil && sh.finishSlow(t) {
 		return
 	}
-	leaves := mayLeave(t)
-	if leaves && t.Large && t.beside == nil {
-		sh.leave(t)
+	canRunSlow := mayRunSlow(t)
+	if canRunSlow && t.Large && t.slow == nil {
+		sh.deferSlow(t)
 		return
 	}
 	base := sh.all.base
 	if t.StandsFor != nil {
-		sh.run.Begin(base, (*standIn)(sh), txn.Terms{Now: now, StandsIn: true})
+		sh.runner.Begin(base, (*hintSource)(sh), txn.Options{Now: now, Fallback: true})
 	} else {
-		sh.run.Begin(base, (*applied)(sh), txn.Terms{Now: now, In: sh.batch, Forgets: true})
+		sh.runner.Begin(base, (*shardSource)(sh), txn.Options{Now: now, Batch: sh.batch, MayForget: true})
 	}
-	sh.batch.Begin(leaves)
-	record, err := sh.run.DoLogged(t.Body, &sh.all.changeLog)
+	sh.batch.Begin(canRunSlow)
+	record, err := sh.runner.DoLogged(t.Body, &sh.all.changeLog)
 	t.Err = err
 	sh.batch.Begin(false)
-	refused, out := sh.run.Refused(), sh.run.Outcome()
-	if leaves && (refused == batch.ErrBeside || t.Err == nil && refused == nil && sh.makesLong(out)) {
-		sh.leave(t)
+	refused, out := sh.runner.Refused(), sh.runner.Outcome()
+	if canRunSlow && (refused == batch.ErrSlowPath || t.Err == nil && refused == nil && sh.makesLong(out)) {
+		sh.deferSlow(t)
 		return
 	}
-	sh.ended(t)
+	sh.endSlowRun(t)
 	if t.Err == nil {
-		t.Err = cmp.Or(refused, base.CheckRoom(out, func(key object.Key) *object.Object { return sh.batch.Of(key).Object }))
+		t.Err = cmp.Or(refused, base.CheckSpace(out, func(key object.Key) *object.Object { return sh.batch.Of(key).Object }))
 	} else {
 		sh.all.base.Logger.Error("a task failed", "error", t.Err)
 	}
@@ -283,59 +283,59 @@ func (sh *shard) runTask(t *Task, now int64) {
 		base.CountRefused(t.Err)
 		return
 	}
-	sh.run.ForgetRemoved(t.By)
-	sh.take(t, out)
+	sh.runner.ForgetRemoved(t.By)
+	sh.addOutcome(t, out)
 	sh.writes.add(record)
 }
 
 // addOutcome adds the outcome of a task to the batch.
-func (sh *shard) take(t *Task, out *txn.Outcome) {
-	t.Changes = t.room[:0]
-	if n := len(out.Edits) + len(out.Merged); n > len(t.room) {
+func (sh *shard) addOutcome(t *Task, out *txn.Outcome) {
+	t.Changes = t.oneChange[:0]
+	if n := len(out.Edits) + len(out.Merged); n > len(t.oneChange) {
 		t.Changes = slices.Grow(t.Room[:0], n)
 	}
 	if len(out.Hints) > 0 || t.StandsFor != nil {
-		if sh.takeHints(t, out); t.StandsFor != nil {
+		if sh.addHints(t, out); t.StandsFor != nil {
 			return
 		}
 	}
-	base, logs := sh.all.base, sh.all.logs.Load()
-	sole := !logs && base.Sole()
+	base, keepsBacklog := sh.all.base, sh.all.keepsBacklog.Load()
+	standalone := !keepsBacklog && base.Sole()
 	for i := range out.Edits {
 		e := &out.Edits[i]
 		o := e.Result(base, sh.batch)
 		var c txn.Change
-		if sole {
-			c = e.SoleChange(base)
+		if standalone {
+			c = e.StandaloneChange(base)
 		} else {
 			c = e.Change(base)
 		}
-		if o.Outline != nil && logs {
+		if o.Outline != nil && keepsBacklog {
 			sh.batch.Log(backlog.Entry{Key: e.Key, Dot: e.Edit.Dot(), Delta: c.Delta})
 		}
-		c.Await(e.Put(sh.batch, t.By))
+		c.Bind(e.Put(sh.batch, t.By))
 		t.Changes = append(t.Changes, c)
 	}
 	for _, m := range out.Merged {
 		if k := sh.batch.Of(m.Key); m.Rows != nil {
 			k.Adopt(m.Rows)
-		} else if m.Left {
-			k.Leave()
+		} else if m.RowsMoved {
+			k.ReleaseRows()
 		}
 		c := txn.Change{Key: m.Key, Delta: m.Delta}
-		c.Await(sh.batch.Put(m.Key, m.Object, nil, t.By))
+		c.Bind(sh.batch.Put(m.Key, m.Object, nil, t.By))
 		t.Changes = append(t.Changes, c)
 	}
-	if logs {
+	if keepsBacklog {
 		sh.batch.Log(out.Applied...)
 	}
 }
 
 // shardSource is the txn.Source of an ordinary task in its shard.
-type applied shard
+type shardSource shard
 
 // Load returns the object as earlier tasks left it.
-func (a *applied) Load(key object.Key) (*object.Object, error) {
+func (a *shardSource) Load(key object.Key) (*object.Object, error) {
 	k, err := a.batch.Find(key)
 	if err != nil {
 		return nil, err
@@ -344,7 +344,7 @@ func (a *applied) Load(key object.Key) (*object.Object, error) {
 }
 
 // Whole is Load with a size limit. The shard is the only writer, so the cells cannot change meanwhile.
-func (a *applied) Whole(key object.Key) (*object.Object, error) {
+func (a *shardSource) Whole(key object.Key) (*object.Object, error) {
 	o, err := a.Load(key)
 	if err == nil && o != nil && o.Outline != nil && o.Outline.Bytes > a.all.base.MaxTaken {
 		return nil, fmt.Errorf("%w: %d bytes", lookup.ErrTooLarge, o.Outline.Bytes)
@@ -353,18 +353,18 @@ func (a *applied) Whole(key object.Key) (*object.Object, error) {
 }
 
 // Hint returns the hint as earlier tasks left it.
-func (a *applied) Hint(key object.Key) (*row.Hint, error) { return a.batch.Hint(key) }
+func (a *shardSource) Hint(key object.Key) (*row.Hint, error) { return a.batch.Hint(key) }
 
 // Batch returns the shard's batch.
-func (a *applied) Batch(object.Key) *batch.Batch { return a.batch }
+func (a *shardSource) Batch(object.Key) *batch.Batch { return a.batch }
 
 // prefetch looks up the keys that tasks will read.
-func (sh *shard) expect(tasks []*Task) {
+func (sh *shard) prefetch(tasks []*Task) {
 	for _, t := range tasks {
-		sh.expectOf(t)
-		if body, ok := t.Body.(txn.Pointed); ok {
-			if key, name, ok := body.Element(); ok {
-				sh.batch.ExpectElement(key, name)
+		sh.prefetchKeys(t)
+		if fn, ok := t.Body.(txn.ElementKeyed); ok {
+			if key, name, ok := fn.Element(); ok {
+				sh.batch.PrefetchElement(key, name)
 			}
 		}
 	}
@@ -372,8 +372,8 @@ func (sh *shard) expect(tasks []*Task) {
 }
 
 // prefetchKeys adds a task's keys to the batch's next prefetch.
-func (sh *shard) expectOf(t *Task) {
-	if body, ok := t.Body.(txn.Keyed); ok {
-		body.Keys(sh.expected)
+func (sh *shard) prefetchKeys(t *Task) {
+	if fn, ok := t.Body.(txn.Keyed); ok {
+		fn.Keys(sh.prefetchKey)
 	}
 }

@@ -9,19 +9,19 @@ func TestWhereABatchEnds(t *testing.T) {
 		want      int
 	}{
 		"few are one":                     {[]int{1, 2, 3}, false, 6},
-		"many are cut":                    {[]int{nearBatch, 5}, false, nearBatch},
-		"not within a submission":         {[]int{nearBatch - 1, 5, 5}, false, nearBatch + 4},
+		"many are cut":                    {[]int{targetBatch, 5}, false, targetBatch},
+		"not within a submission":         {[]int{targetBatch - 1, 5, 5}, false, targetBatch + 4},
 		"unless that is too large":        {[]int{maxBatch + 1}, false, maxBatch},
-		"all share one wait for the disk": {[]int{nearBatch, nearBatch, 5}, true, 2*nearBatch + 5},
+		"all share one wait for the disk": {[]int{targetBatch, targetBatch, 5}, true, 2*targetBatch + 5},
 	} {
 		var tasks []*Task
 		for _, n := range c.submitted {
-			g := &group{}
+			g := &submission{}
 			for range n {
-				tasks = append(tasks, &Task{group: g})
+				tasks = append(tasks, &Task{submission: g})
 			}
 		}
-		if got := batchOf(tasks, c.synced); got != c.want {
+		if got := batchSize(tasks, c.synced); got != c.want {
 			t.Errorf("%s: %d tasks, want %d", name, got, c.want)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // Task is one unit of work on the keys of one slot.
 type Task struct {
 	Slot object.Slot
-	Body txn.Body
+	Body txn.Func
 	// FallbackFor lists the owners for which this node acts as a fallback, or is nil. A fallback task reads and edits
 	// the hints of its keys instead of the objects, and its changes become hints for these owners.
 	StandsFor []row.Owner
@@ -30,20 +30,20 @@ type Task struct {
 	// doubt.
 	Err error
 
-	group  *group
-	room   [1]txn.Change // backs Changes in the common case
-	beside *detour       // set from the task's move to the slow path until it ends
-	away   bool          // the task does not finish in this batch
+	submission *submission
+	oneChange  [1]txn.Change // backs Changes in the common case
+	slow       *slowRun      // set from the task's move to the slow path until it ends
+	deferred   bool          // the task does not finish in this batch
 }
 
 // submission tracks the tasks of one call of Do.
-type group struct {
+type submission struct {
 	left atomic.Int32
 	done func()
 }
 
 func (t *Task) finish() {
-	if g := t.group; g.left.Add(-1) == 0 && g.done != nil {
+	if g := t.submission; g.left.Add(-1) == 0 && g.done != nil {
 		g.done()
 	}
 }
@@ -51,7 +51,7 @@ func (t *Task) finish() {
 // refuse fails tasks that will not run, or not to completion.
 func refuse(tasks []*Task, why error) {
 	for _, t := range tasks {
-		if b := t.beside; b != nil && !t.away {
+		if b := t.slow; b != nil && !t.deferred {
 			refuse(b.tasks[1:], why) // the tasks that its slow run absorbed
 		}
 		t.Err, t.Changes = why, nil

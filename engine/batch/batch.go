@@ -42,7 +42,7 @@ type Base struct {
 	Expiring    *expiry.Counts
 	Generations *generation.Keeper
 	Hints       *hint.Ledger
-	Room        *quota.Account
+	Memory      *quota.Account
 	Watched     *watch.Keys
 	Observer    *watch.Observer
 
@@ -51,7 +51,7 @@ type Base struct {
 	// row.
 	InlineBytes, RowBytes int
 	// MaxShardScan is how many rows a txn function that allows long scans may read before it moves to the slow path.
-	RowsWithin int
+	MaxShardScan int
 
 	// Sequence is the number of the last batch. RunBytes limits the runs that each shard caches for readers.
 	Sequence atomic.Uint64
@@ -78,15 +78,15 @@ type Batch struct {
 
 	base  *Base
 	cache *cache.Writer
-	body  body
+	fn    funcState
 
-	keys  map[object.Key]*Key
-	most  int // the peak size of keys
-	order []*Key
-	free  []*Key
-	last  *Key // the last key requested: a task uses its key several times
-	ahead ahead
-	hints hints
+	keys     map[object.Key]*Key
+	peakKeys int // the peak size of keys
+	order    []*Key
+	free     []*Key
+	last     *Key // the last key requested: a task uses its key several times
+	prefetch prefetch
+	hints    hints
 
 	objects object.Arena
 	seen    seenMaps
@@ -95,16 +95,16 @@ type Batch struct {
 	blocks  *disk.Iterator // for blocks of long strings
 
 	// What the commit writes and then publishes.
-	stored    *disk.Batch
-	dues      *disk.Batch // the expiry index rows, appended to stored
-	changes   []summary.Change
-	deltas    []backlog.Entry
-	filled    []*generation.Filling // new generations that the commit attaches to objects
-	long      []*long               // long rows whose pieces were written on the slow path
-	woken     []object.Key          // watched keys that the batch has changed
-	observed  []watch.Change        // all changed keys, while the observer is on
-	name, row []byte                // scratch buffers, like cellName
-	cellName  []byte
+	stored      *disk.Batch
+	expiryRows  *disk.Batch // the expiry index rows, appended to stored
+	changes     []summary.Change
+	deltas      []backlog.Entry
+	generations []*generation.Filling // new generations that the commit attaches to objects
+	long        []*preparedRow        // long rows whose pieces were written on the slow path
+	woken       []object.Key          // watched keys that the batch has changed
+	observed    []watch.Change        // all changed keys, while the observer is on
+	name, row   []byte                // scratch buffers, like cellName
+	cellName    []byte
 }
 
 // keptKeys is the number of keys whose memory is kept for the next batch.
@@ -114,55 +114,55 @@ const keptKeys = 4 << 10
 func New(base *Base, index, first, end int) *Batch {
 	b := &Batch{base: base, Apply: base.Disk.Apply, cache: base.Cache.NewWriter(), keys: map[object.Key]*Key{}, Backlog: backlog.New(0)}
 	b.Summaries.Begin(index, first, end)
-	b.Runs.Walk, b.points.Disk = b.walkRows, base.Disk
+	b.Runs.Walk, b.points.Disk = b.scanRows, base.Disk
 	return b
 }
 
 // funcState tracks whether the running txn function must move to the slow path.
-type body struct {
-	leaves bool // it may restart on the slow path
-	far    bool // it allows long scans
-	left   bool // it must restart
-	walked int  // rows of large collections
+type funcState struct {
+	mayRunSlow bool // it may restart on the slow path
+	longScan   bool // it allows long scans
+	restart    bool // it must restart
+	scanned    int  // rows of large collections
 }
 
 // ErrSlowPath stops a txn function that must restart on the slow path, because it met a long row or scanned too many
 // rows.
-var ErrBeside = errors.New("the task restarts on the slow path")
+var ErrSlowPath = errors.New("the task restarts on the slow path")
 
 // Begin starts a txn function. mayRunSlow says whether it may fail with ErrSlowPath.
-func (b *Batch) Begin(leaves bool) { b.body = body{leaves: leaves} }
+func (b *Batch) Begin(mayRunSlow bool) { b.fn = funcState{mayRunSlow: mayRunSlow} }
 
 // AllowLongScan declares that the function may scan many rows.
-func (b *Batch) Far() { b.body.far = true }
+func (b *Batch) AllowLongScan() { b.fn.longScan = true }
 
 // CheckSlowPath returns ErrSlowPath if the upcoming work is expensive and the function may take the slow path.
-func (b *Batch) Leave(much bool) error {
-	if !b.body.leaves || !much {
+func (b *Batch) CheckSlowPath(expensive bool) error {
+	if !b.fn.mayRunSlow || !expensive {
 		return nil
 	}
-	b.body.left = true
-	return ErrBeside
+	b.fn.restart = true
+	return ErrSlowPath
 }
 
 // restarting reports whether the function must restart.
-func (b *Batch) left() bool { return b.body.left }
+func (b *Batch) restarting() bool { return b.fn.restart }
 
 // countRow counts a scanned row of the store, and reports whether the scan may continue.
-func (b *Batch) step() bool {
-	if !b.body.leaves || !b.body.far {
+func (b *Batch) countRow() bool {
+	if !b.fn.mayRunSlow || !b.fn.longScan {
 		return true
 	}
-	if b.body.walked++; b.body.walked > b.base.RowsWithin && !b.body.left {
-		b.Fail(b.Leave(true))
+	if b.fn.scanned++; b.fn.scanned > b.base.MaxShardScan && !b.fn.restart {
+		b.Fail(b.CheckSlowPath(true))
 	}
-	return !b.body.left
+	return !b.fn.restart
 }
 
 // mayRead reports whether the function may read the given number of bytes of a long string. If not, it restarts on the
 // slow path.
 func (b *Batch) mayRead(bytes int) bool {
-	err := b.Leave(bytes > b.base.RowBytes)
+	err := b.CheckSlowPath(bytes > b.base.RowBytes)
 	if err != nil {
 		b.Fail(err)
 	}
@@ -190,13 +190,13 @@ func (b *Batch) CloseRows() {
 }
 
 // Reset ends the batch, and frees its keys and the objects decoded or built for it.
-func (b *Batch) Forget() {
+func (b *Batch) Reset() {
 	// maps never shrink, and clear takes time proportional to their capacity
-	if n := len(b.order); n > keptKeys || b.most > fewKeys && 16*n < b.most {
-		b.keys, b.most = map[object.Key]*Key{}, 0
+	if n := len(b.order); n > keptKeys || b.peakKeys > fewKeys && 16*n < b.peakKeys {
+		b.keys, b.peakKeys = map[object.Key]*Key{}, 0
 	} else {
 		clear(b.keys)
-		b.most = max(b.most, n)
+		b.peakKeys = max(b.peakKeys, n)
 	}
 	for _, k := range b.order {
 		if k.Rows != nil {
@@ -214,7 +214,7 @@ func (b *Batch) Forget() {
 	clear(b.deltas)
 	b.deltas = b.deltas[:0]
 	b.objects.Clear()
-	b.hints.forget()
+	b.hints.reset()
 }
 
 // fewKeys is the size up to which a map is reused, however small the next batches are.

@@ -23,7 +23,7 @@ import (
 )
 
 // harness is one batch over a disk, without a shard.
-type world struct {
+type harness struct {
 	t      *testing.T
 	base   *Base
 	time   causal.Time
@@ -31,13 +31,13 @@ type world struct {
 	*Batch
 }
 
-func open(t *testing.T) *world {
+func open(t *testing.T) *harness {
 	t.Helper()
 	d := disktest.Open(t, disktest.New(), time.Now)
 	var err error
-	w := &world{t: t, base: &Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Room: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
-		Now: time.Now, InlineBytes: 200, RowBytes: 10_000, RowsWithin: 100,
+	w := &harness{t: t, base: &Base{
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
+		Now: time.Now, InlineBytes: 200, RowBytes: 10_000, MaxShardScan: 100,
 	}}
 	w.base.Generations = generation.New(d, w.base.Present, w.base.RowBytes)
 	if w.base.Hints, err = hint.Open(d, 1000); err != nil {
@@ -60,7 +60,7 @@ func open(t *testing.T) *world {
 }
 
 // edit changes a key as a task does.
-func (w *world) edit(key object.Key, change func(*object.Edit)) {
+func (w *harness) edit(key object.Key, change func(*object.Edit)) {
 	w.t.Helper()
 	w.time++
 	k, err := w.Find(key)
@@ -72,18 +72,18 @@ func (w *world) edit(key object.Key, change func(*object.Edit)) {
 	w.Put(key, e.Result(), nil, 0)
 }
 
-func (w *world) commit() {
+func (w *harness) commit() {
 	w.t.Helper()
 	if err := w.Commit(); err != nil {
 		w.t.Fatal(err)
 	}
-	w.Forget()
+	w.Reset()
 	w.CloseRows()
-	w.Tell()
+	w.Notify()
 }
 
 // shown is the value of a key as readers see it, "" when there is none.
-func (w *world) shown(key object.Key) string {
+func (w *harness) shown(key object.Key) string {
 	w.t.Helper()
 	o, err := w.base.Keys.Get(key)
 	if err != nil {
@@ -141,7 +141,7 @@ func TestRefusedCommit(t *testing.T) {
 	if err := w.Commit(); !errors.Is(err, refused) {
 		t.Errorf("the commit ended with %v", err)
 	}
-	w.Forget()
+	w.Reset()
 	if got := w.shown(key); got != "1" {
 		t.Errorf("readers see %q", got)
 	}
@@ -207,7 +207,7 @@ func TestLongRows(t *testing.T) {
 		return p
 	}
 	p := prepare()
-	if !w.IsStill(key, found) || p.Void() {
+	if !w.Unchanged(key, found) || p.Void() {
 		t.Fatal("the key has changed meanwhile")
 	}
 	if _, err := w.Find(key); err != nil {
@@ -218,17 +218,17 @@ func TestLongRows(t *testing.T) {
 	if got := w.shown(key); got != string(value) {
 		t.Errorf("%d bytes of %d", len(got), len(value))
 	}
-	if w.IsStill(key, found) {
+	if w.Unchanged(key, found) {
 		t.Error("the key has not changed")
 	}
-	w.Forget()
+	w.Reset()
 	w.base.Cache.Clear()
 	w.Begin(true)
-	if k, err := w.Find(key); err == nil && k.Object.Text() == nil || err != nil && !errors.Is(err, ErrBeside) {
+	if k, err := w.Find(key); err == nil && k.Object.Text() == nil || err != nil && !errors.Is(err, ErrSlowPath) {
 		t.Errorf("a long row is read in the applier: %v", err)
 	}
 	w.Begin(false)
-	w.Forget()
+	w.Reset()
 	p = prepare()
 	w.base.Generations.Void()
 	if !p.Void() {
@@ -245,9 +245,9 @@ func TestHintsAreWritten(t *testing.T) {
 	if h, err := w.Hint(key); h != nil || err != nil {
 		t.Fatal(h, err)
 	}
-	room := w.HintRoom()
+	buf := w.HintCapacity()
 	w.PutHint(key, &row.Hint{Debts: []row.Debt{{Owner: "a", Since: 1000}}, Object: e.Result()})
-	if w.HintRoom() >= room {
+	if w.HintCapacity() >= buf {
 		t.Error("a hint takes no room")
 	}
 	w.commit()

@@ -16,8 +16,8 @@ type seenCell struct {
 // cell looks up a cell in the hot cache, and then in the store.
 func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err error) {
 	if row.Cacheable(name) {
-		var room row.CacheKeyRoom
-		key := g.CacheKey(room[:0], name)
+		var buf row.CacheKeyRoom
+		key := g.CacheKey(buf[:0], name)
 		if c.versions, c.cached, err = lookup.CellIn(b.base.Cache.Get(key)); c.cached || err != nil {
 			return c, err
 		}
@@ -31,29 +31,29 @@ func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err er
 
 // maxCachedCells limits the cells of one key that a batch adds to the cache. More than that is a whole object from
 // another node, whose cells are unlikely to be read soon.
-const cacheAtOnce = 1024
+const maxCachedCells = 1024
 
 // cacheCells puts the cells that the batch changed or read from disk into the hot cache. seq is the batch's sequence
 // number.
-func (r *Rows) fillCells(seq uint64) {
-	var room row.CacheKeyRoom
+func (r *Rows) cacheCells(seq uint64) {
+	var buf row.CacheKeyRoom
 	many := 0
 	r.Changes.Scan(func(name object.CellName, versions []causal.Version) bool {
 		if row.Cacheable(name) {
 			many++
 			if len(versions) == 0 { // it may have been found by a scan, which bypasses the cache
-				r.batch.ahead.cells.Add(r.Generation, name)
+				r.batch.prefetch.cells.Add(r.Generation, name)
 			}
 		}
-		return many <= cacheAtOnce
+		return many <= maxCachedCells
 	})
-	r.batch.approachCells(false)
+	r.batch.warmCells(false)
 	put := func(name object.CellName, versions []causal.Version, changed bool) {
-		key := r.CacheKey(room[:0], name)
+		key := r.CacheKey(buf[:0], name)
 		if changed {
 			r.batch.Offers.Write(key, seq)
 		}
-		if (len(versions) == 0 || many > cacheAtOnce) && r.batch.base.Cache.Get(key) == nil {
+		if (len(versions) == 0 || many > maxCachedCells) && r.batch.base.Cache.Get(key) == nil {
 			return
 		}
 		r.batch.cache.Put(lookup.CellRecord(key, versions, &r.batch.row))

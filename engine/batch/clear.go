@@ -41,12 +41,12 @@ func (b *Batch) Clear() error {
 
 // RepairSummary adds a difference to a slot's summary, in memory and on disk, unless the store was cleared meanwhile.
 // It must be called by the shard.
-func (b *Batch) Mend(slot object.Slot, fault *summary.Slot, resets int) error {
+func (b *Batch) RepairSummary(slot object.Slot, diff *summary.Slot, resets int) error {
 	if b.Summaries.Resets != resets {
 		return nil
 	}
 	seq := b.base.Sequence.Add(1)
-	stored := b.Summaries.Mend(slot, fault, seq)
+	stored := b.Summaries.Mend(slot, diff, seq)
 	out := b.base.Disk.NewBatch()
 	defer out.Close()
 	err := out.Set(row.SummaryKey(slot), stored)

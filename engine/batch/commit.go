@@ -16,7 +16,7 @@ import (
 
 // Commit writes all changed keys atomically, and only then publishes them to readers.
 func (b *Batch) Commit() error {
-	b.arrange()
+	b.sortKeys()
 	b.changes = b.changes[:0]
 	for _, k := range b.order {
 		if k.changed {
@@ -41,25 +41,25 @@ func (b *Batch) Commit() error {
 	}
 	if err == nil {
 		b.fillCache()
-		b.drop()
+		b.notifyDropped()
 	}
 	return err
 }
 
 // sortKeys sorts the changed keys into row order. Neighbors in Pebble's memtable are reached through the same skip list
 // nodes, which then stay in the CPU cache.
-func (b *Batch) arrange() {
+func (b *Batch) sortKeys() {
 	for _, k := range b.order {
 		if k.changed {
-			k.place = row.PlaceOf(k.Key)
+			k.position = row.PlaceOf(k.Key)
 		}
 	}
-	slices.SortFunc(b.order, func(a, b *Key) int { return cmp.Compare(a.place, b.place) })
+	slices.SortFunc(b.order, func(a, b *Key) int { return cmp.Compare(a.position, b.position) })
 }
 
 // changeOf returns the effect of a changed key on its slot's summary. k.Record must still be the old record.
 func changeOf(k *Key) summary.Change {
-	c := summary.Change{Slot: k.place.Slot(), Bucket: uint8(k.place.Position().Bucket()), DB: k.Key.DB}
+	c := summary.Change{Slot: k.position.Slot(), Bucket: uint8(k.position.Position().Bucket()), DB: k.Key.DB}
 	c.Leaf = merkle.Leaf(k.Key, k.Record.Digest()) ^ merkle.Leaf(k.Key, k.digest)
 	if mutant.TreesMissMerges && k.Object.Birth == 0 {
 		c.Leaf = 0
@@ -78,11 +78,11 @@ func (b *Batch) write(seq uint64) error {
 	if b.stored == nil {
 		b.stored = b.base.Disk.NewBatch()
 	}
-	if b.dues == nil {
-		b.dues = b.base.Disk.NewBatch()
+	if b.expiryRows == nil {
+		b.expiryRows = b.base.Disk.NewBatch()
 	}
 	out := b.stored
-	defer b.settleFilled()
+	defer b.endGenerations()
 	if b.base.Disk.Failed() {
 		return disk.ErrFailed // Pebble may still be using the batch that failed
 	}
@@ -93,11 +93,11 @@ func (b *Batch) write(seq uint64) error {
 			}
 		}
 	}
-	if !b.dues.Empty() { // added together to keep neighbors adjacent: see sortKeys
-		if err := out.Add(b.dues); err != nil {
+	if !b.expiryRows.Empty() { // added together to keep neighbors adjacent: see sortKeys
+		if err := out.Add(b.expiryRows); err != nil {
 			return err
 		}
-		b.dues.Reset()
+		b.expiryRows.Reset()
 	}
 	if err := b.writeHints(out); err != nil {
 		return err
@@ -123,13 +123,13 @@ const maxKeptBatch = 1 << 20
 
 // stage adds all rows of a changed key to a disk batch.
 func (b *Batch) stage(out *disk.Batch, k *Key, seq uint64) error {
-	b.name = row.AppendKeyAt(b.name[:0], k.place, k.Key)
+	b.name = row.AppendKeyAt(b.name[:0], k.position, k.Key)
 	b.Offers.Write(k.Key, seq)
 	old, long := row.PiecesOf(k.Record.Row())
 	if long && !keepsBlocks(k.Object, old) {
 		k.dropped = append(k.dropped, row.Generation{Slot: k.Key.Slot(), At: old.Generation})
 	}
-	if err := b.stageDue(b.dues, k); err != nil {
+	if err := b.stageExpiry(b.expiryRows, k); err != nil {
 		return err
 	}
 	if err := k.stageCells(out); err != nil {
@@ -143,7 +143,7 @@ func (b *Batch) stage(out *disk.Batch, k *Key, seq uint64) error {
 func (b *Batch) stageObject(out *disk.Batch, k *Key, old row.Pieces) error {
 	if k.Object.OrNone() == nil {
 		k.Record = lookup.Absent(k.Key)
-		return out.PutObject(k.place, b.name, k.Record)
+		return out.PutObject(k.position, b.name, k.Record)
 	}
 	if k.Record.Digest() == 0 {
 		b.base.Present.Add(merkle.HashOf(k.Key))
@@ -156,7 +156,7 @@ func (b *Batch) stageObject(out *disk.Batch, k *Key, old row.Pieces) error {
 		return err
 	}
 	if _, long := row.PiecesOf(k.Record.Row()); !long && k.Object.Outline == nil {
-		return out.PutObject(k.place, b.name, k.Record)
+		return out.PutObject(k.position, b.name, k.Record)
 	}
 	out.Replace(k.Key)
 	return b.stageRow(out, b.name, k.Key.Slot(), k.Record.Row(), 0, k.Object)
@@ -191,7 +191,7 @@ func (b *Batch) fillCache() {
 			b.cache.Put(k.Record)
 		}
 		if k.Rows != nil {
-			k.Rows.fillCells(b.Offers.Committed())
+			k.Rows.cacheCells(b.Offers.Committed())
 		}
 		if k.changesRows() {
 			c := k.changedRows()
@@ -208,7 +208,7 @@ func (b *Batch) TakeOffers() {
 }
 
 // notifyDropped wakes the background deletion of generations if the batch has dropped any.
-func (b *Batch) drop() {
+func (b *Batch) notifyDropped() {
 	if slices.ContainsFunc(b.order, func(k *Key) bool { return len(k.dropped) > 0 }) {
 		b.base.Generations.Notify()
 	}

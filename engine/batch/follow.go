@@ -15,7 +15,7 @@ func (k *Key) changedRows() runs.Change {
 	c := runs.Change{Dropped: k.dropped, Adopted: k.adopted}
 	if k.Rows != nil {
 		c.Of, c.Rows, c.Fresh = k.Rows.At, &k.Rows.Changes, k.Rows.fresh
-		c.Cut = len(k.Rows.cuts) > 0
+		c.Cut = len(k.Rows.ranges) > 0
 		if k.Before != nil {
 			c.Before = k.Before.Outline
 		}
@@ -50,7 +50,7 @@ func (b *Batch) rankChanges(yield func(ranks.Change) bool) {
 	for _, k := range b.order {
 		c := ranks.Change{Dropped: k.dropped}
 		if k.Rows != nil {
-			c.Of, c.Rows, c.Cut, c.Counts = k.Rows.At, &k.Rows.Changes, len(k.Rows.cuts) > 0, &k.Rows.ranks
+			c.Of, c.Rows, c.Cut, c.Counts = k.Rows.At, &k.Rows.Changes, len(k.Rows.ranges) > 0, &k.Rows.ranks
 		}
 		if !yield(c) {
 			return

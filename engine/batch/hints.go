@@ -53,7 +53,7 @@ func (b *Batch) Hint(key object.Key) (*row.Hint, error) {
 }
 
 // HintCapacity returns how many bytes of hints may still be added.
-func (b *Batch) HintRoom() int64 {
+func (b *Batch) HintCapacity() int64 {
 	if b.base.Disk.Short() {
 		return 0
 	}
@@ -78,11 +78,11 @@ func (b *Batch) PutHint(key object.Key, after *row.Hint) *Key {
 
 // hintRow encodes a hint.
 func (b *Batch) hintRow(h *row.Hint) []byte {
-	size, most := longRow(h.Object, b.base.RowBytes), b.base.RowBytes
+	size, limit := longRow(h.Object, b.base.RowBytes), b.base.RowBytes
 	head := row.AppendDebts(nil, h.Debts)
 	if size == 0 {
 		stored := row.AppendHint(nil, b.base.Disk.Epoch(), h)
-		if size = len(stored); size <= len(head)+most {
+		if size = len(stored); size <= len(head)+limit {
 			return stored
 		}
 	}
@@ -128,11 +128,11 @@ func (b *Batch) publishHints(seq uint64) {
 		grown += after.Bytes - h.before.Bytes
 	}
 	if b.base.Disk.InMemory() {
-		b.base.Room.Grow(grown)
+		b.base.Memory.Grow(grown)
 	}
 }
 
-func (h *hints) forget() {
+func (h *hints) reset() {
 	if len(h.keys) > 0 {
 		*h = hints{}
 	}

@@ -11,12 +11,12 @@ import (
 // Keep decides whether an object's cells are stored inline or in rows. Cells move to rows when they exceed InlineBytes,
 // and stay there until no rows are left. It returns the object for the batch to continue with, allocated in buf unless
 // that is nil.
-func (b *Batch) Keep(k *Key, o *object.Object, room *object.OutlineRoom) *object.Object {
+func (b *Batch) Keep(k *Key, o *object.Object, buf *object.OutlineRoom) *object.Object {
 	switch {
 	case o.Outline != nil:
-		return b.fold(k, o, o.Outline, o.Outline.Changed, room)
+		return b.fold(k, o, o.Outline, o.Outline.Changed, buf)
 	case k.Rows != nil:
-		k.retire()
+		k.dropRows()
 	}
 	if len(o.Cells) <= fewCells && b.base.InlineBytes >= 0 || !b.base.large(o) {
 		return o
@@ -49,7 +49,7 @@ func (b *Base) large(o *object.Object) bool {
 }
 
 // dropRows drops the rows of a key whose cells are all inline.
-func (k *Key) retire() {
+func (k *Key) dropRows() {
 	if !k.Rows.fresh {
 		k.dropped = append(k.dropped, k.Rows.Generation)
 	}
@@ -57,11 +57,11 @@ func (k *Key) retire() {
 }
 
 // fold moves changed cells into a key's rows. It returns the header, with updated counts and no pending changes.
-func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []object.Cell, room *object.OutlineRoom) *object.Object {
-	if room == nil {
-		room = &object.OutlineRoom{}
+func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []object.Cell, buf *object.OutlineRoom) *object.Object {
+	if buf == nil {
+		buf = &object.OutlineRoom{}
 	}
-	header, out := room.Begin(o, of, k.Rows)
+	header, out := buf.Begin(o, of, k.Rows)
 	var name row.CacheKeyRoom
 	for i := range changed {
 		c := &changed[i]
@@ -74,7 +74,7 @@ func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []obj
 		kind.Derive(k.Rows, out.Known(c.Name.Kind()), c.Name, before.Versions, c.Versions)
 	}
 	if out.Rest() == 0 {
-		k.retire()
+		k.dropRows()
 		return header
 	}
 	out.Settle(!header.Tombstone())
@@ -118,11 +118,11 @@ func Given(rows *Rows) *Key {
 // Adopt replaces the key's rows with those of a state from Adopted or Given.
 func (k *Key) Adopt(from *Key) {
 	if k.Rows != nil {
-		k.retire()
+		k.dropRows()
 	}
 	k.Rows, k.adopted = from.Rows, from.adopted
 	k.dropped = append(k.dropped, from.dropped...)
 }
 
 // ReleaseRows detaches the key from its rows, which now belong to another key.
-func (k *Key) Leave() { k.Rows, k.adopted = nil, 0 }
+func (k *Key) ReleaseRows() { k.Rows, k.adopted = nil, 0 }

@@ -25,17 +25,17 @@ type Key struct {
 	Removal uint64
 	Emptied bool
 
-	digest  causal.Digest    // of Object's context, if changed
-	place   row.Place        // of the row, if changed
-	dropped []row.Generation // generations that the batch has cleared
-	adopted causal.Time      // a generation taken over from a copy or another key in this batch; usually 0
-	whole   []byte           // the encoding of Object, made on demand
-	by      uint64           // the writer: see watch.Change
+	digest   causal.Digest    // of Object's context, if changed
+	position row.Place        // of the row, if changed
+	dropped  []row.Generation // generations that the batch has cleared
+	adopted  causal.Time      // a generation taken over from a copy or another key in this batch; usually 0
+	whole    []byte           // the encoding of Object, made on demand
+	origin   uint64           // the writer: see watch.Change
 	// if changed, the earlier deadline that the key stays indexed under, if any: see stageExpiry
-	due     int64
-	found   bool // Before and Object are set
-	changed bool
-	loaded  bool // read from the store, not the cache
+	indexedAt int64
+	found     bool // Before and Object are set
+	changed   bool
+	loaded    bool // read from the store, not the cache
 
 	writes            int  // how often Put was called
 	hadFieldDeadlines bool // of Before, whose rows are unknown once the key has changed
@@ -69,7 +69,7 @@ func (b *Batch) Find(key object.Key) (*Key, error) {
 		}
 	}
 	pieces, long := row.PiecesOf(k.Record.Row())
-	if err := b.Leave(long && !pieces.Text); err != nil {
+	if err := b.CheckSlowPath(long && !pieces.Text); err != nil {
 		return nil, err
 	}
 	var err error
@@ -92,7 +92,7 @@ func (b *Batch) load(k *Key) error {
 	}
 	r, err := b.base.Keys.Read(k.Key, true)
 	if _, text := lookup.TextIn(r); err == nil && !text && lookup.IsShort(r) {
-		if err := b.Leave(true); err != nil {
+		if err := b.CheckSlowPath(true); err != nil {
 			return err
 		}
 		r, err = b.base.Keys.Read(k.Key, false)
@@ -138,17 +138,17 @@ func (b *Batch) add(key object.Key) (k *Key) {
 
 // Put replaces the object of a key that was loaded with Find. buf holds the object if its cells are in rows, and may be
 // nil. origin identifies the writer.
-func (b *Batch) Put(key object.Key, o *object.Object, room *object.OutlineRoom, by uint64) *Key {
+func (b *Batch) Put(key object.Key, o *object.Object, buf *object.OutlineRoom, origin uint64) *Key {
 	k := b.Of(key)
-	if k.changed && k.by != by {
-		by = 0
+	if k.changed && k.origin != origin {
+		origin = 0
 	}
 	if !k.changed {
 		k.hadFieldDeadlines = kind.NextDue(k.Before) != object.NoDeadline
 	}
-	k.by = by
+	k.origin = origin
 	k.writes++
-	k.Object, k.changed = b.Keep(k, o, room), true
+	k.Object, k.changed = b.Keep(k, o, buf), true
 	return k
 }
 
@@ -157,7 +157,7 @@ func (b *Batch) Arena() *object.Arena { return &b.objects }
 
 // Unchanged reports whether a key still has a record that was read outside the shard, and has not been changed in this
 // batch.
-func (b *Batch) IsStill(key object.Key, found cache.Record) bool {
+func (b *Batch) Unchanged(key object.Key, found cache.Record) bool {
 	k := b.enter(key)
 	if k.changed {
 		return false
@@ -188,7 +188,7 @@ func sameRow(a, b []byte) bool {
 }
 
 // SetLoaded gives the batch a key that was read outside the shard. Unchanged must have confirmed it.
-func (b *Batch) Found(key object.Key, r cache.Record, o *object.Object) {
+func (b *Batch) SetLoaded(key object.Key, r cache.Record, o *object.Object) {
 	k := b.Of(key)
 	k.Record, k.Before, k.Object, k.found = r, o, o, true
 }

@@ -15,7 +15,7 @@ import (
 
 // longRow estimates the row size of an object whose few cells exceed limit bytes, so that it can be encoded in place.
 // It returns 0 for any other object.
-func longRow(o *object.Object, most int) int {
+func longRow(o *object.Object, limit int) int {
 	if len(o.Cells) > 2*fewCells {
 		return 0
 	}
@@ -25,14 +25,14 @@ func longRow(o *object.Object, most int) int {
 			size += o.Cells[i].Versions[j].Len()
 		}
 	}
-	if size <= most {
+	if size <= limit {
 		return 0
 	}
-	return size + longRest
+	return size + longRowOverhead
 }
 
 // longRowOverhead usually exceeds what a row of few cells needs besides its payloads.
-const longRest = 1 << 10
+const longRowOverhead = 1 << 10
 
 // IsLong reports whether an object's row is better written on the slow path.
 func (b *Base) IsLong(o *object.Object) bool {
@@ -44,13 +44,13 @@ func (b *Base) IsLong(o *object.Object) bool {
 
 // encode builds the record of a changed key. A row above RowBytes is prepared for writing in pieces.
 func (b *Batch) encode(k *Key) (err error) {
-	if l := b.writtenBefore(k.Object); l != nil {
+	if l := b.preparedRowOf(k.Object); l != nil {
 		k.Record = l.record
 		return nil
 	}
 	size := longRow(k.Object, b.base.RowBytes)
 	if size == 0 {
-		b.row = row.Append(row.AppendDue(b.row[:0], k.due), b.base.Disk.Epoch(), k.Object)
+		b.row = row.Append(row.AppendDue(b.row[:0], k.indexedAt), b.base.Disk.Epoch(), k.Object)
 		if size = len(b.row); size <= b.base.RowBytes {
 			k.Record = cache.NewRecord(k.Key, k.digest, b.row)
 			return nil
@@ -86,17 +86,17 @@ func (b *Batch) stageRow(out *disk.Batch, name []byte, slot object.Slot, stored 
 		return out.Set(name, stored)
 	}
 	g := row.Generation{Slot: slot, At: p.Generation}
-	if !slices.ContainsFunc(b.filled, func(f *generation.Filling) bool { return f.Generation == g }) {
+	if !slices.ContainsFunc(b.generations, func(f *generation.Filling) bool { return f.Generation == g }) {
 		f, err := b.base.Generations.WritePieces(g, b.base.Generations.Pieces(stored[at+row.PiecesHead:]), nil)
-		if b.Fill(f); err != nil {
+		if b.TrackGeneration(f); err != nil {
 			return err
 		}
 	}
 	if err := out.Delete(row.DropKey(g)); err != nil {
 		return err
 	}
-	most := min(row.LongPayload, b.base.RowBytes/row.PiecesOfRow)
-	return out.Set(name, row.Append(bytes.Clone(stored[:at+row.PiecesHead]), b.base.Disk.Epoch(), row.Cut(o, most)))
+	limit := min(row.LongPayload, b.base.RowBytes/row.PiecesOfRow)
+	return out.Set(name, row.Append(bytes.Clone(stored[:at+row.PiecesHead]), b.base.Disk.Epoch(), row.Cut(o, limit)))
 }
 
 // keepsBlocks reports whether an object's long string still uses the blocks of the row that it replaces.
@@ -108,7 +108,7 @@ func keepsBlocks(o *object.Object, old row.Pieces) bool {
 // stageText adds the row of a long string, and its new or changed blocks, to a disk batch. old describes the previous
 // row's pieces.
 func (b *Batch) stageText(out *disk.Batch, k *Key, old row.Pieces) error {
-	if l := b.writtenBefore(k.Object); l != nil {
+	if l := b.preparedRowOf(k.Object); l != nil {
 		k.Record = l.record
 		return errors.Join(out.Delete(row.DropKey(l.rows.Generation)), out.Set(b.name, l.stored))
 	}
@@ -134,15 +134,15 @@ func (b *Batch) stageText(out *disk.Batch, k *Key, old row.Pieces) error {
 }
 
 // TrackGeneration registers a generation that is being written and that this batch will attach to an object.
-func (b *Batch) Fill(f *generation.Filling) { b.filled = append(b.filled, f) }
+func (b *Batch) TrackGeneration(f *generation.Filling) { b.generations = append(b.generations, f) }
 
 // endGenerations ends the writing of the tracked generations, after the disk batch.
-func (b *Batch) settleFilled() {
-	for _, f := range b.filled {
+func (b *Batch) endGenerations() {
+	for _, f := range b.generations {
 		f.End()
 	}
-	clear(b.filled)
-	b.filled = b.filled[:0]
+	clear(b.generations)
+	b.generations = b.generations[:0]
 	if len(b.long) > 0 {
 		b.base.Generations.Notify() // to drop the generations that were not used
 		clear(b.long)

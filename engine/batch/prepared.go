@@ -15,12 +15,12 @@ type Prepared struct {
 	Key    object.Key
 	Object *object.Object
 
-	cuts []cut // of its cell rows
-	long *long // nil unless its row is long
+	ranges []rangeDelete // of its cell rows
+	long   *preparedRow  // nil unless its row is long
 }
 
 // preparedRow is a long row whose pieces or blocks are already written.
-type long struct {
+type preparedRow struct {
 	object *object.Object
 	record cache.Record
 	stored []byte // the row, if it differs from the record's
@@ -30,7 +30,7 @@ type long struct {
 // Prepare writes the pieces of a long row, or finds the range deletions of a list.
 func (b *Base) Prepare(p *Prepared) (err error) {
 	if p.Object.Outline != nil {
-		p.Object, p.cuts = cutRows(p.Object, max(1, b.RowsWithin/cutsWithin))
+		p.Object, p.ranges = extractRangeDeletes(p.Object, max(1, b.MaxShardScan/rangeDeleteDivisor))
 		return nil
 	}
 	if t := p.Object.Text(); t != nil && t.ToWrite() <= b.RowBytes {
@@ -45,7 +45,7 @@ func (b *Base) Prepare(p *Prepared) (err error) {
 		p.Object = o
 		return b.prepareText(p, digest)
 	}
-	l := &long{object: o}
+	l := &preparedRow{object: o}
 	l.record = cache.MakeRecord(p.Key, digest, row.PiecesHead+size, func(to []byte) []byte {
 		to, err = b.appendLong(to, o, digest)
 		return to
@@ -65,14 +65,14 @@ func (b *Base) prepareText(p *Prepared, digest causal.Digest) (err error) {
 	if in.Generation, err = b.Disk.Clock().Now(); err != nil {
 		return err
 	}
-	l := &long{object: o, stored: in.AppendText(nil, epoch, o)}
-	l.record = cache.MakeRecord(p.Key, digest, row.PiecesHead+t.Len()+longRest, func(to []byte) []byte {
+	l := &preparedRow{object: o, stored: in.AppendText(nil, epoch, o)}
+	l.record = cache.MakeRecord(p.Key, digest, row.PiecesHead+t.Len()+longRowOverhead, func(to []byte) []byte {
 		return row.Append(in.AppendHead(to), epoch, o)
 	})
 	return b.write(p, l, in.Generation, t.Blocks(true))
 }
 
-func (b *Base) write(p *Prepared, l *long, at causal.Time, pieces iter.Seq2[int, []byte]) (err error) {
+func (b *Base) write(p *Prepared, l *preparedRow, at causal.Time, pieces iter.Seq2[int, []byte]) (err error) {
 	p.long = l
 	l.rows, err = b.Generations.WritePieces(row.Generation{Slot: p.Key.Slot(), At: at}, pieces, b.Disk.AwaitFlush)
 	return err
@@ -90,19 +90,19 @@ func (b *Base) Drop(p *Prepared) {
 }
 
 // PutPrepared is Put for a prepared key.
-func (b *Batch) PutPrepared(p *Prepared, by uint64) {
+func (b *Batch) PutPrepared(p *Prepared, origin uint64) {
 	if p.long != nil {
-		b.Fill(p.long.rows)
+		b.TrackGeneration(p.long.rows)
 		b.long = append(b.long, p.long)
 	}
-	if len(p.cuts) > 0 {
-		b.keys[p.Key].Rows.cut(p.cuts)
+	if len(p.ranges) > 0 {
+		b.keys[p.Key].Rows.deleteRanges(p.ranges)
 	}
-	b.Put(p.Key, p.Object, nil, by)
+	b.Put(p.Key, p.Object, nil, origin)
 }
 
 // preparedRowOf returns the prepared row of an object, or nil.
-func (b *Batch) writtenBefore(o *object.Object) *long {
+func (b *Batch) preparedRowOf(o *object.Object) *preparedRow {
 	for _, l := range b.long {
 		if l.object == o {
 			return l

@@ -18,17 +18,17 @@ type Rows struct {
 	row.Generation
 	overlay.Rows // the batch's changes
 	batch        *Batch
-	met          object.CellName              // the last row of the latest scan; "" before the first
-	atHand       object.Cell                  // the stored row last taken from a run: a pop reads it three times
+	lastSeen     object.CellName              // the last row of the latest scan; "" before the first
+	lastFromRun  object.Cell                  // the stored row last taken from a run: a pop reads it three times
 	fresh        bool                         // no row of the generation is stored yet
 	seen         map[object.CellName]seenCell // cells that were looked up; from the batch's pool
 	ranks        overlay.Counts
-	cuts         []cut // range deletions of stored rows
+	ranges       []rangeDelete // range deletions of stored rows
 }
 
 // Versions reads a row.
 func (r *Rows) Versions(name object.CellName) []causal.Version {
-	if versions, ok := r.Changes.Get(name); ok || r.fresh || r.isCut(name) {
+	if versions, ok := r.Changes.Get(name); ok || r.fresh || r.inDeletedRange(name) {
 		return versions
 	}
 	if c, ok := r.seen[name]; ok {
@@ -51,8 +51,8 @@ func (r *Rows) Versions(name object.CellName) []causal.Version {
 
 // inRun returns a stored row if a cached run covers its name.
 func (r *Rows) inRun(name object.CellName) (versions []causal.Version, known bool) {
-	if r.atHand.Name == name && name != "" {
-		return r.atHand.Versions, true
+	if r.lastFromRun.Name == name && name != "" {
+		return r.lastFromRun.Versions, true
 	}
 	return r.batch.Runs.Stored(r.Generation, name)
 }
@@ -61,7 +61,7 @@ func (r *Rows) inRun(name object.CellName) (versions []causal.Version, known boo
 func (b *Batch) RowsOf(g row.Generation) *Rows { return &Rows{Generation: g, batch: b} }
 
 // Stored reports whether all rows are in the store and unchanged by the batch.
-func (r *Rows) Stored() bool { return !r.fresh && r.Changes.Len()+len(r.cuts) == 0 }
+func (r *Rows) Stored() bool { return !r.fresh && r.Changes.Len()+len(r.ranges) == 0 }
 
 // seenMaps pools the maps of cells that a batch looks up. Growing a new map would cost as much as it saves.
 type seenMaps []map[object.CellName]seenCell
@@ -93,18 +93,18 @@ func (r *Rows) Each(from object.CellName, visit func(*object.Cell) bool) {
 		r.Rows.Each(from, visit)
 		return
 	}
-	if r.met == from && from != "" {
-		if c, ok := r.near(from); ok {
+	if r.lastSeen == from && from != "" {
+		if c, ok := r.inMemory(from); ok {
 			if !visit(&c) {
 				return
 			}
 			from += "\x00"
 		}
 	}
-	start := r.behindCut(from)
+	start := r.skipDeletedForward(from)
 	r.Over(from, func(visit func(*object.Cell) bool) { r.batch.Runs.Upwards(r.Generation, start, visit) }, visit, func(c *object.Cell) bool {
-		r.met = c.Name
-		return r.isCut(c.Name) || r.batch.step() && visit(c)
+		r.lastSeen = c.Name
+		return r.inDeletedRange(c.Name) || r.batch.countRow() && visit(c)
 	})
 }
 
@@ -114,26 +114,26 @@ func (r *Rows) Back(before object.CellName, visit func(*object.Cell) bool) {
 		r.Rows.Back(before, visit)
 		return
 	}
-	if n := len(r.met); n > 0 && len(before) == n+1 && before[n] == 0 && before[:n] == r.met {
-		if c, ok := r.near(r.met); ok {
+	if n := len(r.lastSeen); n > 0 && len(before) == n+1 && before[n] == 0 && before[:n] == r.lastSeen {
+		if c, ok := r.inMemory(r.lastSeen); ok {
 			if !visit(&c) {
 				return
 			}
 			before = c.Name
 		}
 	}
-	start := r.beforeCut(before)
+	start := r.skipDeletedBackward(before)
 	r.OverBack(before, func(visit func(*object.Cell) bool) { r.batch.Runs.Downwards(r.Generation, start, visit) }, visit, func(c *object.Cell) bool {
-		r.met = c.Name
-		return r.isCut(c.Name) || r.batch.step() && visit(c)
+		r.lastSeen = c.Name
+		return r.inDeletedRange(c.Name) || r.batch.countRow() && visit(c)
 	})
 }
 
 // inMemory returns a row if it is available without a scan. A command that pops from an end finds the next element with
 // each removal, and the next command starts there.
-func (r *Rows) near(name object.CellName) (object.Cell, bool) {
+func (r *Rows) inMemory(name object.CellName) (object.Cell, bool) {
 	versions, ok := r.Changes.Get(name)
-	if !ok && !r.isCut(name) {
+	if !ok && !r.inDeletedRange(name) {
 		versions, _ = r.inRun(name)
 	}
 	return object.Cell{Name: name, Versions: versions}, len(versions) > 0
@@ -141,20 +141,20 @@ func (r *Rows) near(name object.CellName) (object.Cell, bool) {
 
 // Beside returns the name of the row next to a deleted one, if that is known without a scan.
 func (r *Rows) Beside(gone object.CellName, back bool) (next object.CellName, known bool) {
-	if r.fresh || len(r.cuts) > 0 {
+	if r.fresh || len(r.ranges) > 0 {
 		return "", false
 	}
 	cell, known := r.batch.Runs.Beside(r.Generation, gone, back)
 	if !known {
 		return "", false
 	}
-	r.atHand, next = cell, cell.Name
+	r.lastFromRun, next = cell, cell.Name
 	r.Changes.Ascend(min(gone, next), func(name object.CellName, _ []causal.Version) bool {
 		known = name == gone || name > max(gone, next) // otherwise the batch has changed that row, or one in between
 		return name == gone && !back
 	})
 	if known {
-		r.met = next
+		r.lastSeen = next
 	}
 	return next, known
 }
@@ -166,20 +166,20 @@ func (r *Rows) Draw(k object.Kind, of *object.Outline) *object.Cell {
 	}
 	c := r.batch.Runs.Draw(r.Generation, k, of, &r.Changes)
 	if c != nil {
-		r.atHand = *c
+		r.lastFromRun = *c
 	}
 	return c
 }
 
 // Count updates a type's rank index for an added or removed element.
 func (r *Rows) Count(k object.Kind, spot string, added bool) {
-	r.ranks.Count(r, k, spot, added, r.held)
+	r.ranks.Count(r, k, spot, added, r.storedRanks)
 }
 
 // Alter tells the rank index that an element's value has changed, so that searches find it.
 func (r *Rows) Alter(k object.Kind, spot string) {
 	if r.Known(k) != nil {
-		r.ranks.Alter(k, spot, r.held)
+		r.ranks.Alter(k, spot, r.storedRanks)
 	}
 }
 
@@ -192,7 +192,7 @@ func (r *Rows) Ranks(k object.Kind) (*rank.Widths, object.Rows, func()) {
 		} else {
 			w = kind.Ranks(r, k)
 		}
-		if r.batch.left() {
+		if r.batch.restarting() {
 			return w, r, func() {} // the index is incomplete
 		}
 		r.ranks.Hold(k, w)
@@ -205,11 +205,11 @@ func (r *Rows) Known(k object.Kind) *rank.Widths {
 	if w := r.ranks.Of(k); w != nil || r.ranks.Changed(k) {
 		return w
 	}
-	return r.held(k)
+	return r.storedRanks(k)
 }
 
 // storedRanks returns the rank index of the stored rows, or nil.
-func (r *Rows) held(k object.Kind) *rank.Widths {
+func (r *Rows) storedRanks(k object.Kind) *rank.Widths {
 	if r.fresh {
 		return nil
 	}
@@ -218,7 +218,7 @@ func (r *Rows) held(k object.Kind) *rank.Widths {
 
 // stage adds the changed rows to a disk batch.
 func (r *Rows) stage(out *disk.Batch) (err error) {
-	if err := r.stageCuts(out); err != nil {
+	if err := r.stageRangeDeletes(out); err != nil {
 		return err
 	}
 	key, row := r.batch.cellName, r.batch.row
@@ -259,7 +259,7 @@ func (b *Batch) openBlocks() (err error) {
 }
 
 // scanRows scans stored rows.
-func (b *Batch) walkRows(bounds row.Bounds, walk disk.Walk, visit func(*object.Cell) bool) {
+func (b *Batch) scanRows(bounds row.Bounds, walk disk.Walk, visit func(*object.Cell) bool) {
 	iter, err := b.rows, error(nil)
 	b.rows = nil // a nested scan opens another iterator
 	if iter == nil {

@@ -131,7 +131,7 @@ func TestRowsAreRead(t *testing.T) {
 		t.Errorf("%d hints for a were seen; %v, %v", seen, from, err)
 	}
 	walked := 0
-	err = l.Walk(&slots, merkle.Place{}, func(at merkle.Place, key object.Key, o *object.Object) bool {
+	err = l.Walk(&slots, merkle.Cursor{}, func(at merkle.Cursor, key object.Key, o *object.Object) bool {
 		walked++
 		return at.Slot == key.Slot() && at.At == merkle.PositionOf(key) && o != nil
 	})

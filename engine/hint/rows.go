@@ -154,8 +154,8 @@ func show(iter *disk.Iterator, owner row.Owner) (*Shown, error) {
 
 // Walk visits the objects that are kept for others of the slots in a set: removed and expired ones included, in the order of slot and position from a place
 // on, until visit returns false.
-func (l *Ledger) Walk(slots *object.SlotSet, from merkle.Place, visit func(merkle.Place, object.Key, *object.Object) bool) error {
-	return l.walk(slots, from, func(at merkle.Place, key object.Key, iter *disk.Iterator) (bool, error) {
+func (l *Ledger) Walk(slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *object.Object) bool) error {
+	return l.walk(slots, from, func(at merkle.Cursor, key object.Key, iter *disk.Iterator) (bool, error) {
 		o, err := l.objectAt(iter)
 		return err == nil && visit(at, key, o), err
 	})
@@ -163,7 +163,7 @@ func (l *Ledger) Walk(slots *object.SlotSet, from merkle.Place, visit func(merkl
 
 // Count is the number of keys of a database that are kept for others, in the slots of a set. What was removed does not count. It reads them all.
 func (l *Ledger) Count(slots *object.SlotSet, db uint8) (n int64, err error) {
-	err = l.walk(slots, merkle.Place{}, func(_ merkle.Place, key object.Key, iter *disk.Iterator) (bool, error) {
+	err = l.walk(slots, merkle.Cursor{}, func(_ merkle.Cursor, key object.Key, iter *disk.Iterator) (bool, error) {
 		if key.DB != db {
 			return true, nil
 		}
@@ -176,7 +176,7 @@ func (l *Ledger) Count(slots *object.SlotSet, db uint8) (n int64, err error) {
 	return n, err
 }
 
-func (l *Ledger) walk(slots *object.SlotSet, from merkle.Place, visit func(merkle.Place, object.Key, *disk.Iterator) (bool, error)) error {
+func (l *Ledger) walk(slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *disk.Iterator) (bool, error)) error {
 	kept := &object.SlotSet{}
 	for slot := range slots.All() {
 		if l.In(slot) > 0 {
@@ -185,7 +185,7 @@ func (l *Ledger) walk(slots *object.SlotSet, from merkle.Place, visit func(merkl
 	}
 	_, end := row.LocalRange(row.TagHint)
 	return l.read(nil, end, "walk hints", func(iter *disk.Iterator) error {
-		return Each(iter, kept, from, func(at merkle.Place, key object.Key) (bool, error) { return visit(at, key, iter) })
+		return Each(iter, kept, from, func(at merkle.Cursor, key object.Key) (bool, error) { return visit(at, key, iter) })
 	})
 }
 
@@ -211,7 +211,7 @@ func At(iter, pieces *disk.Iterator, slot object.Slot, epoch uint64) (*row.Hint,
 }
 
 // Each visits the rows of hints that an iterator has of some slots, until visit returns false.
-func Each(iter *disk.Iterator, slots *object.SlotSet, from merkle.Place, visit func(merkle.Place, object.Key) (bool, error)) error {
+func Each(iter *disk.Iterator, slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key) (bool, error)) error {
 	for slot := range slots.From(from.Slot) {
 		at := merkle.Position(0)
 		if slot == from.Slot {
@@ -225,7 +225,7 @@ func Each(iter *disk.Iterator, slots *object.SlotSet, from merkle.Place, visit f
 			if rowSlot != slot {
 				break
 			}
-			if more, err := visit(merkle.Place{Slot: slot, At: position}, key); err != nil || !more {
+			if more, err := visit(merkle.Cursor{Slot: slot, At: position}, key); err != nil || !more {
 				return err
 			}
 		}

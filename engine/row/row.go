@@ -168,7 +168,7 @@ func Decode(b []byte, epoch uint64, room *object.Room) (*object.Object, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	if p.Epoch == epoch || mutant.KeepsBirthsAfterCrash {
+	if p.Epoch == epoch || mutant.KeepsEpochsAfterCrash {
 		o.Birth = p.Birth
 	}
 	o.Outline, o.Cut = p.Outline, p.Cut

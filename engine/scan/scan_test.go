@@ -46,16 +46,16 @@ func write(t *testing.T, d *disk.Disk, key object.Key) {
 func TestObjectsFromPlaceToPlace(t *testing.T) {
 	d, slots := open(t, 50)
 	seen := map[string]bool{}
-	var from merkle.Place
+	var from merkle.Cursor
 	for more := true; more; {
 		more = false
 		last := from
-		err := Objects(d, slots, from, func(at merkle.Place, key object.Key, o *object.Object) bool {
+		err := Objects(d, slots, from, func(at merkle.Cursor, key object.Key, o *object.Object) bool {
 			if at.Slot < last.Slot || at.Slot == last.Slot && at.At < last.At || seen[key.Name] || string(o.Cell(object.ValueCell).Newest().Value()) != key.Name {
 				t.Fatalf("%s comes at %v, after %v", key.Name, at, last)
 			}
 			seen[key.Name], last = true, at
-			from, more = merkle.Place{Slot: at.Slot, At: at.At + 1}, true
+			from, more = merkle.Cursor{Slot: at.Slot, At: at.At + 1}, true
 			return len(seen)%7 != 0
 		})
 		if err != nil {
@@ -70,8 +70,8 @@ func TestObjectsFromPlaceToPlace(t *testing.T) {
 func TestSampleGoesOnAtTheBeginning(t *testing.T) {
 	d, slots := open(t, 10)
 	n := 0
-	end := merkle.Place{Slot: object.Slots - 1, At: 1<<merkle.PositionBits - 1}
-	if err := Sample(d, slots, []merkle.Place{{}, end}, 3, func(object.Key, *object.Object) { n++ }); err != nil || n != 6 {
+	end := merkle.Cursor{Slot: object.Slots - 1, At: 1<<merkle.PositionBits - 1}
+	if err := Sample(d, slots, []merkle.Cursor{{}, end}, 3, func(object.Key, *object.Object) { n++ }); err != nil || n != 6 {
 		t.Errorf("%d keys, want 3 from each of two places; %v", n, err)
 	}
 }

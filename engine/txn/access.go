@@ -19,14 +19,14 @@ import (
 // Access is a txn function's interface to keys. Its edits become visible atomically when their batch is committed. It
 // is valid only during Func.Run.
 type Access struct {
-	base   *Base
-	source Source
-	terms  Terms
-	failed error
-	latest causal.Time // start of the current command, set by NextCommand; 0 before that
-	walked int         // rows of large collections scanned so far
-	alone  *Alone      // usually nil
-	far    bool        // see AllowLongScan
+	base       *Base
+	source     Source
+	opts       Options
+	failed     error
+	latest     causal.Time // start of the current command, set by NextCommand; 0 before that
+	scanned    int         // rows of large collections scanned so far
+	background *Background // usually nil
+	longScan   bool        // see AllowLongScan
 
 	replays bool // see Replay
 
@@ -39,17 +39,17 @@ type Access struct {
 }
 
 // ReadOnly reports whether the task is read-only. If so, the strings it reads stay valid after it ends.
-func (access *Access) ReadOnly() bool { return access.terms.Reads }
+func (access *Access) ReadOnly() bool { return access.opts.ReadOnly }
 
 // IsFallback reports whether the function runs on hints instead of the store's own objects.
-func (access *Access) StandsIn() bool { return access.terms.StandsIn }
+func (access *Access) StandsIn() bool { return access.opts.Fallback }
 
 // Now returns the task's time in Unix milliseconds, which is constant for the whole task.
 func (access *Access) Now() int64 { return access.out.Now }
 
 // Replay declares that the remaining commands of a writing function come from a replication stream. No key or field
 // counts as expired for them, because the stream has explicit removals.
-func (access *Access) Replay() { access.replays = !access.terms.Reads }
+func (access *Access) Replay() { access.replays = !access.opts.ReadOnly }
 
 // Replays reports whether Replay is in effect.
 func (access *Access) Replays() bool { return access.replays }
@@ -139,7 +139,7 @@ func (access *Access) Encoding(key object.Key) []byte {
 // Edit starts or continues this task's edit of a key. A task uses one dot per key, except after AdvanceDot. An expired
 // key starts empty, as does one whose fields have all expired. Every call must be followed by at least one change.
 func (access *Access) Edit(key object.Key) *object.Edit {
-	if access.terms.Reads {
+	if access.opts.ReadOnly {
 		panic("txn: edit in a read-only task")
 	}
 	if e := access.find(key); e != nil {
@@ -147,7 +147,7 @@ func (access *Access) Edit(key object.Key) *object.Edit {
 		return e
 	}
 	base := access.Raw(key)
-	dot, err := access.base.Mint(base, access.out.Now)
+	dot, err := access.base.NewDot(base, access.out.Now)
 	if err != nil {
 		access.fail(err)
 	}
@@ -178,7 +178,7 @@ const fewEdits = 32
 
 // AdvanceDot gives further changes to a key a later dot, as if another task made them.
 func (access *Access) Later(key object.Key) {
-	dot, err := access.base.Mint(nil, access.out.Now)
+	dot, err := access.base.NewDot(nil, access.out.Now)
 	if err != nil {
 		access.fail(err)
 		return
@@ -190,11 +190,11 @@ func (access *Access) Later(key object.Key) {
 // commands. A key that they left expired starts empty, as in Edit. It invalidates earlier results of Object, Raw and
 // Edit.
 func (access *Access) Next() {
-	access.terms.Several = true
+	access.opts.MultiCommand = true
 	if len(access.out.Edits) == 0 {
 		return
 	}
-	dot, err := access.base.Mint(nil, access.out.Now)
+	dot, err := access.base.NewDot(nil, access.out.Now)
 	if err != nil {
 		access.fail(err)
 		return
@@ -215,7 +215,7 @@ func (access *Access) advance(e *object.Edit) {
 }
 
 // finishEdits advances all edits when the function ends.
-func (access *Access) settle() {
+func (access *Access) finishEdits() {
 	for i := range access.out.Edits {
 		access.advance(access.out.Edits[i].Edit)
 	}
@@ -240,7 +240,7 @@ func (access *Access) newEdit() *object.Edit {
 }
 
 // reset prepares access for another txn function.
-func (access *Access) reset(base *Base, source Source, t Terms) {
+func (access *Access) reset(base *Base, source Source, t Options) {
 	for i := range access.out.Edits {
 		if len(access.spare) < maxSpareEdits {
 			access.spare = append(access.spare, access.out.Edits[i].Edit)
@@ -250,9 +250,9 @@ func (access *Access) reset(base *Base, source Source, t Terms) {
 	access.many, access.copies = nil, nil
 	access.removed.reset()
 	access.meter.reset()
-	access.base, access.source, access.terms, access.failed, access.latest = base, source, t, nil, 0
-	access.out.Now, access.out.StandsIn = t.Now, t.StandsIn
-	access.walked, access.far, access.replays = 0, false, false
+	access.base, access.source, access.opts, access.failed, access.latest = base, source, t, nil, 0
+	access.out.Now, access.out.Fallback = t.Now, t.Fallback
+	access.scanned, access.longScan, access.replays = 0, false, false
 }
 
 const maxSpareEdits = 16

@@ -25,28 +25,28 @@ type Base struct {
 	// MaxDrift is how far other nodes' times may be ahead of the wall clock. ClockLag, a time.Duration, is how far the
 	// wall clock lags behind most nodes.
 	MaxDrift time.Duration
-	Behind   atomic.Int64
+	ClockLag atomic.Int64
 	// MaxSiblings limits the versions of a cell that a write leaves; 0 means no limit. SiblingsDropped counts the
 	// versions dropped.
 	MaxSiblings     atomic.Int64
 	SiblingsDropped atomic.Uint64
 
-	sole     atomic.Bool   // see Standalone
-	removals atomic.Uint64 // counts the functions that removed keys without a tombstone
-	removed  absences
+	standalone atomic.Bool   // see Standalone
+	removals   atomic.Uint64 // counts the functions that removed keys without a tombstone
+	removed    absences
 
 	noRevisions atomic.Bool // see SetRevisions
 }
 
 // Standalone reports whether no other store holds any of this store's data.
-func (b *Base) Sole() bool { return b.sole.Load() }
+func (b *Base) Sole() bool { return b.standalone.Load() }
 
 // SetStandalone sets the flag and returns its previous value.
-func (b *Base) SetSole(sole bool) (before bool) { return b.sole.Swap(sole) }
+func (b *Base) SetStandalone(standalone bool) (before bool) { return b.standalone.Swap(standalone) }
 
 // NewDot returns the dot for a change to an object, under its actor epoch (Birth) if it has one, and otherwise under a
 // new one. at is the task's time in Unix milliseconds.
-func (b *Base) Mint(of *object.Object, at int64) (causal.Dot, error) {
+func (b *Base) NewDot(of *object.Object, at int64) (causal.Dot, error) {
 	now, err := b.Disk.Clock().At(at)
 	if err != nil {
 		b.Disk.Fail(err)
@@ -55,7 +55,7 @@ func (b *Base) Mint(of *object.Object, at int64) (causal.Dot, error) {
 	dot := causal.Dot{Actor: causal.Actor{Node: b.Disk.Node(), Birth: now}, Time: now}
 	if of != nil && of.Birth != 0 {
 		dot.Birth = of.Birth
-	} else if mutant.ReusesForgottenBirths && of == nil {
+	} else if mutant.ReusesForgottenEpochs && of == nil {
 		dot.Birth = 1
 	}
 	return dot, nil
@@ -63,11 +63,11 @@ func (b *Base) Mint(of *object.Object, at int64) (causal.Dot, error) {
 
 // Observe advances the clock past a time from another node.
 func (b *Base) Observe(t causal.Time) error {
-	return b.Disk.Clock().Observe(t, b.MaxDrift+time.Duration(b.Behind.Load()))
+	return b.Disk.Clock().Observe(t, b.MaxDrift+time.Duration(b.ClockLag.Load()))
 }
 
 // limitSiblings drops the oldest excess siblings of the cells that an edit touched.
-func (b *Base) bound(e *object.Edit) {
+func (b *Base) limitSiblings(e *object.Edit) {
 	if limit := int(b.MaxSiblings.Load()); limit > 0 {
 		b.SiblingsDropped.Add(uint64(e.KeepNewest(limit, kind.IsValue)))
 	}

@@ -29,7 +29,7 @@ type Change struct {
 // Resolve fills in the change once its batch is committed. An object that was small or deleted after this change may
 // have cells in rows, or a string in blocks, by the end of the batch. There is no delta then, so the change keeps the
 // whole encoding; all of that object stems from this batch.
-func (c *Change) Settle() {
+func (c *Change) Resolve() {
 	p := c.pending
 	if c.edited && !c.Sole && c.Delta == nil && (p.Object.Outline != nil || lookup.IsShort(p.Record)) {
 		c.whole = p.Whole()
@@ -69,7 +69,7 @@ func (c *Change) Object() *object.Object {
 }
 
 // Bind ties the change to its key's state in the batch, until Resolve.
-func (c *Change) Await(k *batch.Key) { c.pending = k }
+func (c *Change) Bind(k *batch.Key) { c.pending = k }
 
 // NoObject is the encoding of the empty object.
 var NoObject = object.Append(nil, &object.Object{})

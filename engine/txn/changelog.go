@@ -10,8 +10,8 @@ import (
 
 // DoLogged is Do for a function that may write. While the log is on, it returns a record of the writes. The record is
 // built under the function's own options, so a long scan for it also moves to the slow path.
-func (r *Run) DoLogged(body Body, log *changelog.Log) (*changelog.Record, error) {
-	err := r.Do(body)
+func (r *Runner) DoLogged(fn Func, log *changelog.Log) (*changelog.Record, error) {
+	err := r.Do(fn)
 	describe := log.Describer()
 	if err != nil || describe == nil || r.access.failed != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (access *Access) replacements(describe changelog.Describer) (changes []chan
 			continue
 		}
 		if c.After.Time == 0 {
-			dot, err := access.base.Mint(nil, access.out.Now)
+			dot, err := access.base.NewDot(nil, access.out.Now)
 			if err != nil {
 				access.fail(err)
 			}
@@ -141,7 +141,7 @@ func (access *Access) stored(key object.Key) *object.Object {
 // restarts as one.
 func (access *Access) RawSnapshot(key object.Key) *object.Object {
 	o := access.Raw(key)
-	if access.terms.Reads && inRows(o) && !(*Reader)(access).MayWalk() {
+	if access.opts.ReadOnly && inRows(o) && !(*Reader)(access).MayWalk() {
 		return nil
 	}
 	return o

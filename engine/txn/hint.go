@@ -15,7 +15,7 @@ func (access *Access) KeepHint(key object.Key, owners []row.Owner, o *object.Obj
 	if access.failed != nil {
 		return false
 	}
-	if access.hintRoom(key) < int64(len(key.Name)+o.Size()) {
+	if access.hintCapacity(key) < int64(len(key.Name)+o.Size()) {
 		return false
 	}
 	if err := access.base.Observe(o.Context.Newest()); err != nil {
@@ -69,15 +69,15 @@ func (access *Access) Hint(key object.Key) *row.Hint {
 	return h.OrNone()
 }
 
-func (access *Access) hintRoom(key object.Key) int64 {
+func (access *Access) hintCapacity(key object.Key) int64 {
 	if b := access.source.Batch(key); b != nil {
-		return b.HintRoom()
+		return b.HintCapacity()
 	}
 	return 0
 }
 
 func (access *Access) setHint(key object.Key, h *row.Hint) {
-	if access.terms.Reads {
+	if access.opts.ReadOnly {
 		panic("txn: a hint changed in a read-only task")
 	}
 	for i := range access.out.Hints {

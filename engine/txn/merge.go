@@ -27,11 +27,11 @@ func (access *Access) Merge(key object.Key, o *object.Object) {
 // Apply applies another replica's delta to the key. It reports false and changes nothing if this store misses a change
 // that the delta depends on, and so needs the whole object. encoded is the delta's encoding.
 func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) bool {
-	if len(d.Touched) > Patience {
+	if len(d.Touched) > ScanLimit {
 		access.Far()
 	}
 	own := access.Raw(key)
-	if access.failed != nil || inRows(own) && !access.passes(len(d.Touched)) {
+	if access.failed != nil || inRows(own) && !access.mayTouch(len(d.Touched)) {
 		return true
 	}
 	o, ok := object.Apply(own, d)

@@ -8,12 +8,12 @@ func (b *Base) SetRevisions(on bool) { b.noRevisions.Store(!on) }
 
 // finishRedundant handles edits that changed nothing for clients. They exist only to win over concurrent removals on
 // other replicas, so a standalone store drops them.
-func (access *Access) settleRedundant() {
+func (access *Access) finishRedundant() {
 	out := &access.out
 	if len(out.Edits) == 0 {
 		return
 	}
-	if access.base.Sole() && !access.terms.StandsIn {
+	if access.base.Sole() && !access.opts.Fallback {
 		out.Edits = slices.DeleteFunc(out.Edits, func(e Edited) bool { return e.Edit.Redundant() })
 	}
 	if access.base.noRevisions.Load() {

@@ -26,24 +26,24 @@ func (r *removals) reset() {
 		clear(r.keys)
 		r.id, r.keys = 0, r.keys[:0]
 	}
-	if cap(r.keys) > keptRemovals {
+	if cap(r.keys) > maxKeptRemovals {
 		r.keys = nil
 	}
 }
 
 // maxKeptRemovals is the largest capacity that is kept for the next function.
-const keptRemovals = 1 << 10
+const maxKeptRemovals = 1 << 10
 
 // removeChunk is how many keys are prefetched together: see Keyed.
-const removedAtOnce = 128
+const removeChunk = 128
 
 // Remove deletes keys and returns how many were visible to clients. A standalone store leaves no tombstones, since no
 // replica can bring the keys back.
 func (access *Access) Remove(keys []object.Key) (seen int64) {
 	forgets := access.mayForget()
-	for part := range slices.Chunk(keys, removedAtOnce) {
+	for part := range slices.Chunk(keys, removeChunk) {
 		if forgets {
-			access.expect(part)
+			access.prefetch(part)
 		}
 		for _, key := range part {
 			if access.remove(key, forgets) {
@@ -75,16 +75,16 @@ func (access *Access) remove(key object.Key, forgets bool) bool {
 // mayForget reports whether the function may delete without tombstones. It may not after other changes, which could be
 // to the same keys and must then be deleted by an edit.
 func (access *Access) mayForget() bool {
-	return access.terms.Forgets && len(access.out.Edits)+len(access.out.Merged) == 0 && access.base.Sole()
+	return access.opts.MayForget && len(access.out.Edits)+len(access.out.Merged) == 0 && access.base.Sole()
 }
 
 // prefetch looks up keys that are about to be removed.
-func (access *Access) expect(keys []object.Key) {
-	var room [4]*batch.Batch
-	batches := room[:0]
+func (access *Access) prefetch(keys []object.Key) {
+	var buf [4]*batch.Batch
+	batches := buf[:0]
 	for _, key := range keys {
 		if b := access.source.Batch(key); b != nil {
-			if b.Expect(key); !slices.Contains(batches, b) {
+			if b.Prefetch(key); !slices.Contains(batches, b) {
 				batches = append(batches, b)
 			}
 		}
@@ -117,12 +117,12 @@ func (access *Access) isRemoved(key object.Key) bool {
 
 // ForgetRemoved adds the function's removals to the batches. Its edits of the same keys must be added afterwards.
 // origin identifies the writer.
-func (r *Run) ForgetRemoved(by uint64) {
+func (r *Runner) ForgetRemoved(origin uint64) {
 	for _, k := range r.access.removed.keys {
 		if !k.key.Object.Expired(r.access.out.Now) {
 			r.access.base.removed.of(k.key.Key).Add(1)
 		}
-		k.in.Put(k.key.Key, &object.Object{}, nil, by).Emptied = true
+		k.in.Put(k.key.Key, &object.Object{}, nil, origin).Emptied = true
 	}
 }
 
@@ -136,7 +136,7 @@ func (a *absences) of(key object.Key) *atomic.Uint32 {
 // Absence returns a counter that changes when an absent key is written and then removed without a tombstone. It is 0 if
 // other replicas may exist, since tombstones are kept then.
 func (access *Access) Absence(key object.Key) uint32 {
-	if access.terms.StandsIn || !access.base.Sole() {
+	if access.opts.Fallback || !access.base.Sole() {
 		return 0
 	}
 	access.Stay() // the count is not validated with the keys

@@ -15,7 +15,7 @@ func (access *Access) Adopt(key object.Key, k *batch.Key) {
 
 // MoveExpiryRow rewrites a key that is indexed under an earlier deadline than its own, which moves its row in the
 // expiry index. It reports false and does nothing if the key is not indexed that way under deadline.
-func (access *Access) MoveDue(key object.Key, deadline int64) bool {
+func (access *Access) MoveExpiryRow(key object.Key, deadline int64) bool {
 	o, b := access.Raw(key), access.source.Batch(key)
 	if b == nil || o == nil || row.DueIn(b.Of(key).Record.Row()) != deadline {
 		return false

@@ -8,19 +8,19 @@ import (
 )
 
 // ErrDiskFull means that a task was refused because it adds data to a nearly full disk. Nothing was changed.
-var ErrNoRoom = errors.New("the disk is nearly full")
+var ErrDiskFull = errors.New("the disk is nearly full")
 
 // CheckSpace returns ErrDiskFull if the disk is nearly full and a merge in o has grown an object. Client commands are
 // checked by their caller, with Store.DiskNearlyFull, since only it knows which commands may add data.
 //
 // before returns a key's stored object.
-func (b *Base) CheckRoom(o *Outcome, before func(object.Key) *object.Object) error {
-	if o.StandsIn || !b.Disk.Short() {
+func (b *Base) CheckSpace(o *Outcome, before func(object.Key) *object.Object) error {
+	if o.Fallback || !b.Disk.Short() {
 		return nil
 	}
 	for _, m := range o.Merged {
 		if m.Rows == nil && quota.Content(m.Object) > quota.Content(before(m.Key)) {
-			return ErrNoRoom
+			return ErrDiskFull
 		}
 	}
 	return nil
@@ -28,7 +28,7 @@ func (b *Base) CheckRoom(o *Outcome, before func(object.Key) *object.Object) err
 
 // CountRefused counts a failed task if err is ErrDiskFull.
 func (b *Base) CountRefused(err error) {
-	if errors.Is(err, ErrNoRoom) {
+	if errors.Is(err, ErrDiskFull) {
 		b.Disk.NoteRefused()
 	}
 }

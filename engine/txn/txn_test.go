@@ -21,19 +21,19 @@ func (k keys) Whole(key object.Key) (*object.Object, error) { return k[key], nil
 func (k keys) Hint(object.Key) (*row.Hint, error)           { return nil, nil }
 func (k keys) Batch(object.Key) *batch.Batch                { return nil }
 
-type bodyFunc func(*Access)
+type funcOf func(*Access)
 
-func (f bodyFunc) Run(access *Access) { f(access) }
+func (f funcOf) Run(access *Access) { f(access) }
 
-type world struct {
+type harness struct {
 	t    *testing.T
 	base *Base
 	keys keys
-	run  Run
+	run  Runner
 	now  int64
 }
 
-func open(t *testing.T) *world {
+func open(t *testing.T) *harness {
 	t.Helper()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	d := disktest.Open(t, disktest.New(), func() time.Time { return now })
@@ -42,14 +42,14 @@ func open(t *testing.T) *world {
 			t.Error(err)
 		}
 	})
-	base := &Base{Base: &batch.Base{Disk: d, RowBytes: 1000, RowsWithin: 10}, WholeCells: 2, MaxDrift: time.Second}
-	return &world{t: t, base: base, keys: keys{}, now: now.UnixMilli()}
+	base := &Base{Base: &batch.Base{Disk: d, RowBytes: 1000, MaxShardScan: 10}, WholeCells: 2, MaxDrift: time.Second}
+	return &harness{t: t, base: base, keys: keys{}, now: now.UnixMilli()}
 }
 
 // do runs a txn function, and stores its outcome unless it was refused.
-func (w *world) do(body bodyFunc) error {
-	w.run.Begin(w.base, w.keys, Terms{Now: w.now})
-	if err := w.run.Do(body); err != nil {
+func (w *harness) do(fn funcOf) error {
+	w.run.Begin(w.base, w.keys, Options{Now: w.now})
+	if err := w.run.Do(fn); err != nil {
 		return err
 	}
 	if err := w.run.Refused(); err != nil {
@@ -81,23 +81,23 @@ func TestAllOrNothing(t *testing.T) {
 	w := open(t)
 	a, b := object.Key{Name: "a"}, object.Key{Name: "b"}
 	why := errors.New("why")
-	body := func(end func(*Access)) bodyFunc {
+	fn := func(end func(*Access)) funcOf {
 		return func(access *Access) {
 			put(access, a, "1")
 			put(access, b, value(access.Object(a))+"2")
 			end(access)
 		}
 	}
-	if err := w.do(body(func(access *Access) { access.Refuse(why); access.Refuse(errors.New("another")) })); !errors.Is(err, why) {
+	if err := w.do(fn(func(access *Access) { access.Refuse(why); access.Refuse(errors.New("another")) })); !errors.Is(err, why) {
 		t.Errorf("refused: %v", err)
 	}
-	if err := w.do(body(func(*Access) { panic("oops") })); !errors.Is(err, ErrPanic) {
+	if err := w.do(fn(func(*Access) { panic("oops") })); !errors.Is(err, ErrPanic) {
 		t.Errorf("panicked: %v", err)
 	}
 	if len(w.keys) != 0 {
 		t.Errorf("what was refused is kept: %v", w.keys)
 	}
-	if err := w.do(body(func(*Access) {})); err != nil || value(w.keys[b]) != "12" {
+	if err := w.do(fn(func(*Access) {})); err != nil || value(w.keys[b]) != "12" {
 		t.Errorf("b is %q, %v", value(w.keys[b]), err)
 	}
 }
@@ -139,7 +139,7 @@ func TestMerge(t *testing.T) {
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); !errors.Is(err, causal.ErrDrift) {
 		t.Errorf("a time from the future: %v", err)
 	}
-	w.base.Behind.Store(int64(2 * time.Minute))
+	w.base.ClockLag.Store(int64(2 * time.Minute))
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); err != nil {
 		t.Errorf("the wall clock is known to be behind: %v", err)
 	}
@@ -149,24 +149,24 @@ func TestMerge(t *testing.T) {
 }
 
 // A read outside the shards is stopped at its scan limit, and may continue as a long read.
-func TestPatience(t *testing.T) {
+func TestScanLimit(t *testing.T) {
 	w := open(t)
-	walk := bodyFunc(func(access *Access) {
+	walk := funcOf(func(access *Access) {
 		for range 5 {
 			if !(*Reader)(access).Step() {
 				return
 			}
 		}
 	})
-	w.run.Begin(w.base, w.keys, Terms{Now: w.now, Reads: true, Patience: 3})
+	w.run.Begin(w.base, w.keys, Options{Now: w.now, ReadOnly: true, ScanLimit: 3})
 	if err := w.run.Read(walk); !errors.Is(err, lookup.ErrAgain) {
 		t.Errorf("a long walk ended with %v", err)
 	}
-	w.run.SetPatience(Boundless)
+	w.run.SetScanLimit(NoScanLimit)
 	if err := w.run.Read(walk); err != nil {
 		t.Errorf("a walk with patience ended with %v", err)
 	}
-	if err := w.run.Read(bodyFunc(func(access *Access) { put(access, object.Key{}, "") })); !errors.Is(err, ErrPanic) {
+	if err := w.run.Read(funcOf(func(access *Access) { put(access, object.Key{}, "") })); !errors.Is(err, ErrPanic) {
 		t.Errorf("a body that only reads has made a change: %v", err)
 	}
 }

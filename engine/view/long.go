@@ -17,7 +17,7 @@ import (
 // scans more than txn.ScanLimit rows is therefore stopped, and restarted on its own goroutine as a long read.
 
 // maxLongReads limits concurrent long reads, not counting those that wait for their client.
-const longAtOnce = 4
+const maxLongReads = 4
 
 // runLong restarts stopped tasks, each on its own goroutine.
 func (all *Views) runLong(tasks []*apply.Task, done func()) {
@@ -26,7 +26,7 @@ func (all *Views) runLong(tasks []*apply.Task, done func()) {
 	for _, t := range tasks {
 		t.Err = nil
 		all.running.Go(func() {
-			all.runAlone(t, func() {
+			all.runInBackground(t, func() {
 				if left.Add(-1) == 0 {
 					done()
 				}
@@ -37,20 +37,20 @@ func (all *Views) runLong(tasks []*apply.Task, done func()) {
 
 // runInBackground runs a stopped task as a long read. done is called when the task finishes, which may be before its
 // function returns.
-func (all *Views) runAlone(t *apply.Task, done func()) {
+func (all *Views) runInBackground(t *apply.Task, done func()) {
 	all.long <- struct{}{}
 	v := all.Open()
-	terms := &txn.Alone{Answered: done, Wait: all.awaitReader}
-	v.run.SetPatience(txn.Boundless)
-	v.run.Alone(terms)
-	v.alone = &alone{keys: all.base.Keys, run: &v.run, moments: map[object.Key]*lookup.Moment{}}
+	hooks := &txn.Background{Finish: done, Wait: all.awaitReader}
+	v.runner.SetScanLimit(txn.NoScanLimit)
+	v.runner.SetBackground(hooks)
+	v.long = &longRead{keys: all.base.Keys, runner: &v.runner, snapshots: map[object.Key]*lookup.Moment{}}
 	err := v.Run(t.Body)
-	err = cmp.Or(err, v.alone.close())
-	v.alone = nil
-	v.run.Alone(nil)
+	err = cmp.Or(err, v.long.close())
+	v.long = nil
+	v.runner.SetBackground(nil)
 	v.Close()
 	<-all.long
-	if terms.Answered != nil {
+	if hooks.Finish != nil {
 		t.Err = err
 		done()
 	}
@@ -66,30 +66,30 @@ func (all *Views) awaitReader(wait func(stop <-chan struct{})) {
 
 // longRead supplies keys to a function without a scan limit. It keeps a snapshot of each object, so two scans of one
 // object give the same result.
-type alone struct {
-	keys    *lookup.Keys
-	run     *txn.Run
-	moments map[object.Key]*lookup.Moment
+type longRead struct {
+	keys      *lookup.Keys
+	runner    *txn.Runner
+	snapshots map[object.Key]*lookup.Moment
 }
 
-func (a *alone) load(key object.Key) (*object.Object, error) {
-	m := a.moments[key]
+func (a *longRead) load(key object.Key) (*object.Object, error) {
+	m := a.snapshots[key]
 	if m == nil {
-		if o, err := a.long(key); o != nil || err != nil {
+		if o, err := a.loadLongRow(key); o != nil || err != nil {
 			return o, err
 		}
 		var err error
-		if m, err = a.keys.Moment(key, a.run.Reader()); err != nil {
+		if m, err = a.keys.Moment(key, a.runner.Reader()); err != nil {
 			return nil, err
 		}
-		a.moments[key] = m
+		a.snapshots[key] = m
 	}
 	return m.Object, nil
 }
 
 // loadLongRow returns an object that is stored in pieces and has no cells in rows, and nil for any other. Its record is
 // assembled once, for the hot cache.
-func (a *alone) long(key object.Key) (*object.Object, error) {
+func (a *longRead) loadLongRow(key object.Key) (*object.Object, error) {
 	r, err := a.keys.Load(key)
 	if err != nil {
 		return nil, err
@@ -101,12 +101,12 @@ func (a *alone) long(key object.Key) (*object.Object, error) {
 	if err != nil || o == nil || o.Outline != nil {
 		return nil, err
 	}
-	a.moments[key] = &lookup.Moment{Object: o}
+	a.snapshots[key] = &lookup.Moment{Object: o}
 	return o, nil
 }
 
-func (a *alone) close() (err error) {
-	for _, m := range a.moments {
+func (a *longRead) close() (err error) {
+	for _, m := range a.snapshots {
 		err = errors.Join(err, m.Close())
 	}
 	if err != nil {

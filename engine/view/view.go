@@ -23,10 +23,10 @@ import (
 
 // Views manages the views of one store. It is safe for concurrent use.
 type Views struct {
-	base     *txn.Base
-	appliers *apply.Appliers
-	pool     sync.Pool // of *View
-	waiting  apply.Waiting[read]
+	base    *txn.Base
+	shards  *apply.Shards
+	pool    sync.Pool // of *View
+	waiting apply.WaitQueue[read]
 
 	long    chan struct{} // semaphore for long reads
 	stop    <-chan struct{}
@@ -35,11 +35,11 @@ type Views struct {
 
 // New returns the views of a store. base must be complete before the first is opened, and stop is closed when the store
 // closes.
-func New(base *txn.Base, appliers *apply.Appliers, stop <-chan struct{}) *Views {
-	all := &Views{base: base, appliers: appliers, long: make(chan struct{}, longAtOnce), stop: stop}
+func New(base *txn.Base, shards *apply.Shards, stop <-chan struct{}) *Views {
+	all := &Views{base: base, shards: shards, long: make(chan struct{}, maxLongReads), stop: stop}
 	all.pool.New = func() any {
 		v := &View{all: all}
-		v.expected = v.ahead.add
+		v.prefetchKey = v.prefetched.add
 		return v
 	}
 	return all
@@ -51,34 +51,34 @@ func (all *Views) Close() { all.running.Wait() }
 // View runs read-only txn functions on the caller's goroutine. It sees committed data, and its functions share one
 // reading of the clock. Reads of several keys are not a snapshot; that takes a task in the shard.
 type View struct {
-	all      *Views
-	run      txn.Run
-	alone    *alone // nil except in a long read
-	ahead    ahead
-	expected func(object.Key) bool // prefetched.add, allocated once
-	objects  object.Arena
-	opened   underway.Mark
-	gates    []*underway.Gate // commits in progress on keys that the current function has read
+	all         *Views
+	runner      txn.Runner
+	long        *longRead // nil except in a long read
+	prefetched  prefetch
+	prefetchKey func(object.Key) bool // prefetched.add, allocated once
+	objects     object.Arena
+	opened      underway.Mark
+	gates       []*underway.Gate // commits in progress on keys that the current function has read
 }
 
 // Run runs one txn function in a view, without a scan limit.
-func (all *Views) Run(body txn.Body) error {
+func (all *Views) Run(fn txn.Func) error {
 	v := all.Open()
 	defer v.Close()
-	v.run.SetPatience(txn.Boundless)
-	if keyed, ok := body.(txn.Keyed); ok {
-		keyed.Keys(v.expected)
-		v.all.base.Cache.GetAll(v.ahead.found)
+	v.runner.SetScanLimit(txn.NoScanLimit)
+	if keyed, ok := fn.(txn.Keyed); ok {
+		keyed.Keys(v.prefetchKey)
+		v.all.base.Cache.GetAll(v.prefetched.found)
 	}
-	return v.Run(body)
+	return v.Run(fn)
 }
 
 // RunAtOnce calls Run for each function, and reports whether all saw the same snapshot. It gives up at the first
 // concurrent commit.
-func (all *Views) RunAtOnce(bodies iter.Seq[txn.Body]) bool {
+func (all *Views) RunAtOnce(fns iter.Seq[txn.Func]) bool {
 	began := all.base.Underway.Mark()
-	for body := range bodies {
-		if !all.base.Underway.Calm(began) || all.Run(body) != nil {
+	for fn := range fns {
+		if !all.base.Underway.Calm(began) || all.Run(fn) != nil {
 			return false
 		}
 	}
@@ -89,13 +89,13 @@ func (all *Views) RunAtOnce(bodies iter.Seq[txn.Body]) bool {
 func (all *Views) Open() *View {
 	v := all.pool.Get().(*View)
 	v.opened = all.base.Underway.Gated.Mark()
-	v.run.Begin(all.base, (*viewed)(v), txn.Terms{Now: all.base.Now().UnixMilli(), Reads: true, Patience: txn.Patience})
+	v.runner.Begin(all.base, (*viewSource)(v), txn.Options{Now: all.base.Now().UnixMilli(), ReadOnly: true, ScanLimit: txn.ScanLimit})
 	return v
 }
 
 // Run runs a txn function.
-func (v *View) Run(body txn.Body) error {
-	err := v.run.Read(body)
+func (v *View) Run(fn txn.Func) error {
+	err := v.runner.Read(fn)
 	if err != nil && errors.Is(err, txn.ErrPanic) {
 		v.all.base.Logger.Error("a view failed", "error", err)
 	}
@@ -109,24 +109,24 @@ func (v *View) Run(body txn.Body) error {
 
 // Close returns the view to the pool.
 func (v *View) Close() {
-	v.ahead.clear()
+	v.prefetched.clear()
 	v.objects.Clear()
 	v.all.pool.Put(v)
 }
 
 // viewSource is the txn.Source of a view.
-type viewed View
+type viewSource View
 
 // Load implements txn.Source.
-func (v *viewed) Load(key object.Key) (*object.Object, error) {
+func (v *viewSource) Load(key object.Key) (*object.Object, error) {
 	o, err := v.load(key)
 	v.gates = v.all.base.Underway.AppendGates(v.gates, key)
 	return o, err
 }
 
-func (v *viewed) load(key object.Key) (*object.Object, error) {
-	if v.alone != nil {
-		return v.alone.load(key)
+func (v *viewSource) load(key object.Key) (*object.Object, error) {
+	if v.long != nil {
+		return v.long.load(key)
 	}
 	r, err := v.record(key)
 	if err != nil {
@@ -135,18 +135,18 @@ func (v *viewed) load(key object.Key) (*object.Object, error) {
 	keys := v.all.base.Keys
 	o, err := keys.DecodeIn(r, v.objects.Room())
 	if o != nil && o.Cut > 0 {
-		keys.AttachText(key, o, r, v.run.Reader(), v.run.Reader().MayRead)
+		keys.AttachText(key, o, r, v.runner.Reader(), v.runner.Reader().MayRead)
 	}
 	if err != nil || o == nil || o.Outline == nil {
 		return o, err // return early: a method value would allocate
 	}
-	return keys.Attach(key, o, r, v.run.Reader()), nil
+	return keys.Attach(key, o, r, v.runner.Reader()), nil
 }
 
 // record looks up a key. Only a function without a scan limit may assemble a long row from its pieces.
-func (v *viewed) record(key object.Key) (r cache.Record, err error) {
+func (v *viewSource) record(key object.Key) (r cache.Record, err error) {
 	// After a multi-key commit, a prefetched record may be older than what the previous function saw.
-	if r = v.ahead.take(key); r == nil || !v.all.base.Underway.Gated.Calm(v.opened) {
+	if r = v.prefetched.take(key); r == nil || !v.all.base.Underway.Gated.Calm(v.opened) {
 		if r, err = v.all.base.Keys.LoadShort(key); err != nil {
 			return nil, err
 		}
@@ -154,7 +154,7 @@ func (v *viewed) record(key object.Key) (r cache.Record, err error) {
 	switch {
 	case !lookup.IsShort(r):
 		return r, nil
-	case !v.run.Reader().MayRepeat():
+	case !v.runner.Reader().MayRepeat():
 		return v.all.base.Keys.Load(key)
 	}
 	if _, text := lookup.TextIn(r); text {
@@ -164,12 +164,12 @@ func (v *viewed) record(key object.Key) (r cache.Record, err error) {
 }
 
 // Whole returns a snapshot of a key's object with all its cells.
-func (v *viewed) Whole(key object.Key) (*object.Object, error) {
+func (v *viewSource) Whole(key object.Key) (*object.Object, error) {
 	return v.all.base.Keys.Whole(key, v.all.base.MaxTaken)
 }
 
 // Hint implements txn.Source.
-func (v *viewed) Hint(key object.Key) (*row.Hint, error) {
+func (v *viewSource) Hint(key object.Key) (*row.Hint, error) {
 	stored, err := v.all.base.Hints.Row(key)
 	if stored == nil || err != nil {
 		return nil, err
@@ -178,20 +178,20 @@ func (v *viewed) Hint(key object.Key) (*row.Hint, error) {
 }
 
 // Batch returns nil: a view changes nothing.
-func (v *viewed) Batch(object.Key) *batch.Batch { return nil }
+func (v *viewSource) Batch(object.Key) *batch.Batch { return nil }
 
 // Prefetch adds a key for the next LookUp.
-func (v *View) Expect(key object.Key) { v.ahead.add(key) }
+func (v *View) Expect(key object.Key) { v.prefetched.add(key) }
 
 // Prefetched returns the number of keys added so far.
-func (v *View) Expected() int { return len(v.ahead.found) }
+func (v *View) Expected() int { return len(v.prefetched.found) }
 
 // LookUp looks up all added keys together. Functions that then read them in the same order see these records or newer
 // ones. An unreadable key fails the function that reads it.
 func (v *View) Look() {
-	v.all.base.Cache.GetAll(v.ahead.found)
-	for i := range v.ahead.found {
-		if f := &v.ahead.found[i]; f.Record == nil {
+	v.all.base.Cache.GetAll(v.prefetched.found)
+	for i := range v.prefetched.found {
+		if f := &v.prefetched.found[i]; f.Record == nil {
 			f.Record, _ = v.all.base.Keys.LoadShort(f.Key)
 		}
 	}
@@ -199,7 +199,7 @@ func (v *View) Look() {
 
 // Digest returns the digest of the i-th key that was looked up.
 func (v *View) Digest(i int) causal.Digest {
-	if r := v.ahead.found[i].Record; r != nil {
+	if r := v.prefetched.found[i].Record; r != nil {
 		return r.Digest()
 	}
 	return 0
@@ -208,7 +208,7 @@ func (v *View) Digest(i int) causal.Digest {
 // Object returns the object of the i-th key that was looked up, which is empty for an absent key. Its cells in rows
 // must not be read, and long payloads may be missing.
 func (v *View) Object(i int) (*object.Object, error) {
-	r := v.ahead.found[i].Record
+	r := v.prefetched.found[i].Record
 	if r == nil {
 		return nil, errNotRead
 	}
@@ -224,7 +224,7 @@ var errNotRead = errors.New("the key could not be read")
 
 // Read runs read-only tasks at the current time. It is Views.Read for callers that have a view.
 func (v *View) Read(tasks []*apply.Task, done func()) bool {
-	v.run.SetNow(v.all.base.Now().UnixMilli())
+	v.runner.SetNow(v.all.base.Now().UnixMilli())
 	return v.runAll(tasks, done)
 }
 
@@ -232,13 +232,13 @@ func (v *View) Read(tasks []*apply.Task, done func()) bool {
 // is queued to be prefetched with others. A large set runs at once, while its input is still in the CPU cache.
 func (all *Views) Read(tasks []*apply.Task, done func()) bool {
 	r := read{tasks, done}
-	if len(tasks) < txn.WorthGathering && all.appliers.Held() && all.waiting.Add(r, all.appliers) {
+	if len(tasks) < txn.MinPrefetch && all.shards.Held() && all.waiting.Add(r, all.shards) {
 		return false
 	}
 	v := all.Open()
 	defer v.Close()
 	if len(tasks) > 1 {
-		v.expect([]read{r})
+		v.prefetchReads([]read{r})
 	}
 	return v.runAll(tasks, done)
 }
@@ -269,7 +269,7 @@ func (all *Views) Release() {
 	reads := all.waiting.Take()
 	if len(reads) > 0 {
 		v := all.Open()
-		v.expect(reads)
+		v.prefetchReads(reads)
 		for _, r := range reads {
 			if v.runAll(r.tasks, r.done) {
 				r.done()
@@ -277,5 +277,5 @@ func (all *Views) Release() {
 		}
 		v.Close()
 	}
-	all.waiting.GiveBack(reads)
+	all.waiting.Recycle(reads)
 }

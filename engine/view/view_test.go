@@ -22,17 +22,17 @@ import (
 	"github.com/kindredkv/kindred/engine/watch"
 )
 
-type bodyFunc func(*txn.Access)
+type funcOf func(*txn.Access)
 
-func (f bodyFunc) Run(access *txn.Access) { f(access) }
+func (f funcOf) Run(access *txn.Access) { f(access) }
 
-func open(t *testing.T) (*view.Views, *apply.Appliers) {
+func open(t *testing.T) (*view.Views, *apply.Shards) {
 	t.Helper()
 	d := disktest.Open(t, disktest.New(), time.Now)
 	var err error
 	base := &txn.Base{Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, Base: &batch.Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Room: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
-		Now: time.Now, InlineBytes: 200, RowBytes: 1000, RowsWithin: 100,
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
+		Now: time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
 	}}
 	base.Generations = generation.New(d, base.Present, base.RowBytes)
 	if base.Hints, err = hint.Open(d, 1000); err != nil {
@@ -41,11 +41,11 @@ func open(t *testing.T) (*view.Views, *apply.Appliers) {
 	if base.Cache, err = cache.New(1 << 20); err != nil {
 		t.Fatal(err)
 	}
-	appliers, stop := apply.New(base, 2), make(chan struct{})
-	base.Keys = lookup.New(d, base.Cache, base.Present, appliers.Parts())
-	views := view.New(base, appliers, stop)
+	shards, stop := apply.New(base, 2), make(chan struct{})
+	base.Keys = lookup.New(d, base.Cache, base.Present, shards.Parts())
+	views := view.New(base, shards, stop)
 	t.Cleanup(func() {
-		appliers.Close()
+		shards.Close()
 		close(stop)
 		views.Close()
 		base.Cache.Close()
@@ -53,13 +53,13 @@ func open(t *testing.T) (*view.Views, *apply.Appliers) {
 			t.Error(err)
 		}
 	})
-	return views, appliers
+	return views, shards
 }
 
-func write(t *testing.T, appliers *apply.Appliers, key object.Key, body bodyFunc) {
+func write(t *testing.T, shards *apply.Shards, key object.Key, fn funcOf) {
 	t.Helper()
-	task, done := &apply.Task{Slot: key.Slot(), Body: body}, make(chan struct{})
-	if !appliers.Do([]*apply.Task{task}, func() { close(done) }) {
+	task, done := &apply.Task{Slot: key.Slot(), Body: fn}, make(chan struct{})
+	if !shards.Do([]*apply.Task{task}, func() { close(done) }) {
 		<-done
 	}
 	if task.Err != nil {
@@ -69,13 +69,13 @@ func write(t *testing.T, appliers *apply.Appliers, key object.Key, body bodyFunc
 
 // A read sees what was committed, and waits for no write.
 func TestReadsWaitForNoWrite(t *testing.T) {
-	views, appliers := open(t)
+	views, shards := open(t)
 	key := object.Key{Name: "k"}
-	write(t, appliers, key, func(access *txn.Access) { access.Edit(key).Put(object.ValueCell, []byte("v")) })
-	resume := appliers.Pause()
+	write(t, shards, key, func(access *txn.Access) { access.Edit(key).Put(object.ValueCell, []byte("v")) })
+	resume := shards.Pause()
 	defer resume()
 	got := ""
-	task := &apply.Task{Slot: key.Slot(), Body: bodyFunc(func(access *txn.Access) {
+	task := &apply.Task{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) {
 		got = string(access.Object(key).Cell(object.ValueCell).Newest().Value())
 	})}
 	if !views.Read([]*apply.Task{task}, nil) || task.Err != nil || got != "v" {
@@ -85,16 +85,16 @@ func TestReadsWaitForNoWrite(t *testing.T) {
 
 // Reads submitted while the shards are held run together on release.
 func TestHeldReads(t *testing.T) {
-	views, appliers := open(t)
+	views, shards := open(t)
 	ended := 0
-	appliers.Hold()
+	shards.Hold()
 	for i := range 3 {
 		key := object.Key{Name: fmt.Sprint(i)}
-		if views.Read([]*apply.Task{{Slot: key.Slot(), Body: bodyFunc(func(access *txn.Access) { access.Object(key) })}}, func() { ended++ }) {
+		if views.Read([]*apply.Task{{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) { access.Object(key) })}}, func() { ended++ }) {
 			t.Error("a read did not wait for others")
 		}
 	}
-	appliers.Release()
+	shards.Release()
 	views.Release()
 	if ended != 3 {
 		t.Errorf("%d reads of 3 have ended", ended)
@@ -103,11 +103,11 @@ func TestHeldReads(t *testing.T) {
 
 // A read that exceeds the scan limit restarts as a long read, which sees a snapshot of the object.
 func TestLongReads(t *testing.T) {
-	views, appliers := open(t)
+	views, shards := open(t)
 	key := object.Key{Name: "hash"}
-	const fields = 2 * txn.Patience
+	const fields = 2 * txn.ScanLimit
 	fill := func(from int) {
-		write(t, appliers, key, func(access *txn.Access) {
+		write(t, shards, key, func(access *txn.Access) {
 			e := access.Edit(key)
 			for i := range fields {
 				e.Put(object.CellName(fmt.Sprintf("%c%d", object.Hash, from+i)), []byte("v"))
@@ -122,7 +122,7 @@ func TestLongReads(t *testing.T) {
 		return n
 	}
 	alone, first, second := false, 0, 0
-	task, done := &apply.Task{Slot: key.Slot(), Body: bodyFunc(func(access *txn.Access) {
+	task, done := &apply.Task{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) {
 		if first = count(access); access.Alone() {
 			alone = true
 			fill(fields)

@@ -16,9 +16,9 @@ type Arena[T any] struct {
 }
 
 const (
-	leastBytes = 256
+	minBytes = 256
 	// maxBytes limits the memory that an arena keeps. Further allocations come from the heap.
-	mostBytes = 1 << 20
+	maxBytes = 1 << 20
 	// largeBytes is the size from which a slice always comes from the heap.
 	largeBytes = 32 << 10
 )
@@ -36,7 +36,7 @@ func (a *Arena[T]) Take(n int) []T {
 // grow starts a larger chunk, unless the current one has the maximum size. The old chunk stays in use until Clear, and
 // is then garbage.
 func (a *Arena[T]) grow(n, size int) bool {
-	length := min(max(leastBytes/size, 2*len(a.chunk), n), mostBytes/size)
+	length := min(max(minBytes/size, 2*len(a.chunk), n), maxBytes/size)
 	if length == len(a.chunk) {
 		return false
 	}

@@ -27,7 +27,7 @@ func TestWhatIsTakenIsZeroAndTheCallersAlone(t *testing.T) {
 				t.Fatalf("slice %d has become %d", number, values)
 			}
 		}
-		if a.Clear(); len(a.chunk) > mostBytes/4 {
+		if a.Clear(); len(a.chunk) > maxBytes/4 {
 			t.Fatalf("%d values are kept", len(a.chunk))
 		}
 	}
@@ -50,7 +50,7 @@ func TestBatchesOfOneSizeAllocateNothing(t *testing.T) {
 // Stores keep a large argument without a copy.
 func TestLargeSlicesOutliveClear(t *testing.T) {
 	var a Arena[byte]
-	for range mostBytes {
+	for range maxBytes {
 		a.New()
 	}
 	a.Clear()

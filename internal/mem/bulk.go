@@ -24,11 +24,11 @@ func Copy(to, p []byte) {
 		copy(to, p)
 		return
 	}
-	var turn Turn
+	var yielder Turn
 	for len(p) > piece {
 		copyPiece(to, p[:piece])
 		to, p = to[piece:], p[piece:]
-		turn.Pass(piece)
+		yielder.Pass(piece)
 	}
 	copy(to, p)
 }
@@ -67,11 +67,11 @@ type Turn struct{ bytes int }
 
 // yieldBytes is the number of bytes between yields. Yielding more often would be slow on busy CPUs, where each yield
 // may cost a time slice.
-const turnBytes = 1 << 20
+const yieldBytes = 1 << 20
 
 // Add records the bytes just processed, and yields after every yieldBytes.
 func (t *Turn) Pass(bytes int) {
-	if t.bytes += bytes; t.bytes >= turnBytes {
+	if t.bytes += bytes; t.bytes >= yieldBytes {
 		t.bytes = 0
 		runtime.Gosched()
 	}

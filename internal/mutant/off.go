@@ -7,9 +7,9 @@ const (
 	// AcknowledgesEarly: a write is acknowledged when only its coordinator has it.
 	AcknowledgesEarly = false
 	// ReusesForgottenEpochs: a store writes a key that it has forgotten under its earlier actor epoch.
-	ReusesForgottenBirths = false
+	ReusesForgottenEpochs = false
 	// KeepsEpochsAfterCrash: rows from before a crash keep their actor epochs.
-	KeepsBirthsAfterCrash = false
+	KeepsEpochsAfterCrash = false
 	// AppliesOverGaps: a store applies a delta although it misses a change that the delta depends on.
 	AppliesOverGaps = false
 	// TreesMissMerges: merging another store's write does not update the Merkle tree.

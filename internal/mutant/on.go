@@ -12,8 +12,8 @@ var broken = os.Getenv("KINDRED_MUTANT")
 // The mutants are described in off.go.
 var (
 	AcknowledgesEarly       = broken == "acknowledges-early"
-	ReusesForgottenBirths   = broken == "reuses-forgotten-births"
-	KeepsBirthsAfterCrash   = broken == "keeps-births-after-crash"
+	ReusesForgottenEpochs   = broken == "reuses-forgotten-births"
+	KeepsEpochsAfterCrash   = broken == "keeps-births-after-crash"
 	AppliesOverGaps         = broken == "applies-over-gaps"
 	TreesMissMerges         = broken == "trees-miss-merges"
 	LastArrivalWins         = broken == "last-arrival-wins"

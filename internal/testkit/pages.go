@@ -42,11 +42,11 @@ func PagePart(t testing.TB, page, part, made string) {
 	text := ReadPage(t, page)
 	begin, end := "<!-- made from the code: "+part+" -->\n", "<!-- end -->"
 	before, rest, found := strings.Cut(text, begin)
-	told, after, ended := strings.Cut(rest, end)
+	current, after, ended := strings.Cut(rest, end)
 	switch made = "\n" + strings.TrimSpace(made) + "\n\n"; {
 	case !found || !ended:
 		t.Errorf("%s has no part %q", page, part)
-	case told == made:
+	case current == made:
 	case os.Getenv(rewrite) == "":
 		t.Errorf("%s: section %s differs from the code; run `make pages`", page, part)
 	default:

@@ -27,7 +27,7 @@ func held(t *testing.T, s *Store) (sum int64) {
 }
 
 // Whatever is written, removed and forgotten, the account is what the rows add up to.
-func TestRoom(t *testing.T) {
+func TestMemoryAccount(t *testing.T) {
 	o := testOptions(t, nil)
 	o.Dir, o.FS = "", DefaultOptions().FS
 	s := open(t, o)
@@ -36,7 +36,7 @@ func TestRoom(t *testing.T) {
 	s.SetMemoryBound(bound)
 	rng := rand.New(rand.NewPCG(3, 4))
 	pressed := false
-	for step := range 3000 {
+	for tx := range 3000 {
 		key := object.Key{Name: fmt.Sprint("k", rng.IntN(100)), DB: uint8(rng.IntN(2))}
 		do(t, s, key, func(access *Access) {
 			switch kind := rng.IntN(10); {
@@ -49,7 +49,7 @@ func TestRoom(t *testing.T) {
 			}
 		})
 		if s.Held() != bound-s.Room() {
-			t.Fatalf("step %d: %d held and %d left of %d", step, s.Held(), s.Room(), bound)
+			t.Fatalf("step %d: %d held and %d left of %d", tx, s.Held(), s.Room(), bound)
 		}
 		select {
 		case <-s.Pressed():
@@ -74,7 +74,7 @@ func TestRoom(t *testing.T) {
 }
 
 // A store on disk has no bound.
-func TestRoomOnDisk(t *testing.T) {
+func TestNoMemoryLimitOnDisk(t *testing.T) {
 	o := testOptions(t, nil)
 	o.Dir, o.FS = t.TempDir(), DefaultOptions().FS
 	s := open(t, o)

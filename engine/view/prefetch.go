@@ -9,19 +9,19 @@ import (
 )
 
 // prefetch holds the records of the keys that a view's next functions will read, in order.
-type ahead struct {
+type prefetch struct {
 	found []cache.Sought
 	next  int
 	cells lookup.CellsAhead
 }
 
-func (a *ahead) add(key object.Key) bool {
+func (a *prefetch) add(key object.Key) bool {
 	a.found = append(a.found, cache.Sought{Key: key})
 	return true
 }
 
 // take returns a key's record if it is the next prefetched key and was found.
-func (a *ahead) take(key object.Key) cache.Record {
+func (a *prefetch) take(key object.Key) cache.Record {
 	if a.next == len(a.found) || a.found[a.next].Key != key {
 		return nil
 	}
@@ -29,23 +29,23 @@ func (a *ahead) take(key object.Key) cache.Record {
 	return a.found[a.next-1].Record
 }
 
-func (a *ahead) clear() {
+func (a *prefetch) clear() {
 	clear(a.found)
 	a.found, a.next = a.found[:0], 0
 }
 
 // prefetchReads looks up the keys of tasks that the view is about to run. The tasks may see data as old as this call.
-func (v *View) expect(reads []read) {
-	a := &v.ahead
+func (v *View) prefetchReads(reads []read) {
+	a := &v.prefetched
 	a.clear()
 	var in collection
 	for _, r := range reads {
 		for _, t := range r.tasks {
-			if body, ok := t.Body.(txn.Keyed); ok {
-				body.Keys(v.expected)
+			if fn, ok := t.Body.(txn.Keyed); ok {
+				fn.Keys(v.prefetchKey)
 			}
-			if body, ok := t.Body.(txn.Pointed); ok {
-				v.expectElement(body, &in)
+			if fn, ok := t.Body.(txn.ElementKeyed); ok {
+				v.prefetchElement(fn, &in)
 			}
 		}
 	}
@@ -64,8 +64,8 @@ type collection struct {
 
 // prefetchElement prefetches a function's member or field, starting with the second consecutive function on a key. For
 // a single one, decoding the header twice would outweigh the gain.
-func (v *View) expectElement(body txn.Pointed, in *collection) {
-	key, name, ok := body.Element()
+func (v *View) prefetchElement(fn txn.ElementKeyed, in *collection) {
+	key, name, ok := fn.Element()
 	if !ok {
 		return
 	}
@@ -76,7 +76,7 @@ func (v *View) expectElement(body txn.Pointed, in *collection) {
 		in.rows, in.kind = v.rowsOf(key)
 	}
 	if in.rows.At != 0 {
-		v.ahead.cells.AddElement(in.rows, in.kind, name)
+		v.prefetched.cells.AddElement(in.rows, in.kind, name)
 	}
 }
 

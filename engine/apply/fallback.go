@@ -9,10 +9,10 @@ import (
 )
 
 // hintSource is the txn.Source of a fallback task, which runs on hints instead of objects.
-type standIn shard
+type hintSource shard
 
 // Load returns the object in a key's hint.
-func (s *standIn) Load(key object.Key) (*object.Object, error) {
+func (s *hintSource) Load(key object.Key) (*object.Object, error) {
 	h, err := s.batch.Hint(key)
 	if h == nil || err != nil {
 		return nil, err
@@ -21,17 +21,17 @@ func (s *standIn) Load(key object.Key) (*object.Object, error) {
 }
 
 // Whole is Load: a hint has all its cells inline.
-func (s *standIn) Whole(key object.Key) (*object.Object, error) { return s.Load(key) }
+func (s *hintSource) Whole(key object.Key) (*object.Object, error) { return s.Load(key) }
 
 // Hint returns the hint as earlier tasks left it.
-func (s *standIn) Hint(key object.Key) (*row.Hint, error) { return s.batch.Hint(key) }
+func (s *hintSource) Hint(key object.Key) (*row.Hint, error) { return s.batch.Hint(key) }
 
 // Batch returns the shard's batch.
-func (s *standIn) Batch(object.Key) *batch.Batch { return s.batch }
+func (s *hintSource) Batch(object.Key) *batch.Batch { return s.batch }
 
 // addHints adds the hints that a task changed to the batch. The edits of a fallback task become hints for its owners;
 // what it only merged in order to read is discarded.
-func (sh *shard) takeHints(t *Task, out *txn.Outcome) {
+func (sh *shard) addHints(t *Task, out *txn.Outcome) {
 	for _, h := range out.Hints {
 		sh.batch.PutHint(h.Key, h.Hint)
 	}
@@ -48,7 +48,7 @@ func (sh *shard) takeHints(t *Task, out *txn.Outcome) {
 		k := sh.batch.PutHint(e.Key, &row.Hint{Debts: row.Owe(debts, t.StandsFor, out.Now), Object: o})
 		k.Record = cache.NewRecord(e.Key, o.Context.Digest(), row.Append(nil, sh.all.base.Disk.Epoch(), o))
 		c := txn.Change{Key: e.Key}
-		c.Await(k)
+		c.Bind(k)
 		t.Changes = append(t.Changes, c)
 	}
 }

@@ -12,11 +12,11 @@ import (
 )
 
 // expired returns the names of all expired keys, fetched a few at a time.
-func due(t *testing.T, s *Store, now int64) (names []string) {
+func expired(t *testing.T, s *Store, now int64) (names []string) {
 	t.Helper()
 	var place DuePlace
 	for {
-		keys, next, err := s.Due(now, place, 3)
+		keys, next, err := s.ExpiredKeys(now, place, 3)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +29,7 @@ func due(t *testing.T, s *Store, now int64) (names []string) {
 	}
 }
 
-func TestDueFollowsDeadlines(t *testing.T) {
+func TestExpiryIndexFollowsDeadlines(t *testing.T) {
 	fs := disktest.New()
 	s := open(t, testOptions(t, fs))
 	expire := func(name string, at int64) {
@@ -48,13 +48,13 @@ func TestDueFollowsDeadlines(t *testing.T) {
 		want = append(want, name)
 	}
 	slices.Reverse(want) // by deadline
-	if got := due(t, s, far); got != nil {
+	if got := expired(t, s, far); got != nil {
 		t.Errorf("before their time: %s", got)
 	}
-	if got := due(t, s, far+10); !slices.Equal(got, want) {
+	if got := expired(t, s, far+10); !slices.Equal(got, want) {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if got := due(t, s, far+4); !slices.Equal(got, want[:4]) {
+	if got := expired(t, s, far+4); !slices.Equal(got, want[:4]) {
 		t.Errorf("%s, want %s", got, want[:4])
 	}
 
@@ -68,19 +68,19 @@ func TestDueFollowsDeadlines(t *testing.T) {
 	s = open(t, testOptions(t, fs))
 	defer closeStore(t, s)
 	want = append([]string{"k9"}, want[4:]...) // by the deadline that it had first
-	if got := due(t, s, far+100); !slices.Equal(got, want) {
+	if got := expired(t, s, far+100); !slices.Equal(got, want) {
 		t.Errorf("after changes and a restart %s, want %s", got, want)
 	}
 	if err := s.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	if got := due(t, s, far+100); got != nil {
+	if got := expired(t, s, far+100); got != nil {
 		t.Errorf("after Clear: %s", got)
 	}
 }
 
 // Keys are found by the first deadlines of their fields, however their cells are kept.
-func TestDueFollowsFieldDeadlines(t *testing.T) {
+func TestExpiryIndexFollowsFieldDeadlines(t *testing.T) {
 	for _, inline := range []int{2048, 0} {
 		o := testOptions(t, disktest.New())
 		o.InlineBytes = inline
@@ -90,7 +90,7 @@ func TestDueFollowsFieldDeadlines(t *testing.T) {
 		edit := func(change func(e *object.Edit)) { do(t, s, key, func(access *Access) { change(access.Edit(key)) }) }
 		expect := func(now int64, want ...string) {
 			t.Helper()
-			if got := due(t, s, now); !slices.Equal(got, want) {
+			if got := expired(t, s, now); !slices.Equal(got, want) {
 				t.Errorf("inline %d: at %d %s, want %s", inline, now-far, got, want)
 			}
 		}
@@ -124,14 +124,14 @@ func TestDueFollowsFieldDeadlines(t *testing.T) {
 }
 
 // An interrupted Clear leaves an index row without an object.
-func TestDueWithoutObject(t *testing.T) {
+func TestExpiryRowWithoutObject(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "gone"}
 	if err := setRow(s, row.AppendDueKey(nil, 5, row.AppendKey(nil, key))); err != nil {
 		t.Fatal(err)
 	}
-	if got := due(t, s, 10); got != nil {
+	if got := expired(t, s, 10); got != nil {
 		t.Errorf("%s is due", got)
 	}
 	iter, err := s.disk.Iter(nil, nil)

@@ -16,7 +16,7 @@ import (
 
 // scannedList is a list that commands scan on the slow path, a replica that receives their changes, and the expected
 // values.
-type farList struct {
+type scannedList struct {
 	t         *rapid.T
 	key       object.Key
 	own, peer *Store
@@ -25,7 +25,7 @@ type farList struct {
 }
 
 // command draws a command on the list, applies it to the values, and returns its txn function.
-func (f *farList) command() func(*Access) {
+func (f *scannedList) command() func(*Access) {
 	n := len(f.values)
 	op := rapid.SampledFrom([]string{"push", "push", "trim", "trim", "pop", "remove", "set", "insert"}).Draw(f.t, "op")
 	if n == 0 {
@@ -79,7 +79,7 @@ func (f *farList) command() func(*Access) {
 }
 
 // push adds values, of which some are alike.
-func (f *farList) push(side kind.Side, n int) func(*Access) {
+func (f *scannedList) push(side kind.Side, n int) func(*Access) {
 	var added [][]byte
 	for range n {
 		f.made++
@@ -94,14 +94,14 @@ func (f *farList) push(side kind.Side, n int) func(*Access) {
 }
 
 // check compares what a store holds with the values.
-func (f *farList) check(s *Store) {
-	if err := s.View(bodyFunc(f.checking(slices.Clone(f.values)))); err != nil {
+func (f *scannedList) check(s *Store) {
+	if err := s.View(funcOf(f.checking(slices.Clone(f.values)))); err != nil {
 		f.t.Fatal(err)
 	}
 }
 
 // checking compares a list with the expected values, by scans and by ranks.
-func (f *farList) checking(want []string) func(*Access) {
+func (f *scannedList) checking(want []string) func(*Access) {
 	at := rapid.IntRange(0, len(want)).Draw(f.t, "look at")
 	return func(access *Access) {
 		o := access.Object(f.key)
@@ -125,11 +125,11 @@ func (f *farList) checking(want []string) func(*Access) {
 }
 
 // together runs a task and, if it takes the slow path, another task in the batch that commits its result.
-func (f *farList) together(s *Store, first, second *Task) {
+func (f *scannedList) together(s *Store, first, second *Task) {
 	done := make(chan struct{})
 	if !s.Do([]*Task{first}, func() { close(done) }) {
 		s.Hold()
-		for s.appliers.Beside() > 0 && !isClosed(done) {
+		for s.shards.SlowRuns() > 0 && !isClosed(done) {
 			runtime.Gosched() // until it is queued at its shard again
 		}
 		next := make(chan struct{})
@@ -146,9 +146,9 @@ func (f *farList) together(s *Store, first, second *Task) {
 
 // TestLongScansOnLists runs several list commands at a time that move to the slow path after a few rows. The list, and
 // a replica that receives the changes, must match a serial execution.
-func TestFarCommandsOnLists(t *testing.T) {
+func TestLongScansOnLists(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		f := &farList{t: t, key: twinKeys[0]}
+		f := &scannedList{t: t, key: twinKeys[0]}
 		for _, s := range []**Store{&f.own, &f.peer} {
 			o := twinOptions(t, disktest.New(), 0)
 			o.RowsWithin, o.WholeCells = rapid.SampledFrom([]int{1, 30, 10_000}).Draw(t, "rows within"), -1
@@ -164,7 +164,7 @@ func TestFarCommandsOnLists(t *testing.T) {
 				}
 			}, f.key}
 		}
-		begin := &Task{Slot: f.key.Slot(), Body: bodyFunc(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with")))}
+		begin := &Task{Slot: f.key.Slot(), Body: funcOf(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with")))}
 		finish(f.own, begin)
 		for range rapid.IntRange(1, 20).Draw(t, "steps") {
 			tasks, sent := []*Task{begin}, []*Task(nil)
@@ -172,7 +172,7 @@ func TestFarCommandsOnLists(t *testing.T) {
 			for range several {
 				task := &Task{Slot: f.key.Slot(), Body: far(f.command())}
 				if rapid.IntRange(0, 9).Draw(t, "unnamed") == 0 {
-					task.Body = bodyFunc(task.Body.Run)
+					task.Body = funcOf(task.Body.Run)
 				}
 				tasks = append(tasks, task)
 			}
@@ -181,7 +181,7 @@ func TestFarCommandsOnLists(t *testing.T) {
 				first := &Task{Slot: f.key.Slot(), Body: far(f.command())}
 				look := f.checking(slices.Clone(f.values))
 				next := far(f.command())
-				tasks = append(tasks, first, &Task{Slot: f.key.Slot(), Body: bodyFunc(func(access *Access) {
+				tasks = append(tasks, first, &Task{Slot: f.key.Slot(), Body: funcOf(func(access *Access) {
 					look(access)
 					next.Run(access)
 				})})
@@ -211,15 +211,15 @@ func TestFarCommandsOnLists(t *testing.T) {
 			f.check(f.peer)
 		}
 		w := &twin{t: t, rows: f.own}
-		w.nothingIsLeftBehind()
+		w.nothingIsOrphaned()
 		w.rows = f.peer
-		w.nothingIsLeftBehind()
+		w.nothingIsOrphaned()
 	})
 }
 
 // TestRanksDuringRangeDeletes builds a rank index while many elements are deleted. It must count exactly those that
 // remain.
-func TestRanksOfAListThatIsCut(t *testing.T) {
+func TestRanksDuringRangeDeletes(t *testing.T) {
 	const stay, more, rounds = 3000, 1000, 40
 	o := testOptions(t, disktest.New())
 	o.InlineBytes, o.RowsWithin = 0, 1
@@ -242,7 +242,7 @@ func TestRanksOfAListThatIsCut(t *testing.T) {
 			pushed++
 		}
 		do(t, s, key, func(access *Access) { kind.Push(access.Edit(key), kind.Right, values...) })
-		s.appliers.Batch(key.Slot()).Ranks.Clear()
+		s.shards.Batch(key.Slot()).Ranks.Clear()
 		var reader sync.WaitGroup
 		reader.Go(func() { middle() })
 		do(t, s, key, func(access *Access) {

@@ -14,7 +14,7 @@ import (
 )
 
 // expiryRowsOf returns the deadlines in the expiry index, by key name.
-func dueRowsOf(t *testing.T, s *Store) map[string][]int64 {
+func expiryRowsOf(t *testing.T, s *Store) map[string][]int64 {
 	t.Helper()
 	out := map[string][]int64{}
 	_, err := expiry.Each(s.disk, 1<<60, nil, 1<<30, func(d expiry.Row) (bool, error) {
@@ -53,7 +53,7 @@ func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 	start := *now
 	expect := func(when string, want ...int64) {
 		t.Helper()
-		got := dueRowsOf(t, s)["k"]
+		got := expiryRowsOf(t, s)["k"]
 		for i := range got {
 			got[i] -= start
 		}
@@ -70,7 +70,7 @@ func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 	expireAt(t, s, "k", start+600)
 	expect("later after a restart", 100)
 	*now = start + 150
-	if got := due(t, s, *now); got != nil {
+	if got := expired(t, s, *now); got != nil {
 		t.Errorf("%s is due", got)
 	}
 	expect("after the first was due", 600)
@@ -82,7 +82,7 @@ func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 	expireAt(t, s, "k", start+700)
 	expireAt(t, s, "k", start+800)
 	*now = start + 850
-	if got := due(t, s, *now); !slices.Equal(got, []string{"k"}) {
+	if got := expired(t, s, *now); !slices.Equal(got, []string{"k"}) {
 		t.Errorf("%s is due, want k", got)
 	}
 	s.SetSole(true)
@@ -96,11 +96,11 @@ func TestLaterDeadlineKeepsItsRow(t *testing.T) {
 
 // Whatever is done to keys, each has one row if it expires, and that is found in time.
 func TestEveryDeadlineHasOneRow(t *testing.T) {
-	for _, sole := range []bool{false, true} {
+	for _, standalone := range []bool{false, true} {
 		rng := rand.New(rand.NewPCG(testkit.Seed, 7))
 		o, now := clockedStore(t)
 		s := open(t, o)
-		s.SetSole(sole)
+		s.SetSole(standalone)
 		for round := range 400 {
 			name := fmt.Sprint("k", rng.IntN(5))
 			switch rng.IntN(8) {
@@ -112,20 +112,20 @@ func TestEveryDeadlineHasOneRow(t *testing.T) {
 			case 2:
 				closeStore(t, s)
 				s = open(t, o)
-				s.SetSole(sole)
+				s.SetSole(standalone)
 			case 3, 4:
 				*now += rng.Int64N(300)
-				if sole {
+				if standalone {
 					if _, _, _, err := s.ForgetDue(*now, nil, 100); err != nil {
 						t.Fatal(err)
 					}
 				} else {
-					due(t, s, *now)
+					expired(t, s, *now)
 				}
 			default:
 				expireAt(t, s, name, *now+1+rng.Int64N(1000))
 			}
-			rows := dueRowsOf(t, s)
+			rows := expiryRowsOf(t, s)
 			for i := range 5 {
 				name := fmt.Sprint("k", i)
 				at := expiry.Deadline(raw(t, s, object.Key{Name: name}))
@@ -150,7 +150,7 @@ func TestRenamedKeyHasItsRow(t *testing.T) {
 	expireAt(t, s, "{k}to", *now+300)
 	from, to := object.Key{Name: "{k}from"}, object.Key{Name: "{k}to"}
 	do(t, s, from, func(access *Access) { access.Rename(from, to) })
-	got := dueRowsOf(t, s)
+	got := expiryRowsOf(t, s)
 	if len(got[from.Name]) != 0 || !slices.Equal(got[to.Name], []int64{*now + 200}) {
 		t.Errorf("rows under %v", got)
 	}
@@ -161,16 +161,16 @@ func TestDeadlinesInOtherSlots(t *testing.T) {
 	o, now := clockedStore(t)
 	s := open(t, o)
 	defer closeStore(t, s)
-	first, later := *now+100, *now+10*leftToOthers.Milliseconds()
+	first, later := *now+100, *now+10*otherSlotsGrace.Milliseconds()
 	expireAt(t, s, "k", first)
 	expireAt(t, s, "k", later)
-	for _, step := range []struct{ at, row int64 }{{first + 1, first}, {first + leftToOthers.Milliseconds(), later}} {
-		*now = step.at
+	for _, tx := range []struct{ at, row int64 }{{first + 1, first}, {first + otherSlotsGrace.Milliseconds(), later}} {
+		*now = tx.at
 		if keys, _, err := s.DueIn(&object.SlotSet{}, *now, nil, 10); err != nil || len(keys) > 0 {
 			t.Errorf("%v are due, %v", keys, err)
 		}
-		if got := dueRowsOf(t, s)["k"]; !slices.Equal(got, []int64{step.row}) {
-			t.Errorf("after %d ms there are rows under %d, want %d", step.at-first, got, step.row)
+		if got := expiryRowsOf(t, s)["k"]; !slices.Equal(got, []int64{tx.row}) {
+			t.Errorf("after %d ms there are rows under %d, want %d", tx.at-first, got, tx.row)
 		}
 	}
 }

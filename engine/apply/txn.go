@@ -13,81 +13,81 @@ import (
 // Shards are acquired in ascending order, so transactions cannot deadlock.
 
 // Txn is a transaction: one txn function on the keys of several tasks.
-type Step struct {
+type Txn struct {
 	// Tasks are the parts of the transaction, one per slot. Their own functions are not run, but they receive the
 	// results.
 	Tasks []*Task
-	Body  txn.Body
+	Body  txn.Func
 	// Part returns the index of the task that a key belongs to, or a negative number if there is none. A read of such a
 	// key may be inconsistent or incomplete, so the function must then abort: see txn.Access.Abort.
 	Part func(object.Key) int
 
-	done func()
-	with *joint // set while it runs
-	err  error  // why it changed nothing
-	long bool   // its function exceeded the scan limit or asked to run optimistically
+	done  func()
+	group *commitGroup // set while it runs
+	err   error        // why it changed nothing
+	long  bool         // its function exceeded the scan limit or asked to run optimistically
 
-	leaves, left bool        // see optimistic.go
-	ahead        *optimistic // the optimistic run, until it is validated
+	wantsOptimistic, ranOptimistic bool        // see optimistic.go
+	optimistic                     *optimistic // the optimistic run, until it is validated
 }
 
 // Transact runs a transaction. It returns true if that has finished; otherwise done is called once, later, from another
 // goroutine.
-func (all *Appliers) Together(step *Step, done func()) bool {
-	step.done, step.left = done, false
+func (all *Shards) Transact(tx *Txn, done func()) bool {
+	tx.done, tx.ranOptimistic = done, false
 	if all.base.Disk.Failed() {
-		step.refuse(disk.ErrClosed)
+		tx.setErr(disk.ErrClosed)
 		return true
 	}
-	if len(step.Tasks) > 0 && all.held.Load() > 0 && all.steps.Add(step, all) {
+	if len(tx.Tasks) > 0 && all.held.Load() > 0 && all.txns.Add(tx, all) {
 		return false
 	}
-	if !all.join(step).start() {
+	if !all.newGroup(tx).start() {
 		return false
 	}
-	if step.long {
-		all.runLongStep(step)
+	if tx.long {
+		all.runLongTxn(tx)
 		return false
 	}
 	return true
 }
 
 // releaseTxns runs the transactions that were queued during a hold.
-func (all *Appliers) releaseSteps() {
-	steps := all.steps.Take()
-	for rest := steps; len(rest) > 0; {
+func (all *Shards) releaseTxns() {
+	txns := all.txns.Take()
+	for rest := txns; len(rest) > 0; {
 		n := min(len(rest), maxBatch)
-		if all.join(rest[:n]...).start() {
-			all.tell(rest[:n])
+		if all.newGroup(rest[:n]...).start() {
+			all.finishTxns(rest[:n])
 		}
 		rest = rest[n:]
 	}
-	all.steps.GiveBack(steps)
+	all.txns.Recycle(txns)
 }
 
 // finishTxns notifies the submitters of finished transactions, and restarts the long ones.
-func (all *Appliers) tell(steps []*Step) {
-	for _, step := range steps {
-		if step.long {
-			all.runLongStep(step)
+func (all *Shards) finishTxns(txns []*Txn) {
+	for _, tx := range txns {
+		if tx.long {
+			all.runLongTxn(tx)
 		} else {
-			step.done()
+			tx.done()
 		}
 	}
 }
 
 // runLongTxn restarts a stopped transaction on its own goroutine.
-func (all *Appliers) runLongStep(step *Step) {
-	if step.leaves {
-		go all.runOptimistically(step)
+func (all *Shards) runLongTxn(tx *Txn) {
+	if tx.wantsOptimistic {
+		go all.runOptimistically(tx)
 		return
 	}
-	j := all.join(step)
-	go j.runPatiently(j.shards)
+	g := all.newGroup(tx)
+	go g.acquireAndRun(g.shards)
 }
 
 // setErr sets the error, which may be nil, of the transaction and all its tasks.
-func (st *Step) refuse(err error) {
+func (st *Txn) setErr(err error) {
 	st.err = err
 	for _, t := range st.Tasks {
 		if t.Err = err; err != nil {
@@ -98,12 +98,12 @@ func (st *Step) refuse(err error) {
 
 // acquire takes the shard for a commit group. It returns nil on immediate success, and otherwise a channel that is
 // closed when the shard is handed over.
-func (sh *shard) seize() <-chan struct{} {
+func (sh *shard) acquire() <-chan struct{} {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if sh.draining && !sh.dead {
 		free := make(chan struct{})
-		sh.seizing = append(sh.seizing, free)
+		sh.acquiring = append(sh.acquiring, free)
 		return free
 	}
 	sh.draining = true
@@ -112,16 +112,16 @@ func (sh *shard) seize() <-chan struct{} {
 
 // yield hands the shard to the next waiting commit group, and reports whether there is one. mu must be held.
 func (sh *shard) yield() bool {
-	if len(sh.seizing) == 0 {
+	if len(sh.acquiring) == 0 {
 		return false
 	}
-	close(sh.seizing[0])
-	sh.seizing = sh.seizing[1:]
+	close(sh.acquiring[0])
+	sh.acquiring = sh.acquiring[1:]
 	return true
 }
 
 // relinquish undoes acquire.
-func (sh *shard) handBack() {
+func (sh *shard) relinquish() {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	switch {

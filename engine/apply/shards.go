@@ -22,35 +22,35 @@ import (
 )
 
 // Shards is the set of a store's shards. It is safe for concurrent use.
-type Appliers struct {
+type Shards struct {
 	// WhileHeld calls a function while the store is held, so that the tasks it submits run as one batch. It must be set
 	// before the first transaction.
-	Round func(func())
+	WhileHeld func(func())
 
-	base    *txn.Base
-	shards  []*shard
-	batches []*batch.Batch // one per shard
-	logs    atomic.Bool    // whether deltas of large collections go to the backlog
+	base         *txn.Base
+	shards       []*shard
+	batches      []*batch.Batch // one per shard
+	keepsBacklog atomic.Bool    // whether deltas of large collections go to the backlog
 
-	held     atomic.Int32 // calls of Hold not yet released
-	steps    Waiting[*Step]
-	joints   sync.Pool // of *commitGroup
-	boarding boarding
+	held      atomic.Int32 // calls of Hold not yet released
+	txns      WaitQueue[*Txn]
+	groupPool sync.Pool // of *commitGroup
+	pending   pendingGroup
 
 	// slowTokens is a semaphore for slow runs, slowCount counts those running or about to, and returned is signalled
 	// when one ends.
-	room     chan struct{}
-	besides  atomic.Int32
-	returned chan struct{}
-	running  sync.WaitGroup
+	slowTokens chan struct{}
+	slowCount  atomic.Int32
+	returned   chan struct{}
+	running    sync.WaitGroup
 
 	changeLog changelog.Log
 }
 
 // New creates the given number of shards. base must be complete before the first task is submitted.
-func New(base *txn.Base, shards int) *Appliers {
-	all := &Appliers{base: base, room: make(chan struct{}, besideAtOnce), returned: make(chan struct{}, 1)}
-	all.joints.New = func() any { return &joint{all: all} }
+func New(base *txn.Base, shards int) *Shards {
+	all := &Shards{base: base, slowTokens: make(chan struct{}, maxSlowRuns), returned: make(chan struct{}, 1)}
+	all.groupPool.New = func() any { return &commitGroup{all: all} }
 	for i := range shards {
 		// Shard i owns the slots with slot*shards/Slots == i.
 		first, end := (i*object.Slots+shards-1)/shards, ((i+1)*object.Slots+shards-1)/shards
@@ -60,12 +60,12 @@ func New(base *txn.Base, shards int) *Appliers {
 	return all
 }
 
-func (all *Appliers) shard(slot object.Slot) *shard { return all.shards[all.index(slot)] }
+func (all *Shards) shard(slot object.Slot) *shard { return all.shards[all.index(slot)] }
 
-func (all *Appliers) index(slot object.Slot) int { return int(slot) * len(all.shards) / object.Slots }
+func (all *Shards) index(slot object.Slot) int { return int(slot) * len(all.shards) / object.Slots }
 
 // Parts returns the state that each shard shares with readers, in slot order.
-func (all *Appliers) Parts() (parts []*lookup.Part) {
+func (all *Shards) Parts() (parts []*lookup.Part) {
 	for _, sh := range all.shards {
 		parts = append(parts, &sh.batch.Part)
 	}
@@ -74,18 +74,18 @@ func (all *Appliers) Parts() (parts []*lookup.Part) {
 
 // Batch returns the batch of a slot's shard. Other goroutines may use only the parts with their own locks: the
 // summaries, the backlog and the state shared with readers.
-func (all *Appliers) Batch(slot object.Slot) *batch.Batch { return all.shard(slot).batch }
+func (all *Shards) Batch(slot object.Slot) *batch.Batch { return all.shard(slot).batch }
 
 // Batches returns the batches of all shards; see Batch.
-func (all *Appliers) Batches() []*batch.Batch { return all.batches }
+func (all *Shards) Batches() []*batch.Batch { return all.batches }
 
 // EnableBacklog sets whether deltas of large collections are kept in the backlog.
-func (all *Appliers) Log(on bool) { all.logs.Store(on) }
+func (all *Shards) EnableBacklog(on bool) { all.keepsBacklog.Store(on) }
 
 // Do runs tasks in the shards of their slots. Tasks of one slot run in submission order, as do tasks of one call that
 // share a shard. Do returns true if all have finished. Otherwise done, which may be nil, is called once, later, from
 // another goroutine.
-func (all *Appliers) Do(tasks []*Task, done func()) bool {
+func (all *Shards) Do(tasks []*Task, done func()) bool {
 	if len(tasks) == 0 {
 		return true
 	}
@@ -95,10 +95,10 @@ func (all *Appliers) Do(tasks []*Task, done func()) bool {
 		}
 		return true
 	}
-	g := &group{done: done}
+	g := &submission{done: done}
 	g.left.Store(int32(len(tasks)) + 1)
 	for _, t := range tasks {
-		t.group = g
+		t.submission = g
 	}
 	if len(all.shards) == 1 {
 		all.shards[0].submit(tasks...)
@@ -109,7 +109,7 @@ func (all *Appliers) Do(tasks []*Task, done func()) bool {
 }
 
 // scatter submits each task to its shard, with one submission per shard.
-func (all *Appliers) scatter(tasks []*Task) {
+func (all *Shards) scatter(tasks []*Task) {
 	var buf [64]*Task
 	for i, sh := range all.shards {
 		mine := buf[:0]
@@ -126,10 +126,10 @@ func (all *Appliers) scatter(tasks []*Task) {
 
 // Hold queues submitted tasks until Release, so that a caller about to submit many tasks one by one has them run as one
 // batch. The hold must be short, because it delays other callers' tasks too.
-func (all *Appliers) Hold() { all.held.Add(1) }
+func (all *Shards) Hold() { all.held.Add(1) }
 
 // Held reports whether a Hold is in effect.
-func (all *Appliers) Held() bool { return all.held.Load() > 0 }
+func (all *Shards) Held() bool { return all.held.Load() > 0 }
 
 // Release runs the queued work on the calling goroutine. Every Hold must be paired with one Release.
 //
@@ -137,17 +137,17 @@ func (all *Appliers) Held() bool { return all.held.Load() > 0 }
 // looks.
 //
 // The hold stays in effect while queued transactions run, so that the work their callbacks submit is batched too.
-func (all *Appliers) Release() {
-	for all.steps.some() {
+func (all *Shards) Release() {
+	for all.txns.nonEmpty() {
 		all.releaseTasks()
-		all.releaseSteps()
+		all.releaseTxns()
 	}
 	all.held.Add(-1)
 	all.releaseTasks()
-	all.releaseSteps()
+	all.releaseTxns()
 }
 
-func (all *Appliers) releaseTasks() {
+func (all *Shards) releaseTasks() {
 	for _, sh := range all.shards {
 		sh.release()
 	}
@@ -155,11 +155,11 @@ func (all *Appliers) releaseTasks() {
 
 // Control runs f as the writer of a slot's shard, between two batches. It returns false if the store has failed and f
 // did not run.
-func (all *Appliers) Control(slot object.Slot, f func()) bool { return all.shard(slot).control(f) }
+func (all *Shards) Control(slot object.Slot, f func()) bool { return all.shard(slot).control(f) }
 
 // AwaitBatches waits until every shard has finished its current batch, so that all earlier commits are visible to
 // readers. It returns false if the store has failed.
-func (all *Appliers) Settle() bool {
+func (all *Shards) AwaitBatches() bool {
 	for _, sh := range all.shards {
 		if !sh.control(func() {}) {
 			return false
@@ -169,7 +169,7 @@ func (all *Appliers) Settle() bool {
 }
 
 // Pause stops every shard between two batches until resume is called. Meanwhile the caller owns their batches.
-func (all *Appliers) Pause() (resume func()) {
+func (all *Shards) Pause() (resume func()) {
 	release := make(chan struct{})
 	var held, left sync.WaitGroup
 	held.Add(len(all.shards))
@@ -192,16 +192,16 @@ func (all *Appliers) Pause() (resume func()) {
 }
 
 // SlowRuns returns the number of slow runs in progress.
-func (all *Appliers) Beside() int { return int(all.besides.Load()) }
+func (all *Shards) SlowRuns() int { return int(all.slowCount.Load()) }
 
 // Close waits for all submitted tasks. Nothing may be submitted afterwards.
-func (all *Appliers) Close() {
+func (all *Shards) Close() {
 	for {
-		before := all.besides.Load()
+		before := all.slowCount.Load()
 		for _, sh := range all.shards {
 			_ = sh.control(func() {})
 		}
-		switch now := all.besides.Load(); {
+		switch now := all.slowCount.Load(); {
 		case now > 0:
 			<-all.returned
 		case before == 0:

@@ -12,7 +12,7 @@ import (
 )
 
 // A snapshot scan does not see concurrent writes, and its long values and large collections are complete.
-func TestMoment(t *testing.T) {
+func TestScanSnapshot(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	long := strings.Repeat("long", 1<<20)

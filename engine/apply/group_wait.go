@@ -11,89 +11,89 @@ import (
 // wait alone, commit alone and keep the shard busy for the next, and under steady load that convoy would never end.
 
 // pendingGroup is the waiting commit group that accepts more transactions.
-type boarding struct {
+type pendingGroup struct {
 	mu      sync.Mutex // guards the fields below and group.txns
-	joint   *joint
+	group   *commitGroup
 	awaited *shard
 }
 
 // open makes g the group that accepts transactions, replacing any other.
-func (b *boarding) open(j *joint, awaited *shard) {
+func (b *pendingGroup) open(g *commitGroup, awaited *shard) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.joint, b.awaited = j, awaited
+	b.group, b.awaited = g, awaited
 }
 
 // close stops g from accepting transactions.
-func (b *boarding) close(j *joint) {
+func (b *pendingGroup) close(g *commitGroup) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.joint == j {
-		b.joint = nil
+	if b.group == g {
+		b.group = nil
 	}
 }
 
 // absorb moves the transactions of from to the waiting group, if they need the shard it waits for and no shard that it
 // will not acquire. Transactions without keys may take any time, and are not moved.
-func (b *boarding) board(from *joint) bool {
+func (b *pendingGroup) absorb(from *commitGroup) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	to := b.joint
-	if to == nil || len(to.steps)+len(from.steps) > maxBatch || !slices.Contains(from.shards, b.awaited) ||
-		slices.ContainsFunc(from.steps, func(s *Step) bool { return len(s.Tasks) == 0 }) ||
+	to := b.group
+	if to == nil || len(to.txns)+len(from.txns) > maxBatch || !slices.Contains(from.shards, b.awaited) ||
+		slices.ContainsFunc(from.txns, func(s *Txn) bool { return len(s.Tasks) == 0 }) ||
 		slices.ContainsFunc(from.shards, func(sh *shard) bool { return !slices.Contains(to.shards, sh) }) {
 		return false
 	}
-	for _, step := range from.steps {
-		step.with = to
+	for _, tx := range from.txns {
+		tx.group = to
 	}
-	to.steps = append(to.steps, from.steps...)
-	clear(from.steps)
-	from.steps = from.steps[:0]
+	to.txns = append(to.txns, from.txns...)
+	clear(from.txns)
+	from.txns = from.txns[:0]
 	return true
 }
 
 // start runs the group's transactions. It returns true if they have finished; otherwise another goroutine notifies
 // their submitters.
-func (j *joint) start() bool {
-	if j.all.boarding.board(j) {
-		j.giveBack()
+func (g *commitGroup) start() bool {
+	if g.all.pending.absorb(g) {
+		g.recycle()
 		return false
 	}
-	for i, sh := range j.shards {
-		if free := sh.seize(); free != nil {
-			j.all.boarding.open(j, sh)
+	for i, sh := range g.shards {
+		if free := sh.acquire(); free != nil {
+			g.all.pending.open(g, sh)
 			go func() {
 				<-free
-				j.runPatiently(j.shards[i+1:])
+				g.acquireAndRun(g.shards[i+1:])
 			}()
 			return false
 		}
 	}
-	j.run(txn.Patience)
-	j.giveBack()
+	g.run(txn.ScanLimit)
+	g.recycle()
 	return true
 }
 
 // acquireAndRun waits for the missing shards and runs the transactions. A single transaction has no scan limit.
-func (j *joint) runPatiently(missing []*shard) {
+func (g *commitGroup) acquireAndRun(missing []*shard) {
 	for _, sh := range missing {
-		if free := sh.seize(); free != nil {
+		if free := sh.acquire(); free != nil {
 			<-free
 		}
 	}
-	all := j.all
-	all.boarding.close(j)
-	most := txn.Patience
-	if len(j.steps) == 1 {
-		most = txn.Boundless
+	all := g.all
+	all.pending.close(g)
+	limit := txn.ScanLimit
+	if len(g.txns) == 1 {
+		limit = txn.NoScanLimit
 	}
-	j.run(most)
-	steps := slices.Clone(j.steps)
-	j.giveBack()
-	if len(steps) == 1 {
-		all.tell(steps)
+	g.run(limit)
+	txns := slices.Clone(g.txns)
+	g.recycle()
+	if len(txns) == 1 {
+		all.finishTxns(txns)
 		return
 	}
-	all.Round(func() { all.tell(steps) })
+	all.WhileHeld(func() { all.finishTxns(txns) })
 }

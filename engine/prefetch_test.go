@@ -33,7 +33,7 @@ func TestPopsReadAhead(t *testing.T) {
 					kind.Push(access.Edit(key), !c.side, value(n))
 				}
 			})
-			held, reads := &s.appliers.Batch(key.Slot()).Runs, 0
+			held, reads := &s.shards.Batch(key.Slot()).Runs, 0
 			walk := held.Walk
 			held.Walk = func(bounds row.Bounds, w disk.Walk, visit func(*object.Cell) bool) {
 				reads++
@@ -73,7 +73,7 @@ func (m *membership) Run(access *Access) {
 }
 
 // Reads that declare their members get correct results, whatever their keys hold.
-func TestMembersThatAreSoughtAhead(t *testing.T) {
+func TestPrefetchedMembers(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	long := strings.Repeat("x", 1000)

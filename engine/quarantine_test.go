@@ -123,11 +123,11 @@ func TestDamagedFiles(t *testing.T) {
 			return
 		}
 		broken++
-		s, aside, err := OpenOrSetAside(o)
-		if err != nil || aside == "" {
+		s, quarantine, err := OpenOrSetAside(o)
+		if err != nil || quarantine == "" {
 			t.Fatalf("%s: not set aside: %v", what, err)
 		}
-		if len(filesOf(t, damaged, aside)) == 0 {
+		if len(filesOf(t, damaged, quarantine)) == 0 {
 			t.Errorf("%s: nothing is kept", what)
 		}
 		if got, err := s.Get(object.Key{Name: "k1"}); got != nil || err != nil {
@@ -135,7 +135,7 @@ func TestDamagedFiles(t *testing.T) {
 		}
 		put(t, s, "new", "v")
 		closeStore(t, s)
-		if s, aside, err = OpenOrSetAside(o); err != nil || aside != "" {
+		if s, quarantine, err = OpenOrSetAside(o); err != nil || quarantine != "" {
 			t.Fatalf("%s: the new store does not open again: %v", what, err)
 		}
 		closeStore(t, s)
@@ -160,7 +160,7 @@ func TestDamagedFiles(t *testing.T) {
 }
 
 // A directory may hold other files than the store's.
-func TestSetAsideKeepsOtherFiles(t *testing.T) {
+func TestQuarantineKeepsOtherFiles(t *testing.T) {
 	fs := filled(t)
 	o := testOptions(t, fs)
 	for _, name := range []string{"kindred.conf", "kindred.log", "node-id"} {
@@ -171,9 +171,9 @@ func TestSetAsideKeepsOtherFiles(t *testing.T) {
 		f.Close()
 	}
 	for range 2 {
-		aside, err := disk.SetAside(fs, o.Dir, o.Now())
-		if err != nil || !strings.HasPrefix(fs.PathBase(aside), "set-aside-") {
-			t.Fatal(aside, err)
+		quarantine, err := disk.SetAside(fs, o.Dir, o.Now())
+		if err != nil || !strings.HasPrefix(fs.PathBase(quarantine), "set-aside-") {
+			t.Fatal(quarantine, err)
 		}
 		if left := filesOf(t, fs, o.Dir); len(left) > 0 {
 			t.Errorf("%v are still there", left)
@@ -191,7 +191,7 @@ func TestSetAsideKeepsOtherFiles(t *testing.T) {
 }
 
 // A store that is in use or unreadable may well be intact.
-func TestOtherErrorsSetNothingAside(t *testing.T) {
+func TestOtherErrorsQuarantineNothing(t *testing.T) {
 	fs := filled(t)
 	o := testOptions(t, fs)
 	s := open(t, o)
@@ -199,8 +199,8 @@ func TestOtherErrorsSetNothingAside(t *testing.T) {
 		t.Errorf("in use: %v", err)
 	}
 	closeStore(t, s)
-	if s, aside, err := OpenOrSetAside(o); err != nil || aside != "" {
-		t.Errorf("whole: set aside as %q, %v", aside, err)
+	if s, quarantine, err := OpenOrSetAside(o); err != nil || quarantine != "" {
+		t.Errorf("whole: set aside as %q, %v", quarantine, err)
 	} else {
 		closeStore(t, s)
 	}

@@ -3,7 +3,7 @@ package apply
 import "github.com/kindredkv/kindred/internal/mem"
 
 // partitioner splits the outcome of a transaction among its tasks.
-type groups[T any] struct {
+type partitioner[T any] struct {
 	numbers mem.Arena[int]
 	sorted  mem.Arena[T]
 	parts   mem.Arena[[]T]
@@ -11,7 +11,7 @@ type groups[T any] struct {
 
 // divide splits all into parts, preserving order. Items with a negative part are omitted. The result is valid until
 // clear.
-func (g *groups[T]) divide(parts int, all []T, partOf func(*T) int) [][]T {
+func (g *partitioner[T]) divide(parts int, all []T, partOf func(*T) int) [][]T {
 	out := g.parts.Take(parts)
 	if len(all) == 0 {
 		return out
@@ -34,7 +34,7 @@ func (g *groups[T]) divide(parts int, all []T, partOf func(*T) int) [][]T {
 	return out
 }
 
-func (g *groups[T]) clear() {
+func (g *partitioner[T]) clear() {
 	g.numbers.Clear()
 	g.sorted.Clear()
 	g.parts.Clear()

@@ -18,7 +18,7 @@ func (b *Batch) account() {
 		b.noteObserved()
 	}
 	if b.base.Disk.InMemory() {
-		b.weigh()
+		b.accountMemory()
 	} else if b.base.Disk.Short() {
 		b.noteRemoved()
 	}
@@ -43,7 +43,7 @@ func (b *Batch) changedKeys(yield func(object.Key) bool) {
 func (b *Batch) noteObserved() {
 	for _, k := range b.order {
 		if _, watched := k.changedForClients(); watched {
-			b.observed = append(b.observed, watch.Change{Key: k.Key, Digest: k.digest, By: k.by})
+			b.observed = append(b.observed, watch.Change{Key: k.Key, Digest: k.digest, By: k.origin})
 		}
 	}
 	for _, h := range b.hints.changed {
@@ -79,14 +79,14 @@ func (b *Batch) countChanges() {
 func nothing(o *object.Object) bool { return o.OrNone() == nil || o.Tombstone() }
 
 // accountMemory adds the batch's growth to the memory account.
-func (b *Batch) weigh() {
+func (b *Batch) accountMemory() {
 	var grown int64
 	for _, k := range b.order {
 		if k.changed {
 			grown += quota.Footprint(k.Key, k.Object) - quota.Footprint(k.Key, k.Before)
 		}
 	}
-	b.base.Room.Grow(grown)
+	b.base.Memory.Grow(grown)
 }
 
 // noteRemoved counts what the batch has removed while the disk is nearly full.
@@ -101,7 +101,7 @@ func (b *Batch) noteRemoved() {
 }
 
 // Notify calls the watcher and the observer. It must follow Reset, because they may submit tasks.
-func (b *Batch) Tell() {
+func (b *Batch) Notify() {
 	if len(b.woken) > 0 {
 		b.base.Watched.Tell(b.woken)
 		clear(b.woken)

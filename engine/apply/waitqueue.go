@@ -5,21 +5,21 @@ import (
 )
 
 // WaitQueue holds the reads or transactions submitted while the shards are held.
-type Waiting[T any] struct {
+type WaitQueue[T any] struct {
 	mu    sync.Mutex // guards the fields below
 	queue []T
 	spare []T
 }
 
 // nonEmpty reports whether anything is queued.
-func (h *Waiting[T]) some() bool {
+func (h *WaitQueue[T]) nonEmpty() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return len(h.queue) > 0
 }
 
 // Add queues an item if the shards are held, and reports whether it did. Like a shard, it checks that under its lock.
-func (h *Waiting[T]) Add(one T, s *Appliers) bool {
+func (h *WaitQueue[T]) Add(one T, s *Shards) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s.held.Load() == 0 {
@@ -30,7 +30,7 @@ func (h *Waiting[T]) Add(one T, s *Appliers) bool {
 }
 
 // Take removes and returns all queued items. The caller must pass them to Recycle.
-func (h *Waiting[T]) Take() []T {
+func (h *WaitQueue[T]) Take() []T {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	all := h.queue
@@ -39,7 +39,7 @@ func (h *Waiting[T]) Take() []T {
 }
 
 // Recycle returns the slice from Take for reuse.
-func (h *Waiting[T]) GiveBack(all []T) {
+func (h *WaitQueue[T]) Recycle(all []T) {
 	clear(all)
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -17,17 +17,17 @@ import (
 )
 
 // transact runs a transaction with one task per key.
-func together(t testing.TB, s *Store, keys []object.Key, f func(*Access)) *Step {
+func transact(t testing.TB, s *Store, keys []object.Key, f func(*Access)) *Step {
 	t.Helper()
-	step := &Step{Body: bodyFunc(f), Part: func(key object.Key) int { return slices.Index(keys, key) }}
+	tx := &Step{Body: funcOf(f), Part: func(key object.Key) int { return slices.Index(keys, key) }}
 	for _, key := range keys {
-		step.Tasks = append(step.Tasks, &Task{Slot: key.Slot()})
+		tx.Tasks = append(tx.Tasks, &Task{Slot: key.Slot()})
 	}
 	done := make(chan struct{})
-	if !s.Together(step, func() { close(done) }) {
+	if !s.Together(tx, func() { close(done) }) {
 		<-done
 	}
-	return step
+	return tx
 }
 
 // amount returns the number that a key holds.
@@ -42,7 +42,7 @@ func amount(access *Access, key object.Key) int {
 
 // Transactions move amounts between keys of all shards while tasks change single keys. Nothing is lost, even in a
 // crash.
-func TestStepsAreWholeAndAlone(t *testing.T) {
+func TestTxnsAreAtomicAndIsolated(t *testing.T) {
 	const accounts, workers, rounds = 12, 8, 150
 	fs := disktest.NewCrashable()
 	o := testOptions(t, fs)
@@ -66,7 +66,7 @@ func TestStepsAreWholeAndAlone(t *testing.T) {
 					do(t, s, from, func(access *Access) { access.Edit(from).Put(cell, fmt.Append(nil, amount(access, from))) })
 					continue
 				}
-				together(t, s, []object.Key{from, to}, func(access *Access) {
+				transact(t, s, []object.Key{from, to}, func(access *Access) {
 					access.Next()
 					access.Edit(from).Put(cell, fmt.Append(nil, amount(access, from)-i))
 					access.Next()
@@ -94,7 +94,7 @@ func TestStepsAreWholeAndAlone(t *testing.T) {
 }
 
 // A refused transaction changes no key, and can read the keys of all its tasks.
-func TestAStepThatIsRefusedChangesNothing(t *testing.T) {
+func TestRefusedTxnChangesNothing(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 3
 	s := open(t, o)
@@ -103,7 +103,7 @@ func TestAStepThatIsRefusedChangesNothing(t *testing.T) {
 	put(t, s, "a", "1")
 	put(t, s, "other", "7")
 	no := errors.New("no")
-	step := together(t, s, []object.Key{a, b}, func(access *Access) {
+	tx := transact(t, s, []object.Key{a, b}, func(access *Access) {
 		access.Edit(a).Put(cell, []byte("2"))
 		access.Edit(b).Put(cell, fmt.Append(nil, amount(access, other)))
 		if got := amount(access, b); got != 7 {
@@ -111,7 +111,7 @@ func TestAStepThatIsRefusedChangesNothing(t *testing.T) {
 		}
 		access.Refuse(no)
 	})
-	for _, task := range step.Tasks {
+	for _, task := range tx.Tasks {
 		if !errors.Is(task.Err, no) || len(task.Changes) > 0 {
 			t.Errorf("a task ended with %v and %d changes", task.Err, len(task.Changes))
 		}
@@ -119,28 +119,28 @@ func TestAStepThatIsRefusedChangesNothing(t *testing.T) {
 	if value(t, s, "a") != "1" || value(t, s, "b") != "" {
 		t.Errorf("a is %q, b is %q", value(t, s, "a"), value(t, s, "b"))
 	}
-	step = together(t, s, []object.Key{a, b}, func(access *Access) { access.Edit(b).Put(cell, []byte("3")) })
-	if len(step.Tasks[0].Changes) != 0 || len(step.Tasks[1].Changes) != 1 || value(t, s, "b") != "3" {
-		t.Errorf("the tasks have %d and %d changes", len(step.Tasks[0].Changes), len(step.Tasks[1].Changes))
+	tx = transact(t, s, []object.Key{a, b}, func(access *Access) { access.Edit(b).Put(cell, []byte("3")) })
+	if len(tx.Tasks[0].Changes) != 0 || len(tx.Tasks[1].Changes) != 1 || value(t, s, "b") != "3" {
+		t.Errorf("the tasks have %d and %d changes", len(tx.Tasks[0].Changes), len(tx.Tasks[1].Changes))
 	}
 }
 
 // Transactions submitted during a hold see the earlier ones' changes and share one write, which excludes the refused
 // ones.
-func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
+func TestHeldTxnsShareACommit(t *testing.T) {
 	o := testOptions(t, disktest.New())
 	o.Shards = 3
 	s := open(t, o)
 	defer closeStore(t, s)
 	a, b := object.Key{Name: "a"}, object.Key{Name: "b"}
 	no := errors.New("no")
-	const steps = 10 // every other is refused
+	const txns = 10 // every other is refused
 	var told sync.WaitGroup
-	told.Add(steps)
+	told.Add(txns)
 	begin := func(refused bool) *Step {
-		step := &Step{
+		tx := &Step{
 			Tasks: []*Task{{Slot: a.Slot()}, {Slot: b.Slot()}}, Part: func(key object.Key) int { return slices.Index([]object.Key{a, b}, key) },
-			Body: bodyFunc(func(access *Access) {
+			Body: funcOf(func(access *Access) {
 				for _, key := range []object.Key{a, b} {
 					access.Next()
 					access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1))
@@ -150,26 +150,26 @@ func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 				}
 			}),
 		}
-		if s.Together(step, told.Done) {
+		if s.Together(tx, told.Done) {
 			t.Error("a step did not wait")
 		}
-		return step
+		return tx
 	}
 	s.Hold()
 	before := s.base.Sequence.Load()
 	var all []*Step
-	for i := range steps {
+	for i := range txns {
 		all = append(all, begin(i%2 == 1))
 	}
 	s.Release()
 	told.Wait()
-	for i, step := range all {
-		if refused := errors.Is(step.Tasks[0].Err, no) && errors.Is(step.Tasks[1].Err, no); refused != (i%2 == 1) {
-			t.Errorf("step %d ended with %v", i, step.Tasks[0].Err)
+	for i, tx := range all {
+		if refused := errors.Is(tx.Tasks[0].Err, no) && errors.Is(tx.Tasks[1].Err, no); refused != (i%2 == 1) {
+			t.Errorf("step %d ended with %v", i, tx.Tasks[0].Err)
 		}
 	}
 	shards := uint64(1)
-	if s.appliers.Batch(a.Slot()) != s.appliers.Batch(b.Slot()) {
+	if s.shards.Batch(a.Slot()) != s.shards.Batch(b.Slot()) {
 		shards = 2
 	}
 	if wrote := s.base.Sequence.Load() - before; wrote != shards {
@@ -181,14 +181,14 @@ func TestStepsThatWaitAreWrittenAtOnce(t *testing.T) {
 }
 
 // A transaction that exceeds the scan limit restarts alone, and the others in its group take effect.
-func TestALongStepBeginsAgainByItself(t *testing.T) {
-	const fields = 3 * txn.Patience
+func TestLongTxnRestartsAlone(t *testing.T) {
+	const fields = 3 * txn.ScanLimit
 	o := testOptions(t, disktest.New())
 	o.Shards = 2
 	s := open(t, o)
 	defer closeStore(t, s)
 	hash, own := object.Key{Name: "hash"}, object.Key{Name: "own"}
-	for i := 0; s.appliers.Batch(own.Slot()) == s.appliers.Batch(hash.Slot()); i++ {
+	for i := 0; s.shards.Batch(own.Slot()) == s.shards.Batch(hash.Slot()); i++ {
 		own.Name = fmt.Sprint("own", i)
 	}
 	do(t, s, hash, func(access *Access) {
@@ -198,17 +198,17 @@ func TestALongStepBeginsAgainByItself(t *testing.T) {
 		}
 	})
 	enough, seen := errors.New("enough"), 0
-	step := func(body func(*Access)) *Step {
-		return &Step{Tasks: []*Task{{Slot: own.Slot()}}, Body: bodyFunc(body), Part: func(key object.Key) int { return slices.Index([]object.Key{own}, key) }}
+	tx := func(fn func(*Access)) *Step {
+		return &Step{Tasks: []*Task{{Slot: own.Slot()}}, Body: funcOf(fn), Part: func(key object.Key) int { return slices.Index([]object.Key{own}, key) }}
 	}
-	long := step(func(access *Access) {
+	long := tx(func(access *Access) {
 		seen = 0
 		for range kind.Elements(access.Object(hash), object.Hash, 0) {
 			seen++
 		}
 		access.Refuse(enough)
 	})
-	short := step(func(access *Access) { access.Edit(own).Put(cell, []byte("1")) })
+	short := tx(func(access *Access) { access.Edit(own).Put(cell, []byte("1")) })
 	var told sync.WaitGroup
 	told.Add(2)
 	s.Hold()
@@ -226,50 +226,50 @@ func TestALongStepBeginsAgainByItself(t *testing.T) {
 }
 
 // However many tasks a transaction has, each key's task is looked up only a few times.
-func TestAStepLooksForEachKeyAFewTimes(t *testing.T) {
-	const parts, most = 500, 10
+func TestTxnLooksUpEachKeyAFewTimes(t *testing.T) {
+	const parts, limit = 500, 10
 	s := open(t, testOptions(t, disktest.NewCrashable()))
 	of := map[object.Key]int{}
 	looked := 0
-	step := &Step{Part: func(key object.Key) int { looked++; return of[key] }}
+	tx := &Step{Part: func(key object.Key) int { looked++; return of[key] }}
 	for i := range parts {
 		key := object.Key{Name: fmt.Sprint("key", i)}
 		of[key] = i
-		step.Tasks = append(step.Tasks, &Task{Slot: key.Slot()})
+		tx.Tasks = append(tx.Tasks, &Task{Slot: key.Slot()})
 	}
-	step.Body = bodyFunc(func(access *Access) {
+	tx.Body = funcOf(func(access *Access) {
 		for key := range of {
 			access.Edit(key).Put(cell, []byte("v"))
 		}
 	})
 	done := make(chan struct{})
-	if !s.Together(step, func() { close(done) }) {
+	if !s.Together(tx, func() { close(done) }) {
 		<-done
 	}
-	for i, task := range step.Tasks {
+	for i, task := range tx.Tasks {
 		if task.Err != nil || len(task.Changes) != 1 || of[task.Changes[0].Key] != i {
 			t.Fatalf("part %d has the changes %v, %v", i, task.Changes, task.Err)
 		}
 	}
-	if looked > most*parts {
+	if looked > limit*parts {
 		t.Errorf("%d keys were looked for %d times", parts, looked)
 	}
 }
 
 // Transactions that arrive while a shard is busy share one commit.
-func TestWaitingStepsShareACommit(t *testing.T) {
-	const steps = 20
+func TestWaitingTxnsShareACommit(t *testing.T) {
+	const txns = 20
 	s := open(t, testOptions(t, disktest.NewCrashable()))
 	defer closeStore(t, s)
 	key := object.Key{Name: "counter"}
-	resume := s.appliers.Pause()
+	resume := s.shards.Pause()
 	before := s.Stats().Batches
 	var done sync.WaitGroup
-	for range steps {
+	for range txns {
 		done.Add(1)
-		step := &Step{Tasks: []*Task{{Slot: key.Slot()}}, Part: func(object.Key) int { return 0 }}
-		step.Body = bodyFunc(func(access *Access) { access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1)) })
-		if s.Together(step, done.Done) {
+		tx := &Step{Tasks: []*Task{{Slot: key.Slot()}}, Part: func(object.Key) int { return 0 }}
+		tx.Body = funcOf(func(access *Access) { access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1)) })
+		if s.Together(tx, done.Done) {
 			t.Fatal("a step has run while its applier was paused")
 		}
 	}
@@ -279,8 +279,8 @@ func TestWaitingStepsShareACommit(t *testing.T) {
 		t.Errorf("%d commits", commits)
 	}
 	do(t, s, key, func(access *Access) {
-		if got := amount(access, key); got != steps {
-			t.Errorf("%d steps of %d have counted", got, steps)
+		if got := amount(access, key); got != txns {
+			t.Errorf("%d steps of %d have counted", got, txns)
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 
 // prefetch lists what the tasks of a batch will read. Finding a key or cell among many is a chain of CPU cache misses,
 // which overlap when all are looked up together.
-type ahead struct {
+type prefetch struct {
 	keys     []cache.Sought
 	elements []element
 	cells    lookup.CellsAhead
@@ -24,27 +24,27 @@ type element struct {
 }
 
 // Prefetch adds a key for the next LookUp.
-func (b *Batch) Expect(key object.Key) {
-	if n := len(b.ahead.keys); n == 0 || b.ahead.keys[n-1].Key != key {
-		b.ahead.keys = append(b.ahead.keys, cache.Sought{Key: key})
+func (b *Batch) Prefetch(key object.Key) {
+	if n := len(b.prefetch.keys); n == 0 || b.prefetch.keys[n-1].Key != key {
+		b.prefetch.keys = append(b.prefetch.keys, cache.Sought{Key: key})
 	}
 }
 
 // PrefetchElement adds a member or field of a key that was passed to Prefetch.
-func (b *Batch) ExpectElement(key object.Key, name []byte) {
-	b.ahead.elements = append(b.ahead.elements, element{key, name})
+func (b *Batch) PrefetchElement(key object.Key, name []byte) {
+	b.prefetch.elements = append(b.prefetch.elements, element{key, name})
 }
 
 // LookUp enters the prefetched keys into the batch, and loads their elements into the CPU cache.
 func (b *Batch) LookUp() {
-	a := &b.ahead
+	a := &b.prefetch
 	b.base.Cache.GetAll(a.keys)
 	for _, s := range a.keys {
 		if b.keys[s.Key] == nil {
 			b.add(s.Key).Record = s.Record
 		}
 	}
-	b.approachFilter(a.keys)
+	b.warmFilter(a.keys)
 	if clear(a.keys); len(a.keys) > keptKeys {
 		a.keys = nil
 	}
@@ -55,7 +55,7 @@ func (b *Batch) LookUp() {
 	}
 	clear(a.elements)
 	a.keys, a.elements = a.keys[:0], a.elements[:0]
-	b.approachCells(true)
+	b.warmCells(true)
 }
 
 // inRows returns a key if it is cached and has its cells in rows, and otherwise nil.
@@ -80,21 +80,21 @@ func (b *Batch) inRows(key object.Key) *Key {
 
 // warmCells loads into the CPU cache what a lookup of the prefetched cells reads: the hot cache and, if filter is set,
 // the presence filter.
-func (b *Batch) approachCells(filter bool) {
-	if sought := b.ahead.cells.Approach(b.base.Cache); filter && len(sought) > 0 {
-		b.approachFilter(sought)
+func (b *Batch) warmCells(filter bool) {
+	if sought := b.prefetch.cells.Approach(b.base.Cache); filter && len(sought) > 0 {
+		b.warmFilter(sought)
 	}
-	b.ahead.cells.Clear()
+	b.prefetch.cells.Clear()
 }
 
 // warmFilter loads the presence filter's entries for uncached keys into the CPU cache.
-func (b *Batch) approachFilter(sought []cache.Sought) {
-	hashes := b.ahead.hashes[:0]
+func (b *Batch) warmFilter(sought []cache.Sought) {
+	hashes := b.prefetch.hashes[:0]
 	for _, s := range sought[:min(len(sought), keptKeys)] {
 		if s.Record == nil {
 			hashes = append(hashes, merkle.HashOf(s.Key))
 		}
 	}
 	b.base.Present.Approach(hashes)
-	b.ahead.hashes = hashes
+	b.prefetch.hashes = hashes
 }

@@ -58,7 +58,7 @@ func TestRenameAndDuplicateKeepTheObject(t *testing.T) {
 }
 
 // Any other store does nothing, and leaves the rename to the caller.
-func TestOnlyASoleStoreRenames(t *testing.T) {
+func TestOnlyAStandaloneStoreRenames(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	put(t, s, "{k}a", "v")
@@ -121,7 +121,7 @@ func TestRenamedObjectGoesToAnotherStore(t *testing.T) {
 	}
 }
 
-func TestForgetDue(t *testing.T) {
+func TestForgetExpired(t *testing.T) {
 	s := open(t, testOptions(t, disktest.New()))
 	defer closeStore(t, s)
 	const long = int64(1)
@@ -174,12 +174,12 @@ func TestForgetDue(t *testing.T) {
 	if o := raw(t, s, hash); o.Count(object.Hash) != 2 {
 		t.Error("the hash was touched")
 	}
-	if got := due(t, s, long+100); !slices.Equal(got, []string{"h", "k5", "k6", "k7", "k8", "k9"}) {
+	if got := expired(t, s, long+100); !slices.Equal(got, []string{"h", "k5", "k6", "k7", "k8", "k9"}) {
 		t.Errorf("%s are due", got)
 	}
 }
 
-func TestFill(t *testing.T) {
+func TestBulkLoad(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := openTwin(t, twinOptions(t, disktest.New(), 100))
 		defer closeTwin(t, s)

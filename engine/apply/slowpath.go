@@ -25,17 +25,17 @@ import (
 // writes its changes to rows if the object is unchanged.
 
 // maxSlowRuns limits concurrent slow runs. Each holds a long value in memory, and two copies of it.
-const besideAtOnce = 2
+const maxSlowRuns = 2
 
 // maxSlowAttempts is how often a task is tried on the slow path before it runs in the shard.
-const besideRounds = 3
+const maxSlowAttempts = 3
 
 // errNeedsShard stops a txn function that runs outside its shard and needs to run in it.
-var errWithin = errors.New("cells in rows and hints need the shard")
+var errNeedsShard = errors.New("cells in rows and hints need the shard")
 
 // mayRunSlow reports whether a task may take the slow path.
-func mayLeave(t *Task) bool {
-	if t.StandsFor != nil || t.beside != nil && t.beside.rounds >= besideRounds {
+func mayRunSlow(t *Task) bool {
+	if t.StandsFor != nil || t.slow != nil && t.slow.attempts >= maxSlowAttempts {
 		return false
 	}
 	_, ok := t.Body.(txn.Keyed)
@@ -57,36 +57,36 @@ func (sh *shard) makesLong(out *txn.Outcome) bool {
 }
 
 // deferSlow schedules a task for the slow path, to start once the batch is committed.
-func (sh *shard) leave(t *Task) {
-	b := t.beside
+func (sh *shard) deferSlow(t *Task) {
+	b := t.slow
 	if b == nil {
-		b = &detour{sh: sh, tasks: []*Task{t}}
+		b = &slowRun{sh: sh, tasks: []*Task{t}}
 		for key := range t.Body.(txn.Keyed).Keys {
 			b.keys = append(b.keys, key)
 		}
-		t.beside = b
-		sh.besides = append(sh.besides, b)
+		t.slow = b
+		sh.slowRuns = append(sh.slowRuns, b)
 	}
-	b.rounds++
-	t.away = true
-	sh.leaving = append(sh.leaving, b)
+	b.attempts++
+	t.deferred = true
+	sh.starting = append(sh.starting, b)
 }
 
 // waitForSlowRun queues a task after a slow run that it must follow, and reports whether there is one.
-func (sh *shard) waits(t *Task) bool {
-	if t.beside != nil {
+func (sh *shard) waitForSlowRun(t *Task) bool {
+	if t.slow != nil {
 		return false
 	}
-	for _, follows := range []func(*detour) bool{
-		func(b *detour) bool {
-			same := func(other *Task) bool { return other.group == t.group && other.Slot == t.Slot }
+	for _, follows := range []func(*slowRun) bool{
+		func(b *slowRun) bool {
+			same := func(other *Task) bool { return other.submission == t.submission && other.Slot == t.Slot }
 			return same(b.tasks[0]) || slices.ContainsFunc(b.waiting, same)
 		},
-		func(b *detour) bool { return b.holds(t) },
+		func(b *slowRun) bool { return b.blocks(t) },
 	} {
-		if i := slices.IndexFunc(sh.besides, follows); i >= 0 {
-			t.away = true
-			sh.besides[i].waiting = append(sh.besides[i].waiting, t)
+		if i := slices.IndexFunc(sh.slowRuns, follows); i >= 0 {
+			t.deferred = true
+			sh.slowRuns[i].waiting = append(sh.slowRuns[i].waiting, t)
 			return true
 		}
 	}
@@ -94,15 +94,15 @@ func (sh *shard) waits(t *Task) bool {
 }
 
 // blocks reports whether t uses one of the run's keys, or is a barrier in its slot.
-func (b *detour) holds(t *Task) bool {
+func (b *slowRun) blocks(t *Task) bool {
 	if t.Slot != b.tasks[0].Slot {
 		return false
 	}
-	body, ok := t.Body.(txn.Keyed)
+	fn, ok := t.Body.(txn.Keyed)
 	if !ok || t.Behind {
 		return t.Behind
 	}
-	for key := range body.Keys {
+	for key := range fn.Keys {
 		if slices.Contains(b.keys, key) {
 			return true
 		}
@@ -111,25 +111,25 @@ func (b *detour) holds(t *Task) bool {
 }
 
 // startSlowRuns starts the scheduled slow runs. The batch has ended, so nothing else touches their tasks.
-func (sh *shard) depart() {
-	for _, b := range sh.leaving {
-		b.join()
-		b.tasks[0].away = false
-		sh.all.besides.Add(1)
-		sh.all.running.Go(b.begin)
+func (sh *shard) startSlowRuns() {
+	for _, b := range sh.starting {
+		b.absorbWaiting()
+		b.tasks[0].deferred = false
+		sh.all.slowCount.Add(1)
+		sh.all.running.Go(b.execute)
 	}
-	clear(sh.leaving)
-	sh.leaving = sh.leaving[:0]
+	clear(sh.starting)
+	sh.starting = sh.starting[:0]
 }
 
 // absorbWaiting adds waiting tasks to the run, up to the first that uses other keys.
-func (b *detour) join() {
+func (b *slowRun) absorbWaiting() {
 	joins := func(t *Task) bool {
-		body, ok := t.Body.(txn.Keyed)
+		fn, ok := t.Body.(txn.Keyed)
 		if !ok || t.StandsFor != nil || t.Slot != b.tasks[0].Slot {
 			return false
 		}
-		for key := range body.Keys {
+		for key := range fn.Keys {
 			if !slices.Contains(b.keys, key) {
 				return false
 			}
@@ -143,52 +143,52 @@ func (b *detour) join() {
 }
 
 // requeueFrom moves all but the first n tasks back to the wait queue.
-func (b *detour) part(n int) {
+func (b *slowRun) requeueFrom(n int) {
 	b.waiting = append(slices.Clone(b.tasks[n:]), b.waiting...)
 	b.tasks = b.tasks[:n:n]
 }
 
 // endSlowRun ends the task's slow run, if it has one, so that the tasks waiting for it resume after this batch.
-func (sh *shard) ended(t *Task) {
-	if t.beside != nil {
-		sh.returned = append(sh.returned, t.beside)
-		t.beside = nil
+func (sh *shard) endSlowRun(t *Task) {
+	if t.slow != nil {
+		sh.ending = append(sh.ending, t.slow)
+		t.slow = nil
 	}
 }
 
 // finishSlow handles a task that returns from the slow path, adding its result to the batch if that is still valid. It
 // reports false if the task must run again.
-func (sh *shard) back(t *Task) bool {
-	b := t.beside
+func (sh *shard) finishSlow(t *Task) bool {
+	b := t.slow
 	if b.err == nil && sh.unchanged(b) {
 		for i := range b.read {
 			if r := &b.read[i]; !inRows(r.object) {
-				sh.batch.Found(r.key, r.record, r.object)
+				sh.batch.SetLoaded(r.key, r.record, r.object)
 			}
 		}
-		sh.takeBack(b)
+		sh.acceptSlow(b)
 		return true
 	}
 	for i := range b.made {
 		sh.all.base.Drop(&b.made[i])
 	}
-	b.part(1)
-	if b.err != nil && b.err != errWithin {
+	b.requeueFrom(1)
+	if b.err != nil && b.err != errNeedsShard {
 		sh.all.base.CountRefused(b.err)
 		t.Err, t.Changes = b.err, nil
-		sh.ended(t)
+		sh.endSlowRun(t)
 		return true
 	}
-	if b.err == errWithin {
-		b.rounds = besideRounds
+	if b.err == errNeedsShard {
+		b.attempts = maxSlowAttempts
 	}
-	b.run, b.err, b.read, b.made, b.done = txn.Run{}, nil, nil, nil, nil
+	b.runner, b.err, b.read, b.made, b.done = txn.Runner{}, nil, nil, nil, nil
 	return false
 }
 
 // acceptSlow adds the results of a slow run to the batch, along with the tasks that the run absorbed.
-func (sh *shard) takeBack(b *detour) {
-	b.part(len(b.done))
+func (sh *shard) acceptSlow(b *slowRun) {
+	b.requeueFrom(len(b.done))
 	by := b.tasks[0].By
 	if len(b.tasks) > 1 {
 		by = 0
@@ -198,23 +198,23 @@ func (sh *shard) takeBack(b *detour) {
 	}
 	for i, t := range b.tasks {
 		done := &b.done[i]
-		t.Err, t.Changes, t.away = done.err, t.room[:0], false
+		t.Err, t.Changes, t.deferred = done.err, t.oneChange[:0], false
 		for _, c := range done.changes {
-			c.Await(sh.batch.Of(c.Key))
+			c.Bind(sh.batch.Of(c.Key))
 			t.Changes = append(t.Changes, c)
 		}
 		sh.writes.add(done.record)
-		if sh.all.logs.Load() {
+		if sh.all.keepsBacklog.Load() {
 			sh.batch.Log(done.applied...)
 		}
 	}
-	sh.joined = append(sh.joined, b.tasks[1:]...)
+	sh.absorbed = append(sh.absorbed, b.tasks[1:]...)
 	b.tasks = b.tasks[:1]
-	sh.ended(b.tasks[0])
+	sh.endSlowRun(b.tasks[0])
 }
 
 // unchanged reports whether the keys still are as the slow run read them.
-func (sh *shard) unchanged(b *detour) bool {
+func (sh *shard) unchanged(b *slowRun) bool {
 	for i := range b.made {
 		if b.made[i].Void() {
 			return false
@@ -222,7 +222,7 @@ func (sh *shard) unchanged(b *detour) bool {
 	}
 	for i := range b.read {
 		r := &b.read[i]
-		if !sh.batch.IsStill(r.key, r.record) {
+		if !sh.batch.Unchanged(r.key, r.record) {
 			return false
 		}
 		if inRows(r.object) { // the batch needs its own Rows for the key
@@ -236,15 +236,15 @@ func (sh *shard) unchanged(b *detour) bool {
 
 // resume returns the tasks that waited for slow runs which have ended.
 func (sh *shard) resume() (tasks []*Task) {
-	for _, b := range sh.returned {
-		sh.besides = slices.DeleteFunc(sh.besides, func(other *detour) bool { return other == b })
+	for _, b := range sh.ending {
+		sh.slowRuns = slices.DeleteFunc(sh.slowRuns, func(other *slowRun) bool { return other == b })
 		tasks = append(tasks, b.waiting...)
 	}
 	for _, t := range tasks {
-		t.away = false
+		t.deferred = false
 	}
-	clear(sh.returned)
-	sh.returned = sh.returned[:0]
+	clear(sh.ending)
+	sh.ending = sh.ending[:0]
 	return tasks
 }
 

@@ -17,27 +17,27 @@ import (
 // Standalone reports whether the function may rely on a standalone store. It is false in fallback tasks, and in
 // functions with several commands, where the next command might change an object that one has moved.
 func (access *Access) Sole() bool {
-	return access.terms.In != nil && !access.terms.Several && access.base.Sole()
+	return access.opts.Batch != nil && !access.opts.MultiCommand && access.base.Sole()
 }
 
 // Rename moves an object to another key, replacing what was there, and forgets the source. Cells in rows stay in place,
 // so it takes constant time. It reports false and does nothing if the store is not standalone or the task has already
 // changed something.
 func (access *Access) Rename(from, to object.Key) bool {
-	o := access.takes(from, to)
+	o := access.movable(from, to)
 	if o == nil {
 		return false
 	}
 	access.base.Keys.Rename()
-	if access.give(to, o, access.terms.In.Of(from).Rows) {
-		access.out.Merged = append(access.out.Merged, Merged{Key: from, Object: &object.Object{}, Left: true})
+	if access.assign(to, o, access.opts.Batch.Of(from).Rows) {
+		access.out.Merged = append(access.out.Merged, Merged{Key: from, Object: &object.Object{}, RowsMoved: true})
 		access.noteCopy(from, to, o)
 	}
 	return true
 }
 
 // movable returns the object of from if it can move to another key as it is, and otherwise nil.
-func (access *Access) takes(from, to object.Key) *object.Object {
+func (access *Access) movable(from, to object.Key) *object.Object {
 	if !access.Sole() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 || from == to {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (access *Access) takes(from, to object.Key) *object.Object {
 
 // assign gives a key an object and its rows. A store that joins later and receives only this change detects that it
 // misses the earlier ones.
-func (access *Access) give(to object.Key, o *object.Object, rows *batch.Rows) bool {
-	dot, err := access.base.Mint(o, access.out.Now)
+func (access *Access) assign(to object.Key, o *object.Object, rows *batch.Rows) bool {
+	dot, err := access.base.NewDot(o, access.out.Now)
 	if err != nil {
 		access.fail(err)
 		return false
@@ -68,18 +68,18 @@ func (access *Access) give(to object.Key, o *object.Object, rows *batch.Rows) bo
 // Duplicate copies an object with cells in rows to another key, without decoding the rows. It reports false and does
 // nothing if the store is not standalone, the object has no rows, or this batch has changed them.
 func (access *Access) Duplicate(from, to object.Key) bool {
-	o := access.takes(from, to)
+	o := access.movable(from, to)
 	if o == nil || o.Outline == nil {
 		return false
 	}
-	in := access.terms.In
+	in := access.opts.Batch
 	rows := in.Of(from).Rows
 	if !rows.Stored() {
 		return false
 	}
 	f, err := access.base.Generations.Clone(rows.Generation)
 	if f != nil {
-		in.Fill(f)
+		in.TrackGeneration(f)
 	}
 	if err != nil {
 		in.Unreadable(fmt.Errorf("copy rows: %w", err))
@@ -88,7 +88,7 @@ func (access *Access) Duplicate(from, to object.Key) bool {
 	in.CloseRows() // open iterators do not see the new rows
 	kept := *o.Outline
 	kept.Generation = f.At
-	access.give(to, &object.Object{Context: o.Context, Cells: o.Cells, Outline: &kept}, in.RowsOf(f.Generation))
+	access.assign(to, &object.Object{Context: o.Context, Cells: o.Cells, Outline: &kept}, in.RowsOf(f.Generation))
 	access.noteCopy(from, to, o)
 	return true
 }
@@ -99,15 +99,15 @@ func (access *Access) Fill(key object.Key, cells iter.Seq2[object.CellName, []by
 	if !access.Sole() || len(access.out.Edits)+len(access.out.Merged)+len(access.removed.keys) > 0 {
 		return false
 	}
-	dot, err := access.base.Mint(nil, access.out.Now)
+	dot, err := access.base.NewDot(nil, access.out.Now)
 	if access.Raw(key); err != nil || access.failed != nil {
 		access.fail(err)
 		return false
 	}
-	in := access.terms.In
+	in := access.opts.Batch
 	w, err := access.base.Generations.NewWriter(key.Slot())
 	if err == nil {
-		in.Fill(w.Filling)
+		in.TrackGeneration(w.Filling)
 		for name, payload := range cells {
 			if err = w.Put(name, []causal.Version{{Dot: dot, Payload: payload}}); err != nil {
 				break
@@ -121,5 +121,5 @@ func (access *Access) Fill(key object.Key, cells iter.Seq2[object.CellName, []by
 	}
 	in.CloseRows() // open iterators do not see the new rows
 	o := &object.Object{Context: causal.Context{}.With(dot), Cells: w.Inline, Outline: &w.Kept, Birth: dot.Birth}
-	return access.give(key, o, in.RowsOf(w.Generation))
+	return access.assign(key, o, in.RowsOf(w.Generation))
 }

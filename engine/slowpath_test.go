@@ -129,7 +129,7 @@ func TestLongRowsLoseNoChange(t *testing.T) {
 	var open []chan struct{}
 	for range 2000 {
 		key := keys[rng.IntN(len(keys))]
-		add := bodyFunc(func(access *Access) {
+		add := funcOf(func(access *Access) {
 			if value := payloadOf(access, key); access.Failed() == nil {
 				access.Edit(key).Put(cell, []byte(value+"x"))
 			}

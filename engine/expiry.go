@@ -30,7 +30,7 @@ func (s *Store) ExpiringFields(slots *object.SlotSet, db uint8) int64 {
 // ExpiredKeys returns up to limit keys that have expired, or have an expired field, at the Unix millisecond now. It
 // reads the expiry index in order, starting at from; a key whose deadline was extended may be indexed under the earlier
 // one. next is where to resume, or nil at the end.
-func (s *Store) Due(now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {
+func (s *Store) ExpiredKeys(now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {
 	return s.DueIn(nil, now, from, limit)
 }
 
@@ -42,25 +42,25 @@ func (s *Store) DueIn(slots *object.SlotSet, now int64, from DuePlace, limit int
 
 // otherSlotsGrace is how long an expired index row outside the requested slots is ignored. The key's coordinator will
 // soon remove the key, and the row with it.
-const leftToOthers = time.Minute
+const otherSlotsGrace = time.Minute
 
 // ScanExpired is like ExpiredKeysIn, but visits each key with its object.
 func (s *Store) ScanDue(
 	slots *object.SlotSet, now int64, from DuePlace, limit int, visit func(object.Key, *object.Object),
 ) (next DuePlace, err error) {
-	looks := s.keys.Many()
-	var void []expiry.Row
+	reader := s.keys.Many()
+	var stale []expiry.Row
 	next, err = expiry.Each(s.disk, now, from, limit, func(d expiry.Row) (bool, error) {
 		others := slots != nil && !slots.Has(d.Key.Slot())
-		if others && now-d.Deadline < leftToOthers.Milliseconds() {
+		if others && now-d.Deadline < otherSlotsGrace.Milliseconds() {
 			return false, nil
 		}
-		o, at, err := looks.Get(d.Key)
+		o, at, err := reader.Get(d.Key)
 		switch {
 		case err != nil:
 			return false, err
 		case !d.Holds(o) && !(at == d.Deadline && o.Deadline() <= now):
-			void = append(void, d)
+			stale = append(stale, d)
 		case others:
 			return false, nil
 		default:
@@ -68,12 +68,12 @@ func (s *Store) ScanDue(
 		}
 		return true, nil
 	})
-	if closeErr := looks.Close(); err == nil && closeErr != nil {
+	if closeErr := reader.Close(); err == nil && closeErr != nil {
 		err = fmt.Errorf("due: %w", closeErr)
 	}
-	for _, l := range s.lapse(void, false) {
+	for _, l := range s.runExpiryTasks(stale, false) {
 		if !l.moved {
-			s.dropDue(l.Row)
+			s.dropExpiryRow(l.Row)
 		}
 	}
 	return next, err
@@ -81,8 +81,8 @@ func (s *Store) ScanDue(
 
 // dropExpiryRow deletes a stale row of the expiry index, unless it has become valid again. An interrupted Clear leaves
 // such rows, as does a change of a field's deadline.
-func (s *Store) dropDue(d expiry.Row) {
-	s.appliers.Control(d.Key.Slot(), func() {
+func (s *Store) dropExpiryRow(d expiry.Row) {
+	s.shards.Control(d.Key.Slot(), func() {
 		o, err := s.Get(d.Key)
 		if err != nil || d.Holds(o) {
 			return
@@ -103,7 +103,7 @@ func (s *Store) dropDue(d expiry.Row) {
 }
 
 // expiryTask handles a key whose row in the expiry index has passed.
-type lapse struct {
+type expiryTask struct {
 	Task
 	expiry.Row
 	forgets bool // forget the key if it has expired and the store is standalone
@@ -111,20 +111,20 @@ type lapse struct {
 }
 
 // Run forgets the key or moves its index row: see stageExpiry in package batch.
-func (l *lapse) Run(access *Access) {
+func (l *expiryTask) Run(access *Access) {
 	if l.forgets && access.Sole() && access.Expired(l.Key) {
 		access.Forget(l.Key)
 		l.moved = false
 		return
 	}
-	l.moved = access.MoveDue(l.Key, l.Deadline)
+	l.moved = access.MoveExpiryRow(l.Key, l.Deadline)
 }
 
 // runExpiryTasks submits one expiryTask per row, all together, and waits for them.
-func (s *Store) lapse(due []expiry.Row, forgets bool) []lapse {
-	lapses, tasks := make([]lapse, len(due)), make([]*Task, len(due))
-	for i := range lapses {
-		l := &lapses[i]
+func (s *Store) runExpiryTasks(due []expiry.Row, forgets bool) []expiryTask {
+	results, tasks := make([]expiryTask, len(due)), make([]*Task, len(due))
+	for i := range results {
+		l := &results[i]
 		l.Row, l.Slot, l.Body, l.forgets = due[i], due[i].Key.Slot(), l, forgets
 		tasks[i] = &l.Task
 	}
@@ -132,11 +132,11 @@ func (s *Store) lapse(due []expiry.Row, forgets bool) []lapse {
 	if !s.Do(tasks, func() { close(done) }) {
 		<-done
 	}
-	return lapses
+	return results
 }
 
 // Keys implements Keyed.
-func (l *lapse) Keys(yield func(object.Key) bool) { yield(l.Key) }
+func (l *expiryTask) Keys(yield func(object.Key) bool) { yield(l.Key) }
 
 // ForgetExpired is ExpiredKeys for a standalone store. It forgets the expired keys and returns them in gone; left has
 // the keys that the caller still has to handle.
@@ -149,10 +149,10 @@ func (s *Store) ForgetDue(now int64, from DuePlace, limit int) (gone, left []obj
 	if err != nil || len(due) == 0 {
 		return nil, nil, next, err
 	}
-	lapses := s.lapse(due, true)
-	gone = make([]object.Key, 0, len(lapses))
-	for i := range lapses {
-		l := &lapses[i]
+	results := s.runExpiryTasks(due, true)
+	gone = make([]object.Key, 0, len(results))
+	for i := range results {
+		l := &results[i]
 		if l.moved {
 			continue
 		}
@@ -167,7 +167,7 @@ func (s *Store) ForgetDue(now int64, from DuePlace, limit int) (gone, left []obj
 		if l.Holds(o) {
 			left = append(left, l.Key)
 		} else {
-			s.dropDue(l.Row)
+			s.dropExpiryRow(l.Row)
 		}
 	}
 	return gone, left, next, nil
