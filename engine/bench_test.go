@@ -254,7 +254,8 @@ func BenchmarkWalk(b *testing.B) {
 	}
 	b.ResetTimer()
 	for range b.N {
-		if err := s.View(funcOf(func(access *Access) { kind.SpotsOf(access.Object(key), kind.Left, []byte("none"), 1) })); err != nil {
+		err := s.View(funcOf(func(access *Access) { kind.SpotsOf(access.Object(key), kind.Left, []byte("none"), 1) }))
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -224,7 +224,8 @@ func TestRowsAreLikeCellsWithTheObject(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &twin{t: t, fs: disktest.New(), oracle: map[string]map[string]string{}}
 		w.bound = rapid.SampledFrom([]int{-1, 0, 40}).Draw(t, "inline bytes")
-		w.rows, w.inline = openTwin(t, twinOptions(t, w.fs, w.bound)), openTwin(t, twinOptions(t, disktest.New(), 1<<20))
+		w.rows, w.inline = openTwin(t, twinOptions(t, w.fs, w.bound)),
+			openTwin(t, twinOptions(t, disktest.New(), 1<<20))
 		for range rapid.IntRange(1, 15).Draw(t, "batches") {
 			var batch []func(*Access)
 			for range rapid.IntRange(1, 4).Draw(t, "commands") {
@@ -275,7 +276,8 @@ func (w *twin) nothingIsOrphaned() {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for ok := iter.Seek([]byte(row.CellsPrefix)); ok && bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
+	for ok := iter.Seek([]byte(row.CellsPrefix)); ok &&
+		bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
 		got++
 	}
 	if err := iter.Close(); err != nil {

@@ -4,7 +4,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// copy is join with a Copy, cell by cell, while both stores and others go on. Store i may even hand the object over meanwhile.
+// copy is join with a Copy, cell by cell, while both stores and others go on. Store i may even hand the object over
+// meanwhile.
 func (m *model) copy(i, j int) {
 	theirs, err := m.stores[j].Snapshot(modelKey)
 	if err != nil {

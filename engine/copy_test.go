@@ -272,7 +272,8 @@ func TestCopyThatEndsEarly(t *testing.T) {
 			if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
 				t.Fatal(err)
 			}
-			if got := raw(t, to, key); !reflect.DeepEqual(got.Context, held.Context) || !reflect.DeepEqual(got.Cells, held.Cells) {
+			got := raw(t, to, key)
+			if !reflect.DeepEqual(got.Context, held.Context) || !reflect.DeepEqual(got.Cells, held.Cells) {
 				t.Errorf("it holds %d cells, want %d", len(got.Cells), len(held.Cells))
 			}
 			if rows := rowsOfCells(t, to, key.Slot()); len(rows) != 1 {
@@ -307,7 +308,8 @@ func TestCopySurvivesACrashAfterwards(t *testing.T) {
 	if _, err := to.generations.Drop(to.shards.AwaitBatches); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := raw(t, to, key), raw(t, from, key); !reflect.DeepEqual(got.Cells, want.Cells) || !got.Context.Equal(want.Context) {
+	got, want := raw(t, to, key), raw(t, from, key)
+	if !reflect.DeepEqual(got.Cells, want.Cells) || !got.Context.Equal(want.Context) {
 		t.Errorf("it holds %d cells, want %d", len(got.Cells), len(want.Cells))
 	}
 }

@@ -59,7 +59,8 @@ func TestOpenWithoutDescriptors(t *testing.T) {
 		o := testOptions(t, crowded(disktest.New(), syscall.EMFILE, &lacking))
 		closeStore(t, open(t, o))
 		lacking.Store(1 << 40)
-		if _, err := Open(o); !errors.Is(err, syscall.EMFILE) || errors.Is(err, ErrBroken) || errors.Is(err, ErrLocked) {
+		_, err := Open(o)
+		if !errors.Is(err, syscall.EMFILE) || errors.Is(err, ErrBroken) || errors.Is(err, ErrLocked) {
 			t.Errorf("opened without a file descriptor: %v", err)
 		}
 		lacking.Store(5)

@@ -150,7 +150,8 @@ func TestDraftsShowWhatTheChangesMake(t *testing.T) {
 					d.command()
 					if rapid.Bool().Draw(t, "looks") {
 						d.access.Next()
-						if access.Raw(d.key); d.plain.Touched(object.ExpiryCell) && d.plain.Object().Expired(access.Now()) {
+						if access.Raw(d.key); d.plain.Touched(object.ExpiryCell) &&
+							d.plain.Object().Expired(access.Now()) {
 							kind.Clear(d.plain)
 						}
 						d.plain.Later(access.Edited(d.key).Dot().Time)
@@ -159,7 +160,8 @@ func TestDraftsShowWhatTheChangesMake(t *testing.T) {
 				}
 				made, delta := access.Edited(d.key).Finish()
 				wanted, plain := d.plain.Finish()
-				if !bytes.Equal(object.AppendDelta(nil, delta), object.AppendDelta(nil, plain)) || !bytes.Equal(object.Append(nil, made.Whole()), object.Append(nil, wanted.Whole())) {
+				if !bytes.Equal(object.AppendDelta(nil, delta), object.AppendDelta(nil, plain)) ||
+					!bytes.Equal(object.Append(nil, made.Whole()), object.Append(nil, wanted.Whole())) {
 					t.Fatal("the change is another")
 				}
 			})}

@@ -38,8 +38,8 @@ func wholeStore() *object.SlotSet {
 	return all
 }
 
-// The counts of keys with a deadline are right after random writes and clears, after a stop, a crash, and a run of a version that
-// does not count.
+// The counts of keys with a deadline are right after random writes and clears, after a stop, a crash, and a run of a
+// version that does not count.
 func TestExpiringFollowsDeadlines(t *testing.T) {
 	for _, inline := range []int{2048, 0} {
 		seed := testkit.Seed

@@ -35,7 +35,9 @@ func (s *Store) ExpiredKeys(now int64, from DuePlace, limit int) (keys []object.
 }
 
 // ExpiredKeysIn is ExpiredKeys restricted to slots; nil means all.
-func (s *Store) DueIn(slots *object.SlotSet, now int64, from DuePlace, limit int) (keys []object.Key, next DuePlace, err error) {
+func (s *Store) DueIn(
+	slots *object.SlotSet, now int64, from DuePlace, limit int,
+) (keys []object.Key, next DuePlace, err error) {
 	next, err = s.ScanDue(slots, now, from, limit, func(key object.Key, _ *object.Object) { keys = append(keys, key) })
 	return keys, next, err
 }

@@ -129,8 +129,11 @@ func TestEveryDeadlineHasOneRow(t *testing.T) {
 			for i := range 5 {
 				name := fmt.Sprint("k", i)
 				at := expiry.Deadline(raw(t, s, object.Key{Name: name}))
-				if got := rows[name]; at == object.NoDeadline && len(got) > 0 || at != object.NoDeadline && (len(got) != 1 || got[0] > at) {
-					t.Fatalf("seed %d, round %d: %s expires at %d and has rows under %d", testkit.Seed, round, name, at, got)
+				got := rows[name]
+				if at == object.NoDeadline && len(got) > 0 ||
+					at != object.NoDeadline && (len(got) != 1 || got[0] > at) {
+					t.Fatalf("seed %d, round %d: %s expires at %d and has rows under %d",
+						testkit.Seed, round, name, at, got)
 				}
 			}
 		}

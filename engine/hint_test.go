@@ -34,7 +34,8 @@ func keep(t testing.TB, s *Store, key object.Key, o *object.Object, owners ...ro
 
 func strike(t testing.TB, s *Store, key object.Key, owner row.Owner, digest causal.Digest) (struck bool) {
 	t.Helper()
-	runOn(t, s, &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { struck = access.StrikeHint(key, owner, digest) })})
+	runOn(t, s,
+		&Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { struck = access.StrikeHint(key, owner, digest) })})
 	return struck
 }
 
@@ -91,7 +92,8 @@ func TestHintsAreNoPartOfTheStoresOwnData(t *testing.T) {
 	if o, err := s.Get(key); o != nil || err != nil {
 		t.Fatalf("the store holds %v, %v", o, err)
 	}
-	if s.Count(&all, 0) != 0 || s.Tree(key.Slot()) != [16]uint64{} || s.HintsOf(key.Slot()) != 1 || s.Changed(key.Slot()) == 0 {
+	if s.Count(&all, 0) != 0 || s.Tree(key.Slot()) != [16]uint64{} || s.HintsOf(key.Slot()) != 1 ||
+		s.Changed(key.Slot()) == 0 {
 		t.Fatal("the slot's count, tree, hints or last change are wrong")
 	}
 	if v, err := s.Verify(key.Slot()); err != nil || v.Buckets+v.Counts != 0 {
@@ -199,7 +201,10 @@ func TestHintsBeyondTheBoundAreNotKept(t *testing.T) {
 	}
 	// The store's own writes as a fallback may be the only copy.
 	key := object.Key{Name: "own"}
-	runOn(t, s, &Task{Slot: key.Slot(), StandsFor: []row.Owner{"a"}, Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) })})
+	runOn(t, s, &Task{
+		Slot: key.Slot(), StandsFor: []row.Owner{"a"},
+		Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, make([]byte, 3000)) }),
+	})
 	if hintOf(t, s, key) == nil {
 		t.Fatal("its own write was dropped")
 	}
@@ -247,7 +252,8 @@ func (w *hintEnv) draw(t *rapid.T) (object.Key, row.Owner) {
 
 func (w *hintEnv) keep(t *rapid.T) {
 	key, owner := w.draw(t)
-	node, at := causal.Node(rapid.Uint64Range(1, 3).Draw(t, "node")), causal.Time(1+rapid.Uint64Range(0, 50).Draw(t, "time"))
+	node, at := causal.Node(rapid.Uint64Range(1, 3).Draw(t, "node")),
+		causal.Time(1+rapid.Uint64Range(0, 50).Draw(t, "time"))
 	o := written(node, at, strings.Repeat("v", 30*int(at%11))) // some are longer than a row
 	if !keep(w.t, w.s, key, o, owner) {
 		t.Fatal("not kept")
@@ -361,7 +367,8 @@ func (w *hintEnv) check(t *rapid.T) {
 		all.Add(key.Slot())
 	}
 	err := w.s.WalkHints(&all, Place{}, func(_ Place, key object.Key, o *object.Object) bool {
-		if want := w.want[key]; want == nil || !o.Context.Equal(want.object.Context) || !about(o.Size(), want.object.Size()) {
+		want := w.want[key]
+		if want == nil || !o.Context.Equal(want.object.Context) || !about(o.Size(), want.object.Size()) {
 			t.Fatalf("a walk shows %s as %v", key.Name, o)
 		}
 		walked++

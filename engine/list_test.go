@@ -166,8 +166,8 @@ func TestListsInRows(t *testing.T) {
 	})
 }
 
-// TestQueueLeavesNothing runs a list as a queue. Afterwards the store has as many rows as the list has elements, and a header
-// as small as in the beginning.
+// TestQueueLeavesNothing runs a list as a queue. Afterwards the store has as many rows as the list has elements, and a
+// header as small as in the beginning.
 func TestQueueLeavesNothing(t *testing.T) {
 	const depth, batch = 100, 500
 	txns := 200_000
@@ -212,7 +212,8 @@ func TestQueueLeavesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for ok := iter.Seek([]byte(row.CellsPrefix)); ok && bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
+	for ok := iter.Seek([]byte(row.CellsPrefix)); ok &&
+		bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
 		if object.CellName(iter.Key()[row.CellPrefix:]).Local() {
 			derived++
 		} else {

@@ -164,7 +164,10 @@ func TestLongScansOnLists(t *testing.T) {
 				}
 			}, f.key}
 		}
-		begin := &Task{Slot: f.key.Slot(), Body: funcOf(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with")))}
+		begin := &Task{
+			Slot: f.key.Slot(),
+			Body: funcOf(f.push(kind.Right, rapid.SampledFrom([]int{1, 700}).Draw(t, "begin with"))),
+		}
 		finish(f.own, begin)
 		for range rapid.IntRange(1, 20).Draw(t, "steps") {
 			tasks, sent := []*Task{begin}, []*Task(nil)

@@ -308,7 +308,8 @@ func sameCells(a, b *object.Object) bool {
 func runModel(t *testing.T, seed uint64, txns, inline int) error {
 	long := []int{50, 1 << 20}[seed%2] // rows in pieces, and whole
 	m := &model{
-		t: t, inline: inline, long: long, rng: rand.New(rand.NewPCG(seed, 0)), now: time.UnixMilli(1_700_000_000_000), ops: map[causal.Dot]*modelOp{},
+		t: t, inline: inline, long: long, rng: rand.New(rand.NewPCG(seed, 0)), now: time.UnixMilli(1_700_000_000_000),
+		ops: map[causal.Dot]*modelOp{},
 	}
 	for range 2 + m.rng.IntN(3) {
 		fs := disktest.NewCrashable()

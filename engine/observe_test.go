@@ -89,7 +89,9 @@ func TestObservedByNobody(t *testing.T) {
 	})
 	s.Observe(true)
 	put := func(by uint64) *Task {
-		return &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }), By: by}
+		return &Task{
+			Slot: key.Slot(), Body: funcOf(func(access *Access) { access.Edit(key).Put(cell, []byte("v")) }), By: by,
+		}
 	}
 	finish(s, put(1), put(1))
 	finish(s, put(1), put(2))

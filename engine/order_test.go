@@ -39,7 +39,8 @@ func (q *sequence) push(where, n int) func(*Access) {
 			q.next++
 			added = append(added, fmt.Sprintf("%08d", q.next))
 		default:
-			added = append(added, fmt.Sprintf("%08d.%04d", rapid.IntRange(q.first, q.next).Draw(q.t, "between"), len(q.held)+len(added)))
+			added = append(added,
+				fmt.Sprintf("%08d.%04d", rapid.IntRange(q.first, q.next).Draw(q.t, "between"), len(q.held)+len(added)))
 		}
 	}
 	q.held = append(q.held, added...)
@@ -146,7 +147,8 @@ func TestOrderFollowsTheElements(t *testing.T) {
 		defer func() { closeTwin(t, q.store) }()
 		w.doAt(q.store, q.push(1, rapid.SampledFrom([]int{1, 20, 3000}).Draw(t, "begin with")))
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {
-			where, n := rapid.IntRange(0, 2).Draw(t, "where"), rapid.SampledFrom([]int{1, 1, 2, 30, 500}).Draw(t, "many")
+			where, n := rapid.IntRange(0, 2).Draw(t, "where"),
+				rapid.SampledFrom([]int{1, 1, 2, 30, 500}).Draw(t, "many")
 			switch rapid.IntRange(0, 9).Draw(t, "op") {
 			case 0:
 				closeTwin(t, q.store)
@@ -268,7 +270,8 @@ func TestRanksAreConsistent(t *testing.T) {
 				}
 				err := s.View(funcOf(func(access *Access) {
 					last := kind.Spot(position(rounds + elements - 1)[1:])
-					if rank := kind.RankOf(access.Object(key), object.List, last); rank != elements-1 && rank != elements {
+					rank := kind.RankOf(access.Object(key), object.List, last)
+					if rank != elements-1 && rank != elements {
 						t.Errorf("the last has rank %d", rank)
 					}
 				}))

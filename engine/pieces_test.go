@@ -29,7 +29,8 @@ func pieceRows(t *testing.T, s *Store) (rows, notes int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for ok := iter.Seek([]byte(row.CellsPrefix)); ok && bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
+	for ok := iter.Seek([]byte(row.CellsPrefix)); ok &&
+		bytes.Compare(iter.Key(), []byte(row.LocalPrefix)) < 0; ok = iter.Next() {
 		rows++
 	}
 	start, end := row.LocalRange(row.TagDropped)

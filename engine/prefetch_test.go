@@ -93,7 +93,8 @@ func TestPrefetchedMembers(t *testing.T) {
 	var tasks []*Task
 	for _, name := range []string{"{k}large", "{k}small", "{k}text", "{k}none", "{k}large"} {
 		for _, member := range []string{"0", "", long, "1999", long + "y", "2000"} {
-			tasks = append(tasks, &Task{Slot: text.Slot(), Body: &membership{key: object.Key{Name: name}, member: member}})
+			tasks = append(tasks,
+				&Task{Slot: text.Slot(), Body: &membership{key: object.Key{Name: name}, member: member}})
 		}
 	}
 	done := make(chan struct{})
@@ -103,7 +104,8 @@ func TestPrefetchedMembers(t *testing.T) {
 	for _, task := range tasks {
 		m := task.Body.(*membership)
 		size := sets[m.key.Name]
-		if want := size > 0 && (m.member == "0" || m.member == long) || size == 2000 && m.member == "1999"; m.is != want || task.Err != nil {
+		want := size > 0 && (m.member == "0" || m.member == long) || size == 2000 && m.member == "1999"
+		if m.is != want || task.Err != nil {
 			t.Errorf("%s has %.10q: %v, error %v; want %v", m.key.Name, m.member, m.is, task.Err, want)
 		}
 	}

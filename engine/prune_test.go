@@ -10,7 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/txn"
 )
 
-// writtenBy is a key as actors left it that wrote it a second apart, from a time on; the first of them has a version alive.
+// writtenBy is a key as actors left it that wrote it a second apart, from a time on; the first of them has a version
+// alive.
 func writtenBy(actors int, from int64) *object.Object {
 	var o *object.Object
 	for i := range actors {
@@ -33,7 +34,8 @@ func TestContextsArePruned(t *testing.T) {
 	now := int64(1_700_000_000_000)
 	key := object.Key{Name: "k"}
 	old := writtenBy(80, now-3*day)
-	e := object.NewEdit(old, causal.Dot{Actor: causal.Actor{Node: 7, Birth: causal.TimeAt(now)}, Time: causal.TimeAt(now)})
+	e := object.NewEdit(old,
+		causal.Dot{Actor: causal.Actor{Node: 7, Birth: causal.TimeAt(now)}, Time: causal.TimeAt(now)})
 	e.Put(object.ValueCell, []byte("new"))
 	newest, _ := e.Finish()
 

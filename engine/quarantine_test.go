@@ -243,7 +243,8 @@ func TestOnlyHeldLocksAreInUse(t *testing.T) {
 		if errors.Is(err, ErrLocked) != c.held || !errors.Is(err, c.err) || errors.Is(err, ErrBroken) {
 			t.Errorf("%v: %v", c.err, err)
 		}
-		if _, err := disk.SetAside(o.FS, o.Dir, o.Now()); errors.Is(err, ErrLocked) != c.held || !errors.Is(err, c.err) {
+		if _, err := disk.SetAside(o.FS, o.Dir, o.Now()); errors.Is(err, ErrLocked) != c.held ||
+			!errors.Is(err, c.err) {
 			t.Errorf("%v: setting aside: %v", c.err, err)
 		}
 	}

@@ -34,7 +34,10 @@ func TestRunsFollowTheStore(t *testing.T) {
 				defer closeStore(t, s)
 				c := ends{t: rt, tb: t, store: s, key: object.Key{Name: "k"}, kind: of}
 				for range rapid.IntRange(1, 40).Draw(rt, "phases") {
-					change := rapid.SampledFrom([]func(){c.addFirst, c.addLast, c.removeFirst, c.removeFirst, c.removeLast, c.removeLast, c.elsewhere, c.look, c.look}).Draw(rt, "change")
+					change := rapid.SampledFrom([]func(){
+						c.addFirst, c.addLast, c.removeFirst, c.removeFirst, c.removeLast, c.removeLast,
+						c.elsewhere, c.look, c.look,
+					}).Draw(rt, "change")
 					for range rapid.SampledFrom([]int{1, 3, 5, 200}).Draw(rt, "times") {
 						change()
 					}
@@ -117,7 +120,9 @@ func (c *ends) removeLast() {
 }
 
 // removeEnd removes the first element of a scan, which must have the given index.
-func (c *ends) removeEnd(index int, walk func(*object.Object, object.Kind, kind.Spot) iter.Seq[kind.Spot], from kind.Spot) {
+func (c *ends) removeEnd(
+	index int, walk func(*object.Object, object.Kind, kind.Spot) iter.Seq[kind.Spot], from kind.Spot,
+) {
 	if len(c.held) == 0 {
 		return
 	}

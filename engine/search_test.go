@@ -32,7 +32,8 @@ func TestSearchFindsWhatAScanFinds(t *testing.T) {
 						got = append(got, fmt.Sprintf("%d %x", n, it.Spot))
 					}
 					if access.Failed() == nil && !slices.Equal(want, got) { // otherwise the function restarts
-						t.Errorf("%s, %q from the right %v, at most %d: %d found, want %d", key.Name, value, side, limit, len(got), len(want))
+						t.Errorf("%s, %q from the right %v, at most %d: %d found, want %d",
+							key.Name, value, side, limit, len(got), len(want))
 					}
 				}
 			}
@@ -42,7 +43,8 @@ func TestSearchFindsWhatAScanFinds(t *testing.T) {
 		key := object.Key{Name: name}
 		do(t, s, key, func(access *Access) {
 			for i := range elements {
-				kind.Push(access.Edit(key), kind.Right, [][]byte{{}, []byte("1"), []byte("11"), []byte("111"), []byte("2")}[i%5])
+				kind.Push(access.Edit(key), kind.Right,
+					[][]byte{{}, []byte("1"), []byte("11"), []byte("111"), []byte("2")}[i%5])
 			}
 		})
 		do(t, s, key, func(access *Access) { kind.Pop(access.Edit(key), kind.Left, 2) })

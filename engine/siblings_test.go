@@ -11,7 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Replicas whose bounds on siblings differ, as they do while a new one is set node by node, are equal when they have seen the same.
+// Replicas whose bounds on siblings differ, as they do while a new one is set node by node, are equal when they have
+// seen the same.
 func TestBoundsOnSiblingsLeaveReplicasEqual(t *testing.T) {
 	key := object.Key{Name: "k"}
 	for seed := range uint64(40) {
@@ -34,7 +35,8 @@ func TestBoundsOnSiblingsLeaveReplicasEqual(t *testing.T) {
 			know := seen[rng.IntN(len(seen))]
 			switch rng.IntN(5) {
 			case 0, 1:
-				do(t, at, key, func(access *Access) { access.Edit(key).PutSeen(object.ValueCell, fmt.Append(nil, tx), know) })
+				do(t, at, key,
+					func(access *Access) { access.Edit(key).PutSeen(object.ValueCell, fmt.Append(nil, tx), know) })
 			case 2:
 				do(t, at, key, func(access *Access) {
 					if o := access.Object(key); o != nil {

@@ -30,7 +30,9 @@ func testShortOfRoom(t *testing.T, rowBytes int) {
 	defer closeStore(t, s)
 	key := func(name string) object.Key { return object.Key{Name: name} }
 	merge := func(name string, o *object.Object) error {
-		task := &Task{Slot: key(name).Slot(), Body: onKey{func(access *Access) { access.Merge(key(name), o) }, key(name)}}
+		task := &Task{
+			Slot: key(name).Slot(), Body: onKey{func(access *Access) { access.Merge(key(name), o) }, key(name)},
+		}
 		finish(s, task)
 		return task.Err
 	}

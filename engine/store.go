@@ -106,7 +106,8 @@ func (s *Store) load(d *disk.Disk) (err error) {
 // initShards creates the shards, and the views and key lookup that share state with them.
 func (s *Store) initShards() {
 	b := s.base.Base
-	b.Disk, b.Cache, b.Present, b.Expiring, b.Generations, b.Hints = s.disk, s.cache, &s.present, &s.expiring, s.generations, s.hints
+	b.Disk, b.Cache, b.Present, b.Expiring, b.Generations, b.Hints = s.disk, s.cache, &s.present, &s.expiring,
+		s.generations, s.hints
 	b.Memory, b.Watched, b.Observer, b.Now = s.memory, &s.watched, &s.observer, s.options.Now
 	b.InlineBytes, b.RowBytes, b.MaxShardScan = s.options.InlineBytes, s.options.RowBytes, s.options.RowsWithin
 	s.base.WholeCells, s.base.MaxDrift = s.options.WholeCells, s.options.MaxDrift
@@ -207,7 +208,8 @@ func OpenOrSetAside(o Options) (s *Store, quarantine string, err error) {
 	if failed != nil {
 		return nil, "", fmt.Errorf("%w; quarantining it: %w", err, failed)
 	}
-	o.Logger.Error("the store is broken and has been set aside; this node starts with an empty one", "reason", err, "kept", quarantine)
+	o.Logger.Error("the store is broken and has been set aside; this node starts with an empty one",
+		"reason", err, "kept", quarantine)
 	s, err = Open(o)
 	return s, quarantine, err
 }

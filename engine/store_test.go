@@ -157,7 +157,8 @@ func TestActorEpochsAreNewAfterACrash(t *testing.T) {
 		t.Fatal("a time was issued twice")
 	}
 	// The lost write is alive on another replica: joining must keep both.
-	both := do(t, s, object.Key{Name: "k"}, func(access *Access) { access.Merge(object.Key{Name: "k"}, lost) }).Changes[0].Object()
+	both := do(t, s, object.Key{Name: "k"}, func(access *Access) { access.Merge(object.Key{Name: "k"}, lost) }).
+		Changes[0].Object()
 	if n := len(both.Cell(cell).Versions); n != 2 {
 		t.Fatalf("%d versions after the lost write came back, want 2 siblings", n)
 	}
@@ -185,7 +186,8 @@ func TestMergedRowAfterACrashHasNoActorEpoch(t *testing.T) {
 	other := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 9, Birth: 5}, Time: 5})
 	other.Put(cell, []byte("other"))
 	theirs, _ := other.Finish()
-	merged := do(t, s, object.Key{Name: "k"}, func(access *Access) { access.Merge(object.Key{Name: "k"}, theirs) }).Changes[0].Object()
+	merged := do(t, s, object.Key{Name: "k"}, func(access *Access) { access.Merge(object.Key{Name: "k"}, theirs) }).
+		Changes[0].Object()
 	if merged.Birth != 0 {
 		t.Fatal("a merge carried a void birth into the new epoch")
 	}

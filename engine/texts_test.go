@@ -170,7 +170,8 @@ func checkBlocks(t *testing.T, s *Store, of map[object.Key][]byte) {
 		}
 		if p, ok := row.PiecesOf(r.Row()); ok {
 			g := row.Generation{Slot: key.Slot(), At: p.Generation}
-			for more := iter.Seek(g.AppendPrefix(nil)); more && bytes.Compare(iter.Key(), g.End()) < 0; more = iter.Next() {
+			for more := iter.Seek(g.AppendPrefix(nil)); more &&
+				bytes.Compare(iter.Key(), g.End()) < 0; more = iter.Next() {
 				rows--
 			}
 		}
@@ -225,8 +226,10 @@ func TestConcurrentTextsBecomeEqual(t *testing.T) {
 			}
 			values[i] = kind.Values(o)
 		}
-		if !slices.EqualFunc(values[0], values[1], func(x, y kind.Sibling) bool { return x.Dot == y.Dot && bytes.Equal(x.Value, y.Value) }) {
-			t.Fatalf("round %d: two stores that know the same show %d and %d values, or others", round, len(values[0]), len(values[1]))
+		if !slices.EqualFunc(values[0], values[1],
+			func(x, y kind.Sibling) bool { return x.Dot == y.Dot && bytes.Equal(x.Value, y.Value) }) {
+			t.Fatalf("round %d: two stores that know the same show %d and %d values, or others",
+				round, len(values[0]), len(values[1]))
 		}
 	}
 }

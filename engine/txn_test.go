@@ -63,7 +63,8 @@ func TestTxnsAreAtomicAndIsolated(t *testing.T) {
 			for i := range rounds {
 				from, to := key(r.IntN(accounts)), key(r.IntN(accounts))
 				if from == to {
-					do(t, s, from, func(access *Access) { access.Edit(from).Put(cell, fmt.Append(nil, amount(access, from))) })
+					do(t, s, from,
+						func(access *Access) { access.Edit(from).Put(cell, fmt.Append(nil, amount(access, from))) })
 					continue
 				}
 				transact(t, s, []object.Key{from, to}, func(access *Access) {
@@ -139,7 +140,8 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 	told.Add(txns)
 	begin := func(refused bool) *Step {
 		tx := &Step{
-			Tasks: []*Task{{Slot: a.Slot()}, {Slot: b.Slot()}}, Part: func(key object.Key) int { return slices.Index([]object.Key{a, b}, key) },
+			Tasks: []*Task{{Slot: a.Slot()}, {Slot: b.Slot()}},
+			Part:  func(key object.Key) int { return slices.Index([]object.Key{a, b}, key) },
 			Body: funcOf(func(access *Access) {
 				for _, key := range []object.Key{a, b} {
 					access.Next()
@@ -199,7 +201,10 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 	})
 	enough, seen := errors.New("enough"), 0
 	tx := func(fn func(*Access)) *Step {
-		return &Step{Tasks: []*Task{{Slot: own.Slot()}}, Body: funcOf(fn), Part: func(key object.Key) int { return slices.Index([]object.Key{own}, key) }}
+		return &Step{
+			Tasks: []*Task{{Slot: own.Slot()}}, Body: funcOf(fn),
+			Part: func(key object.Key) int { return slices.Index([]object.Key{own}, key) },
+		}
 	}
 	long := tx(func(access *Access) {
 		seen = 0

@@ -40,8 +40,9 @@ func open(t *testing.T, shards int) (*apply.Shards, *txn.Base) {
 	d := disktest.Open(t, disktest.New(), time.Now)
 	var err error
 	base := &txn.Base{Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, Base: &batch.Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
-		Now: time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{},
+		Observer: &watch.Observer{},
+		Now:      time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
 	}}
 	base.Generations = generation.New(d, base.Present, base.RowBytes)
 	if base.Hints, err = hint.Open(d, 1000); err != nil {

@@ -159,7 +159,8 @@ func (g *commitGroup) distribute(tx *Txn, fn *txn.Runner) error {
 	}
 	for i, t := range tx.Tasks {
 		sh := g.all.shard(t.Slot)
-		if err := g.all.base.CheckSpace(part(i), func(key object.Key) *object.Object { return sh.batch.Of(key).Object }); err != nil {
+		err := g.all.base.CheckSpace(part(i), func(key object.Key) *object.Object { return sh.batch.Of(key).Object })
+		if err != nil {
 			g.all.base.CountRefused(err)
 			return err
 		}

@@ -26,7 +26,8 @@ var errOptimistic = errors.New("the transaction restarts optimistically")
 // RunOptimistically stops the function, unless the transaction has already run optimistically, has no keys, or has a
 // fallback task.
 func (st *txnSource) RunOptimistically() error {
-	if st.ranOptimistic || len(st.Tasks) == 0 || slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
+	if st.ranOptimistic || len(st.Tasks) == 0 ||
+		slices.ContainsFunc(st.Tasks, func(t *Task) bool { return t.StandsFor != nil }) {
 		return nil
 	}
 	return errOptimistic

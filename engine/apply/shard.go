@@ -275,7 +275,8 @@ func (sh *shard) runTask(t *Task, now int64) {
 	}
 	sh.endSlowRun(t)
 	if t.Err == nil {
-		t.Err = cmp.Or(refused, base.CheckSpace(out, func(key object.Key) *object.Object { return sh.batch.Of(key).Object }))
+		t.Err = cmp.Or(refused,
+			base.CheckSpace(out, func(key object.Key) *object.Object { return sh.batch.Of(key).Object }))
 	} else {
 		sh.all.base.Logger.Error("a task failed", "error", t.Err)
 	}

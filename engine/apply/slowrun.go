@@ -87,7 +87,8 @@ func (b *slowRun) runTask(t *Task, now int64) error {
 		return nil
 	}
 	out := b.runner.Outcome()
-	if err := s.base.CheckSpace(out, func(key object.Key) *object.Object { o, _ := (*slowSource)(b).Load(key); return o }); err != nil {
+	if err := s.base.CheckSpace(out,
+		func(key object.Key) *object.Object { o, _ := (*slowSource)(b).Load(key); return o }); err != nil {
 		return err
 	}
 	done := slowResult{applied: slices.Clone(out.Applied), record: record}

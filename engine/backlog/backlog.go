@@ -1,6 +1,7 @@
-// Package backlog keeps the latest changes of large collections in memory, for replicas that have missed some: a replica that was away for a
-// moment gets those changes, and not the collection. The idea is that of Redis's replication backlog. What is kept is a matter of speed only: a
-// replica that applies changes finds out by itself whether it lacks what they build on.
+// Package backlog keeps the latest changes of large collections in memory, for replicas that have missed some: a
+// replica that was away for a moment gets those changes, and not the collection. The idea is that of Redis's
+// replication backlog. What is kept is a matter of speed only: a replica that applies changes finds out by itself
+// whether it lacks what they build on.
 package backlog
 
 import (
@@ -11,7 +12,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Changes are kept and forgotten in pieces of an eighth of the bound, within these sizes. A larger change has a piece of its own.
+// Changes are kept and forgotten in pieces of an eighth of the bound, within these sizes. A larger change has a piece
+// of its own.
 const (
 	leastSegment   = 4 << 10
 	largestSegment = 256 << 10
@@ -64,7 +66,8 @@ func (l *Log) Size() int64 {
 	return l.size
 }
 
-// Entry is one change: the dot, and the encoding of the delta. Without a delta it says that the changes from before are to be forgotten.
+// Entry is one change: the dot, and the encoding of the delta. Without a delta it says that the changes from before are
+// to be forgotten.
 type Entry struct {
 	Key   object.Key
 	Dot   causal.Dot
@@ -137,8 +140,8 @@ func (l *Log) trim() {
 	}
 }
 
-// Since is the changes of a key that are not covered by a context, in order, up to about so many bytes; the rest is for another time. ok
-// says that all of them together lead from seen to a context that covers until.
+// Since is the changes of a key that are not covered by a context, in order, up to about so many bytes; the rest is for
+// another time. ok says that all of them together lead from seen to a context that covers until.
 func (l *Log) Since(key object.Key, seen, until causal.Context, most int) (deltas [][]byte, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

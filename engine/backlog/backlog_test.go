@@ -12,8 +12,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// TestSince compares a log with the list of all that was added: what it gives is the end of that, in order, and it says that this is all
-// that is missing only when it is.
+// TestSince compares a log with the list of all that was added: what it gives is the end of that, in order, and it says
+// that this is all that is missing only when it is.
 func TestSince(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const keys = 3
@@ -31,7 +31,9 @@ func TestSince(t *testing.T) {
 			for range rapid.IntRange(1, 4).Draw(t, "changes") {
 				k := rapid.IntRange(0, keys-1).Draw(t, "key")
 				time++
-				dot := causal.Dot{Actor: causal.Actor{Node: causal.Node(rapid.IntRange(1, 3).Draw(t, "node"))}, Time: time}
+				dot := causal.Dot{
+					Actor: causal.Actor{Node: causal.Node(rapid.IntRange(1, 3).Draw(t, "node"))}, Time: time,
+				}
 				delta := bytes.Repeat([]byte{byte(time)}, rapid.IntRange(1, 3000).Draw(t, "size"))
 				batch = append(batch, backlog.Entry{Key: key(k), Dot: dot, Delta: delta})
 				before := causal.Context(nil)
@@ -65,7 +67,8 @@ func TestSince(t *testing.T) {
 					t.Fatalf("change %d of %d is another", i, len(deltas))
 				}
 			}
-			// Without a change in between only its last writer can hide that it is missing; a store that applies the rest finds out.
+			// Without a change in between only its last writer can hide that it is missing; a store that applies the
+			// rest finds out.
 			if len(deltas) == len(missing) && len(missing) > 0 && !ok {
 				t.Fatal("all that is missing is there, and not said to be")
 			}
@@ -88,7 +91,9 @@ func TestTooLarge(t *testing.T) {
 	log := backlog.New(100 << 10)
 	dot := func(time causal.Time) causal.Dot { return causal.Dot{Actor: causal.Actor{Node: 1}, Time: time} }
 	first := causal.Context(nil).With(dot(1))
-	log.Add([]backlog.Entry{{Key: key(0), Dot: dot(2), Delta: make([]byte, 10)}, {Key: key(0), Dot: dot(3), Delta: make([]byte, 200<<10)}})
+	log.Add([]backlog.Entry{
+		{Key: key(0), Dot: dot(2), Delta: make([]byte, 10)}, {Key: key(0), Dot: dot(3), Delta: make([]byte, 200<<10)},
+	})
 	if deltas, ok := log.Since(key(0), first, first.With(dot(3)), 1<<30); ok {
 		t.Fatalf("%d deltas are said to be all", len(deltas))
 	}

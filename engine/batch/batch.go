@@ -112,7 +112,10 @@ const keptKeys = 4 << 10
 
 // New returns the batch of the shard with the given index, which owns the slots in [first, end).
 func New(base *Base, index, first, end int) *Batch {
-	b := &Batch{base: base, Apply: base.Disk.Apply, cache: base.Cache.NewWriter(), keys: map[object.Key]*Key{}, Backlog: backlog.New(0)}
+	b := &Batch{
+		base: base, Apply: base.Disk.Apply, cache: base.Cache.NewWriter(), keys: map[object.Key]*Key{},
+		Backlog: backlog.New(0),
+	}
 	b.Summaries.Begin(index, first, end)
 	b.Runs.Walk, b.points.Disk = b.scanRows, base.Disk
 	return b

@@ -36,8 +36,9 @@ func open(t *testing.T) *harness {
 	d := disktest.Open(t, disktest.New(), time.Now)
 	var err error
 	w := &harness{t: t, base: &Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
-		Now: time.Now, InlineBytes: 200, RowBytes: 10_000, MaxShardScan: 100,
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{},
+		Observer: &watch.Observer{},
+		Now:      time.Now, InlineBytes: 200, RowBytes: 10_000, MaxShardScan: 100,
 	}}
 	w.base.Generations = generation.New(d, w.base.Present, w.base.RowBytes)
 	if w.base.Hints, err = hint.Open(d, 1000); err != nil {

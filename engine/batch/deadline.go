@@ -45,7 +45,8 @@ func (b *Batch) stageExpiry(out *disk.Batch, k *Key) error {
 // in the future, or nothing would move it. An in-memory store evicts by the index and needs it exact, and a long row
 // cannot record where its index row is.
 func (b *Batch) keepsExpiryRow(k *Key, at, after int64) bool {
-	return at != object.NoDeadline && at < after && !b.base.Disk.InMemory() && len(b.long) == 0 && k.Object.Text() == nil &&
+	return at != object.NoDeadline && at < after && !b.base.Disk.InMemory() && len(b.long) == 0 &&
+		k.Object.Text() == nil &&
 		k.Object.Size() <= b.base.RowBytes/2 && at > b.base.Now().UnixMilli()
 }
 
@@ -55,7 +56,8 @@ func (b *Batch) keepsExpiryRow(k *Key, at, after int64) bool {
 func (b *Batch) stageFieldExpiry(out *disk.Batch, k *Key, unchanged bool) error {
 	next := kind.NextDue(k.Object.OrNone())
 	b.base.Expiring.NoteFields(k.Key.DB, k.position.Slot(), k.hadFieldDeadlines, next != object.NoDeadline)
-	if next == object.NoDeadline || unchanged && k.Before != nil && k.Before.Outline == nil && kind.NextDue(k.Before) == next {
+	if next == object.NoDeadline ||
+		unchanged && k.Before != nil && k.Before.Outline == nil && kind.NextDue(k.Before) == next {
 		return nil
 	}
 	return out.Set(row.AppendDueKey(nil, next, b.name), nil)

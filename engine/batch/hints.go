@@ -86,7 +86,8 @@ func (b *Batch) hintRow(h *row.Hint) []byte {
 			return stored
 		}
 	}
-	stored, err := b.base.appendLong(append(mem.Room(len(head)+row.PiecesHead+size), head...), h.Object, h.Object.Context.Digest())
+	stored, err := b.base.appendLong(append(mem.Room(len(head)+row.PiecesHead+size), head...), h.Object,
+		h.Object.Context.Digest())
 	if err != nil {
 		b.Unreadable(err)
 	}
@@ -104,7 +105,8 @@ func (b *Batch) writeHints(out *disk.Batch) error {
 		if h.after == nil {
 			err = errors.Join(err, out.Delete(b.name))
 		} else {
-			err = errors.Join(err, b.stageRow(out, b.name, h.state.Key.Slot(), h.stored, row.ObjectIn(h.stored), h.after.Object))
+			err = errors.Join(err,
+				b.stageRow(out, b.name, h.state.Key.Slot(), h.stored, row.ObjectIn(h.stored), h.after.Object))
 		}
 		if err != nil {
 			return err

@@ -57,7 +57,9 @@ func (k *Key) dropRows() {
 }
 
 // fold moves changed cells into a key's rows. It returns the header, with updated counts and no pending changes.
-func (b *Batch) fold(k *Key, o *object.Object, of *object.Outline, changed []object.Cell, buf *object.OutlineRoom) *object.Object {
+func (b *Batch) fold(
+	k *Key, o *object.Object, of *object.Outline, changed []object.Cell, buf *object.OutlineRoom,
+) *object.Object {
 	if buf == nil {
 		buf = &object.OutlineRoom{}
 	}

@@ -80,7 +80,9 @@ func (b *Base) appendLong(to []byte, o *object.Object, digest causal.Digest) ([]
 
 // stageRow adds a row to a disk batch, writing its pieces first if it is long. stored[at:] is the object's part of the
 // row.
-func (b *Batch) stageRow(out *disk.Batch, name []byte, slot object.Slot, stored []byte, at int, o *object.Object) error {
+func (b *Batch) stageRow(
+	out *disk.Batch, name []byte, slot object.Slot, stored []byte, at int, o *object.Object,
+) error {
 	p, ok := row.PiecesOf(stored[at:])
 	if !ok {
 		return out.Set(name, stored)

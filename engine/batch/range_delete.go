@@ -32,7 +32,10 @@ func extractRangeDeletes(o *object.Object, minLen int) (*object.Object, []rangeD
 	if end-first < minLen || known == nil {
 		return o, nil
 	}
-	c := rangeFinder{minLen: minLen, changed: k.Changed[first:end], count: *known, bytes: k.Bytes, remainder: slices.Clone(k.Changed[:first])}
+	c := rangeFinder{
+		minLen: minLen, changed: k.Changed[first:end], count: *known, bytes: k.Bytes,
+		remainder: slices.Clone(k.Changed[:first]),
+	}
 	k.Rows.Each(c.changed[0].Name, c.visit)
 	c.end()
 	if len(c.ranges) == 0 {
@@ -53,7 +56,8 @@ func extractRangeDeletes(o *object.Object, minLen int) (*object.Object, []rangeD
 
 // firstOfKind returns the index at which the cells of a type begin in a sorted slice.
 func firstOfKind(cells []object.Cell, k object.Kind) int {
-	at, _ := slices.BinarySearchFunc(cells, k, func(c object.Cell, k object.Kind) int { return int(c.Name.Kind()) - int(k) })
+	at, _ := slices.BinarySearchFunc(cells, k,
+		func(c object.Cell, k object.Kind) int { return int(c.Name.Kind()) - int(k) })
 	return at
 }
 
@@ -150,7 +154,8 @@ func (r *Rows) skipDeletedBackward(before object.CellName) object.CellName {
 // stageRangeDeletes adds the range deletions to a disk batch. They must precede the writes in those ranges.
 func (r *Rows) stageRangeDeletes(out *disk.Batch) error {
 	for i := range r.ranges {
-		if err := out.DeleteRange(r.AppendCell(nil, r.ranges[i].first), r.AppendCell(nil, r.ranges[i].last+"\x00")); err != nil {
+		err := out.DeleteRange(r.AppendCell(nil, r.ranges[i].first), r.AppendCell(nil, r.ranges[i].last+"\x00"))
+		if err != nil {
 			return err
 		}
 	}

@@ -2,12 +2,13 @@ package cache
 
 import "math/bits"
 
-// While the cache has room nothing needs to be decided, and ristretto's books would cost more than all else that is done here. So records are unlisted
-// at first: the cache only adds up what they cost. When that comes to seven eighths of the bound the cache is crowded, until it is cleared. Ristretto
-// then hears of look-ups and of new records, and a goroutine tells it of those that are there.
+// While the cache has room nothing needs to be decided, and ristretto's books would cost more than all else that is
+// done here. So records are unlisted at first: the cache only adds up what they cost. When that comes to seven eighths
+// of the bound the cache is crowded, until it is cleared. Ristretto then hears of look-ups and of new records, and a
+// goroutine tells it of those that are there.
 
-// costOf is what a record takes. Allocations come in sizes about an eighth apart, so a record may change a little without
-// ristretto being told.
+// costOf is what a record takes. Allocations come in sizes about an eighth apart, so a record may change a little
+// without ristretto being told.
 func costOf(r Record) int64 {
 	step := max(16, 1<<(bits.Len(uint(len(r)))-4))
 	return int64(entryOverhead + (len(r)+step-1)/step*step)
@@ -39,7 +40,8 @@ func (c *Cache) expect(cost int64) {
 // leaveRoom gives ristretto that part of the bound which unlisted records do not take.
 func (c *Cache) leaveRoom() { c.policy.UpdateMaxCost(max(1, c.bound.Load()-c.unlisted.Load())) }
 
-// listedAtOnce is how many places are listed before ristretto has to catch up: it drops what its buffer has no room for.
+// listedAtOnce is how many places are listed before ristretto has to catch up: it drops what its buffer has no room
+// for.
 const listedAtOnce = 1024
 
 // listAll tells ristretto of the unlisted records of a stripe.
@@ -97,8 +99,8 @@ func (c *Cache) insert(h Hash, cost int64) {
 	}
 }
 
-// letGo is told of each insertion that ristretto ends, whatever the reason. Ristretto is not given the record itself: the garbage collector would follow
-// a second pointer to each.
+// letGo is told of each insertion that ristretto ends, whatever the reason. Ristretto is not given the record itself:
+// the garbage collector would follow a second pointer to each.
 func (c *Cache) letGo(h Hash) {
 	s := c.index.stripe(h)
 	s.mu.Lock()
@@ -114,7 +116,8 @@ func (c *Cache) letGo(h Hash) {
 func (c *Cache) Resize(bytes int64) { c.bound.Store(max(bytes, 1<<20)) }
 
 const (
-	// guestUses is how often a key must be used for ristretto to think it worth more than any other, and for its buffers to be passed on.
+	// guestUses is how often a key must be used for ristretto to think it worth more than any other, and for its
+	// buffers to be passed on.
 	guestUses = 1024
 	// shrinkStep bounds what goes at once: ristretto holds a lock meanwhile, and insertions are dropped.
 	shrinkStep  = 8 << 20
@@ -123,8 +126,8 @@ const (
 
 // Shrink evicts what is beyond the bound, some of it: it reports whether that was all.
 //
-// Ristretto evicts only to let something new in, and lets in only what is used at least as much as what would go. So there is a guest, which is used a
-// lot, takes next to nothing, and leaves at once.
+// Ristretto evicts only to let something new in, and lets in only what is used at least as much as what would go. So
+// there is a guest, which is used a lot, takes next to nothing, and leaves at once.
 func (c *Cache) Shrink() bool {
 	const guest = 0x9e3779b97f4a7c15
 	c.expect(0)

@@ -4,10 +4,11 @@
 // collector followed four pointers a key in every cycle, a third of the processor time of a cluster under load;
 // decoding the commonest object takes less than waiting for its parts from memory.
 //
-// Ristretto decides which keys are worth their room, once room is scarce (bound.go). Look-ups do not go through it: an index of our own has the records, and
-// ristretto hears of some look-ups only. It buffers insertions, may drop or reject them, and of two buffered insertions of one key it keeps either. So
-// nothing here depends on what it does with one. A key has one place in the index, which counts the insertions that ristretto has not let go of.
-// The record goes with the last of them.
+// Ristretto decides which keys are worth their room, once room is scarce (bound.go). Look-ups do not go through it: an
+// index of our own has the records, and ristretto hears of some look-ups only. It buffers insertions, may drop or
+// reject them, and of two buffered insertions of one key it keeps either. So nothing here depends on what it does with
+// one. A key has one place in the index, which counts the insertions that ristretto has not let go of. The record goes
+// with the last of them.
 //
 // Look-ups may run on any goroutine. Everything else belongs to a Writer, of which there is one for each applier: the
 // keys of two writers must be disjoint, and a writer is used by one goroutine at a time.
@@ -37,8 +38,9 @@ type Cache struct {
 	listing  sync.Mutex   // held while a goroutine tells it of them
 }
 
-// Averages that size ristretto's frequency counters: ten for each entry that fits, but no more than take some 25 MB. They
-// are touched at random by every look-up, and a sketch far larger than the processor's cache costs more than it saves.
+// Averages that size ristretto's frequency counters: ten for each entry that fits, but no more than take some 25 MB.
+// They are touched at random by every look-up, and a sketch far larger than the processor's cache costs more than it
+// saves.
 const (
 	typicalEntry     = 320
 	countersPerEntry = 10
@@ -67,8 +69,8 @@ func New(bytes int64) (*Cache, error) {
 	return c, nil
 }
 
-// Hash is what a key is known by, never 0. Of two keys with one hash the cache has the last that came, and comparing the key on look-up makes the
-// other a miss.
+// Hash is what a key is known by, never 0. Of two keys with one hash the cache has the last that came, and comparing
+// the key on look-up makes the other a miss.
 type Hash uint64
 
 // HashOf is the hash of a key.
@@ -87,7 +89,8 @@ func (c *Cache) find(h Hash) Ref {
 	return c.index.find(h)
 }
 
-// toldShare is how many look-ups ristretto hears one of. Its books cost more than the look-up, and what counts is which keys are used more than others.
+// toldShare is how many look-ups ristretto hears one of. Its books cost more than the look-up, and what counts is which
+// keys are used more than others.
 const toldShare = 8
 
 // Wait returns when ristretto has processed all insertions made before the call.

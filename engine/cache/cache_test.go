@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// version makes a record whose digest says how often the key was written. Records of one key differ in length, so that some
-// of its writes go through ristretto and some do not.
+// version makes a record whose digest says how often the key was written. Records of one key differ in length, so that
+// some of its writes go through ristretto and some do not.
 func version(key object.Key, n int) Record {
 	return NewRecord(key, causal.Digest(n), make([]byte, n%3*64))
 }
@@ -227,7 +227,8 @@ func held(c *Cache, keys int) (sum int64) {
 	return sum
 }
 
-// Keys that are there already and are written again with more stay within the bound, and so do those that are used a lot when it becomes smaller.
+// Keys that are there already and are written again with more stay within the bound, and so do those that are used a
+// lot when it becomes smaller.
 func TestBound(t *testing.T) {
 	const bound, keys = 16 << 20, 1000
 	c, err := New(bound)
@@ -264,7 +265,8 @@ func TestBound(t *testing.T) {
 	}
 }
 
-// A cache that becomes crowded while writers are at work shows no old record, counts all that it holds, and can evict what came first.
+// A cache that becomes crowded while writers are at work shows no old record, counts all that it holds, and can evict
+// what came first.
 func TestBecomingCrowded(t *testing.T) {
 	const bound, writers, keys = 4 << 20, 3, 60_000
 	c, err := New(bound)
@@ -301,7 +303,8 @@ func TestBecomingCrowded(t *testing.T) {
 			}
 		}
 		if cost == 0 || cost > c.Bytes() || c.Bytes() > bound || c.unlisted.Load() != 0 {
-			t.Errorf("records cost %d, %d are counted, %d of them unlisted; the bound is %d", cost, c.Bytes(), c.unlisted.Load(), bound)
+			t.Errorf("records cost %d, %d are counted, %d of them unlisted; the bound is %d",
+				cost, c.Bytes(), c.unlisted.Load(), bound)
 		}
 		if c.Clear(); c.Bytes() != 0 || held(c, keys) != 0 {
 			t.Errorf("%d bytes are counted after Clear", c.Bytes())

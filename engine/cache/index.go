@@ -18,7 +18,8 @@ const (
 // stripe is a part of the index. It is as long as a line of the processor's cache.
 type stripe struct {
 	places atomic.Pointer[[]place] // a power of two of them, of which at least a quarter is free
-	// telling is held around a change that ristretto is told of, so that it hears of a key's changes in their order. It is taken before mu.
+	// telling is held around a change that ristretto is told of, so that it hears of a key's changes in their order. It
+	// is taken before mu.
 	telling sync.Mutex
 	mu      sync.Mutex // held by whatever changes places, or uses what follows
 	used    int        // places that have or had a record
@@ -112,7 +113,8 @@ func (s *stripe) hold(i int) {
 	s.holds[i]++
 }
 
-// renew gives the stripe other places, with room for as many records again. A look-up that has begun in the old ones ends there.
+// renew gives the stripe other places, with room for as many records again. A look-up that has begun in the old ones
+// ends there.
 func (s *stripe) renew(old []place) []place {
 	stays := func(i int) bool { return old[i].first.Load() != nil || s.listed(i) }
 	s.used = 0

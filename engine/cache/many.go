@@ -13,11 +13,12 @@ type Sought struct {
 	Record Record // nil when the key is not cached
 }
 
-// soughtAtOnce is more than the processor can wait for at once, and so few that it still has the first when it comes back to it.
+// soughtAtOnce is more than the processor can wait for at once, and so few that it still has the first when it comes
+// back to it.
 const soughtAtOnce = 32
 
-// GetAll is Get for many keys. Among a million keys a look-up is a chain of waits for memory: the place, the head of the record, its rest. Each
-// loop here takes one step for all keys and decides nothing by it, so the waits overlap.
+// GetAll is Get for many keys. Among a million keys a look-up is a chain of waits for memory: the place, the head of
+// the record, its rest. Each loop here takes one step for all keys and decides nothing by it, so the waits overlap.
 func (c *Cache) GetAll(all []Sought) {
 	var hashes [soughtAtOnce]Hash
 	var refs [soughtAtOnce]Ref

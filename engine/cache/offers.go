@@ -8,8 +8,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Offers are records that readers have found in the store and not in the cache. Only the writer of a key inserts: a reader offers what it has read, with the
-// last batch that had been committed before. The writer does not take what may have been written since.
+// Offers are records that readers have found in the store and not in the cache. Only the writer of a key inserts: a
+// reader offers what it has read, with the last batch that had been committed before. The writer does not take what may
+// have been written since.
 //
 // Commits are numbered, and each number is larger than the one before.
 type Offers struct {
@@ -38,7 +39,8 @@ func classOf(key object.Key) int { return int(HashOf(key) % classes) }
 // Committed is the last batch that readers can see. They ask before they read.
 func (o *Offers) Committed() uint64 { return o.committed.Load() }
 
-// Add offers a record that was read when a batch had been committed. It reports whether so many wait that the writer should see to them.
+// Add offers a record that was read when a batch had been committed. It reports whether so many wait that the writer
+// should see to them.
 func (o *Offers) Add(key object.Key, r Record, seen uint64) (many bool) {
 	key.Name = strings.Clone(key.Name)
 	o.mu.Lock()

@@ -34,7 +34,8 @@ func NewRecord(key object.Key, digest causal.Digest, row []byte) Record {
 	return r
 }
 
-// MakeRecord makes a record with a row that fill appends to what it is given, of about so many bytes. It spares large rows a copy.
+// MakeRecord makes a record with a row that fill appends to what it is given, of about so many bytes. It spares large
+// rows a copy.
 func MakeRecord(key object.Key, digest causal.Digest, size int, fill func([]byte) []byte) Record {
 	r := mem.Room(recordHead + len(key.Name) + size)[:recordHead]
 	r = fill(append(r, key.Name...))
@@ -70,7 +71,8 @@ func (r Ref) of(key object.Key) Record {
 // recordAt is the record that begins at a byte: a place holds one word, so that it can be changed at once.
 func recordAt(first *byte) Record {
 	head := unsafe.Slice(first, recordHead)
-	n := recordHead + int(binary.LittleEndian.Uint32(head[recordRowLength:])) + int(binary.LittleEndian.Uint32(head[recordNameLength:]))
+	n := recordHead + int(binary.LittleEndian.Uint32(head[recordRowLength:])) +
+		int(binary.LittleEndian.Uint32(head[recordNameLength:]))
 	return unsafe.Slice(first, n)
 }
 

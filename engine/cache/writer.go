@@ -14,14 +14,16 @@ func (w *Writer) Put(r Record) { w.cache.put(HashOf(r.Key()), r, 0) }
 // Drop takes a key out that the store has forgotten.
 func (w *Writer) Drop(key object.Key) { w.cache.drop(HashOf(key)) }
 
-// Empty is Drop for a key that may soon be written again. r says that there is nothing, and that stays known if the key was cached.
+// Empty is Drop for a key that may soon be written again. r says that there is nothing, and that stays known if the key
+// was cached.
 func (w *Writer) Empty(r Record) {
 	if h := HashOf(r.Key()); w.cache.index.find(h) != (Ref{}) {
 		w.cache.put(h, r, emptiedCost)
 	}
 }
 
-// emptiedCost is up to which cost a key that was emptied goes on counting as what it was. Ristretto's books cost more than that room is worth.
+// emptiedCost is up to which cost a key that was emptied goes on counting as what it was. Ristretto's books cost more
+// than that room is worth.
 const emptiedCost = 1 << 10
 
 // put puts a record under a hash. Ristretto is not told when a record of a cost up to slack becomes smaller.

@@ -60,8 +60,8 @@ func (c *Clock) At(milliseconds int64) (Time, error) {
 	return next, nil
 }
 
-// raise makes a ceiling above next durable. It never lowers one, though the wall clock may have been set back: peers take a store whose
-// ceiling is below what they have seen for an old copy.
+// raise makes a ceiling above next durable. It never lowers one, though the wall clock may have been set back: peers
+// take a store whose ceiling is below what they have seen for an old copy.
 func (c *Clock) raise(next Time) error {
 	wall := c.wall().UnixMilli()
 	ceiling := TimeAt(max(wall+Reserve.Milliseconds(), next.Milliseconds()+step.Milliseconds()))

@@ -39,7 +39,8 @@ func TestTimesAreNeverIssuedTwice(t *testing.T) {
 			case 1:
 				wall = wall.Add(time.Duration(rapid.IntRange(-60_000, 60_000).Draw(t, "jump")) * time.Millisecond)
 			case 2:
-				if err := c.Observe(TimeAt(wall.UnixMilli()+rapid.Int64Range(0, 5000).Draw(t, "ahead")), 10*time.Second); err != nil {
+				if err := c.Observe(TimeAt(wall.UnixMilli()+rapid.Int64Range(0, 5000).Draw(t, "ahead")),
+					10*time.Second); err != nil {
 					t.Fatal(err)
 				}
 			case 3:

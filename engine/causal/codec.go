@@ -8,8 +8,8 @@ import (
 // ErrCorrupt says that bytes are not a context.
 var ErrCorrupt = errors.New("corrupt context")
 
-// AppendContext appends the encoding of c: the number of entries, then node (8 bytes), birth and time of each. Births and
-// times are fixed width, because they are of one magnitude and decoding is on the path of every command.
+// AppendContext appends the encoding of c: the number of entries, then node (8 bytes), birth and time of each. Births
+// and times are fixed width, because they are of one magnitude and decoding is on the path of every command.
 func AppendContext(b []byte, c Context) []byte {
 	b = binary.AppendUvarint(b, uint64(len(c)))
 	for _, e := range c {

@@ -12,8 +12,10 @@ func drawContext(t *rapid.T, label string) Context {
 	var c Context
 	for range rapid.IntRange(0, 6).Draw(t, label) {
 		c = c.With(Dot{
-			Actor: Actor{Node: Node(rapid.IntRange(1, 3).Draw(t, "node")), Birth: Time(rapid.IntRange(1, 2).Draw(t, "birth"))},
-			Time:  Time(rapid.IntRange(1, 9).Draw(t, "time")),
+			Actor: Actor{
+				Node: Node(rapid.IntRange(1, 3).Draw(t, "node")), Birth: Time(rapid.IntRange(1, 2).Draw(t, "birth")),
+			},
+			Time: Time(rapid.IntRange(1, 9).Draw(t, "time")),
 		})
 	}
 	return c
@@ -50,7 +52,9 @@ func TestContextLaws(t *testing.T) {
 func TestDecodeContextRefusesDisorder(t *testing.T) {
 	one := Entry{Actor: Actor{Node: 1, Birth: 1}, Time: 1}
 	two := Entry{Actor: Actor{Node: 2, Birth: 1}, Time: 1}
-	for name, c := range map[string]Context{"unsorted": {two, one}, "double": {one, one}, "no time": {{Actor: one.Actor}}} {
+	for name, c := range map[string]Context{
+		"unsorted": {two, one}, "double": {one, one}, "no time": {{Actor: one.Actor}},
+	} {
 		if _, _, err := DecodeContext(nil, AppendContext(nil, c)); err == nil {
 			t.Errorf("%s: accepted", name)
 		}

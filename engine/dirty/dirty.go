@@ -1,7 +1,8 @@
 // Package dirty keeps the rows of objects that are in a store's log, and not in its tables yet.
 //
-// Rows are found by slot, and in it by marks of their positions: 60 rows or so are searched with few waits for memory. Where many keys share a slot, as
-// those with one hash tag, the slot has an index. One with very many rows is full, and they have to go to the tables.
+// Rows are found by slot, and in it by marks of their positions: 60 rows or so are searched with few waits for memory.
+// Where many keys share a slot, as those with one hash tag, the slot has an index. One with very many rows is full, and
+// they have to go to the tables.
 package dirty
 
 import (
@@ -22,7 +23,8 @@ type Row struct {
 	Record cache.Record
 }
 
-// Rows are the dirty rows of a store, the latest of each object. Any goroutine may read them. One at a time may change them.
+// Rows are the dirty rows of a store, the latest of each object. Any goroutine may read them. One at a time may change
+// them.
 type Rows struct {
 	mu    sync.RWMutex // held by all that changes the slots, and by readers
 	slots [object.Slots]slot
@@ -33,7 +35,8 @@ type Rows struct {
 type slot struct {
 	marks []uint32
 	rows  []cache.Ref
-	// index has the numbers of the rows, from 1, by their marks; 0 is a free place, and at least half are free. It is nil where there are few rows.
+	// index has the numbers of the rows, from 1, by their marks; 0 is a free place, and at least half are free. It is
+	// nil where there are few rows.
 	index []uint32
 }
 
@@ -181,7 +184,8 @@ func (r *Rows) Append(to []Row, of object.Slot) []Row {
 	return to
 }
 
-// Clear forgets the rows of the slots from first on that are below end. soon says that others will follow, which can have their room.
+// Clear forgets the rows of the slots from first on that are below end. soon says that others will follow, which can
+// have their room.
 func (r *Rows) Clear(first, end object.Slot, soon bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -68,7 +68,9 @@ func syncDir(f vfs.FS, name string) error {
 
 // ofStorage reports whether a file is one of the store's.
 func ofStorage(name string) bool {
-	for _, prefix := range []string{"MANIFEST-", "OPTIONS-", "marker.", "temporary.", "REMOTE-OBJ-CATALOG", recentFiles} {
+	for _, prefix := range []string{
+		"MANIFEST-", "OPTIONS-", "marker.", "temporary.", "REMOTE-OBJ-CATALOG", recentFiles,
+	} {
 		if strings.HasPrefix(name, prefix) {
 			return true
 		}
@@ -80,9 +82,9 @@ func ofStorage(name string) bool {
 	return name == "CURRENT" || name == condemnedFile
 }
 
-// asBroken returns err as an ErrBroken if it says that files are damaged or missing. A disk that fails, a directory that may
-// not be read and files of a later version are other matters: what is there may well be good. Files without the marker of
-// their version are ones that Pebble calls not pristine.
+// asBroken returns err as an ErrBroken if it says that files are damaged or missing. A disk that fails, a directory
+// that may not be read and files of a later version are other matters: what is there may well be good. Files without
+// the marker of their version are ones that Pebble calls not pristine.
 func asBroken(err error) error {
 	if err == nil || errors.Is(err, ErrBroken) {
 		return err
@@ -94,8 +96,8 @@ func asBroken(err error) error {
 	return err
 }
 
-// headless is an ErrBroken when the directory has data and nothing that says what belongs together: Pebble would take it for
-// an empty one and delete the data.
+// headless is an ErrBroken when the directory has data and nothing that says what belongs together: Pebble would take
+// it for an empty one and delete the data.
 func (d *Disk) headless() error {
 	names, err := d.options.FS.List(d.options.Dir)
 	if err != nil {

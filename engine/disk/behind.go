@@ -11,11 +11,12 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// behind writes the rows of small objects behind. A commit takes them to the log and to memory; the tables get them later, each once however often it has
-// changed meanwhile, and in their order there. DESIGN.md tells why.
+// behind writes the rows of small objects behind. A commit takes them to the log and to memory; the tables get them
+// later, each once however often it has changed meanwhile, and in their order there. DESIGN.md tells why.
 //
-// Slots are fed one after the other, again and again. How far a turn has come goes by how much was logged since it began: it is over when that is as much as may
-// wait. So no row from before the last turn is in the log only, and the log from before it can go.
+// Slots are fed one after the other, again and again. How far a turn has come goes by how much was logged since it
+// began: it is over when that is as much as may wait. So no row from before the last turn is in the log only, and the
+// log from before it can go.
 //
 // All but rows belongs to the holder of Disk.commit.
 type behind struct {
@@ -53,7 +54,8 @@ const (
 	fedBytes = 64 << 10
 )
 
-// PutObject writes the row of a small object, or removes that of one which is gone. key is that of the row. A batch changes each object once.
+// PutObject writes the row of a small object, or removes that of one which is gone. key is that of the row. A batch
+// changes each object once.
 func (b *Batch) PutObject(at row.Place, key []byte, r cache.Record) error {
 	stored := r.Row()
 	if w := &b.disk.behind; w.rows == nil || len(stored) > mostKept || b.disk.Short() {
@@ -78,7 +80,8 @@ func (b *Batch) Replace(key object.Key) {
 // ReplaceAll says that the batch removes the rows of all objects of the slots from first on that are below end.
 func (b *Batch) ReplaceAll(first, end object.Slot) { b.cleared = [2]object.Slot{first, end} }
 
-// Dirty is the row of a key that the tables do not have yet, nil when they have what there is. An iterator that was opened after the call sees that.
+// Dirty is the row of a key that the tables do not have yet, nil when they have what there is. An iterator that was
+// opened after the call sees that.
 func (d *Disk) Dirty(key object.Key) cache.Record {
 	if d.behind.rows == nil {
 		return nil
@@ -153,7 +156,8 @@ func (w *behind) goOn() error {
 // partOf is how many parts of a turn are over when a slot is the next.
 func partOf(next object.Slot) int { return int(next) * turnParts / object.Slots }
 
-// feed gives the tables the dirty rows of the slots from first on that are below end. soon says that there will be others soon.
+// feed gives the tables the dirty rows of the slots from first on that are below end. soon says that there will be
+// others soon.
 func (w *behind) feed(first, end object.Slot, soon bool) error {
 	for slot := first; slot < end; slot++ {
 		if w.rows.Some(slot, slot+1) {

@@ -17,7 +17,8 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// behindModel is a store that writes behind, with all states that it has had: after a loss of power it has one of them, no older than the last sync.
+// behindModel is a store that writes behind, with all states that it has had: after a loss of power it has one of them,
+// no older than the last sync.
 type behindModel struct {
 	*testing.T
 	*rand.Rand
@@ -103,7 +104,8 @@ func (m *behindModel) commit(b *Batch, err error) {
 func (m *behindModel) found(way int) (rows map[object.Key]string) {
 	rows = map[object.Key]string{}
 	take := func(iter *Iterator, slot int) {
-		for ok := iter.Seek(row.AppendPosition(nil, object.Slot(max(slot, 0)), 0)); ok && string(iter.Key()) < row.CellsPrefix; ok = iter.Next() {
+		for ok := iter.Seek(row.AppendPosition(nil, object.Slot(max(slot, 0)), 0)); ok &&
+			string(iter.Key()) < row.CellsPrefix; ok = iter.Next() {
 			at, _, key, err := row.SplitKey(iter.Key())
 			value, valueErr := iter.Row()
 			if err = errors.Join(err, valueErr); err != nil {
@@ -180,14 +182,18 @@ func (m *behindModel) crash() {
 	m.rows = m.found(2)
 	got := stateOf(m.rows)
 	if !slices.Contains(m.states[m.synced:], got) {
-		m.Fatalf("after a crash with %d commits, %d synced:\n%s\nwant\n%s", len(m.states)-1, m.synced, got, m.states[m.synced])
+		m.Fatalf("after a crash with %d commits, %d synced:\n%s\nwant\n%s",
+			len(m.states)-1, m.synced, got, m.states[m.synced])
 	}
 	m.states, m.synced = append(m.states, got), len(m.states)
 }
 
 func TestRowsWrittenBehind(t *testing.T) {
 	for run := range uint64(60) {
-		m := &behindModel{T: t, Rand: rand.New(rand.NewPCG(testkit.Seed, run)), fs: vfs.NewCrashableMem(), rows: map[object.Key]string{}, states: []string{""}}
+		m := &behindModel{
+			T: t, Rand: rand.New(rand.NewPCG(testkit.Seed, run)), fs: vfs.NewCrashableMem(),
+			rows: map[object.Key]string{}, states: []string{""},
+		}
 		m.queue = int(run % 3)
 		m.open()
 		for range 300 {
@@ -239,7 +245,8 @@ func TestLogsThatComeBack(t *testing.T) {
 	write := func(value string) {
 		t.Helper()
 		b := d.NewBatch()
-		err := errors.Join(b.Set(row.JournalKey(0, 1), nil), b.PutObject(at, name, cache.NewRecord(key, 1, []byte(value))), d.Apply(b), b.Close())
+		err := errors.Join(b.Set(row.JournalKey(0, 1), nil),
+			b.PutObject(at, name, cache.NewRecord(key, 1, []byte(value))), d.Apply(b), b.Close())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// buffered is a file system that writes tables in large pieces. Pebble writes them by 4 KB, with a system call for each.
+// buffered is a file system that writes tables in large pieces. Pebble writes them by 4 KB, with a system call for
+// each.
 type buffered struct{ vfs.FS }
 
 // tablePiece is how many bytes of a table are written at a time.

@@ -90,7 +90,8 @@ func (i *Iterator) walk(ok bool, step func() bool, visit func(*object.Cell) bool
 	return i.Error()
 }
 
-// sift visits the cells that a sieve is for, each with how many the walk has passed before. A row ends with the payload of its newest version.
+// sift visits the cells that a sieve is for, each with how many the walk has passed before. A row ends with the payload
+// of its newest version.
 func (i *Iterator) sift(s object.Sieve, at []byte, visit func(int64, *object.Cell) bool) error {
 	begin, step := i.Seek, i.Next
 	if s.Back {
@@ -186,7 +187,8 @@ func (r Frozen) Back(before object.CellName, visit func(*object.Cell) bool) {
 // Sift visits the cells that a sieve is for, each with how many the walk has passed before.
 func (r Frozen) Sift(s object.Sieve, at object.CellName, visit func(int64, *object.Cell) bool) {
 	kind := byte(s.Kind)
-	iter, err := r.Of.Iter(r.AppendCell(nil, object.CellName([]byte{kind})), r.AppendCell(nil, object.CellName([]byte{kind + 1})))
+	iter, err := r.Of.Iter(r.AppendCell(nil, object.CellName([]byte{kind})),
+		r.AppendCell(nil, object.CellName([]byte{kind + 1})))
 	if err == nil {
 		err = errors.Join(iter.sift(s, r.AppendCell(nil, at), visit), iter.Close())
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// patient is a file system that waits while there is no file descriptor left, in the process or on the machine. That says nothing of the
-// disk, and ends when others close theirs. What needs no new file goes on meanwhile. A store that is being opened waits for a while only:
-// its node can do nothing else, and has to say why it does not start.
+// patient is a file system that waits while there is no file descriptor left, in the process or on the machine. That
+// says nothing of the disk, and ends when others close theirs. What needs no new file goes on meanwhile. A store that
+// is being opened waits for a while only: its node can do nothing else, and has to say why it does not start.
 type patient struct {
 	vfs.FS
 	opened func() bool
@@ -45,7 +45,8 @@ func whenFree[T any](p patient, name string, open func() (T, error)) (T, error) 
 		}
 		if time.Since(warned) > descriptorWarnings {
 			warned = time.Now()
-			p.log.Warn("the store waits for a file descriptor: too many files and connections are open", "file", name, "error", err)
+			p.log.Warn("the store waits for a file descriptor: too many files and connections are open",
+				"file", name, "error", err)
 		}
 		time.Sleep(pause)
 	}

@@ -60,8 +60,8 @@ type Disk struct {
 
 	identity
 	syncMarks
-	// commit orders commits: Pebble's pipeline makes concurrent committers wait for each other anyway. It guards writing
-	// applied.
+	// commit orders commits: Pebble's pipeline makes concurrent committers wait for each other anyway. It guards
+	// writing applied.
 	commit   sync.Mutex
 	policy   atomic.Int32 // the SyncPolicy in force
 	lastSync atomic.Int64 // Unix milliseconds
@@ -86,8 +86,8 @@ type Disk struct {
 	running  sync.WaitGroup
 }
 
-// Open opens the rows in o.Dir, or makes a new store there. A directory that another process uses is refused. begin reads what the rest of the
-// store begins with. Storage may end its goroutine when it finds the files broken.
+// Open opens the rows in o.Dir, or makes a new store there. A directory that another process uses is refused. begin
+// reads what the rest of the store begins with. Storage may end its goroutine when it finds the files broken.
 func Open(o Options, begin func(*Disk) error) (*Disk, error) {
 	d := &Disk{options: o, unsynced: make(chan struct{}, 1), stop: make(chan struct{}), opening: make(chan error, 1)}
 	d.options.FS = patient{o.FS, d.opened.Load, o.Logger}
@@ -175,7 +175,9 @@ func (d *Disk) fill(begin func(*Disk) error) (err error) {
 		return err
 	}
 	d.behind.begin()
-	d.recent = recent{fs: d.options.FS, dir: d.options.Dir, store: uint64(d.node), run: d.epoch, full: make(chan struct{}, 1)}
+	d.recent = recent{
+		fs: d.options.FS, dir: d.options.Dir, store: uint64(d.node), run: d.epoch, full: make(chan struct{}, 1),
+	}
 	if !d.InMemory() {
 		if err := d.recent.begin(); err != nil {
 			d.options.Logger.Warn("no files for recent commits: every commit will be synced", "error", err)
@@ -266,7 +268,8 @@ func (d *Disk) InMemory() bool { return d.options.Dir == "" }
 // Failed reports that the store has failed: nothing may be acknowledged any more.
 func (d *Disk) Failed() bool { return d.failed.Load() }
 
-// Fail stops the node: after a failed write nobody can tell what is on disk. A store that is being opened just does not open.
+// Fail stops the node: after a failed write nobody can tell what is on disk. A store that is being opened just does not
+// open.
 func (d *Disk) Fail(err error) {
 	err = asBroken(err)
 	if d.foundOpening(err) {
@@ -286,14 +289,16 @@ func (d *Disk) Condemn(reason error) { d.Fail(fmt.Errorf("%w: %w", ErrBroken, re
 
 // Stats are figures of the storage.
 type Stats struct {
-	// Bytes is what the files hold. Logs are laid out ahead and take more, and what was set aside is no part of the store.
+	// Bytes is what the files hold. Logs are laid out ahead and take more, and what was set aside is no part of the
+	// store.
 	Bytes int64
-	// Free is what the disk has free, 0 where that is not known. Short says that it is so little that what adds to the store is refused, and
-	// Refused how many tasks were.
+	// Free is what the disk has free, 0 where that is not known. Short says that it is so little that what adds to the
+	// store is refused, and Refused how many tasks were.
 	Free    int64
 	Short   bool
 	Refused uint64
-	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without one.
+	// Stalls counts the commits without a sync that took more than 20 ms. LongestCommit is the longest of all without
+	// one.
 	Stalls        uint64
 	LongestCommit time.Duration
 	// DirtyRows is how many rows are in the log and in memory, and not in the tables yet.

@@ -18,8 +18,9 @@ var stores atomic.Uint64
 
 func testOptions(t *testing.T, fs FS) Options {
 	return Options{
-		Dir: "/store", FS: fs, Now: time.Now, Random: rand.New(rand.NewPCG(1, stores.Add(1))), Logger: slog.New(slog.DiscardHandler),
-		Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+		Dir: "/store", FS: fs, Now: time.Now, Random: rand.New(rand.NewPCG(1, stores.Add(1))),
+		Logger: slog.New(slog.DiscardHandler),
+		Fatal:  func(err error) { t.Errorf("fatal: %v", err) },
 	}
 }
 
@@ -69,8 +70,8 @@ func TestStoresOfLaterVersions(t *testing.T) {
 	}
 }
 
-// What storage finds to be broken while the store is being opened keeps it from opening, and leaves its directory free: also when the store's
-// own rows were read without an error, and when the goroutine that reads them ends.
+// What storage finds to be broken while the store is being opened keeps it from opening, and leaves its directory free:
+// also when the store's own rows were read without an error, and when the goroutine that reads them ends.
 func TestFoundBrokenWhileOpening(t *testing.T) {
 	fs := vfs.NewMem()
 	found := fmt.Errorf("%w: a compaction has found it", ErrBroken)

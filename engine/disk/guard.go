@@ -9,12 +9,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// guarded is the store's file system: the first write that the disk refuses stops the node. A disk that is full gets the reserve first, see space.
-// A compaction may fail for want of room, for storage does without it and tries again.
+// guarded is the store's file system: the first write that the disk refuses stops the node. A disk that is full gets
+// the reserve first, see space. A compaction may fail for want of room, for storage does without it and tries again.
 //
-// Pebble takes such errors in many ways. It reports some, and tries again after others. Where it changes to a new log it panics with its mutex
-// unlocked, which nothing can recover from. So it does not get to see them. Fatal ends the process. Where it returns, as in tests, the write
-// counts as made for Pebble, and as failed for all tasks that wait for it: see outcome.
+// Pebble takes such errors in many ways. It reports some, and tries again after others. Where it changes to a new log
+// it panics with its mutex unlocked, which nothing can recover from. So it does not get to see them. Fatal ends the
+// process. Where it returns, as in tests, the write counts as made for Pebble, and as failed for all tasks that wait
+// for it: see outcome.
 type guarded struct {
 	vfs.FS        // gives a full disk the reserve, and tries again
 	plain  vfs.FS // does not

@@ -9,10 +9,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/wal"
 )
 
-// logs is a file system that keeps the files of Pebble's log for longer than Pebble needs them: rows that are written behind may be nowhere else.
+// logs is a file system that keeps the files of Pebble's log for longer than Pebble needs them: rows that are written
+// behind may be nowhere else.
 //
-// Files go in the order of their numbers, as far as recovery can see. What the log says of a row is right only with all that follows. So a row about
-// the store names the oldest file that counts, and is on disk before any older one is removed.
+// Files go in the order of their numbers, as far as recovery can see. What the log says of a row is right only with all
+// that follows. So a row about the store names the oldest file that counts, and is on disk before any older one is
+// removed.
 type logs struct {
 	vfs.FS
 	newest atomic.Uint64 // the number of the last file that was begun

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// makeDirectory makes a directory with all that is missing above it. When it returns the whole path is on disk: each directory that got a new
-// entry is synced, since a power cut could otherwise take away the store with its directory.
+// makeDirectory makes a directory with all that is missing above it. When it returns the whole path is on disk: each
+// directory that got a new entry is synced, since a power cut could otherwise take away the store with its directory.
 func makeDirectory(f vfs.FS, dir string) error {
 	var grown []string
 	for at := dir; ; {

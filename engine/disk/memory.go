@@ -7,8 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// memory is the file system of a store in memory. Pebble's own lets a file grow as a slice does: a table would take up to a quarter more than it
-// has, and leave five times its size to the garbage collector. So tables are gathered beside it, and come to it whole.
+// memory is the file system of a store in memory. Pebble's own lets a file grow as a slice does: a table would take up
+// to a quarter more than it has, and leave five times its size to the garbage collector. So tables are gathered beside
+// it, and come to it whole.
 type memory struct{ vfs.FS }
 
 func newMemory() memory { return memory{vfs.NewMem()} }

@@ -60,7 +60,8 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestLargeWritesWaitForRoom: a store in memory that is full of what was removed lets compactions catch up, but only while there are any.
+// TestLargeWritesWaitForRoom: a store in memory that is full of what was removed lets compactions catch up, but only
+// while there are any.
 func TestLargeWritesWaitForRoom(t *testing.T) {
 	for _, c := range []struct {
 		name              string

@@ -52,7 +52,8 @@ func (d *Disk) ChangeMeta(keep map[string][]byte, remove []string) error {
 	return d.writeNow(b, d.syncOption())
 }
 
-// EachMeta visits the facts whose names begin with a prefix, in the order of their names, up to the first error of visit.
+// EachMeta visits the facts whose names begin with a prefix, in the order of their names, up to the first error of
+// visit.
 func (d *Disk) EachMeta(prefix string, visit func(name string, value []byte) error) (err error) {
 	lower := row.MetaKey("x-" + prefix)
 	iter, err := d.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: row.MetaKey("y")})
@@ -95,8 +96,9 @@ func setMetaNumber(w pebble.Writer, name string, value uint64, o *pebble.WriteOp
 	return w.Set(row.MetaKey(name), binary.BigEndian.AppendUint64(nil, value), o)
 }
 
-// identify reads what the store is called, or gives a new one a number, and takes the clean mark away: from here on a stop that does not go
-// through Close is an unclean one. clean reports whether the run before has left all rows in the tables.
+// identify reads what the store is called, or gives a new one a number, and takes the clean mark away: from here on a
+// stop that does not go through Close is an unclean one. clean reports whether the run before has left all rows in the
+// tables.
 func (d *Disk) identify() (clean bool, err error) {
 	node, err := getMetaNumber(d.db, metaNode)
 	if err != nil {
@@ -124,7 +126,8 @@ func (d *Disk) identify() (clean bool, err error) {
 		node = d.options.Random.Uint64()
 	}
 	if mark == nil && epoch > 0 {
-		d.options.Logger.Warn("the store was not closed in good order the last time; if the machine stopped as well, writes that were not synced are lost")
+		d.options.Logger.Warn("the store was not closed in good order the last time; if the machine stopped as well, " +
+			"writes that were not synced are lost")
 	}
 	if recent>>32 == epoch { // else the run before was of a version that does not know
 		d.recentRun = recent & math.MaxUint32
@@ -147,7 +150,8 @@ func (d *Disk) identify() (clean bool, err error) {
 		return false, err
 	}
 	d.node, d.epoch = causal.Node(node), epoch
-	// Two runs from one copy of the disk begin at one ceiling. The random part keeps them from giving a key the same birth.
+	// Two runs from one copy of the disk begin at one ceiling. The random part keeps them from giving a key the same
+	// birth.
 	start := causal.Time(ceiling) + causal.Time(d.options.Random.Uint64N(startSpread))
 	d.found = causal.Time(ceiling) // no earlier run has issued a later time
 	d.ceiling.Store(ceiling)
@@ -161,10 +165,12 @@ func (d *Disk) identify() (clean bool, err error) {
 	return mark != nil || epoch == 1, nil
 }
 
-// recentRuns are two runs in one number: the last that has used the store, and that whose latest commits count (see recent).
+// recentRuns are two runs in one number: the last that has used the store, and that whose latest commits count (see
+// recent).
 func recentRuns(last, counts uint64) uint64 { return last<<32 | counts }
 
-// saveNumber keeps a number about the store. It is on disk when saveNumber returns, and so is all that was committed before.
+// saveNumber keeps a number about the store. It is on disk when saveNumber returns, and so is all that was committed
+// before.
 func (d *Disk) saveNumber(name string, n uint64) error {
 	if err := d.queue.catchUp(); err != nil {
 		return err

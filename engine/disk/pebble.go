@@ -18,8 +18,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Sizes of Pebble's parts. Keys arrive in no order, so every compaction into the base level rewrites about all of it: the
-// more is gathered before, by memtables and by files of level 0, the less is written again. What bounds them is the
+// Sizes of Pebble's parts. Keys arrive in no order, so every compaction into the base level rewrites about all of it:
+// the more is gathered before, by memtables and by files of level 0, the less is written again. What bounds them is the
 // processor's cache, for every step through a skip list that does not fit is a miss, and reads of keys that are not in
 // the hot cache, which ask every layer of level 0.
 const (
@@ -42,8 +42,9 @@ type parts struct {
 	level0, level0Stop          int   // layers
 }
 
-// partsOf are the sizes above, but for a store in memory with a bound. There all parts are within the bound, and so is what is not compacted yet: what
-// was replaced or removed is mostly above the lowest level, which is why the others are small. A compaction has its tables twice until it ends.
+// partsOf are the sizes above, but for a store in memory with a bound. There all parts are within the bound, and so is
+// what is not compacted yet: what was replaced or removed is mostly above the lowest level, which is why the others are
+// small. A compaction has its tables twice until it ends.
 func partsOf(o *Options) parts {
 	p := parts{memTableBytes, blockCacheBytes, baseLevelBytes, 0, level0Layers, 64}
 	if o.Dir != "" {
@@ -125,8 +126,8 @@ func openPebble(d *Disk) (*pebble.DB, error) {
 	return pebble.Open(dir, o)
 }
 
-// spanOf ends a table where the objects end, and where the cells do. Each commit has a row about the store, so the last table of a flush would else
-// reach over all rows behind its first, and have them compacted with it.
+// spanOf ends a table where the objects end, and where the cells do. Each commit has a row about the store, so the last
+// table of a flush would else reach over all rows behind its first, and have them compacted with it.
 func spanOf(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
 	for _, next := range [...]string{row.CellsPrefix, row.LocalPrefix} {
 		if string(first) < next {
@@ -136,23 +137,25 @@ func spanOf(first []byte) (policy pebble.SpanPolicy, end []byte, err error) {
 	return policy, nil, nil
 }
 
-// lockDirectory locks the directory of a store. ErrLocked says that another has it; any other error, that it cannot be locked at all. The two
-// are told apart by where they come from: a lock file that cannot be made is an error with a path, and of locking it only EAGAIN and EACCES
-// mean that it is held.
+// lockDirectory locks the directory of a store. ErrLocked says that another has it; any other error, that it cannot be
+// locked at all. The two are told apart by where they come from: a lock file that cannot be made is an error with a
+// path, and of locking it only EAGAIN and EACCES mean that it is held.
 func lockDirectory(f vfs.FS, dir string) (*pebble.Lock, error) {
 	lock, err := pebble.LockDirectory(dir, f)
 	var number syscall.Errno
 	switch {
 	case err == nil:
 		return lock, nil
-	case errors.As(err, new(*fs.PathError)), errors.As(err, &number) && number != syscall.EAGAIN && number != syscall.EACCES:
+	case errors.As(err, new(*fs.PathError)),
+		errors.As(err, &number) && number != syscall.EAGAIN && number != syscall.EACCES:
 		return nil, fmt.Errorf("lock the directory: %w", err)
 	}
 	return nil, fmt.Errorf("%w: %w", ErrLocked, err)
 }
 
-// backgroundError is told of flushes and compactions that have failed. Pebble tries them again at once, for ever, and does not open before
-// what was in its log is flushed: on a disk that is full that is never. So the first error ends the opening, and the goroutine that would go on.
+// backgroundError is told of flushes and compactions that have failed. Pebble tries them again at once, for ever, and
+// does not open before what was in its log is flushed: on a disk that is full that is never. So the first error ends
+// the opening, and the goroutine that would go on.
 func (d *Disk) backgroundError(err error) {
 	if pebble.IsCorruptionError(err) {
 		d.Fail(fmt.Errorf("background: %w", err))
@@ -174,7 +177,8 @@ func (d *Disk) backgroundError(err error) {
 type pebbleLogger struct{ disk *Disk }
 
 func (l pebbleLogger) Infof(format string, args ...any) {
-	l.disk.options.Logger.Log(context.Background(), slog.LevelDebug-4, "storage", "detail", fmt.Sprintf(format, args...))
+	l.disk.options.Logger.Log(context.Background(), slog.LevelDebug-4,
+		"storage", "detail", fmt.Sprintf(format, args...))
 }
 
 func (l pebbleLogger) Errorf(format string, args ...any) {
@@ -186,8 +190,8 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// mostAhead is how many bytes a large write may be ahead of the log on disk. Pebble queues them without a bound, and no commit goes on while it
-// ends a file of the log: that takes writing the queue, and a sync.
+// mostAhead is how many bytes a large write may be ahead of the log on disk. Pebble queues them without a bound, and no
+// commit goes on while it ends a file of the log: that takes writing the queue, and a sync.
 const mostAhead = 1 << 20
 
 // AwaitFlush is for a large write, between its parts. It has the log catch up, and then the tables.
@@ -200,7 +204,8 @@ func (d *Disk) AwaitFlush() {
 	d.awaitTables()
 }
 
-// awaitTables waits while Pebble has half as much to flush as makes it stop all writers. A store in memory has a write wait for compactions too, for a while.
+// awaitTables waits while Pebble has half as much to flush as makes it stop all writers. A store in memory has a write
+// wait for compactions too, for a while.
 func (d *Disk) awaitTables() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -210,15 +215,17 @@ func (d *Disk) awaitTables() {
 	}
 }
 
-// compactionPatience is how many milliseconds a write waits for compactions. Then it goes on, and a little more than the bound may be taken.
+// compactionPatience is how many milliseconds a write waits for compactions. Then it goes on, and a little more than
+// the bound may be taken.
 const compactionPatience = 1000
 
-// pressed reports whether a large write should wait. Where the files and memtables of a store in memory take nearly all that it may have, a compaction frees
-// what was removed and is still there.
+// pressed reports whether a large write should wait. Where the files and memtables of a store in memory take nearly all
+// that it may have, a compaction frees what was removed and is still there.
 func (d *Disk) pressed(m *pebble.Metrics, patient bool) bool {
 	if m.MemTable.Size > memTableLimit*memTableBytes/2 {
 		return true
 	}
 	bound := uint64(d.options.MemoryBytes)
-	return patient && d.InMemory() && bound > 0 && m.Compact.NumInProgress > 0 && m.DiskSpaceUsage()+m.MemTable.Size > bound/8*7
+	return patient && d.InMemory() && bound > 0 && m.Compact.NumInProgress > 0 &&
+		m.DiskSpaceUsage()+m.MemTable.Size > bound/8*7
 }

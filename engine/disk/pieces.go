@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Whole is a row that the iterator has come to, with its pieces as they were at the same moment. A row in one piece is returned as it is, and
-// shares memory with the iterator.
+// Whole is a row that the iterator has come to, with its pieces as they were at the same moment. A row in one piece is
+// returned as it is, and shares memory with the iterator.
 func (i *Iterator) Whole(slot object.Slot, stored []byte) ([]byte, error) {
 	p, ok := row.PiecesOf(stored)
 	if !ok {
@@ -20,7 +20,8 @@ func (i *Iterator) Whole(slot object.Slot, stored []byte) ([]byte, error) {
 	return i.AppendPieces(mem.Room(len(stored)+p.Size), p, slot, stored)
 }
 
-// AppendPieces appends the whole of a row in pieces, or with a text in blocks, with its head. It is as it would be in one piece.
+// AppendPieces appends the whole of a row in pieces, or with a text in blocks, with its head. It is as it would be in
+// one piece.
 func (i *Iterator) AppendPieces(b []byte, p row.Pieces, slot object.Slot, stored []byte) ([]byte, error) {
 	g := row.Generation{Slot: slot, At: p.Generation}
 	if p.Text {

@@ -9,11 +9,12 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// queue has batches that are committed, and that Pebble has not got yet. A helper gives them to it in their order while the committer goes on.
-// Finding the place of a random row in a memtable is a chain of waits for memory, and a second processor can do the waiting.
+// queue has batches that are committed, and that Pebble has not got yet. A helper gives them to it in their order while
+// the committer goes on. Finding the place of a random row in a memtable is a chain of waits for memory, and a second
+// processor can do the waiting.
 //
-// A reader first has Pebble catch up, and does the work itself where the helper is late. So it sees what it would see without a queue.
-// A process that is killed has the queued commits in recent.
+// A reader first has Pebble catch up, and does the work itself where the helper is late. So it sees what it would see
+// without a queue. A process that is killed has the queued commits in recent.
 //
 // Only the holder of Disk.commit adds batches.
 type queue struct {
@@ -33,7 +34,8 @@ type queue struct {
 	in, out atomic.Uint64
 	lost    atomic.Bool // one has left that Pebble did not take
 
-	// changed has the last batch that changes a row of each class, and ranged the last that removes a range. They keep 32 bits of its number.
+	// changed has the last batch that changes a row of each class, and ranged the last that removes a range. They keep
+	// 32 bits of its number.
 	changed [rowClasses]atomic.Uint32
 	ranged  atomic.Uint32
 
@@ -44,7 +46,8 @@ type queue struct {
 const (
 	// mostQueuedRows and mostQueuedBytes bound the queue, and so the wait of a reader. Beyond them the committer helps.
 	mostQueuedRows, mostQueuedBytes = 2048, 1 << 20
-	// directBatches go past the queue after a reader has had Pebble catch up. Taking turns with the helper is slower than working alone.
+	// directBatches go past the queue after a reader has had Pebble catch up. Taking turns with the helper is slower
+	// than working alone.
 	directBatches = 4
 	// rowClasses is how many classes of rows there are, by the hash of their keys.
 	rowClasses = 8 << 10

@@ -27,18 +27,20 @@ func (d *Disk) iter(o *pebble.IterOptions) (*Iterator, error) {
 	return (*Iterator)(i), err
 }
 
-// Finder is an iterator for Find. It asks the filters of all levels, where Pebble's Get does not ask those of the lowest: that a key is not
-// there is found out in a fifth of the time.
+// Finder is an iterator for Find. It asks the filters of all levels, where Pebble's Get does not ask those of the
+// lowest: that a key is not there is found out in a fifth of the time.
 func (d *Disk) Finder() (*Iterator, error) { return d.iter(&pebble.IterOptions{UseL6Filters: true}) }
 
-// Points finds single rows, each as it was at the first look or later. It waits for the queue only where that changes the row. It must be closed after use.
+// Points finds single rows, each as it was at the first look or later. It waits for the queue only where that changes
+// the row. It must be closed after use.
 type Points struct {
 	Disk *Disk
 	iter *Iterator
 	has  uint64 // the last batch of the queue that iter sees for sure
 }
 
-// For is a finder for the row of a key, and for rows that were written with it or before. It is good until the next call.
+// For is a finder for the row of a key, and for rows that were written with it or before. It is good until the next
+// call.
 func (p *Points) For(key []byte) (*Iterator, error) {
 	q := &p.Disk.queue
 	if p.iter != nil && !q.changes(key, p.has) {
@@ -121,7 +123,9 @@ func (i *Iterator) Bound(first, end []byte) { i.of().SetBounds(first, end) }
 
 // Iter is another iterator over the rows of the same moment.
 func (i *Iterator) Iter(first, end []byte) (*Iterator, error) {
-	other, err := i.of().Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: first, UpperBound: end}})
+	other, err := i.of().Clone(pebble.CloneOptions{
+		IterOptions: &pebble.IterOptions{LowerBound: first, UpperBound: end},
+	})
 	return (*Iterator)(other), err
 }
 

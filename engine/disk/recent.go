@@ -50,7 +50,8 @@ const (
 	mappedShare = 256
 	// recentHead is the length of what stands before a commit: numbers of 8 bytes.
 	recentHead = 7 * 8
-	// keptRoom is the length up to which a commit is written together with its head, in memory that is kept for the next.
+	// keptRoom is the length up to which a commit is written together with its head, in memory that is kept for the
+	// next.
 	keptRoom = 64 << 10
 )
 
@@ -69,7 +70,8 @@ func (r *recent) begin() error {
 	}
 	if usage, err := r.fs.GetDiskUsage(r.dir); err == nil {
 		for i := range r.files {
-			r.mapped[i], _ = mapFile(r.files[i], min(recentBytes, int64(usage.TotalBytes/mappedShare))) // else the file is written
+			// else the file is written
+			r.mapped[i], _ = mapFile(r.files[i], min(recentBytes, int64(usage.TotalBytes/mappedShare)))
 		}
 	}
 	return nil
@@ -192,7 +194,8 @@ func readRecent(f FS, dir string, store, run uint64) []recentCommit {
 	return append(first, second...)
 }
 
-// readRecentFile reads the commits of a file up to the first that does not follow the one before. A file that cannot be read has none.
+// readRecentFile reads the commits of a file up to the first that does not follow the one before. A file that cannot be
+// read has none.
 func readRecentFile(f FS, name string, store, run uint64) (all []recentCommit) {
 	file, err := f.Open(name)
 	if err != nil {
@@ -208,7 +211,8 @@ func readRecentFile(f FS, name string, store, run uint64) (all []recentCommit) {
 		for i := range n {
 			n[i] = binary.LittleEndian.Uint64(b[8*i:])
 		}
-		sound := n[0] == store && n[1] == run && n[6] == xxh3.Hash(b[:recentHead-8]) && n[5] <= uint64(len(b)-recentHead)
+		sound := n[0] == store && n[1] == run && n[6] == xxh3.Hash(b[:recentHead-8]) &&
+			n[5] <= uint64(len(b)-recentHead)
 		if !sound || len(all) > 0 && n[2] != all[len(all)-1].number+1 {
 			break
 		}

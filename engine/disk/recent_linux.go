@@ -10,7 +10,8 @@ import (
 
 var errNotMapped = errors.New("the file is not in memory")
 
-// mapped is the beginning of a file, shared with the kernel: what is copied there outlives the process, without a system call.
+// mapped is the beginning of a file, shared with the kernel: what is copied there outlives the process, without a
+// system call.
 type mapped []byte
 
 // mapFile maps the first bytes of a file. They have room on the disk, so that writing there cannot fail for want of it.

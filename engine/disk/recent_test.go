@@ -136,7 +136,8 @@ func TestWhatTheLogLacks(t *testing.T) {
 	}
 }
 
-// TestKilledProcess takes the files of a store as the kernel has them while it is at work: they have all that was committed.
+// TestKilledProcess takes the files of a store as the kernel has them while it is at work: they have all that was
+// committed.
 func TestKilledProcess(t *testing.T) {
 	dir, left := t.TempDir(), filepath.Join(t.TempDir(), "left")
 	o := testOptions(t, vfs.Default)
@@ -148,7 +149,9 @@ func TestKilledProcess(t *testing.T) {
 	name := row.AppendKeyAt(nil, at, key)
 	for i := range 50 {
 		b := d.NewBatch()
-		if err := errors.Join(b.PutObject(at, name, cache.NewRecord(key, 1, fmt.Append(nil, i))), b.Set([]byte(row.CellsPrefix+"x"), fmt.Append(nil, i)), d.Apply(b), b.Close()); err != nil {
+		err := errors.Join(b.PutObject(at, name, cache.NewRecord(key, 1, fmt.Append(nil, i))),
+			b.Set([]byte(row.CellsPrefix+"x"), fmt.Append(nil, i)), d.Apply(b), b.Close())
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

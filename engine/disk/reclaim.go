@@ -8,8 +8,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What is removed takes room until a compaction has merged the removal with what it removes. Storage is in no hurry about that, so a store that is
-// short of room sees to it as soon as enough was removed to end the shortage. It does so a part of the slots at a time, for each takes room first.
+// What is removed takes room until a compaction has merged the removal with what it removes. Storage is in no hurry
+// about that, so a store that is short of room sees to it as soon as enough was removed to end the shortage. It does so
+// a part of the slots at a time, for each takes room first.
 const (
 	reclaimParts = 64
 	spacePause   = time.Second

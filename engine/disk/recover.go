@@ -17,7 +17,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// loggedTag leads a row that is in the log only: its tag, the length of its key, the key and the row. No bytes stand for an object that is gone.
+// loggedTag leads a row that is in the log only: its tag, the length of its key, the key and the row. No bytes stand
+// for an object that is gone.
 const loggedTag = 'r'
 
 func appendLogged(b, key, stored []byte) []byte {

@@ -8,11 +8,13 @@ import (
 	"github.com/kindredkv/kindred/internal/throttle"
 )
 
-// Dirty rows get to the tables out of turn for a reader that walks, and when no more come. That may be all of a turn at once, and commits go on meanwhile.
+// Dirty rows get to the tables out of turn for a reader that walks, and when no more come. That may be all of a turn at
+// once, and commits go on meanwhile.
 const (
 	// stintBytes is how many bytes the tables are given between two pauses, and stintTime about how long that takes.
 	stintBytes, stintTime = 128 << 10, time.Millisecond
-	// burstStints is after how many stints Pebble has to catch up. Memtables fill faster than it flushes them, and it stops all commits when they are too many.
+	// burstStints is after how many stints Pebble has to catch up. Memtables fill faster than it flushes them, and it
+	// stops all commits when they are too many.
 	burstStints = 16
 )
 
@@ -24,7 +26,8 @@ var settleDutyCycle = throttle.DutyCycle{RestRatio: 3}
 // A commit that the lock has woken is next on this processor, and may not run before this goroutine yields.
 func (w *behind) settle(first, end object.Slot) error { return w.settleBy(first, end, runtime.Gosched) }
 
-// Settle gives the tables all rows that were dirty at the call. It is for work in the background, and takes its time while the disk has room.
+// Settle gives the tables all rows that were dirty at the call. It is for work in the background, and takes its time
+// while the disk has room.
 func (d *Disk) Settle() error {
 	return d.behind.settleBy(0, object.Slots, func() {
 		if !d.Short() {
@@ -36,7 +39,8 @@ func (d *Disk) Settle() error {
 	})
 }
 
-// settleBy feeds slots in stints, with a pause after each. Stints go on from call to call, for a walk has the slots fed one by one.
+// settleBy feeds slots in stints, with a pause after each. Stints go on from call to call, for a walk has the slots fed
+// one by one.
 func (w *behind) settleBy(first, end object.Slot, pause func()) error {
 	if w.rows == nil {
 		return nil
@@ -85,7 +89,8 @@ func (w *behind) moment(first, end object.Slot) (*Moment, error) {
 	return (*Moment)(w.disk.db.NewSnapshot()), nil
 }
 
-// tend gives the tables what is left when nothing was written for a while or the disk is nearly full, and lets go of logs that are not needed.
+// tend gives the tables what is left when nothing was written for a while or the disk is nearly full, and lets go of
+// logs that are not needed.
 func (w *behind) tend() error {
 	if w.rows == nil {
 		return nil

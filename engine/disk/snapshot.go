@@ -9,8 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Snapshot is what the store knew of a key at one moment. It holds on to files that would have gone otherwise, not to memory, so it
-// may be open for as long as another node takes to copy it. One goroutine at a time may use it.
+// Snapshot is what the store knew of a key at one moment. It holds on to files that would have gone otherwise, not to
+// memory, so it may be open for as long as another node takes to copy it. One goroutine at a time may use it.
 type Snapshot struct {
 	// Object is nil when the store knew nothing. Its cells can be read until Close.
 	Object *object.Object
@@ -36,14 +36,19 @@ func (s *Snapshot) read(key object.Key, epoch uint64) (err error) {
 		return err
 	}
 	if kept := s.Object.Outline; kept != nil {
-		kept.Rows = Frozen{s.iter, row.Generation{Slot: key.Slot(), At: kept.Generation}, func(e error) { s.failed = errors.Join(s.failed, e) }}
+		kept.Rows = Frozen{
+			s.iter, row.Generation{Slot: key.Slot(), At: kept.Generation},
+			func(e error) { s.failed = errors.Join(s.failed, e) },
+		}
 	}
 	return nil
 }
 
-// Page appends the encoding of cells from a name on, about as many as are so many bytes and at least one. next is the name to go on
-// from, when there are more.
-func (s *Snapshot) Page(b []byte, from object.CellName, most int) (page []byte, next object.CellName, more bool, err error) {
+// Page appends the encoding of cells from a name on, about as many as are so many bytes and at least one. next is the
+// name to go on from, when there are more.
+func (s *Snapshot) Page(
+	b []byte, from object.CellName, most int,
+) (page []byte, next object.CellName, more bool, err error) {
 	full := len(b) + most
 	for c := range s.Object.From(from) {
 		if len(b) >= full {

@@ -14,10 +14,11 @@ import (
 
 // space is the room on the store's disk. What is free of it is parted in two:
 //
-//   - The headroom is for compactions: they write what is left of some files before they remove these. When it is touched the store is short
-//     of room, and refuses what adds until there is room again.
-//   - The reserve is files that hold nothing. One of them is removed when the disk refuses a write that cannot wait: of a log, of a memtable or
-//     of what says which files belong together. So a store goes on, and opens, on a disk that others have filled.
+//   - The headroom is for compactions: they write what is left of some files before they remove these. When it is
+//     touched the store is short of room, and refuses what adds until there is room again.
+//   - The reserve is files that hold nothing. One of them is removed when the disk refuses a write that cannot wait: of
+//     a log, of a memtable or of what says which files belong together. So a store goes on, and opens, on a disk that
+//     others have filled.
 //
 // A compaction that finds no room is given up and tried again later; it never takes the reserve.
 type space struct {
@@ -82,7 +83,8 @@ func (p *space) wrote(n int) {
 	}
 }
 
-// compacted counts what a compaction has written, or removed when negative. It never writes more than it removes in the end.
+// compacted counts what a compaction has written, or removed when negative. It never writes more than it removes in the
+// end.
 func (p *space) compacted(n int64) {
 	if p.passing.Add(n) < 0 {
 		p.passing.Store(0)
@@ -114,10 +116,12 @@ func (p *space) look() {
 	switch {
 	case short && !was:
 		p.removed.Store(0)
-		p.log.Error("the disk is nearly full: what adds to the store is refused until there is room again, what removes is taken",
+		p.log.Error("the disk is nearly full: what adds to the store is refused until there is room again, what "+
+			"removes is taken",
 			"dir", p.dir, "free", free, "needed", headroom)
 	case !short && was:
-		p.log.Warn("the disk has room again, all writes are taken", "dir", p.dir, "free", free, "refused", p.refused.Load())
+		p.log.Warn("the disk has room again, all writes are taken",
+			"dir", p.dir, "free", free, "refused", p.refused.Load())
 	}
 	for !short && p.held < reserveFiles {
 		if err := p.reserve(p.held, file); err != nil {

@@ -26,7 +26,8 @@ func TestWritesAreCountedAgainstTheRoom(t *testing.T) {
 	}
 }
 
-// A disk that is full gives up the reserve for writes that cannot wait. A compaction gets none of it, and is no reason to stop.
+// A disk that is full gives up the reserve for writes that cannot wait. A compaction gets none of it, and is no reason
+// to stop.
 func TestReserve(t *testing.T) {
 	disk := vfs.NewCrashableMem()
 	disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: 1 << 30})

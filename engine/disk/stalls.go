@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// stallAfter is how long a commit may take that does not wait for the disk. Rows that it feeds to the tables count, and so does the wait for other commits.
+// stallAfter is how long a commit may take that does not wait for the disk. Rows that it feeds to the tables count, and
+// so does the wait for other commits.
 const stallAfter = 20 * time.Millisecond
 
 // stalls tells of commits that took long. The holder of Disk.commit notes them, and any goroutine may read.

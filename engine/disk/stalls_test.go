@@ -20,7 +20,9 @@ import (
 // TestStalls: a commit is a stall beyond 20 ms.
 func TestStalls(t *testing.T) {
 	var s stalls
-	for _, took := range []time.Duration{time.Millisecond, 50 * time.Millisecond, 20 * time.Millisecond, 21 * time.Millisecond} {
+	for _, took := range []time.Duration{
+		time.Millisecond, 50 * time.Millisecond, 20 * time.Millisecond, 21 * time.Millisecond,
+	} {
 		s.note(took)
 	}
 	if count, longest := s.count.Load(), time.Duration(s.longest.Load()); count != 2 || longest != 50*time.Millisecond {
@@ -56,7 +58,8 @@ func putBehind(t *testing.T, d *Disk, bytes int) {
 	for n := range bytes / len(value) {
 		key, b := object.Key{Name: fmt.Sprint(n)}, d.NewBatch()
 		at := row.PlaceOf(key)
-		err := errors.Join(b.Set(row.JournalKey(0, 1), nil), b.PutObject(at, row.AppendKeyAt(nil, at, key), cache.NewRecord(key, 1, value)))
+		err := errors.Join(b.Set(row.JournalKey(0, 1), nil),
+			b.PutObject(at, row.AppendKeyAt(nil, at, key), cache.NewRecord(key, 1, value)))
 		if err = errors.Join(err, d.Apply(b), b.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -96,7 +99,8 @@ func TestSyncsTrailTheLog(t *testing.T) {
 	})
 }
 
-// More rows are dirty than the memtables hold, and flushes do not end. Commits and their syncs go on while the store feeds the tables.
+// More rows are dirty than the memtables hold, and flushes do not end. Commits and their syncs go on while the store
+// feeds the tables.
 func TestFeedingWaitsForFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var held atomic.Bool
@@ -119,7 +123,8 @@ func TestFeedingWaitsForFlushes(t *testing.T) {
 			mark := d.SyncMark()
 			time.Sleep(1500 * time.Millisecond) // of the bubble's fake clock
 			if !d.Synced(mark) || !d.behind.rows.Some(0, object.Slots) {
-				t.Errorf("the commit is synced: %v; rows are dirty: %v; want both", d.Synced(mark), d.behind.rows.Some(0, object.Slots))
+				t.Errorf("the commit is synced: %v; rows are dirty: %v; want both",
+					d.Synced(mark), d.behind.rows.Some(0, object.Slots))
 			}
 		} else {
 			t.Error("commits have to wait for the flush")

@@ -13,8 +13,8 @@ type syncMarks struct {
 	synced  atomic.Uint64 // the mark of the last commit that is known to be on disk
 }
 
-// startMarks begins with a time that no earlier run has issued. So a mark of an earlier run, whose unsynced commits may be
-// lost, is never taken for one of this.
+// startMarks begins with a time that no earlier run has issued. So a mark of an earlier run, whose unsynced commits may
+// be lost, is never taken for one of this.
 func (d *Disk) startMarks() error {
 	now, err := d.clock.Now()
 	if err != nil {
@@ -26,7 +26,8 @@ func (d *Disk) startMarks() error {
 	return nil
 }
 
-// noteApplied counts a commit. commit is held. The log is written in order, so with one commit all before it are on disk.
+// noteApplied counts a commit. commit is held. The log is written in order, so with one commit all before it are on
+// disk.
 func (d *Disk) noteApplied(synced bool) {
 	n := d.applied.Add(1)
 	if synced || d.InMemory() {

@@ -140,8 +140,8 @@ func (d *Disk) writeNow(b *pebble.Batch, o *pebble.WriteOptions) error {
 	return d.outcome(d.db.Apply(b, o))
 }
 
-// outcome is that of a write to storage. What the disk has refused was not kept, though storage does not know; what it had taken before may
-// have been.
+// outcome is that of a write to storage. What the disk has refused was not kept, though storage does not know; what it
+// had taken before may have been.
 func (d *Disk) outcome(err error) error {
 	if err == nil && d.failed.Load() {
 		return ErrFailed

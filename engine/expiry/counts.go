@@ -1,5 +1,5 @@
-// Package expiry has what a store knows of the deadlines of its keys beside the keys: the rows under which it finds those that are due, and how many keys of
-// a database will expire.
+// Package expiry has what a store knows of the deadlines of its keys beside the keys: the rows under which it finds
+// those that are due, and how many keys of a database will expire.
 package expiry
 
 import (
@@ -16,8 +16,9 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Counts counts the keys that have a deadline, by database and slot. The appliers change the counts with each write, and
-// the store keeps them when it is closed. After a run that did not keep them, the keys are counted by the rows of deadlines.
+// Counts counts the keys that have a deadline, by database and slot. The appliers change the counts with each write,
+// and the store keeps them when it is closed. After a run that did not keep them, the keys are counted by the rows of
+// deadlines.
 type Counts struct {
 	keys   table       // those with a deadline of their own
 	fields table       // hashes that have a field with a deadline
@@ -56,8 +57,8 @@ func (c *Counts) Clear() {
 	c.fields.clear()
 }
 
-// Of is the number of keys of a database, in the slots of the set, that have a deadline. Keys that have expired and are not
-// yet removed count.
+// Of is the number of keys of a database, in the slots of the set, that have a deadline. Keys that have expired and are
+// not yet removed count.
 func (c *Counts) Of(slots *object.SlotSet, db uint8) int64 { return c.keys.sum(slots, db) }
 
 // WithFields is Of for the hashes that have a field with a deadline.
@@ -84,7 +85,8 @@ func (c *Counts) Save(d *disk.Disk) error {
 	return d.ApplyLazily(b)
 }
 
-// Load takes the counts that the run before has kept, or counts by the rows of deadlines. Of many rows most are left, for rest, which is nil when there are none.
+// Load takes the counts that the run before has kept, or counts by the rows of deadlines. Of many rows most are left,
+// for rest, which is nil when there are none.
 func (c *Counts) Load(d *disk.Disk) (rest *Walk, err error) {
 	var tables [2][]byte
 	for i, name := range [...]string{metaCounts, metaFieldCounts} {
@@ -106,7 +108,8 @@ func (c *Counts) Load(d *disk.Disk) (rest *Walk, err error) {
 }
 
 const (
-	// countedAtOnce is how many rows of deadlines are looked at before the store is open. Those of most stores are, in a second.
+	// countedAtOnce is how many rows of deadlines are looked at before the store is open. Those of most stores are, in
+	// a second.
 	countedAtOnce = 100_000
 	// countedBeside is how many are looked at without a pause while it is at work.
 	countedBeside = 1 << 10
@@ -134,7 +137,8 @@ type Walk struct {
 	at     Place // nil at the end
 }
 
-// Run counts what is left while the store is at work. pause is called now and then, and ends the walk when it returns false.
+// Run counts what is left while the store is at work. pause is called now and then, and ends the walk when it returns
+// false.
 func (w *Walk) Run(pause func() bool) error {
 	var err error
 	for w.at != nil && err == nil && pause() {

@@ -10,7 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Row is a row that says when a key is due: at its own deadline or an earlier one, or at the first of those that its fields have, or had.
+// Row is a row that says when a key is due: at its own deadline or an earlier one, or at the first of those that its
+// fields have, or had.
 type Row struct {
 	Key      object.Key
 	Deadline int64
@@ -27,9 +28,11 @@ type Place []byte
 // At is the place of the first deadline that is not before a Unix millisecond.
 func At(deadline int64) Place { return row.AppendDueKey(nil, deadline, nil) }
 
-// Each visits the rows up to a Unix millisecond from a place on. visit says whether one counts against the limit. next is the place behind the last; nil when there
-// are no more.
-func Each(d *disk.Disk, now int64, from Place, limit int, visit func(Row) (counts bool, err error)) (next Place, err error) {
+// Each visits the rows up to a Unix millisecond from a place on. visit says whether one counts against the limit. next
+// is the place behind the last; nil when there are no more.
+func Each(
+	d *disk.Disk, now int64, from Place, limit int, visit func(Row) (counts bool, err error),
+) (next Place, err error) {
 	start, _ := row.LocalRange(row.TagDue)
 	if from != nil {
 		start = from

@@ -76,7 +76,9 @@ func write(w *world, cells int) *Writer {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	versions := []causal.Version{{Dot: causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1}, Payload: []byte("v")}}
+	versions := []causal.Version{
+		{Dot: causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1}, Payload: []byte("v")},
+	}
 	for i := range cells {
 		err = errors.Join(err, wr.Put(object.CellName(fmt.Sprintf("%c%d", object.Hash, i)), versions))
 	}

@@ -1,14 +1,16 @@
 // Package generation writes rows that no object has yet, and drops those that none has any more.
 //
-// What an object has beside its own row are rows of a generation: the cells of a large one, the pieces of a long row, the blocks of a text. The object's row
-// names it. So an object can get other rows in one step, whatever their number:
+// What an object has beside its own row are rows of a generation: the cells of a large one, the pieces of a long row,
+// the blocks of a text. The object's row names it. So an object can get other rows in one step, whatever their number:
 //
-//  1. A note is written that the generation is to be dropped, and then its rows, in as many batches as it takes. Nobody sees them.
-//  2. One batch writes the row of the object, which names the generation, and removes the note. Of the generation that the object had before it
-//     writes such a note.
+//  1. A note is written that the generation is to be dropped, and then its rows, in as many batches as it takes. Nobody
+//     sees them.
+//  2. One batch writes the row of the object, which names the generation, and removes the note. Of the generation that
+//     the object had before it writes such a note.
 //  3. What has a note is dropped in the background, many generations at a time, but for those that are being filled.
 //
-// So whatever ends this before 2, a crash or a mistake, leaves nothing. Clearing takes the same time for large and small objects.
+// So whatever ends this before 2, a crash or a mistake, leaves nothing. Clearing takes the same time for large and
+// small objects.
 package generation
 
 import (
@@ -40,7 +42,8 @@ type Keeper struct {
 // New returns the keeper of a store whose rows have at most so many bytes.
 func New(d *disk.Disk, present *presence.Keys, rowBytes int) *Keeper {
 	return &Keeper{
-		disk: d, present: present, piece: max(1, rowBytes/row.PiecesOfRow), notice: make(chan struct{}, 1), filling: map[row.Generation]*Filling{},
+		disk: d, present: present, piece: max(1, rowBytes/row.PiecesOfRow), notice: make(chan struct{}, 1),
+		filling: map[row.Generation]*Filling{},
 	}
 }
 
@@ -98,11 +101,13 @@ func (k *Keeper) Notify() {
 const (
 	// dropPause is how long notes gather, so that one round serves many.
 	dropPause = 100 * time.Millisecond
-	// dropAtOnce bounds the generations of one batch: each is a range deletion, which reads of the same memtable look at.
+	// dropAtOnce bounds the generations of one batch: each is a range deletion, which reads of the same memtable look
+	// at.
 	dropAtOnce = 256
 )
 
-// Run drops generations until await returns false, which waits for a notice and then for a while. settle is that of Drop.
+// Run drops generations until await returns false, which waits for a notice and then for a while. settle is that of
+// Drop.
 func (k *Keeper) Run(await func(notice chan struct{}, while time.Duration) bool, settle func() bool) {
 	k.Notify() // what an earlier run has left
 	for await(k.notice, dropPause) {
@@ -118,8 +123,9 @@ func (k *Keeper) Run(await func(notice chan struct{}, while time.Duration) bool,
 	}
 }
 
-// Drop drops some generations and returns how many. settle returns when what was committed before is shown to all readers, and false when the store is
-// closed: a reader of an object finds its cells for as long as it is shown the object.
+// Drop drops some generations and returns how many. settle returns when what was committed before is shown to all
+// readers, and false when the store is closed: a reader of an object finds its cells for as long as it is shown the
+// object.
 func (k *Keeper) Drop(settle func() bool) (n int, err error) {
 	found, err := k.noted()
 	if err != nil {
@@ -161,7 +167,9 @@ func (k *Keeper) noted() (found []row.Generation, err error) {
 		if len(key) != 2+8 || binary.BigEndian.Uint16(key) >= object.Slots {
 			return nil, errors.Join(row.ErrCorrupt, iter.Close())
 		}
-		g := row.Generation{Slot: object.Slot(binary.BigEndian.Uint16(key)), At: causal.Time(binary.BigEndian.Uint64(key[2:]))}
+		g := row.Generation{
+			Slot: object.Slot(binary.BigEndian.Uint16(key)), At: causal.Time(binary.BigEndian.Uint64(key[2:])),
+		}
 		if filling[g] == nil {
 			found = append(found, g)
 		}

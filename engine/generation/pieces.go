@@ -11,7 +11,8 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// What is written here need not be on disk before the batch that makes something of it is, which comes later in the same log.
+// What is written here need not be on disk before the batch that makes something of it is, which comes later in the
+// same log.
 
 // Pieces are those of a long row, by their numbers.
 func (k *Keeper) Pieces(stored []byte) iter.Seq2[int, []byte] {

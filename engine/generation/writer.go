@@ -59,7 +59,8 @@ func (w *Writer) Put(name object.CellName, versions []causal.Version) error {
 	return w.Flush()
 }
 
-// Flush commits what has gathered. The filter of what is present learns of the names afterwards: one that is being built has then seen the rows, or is told.
+// Flush commits what has gathered. The filter of what is present learns of the names afterwards: one that is being
+// built has then seen the rows, or is told.
 func (w *Writer) Flush() error {
 	if !w.noted {
 		if err := w.batch.Set(row.DropKey(w.Generation), nil); err != nil {

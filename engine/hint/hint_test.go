@@ -102,7 +102,8 @@ func TestRowsAreRead(t *testing.T) {
 	var slots object.SlotSet
 	for i, owner := range []row.Owner{"a", "b", "a"} {
 		key := object.Key{Name: fmt.Sprint("k", i), DB: uint8(i % 2)}
-		after := write(t, d, key, &row.Hint{Debts: []row.Debt{{Owner: owner}}, Object: written(causal.Time(i+1), key.Name)})
+		after := write(t, d, key,
+			&row.Hint{Debts: []row.Debt{{Owner: owner}}, Object: written(causal.Time(i+1), key.Name)})
 		l.Replace(1, key.Slot(), Entry{}, after)
 		slots.Add(key.Slot())
 	}

@@ -1,7 +1,8 @@
 // Package hint keeps account of hints: objects that a store keeps for nodes that were away.
 //
-// A hint is one row a key (row.Hint), beside the rows of objects, which has the ids of the nodes that it is owed to. The appliers write these rows. A Ledger
-// tells how many there are, for whom and since when, and reads them. All that it counts can be told from the rows.
+// A hint is one row a key (row.Hint), beside the rows of objects, which has the ids of the nodes that it is owed to.
+// The appliers write these rows. A Ledger tells how many there are, for whom and since when, and reads them. All that
+// it counts can be told from the rows.
 package hint
 
 import (
@@ -68,7 +69,8 @@ func Size(key object.Key, stored int) int64 {
 	return int64(len(row.LocalPrefix) + 1 + row.ObjectPrefix + len(key.Name) + stored)
 }
 
-// Replace counts a hint that takes the place of another, or of none, or goes. seq is the number of the batch that did so.
+// Replace counts a hint that takes the place of another, or of none, or goes. seq is the number of the batch that did
+// so.
 func (l *Ledger) Replace(seq uint64, slot object.Slot, before, after Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

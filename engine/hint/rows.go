@@ -83,8 +83,8 @@ type Shown struct {
 	Digest   causal.Digest
 }
 
-// Scan visits the hints that are owed to a node, from a place on, until visit returns false. It returns the place behind the last that was visited;
-// nil when there are no more.
+// Scan visits the hints that are owed to a node, from a place on, until visit returns false. It returns the place
+// behind the last that was visited; nil when there are no more.
 func (l *Ledger) Scan(owner row.Owner, from Cursor, visit func(*Shown) bool) (next Cursor, err error) {
 	start, end := row.LocalRange(row.TagHint)
 	if from != nil {
@@ -152,16 +152,19 @@ func show(iter *disk.Iterator, owner row.Owner) (*Shown, error) {
 	return &Shown{Key: key, Debts: debts, Encoding: p.Encoding, Digest: o.Context.Digest()}, nil
 }
 
-// Walk visits the objects that are kept for others of the slots in a set: removed and expired ones included, in the order of slot and position from a place
-// on, until visit returns false.
-func (l *Ledger) Walk(slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *object.Object) bool) error {
+// Walk visits the objects that are kept for others of the slots in a set: removed and expired ones included, in the
+// order of slot and position from a place on, until visit returns false.
+func (l *Ledger) Walk(
+	slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *object.Object) bool,
+) error {
 	return l.walk(slots, from, func(at merkle.Cursor, key object.Key, iter *disk.Iterator) (bool, error) {
 		o, err := l.objectAt(iter)
 		return err == nil && visit(at, key, o), err
 	})
 }
 
-// Count is the number of keys of a database that are kept for others, in the slots of a set. What was removed does not count. It reads them all.
+// Count is the number of keys of a database that are kept for others, in the slots of a set. What was removed does not
+// count. It reads them all.
 func (l *Ledger) Count(slots *object.SlotSet, db uint8) (n int64, err error) {
 	err = l.walk(slots, merkle.Cursor{}, func(_ merkle.Cursor, key object.Key, iter *disk.Iterator) (bool, error) {
 		if key.DB != db {
@@ -176,7 +179,9 @@ func (l *Ledger) Count(slots *object.SlotSet, db uint8) (n int64, err error) {
 	return n, err
 }
 
-func (l *Ledger) walk(slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *disk.Iterator) (bool, error)) error {
+func (l *Ledger) walk(
+	slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *disk.Iterator) (bool, error),
+) error {
 	kept := &object.SlotSet{}
 	for slot := range slots.All() {
 		if l.In(slot) > 0 {
@@ -185,7 +190,8 @@ func (l *Ledger) walk(slots *object.SlotSet, from merkle.Cursor, visit func(merk
 	}
 	_, end := row.LocalRange(row.TagHint)
 	return l.read(nil, end, "walk hints", func(iter *disk.Iterator) error {
-		return Each(iter, kept, from, func(at merkle.Cursor, key object.Key) (bool, error) { return visit(at, key, iter) })
+		return Each(iter, kept, from,
+			func(at merkle.Cursor, key object.Key) (bool, error) { return visit(at, key, iter) })
 	})
 }
 
@@ -211,7 +217,9 @@ func At(iter, pieces *disk.Iterator, slot object.Slot, epoch uint64) (*row.Hint,
 }
 
 // Each visits the rows of hints that an iterator has of some slots, until visit returns false.
-func Each(iter *disk.Iterator, slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key) (bool, error)) error {
+func Each(
+	iter *disk.Iterator, slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key) (bool, error),
+) error {
 	for slot := range slots.From(from.Slot) {
 		at := merkle.Position(0)
 		if slot == from.Slot {

@@ -67,8 +67,8 @@ func addInt(a, b int64) (int64, bool) {
 	return sum, (sum > a) == (b > 0)
 }
 
-// appendAmount appends a as the fewest big-endian bytes in two's complement when it is small, else as a byte for the sign
-// and the magnitude, at least 9 bytes together. The length tells the two apart, so it must be known to the reader.
+// appendAmount appends a as the fewest big-endian bytes in two's complement when it is small, else as a byte for the
+// sign and the magnitude, at least 9 bytes together. The length tells the two apart, so it must be known to the reader.
 func appendAmount(b []byte, a amount) []byte {
 	if a.large != nil {
 		sign := byte(0)

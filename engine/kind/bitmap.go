@@ -6,8 +6,8 @@ import (
 	"math/bits"
 )
 
-// A bitmap is a string, and as one concurrent values of it are siblings. Bit 0 is the highest bit of the first byte. Behind
-// its end all bits are 0.
+// A bitmap is a string, and as one concurrent values of it are siblings. Bit 0 is the highest bit of the first byte.
+// Behind its end all bits are 0.
 
 // Bit is one bit of a bitmap.
 func Bit(b []byte, at int64) byte {
@@ -232,8 +232,8 @@ func (t BitNumber) Put(b []byte, at, n int64) {
 	}
 }
 
-// Fit is a number as the type can hold it; false when that is to be refused. An unsigned number is given as Redis takes it:
-// a negative one is above all.
+// Fit is a number as the type can hold it; false when that is to be refused. An unsigned number is given as Redis takes
+// it: a negative one is above all.
 func (t BitNumber) Fit(n int64, how Overflow) (int64, bool) {
 	least, most := t.limits()
 	switch {

@@ -23,7 +23,8 @@ func bitsOf(b []byte) []byte {
 func someBits(t *rapid.T) []byte {
 	var b []byte
 	for range rapid.IntRange(1, 4).Draw(t, "runs") {
-		b = append(b, bytes.Repeat([]byte{rapid.SampledFrom([]byte{0, 0xff, 0x80, 1, 0x5a}).Draw(t, "byte")}, rapid.IntRange(1, 20).Draw(t, "length"))...)
+		b = append(b, bytes.Repeat([]byte{rapid.SampledFrom([]byte{0, 0xff, 0x80, 1, 0x5a}).Draw(t, "byte")},
+			rapid.IntRange(1, 20).Draw(t, "length"))...)
 	}
 	return b
 }
@@ -64,7 +65,8 @@ func TestBitmapsAreCombined(t *testing.T) {
 			}
 			return 0
 		}
-		and, or, xor := CombineBits(BitAnd, [][]byte{a, b}), CombineBits(BitOr, [][]byte{a, b}), CombineBits(BitXor, [][]byte{a, b})
+		and, or, xor := CombineBits(BitAnd, [][]byte{a, b}), CombineBits(BitOr, [][]byte{a, b}),
+			CombineBits(BitXor, [][]byte{a, b})
 		not := CombineBits(BitNot, [][]byte{a})
 		for i := range max(len(a), len(b)) {
 			x, y := at(a, i), at(b, i)

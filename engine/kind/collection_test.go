@@ -64,7 +64,8 @@ func TestLimitOnSiblingsSparesIncrements(t *testing.T) {
 			addition.MakeInField(e, []byte("f"))
 		}
 		joined = object.Join(joined, at(o, causal.Node(node+1), causal.Time(10+node), change))
-		set := at(o, causal.Node(node+11), causal.Time(20+node), func(e *object.Edit) { SetField(e, []byte("f"), fmt.Append(nil, node)) })
+		set := at(o, causal.Node(node+11), causal.Time(20+node),
+			func(e *object.Edit) { SetField(e, []byte("f"), fmt.Append(nil, node)) })
 		joined = object.Join(joined, set)
 	}
 	bounded, dropped := keepNewest(joined, 1)
@@ -84,7 +85,8 @@ func TestLastElementTakesTheDeadlineAlong(t *testing.T) {
 		t.Errorf("left: %+v", o)
 	}
 	// A deadline that another node sets meanwhile stays; a write that makes the key again drops it.
-	o = object.Join(o, at(at(nil, 2, 3, sadd("b")), 2, 4, func(e *object.Edit) { e.SetDeadline(900); e.Remove(elementName(object.Set, []byte("b"))) }))
+	o = object.Join(o, at(at(nil, 2, 3, sadd("b")), 2, 4,
+		func(e *object.Edit) { e.SetDeadline(900); e.Remove(elementName(object.Set, []byte("b"))) }))
 	o = at(o, 1, 10, func(e *object.Edit) {
 		Begin(e)
 		sadd("c")(e)
@@ -152,7 +154,8 @@ func TestCopyOfCollections(t *testing.T) {
 	}
 }
 
-// DEL takes constant time and looks at no field: what another node counts meanwhile survives with that node's running total.
+// DEL takes constant time and looks at no field: what another node counts meanwhile survives with that node's running
+// total.
 func TestRemovalOfAHashLeavesConcurrentIncrements(t *testing.T) {
 	count := func(e *object.Edit) {
 		addition, _, err := AddToField(e.Object(), []byte("f"), 1)

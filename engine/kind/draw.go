@@ -44,8 +44,8 @@ func Draw(o *object.Object, kind object.Kind, n int64, again bool) iter.Seq[Elem
 	}
 }
 
-// drawOne draws an element from what the rows have in memory. It is false when they have nothing, or there are changes that they do
-// not know of.
+// drawOne draws an element from what the rows have in memory. It is false when they have nothing, or there are changes
+// that they do not know of.
 func drawOne(o *object.Object, kind object.Kind) (el Element, ok bool) {
 	if o.Outline == nil || len(o.Outline.Changed) > 0 {
 		return el, false

@@ -7,8 +7,8 @@ import (
 	"math/bits"
 )
 
-// dyadic is an exact number: an odd integer times a power of two, or 0. All finite float64s are dyadic, and so is every sum of
-// them, which has at most some 2,100 bits.
+// dyadic is an exact number: an odd integer times a power of two, or 0. All finite float64s are dyadic, and so is every
+// sum of them, which has at most some 2,100 bits.
 type dyadic struct {
 	odd   amount
 	power int

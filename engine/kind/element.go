@@ -10,9 +10,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// An element of a collection, such as a field of a hash or a member of a set, has a cell that is named by the type (1 byte),
-// its place (4) and the element itself. What else there is to say of an element is in attributes: cells named by None (1
-// byte), the type (1), what it is (1), the place (4) and the element.
+// An element of a collection, such as a field of a hash or a member of a set, has a cell that is named by the type (1
+// byte), its place (4) and the element itself. What else there is to say of an element is in attributes: cells named by
+// None (1 byte), the type (1), what it is (1), the place (4) and the element.
 const (
 	placeAt     = 1
 	placeSize   = 4
@@ -29,7 +29,8 @@ func elementName(kind object.Kind, element []byte) object.CellName {
 	return ElementNameIn(make([]byte, 0, elementAt+len(element)), kind, element)
 }
 
-// ElementNameIn is the name of the cell of a member or field. It is valid for as long as room, which is empty, stays as it is.
+// ElementNameIn is the name of the cell of a member or field. It is valid for as long as room, which is empty, stays as
+// it is.
 func ElementNameIn(room []byte, kind object.Kind, element []byte) object.CellName {
 	room = binary.BigEndian.AppendUint32(append(room, byte(kind)), uint32(placeOf(element)))
 	return object.CellName(text(append(room, element...)))
@@ -85,8 +86,8 @@ func has(o *object.Object, kind object.Kind, element []byte) bool {
 	return o != nil && o.Cell(elementName(kind, element)) != nil
 }
 
-// Begin is called before elements are added. A collection that does not exist must not get a deadline that was left when the
-// key was removed.
+// Begin is called before elements are added. A collection that does not exist must not get a deadline that was left
+// when the key was removed.
 func Begin(e *object.Edit) { dropDeadline(e) }
 
 // End is called after elements were removed.

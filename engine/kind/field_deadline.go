@@ -12,15 +12,16 @@ import (
 // The deadline of a field is an attribute of it, a Unix millisecond in 8 bytes, 0 for a field that was told to stay. Of
 // concurrent ones the latest holds, and 0 is the latest, as for keys.
 //
-// So that what is due can be found without looking at every field, a mark stands beside it: a cell without a payload whose
-// name leads with the deadline. A mark is no more than a hint where to look. A change of a deadline takes away the marks
-// that it knows; those that concurrent changes leave behind are removed when they are due.
+// So that what is due can be found without looking at every field, a mark stands beside it: a cell without a payload
+// whose name leads with the deadline. A mark is no more than a hint where to look. A change of a deadline takes away
+// the marks that it knows; those that concurrent changes leave behind are removed when they are due.
 const (
 	fieldDeadline = 'e'
 	fieldDue      = 'd'
 )
 
-// dueMarks leads the names of all marks: None (1 byte), the type (1), fieldDue (1), then the deadline (8) and the field.
+// dueMarks leads the names of all marks: None (1 byte), the type (1), fieldDue (1), then the deadline (8) and the
+// field.
 const (
 	dueMarks = object.CellName(rune(object.None)) + object.CellName(rune(object.Hash)) + object.CellName(rune(fieldDue))
 	dueField = len(dueMarks) + 8
@@ -53,8 +54,8 @@ func due(o *object.Object) iter.Seq2[int64, string] {
 	}
 }
 
-// NextDue is when it is time to look at the deadlines of an object's fields, object.NoDeadline for never. It is no later than
-// any of them.
+// NextDue is when it is time to look at the deadlines of an object's fields, object.NoDeadline for never. It is no
+// later than any of them.
 func NextDue(o *object.Object) int64 {
 	if !mayHaveDeadlines(o) {
 		return object.NoDeadline
@@ -107,13 +108,15 @@ func FieldDeadline(o *object.Object, field []byte) int64 {
 	return deadlineOfField(o.Cell(elementName(object.Hash, field)), o.Cell(deadlineName(field)))
 }
 
-// EditedField is FieldDeadline for a field as an edit has left it, and whether it is there. One whose deadline has passed still is.
+// EditedField is FieldDeadline for a field as an edit has left it, and whether it is there. One whose deadline has
+// passed still is.
 func EditedField(e *object.Edit, field []byte) (at int64, ok bool) {
 	c := e.Cell(elementName(object.Hash, field))
 	return deadlineOfField(c, e.Cell(deadlineName(field))), c != nil
 }
 
-// deadlineOfField: a value that is newer than all deadlines was written without one, perhaps where none of them was known.
+// deadlineOfField: a value that is newer than all deadlines was written without one, perhaps where none of them was
+// known.
 func deadlineOfField(field, deadline *object.Cell) int64 {
 	if field == nil || deadline == nil {
 		return object.NoDeadline
@@ -142,8 +145,8 @@ func deadlineFrom(payload []byte) int64 {
 	return int64(binary.BigEndian.Uint64(payload))
 }
 
-// SetFieldDeadline sets the Unix millisecond at which a field that is there expires. object.NoDeadline is recorded as well: it
-// must win over a deadline that another node sets at the same time.
+// SetFieldDeadline sets the Unix millisecond at which a field that is there expires. object.NoDeadline is recorded as
+// well: it must win over a deadline that another node sets at the same time.
 func SetFieldDeadline(e *object.Edit, field []byte, at int64) {
 	name := deadlineName(field)
 	removeMarks(e, e.Cell(name), field)
@@ -195,8 +198,8 @@ func BeginField(e *object.Edit, field []byte, now int64) {
 	}
 }
 
-// RemoveDueFields removes the fields whose deadlines have passed at a Unix millisecond, and marks that lead to none. It looks
-// at so many marks at most, and must be called when NextDue says that one is due.
+// RemoveDueFields removes the fields whose deadlines have passed at a Unix millisecond, and marks that lead to none. It
+// looks at so many marks at most, and must be called when NextDue says that one is due.
 func RemoveDueFields(e *object.Edit, now int64, limit int) {
 	type mark struct {
 		at    int64

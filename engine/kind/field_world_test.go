@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// fieldWorld is a world whose replicas hold a hash, and whose writes go to one of its fields. What the field must show is
-// what the string would.
+// fieldWorld is a world whose replicas hold a hash, and whose writes go to one of its fields. What the field must show
+// is what the string would.
 type fieldWorld struct{ *world }
 
 var theField = []byte("field")

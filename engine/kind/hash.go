@@ -10,15 +10,15 @@ import (
 	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
-// The versions of a field's cell are values and increments. The first byte of a payload says which: fieldValue before the
-// value itself, or ones or units before an increment of the version's actor.
+// The versions of a field's cell are values and increments. The first byte of a payload says which: fieldValue before
+// the value itself, or ones or units before an increment of the version's actor.
 const fieldValue = '='
 
 // fieldSettled names the attribute with the settled totals of a field.
 const fieldSettled = '+'
 
-// IsValue reports whether a version is one of several values of which some may be dropped, rather than an increment, a sketch,
-// or a part of what a stream and its groups know.
+// IsValue reports whether a version is one of several values of which some may be dropped, rather than an increment, a
+// sketch, or a part of what a stream and its groups know.
 func IsValue(name object.CellName, v *causal.Version) bool {
 	switch name.Kind() {
 	case object.None:
@@ -108,7 +108,8 @@ func fieldPayload(value []byte) []byte {
 	return append(append(make([]byte, 0, 1+len(value)), fieldValue), value...)
 }
 
-// SetField gives a field a value over all that the node holds of it, its deadline too, and reports whether the field is new.
+// SetField gives a field a value over all that the node holds of it, its deadline too, and reports whether the field is
+// new.
 func SetField(e *object.Edit, field, value []byte) bool {
 	name := elementName(object.Hash, field)
 	c := e.Cell(name)
@@ -135,7 +136,8 @@ func RemoveField(e *object.Edit, field []byte) bool {
 	return true
 }
 
-// settleField leaves what is known of other actors' increments to a field whose cell is about to be overwritten or removed.
+// settleField leaves what is known of other actors' increments to a field whose cell is about to be overwritten or
+// removed.
 func settleField(e *object.Edit, c *object.Cell, field []byte) {
 	var left settled
 	if c != nil {
@@ -163,8 +165,8 @@ func settleField(e *object.Edit, c *object.Cell, field []byte) {
 	e.Put(name, left.bounded().encode())
 }
 
-// AddToField is the addition of delta to the integer that a field shows, 0 when it is not there, and what it shows then. It
-// fails with ErrNotInteger or ErrOverflow.
+// AddToField is the addition of delta to the integer that a field shows, 0 when it is not there, and what it shows
+// then. It fails with ErrNotInteger or ErrOverflow.
 func AddToField(o *object.Object, field []byte, delta int64) (Addition, int64, error) {
 	t := tallyOfField(o, field)
 	return t.add(delta)

@@ -6,8 +6,8 @@ import (
 	"github.com/kindredkv/kindred/engine/rank"
 )
 
-// Cells of lists and streams are in the order of the elements by their names. For a sorted set whose cells are in rows the
-// store derives one local row a member: localRow (1 byte), the type (1) and the spot.
+// Cells of lists and streams are in the order of the elements by their names. For a sorted set whose cells are in rows
+// the store derives one local row a member: localRow (1 byte), the type (1) and the spot.
 const (
 	localRow  = 0xf1
 	localSpot = 2 // where the spot begins in a name
@@ -107,8 +107,8 @@ type LocalRows interface {
 	Alter(kind object.Kind, spot string)
 }
 
-// Derive brings the local rows of an object up to date with the change of one cell, which rows and known already have. known
-// is what is known of the rows of its type, nil when it has none left.
+// Derive brings the local rows of an object up to date with the change of one cell, which rows and known already have.
+// known is what is known of the rows of its type, nil when it has none left.
 func Derive(rows LocalRows, known *object.KindCount, name object.CellName, before, after []causal.Version) {
 	kind := name.Kind()
 	if !ordered(kind) {
@@ -206,7 +206,8 @@ func (x index) narrow(known *object.KindCount, gone Spot, row object.CellName) {
 	}
 }
 
-// NarrowList brings what is known of the ends of a list up to date when all elements from one cell up to another have gone, which the rows still have.
+// NarrowList brings what is known of the ends of a list up to date when all elements from one cell up to another have
+// gone, which the rows still have.
 func NarrowList(rows object.Rows, known *object.KindCount, first, last object.CellName) {
 	x := index{rows, object.List}
 	if string(first[1:]) <= known.Low {

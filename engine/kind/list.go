@@ -120,8 +120,8 @@ func Push(e *object.Edit, side Side, values ...[]byte) (last Spot) {
 	return last
 }
 
-// pushedBefore is how many elements this edit has pushed at an end, those included that it has removed again. Their numbers go
-// from 0 on without a gap.
+// pushedBefore is how many elements this edit has pushed at an end, those included that it has removed again. Their
+// numbers go from 0 on without a gap.
 func pushedBefore(e *object.Edit, side Side) int64 {
 	isNumber := func(n int64) bool { return e.Touched(pushedName(e.Dot(), side, n)) }
 	if !isNumber(0) {
@@ -141,16 +141,17 @@ func pushedBefore(e *object.Edit, side Side) int64 {
 	return high
 }
 
-// Search yields the elements of a list that have a value, from one end on, each with how many others stand before it there. It looks at up to
-// most elements, 0 for all. A nil object is a key that does not exist.
+// Search yields the elements of a list that have a value, from one end on, each with how many others stand before it
+// there. It looks at up to most elements, 0 for all. A nil object is a key that does not exist.
 func Search(o *object.Object, from Side, value []byte, most int64) iter.Seq2[int64, Item] {
 	return func(yield func(int64, Item) bool) {
 		if o == nil {
 			return
 		}
-		o.Sift(object.Sieve{Kind: object.List, Payload: value, Back: from == Right, Most: most}, func(before int64, c *object.Cell) bool {
-			return yield(before, Item{Spot(c.Name[1:]), c})
-		})
+		o.Sift(object.Sieve{Kind: object.List, Payload: value, Back: from == Right, Most: most},
+			func(before int64, c *object.Cell) bool {
+				return yield(before, Item{Spot(c.Name[1:]), c})
+			})
 	}
 }
 
@@ -288,8 +289,8 @@ func Trim(e *object.Edit, first, n int64) {
 	take(e, Right, right, func(Item) {})
 }
 
-// clearBut clears a list in rows but for some elements, where this edit has changed nothing yet and there is nothing else
-// under the key. Else it does nothing.
+// clearBut clears a list in rows but for some elements, where this edit has changed nothing yet and there is nothing
+// else under the key. Else it does nothing.
 func clearBut(e *object.Edit, o *object.Object, stay []Spot) bool {
 	deadline := 0
 	if o.Cell(object.ExpiryCell) != nil {

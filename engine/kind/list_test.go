@@ -59,7 +59,9 @@ func shown(o *object.Object) string {
 
 func TestIndexesAreInOrder(t *testing.T) {
 	var all []string
-	for _, i := range []int64{-1 << 63, -1 << 40, -70000, -300, -98, -97, -96, -2, -1, 0, 1, 95, 96, 97, 300, 70000, 1 << 40, 1<<63 - 1} {
+	for _, i := range []int64{
+		-1 << 63, -1 << 40, -70000, -300, -98, -97, -96, -2, -1, 0, 1, 95, 96, 97, 300, 70000, 1 << 40, 1<<63 - 1,
+	} {
 		b := appendIndex(nil, i)
 		if len(b) != indexSize(b[0]) {
 			t.Errorf("%d is % x, of %d bytes", i, b, indexSize(b[0]))
@@ -109,7 +111,8 @@ func TestOneEditPushesOften(t *testing.T) {
 	}
 }
 
-// What is pushed is at the end although a node sees nothing of the list that it is the end of: what it has seen was popped.
+// What is pushed is at the end although a node sees nothing of the list that it is the end of: what it has seen was
+// popped.
 func TestPushIsBehindWhatWasPopped(t *testing.T) {
 	base := at(nil, 1, 10, push(Right, "a", "b"))
 	emptied := at(at(base, 1, 20, pop(Left, 2)), 1, 21, push(Right, "c"))
@@ -134,8 +137,8 @@ func TestPositionsStayShort(t *testing.T) {
 	}
 }
 
-// What is inserted between an element and another that was inserted beside it stays there, though this node has removed the first, for another may
-// have set it meanwhile.
+// What is inserted between an element and another that was inserted beside it stays there, though this node has removed
+// the first, for another may have set it meanwhile.
 func TestInsertionBesideARemovedElement(t *testing.T) {
 	dot := causal.Dot{Actor: causal.Actor{Node: 1 << 60}, Time: 1 << 56}
 	insert := func(pivot, outer Spot, side Side) Spot {
@@ -160,13 +163,17 @@ func TestInsertionBesideARemovedElement(t *testing.T) {
 // Insertions at one place make positions longer slowly, whatever their order.
 func TestInsertionsAtOnePlace(t *testing.T) {
 	for name, next := range map[string]func(list []Spot, latest, i int) (pivot int, side Side){
-		"before one":     func(list []Spot, latest, i int) (int, Side) { return len(list) - 1, Left },
-		"behind one":     func(list []Spot, latest, i int) (int, Side) { return 0, Right },
-		"before latest":  func(list []Spot, latest, i int) (int, Side) { return latest, Left },
-		"behind latest":  func(list []Spot, latest, i int) (int, Side) { return latest, Right },
-		"around latest":  func(list []Spot, latest, i int) (int, Side) { return latest, Side(i%2 == 0) },
-		"from both ends": func(list []Spot, latest, i int) (int, Side) { return (len(list) - 1) * (i % 2), Side(i%2 == 0) },
-		"anywhere":       func(list []Spot, latest, i int) (int, Side) { return rand.IntN(len(list)), Side(rand.IntN(2) == 0) },
+		"before one":    func(list []Spot, latest, i int) (int, Side) { return len(list) - 1, Left },
+		"behind one":    func(list []Spot, latest, i int) (int, Side) { return 0, Right },
+		"before latest": func(list []Spot, latest, i int) (int, Side) { return latest, Left },
+		"behind latest": func(list []Spot, latest, i int) (int, Side) { return latest, Right },
+		"around latest": func(list []Spot, latest, i int) (int, Side) { return latest, Side(i%2 == 0) },
+		"from both ends": func(list []Spot, latest, i int) (int, Side) {
+			return (len(list) - 1) * (i % 2), Side(i%2 == 0)
+		},
+		"anywhere": func(list []Spot, latest, i int) (int, Side) {
+			return rand.IntN(len(list)), Side(rand.IntN(2) == 0)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dot := causal.Dot{Actor: causal.Actor{Node: 1 << 60}, Time: 1 << 56}
@@ -223,8 +230,8 @@ func TestPushesAtOneTime(t *testing.T) {
 	}
 }
 
-// Elements that two sides insert at one place are all there, those of a side in their order, and beside their pivot although
-// the other side has pushed meanwhile.
+// Elements that two sides insert at one place are all there, those of a side in their order, and beside their pivot
+// although the other side has pushed meanwhile.
 func TestInsertionsOfTwoSides(t *testing.T) {
 	base := at(at(nil, 1, 5, push(Right, "a")), 1, 9, push(Right, "z"))
 	one := at(at(base, 1, 20, insert(t, Left, "z", "y")), 1, 21, insert(t, Left, "y", "x"))
@@ -237,7 +244,8 @@ func TestInsertionsOfTwoSides(t *testing.T) {
 	got := shown(object.Join(one, same))
 	for _, order := range []string{"a x y z", "a 1 2 z"} {
 		of := strings.Fields(order)
-		if in := slices.DeleteFunc(strings.Fields(got), func(e string) bool { return !slices.Contains(of, e) }); !slices.Equal(in, of) {
+		in := slices.DeleteFunc(strings.Fields(got), func(e string) bool { return !slices.Contains(of, e) })
+		if !slices.Equal(in, of) {
 			t.Errorf("shows %s, want %s in it", got, order)
 		}
 	}

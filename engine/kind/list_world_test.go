@@ -15,7 +15,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// listWorld is a world whose replicas hold a list. The values of an element begin with its number, and no two are the same.
+// listWorld is a world whose replicas hold a list. The values of an element begin with its number, and no two are the
+// same.
 type listWorld struct {
 	*world
 	effects  []effect // of each of ops

@@ -8,8 +8,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Lookup tells which elements a collection has, a hash, set or sorted set. A walk over another collection asks for them in the order of their
-// places. It walks along then, for to look an element up takes as long as some steps. The collection must stay as it is.
+// Lookup tells which elements a collection has, a hash, set or sorted set. A walk over another collection asks for them
+// in the order of their places. It walks along then, for to look an element up takes as long as some steps. The
+// collection must stay as it is.
 type Lookup struct {
 	o    *object.Object // nil for a key that does not exist
 	kind object.Kind

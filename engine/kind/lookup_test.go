@@ -27,7 +27,11 @@ func TestLookup(t *testing.T) {
 		steps := rapid.SampledFrom([]int{1, 2, 3, 100})
 		o, _ := there(rapid.IntRange(0, 3000).Draw(t, "held"), steps.Draw(t, "step"))
 		if rapid.Bool().Draw(t, "in rows") {
-			o = &object.Object{Context: o.Context, Outline: &object.Outline{Rows: memoryRows{o: o}, Counts: []object.KindCount{{Kind: object.Set, Elements: 1}}}}
+			o = &object.Object{
+				Context: o.Context, Outline: &object.Outline{
+					Rows: memoryRows{o: o}, Counts: []object.KindCount{{Kind: object.Set, Elements: 1}},
+				},
+			}
 		}
 		_, asked := there(rapid.IntRange(0, 3000).Draw(t, "asked"), steps.Draw(t, "asked step"))
 		l := NewLookup(o, object.Set)

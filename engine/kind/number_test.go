@@ -13,7 +13,8 @@ import (
 // The wanted texts were printed by Redis: SET k <text>, INCRBYFLOAT k 0.
 func TestFloatText(t *testing.T) {
 	for text, want := range map[string]string{
-		"1e-4940": "0", "0": "0", "-0": "0", "3.0": "3", "5.0e3": "5000", "1e-17": "0.00000000000000001", "1e-18": "0", "-1e-18": "0",
+		"1e-4940": "0", "0": "0", "-0": "0", "3.0": "3", "5.0e3": "5000", "1e-17": "0.00000000000000001",
+		"1e-18": "0", "-1e-18": "0",
 		"0.1": "0.1", "+7": "7", ".5": "0.5", "5.": "5", "0x1p3": "8", "0X10": "16", "0x.8": "0.5", "-0x1.8p1": "-3",
 		"123456789012345678901234567890": "123456789012345678899921813504",
 		"9223372036854775807":            "9223372036854775807",
@@ -33,7 +34,8 @@ func TestFloatText(t *testing.T) {
 
 func TestParseFloatRefuses(t *testing.T) {
 	for _, text := range []string{
-		"", " 1", "1 ", "abc", "nan", "-nan", "1e", "1e+", "e5", ".", "-", "+", "--1", "1_000", "0x", "0x.", "0xg", "1p3", "0x1p",
+		"", " 1", "1 ", "abc", "nan", "-nan", "1e", "1e+", "e5", ".", "-", "+", "--1", "1_000", "0x",
+		"0x.", "0xg", "1p3", "0x1p",
 		"0b1", "0o7", "1e5000", "-1e5000", "1e-4960", "1e999999999999999999", "0x1p20000", "infinit", "1\x00", "1,5",
 		strings.Repeat("1", maxFloatText+1),
 	} {
@@ -92,7 +94,9 @@ func TestAmounts(t *testing.T) {
 }
 
 func TestAmountIsShort(t *testing.T) {
-	for n, want := range map[int64]int{0: 1, 1: 1, -1: 1, 127: 1, 128: 2, -128: 1, -129: 2, 32767: 2, math.MaxInt64: 8} {
+	for n, want := range map[int64]int{
+		0: 1, 1: 1, -1: 1, 127: 1, 128: 2, -128: 1, -129: 2, 32767: 2, math.MaxInt64: 8,
+	} {
 		if got := len(appendAmount(nil, amount{small: n})); got != want {
 			t.Errorf("%s takes %d bytes, want %d", strconv.FormatInt(n, 10), got, want)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Spot is where an element stands in a type whose elements have an order: of a list the name of its position, of a sorted set
-// the score and the member, of a stream the ID. Spots compare as byte strings.
+// Spot is where an element stands in a type whose elements have an order: of a list the name of its position, of a
+// sorted set the score and the member, of a stream the ID. Spots compare as byte strings.
 type Spot string
 
 // EndSpot is above the spots of all elements.
@@ -223,8 +223,8 @@ func Descend(o *object.Object, kind object.Kind, before Spot) iter.Seq[Spot] {
 	}
 }
 
-// SpotAt is the spot with so many others below it, false when there are no more than that. A negative rank counts from the
-// end, -1 being the last.
+// SpotAt is the spot with so many others below it, false when there are no more than that. A negative rank counts from
+// the end, -1 being the last.
 func SpotAt(o *object.Object, kind object.Kind, rank int64) (Spot, bool) {
 	if x := orderOf(o, kind); x != nil {
 		if rank < 0 {

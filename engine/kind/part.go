@@ -7,9 +7,10 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Part is what an object has from a cell on, as an object that can be copied by itself: fields come with their deadlines, and the first part has
-// all that is of no element. It takes about so many bytes, and has two elements at least: of a stream the head, and the first entry. Cells from end on are another part's, where end is not empty. next is where the next part begins, empty
-// behind the last.
+// Part is what an object has from a cell on, as an object that can be copied by itself: fields come with their
+// deadlines, and the first part has all that is of no element. It takes about so many bytes, and has two elements at
+// least: of a stream the head, and the first entry. Cells from end on are another part's, where end is not empty. next
+// is where the next part begins, empty behind the last.
 func Part(o *object.Object, from, end object.CellName, most int) (part *object.Object, next object.CellName) {
 	part = &object.Object{Context: o.Context}
 	attributes := o.HasAttributes(object.Hash)

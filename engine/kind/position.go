@@ -14,12 +14,13 @@ import (
 //	anchor, digits, time, node      an element that was inserted beside it: before it when the digits are below middle, else behind
 //
 // An anchor is the time of a push, counted from the origin upwards for pushes at the right and downwards for those at
-// the left (8 bytes), the node (8), and an index among what it pushed (1 to 9). So a push needs to read nothing of the list, its elements
-// stay together whatever comes beside them, and a position is as long after ten million pushes as after one. What a node
-// pushes is beyond all that it has seen, popped elements included, for its clock is: see causal.Clock.Observe.
+// the left (8 bytes), the node (8), and an index among what it pushed (1 to 9). So a push needs to read nothing of the
+// list, its elements stay together whatever comes beside them, and a position is as long after ten million pushes as
+// after one. What a node pushes is beyond all that it has seen, popped elements included, for its clock is: see
+// causal.Clock.Observe.
 //
-// Digits are chosen between those of the two neighbors (between). An anchor is not the beginning of another one, and a time
-// and a node are issued for one edit, so no two elements ever have one position.
+// Digits are chosen between those of the two neighbors (between). An anchor is not the beginning of another one, and a
+// time and a node are issued for one edit, so no two elements ever have one position.
 const (
 	origin     = 1 << 63
 	middle     = 0x80
@@ -107,9 +108,10 @@ func indexSize(first byte) int {
 // Gap is a place between two neighbors of a list: what the position of an element there begins with.
 type Gap string
 
-// gapBeside is the place beside an element at one side of it, where outer is the next there, or empty when there is none. It has
-// the anchor of the element, so nothing but what is inserted there concurrently can come between; and it is on the element's side of what was
-// pushed at that anchor, which may have been removed here and be there elsewhere. It is false when there is no room.
+// gapBeside is the place beside an element at one side of it, where outer is the next there, or empty when there is
+// none. It has the anchor of the element, so nothing but what is inserted there concurrently can come between; and it
+// is on the element's side of what was pushed at that anchor, which may have been removed here and be there elsewhere.
+// It is false when there is no room.
 func gapBeside(pivot, outer Spot, side Side) (Gap, bool) {
 	anchor := anchorOf(pivot)
 	low, high := "", string(pivot[len(anchor):])
@@ -144,17 +146,18 @@ func insertedName(dot causal.Dot, at Gap) object.CellName {
 }
 
 const (
-	// spareDigits is how many more digits are taken than are needed where those of the neighbors leave no room, so that many of the
-	// next fit without any.
+	// spareDigits is how many more digits are taken than are needed where those of the neighbors leave no room, so that
+	// many of the next fit without any.
 	spareDigits = 6
-	// stride is how far from a neighbor an element is put. A program that inserts one after the other at one place has 2¹³
-	// of them and more before digits are added; an order that halves the gap each time, the worst that can be, some 40.
+	// stride is how far from a neighbor an element is put. A program that inserts one after the other at one place has
+	// 2¹³ of them and more before digits are added; an order that halves the gap each time, the worst that can be, some
+	// 40.
 	stride = 1 << 36
 )
 
-// between chooses digits so that whatever begins with them is between what stands behind an anchor at two neighbors. It is
-// near the one with more digits, which was inserted later: most often the next comes between the new one and the other.
-// It is false when there is no room.
+// between chooses digits so that whatever begins with them is between what stands behind an anchor at two neighbors. It
+// is near the one with more digits, which was inserted later: most often the next comes between the new one and the
+// other. It is false when there is no room.
 func between(low, high string) (digits []byte, ok bool) {
 	gap, width := int64(0), 0
 	widen := func() {

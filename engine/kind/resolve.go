@@ -7,9 +7,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What is written over a part of what a client has seen, a field or all types but one, supersedes of that part what the node
-// holds, and no more: to claim that a context is covered says so of every cell. What the client has seen and the node has
-// not is a sibling when it arrives. A coordinator asks R replicas first.
+// What is written over a part of what a client has seen, a field or all types but one, supersedes of that part what the
+// node holds, and no more: to claim that a context is covered says so of every cell. What the client has seen and the
+// node has not is a sibling when it arrives. A coordinator asks R replicas first.
 
 // SetFieldSeen gives a field a value over what a client has seen of it. What else the node holds of it stays beside.
 func SetFieldSeen(e *object.Edit, field, value []byte, seen Seen) {
@@ -17,7 +17,10 @@ func SetFieldSeen(e *object.Edit, field, value []byte, seen Seen) {
 	stays := func(v *causal.Version) bool { return !seen.Context.Covers(v.Dot) }
 	c := e.Cell(name)
 	if c != nil {
-		going := &object.Cell{Name: name, Versions: slices.DeleteFunc(slices.Clone(c.Versions), func(v causal.Version) bool { return stays(&v) })}
+		going := &object.Cell{
+			Name:     name,
+			Versions: slices.DeleteFunc(slices.Clone(c.Versions), func(v causal.Version) bool { return stays(&v) }),
+		}
 		settleField(e, going, field)
 	} else {
 		noteInserted(e, object.Hash, field)

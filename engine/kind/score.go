@@ -20,8 +20,9 @@ const (
 	scoreEnd     = 1 + 8
 )
 
-// standing is a member of a sorted set taken apart: the score that was set last, and what each actor has counted since. Of
-// concurrent standings the newest base holds; of the totals of one actor, the latest; what any has settled is settled.
+// standing is a member of a sorted set taken apart: the score that was set last, and what each actor has counted since.
+// Of concurrent standings the newest base holds; of the totals of one actor, the latest; what any has settled is
+// settled.
 type standing struct {
 	hasBase bool
 	base    float64
@@ -71,8 +72,8 @@ func (s *standing) sum() dyadic {
 	return sum
 }
 
-// set is the standing after a score was set over this one: its totals are settled. own is the epoch in which the actor of the
-// dot goes on counting, 0 when it has to begin one.
+// set is the standing after a score was set over this one: its totals are settled. own is the epoch in which the actor
+// of the dot goes on counting, 0 when it has to begin one.
 func (s *standing) set(score float64, dot causal.Dot, own causal.Time) standing {
 	settled := s.settled.join(s.running)
 	if own != 0 {
@@ -103,8 +104,9 @@ func (s *standing) ownTotal(dot causal.Dot, epoch causal.Time) total {
 	return own
 }
 
-// ownEpoch is the epoch in which an actor goes on counting: the one in which its own version has a total as of itself. When
-// there is none, others have written over it, or it was removed, and what the actor counted after they saw it may come back.
+// ownEpoch is the epoch in which an actor goes on counting: the one in which its own version has a total as of itself.
+// When there is none, others have written over it, or it was removed, and what the actor counted after they saw it may
+// come back.
 func ownEpoch(versions []causal.Version, actor causal.Actor) causal.Time {
 	for i := range versions {
 		v := &versions[i]
@@ -165,8 +167,10 @@ func appendDot(b []byte, d causal.Dot) []byte {
 
 func dotAt(b []byte) causal.Dot {
 	return causal.Dot{
-		Actor: causal.Actor{Node: causal.Node(binary.BigEndian.Uint64(b)), Birth: causal.Time(binary.BigEndian.Uint64(b[8:]))},
-		Time:  causal.Time(binary.BigEndian.Uint64(b[16:])),
+		Actor: causal.Actor{
+			Node: causal.Node(binary.BigEndian.Uint64(b)), Birth: causal.Time(binary.BigEndian.Uint64(b[8:])),
+		},
+		Time: causal.Time(binary.BigEndian.Uint64(b[16:])),
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 
 func TestParseScore(t *testing.T) {
 	for text, want := range map[string]float64{
-		"1": 1, "-1.5": -1.5, "+3": 3, ".5": 0.5, "5.": 5, "1e3": 1000, "0x10": 16, "0x1p4": 16, "-0x.8": -0.5, "inf": math.Inf(1),
+		"1": 1, "-1.5": -1.5, "+3": 3, ".5": 0.5, "5.": 5, "1e3": 1000, "0x10": 16, "0x1p4": 16,
+		"-0x.8": -0.5, "inf": math.Inf(1),
 		"-Infinity": math.Inf(-1), "+INF": math.Inf(1), "0e999999": 0, "0x0p-9999": 0,
 		"4.9e-324": 5e-324, "1.7976931348623157e308": math.MaxFloat64,
 	} {
@@ -22,7 +23,8 @@ func TestParseScore(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		"", " 1", "1 ", "nan", "-nan", "x", "1e", "0x", "1_0", "0x_1", "1e400", "-1e400", "1e-400", "0x1p-2000", "--1", "1,5", "infinit", "1\x00",
+		"", " 1", "1 ", "nan", "-nan", "x", "1e", "0x", "1_0", "0x_1", "1e400", "-1e400", "1e-400", "0x1p-2000", "--1",
+		"1,5", "infinit", "1\x00",
 	} {
 		if x, ok := ParseScore([]byte(text)); ok {
 			t.Errorf("%q is %v, and is no score", text, x)
@@ -32,7 +34,8 @@ func TestParseScore(t *testing.T) {
 
 func TestParseReach(t *testing.T) {
 	for text, want := range map[string]Reach[float64]{
-		"": {}, "(": {Excluded: true}, "(1": {At: 1, Excluded: true}, " 1": {At: 1}, "( 1": {At: 1, Excluded: true}, "1e400": {At: math.Inf(1)},
+		"": {}, "(": {Excluded: true}, "(1": {At: 1, Excluded: true}, " 1": {At: 1}, "( 1": {At: 1, Excluded: true},
+		"1e400": {At: math.Inf(1)},
 		"(-inf": {At: math.Inf(-1), Excluded: true}, "1e-400": {},
 	} {
 		if r, ok := ParseReach([]byte(text)); !ok || r != want {

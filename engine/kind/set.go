@@ -9,8 +9,8 @@ import (
 // HasMember reports whether a set has a member. A nil object is a key that does not exist.
 func HasMember(o *object.Object, member []byte) bool { return has(o, object.Set, member) }
 
-// AddMember adds a member to a set, and reports whether it was not there. A present member is written again: an addition
-// wins over a removal that does not know of it.
+// AddMember adds a member to a set, and reports whether it was not there. A present member is written again: an
+// addition wins over a removal that does not know of it.
 func AddMember(e *object.Edit, member []byte) bool {
 	name := elementName(object.Set, member)
 	added := e.Cell(name) == nil

@@ -6,8 +6,8 @@ import (
 	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
-// A HyperLogLog is a string that holds a sketch, as in Redis. Sketches among the concurrent values of a string are one value,
-// which has counted what each of them has. It stands where the newest of them does.
+// A HyperLogLog is a string that holds a sketch, as in Redis. Sketches among the concurrent values of a string are one
+// value, which has counted what each of them has. It stands where the newest of them does.
 
 // sketched is the newest value of a string's cell, joined with the others when it is a sketch.
 func sketched(c *object.Cell) []byte {
@@ -51,8 +51,8 @@ func otherValues(c *object.Cell) []Sibling {
 	return out
 }
 
-// putSeen puts a value beside those that are left, which the client has not seen. A sketch takes the sketches in: they would be
-// shown as one anyway, and as versions of their own nothing would bound them.
+// putSeen puts a value beside those that are left, which the client has not seen. A sketch takes the sketches in: they
+// would be shown as one anyway, and as versions of their own nothing would bound them.
 func putSeen(e *object.Edit, value []byte, seen causal.Context) {
 	c := e.Cell(object.ValueCell)
 	if c == nil || !hyperloglog.Is(value) {

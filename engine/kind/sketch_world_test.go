@@ -13,8 +13,8 @@ import (
 	"github.com/kindredkv/kindred/internal/hyperloglog"
 )
 
-// sketchWorld is a world whose writes are of sketches, and of other strings now and then. The oracle is what each live write
-// has counted.
+// sketchWorld is a world whose writes are of sketches, and of other strings now and then. The oracle is what each live
+// write has counted.
 type sketchWorld struct {
 	*world
 	counted map[int]map[string]bool // by the write, nil for a write of no sketch

@@ -145,8 +145,8 @@ func LastEntry(o *object.Object) (StreamID, bool) {
 	return StreamID{}, false
 }
 
-// BeginStream is called before a stream is added to that may not exist. Groups and deadlines that another node has changed
-// while the key was removed must not come back with it.
+// BeginStream is called before a stream is added to that may not exist. Groups and deadlines that another node has
+// changed while the key was removed must not come back with it.
 func BeginStream(e *object.Edit) {
 	if o := e.Object(); o.Tombstone() && o.HasAttributes(object.Stream) {
 		Clear(e)
@@ -162,7 +162,8 @@ func MakeStream(e *object.Edit) {
 	}
 }
 
-// AddEntry adds an entry whose ID is above that of the head. automatic says that the ID is one of NextID, made as home or not.
+// AddEntry adds an entry whose ID is above that of the head. automatic says that the ID is one of NextID, made as home
+// or not.
 func AddEntry(e *object.Edit, id StreamID, values [][]byte, automatic, home bool) {
 	h := headOfCell(e.Cell(headCell))
 	h.Last, h.first = laterID(h.Last, id), earlierID(h.first, id)
@@ -218,8 +219,9 @@ func SetStream(e *object.Edit, last StreamID, added *uint64, maxDeleted *StreamI
 	h.put(e)
 }
 
-// FillStream makes a key that was cleared a stream of entries, which ascend, and of what they do not tell: the last ID, the greatest
-// that was removed, and how many were added. Under one ID there may be several. All are those of the actor of this edit.
+// FillStream makes a key that was cleared a stream of entries, which ascend, and of what they do not tell: the last ID,
+// the greatest that was removed, and how many were added. Under one ID there may be several. All are those of the actor
+// of this edit.
 func FillStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries iter.Seq2[StreamID, [][][]byte]) {
 	h := &StreamHead{Last: last, MaxDeleted: maxDeleted, first: last}
 	*h.writer(e.Dot().Actor) = streamWriter{actor: e.Dot().Actor, last: last, added: added}
@@ -230,8 +232,8 @@ func FillStream(e *object.Edit, last, maxDeleted StreamID, added uint64, entries
 	h.put(e)
 }
 
-// copyStream makes a stream of what o shows. Its entries are those of the actor that copies now, so positions of groups are
-// told by ID alone.
+// copyStream makes a stream of what o shows. Its entries are those of the actor that copies now, so positions of groups
+// are told by ID alone.
 func copyStream(e *object.Edit, o *object.Object) {
 	from := HeadOf(o)
 	FillStream(e, from.Last, from.MaxDeleted, from.Added(), func(yield func(StreamID, [][][]byte) bool) {

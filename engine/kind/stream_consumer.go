@@ -9,8 +9,8 @@ import (
 
 // Consumer is a consumer of a group. Of concurrent versions the later of each moment counts.
 type Consumer struct {
-	// Seen and Active are the Unix milliseconds at which it asked for entries last, and at which it was given some; Active is
-	// -1 when it never was.
+	// Seen and Active are the Unix milliseconds at which it asked for entries last, and at which it was given some;
+	// Active is -1 when it never was.
 	Seen, Active int64
 }
 
@@ -54,8 +54,8 @@ func PutConsumer(e *object.Edit, group, name []byte, c Consumer) {
 	e.Put(consumerName(group, name), binary.AppendVarint(binary.AppendVarint(nil, c.Seen), c.Active))
 }
 
-// RemoveConsumer removes a consumer and what is pending for it, and returns how much that was. It costs what is pending in
-// the group.
+// RemoveConsumer removes a consumer and what is pending for it, and returns how much that was. It costs what is pending
+// in the group.
 func RemoveConsumer(e *object.Edit, o *object.Object, group, name []byte) (pending int64) {
 	e.Remove(consumerName(group, name))
 	var ids []StreamID

@@ -5,8 +5,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// manyPassed is from how many entries on that were passed over in search of late ones it is noted that there are none, since
-// they were removed.
+// manyPassed is from how many entries on that were passed over in search of late ones it is noted that there are none,
+// since they were removed.
 const manyPassed = 64
 
 // Delivery is a step of a group through its stream.
@@ -123,8 +123,8 @@ func (s *streamCounts) first() (StreamID, bool) {
 	return s.firstID, s.some
 }
 
-// removedFrom reports whether an entry of that ID or a later one may have been removed from amid the stream. What was removed
-// from its beginning leaves no gap.
+// removedFrom reports whether an entry of that ID or a later one may have been removed from amid the stream. What was
+// removed from its beginning leaves no gap.
 func (s *streamCounts) removedFrom(id StreamID) bool {
 	if s.h.MaxDeleted == (StreamID{}) || s.h.MaxDeleted.Before(id) {
 		return false
@@ -133,8 +133,8 @@ func (s *streamCounts) removedFrom(id StreamID) bool {
 	return some && !s.h.MaxDeleted.Before(first)
 }
 
-// upTo is the number of entries that were added up to an ID where the counts tell it, as they do at the ends of the stream; else
-// EntriesUnknown.
+// upTo is the number of entries that were added up to an ID where the counts tell it, as they do at the ends of the
+// stream; else EntriesUnknown.
 func (s *streamCounts) upTo(id StreamID) int64 {
 	added := int64(s.h.Added())
 	first, some := s.first()

@@ -9,7 +9,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// What belongs to the groups of a stream are attributes: cells named by None (1 byte), the type (1), what it is (1), and of
+// What belongs to the groups of a stream are attributes: cells named by None (1 byte), the type (1), what it is (1),
+// and of
 //
 //	a group              its name
 //	a group's acks       its name
@@ -50,10 +51,10 @@ func withinGroup(what byte, group []byte) []byte {
 
 // StreamGroup is a consumer group: how far it has read.
 //
-// An ID alone could not tell that. Entries that were added on the other side of a partition arrive late, with IDs below those
-// that the group was given meanwhile, and would never be delivered. But the IDs of one actor are ascending and arrive in order,
-// so what is left is told by a position for each actor that has added entries. Nodes will not do: a node that has handed the
-// stream over and forgotten it adds entries that arrive without its earlier ones.
+// An ID alone could not tell that. Entries that were added on the other side of a partition arrive late, with IDs below
+// those that the group was given meanwhile, and would never be delivered. But the IDs of one actor are ascending and
+// arrive in order, so what is left is told by a position for each actor that has added entries. Nodes will not do: a
+// node that has handed the stream over and forgotten it adds entries that arrive without its earlier ones.
 type StreamGroup struct {
 	// Last is the greatest ID that was delivered, or that the group was set to.
 	Last StreamID
@@ -120,7 +121,8 @@ func cellsFrom(o *object.Object, prefix, rest []byte) iter.Seq2[string, *object.
 			return
 		}
 		for c := range o.From(object.CellName(slices.Concat(prefix, rest))) {
-			if len(c.Name) < len(prefix) || string(c.Name[:len(prefix)]) != string(prefix) || !yield(string(c.Name[len(prefix):]), c) {
+			if len(c.Name) < len(prefix) || string(c.Name[:len(prefix)]) != string(prefix) ||
+				!yield(string(c.Name[len(prefix):]), c) {
 				return
 			}
 		}
@@ -206,7 +208,8 @@ func (g *StreamGroup) join(o *StreamGroup) {
 }
 
 func (g *StreamGroup) find(actor causal.Actor) (int, bool) {
-	return slices.BinarySearchFunc(g.seen, actor, func(s streamPosition, actor causal.Actor) int { return s.actor.Compare(actor) })
+	return slices.BinarySearchFunc(g.seen, actor,
+		func(s streamPosition, actor causal.Actor) int { return s.actor.Compare(actor) })
 }
 
 // reach notes that the entries of an actor are delivered up to an ID.
@@ -226,8 +229,9 @@ func (g *StreamGroup) position(actor causal.Actor) StreamID {
 	return laterID(g.base, g.before)
 }
 
-// undelivered is the ID behind which to look for entries that the group was not given, and whether there may be some: what is
-// behind Last, and what actors have added beyond the group's positions. A group that has all does not look at the entries.
+// undelivered is the ID behind which to look for entries that the group was not given, and whether there may be some:
+// what is behind Last, and what actors have added beyond the group's positions. A group that has all does not look at
+// the entries.
 func (g *StreamGroup) undelivered(h *StreamHead) (some bool, behind StreamID) {
 	behind = g.Last
 	for i := range h.writers {

@@ -8,20 +8,20 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// headCell is in every stream, so that a stream without entries exists. Its name is shorter than that of any entry, and it
-// is the first cell of the type.
+// headCell is in every stream, so that a stream without entries exists. Its name is shorter than that of any entry, and
+// it is the first cell of the type.
 var headCell = object.CellName([]byte{byte(object.Stream)})
 
-// StreamHead is what a stream knows besides its entries. Of concurrent versions the greater of each part counts. A store that writes
-// it has joined those it holds, so in general there is one.
+// StreamHead is what a stream knows besides its entries. Of concurrent versions the greater of each part counts. A
+// store that writes it has joined those it holds, so in general there is one.
 type StreamHead struct {
 	// Last is the ID of the entry added last, which later ones must exceed, whether or not it is still there.
 	Last StreamID
 	// MaxDeleted is the greatest ID that XDEL has removed.
 	MaxDeleted StreamID
-	// first is an ID below which there are no entries. Without it a stream that is trimmed all the time would be walked from
-	// where it once began, over what a store still knows of removed rows. It holds across nodes as the least of all versions:
-	// for each entry there is one whose writer has seen it.
+	// first is an ID below which there are no entries. Without it a stream that is trimmed all the time would be walked
+	// from where it once began, over what a store still knows of removed rows. It holds across nodes as the least of
+	// all versions: for each entry there is one whose writer has seen it.
 	first StreamID
 	// home is the node that numbers automatic IDs 0, 1, 2, see NextID; 0 for none so far.
 	home causal.Node
@@ -31,16 +31,16 @@ type StreamHead struct {
 	before uint64
 }
 
-// streamWriter is what one actor has added to a stream. Its IDs are ascending, and a store with one of its entries has, or had, all
-// before.
+// streamWriter is what one actor has added to a stream. Its IDs are ascending, and a store with one of its entries has,
+// or had, all before.
 type streamWriter struct {
 	actor causal.Actor
 	last  StreamID
 	added uint64
 }
 
-// maxWriters bounds the actors that a stream and its groups keep apart: a node becomes another with each restart. What an earlier
-// one has added while cut off is no longer told from what was delivered if it arrives after so many others.
+// maxWriters bounds the actors that a stream and its groups keep apart: a node becomes another with each restart. What
+// an earlier one has added while cut off is no longer told from what was delivered if it arrives after so many others.
 const maxWriters = 16
 
 // HeadOf is the head of a stream, an empty one when it does not exist.
@@ -71,9 +71,9 @@ func (h *StreamHead) Added() (n uint64) {
 	return n
 }
 
-// IsHome reports whether a node is the stream's home, which only the first primary of the key's slot becomes: nodes agree
-// on which node that is, though some are cut off. A stream keeps its home when the ring changes, since nodes may learn of that at
-// different times. first says that the node is that primary.
+// IsHome reports whether a node is the stream's home, which only the first primary of the key's slot becomes: nodes
+// agree on which node that is, though some are cut off. A stream keeps its home when the ring changes, since nodes may
+// learn of that at different times. first says that the node is that primary.
 func (h *StreamHead) IsHome(node causal.Node, first bool) bool {
 	return h.home == node || h.home == 0 && first
 }
@@ -93,7 +93,8 @@ func (h *StreamHead) join(o *StreamHead) {
 
 // writer is the part of an actor, which is made if there is none.
 func (h *StreamHead) writer(actor causal.Actor) *streamWriter {
-	at, ok := slices.BinarySearchFunc(h.writers, actor, func(w streamWriter, actor causal.Actor) int { return w.actor.Compare(actor) })
+	at, ok := slices.BinarySearchFunc(h.writers, actor,
+		func(w streamWriter, actor causal.Actor) int { return w.actor.Compare(actor) })
 	if !ok {
 		h.writers = slices.Insert(h.writers, at, streamWriter{actor: actor})
 	}

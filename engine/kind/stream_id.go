@@ -81,9 +81,9 @@ func idOf(name string) (StreamID, bool) {
 	return StreamID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, true
 }
 
-// Automatic IDs are made without asking anybody, so no two nodes may make the same one. A node has a tag, 40 bits of its
-// number, at the low end of the sequence number, and a count above it. Only one node, the stream's home, numbers 0, 1, 2
-// as a single server does: below 1<<tagBits, where no tagged number is, or with a tag of 0.
+// Automatic IDs are made without asking anybody, so no two nodes may make the same one. A node has a tag, 40 bits of
+// its number, at the low end of the sequence number, and a count above it. Only one node, the stream's home, numbers 0,
+// 1, 2 as a single server does: below 1<<tagBits, where no tagged number is, or with a tag of 0.
 const tagBits = 40
 
 func tagOf(node causal.Node) uint64 {
@@ -110,7 +110,8 @@ func (h *StreamHead) NextID(dot causal.Dot, home bool) (StreamID, bool) {
 	return h.NextIDIn(ms, dot, false)
 }
 
-// NextIDIn is NextID with a given millisecond, for as long as the sequence numbers in it last; then with the one behind it.
+// NextIDIn is NextID with a given millisecond, for as long as the sequence numbers in it last; then with the one behind
+// it.
 func (h *StreamHead) NextIDIn(ms uint64, dot causal.Dot, home bool) (StreamID, bool) {
 	id := StreamID{MS: ms}
 	switch counted := h.Last.Seq >> tagBits; {

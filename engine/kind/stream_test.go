@@ -34,7 +34,10 @@ func TestAutomaticIDsNeverMeet(t *testing.T) {
 		made := map[StreamID]causal.Node{}
 		start := StreamHead{}
 		if rapid.Bool().Draw(t, "there was one") {
-			start.Last = StreamID{1000, rapid.SampledFrom([]uint64{0, 7, 1<<tagBits - 1, 1 << tagBits, 1<<50 + 3, math.MaxUint64}).Draw(t, "last")}
+			start.Last = StreamID{
+				1000, rapid.SampledFrom([]uint64{0, 7, 1<<tagBits - 1, 1 << tagBits, 1<<50 + 3, math.MaxUint64}).Draw(t,
+					"last"),
+			}
 		}
 		for node := causal.Node(1); node <= 4; node++ {
 			h, time := start, causal.TimeAt(1000)
@@ -120,7 +123,8 @@ func TestStreamAndRemovalOfTheKey(t *testing.T) {
 	})
 	gone := at(base, 1, 20, Clear)
 	both := object.Join(gone, at(base, 2, 15, xadd(3)))
-	if got := streamIDs(both); !slices.Equal(got, []uint64{3}) || both.Tombstone() || HeadOf(both).Last != (StreamID{3, 0}) {
+	got := streamIDs(both)
+	if !slices.Equal(got, []uint64{3}) || both.Tombstone() || HeadOf(both).Last != (StreamID{3, 0}) {
 		t.Errorf("DEL and XADD leave %v, %+v", got, HeadOf(both))
 	}
 	// Reading does not bring the key back, and a write that makes it again gets a new stream.
@@ -133,7 +137,8 @@ func TestStreamAndRemovalOfTheKey(t *testing.T) {
 		t.Fatalf("DEL and XREADGROUP leave %+v", both)
 	}
 	again := at(both, 1, 30, xadd(9))
-	if GroupOf(again, theGroup) != nil || again.HasAttributes(object.Stream) || !slices.Equal(streamIDs(again), []uint64{9}) {
+	if GroupOf(again, theGroup) != nil || again.HasAttributes(object.Stream) ||
+		!slices.Equal(streamIDs(again), []uint64{9}) {
 		t.Errorf("made again: %+v", again)
 	}
 }
@@ -195,7 +200,8 @@ func TestRemovedLateEntriesAreNotLookedForTwice(t *testing.T) {
 			xadd(10 + i)(e)
 		}
 	})
-	a = at(a, 1, 30, func(e *object.Edit) { Deliver(a, GroupOf(a, theGroup), 0, func(*StreamEntry) {}).Put(e, theGroup) })
+	a = at(a, 1, 30,
+		func(e *object.Edit) { Deliver(a, GroupOf(a, theGroup), 0, func(*StreamEntry) {}).Put(e, theGroup) })
 	b := at(base, 2, 20, xadd(5))
 	b = at(b, 2, 30, func(e *object.Edit) { RemoveEntry(e, StreamID{5, 0}) })
 	o := object.Join(a, b)

@@ -28,7 +28,8 @@ type StreamTrim struct {
 	Policy      ReferencePolicy
 }
 
-// trimBlock is the number of entries that an approximate trim removes at once: Redis's default of stream-node-max-entries.
+// trimBlock is the number of entries that an approximate trim removes at once: Redis's default of
+// stream-node-max-entries.
 const trimBlock = 100
 
 // Drop removes what Doomed has named of the stream o, as the policy says.

@@ -12,9 +12,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// streamWorld is a world whose replicas hold a stream with a group. Node 1 is the first primary. The oracle says after every
-// step which entries a replica must have and what must be pending there, and that no automatic ID is made twice, none goes
-// backwards on its node, and no node delivers an entry again that it knows as delivered.
+// streamWorld is a world whose replicas hold a stream with a group. Node 1 is the first primary. The oracle says after
+// every step which entries a replica must have and what must be pending there, and that no automatic ID is made twice,
+// none goes backwards on its node, and no node delivers an entry again that it knows as delivered.
 type streamWorld struct {
 	*world
 	did       map[*op]*streamOp
@@ -356,7 +356,8 @@ func (w *streamWorld) settle() {
 	if got, want := pendingText(copied), pendingText(r.object); got != want {
 		w.t.Fatalf("a copy has %q pending, want %q", got, want)
 	}
-	if a, b := HeadOf(r.object), HeadOf(copied); a.Last != b.Last || a.Added() != b.Added() || StreamLength(copied) != StreamLength(r.object) {
+	a, b := HeadOf(r.object), HeadOf(copied)
+	if a.Last != b.Last || a.Added() != b.Added() || StreamLength(copied) != StreamLength(r.object) {
 		w.t.Fatalf("copied %+v to %+v", a, b)
 	}
 }

@@ -25,8 +25,8 @@ type Sibling struct {
 	Value []byte
 }
 
-// Values are the concurrent values of a string, first that which is shown, the others from newer to older. Increments are
-// part of the first. Equal values are no conflict: the newest stands for all of them.
+// Values are the concurrent values of a string, first that which is shown, the others from newer to older. Increments
+// are part of the first. Equal values are no conflict: the newest stands for all of them.
 func Values(o *object.Object) []Sibling {
 	if o == nil {
 		return nil
@@ -55,8 +55,8 @@ func Conflicted(o *object.Object) bool {
 	return c != nil && len(c.Versions) > 1 && len(Values(o)) > 1
 }
 
-// Set writes the whole value over all that the node holds of the key, of any type. The key's deadline goes, or stays with
-// keepTTL. The value is not copied: it must stay as it is for as long as the result of the edit is looked at.
+// Set writes the whole value over all that the node holds of the key, of any type. The key's deadline goes, or stays
+// with keepTTL. The value is not copied: it must stay as it is for as long as the result of the edit is looked at.
 func Set(e *object.Edit, value []byte, keepTTL bool) {
 	deadline := object.NoDeadline
 	if keepTTL {
@@ -105,8 +105,9 @@ func Clear(e *object.Edit) {
 	}
 }
 
-// Copy makes the key what o is, with its deadline and all that SIBLINGS shows: its types, and the concurrent values of a string and of
-// fields, from the oldest to that which shows. later is called between them, and gives what follows a later dot.
+// Copy makes the key what o is, with its deadline and all that SIBLINGS shows: its types, and the concurrent values of
+// a string and of fields, from the oldest to that which shows. later is called between them, and gives what follows a
+// later dot.
 func Copy(e *object.Edit, o *object.Object, later func()) {
 	Clear(e)
 	kinds := o.Kinds()
@@ -157,8 +158,8 @@ func putSiblings(e *object.Edit, name object.CellName, values []Sibling, payload
 
 func everything(causal.Dot) bool { return true }
 
-// removed adds to left the totals that a removal of what seen covers settles: those of increments that go, and those that
-// were left by values that go.
+// removed adds to left the totals that a removal of what seen covers settles: those of increments that go, and those
+// that were left by values that go.
 func removed(o *object.Object, seen func(causal.Dot) bool, left settled) settled {
 	for _, c := range o.Prefixed(stringPrefix) {
 		if v := c.Newest(); c.Name != object.ValueCell && seen(v.Dot) {

@@ -7,7 +7,8 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Commands that look at a part of a string, or change one, do so through these functions: a long string is not read for it.
+// Commands that look at a part of a string, or change one, do so through these functions: a long string is not read for
+// it.
 
 // isText reports whether the string that o shows is its text, and that alone.
 func isText(o *object.Object) bool { return o.Text() != nil && len(o.Prefixed(stringPrefix)) == 1 }
@@ -20,7 +21,8 @@ func Length(o *object.Object) int {
 	return len(Value(o))
 }
 
-// Substring is the bytes of the string from one on that are below another. What is beyond its end is left out. They must not be changed.
+// Substring is the bytes of the string from one on that are below another. What is beyond its end is left out. They
+// must not be changed.
 func Substring(o *object.Object, from, to int) []byte {
 	if isText(o) {
 		t := o.Text()
@@ -32,7 +34,8 @@ func Substring(o *object.Object, from, to int) []byte {
 	return value[min(from, to):to:to]
 }
 
-// Overwrite puts part into the string at a place, with zeros where the string ends before it. The key keeps its deadline.
+// Overwrite puts part into the string at a place, with zeros where the string ends before it. The key keeps its
+// deadline.
 func Overwrite(e *object.Edit, at int, part []byte) {
 	o := e.Object()
 	size := max(Length(o), at+len(part))

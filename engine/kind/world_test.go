@@ -15,8 +15,8 @@ import (
 )
 
 // world is a few replicas of one string. Clients write at any of them; deltas are lost, late, reordered and duplicated;
-// replicas join, start new births, and forget what they have handed over. An oracle follows which write knew of which, and
-// says after every step what each replica must show.
+// replicas join, start new births, and forget what they have handed over. An oracle follows which write knew of which,
+// and says after every step what each replica must show.
 type world struct {
 	t        *rapid.T
 	now      causal.Time
@@ -203,7 +203,8 @@ func (w *world) step() {
 	case 2, 3, 4:
 		w.add(r, int64(w.int("delta", -9, 9)))
 	case 5:
-		w.addFloat(r, rapid.SampledFrom([]string{"0.1", "-2.75", "3", "1e-17", "123456789.000000001"}).Draw(w.t, "delta"))
+		w.addFloat(r,
+			rapid.SampledFrom([]string{"0.1", "-2.75", "3", "1e-17", "123456789.000000001"}).Draw(w.t, "delta"))
 	case 6:
 		w.set(r, append(bytes.Clone(Value(r.object)), '1')) // APPEND
 	case 7:

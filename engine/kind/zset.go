@@ -8,11 +8,12 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// A member of a sorted set is a cell. Each version says the member's whole standing: what it was set to, what was counted on
-// top of that, and which nodes did. So a write supersedes all that its node holds, an increment too, and a score that outlives a removal
-// on another node brings the whole score with it.
+// A member of a sorted set is a cell. Each version says the member's whole standing: what it was set to, what was
+// counted on top of that, and which nodes did. So a write supersedes all that its node holds, an increment too, and a
+// score that outlives a removal on another node brings the whole score with it.
 
-// Score is the score of a member of a sorted set; false when it is not there. A nil object is a key that does not exist.
+// Score is the score of a member of a sorted set; false when it is not there. A nil object is a key that does not
+// exist.
 func Score(o *object.Object, member []byte) (float64, bool) {
 	if o == nil {
 		return 0, false
@@ -52,8 +53,8 @@ func scoreOf(versions []causal.Version) float64 {
 
 func isScoreSet(v *causal.Version) bool { return len(v.Payload) > 0 && v.Payload[0] == scoreSet }
 
-// SetScore gives a member a score, over all that the node holds of it, and reports whether the member is new. The score must
-// be a number; -0 is 0.
+// SetScore gives a member a score, over all that the node holds of it, and reports whether the member is new. The score
+// must be a number; -0 is 0.
 func SetScore(e *object.Edit, member []byte, score float64) bool {
 	name := elementName(object.ZSet, member)
 	s, own, there := standingIn(e, name)
@@ -63,8 +64,8 @@ func SetScore(e *object.Edit, member []byte, score float64) bool {
 	return !there
 }
 
-// AddToScore adds to the score of a member, 0 when it is not there, and returns what it shows then and whether it is new. The
-// sum must be a number. An infinity is set rather than counted, and so is a score that too many have counted.
+// AddToScore adds to the score of a member, 0 when it is not there, and returns what it shows then and whether it is
+// new. The sum must be a number. An infinity is set rather than counted, and so is a score that too many have counted.
 func AddToScore(e *object.Edit, member []byte, delta float64) (score float64, added bool) {
 	name := elementName(object.ZSet, member)
 	s, own, there := standingIn(e, name)

@@ -165,9 +165,9 @@ func (r *MemberRange) among(score float64) SpotRange {
 	return out
 }
 
-// RangeOfMembers is a range of the members of a sorted set that all have the same score, which is what such ranges are for.
-// With several scores it is the run that Redis finds: it begins at the first member that is not below the range, seen upwards
-// or downwards, and ends at the first that is beyond it.
+// RangeOfMembers is a range of the members of a sorted set that all have the same score, which is what such ranges are
+// for. With several scores it is the run that Redis finds: it begins at the first member that is not below the range,
+// seen upwards or downwards, and ends at the first that is beyond it.
 func RangeOfMembers(o *object.Object, r MemberRange, reverse bool) SpotRange {
 	first, ok := SpotAt(o, object.ZSet, 0)
 	if !ok {

@@ -81,7 +81,8 @@ func TestRangesOfMembers(t *testing.T) {
 		h := drawHeld(t, []float64{rapid.SampledFrom(fewScores).Draw(t, "the score")})
 		r := MemberRange{drawMemberReach(t), drawMemberReach(t)}
 		o := h.object()
-		h.compare(t, o, RangeOfMembers(o, r, false), func(s Spot) bool { return r.reaches(s.Member()) && r.stays(s.Member()) })
+		h.compare(t, o, RangeOfMembers(o, r, false),
+			func(s Spot) bool { return r.reaches(s.Member()) && r.stays(s.Member()) })
 	})
 }
 
@@ -107,14 +108,18 @@ func TestRangesOfRanks(t *testing.T) {
 
 // With several scores a range of members is a run that ends at the first member beyond it.
 func TestRangeOfMembersWithSeveralScores(t *testing.T) {
-	h := held{ScoreSpot(0, "b"), ScoreSpot(1, "d"), ScoreSpot(2, "a"), ScoreSpot(3, "c"), ScoreSpot(4, "e"), ScoreSpot(5, "f")}
+	h := held{
+		ScoreSpot(0, "b"), ScoreSpot(1, "d"), ScoreSpot(2, "a"), ScoreSpot(3, "c"),
+		ScoreSpot(4, "e"), ScoreSpot(5, "f"),
+	}
 	o := h.object()
 	for _, c := range []struct {
 		low, high string
 		reverse   bool
 		want      string
 	}{
-		{"a", "c", false, "[b]"}, {"b", "f", false, "[b d a c e f]"}, {"c", "e", false, "[d a c e]"}, {"c", "e", true, "[e c]"},
+		{"a", "c", false, "[b]"}, {"b", "f", false, "[b d a c e f]"}, {"c", "e", false, "[d a c e]"},
+		{"c", "e", true, "[e c]"},
 		{"x", "z", false, "[]"}, {"0", "9", true, "[]"}, {"bb", "c", false, "[]"}, {"b", "bb", true, "[]"},
 	} {
 		r := RangeOfMembers(o, MemberRange{Reach[string]{At: c.low}, Reach[string]{At: c.high}}, c.reverse)

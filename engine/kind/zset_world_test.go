@@ -29,7 +29,8 @@ var theMember = []byte("member")
 
 func newScoreWorld(t *rapid.T) scoreWorld { return scoreWorld{newWorld(t), map[*op]*scoreOp{}} }
 
-// history are the writes that the member's score is made of at r: all that those were based on that nothing has replaced.
+// history are the writes that the member's score is made of at r: all that those were based on that nothing has
+// replaced.
 func (w scoreWorld) history(r *replica) opSet {
 	dead, history := opSet{}, opSet{}
 	for i := range r.knows {
@@ -43,7 +44,8 @@ func (w scoreWorld) history(r *replica) opSet {
 	return history
 }
 
-// shows is the score that a replica must show: the newest that was set, and the increments that no score that was set has seen.
+// shows is the score that a replica must show: the newest that was set, and the increments that no score that was set
+// has seen.
 func (w scoreWorld) shows(r *replica) (float64, bool) {
 	history := w.history(r)
 	var base *op
@@ -147,7 +149,8 @@ func (w scoreWorld) settle() { w.settleAll(w.check) }
 // Whatever is counted, one node counts as Redis does.
 func TestCountingIsAddingFloats(t *testing.T) {
 	float := rapid.OneOf(rapid.Float64(), rapid.Float64Range(-10, 10), rapid.SampledFrom([]float64{
-		0, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64, math.Inf(1), math.Inf(-1), 0.1, 1e300, 1e-300, 0x1p-1022,
+		0, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64, math.Inf(1), math.Inf(-1), 0.1,
+		1e300, 1e-300, 0x1p-1022,
 	}))
 	rapid.Check(t, func(t *rapid.T) {
 		w := newScoreWorld(t)

@@ -8,7 +8,8 @@ import (
 )
 
 // CellsAhead are cells that are about to be looked up. Finding one among many is a chain of waits for memory.
-// All are named first and sought together, so that their waits overlap. The zero value is ready, for one goroutine at a time.
+// All are named first and sought together, so that their waits overlap. The zero value is ready, for one goroutine at a
+// time.
 type CellsAhead struct {
 	sought []cache.Sought
 	names  []byte

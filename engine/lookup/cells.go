@@ -9,7 +9,8 @@ import (
 
 // Cells that commands name are in the hot cache beside objects, by the same rule: see row.Generation.CacheKey.
 
-// CellIn is a cell as a record of the hot cache has it, which may be nil. It is known not to be there when versions are none.
+// CellIn is a cell as a record of the hot cache has it, which may be nil. It is known not to be there when versions are
+// none.
 func CellIn(r cache.Record) (versions []causal.Version, known bool, err error) {
 	if r == nil {
 		return nil, false, nil

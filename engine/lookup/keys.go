@@ -1,9 +1,10 @@
 // Package lookup finds out what a store has of a key, beside the appliers, which change it.
 //
-// A look-up asks the hot cache, then the filter of keys that are present, then the disk. What the cache did not have is offered to the applier of the key's slot,
-// for it alone inserts (cache.Offers).
+// A look-up asks the hot cache, then the filter of keys that are present, then the disk. What the cache did not have is
+// offered to the applier of the key's slot, for it alone inserts (cache.Offers).
 //
-// An object that was found may have its cells in rows. They are read when somebody looks at them (rows.go), or all as of one moment (moment.go).
+// An object that was found may have its cells in rows. They are read when somebody looks at them (rows.go), or all as
+// of one moment (moment.go).
 package lookup
 
 import (
@@ -49,11 +50,12 @@ func New(d *disk.Disk, c *cache.Cache, present *presence.Keys, parts []*Part) *K
 
 func (k *Keys) part(slot object.Slot) *Part { return k.parts[int(slot)*len(k.parts)/object.Slots] }
 
-// Rename says that a key has taken the rows of another: from then on a reader looks whose the rows are that it has found.
+// Rename says that a key has taken the rows of another: from then on a reader looks whose the rows are that it has
+// found.
 func (k *Keys) Rename() { k.renamed.Store(true) }
 
-// Get returns what the store knows of a key, tombstones and expired objects included; nil when it knows nothing. Cells in rows
-// are read when they are looked at, and may be newer than the object: see Whole.
+// Get returns what the store knows of a key, tombstones and expired objects included; nil when it knows nothing. Cells
+// in rows are read when they are looked at, and may be newer than the object: see Whole.
 func (k *Keys) Get(key object.Key) (*object.Object, error) {
 	r, err := k.Load(key)
 	if err != nil {
@@ -75,8 +77,8 @@ func (k *Keys) Load(key object.Key) (cache.Record, error) {
 	return k.loadFrom(key, false)
 }
 
-// LoadShort is Load but for a row that is in pieces and not cached. Putting it together takes long; of that it returns what the store has in the
-// place of the object: see IsShort.
+// LoadShort is Load but for a row that is in pieces and not cached. Putting it together takes long; of that it returns
+// what the store has in the place of the object: see IsShort.
 func (k *Keys) LoadShort(key object.Key) (cache.Record, error) {
 	if r := k.cache.Get(key); r != nil {
 		return r, nil
@@ -90,7 +92,8 @@ func (k *Keys) LoadShort(key object.Key) (cache.Record, error) {
 // MayHave reports whether the store may have a row of a key. It is asked before the disk.
 func (k *Keys) MayHave(key object.Key) bool { return k.present.Has(merkle.HashOf(key)) }
 
-// loadFrom reads a key from the disk, and offers it to the hot cache. A key that is not there is worth its entry too: every file may have it.
+// loadFrom reads a key from the disk, and offers it to the hot cache. A key that is not there is worth its entry too:
+// every file may have it.
 func (k *Keys) loadFrom(key object.Key, short bool) (cache.Record, error) {
 	part := k.part(key.Slot())
 	seen := part.Offers.Committed()
@@ -107,8 +110,8 @@ func (p *Part) offer(key object.Key, r cache.Record, seen uint64) {
 	}
 }
 
-// Read reads a row from the disk, if short without its pieces. It does so by an iterator, which unlike Pebble's Get asks the filters of the lowest level too: a key
-// that is not there is found out in a fifth of the time.
+// Read reads a row from the disk, if short without its pieces. It does so by an iterator, which unlike Pebble's Get
+// asks the filters of the lowest level too: a key that is not there is found out in a fifth of the time.
 func (k *Keys) Read(key object.Key, short bool) (r cache.Record, err error) {
 	if r = k.disk.Dirty(key); r != nil {
 		return r, nil
@@ -198,7 +201,8 @@ func (k *Keys) Whole(key object.Key, most int64) (whole *object.Object, err erro
 	return o.Whole(), nil
 }
 
-// Many looks at many keys, as of the first look or later, through one iterator. It offers nothing to the hot cache, and long payloads may be missing.
+// Many looks at many keys, as of the first look or later, through one iterator. It offers nothing to the hot cache, and
+// long payloads may be missing.
 type Many struct {
 	keys *Keys
 	rows *disk.Fresh

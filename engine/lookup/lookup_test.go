@@ -61,7 +61,8 @@ func (w *world) write(rows map[string][]byte) {
 
 // take has the applier of a key take what was offered.
 func (w *world) take(key object.Key) {
-	w.part(key.Slot()).Offers.Take(w.cache.NewWriter(), func(offered, cached cache.Record) bool { return !IsShort(offered) && IsShort(cached) })
+	w.part(key.Slot()).Offers.Take(w.cache.NewWriter(),
+		func(offered, cached cache.Record) bool { return !IsShort(offered) && IsShort(cached) })
 }
 
 func written(payload []byte) *object.Object {
@@ -75,7 +76,9 @@ func TestWhatIsFoundIsCached(t *testing.T) {
 	w := open(t)
 	for i := range 4 { // in both parts
 		key := object.Key{Name: fmt.Sprint("k", i)}
-		w.write(map[string][]byte{string(row.AppendKey(nil, key)): row.Append(nil, w.disk.Epoch(), written([]byte("v")))})
+		w.write(map[string][]byte{
+			string(row.AppendKey(nil, key)): row.Append(nil, w.disk.Epoch(), written([]byte("v"))),
+		})
 		for _, cached := range []bool{false, true} {
 			if (w.cache.Get(key) != nil) != cached {
 				t.Errorf("%s is cached: %t", key.Name, !cached)
@@ -134,14 +137,17 @@ func (r *reader) Ended() bool     { return r.err != nil }
 func TestCellsInRows(t *testing.T) {
 	w := open(t)
 	key := object.Key{Name: "hash"}
-	versions := []causal.Version{{Dot: causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1}, Payload: []byte("v")}}
+	versions := []causal.Version{
+		{Dot: causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1}, Payload: []byte("v")},
+	}
 	put := func(at causal.Time, fields int) {
 		kept := &object.Outline{Generation: at}
 		rows := map[string][]byte{}
 		for i := range fields {
 			c := object.Cell{Name: object.CellName(fmt.Sprintf("%c%d", object.Hash, i)), Versions: versions}
 			kept.Replace(&object.Cell{Name: c.Name}, &c)
-			rows[string(row.Generation{Slot: key.Slot(), At: at}.AppendCell(nil, c.Name))] = object.AppendVersions(nil, versions)
+			rows[string(row.Generation{Slot: key.Slot(), At: at}.AppendCell(nil, c.Name))] = object.AppendVersions(nil,
+				versions)
 		}
 		o := &object.Object{Context: causal.Context{}.With(versions[0].Dot), Outline: kept}
 		rows[string(row.AppendKey(nil, key))] = row.Append(nil, w.disk.Epoch(), o)

@@ -12,7 +12,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Moment is an object as of one moment, for a body that may look at it for as long as it likes. The zero value has none.
+// Moment is an object as of one moment, for a body that may look at it for as long as it likes. The zero value has
+// none.
 type Moment struct {
 	Object *object.Object // nil when the store knew nothing
 
@@ -54,7 +55,9 @@ func (m *Moment) read(find func(causal.Time, object.Kind) *rank.Widths) (err err
 			m.hold(k, w)
 		}
 	}
-	m.Object.Outline.Rows = momentRows{disk.Frozen{Of: m.iter, Generation: row.Generation{Slot: m.key.Slot(), At: at}, Fail: m.body.Fail}, m}
+	m.Object.Outline.Rows = momentRows{
+		disk.Frozen{Of: m.iter, Generation: row.Generation{Slot: m.key.Slot(), At: at}, Fail: m.body.Fail}, m,
+	}
 	return nil
 }
 
@@ -120,7 +123,8 @@ func (r momentRows) Ranks(k object.Kind) (*rank.Widths, object.Rows, func()) {
 	return w, r, func() {}
 }
 
-// made has counts made for all callers that come, and returns them if the object has not changed meanwhile, nil if it has.
+// made has counts made for all callers that come, and returns them if the object has not changed meanwhile, nil if it
+// has.
 func (r momentRows) made(k object.Kind) *rank.Widths {
 	_, _, done := r.keys.Rows(r.Generation, r.Fail).Ranks(k)
 	done()

@@ -19,11 +19,13 @@ import (
 // be gone, when the key was cleared and the generation dropped. What holds then is what the key has become:
 //
 //  1. The view reads an object with generation 1.
-//  2. The key is cleared and written again, with generation 2. The appliers publish that before generation 1 is dropped.
-//  3. The view does not find a cell, or opens an iterator. It looks at the object again, finds generation 2, and reads there.
+//  2. The key is cleared and written again, with generation 2. The appliers publish that before generation 1 is
+//     dropped.
+//  3. The view does not find a cell, or opens an iterator. It looks at the object again, finds generation 2, and reads
+//     there.
 //
-// When the object still has generation 1, nothing of it was dropped before that look. A key that was renamed takes its generation along, so
-// what is found there may belong to another key by now: the same look tells.
+// When the object still has generation 1, nothing of it was dropped before that look. A key that was renamed takes its
+// generation along, so what is found there may belong to another key by now: the same look tells.
 type rows struct {
 	ranks.Rows
 	keys   *Keys
@@ -100,8 +102,8 @@ func (r rows) Back(before object.CellName, visit func(*object.Cell) bool) {
 	r.walk(before, true, visit)
 }
 
-// walk walks over the rows from a name on, or over those below it: first those that are in memory, then those in the store. A body
-// that cannot begin again finds all of them in the store.
+// walk walks over the rows from a name on, or over those below it: first those that are in memory, then those in the
+// store. A body that cannot begin again finds all of them in the store.
 func (r rows) walk(at object.CellName, back bool, visit func(*object.Cell) bool) {
 	step := func(c *object.Cell) bool { return r.reader.Step() && visit(c) }
 	var n *runs.Shown
@@ -118,8 +120,8 @@ func (r rows) walk(at object.CellName, back bool, visit func(*object.Cell) bool)
 	}
 }
 
-// walkStore walks over the rows in the store, or over those that the key has now when they have been replaced. still reports whether
-// what was visited before is what is there now; if not, the body is to begin again.
+// walkStore walks over the rows in the store, or over those that the key has now when they have been replaced. still
+// reports whether what was visited before is what is there now; if not, the body is to begin again.
 func (r rows) walkStore(at object.CellName, back bool, visit func(*object.Cell) bool, still func() bool) {
 	part := r.keys.part(r.Slot)
 	seen, bounds := part.Offers.Committed(), r.WalkAt(at)
@@ -154,7 +156,9 @@ func (r rows) walkStore(at object.CellName, back bool, visit func(*object.Cell) 
 
 // walkRows walks with an iterator, and returns the rows if they are worth keeping.
 func (r rows) walkRows(
-	iter *disk.Iterator, bounds row.Bounds, trail *runs.Trail, at object.CellName, back bool, visit func(*object.Cell) bool,
+	iter *disk.Iterator, bounds row.Bounds, trail *runs.Trail, at object.CellName, back bool, visit func(
+		*object.Cell,
+	) bool,
 ) (*runs.Run, error) {
 	var caught *runs.Caught
 	var err error

@@ -14,8 +14,9 @@ import (
 	"github.com/kindredkv/kindred/engine/runs"
 )
 
-// Storage takes some 70 ns to come to the next row. So a search for elements of a long list that hold a value remembers what it has seen, next to the counts
-// for ranks, and the next one looks only where the value may be, and where the list has changed since.
+// Storage takes some 70 ns to come to the next row. So a search for elements of a long list that hold a value remembers
+// what it has seen, next to the counts for ranks, and the next one looks only where the value may be, and where the
+// list has changed since.
 
 // Sift visits the cells that a sieve is for, each with how many the walk has passed before.
 func (r momentRows) Sift(s object.Sieve, at object.CellName, visit func(passed int64, c *object.Cell) bool) {
@@ -40,7 +41,8 @@ func (r momentRows) Sift(s object.Sieve, at object.CellName, visit func(passed i
 // longList is how many elements a search walks over as soon as it would look them up.
 const longList = runs.MostRows
 
-// searchable are counts that tell where to look, nil where a walk does as well. A list that is searched once is not worth them.
+// searchable are counts that tell where to look, nil where a walk does as well. A list that is searched once is not
+// worth them.
 func (r momentRows) searchable(s object.Sieve) *rank.Widths {
 	switch w := r.widths[s.Kind]; {
 	case s.Kind != object.List || min(s.Most, r.Object.Count(object.List)) <= longList:

@@ -21,8 +21,8 @@ func TextIn(r cache.Record) (p row.Pieces, ok bool) {
 	return p, ok && p.Text
 }
 
-// PutText gives an object that was decoded from such a row its text. blocks are asked where the row does not have it. may, which may be nil, says
-// whether a body may read so many bytes where it runs.
+// PutText gives an object that was decoded from such a row its text. blocks are asked where the row does not have it.
+// may, which may be nil, says whether a body may read so many bytes where it runs.
 func PutText(o *object.Object, p row.Pieces, blocks text.Source, may func(bytes int) bool) {
 	if o.Cut == 0 {
 		blocks = text.Bytes(o.Cell(object.ValueCell).Versions[0].Payload)
@@ -31,7 +31,9 @@ func PutText(o *object.Object, p row.Pieces, blocks text.Source, may func(bytes 
 }
 
 // AttachText lets an object that was found find its text. may says whether a body may read so many bytes where it runs.
-func (k *Keys) AttachText(key object.Key, o *object.Object, record cache.Record, reader Reader, may func(bytes int) bool) {
+func (k *Keys) AttachText(
+	key object.Key, o *object.Object, record cache.Record, reader Reader, may func(bytes int) bool,
+) {
 	p, _ := TextIn(record)
 	PutText(o, p, blocks{k, reader, key, record}, may)
 }
@@ -44,7 +46,8 @@ type blocks struct {
 	record cache.Record
 }
 
-// Blocks visits some of the blocks, as they were with the row of the object. Where they have changed since, the body begins again by itself.
+// Blocks visits some of the blocks, as they were with the row of the object. Where they have changed since, the body
+// begins again by itself.
 func (t blocks) Blocks(from, to int, visit func(number int, block []byte)) {
 	p, _ := TextIn(t.record)
 	read := t.some

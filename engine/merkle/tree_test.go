@@ -16,7 +16,9 @@ func TestTreeDependsOnContentOnly(t *testing.T) {
 		content := map[object.Key]causal.Digest{}
 		var kept Tree
 		for range rapid.IntRange(0, 60).Draw(t, "writes") {
-			key := object.Key{DB: rapid.Uint8Range(0, 1).Draw(t, "db"), Name: fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "key"))}
+			key := object.Key{
+				DB: rapid.Uint8Range(0, 1).Draw(t, "db"), Name: fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "key")),
+			}
 			digest := causal.Digest(rapid.Uint64Range(0, 3).Draw(t, "digest"))
 			kept.Replace(PositionOf(key).Bucket(), Leaf(key, content[key]), Leaf(key, digest))
 			content[key] = digest

@@ -5,8 +5,8 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Arena is where the objects of a batch or a view live, with their cells and versions, for as long as that does. Names and payloads are never in it.
-// A nil arena is the heap.
+// Arena is where the objects of a batch or a view live, with their cells and versions, for as long as that does. Names
+// and payloads are never in it. A nil arena is the heap.
 type Arena struct {
 	rooms    mem.Arena[Room]
 	outlines mem.Arena[OutlineRoom]

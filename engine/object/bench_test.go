@@ -7,8 +7,8 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// benchObjects are a plain string of 100 bytes and an object of a hundred cells, each with a version that another replica
-// wrote without knowing of it.
+// benchObjects are a plain string of 100 bytes and an object of a hundred cells, each with a version that another
+// replica wrote without knowing of it.
 func benchObjects() map[string][2]*Object {
 	dot := func(node causal.Node, at causal.Time) causal.Dot {
 		return causal.Dot{Actor: causal.Actor{Node: node, Birth: 1}, Time: at}
@@ -22,7 +22,9 @@ func benchObjects() map[string][2]*Object {
 		}
 		return o
 	}
-	return map[string][2]*Object{"string": {written(1, 1), written(2, 1)}, "cells=100": {written(1, 100), written(2, 100)}}
+	return map[string][2]*Object{
+		"string": {written(1, 1), written(2, 1)}, "cells=100": {written(1, 100), written(2, 100)},
+	}
 }
 
 func BenchmarkCodec(b *testing.B) {

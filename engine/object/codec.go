@@ -67,8 +67,8 @@ func appendPayload(b []byte, v *causal.Version) []byte {
 	return mem.Append(b, v.Payload)
 }
 
-// AppendVersions appends the encoding of a cell that is kept on its own: the number of versions, and of each node, birth and
-// time (8 bytes each) and the payload with its length.
+// AppendVersions appends the encoding of a cell that is kept on its own: the number of versions, and of each node,
+// birth and time (8 bytes each) and the payload with its length.
 func AppendVersions(b []byte, versions []causal.Version) []byte {
 	b = binary.AppendUvarint(b, uint64(len(versions)))
 	for i := range versions {
@@ -78,14 +78,15 @@ func AppendVersions(b []byte, versions []causal.Version) []byte {
 	return b
 }
 
-// AppendCell appends the encoding of a cell on its own: its name with its length, and its versions as AppendVersions has them.
+// AppendCell appends the encoding of a cell on its own: its name with its length, and its versions as AppendVersions
+// has them.
 func AppendCell(b []byte, c *Cell) []byte {
 	b = append(binary.AppendUvarint(b, uint64(len(c.Name))), c.Name...)
 	return AppendVersions(b, c.Versions)
 }
 
-// DecodeCells visits cells that AppendCell has written, until visit fails. Names and payloads share memory with b, which must not change
-// afterwards; the cell and its versions are valid during the visit.
+// DecodeCells visits cells that AppendCell has written, until visit fails. Names and payloads share memory with b,
+// which must not change afterwards; the cell and its versions are valid during the visit.
 func DecodeCells(b []byte, visit func(*Cell) error) error {
 	var cell Cell
 	for d := (decoder{b: b}); len(d.b) > 0; {
@@ -153,8 +154,9 @@ func (d *decoder) dotted(room []causal.Version) []causal.Version {
 	return out
 }
 
-// AppendOutline appends what a store notes of the cells that it keeps in rows: generation (8 bytes), bytes, the number of types
-// and of each the type, elements, attributes, newest dot, inexact, low and high. Numbers and lengths are uvarints.
+// AppendOutline appends what a store notes of the cells that it keeps in rows: generation (8 bytes), bytes, the number
+// of types and of each the type, elements, attributes, newest dot, inexact, low and high. Numbers and lengths are
+// uvarints.
 func AppendOutline(b []byte, k *Outline) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(k.Generation))
 	b = binary.AppendUvarint(b, uint64(k.Bytes))
@@ -231,8 +233,8 @@ func ContextOf(encoding []byte) causal.Context {
 	return context
 }
 
-// DecodeIn is Decode into room, which the object occupies for as long as anybody looks at it; into a new one when room is
-// nil.
+// DecodeIn is Decode into room, which the object occupies for as long as anybody looks at it; into a new one when room
+// is nil.
 func DecodeIn(room *Room, b []byte) (*Object, error) {
 	if room == nil {
 		room = &Room{}

@@ -7,8 +7,8 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// Edit is the change that one command makes to one object: one dot, whatever number of cells it touches, but for what comes after
-// Later. Its methods see the effect of those before them. It is used by one goroutine.
+// Edit is the change that one command makes to one object: one dot, whatever number of cells it touches, but for what
+// comes after Later. Its methods see the effect of those before them. It is used by one goroutine.
 //
 // It holds the touched cells alone, so that a change costs what it touches, whether the others are in the object or in
 // rows of their own.
@@ -16,8 +16,9 @@ type Edit struct {
 	base    *Object
 	arena   *Arena // of all that the edit makes
 	dot     causal.Dot
-	cleared bool             // nothing is left of the base but what changed says
-	changed []Cell           // the touched cells as they are now, in the order of the first touch; one without versions is gone
+	cleared bool // nothing is left of the base but what changed says
+	// the touched cells as they are now, in the order of the first touch; one without versions is gone
+	changed []Cell
 	places  map[CellName]int // where each is in changed, once there are many
 	context causal.Context   // what the command has seen besides the base, by a context token
 	touches int              // how often something was changed
@@ -83,12 +84,12 @@ func (e *Edit) MayHave(kind Kind) bool {
 	return e.BaseCount(kind) > 0 || slices.ContainsFunc(e.changed, func(c Cell) bool { return c.Name.Kind() == kind })
 }
 
-// Later gives what follows a dot of the same actor at a later time, minted for it. What was put before stays as it is, and can be a
-// sibling of what follows.
+// Later gives what follows a dot of the same actor at a later time, minted for it. What was put before stays as it is,
+// and can be a sibling of what follows.
 func (e *Edit) Later(t causal.Time) { e.dot.Time = t }
 
-// Cell is the cell of that name as the edit has left it so far, nil when it has no live version. It is valid until the next
-// change.
+// Cell is the cell of that name as the edit has left it so far, nil when it has no live version. It is valid until the
+// next change.
 func (e *Edit) Cell(name CellName) *Cell {
 	if i, ok := e.find(name); ok {
 		if len(e.changed[i].Versions) == 0 {
@@ -116,7 +117,8 @@ func (e *Edit) HasAttributes(kind Kind) bool {
 	return e.attributes&(1<<kind) != 0
 }
 
-// Touches rises with every change that is made through the edit. So a caller that notes it knows whether there were any since.
+// Touches rises with every change that is made through the edit. So a caller that notes it knows whether there were any
+// since.
 func (e *Edit) Touches() int { return e.touches }
 
 // Changed reports whether the edit has changed anything.
@@ -249,9 +251,9 @@ func (e *Edit) Keep(name CellName) {
 	}
 }
 
-// KeepNewest leaves at most n versions of each touched cell among those that bounded says true of, the newest, and returns how
-// many went. They are removed as by any change: a bound on what is joined would make replicas differ, for a context then covers
-// versions that others hold.
+// KeepNewest leaves at most n versions of each touched cell among those that bounded says true of, the newest, and
+// returns how many went. They are removed as by any change: a bound on what is joined would make replicas differ, for a
+// context then covers versions that others hold.
 func (e *Edit) KeepNewest(n int, bounded func(CellName, *causal.Version) bool) (dropped int) {
 	for i := range e.changed {
 		c := &e.changed[i]
@@ -353,8 +355,8 @@ func (e *Edit) Finish() (*Object, *Delta) {
 	return o, e.Delta(o)
 }
 
-// Result returns the object after the change. It shares nothing with the edit, which may be reset, but may share parts with
-// the base.
+// Result returns the object after the change. It shares nothing with the edit, which may be reset, but may share parts
+// with the base.
 func (e *Edit) Result() *Object { return e.ResultIn(&Room{}) }
 
 // ResultIn is Result in a room, which the object occupies for as long as anybody looks at it.
@@ -363,7 +365,9 @@ func (e *Edit) ResultIn(room *Room) *Object {
 	if e.isSingle() {
 		room.versions[0] = e.changed[0].Versions[0]
 		room.cells[0] = Cell{Name: e.changed[0].Name, Versions: room.versions[:]}
-		room.object = Object{Context: base.AppendWith(room.context[:0], e.dot), Cells: room.cells[:], Birth: e.dot.Birth}
+		room.object = Object{
+			Context: base.AppendWith(room.context[:0], e.dot), Cells: room.cells[:], Birth: e.dot.Birth,
+		}
 		return &room.object
 	}
 	o := &room.object
@@ -397,7 +401,9 @@ func (e *Edit) InRows() bool { return !e.cleared && e.base.Outline != nil }
 // ResultInRows is Result in a room, for an edit that is InRows. What does not fit is allocated.
 func (e *Edit) ResultInRows(room *OutlineRoom) *Object {
 	base := e.base.Context.Merge(e.context)
-	room.object = Object{Context: base.AppendWith(room.context[:0], e.dot), Cells: e.base.Cells, Outline: &room.kept, Birth: e.dot.Birth}
+	room.object = Object{
+		Context: base.AppendWith(room.context[:0], e.dot), Cells: e.base.Cells, Outline: &room.kept, Birth: e.dot.Birth,
+	}
 	if len(e.changed) != 1 || !e.changed[0].Name.InRow() || len(e.base.Outline.Changed) > 0 {
 		room.object.Cells, room.object.Outline = e.cells()
 		return &room.object
@@ -411,8 +417,8 @@ func (e *Edit) ResultInRows(room *OutlineRoom) *Object {
 	return &room.object
 }
 
-// Begin makes in the room what becomes of o when its changed cells have gone into rows: o with counts of its own, which are those
-// of k yet, and without changes. Where o is in the room itself it is no more; its changes stay.
+// Begin makes in the room what becomes of o when its changed cells have gone into rows: o with counts of its own, which
+// are those of k yet, and without changes. Where o is in the room itself it is no more; its changes stay.
 func (room *OutlineRoom) Begin(o *Object, k *Outline, rows Rows) (*Object, *Outline) {
 	counts := append(room.counts[:0], k.Counts...)
 	room.kept = Outline{Generation: k.Generation, Counts: counts, Bytes: k.Bytes, Rows: rows}
@@ -455,5 +461,7 @@ func (e *Edit) delta(touched []Cell, o *Object) Delta {
 			t.Versions = c.Versions
 		}
 	}
-	return Delta{Base: e.base.Context.Merge(e.context), Dot: e.dot, Cleared: e.cleared, Touched: touched, Patch: e.patch}
+	return Delta{
+		Base: e.base.Context.Merge(e.context), Dot: e.dot, Cleared: e.cleared, Touched: touched, Patch: e.patch,
+	}
 }

@@ -2,8 +2,9 @@ package object
 
 import "slices"
 
-// Fold has what the edit has touched so far become part of the object that Object shows, so that the next commands pay for their own changes alone. take
-// makes the change: changed are cells in the order of their names, those without versions are gone. What Object has returned is void then.
+// Fold has what the edit has touched so far become part of the object that Object shows, so that the next commands pay
+// for their own changes alone. take makes the change: changed are cells in the order of their names, those without
+// versions are gone. What Object has returned is void then.
 //
 // Few touched cells are left as they are: to look at them again costs less.
 func (e *Edit) Fold(take func(o *Object, changed []Cell) *Object) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 )
 
-// Without is o as it would look without some cells, whose names are in order. It is for reading: what it leaves out is still
-// there, and o.Context covers it.
+// Without is o as it would look without some cells, whose names are in order. It is for reading: what it leaves out is
+// still there, and o.Context covers it.
 func (o *Object) Without(names []CellName) *Object {
 	if len(names) == 0 {
 		return o

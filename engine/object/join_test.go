@@ -10,8 +10,8 @@ import (
 	"github.com/kindredkv/kindred/engine/causal"
 )
 
-// world is a few replicas of one key, changed at random through Edit and brought together at random by whole objects and
-// by deltas. It checks at every step that equal contexts are equal objects.
+// world is a few replicas of one key, changed at random through Edit and brought together at random by whole objects
+// and by deltas. It checks at every step that equal contexts are equal objects.
 type world struct {
 	t        *rapid.T
 	now      causal.Time
@@ -48,7 +48,8 @@ func (w *world) edit(i int) {
 	e := NewEdit(w.replicas[i], dot)
 	name := rapid.SampledFrom(cellNames).Draw(w.t, "cell")
 	payload := fmt.Appendf(nil, "%d", w.now)
-	switch op := rapid.SampledFrom([]string{"put", "put", "put", "remove", "clear", "keep", "putseen", "resolve"}).Draw(w.t, "op"); op {
+	switch op := rapid.SampledFrom([]string{"put", "put", "put", "remove", "clear", "keep", "putseen", "resolve"}).
+		Draw(w.t, "op"); op {
 	case "put":
 		e.Put(name, payload)
 	case "remove":

@@ -45,7 +45,8 @@ func hashTag(name string) string {
 	return name[open+1 : open+1+length]
 }
 
-// crc16Tables hold the CRC under the XMODEM polynomial 0x1021 of every single byte, and in the n-th that of the byte with n zeros behind it.
+// crc16Tables hold the CRC under the XMODEM polynomial 0x1021 of every single byte, and in the n-th that of the byte
+// with n zeros behind it.
 var crc16Tables = func() (tables [4][256]uint16) {
 	for i := range 256 {
 		crc := uint16(i) << 8

@@ -12,8 +12,8 @@ type KindDot struct {
 	Dot  causal.Dot
 }
 
-// Kinds are all types that an object has, first that which it shows, the others from newer to older. There is more than one
-// where they were written concurrently.
+// Kinds are all types that an object has, first that which it shows, the others from newer to older. There is more than
+// one where they were written concurrently.
 func (o *Object) Kinds() []KindDot {
 	var out []KindDot
 	take := func(k Kind, dot causal.Dot) {

@@ -27,16 +27,16 @@ func (c *Cell) has(dot causal.Dot) bool {
 type Object struct {
 	// Context covers every write of the key that this replica has applied.
 	Context causal.Context
-	// Cells are the cells with live versions, in the order of their names, those in Outline aside. An object without cells of
-	// any type is a tombstone: it remembers what was removed.
+	// Cells are the cells with live versions, in the order of their names, those in Outline aside. An object without
+	// cells of any type is a tombstone: it remembers what was removed.
 	Cells []Cell
 	// Outline is nil when all cells are in Cells. Else those of CellName.InRow are not.
 	Outline *Outline
 	// Birth is the birth under which this store writes the key, 0 when its next own write must start a new one. It is
 	// knowledge of this store about itself: it is kept in the row and never sent to another node.
 	Birth causal.Time
-	// Cut is about how many bytes of long payloads are missing. It is 0 but for objects that a store shows while it visits many: those are only to
-	// be looked at.
+	// Cut is about how many bytes of long payloads are missing. It is 0 but for objects that a store shows while it
+	// visits many: those are only to be looked at.
 	Cut int
 }
 
@@ -71,7 +71,8 @@ func (o *Object) Cell(name CellName) *Cell {
 
 func (o *Object) find(name CellName) (int, bool) { return findCell(o.Cells, name) }
 
-// findCell is a binary search. That of package slices has the name escape to the heap, and copies a cell for each comparison.
+// findCell is a binary search. That of package slices has the name escape to the heap, and copies a cell for each
+// comparison.
 func findCell(cells []Cell, name CellName) (int, bool) {
 	low, high := 0, len(cells)
 	for low < high {

@@ -8,13 +8,13 @@ import (
 	"github.com/kindredkv/kindred/engine/rank"
 )
 
-// Rows are the cells of an object that a store keeps in rows of their own, for there are many. What cannot be read counts as
-// not there; the provider of the rows tells that this happened.
+// Rows are the cells of an object that a store keeps in rows of their own, for there are many. What cannot be read
+// counts as not there; the provider of the rows tells that this happened.
 type Rows interface {
 	// Versions are the live versions of a cell, none when it is not there.
 	Versions(name CellName) []causal.Version
-	// Each visits the cells from a name on, in the order of their names, until visit returns false. A cell is valid during
-	// its visit. From a local name on it visits local rows, else it ends before them.
+	// Each visits the cells from a name on, in the order of their names, until visit returns false. A cell is valid
+	// during its visit. From a local name on it visits local rows, else it ends before them.
 	Each(from CellName, visit func(*Cell) bool)
 	// Back visits the cells below a name in falling order, or the local rows below a local name.
 	Back(before CellName, visit func(*Cell) bool)
@@ -23,8 +23,9 @@ type Rows interface {
 	Ranks(kind Kind) (widths *rank.Widths, rows Rows, done func())
 }
 
-// CellsEnd is above the names of all cells. What is above it is local: rows that a store derives from the cells, such as
-// the order of a sorted set, and that are not part of the object. Their versions are one, without a payload and a dot.
+// CellsEnd is above the names of all cells. What is above it is local: rows that a store derives from the cells, such
+// as the order of a sorted set, and that are not part of the object. Their versions are one, without a payload and a
+// dot.
 const CellsEnd CellName = "\xf0"
 
 // The names of local rows are from LocalBegin on, below LocalEnd.
@@ -36,8 +37,8 @@ const (
 // Local reports whether the name is that of a row which a store has derived.
 func (n CellName) Local() bool { return n != "" && n[0] > CellsEnd[0] }
 
-// Outline is what an object knows of its cells that are in rows of their own. It is this store's own affair: replicas of one
-// object may keep their cells differently.
+// Outline is what an object knows of its cells that are in rows of their own. It is this store's own affair: replicas
+// of one object may keep their cells differently.
 type Outline struct {
 	// Generation tells the rows of this object from those that the key had before it was last cleared.
 	Generation causal.Time
@@ -56,11 +57,12 @@ type KindCount struct {
 	Kind Kind
 	// Elements is the number of cells that make the key exist, Attributes that of the others.
 	Elements, Attributes int64
-	// Newest is the newest version among the elements; it may be newer than that when Inexact, for the newest may be gone.
+	// Newest is the newest version among the elements; it may be newer than that when Inexact, for the newest may be
+	// gone.
 	Newest  causal.Dot
 	Inexact bool
-	// Of an ordered type the first element stands at Low, the last right below High. Where many elements have been removed
-	// from an end, a walk would pass what is left of their rows.
+	// Of an ordered type the first element stands at Low, the last right below High. Where many elements have been
+	// removed from an end, a walk would pass what is left of their rows.
 	Low, High string
 }
 
@@ -151,8 +153,8 @@ func (k *Outline) Settle(others bool) {
 	}
 }
 
-// Stored are the versions of a cell in the rows, changes aside. What cannot be there is not looked for: a cell of a type that has
-// none, or beyond the ends of a type whose names are in the order of the elements.
+// Stored are the versions of a cell in the rows, changes aside. What cannot be there is not looked for: a cell of a
+// type that has none, or beyond the ends of a type whose names are in the order of the elements.
 func (k *Outline) Stored(name CellName) []causal.Version {
 	if of := name.Kind(); of != None {
 		c := k.Known(of)
@@ -264,7 +266,8 @@ func (k *Outline) Known(kind Kind) *KindCount {
 
 // raised is where a walk upwards from a name can begin as well.
 func (k *Outline) raised(from CellName) CellName {
-	if c := k.Known(from.Kind()); c != nil && c.Low != "" && c.Named() && len(from) > 0 && from[1:] < CellName(c.Low) && !c.hasBare(from) {
+	c := k.Known(from.Kind())
+	if c != nil && c.Low != "" && c.Named() && len(from) > 0 && from[1:] < CellName(c.Low) && !c.hasBare(from) {
 		return from[:1] + CellName(c.Low)
 	}
 	return from
@@ -333,7 +336,8 @@ func (k *Outline) Back(before CellName, visit func(*Cell) bool) {
 	changesAbove("")
 }
 
-// From yields the cells from a name on in the order of their names, wherever they are kept. A cell is valid until the next.
+// From yields the cells from a name on in the order of their names, wherever they are kept. A cell is valid until the
+// next.
 func (o *Object) From(name CellName) iter.Seq[*Cell] {
 	return func(yield func(*Cell) bool) {
 		next, _ := o.find(name)
@@ -353,7 +357,8 @@ func (o *Object) From(name CellName) iter.Seq[*Cell] {
 	}
 }
 
-// Back yields the cells whose names are below one, in falling order, wherever they are kept. A cell is valid until the next.
+// Back yields the cells whose names are below one, in falling order, wherever they are kept. A cell is valid until the
+// next.
 func (o *Object) Back(before CellName) iter.Seq[*Cell] {
 	return func(yield func(*Cell) bool) {
 		next, _ := o.find(before)

@@ -25,7 +25,8 @@ type PatchPart struct {
 	Bytes []byte
 }
 
-// Overwrite puts part into the value of a string at a place. The string has one value at most. clear removes all that the key has.
+// Overwrite puts part into the value of a string at a place. The string has one value at most. clear removes all that
+// the key has.
 func (e *Edit) Overwrite(at int, part []byte, clear func()) {
 	patch, before := e.patch, causal.Version{}
 	c := e.Cell(ValueCell)
@@ -117,7 +118,8 @@ func (d *Delta) withValue(version causal.Version) []Cell {
 	return touched
 }
 
-// patched is the touched cells with the value that the patch makes of what a replica has; nil when the replica lacks the version that it goes over.
+// patched is the touched cells with the value that the patch makes of what a replica has; nil when the replica lacks
+// the version that it goes over.
 func (d *Delta) patched(o *Object) []Cell {
 	var v causal.Version
 	if d.Patch.From != (causal.Dot{}) {

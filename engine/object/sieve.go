@@ -17,7 +17,8 @@ type Sieve struct {
 
 // Sifter are rows that tell by its bytes that a cell lacks a payload. That takes less than to decode it.
 type Sifter interface {
-	// Sift visits the cells that a sieve is for, each with how many the walk has passed before. The walk begins at a name, as that of Each or Back.
+	// Sift visits the cells that a sieve is for, each with how many the walk has passed before. The walk begins at a
+	// name, as that of Each or Back.
 	Sift(s Sieve, at CellName, visit func(passed int64, c *Cell) bool)
 }
 
@@ -43,7 +44,8 @@ func (o *Object) Sift(s Sieve, visit func(passed int64, c *Cell) bool) {
 	}
 	passed := int64(0)
 	for c := range cells {
-		if c.Name.Kind() != s.Kind || passed == s.Most || bytes.Equal(c.Newest().Payload, s.Payload) && !visit(passed, c) {
+		if c.Name.Kind() != s.Kind || passed == s.Most ||
+			bytes.Equal(c.Newest().Payload, s.Payload) && !visit(passed, c) {
 			return
 		}
 		passed++

@@ -31,7 +31,8 @@ type Token struct {
 // MaxToken is the most bytes that a printed token may have.
 const MaxToken = 1 << 20
 
-// A token is, printed in unpadded base64url: format (1 byte), hash of the key (8), context, settled, hash of all before (8).
+// A token is, printed in unpadded base64url: format (1 byte), hash of the key (8), context, settled, hash of all before
+// (8).
 const (
 	tokenFormat = 1
 	tokenHashes = 16

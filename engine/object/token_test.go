@@ -36,7 +36,9 @@ func TestTokenOfAnotherKeyIsRefused(t *testing.T) {
 func TestDamagedTokenIsRefused(t *testing.T) {
 	key := Key{Name: "k"}
 	token := EncodeToken(key, sampleToken())
-	damaged := []string{"", "nonsense", token + "A", token + "=", token[1:], " " + token, token + "\n", strings.Repeat("A", MaxToken+1)}
+	damaged := []string{
+		"", "nonsense", token + "A", token + "=", token[1:], " " + token, token + "\n", strings.Repeat("A", MaxToken+1),
+	}
 	for i := range token {
 		other := byte('A')
 		if token[i] == other {

@@ -9,16 +9,18 @@ import (
 	"github.com/kindredkv/kindred/engine/rank"
 )
 
-// Counts are those for the ranks of elements in rows that are being changed. They begin with those of the rows under them, where there are any, and follow
-// each change. The zero value is that of rows without a change.
+// Counts are those for the ranks of elements in rows that are being changed. They begin with those of the rows under
+// them, where there are any, and follow each change. The zero value is that of rows without a change.
 type Counts struct {
 	widths  map[object.Kind]*rank.Widths
 	changed map[object.Kind]bool // types whose elements were changed, without there being any counts in some cases
 }
 
-// Count takes note of an element that is new or gone. before are the counts from before the first change of the type, nil when there are none; they
-// stay as they are.
-func (c *Counts) Count(rows object.Rows, k object.Kind, spot string, added bool, before func(object.Kind) *rank.Widths) {
+// Count takes note of an element that is new or gone. before are the counts from before the first change of the type,
+// nil when there are none; they stay as they are.
+func (c *Counts) Count(
+	rows object.Rows, k object.Kind, spot string, added bool, before func(object.Kind) *rank.Widths,
+) {
 	if k == object.Stream {
 		return // nobody asks for ranks there
 	}

@@ -8,11 +8,13 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// A body of several commands sees what those before have changed. For a key that many of them change, that is a draft: an object whose cells are in
-// rows in memory, over those that the key has in the store. A command costs what it touches there, as it does between bodies. Drafts are for reading: what
-// the body has changed goes into the batch by its edits.
+// A body of several commands sees what those before have changed. For a key that many of them change, that is a draft:
+// an object whose cells are in rows in memory, over those that the key has in the store. A command costs what it
+// touches there, as it does between bodies. Drafts are for reading: what the body has changed goes into the batch by
+// its edits.
 
-// draftCells is up to how many cells a draft has with the object. Collections of as many come in the order of their elements' changes: see kind.All.
+// draftCells is up to how many cells a draft has with the object. Collections of as many come in the order of their
+// elements' changes: see kind.All.
 const draftCells = 128
 
 // Draft is an object with changed cells in it. o is void afterwards when it is a draft. See object.Edit.Fold.
@@ -112,7 +114,8 @@ type counted interface {
 	Known(object.Kind) *rank.Widths
 }
 
-// Count keeps the ranks of a type up to date with an element that is new or gone. Where the rows under the draft have ranks they are the beginning.
+// Count keeps the ranks of a type up to date with an element that is new or gone. Where the rows under the draft have
+// ranks they are the beginning.
 func (r *draftRows) Count(k object.Kind, spot string, added bool) {
 	r.counts.Count(r, k, spot, added, r.known)
 }

@@ -91,8 +91,10 @@ func TestCountsFollowChanges(t *testing.T) {
 	}
 	rows.Changes.Set(position(0), nil)
 	c.Count(&rows, object.List, string(position(0)[1:]), false, held)
-	if now, then := rankOf(c.Of(object.List), &rows, 12), rankOf(before, &old, 9); now != 11 || then != 9 || asked != 1 || !c.Changed(object.List) {
-		t.Errorf("the last is the %dth of those that are left, and was the %dth; asked for the old counts %d times", now, then, asked)
+	now, then := rankOf(c.Of(object.List), &rows, 12), rankOf(before, &old, 9)
+	if now != 11 || then != 9 || asked != 1 || !c.Changed(object.List) {
+		t.Errorf("the last is the %dth of those that are left, and was the %dth; asked for the old counts %d times",
+			now, then, asked)
 	}
 	c.Count(&rows, object.Stream, "s", true, held)
 	if c.Changed(object.Stream) || asked != 1 {

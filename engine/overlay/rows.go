@@ -1,4 +1,5 @@
-// Package overlay has rows of an object that are in memory, over those that are elsewhere. What a batch or a script has changed is such rows, until it is written.
+// Package overlay has rows of an object that are in memory, over those that are elsewhere. What a batch or a script has
+// changed is such rows, until it is written.
 //
 // The package is pure.
 package overlay
@@ -71,8 +72,11 @@ func (r *Rows) Add(c *object.Cell) {
 	kind.Derive(r, nil, c.Name, nil, c.Versions)
 }
 
-// Over visits rows from a name on with the changes in their place. under walks over those rows; unchanged is called with them, and visit with the changes.
-func (r *Rows) Over(from object.CellName, under func(func(*object.Cell) bool), visit, unchanged func(*object.Cell) bool) {
+// Over visits rows from a name on with the changes in their place. under walks over those rows; unchanged is called
+// with them, and visit with the changes.
+func (r *Rows) Over(
+	from object.CellName, under func(func(*object.Cell) bool), visit, unchanged func(*object.Cell) bool,
+) {
 	changed := r.Changes.Iter()
 	more := changed.Seek(from) && changed.Key().Local() == from.Local()
 	stopped := false
@@ -96,7 +100,9 @@ func (r *Rows) Over(from object.CellName, under func(func(*object.Cell) bool), v
 }
 
 // OverBack is Over for the rows below a name, in falling order.
-func (r *Rows) OverBack(before object.CellName, under func(func(*object.Cell) bool), visit, unchanged func(*object.Cell) bool) {
+func (r *Rows) OverBack(
+	before object.CellName, under func(func(*object.Cell) bool), visit, unchanged func(*object.Cell) bool,
+) {
 	changed := r.Changes.Iter()
 	var more bool
 	if changed.Seek(before) {

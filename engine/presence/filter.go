@@ -1,13 +1,13 @@
 // Package presence tells of keys that a store certainly holds nothing of.
 //
-// Finding out from files that a key is not there takes longer than finding a key that is: every memtable and every layer may
-// have it. A cache meets such keys all the time, at each miss and at each first write. A Bloom filter of all keys in memory
-// answers for 99 of 100 of them with one wait for memory, and costs 12 bits a key.
+// Finding out from files that a key is not there takes longer than finding a key that is: every memtable and every
+// layer may have it. A cache meets such keys all the time, at each miss and at each first write. A Bloom filter of all
+// keys in memory answers for 99 of 100 of them with one wait for memory, and costs 12 bits a key.
 //
-// The filter is blocked, so that a key's bits are in one line of the processor's cache: Putze, Sanders and Singler, Cache-,
-// hash- and space-efficient Bloom filters (2007). It grows by tables, each larger than the one before: Almeida et al.,
-// Scalable Bloom filters (2007). Nothing can be taken out; a store that removes many keys builds a new filter from those that
-// are left.
+// The filter is blocked, so that a key's bits are in one line of the processor's cache: Putze, Sanders and Singler,
+// Cache-, hash- and space-efficient Bloom filters (2007). It grows by tables, each larger than the one before: Almeida
+// et al., Scalable Bloom filters (2007). Nothing can be taken out; a store that removes many keys builds a new filter
+// from those that are left.
 package presence
 
 import (
@@ -44,7 +44,8 @@ type block [8]atomic.Uint64
 // New returns an empty filter.
 func New() *Filter { return withRoom(0) }
 
-// withRoom returns an empty filter whose first table takes so many keys. Each further table is one more wait for memory, and errs as often as the first.
+// withRoom returns an empty filter whose first table takes so many keys. Each further table is one more wait for
+// memory, and errs as often as the first.
 func withRoom(keys int64) *Filter {
 	f := &Filter{}
 	f.tables.Store(&[]*table{newTable(max(keys, firstCapacity))})
@@ -83,7 +84,8 @@ func (f *Filter) grow(last *table) *table {
 	return newest
 }
 
-// Has reports whether a hash may have been added. It is true for all that were, and for about one in a hundred of the others.
+// Has reports whether a hash may have been added. It is true for all that were, and for about one in a hundred of the
+// others.
 func (f *Filter) Has(hash uint64) bool {
 	tables := *f.tables.Load()
 	for i := len(tables) - 1; i >= 0; i-- {

@@ -7,10 +7,11 @@ import (
 
 // Keys knows which keys a store certainly has no row of, while keys are added and after many have gone.
 //
-// A filter is built from the rows of the store, beside other work: at the start, and again when so many have been added since that most of what it holds
-// may be gone. Until the first is there every key may be.
+// A filter is built from the rows of the store, beside other work: at the start, and again when so many have been added
+// since that most of what it holds may be gone. Until the first is there every key may be.
 //
-//  1. Those who add rows are told, between two batches, of the filter that is being built, and add their new keys to both.
+//  1. Those who add rows are told, between two batches, of the filter that is being built, and add their new keys to
+//     both.
 //  2. The rows of the store are read, as they are after that, and added.
 //  3. The new filter takes the place of the old one.
 //
@@ -44,8 +45,8 @@ func (k *Keys) Approach(hashes []uint64) {
 	}
 }
 
-// Add notes a key that gets its first row, before that is committed. The filter that is being built comes first: when there is none, it is the one in
-// force already. What a filter seems to have is not added: it will say so for ever.
+// Add notes a key that gets its first row, before that is committed. The filter that is being built comes first: when
+// there is none, it is the one in force already. What a filter seems to have is not added: it will say so for ever.
 func (k *Keys) Add(hash uint64) {
 	if f := k.building.Load(); f != nil && !f.Has(hash) {
 		f.Add(hash)
@@ -68,8 +69,8 @@ func (k *Keys) Outgrown() bool {
 	return f == nil || f.Added() > max(rebuildLeast, rebuildFactor*k.rows.Load())
 }
 
-// Build builds a new filter. told returns when all who add rows know of it, and read adds the keys of all rows. When either does not succeed the old filter,
-// or none, stays.
+// Build builds a new filter. told returns when all who add rows know of it, and read adds the keys of all rows. When
+// either does not succeed the old filter, or none, stays.
 func (k *Keys) Build(told func() bool, read func(add func(hash uint64)) bool) bool {
 	k.turn.Lock()
 	defer k.turn.Unlock()

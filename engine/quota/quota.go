@@ -1,4 +1,5 @@
-// Package quota keeps account of the bytes that a store in memory holds, against a bound. It refuses nothing: its readers do something about it.
+// Package quota keeps account of the bytes that a store in memory holds, against a bound. It refuses nothing: its
+// readers do something about it.
 package quota
 
 import (
@@ -85,7 +86,8 @@ func (a *Account) press() {
 	}
 }
 
-// Content is about what an object holds for clients. Its context and its deadline, which removals write too, are not counted.
+// Content is about what an object holds for clients. Its context and its deadline, which removals write too, are not
+// counted.
 func Content(o *object.Object) int64 {
 	if o == nil {
 		return 0

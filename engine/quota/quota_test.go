@@ -18,7 +18,8 @@ func TestAccount(t *testing.T) {
 		default:
 		}
 		if a.Held() != held || a.Left() != left || was != pressed {
-			t.Errorf("%s: %d held, %d left, pressed %t; want %d, %d, %t", what, a.Held(), a.Left(), was, held, left, pressed)
+			t.Errorf("%s: %d held, %d left, pressed %t; want %d, %d, %t",
+				what, a.Held(), a.Left(), was, held, left, pressed)
 		}
 	}
 	a.Grow(100)
@@ -41,7 +42,9 @@ func TestAccount(t *testing.T) {
 // A key that is forgotten counts for nothing, and a tombstone for something.
 func TestFootprint(t *testing.T) {
 	key := object.Key{Name: "name"}
-	tombstone := &object.Object{Context: causal.Context{}.With(causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1})}
+	tombstone := &object.Object{
+		Context: causal.Context{}.With(causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1}),
+	}
 	if Footprint(key, nil) != 0 || Footprint(key, &object.Object{}) != 0 {
 		t.Error("nothing takes room")
 	}

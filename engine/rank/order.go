@@ -6,8 +6,9 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// orders remember in which order the elements between two landmarks stand, of those that were walked over: most rankings are read more often
-// than they change. Copies of the counts share them, for a change has a number that no other has.
+// orders remember in which order the elements between two landmarks stand, of those that were walked over: most
+// rankings are read more often than they change. Copies of the counts share them, for a change has a number that no
+// other has.
 type orders struct {
 	slots []atomic.Pointer[order]
 }
@@ -38,7 +39,8 @@ func (o *orders) slot(change uint64) *atomic.Pointer[order] {
 
 func printOf(element string) uint32 { return uint32(xxh3.HashString(element) >> 32) }
 
-// place is how many elements stand between a landmark and an element that is there. It reports false when that is not known.
+// place is how many elements stand between a landmark and an element that is there. It reports false when that is not
+// known.
 func (o *orders) place(change uint64, element string) (n int64, ok bool) {
 	if o == nil {
 		return 0, false
@@ -67,8 +69,9 @@ func (w *Widths) Known(element string) (rank int64, ok bool) {
 	return rank + n, ok
 }
 
-// Rank is the number of elements below one, which need not be there. walk must find the elements that are counted. Of a present element it goes
-// on up to the next landmark: the rank may be asked for again, and those of its neighbours. Bounds of ranges are not worth that.
+// Rank is the number of elements below one, which need not be there. walk must find the elements that are counted. Of a
+// present element it goes on up to the next landmark: the rank may be asked for again, and those of its neighbours.
+// Bounds of ranges are not worth that.
 func (w *Widths) Rank(element string, walk Walk) int64 {
 	landmark, at, rank := w.below(element)
 	prints, there := make([]uint32, 0, at.n), false

@@ -1,10 +1,10 @@
-// Package rank counts the elements of an ordered sequence, so that the rank of an element and the element of a rank are found
-// without a walk from the beginning.
+// Package rank counts the elements of an ordered sequence, so that the rank of an element and the element of a rank are
+// found without a walk from the beginning.
 //
-// It knows some of the elements, the landmarks, and how many elements stand from each up to the next. One element in 32 is a
-// landmark, one in 32 of these is one of the level above, and so on, chosen by a hash: a skip list with widths (Pugh, A skip
-// list cookbook, 1990) whose shape depends on the elements alone. It takes some three bytes an element, and six more where ranks
-// are asked for, or where elements are searched for by what they hold.
+// It knows some of the elements, the landmarks, and how many elements stand from each up to the next. One element in 32
+// is a landmark, one in 32 of these is one of the level above, and so on, chosen by a hash: a skip list with widths
+// (Pugh, A skip list cookbook, 1990) whose shape depends on the elements alone. It takes some three bytes an element,
+// and six more where ranks are asked for, or where elements are searched for by what they hold.
 package rank
 
 import (
@@ -25,14 +25,15 @@ const (
 
 // Widths are the counts of one sequence. The empty string is a landmark before all elements and none itself.
 type Widths struct {
-	// widths are by level and landmark the elements from it up to the next landmark of the level. The empty landmark is in
-	// each level.
+	// widths are by level and landmark the elements from it up to the next landmark of the level. The empty landmark is
+	// in each level.
 	widths [levels]btree.Map[string, width]
 	orders *orders
 	held   *orders // what elements hold, in place of the elements
 }
 
-// changes are those of all sequences so far. Copies share what is remembered of a change, so no two may have the same number.
+// changes are those of all sequences so far. Copies share what is remembered of a change, so no two may have the same
+// number.
 var changes atomic.Uint64
 
 // width is the number of elements from a landmark up to the next, and the change that has left them so.
@@ -42,14 +43,16 @@ type width struct {
 	head   uint64 // of the landmark
 }
 
-// headOf is the first bytes of an element, as a number. Heads that differ tell the order of two elements without a wait for their memory.
+// headOf is the first bytes of an element, as a number. Heads that differ tell the order of two elements without a wait
+// for their memory.
 func headOf(element string) uint64 {
 	var head [8]byte
 	copy(head[:], element)
 	return binary.BigEndian.Uint64(head[:])
 }
 
-// set notes a width, and returns the number of that change. Only the lowest level has numbers, so that those of its neighbours follow each other.
+// set notes a width, and returns the number of that change. Only the lowest level has numbers, so that those of its
+// neighbours follow each other.
 func (w *Widths) set(level int, landmark string, n int64) (change uint64) {
 	if level == 0 {
 		change = changes.Add(1)
@@ -58,14 +61,15 @@ func (w *Widths) set(level int, landmark string, n int64) (change uint64) {
 	return change
 }
 
-// Walk visits the elements from one on, upwards, until visit returns false. What is kept of them is copied: they may be parts of
-// something larger.
+// Walk visits the elements from one on, upwards, until visit returns false. What is kept of them is copied: they may be
+// parts of something larger.
 type Walk func(from string, visit func(element string) bool)
 
 // New counts a sequence.
 func New(walk Walk) *Widths { return count(walk, 0) }
 
-// NewKnown is New for a sequence whose elements are asked for their ranks: these are Known from the start, as far as there is room.
+// NewKnown is New for a sequence whose elements are asked for their ranks: these are Known from the start, as far as
+// there is room.
 func NewKnown(walk Walk) *Widths { return count(walk, mostOrders) }
 
 // count counts a sequence, and remembers the order behind so many of its landmarks.
@@ -132,7 +136,8 @@ func (w *Widths) floor(level int, element string) (landmark string, n int64) {
 	return landmark, n
 }
 
-// Insert counts an element that is new. walk must find the elements that were counted before, with or without the new one.
+// Insert counts an element that is new. walk must find the elements that were counted before, with or without the new
+// one.
 func (w *Widths) Insert(element string, walk Walk) {
 	for level := range levels {
 		at, n := w.floor(level, element)
@@ -180,7 +185,8 @@ func (w *Widths) Remove(element string) {
 	}
 }
 
-// below is the greatest landmark that is not above an element, what is known from it on, and how many elements stand below it.
+// below is the greatest landmark that is not above an element, what is known from it on, and how many elements stand
+// below it.
 func (w *Widths) below(element string) (landmark string, from width, rank int64) {
 	head := headOf(element)
 	for level := levels - 1; level >= 0; level-- {

@@ -6,8 +6,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// A search for what elements hold passes over the stretches of a sequence that are known to lack it. What a stretch holds is remembered as the order of its
-// elements is: see orders.
+// A search for what elements hold passes over the stretches of a sequence that are known to lack it. What a stretch
+// holds is remembered as the order of its elements is: see orders.
 
 // Stretch is the elements from a landmark up to the next.
 type Stretch struct {

@@ -15,10 +15,11 @@ import (
 
 // build is the making of counts while the appliers go on.
 //
-//  1. The build is entered under the lock that commits take, and an iterator opened: it sees what is there before the next commit.
+//  1. The build is entered under the lock that commits take, and an iterator opened: it sees what is there before the
+//     next commit.
 //  2. The elements are counted from the iterator. Each commit leaves word of the elements that it has changed.
-//  3. Those are counted too, beside further commits while they are many. The last are counted between two batches, where the counts
-//     are put in force: a batch that had begun without them would not change them.
+//  3. Those are counted too, beside further commits while they are many. The last are counted between two batches,
+//     where the counts are put in force: a batch that had begun without them would not change them.
 type build struct {
 	// changed are elements that commits have changed, and whether they are there now. The lock of Held guards it.
 	changed btree.Map[string, bool]
@@ -29,7 +30,8 @@ type build struct {
 	done chan struct{} // closed at the end
 }
 
-// changesLeft is how many changes at most are counted while the applier waits, unless rounds were not enough to keep up.
+// changesLeft is how many changes at most are counted while the applier waits, unless rounds were not enough to keep
+// up.
 const (
 	changesLeft = 64
 	rounds      = 16
@@ -94,8 +96,8 @@ func (c *countingRows) take(w *rank.Widths, changes *btree.Map[string, bool]) {
 	})
 }
 
-// make makes counts that nobody has, and returns them with the rows of their moment. What is not there any more is counted as
-// nothing.
+// make makes counts that nobody has, and returns them with the rows of their moment. What is not there any more is
+// counted as nothing.
 func (r Rows) make(at key) (*rank.Widths, object.Rows, func()) {
 	held := r.Held
 	for {

@@ -1,9 +1,9 @@
 // Package ranks keeps counts for the ranks of elements in rows, which the store has no rows for.
 //
 // They are counts in memory (package rank). They are made when a command first asks for a rank, by a walk over
-// all elements beside the appliers (see build), and follow each write from then on; those that were not used for long are given up when there are many. In
-// the store they would be rows that every write changes, and Pebble steps over each older value of such a row for as long
-// as it is in a memtable: a push took a hundred times as long.
+// all elements beside the appliers (see build), and follow each write from then on; those that were not used for long
+// are given up when there are many. In the store they would be rows that every write changes, and Pebble steps over
+// each older value of such a row for as long as it is in a memtable: a push took a hundred times as long.
 package ranks
 
 import (
@@ -30,11 +30,13 @@ type key struct {
 
 // Held are the counts of the objects of one applier.
 type Held struct {
-	// Control runs a function as the applier, between two batches. It returns false when the applier has ended and the function did not run.
+	// Control runs a function as the applier, between two batches. It returns false when the applier has ended and the
+	// function did not run.
 	Control func(func()) bool
 
-	// mu guards entries and building. The applier holds it from before a commit that changes elements until the counts are those after it,
-	// so a reader that holds it and opens an iterator finds both of one moment. Counts are never changed, but replaced.
+	// mu guards entries and building. The applier holds it from before a commit that changes elements until the counts
+	// are those after it, so a reader that holds it and opens an iterator finds both of one moment. Counts are never
+	// changed, but replaced.
 	mu       sync.RWMutex
 	entries  map[key]*entry
 	building map[key]*build
@@ -63,7 +65,8 @@ func (h *Held) Have(generation causal.Time, k object.Kind) bool {
 	return h.entries[key{generation, k}] != nil
 }
 
-// Wanted notes that somebody could use counts that nobody has made. It reports whether that is so once more, with no others in between.
+// Wanted notes that somebody could use counts that nobody has made. It reports whether that is so once more, with no
+// others in between.
 func (h *Held) Wanted(generation causal.Time, k object.Kind) (again bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

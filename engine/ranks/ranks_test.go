@@ -35,7 +35,9 @@ func open(t *testing.T) *list {
 	})
 	l := &list{t: t, disk: d}
 	l.held.Control = func(f func()) bool { f(); return true }
-	l.rows = Rows{disk.Rows{Disk: d, Generation: row.Generation{Slot: 1, At: 9}, Fail: func(err error) { t.Error(err) }}, &l.held}
+	l.rows = Rows{
+		disk.Rows{Disk: d, Generation: row.Generation{Slot: 1, At: 9}, Fail: func(err error) { t.Error(err) }}, &l.held,
+	}
 	return l
 }
 
@@ -98,7 +100,9 @@ func TestCountsAreMadeAndGivenUp(t *testing.T) {
 	l.expect("made again")
 	l.push(3, errors.New("refused"))
 	l.expect("after a failure")
-	if err := l.held.Commit(func() error { return nil }, slices.Values([]Change{{Dropped: []row.Generation{l.rows.Generation}}})); err != nil {
+	err := l.held.Commit(func() error { return nil },
+		slices.Values([]Change{{Dropped: []row.Generation{l.rows.Generation}}}))
+	if err != nil {
 		t.Fatal(err)
 	}
 	if l.held.Find(l.rows.At, object.List) != nil {

@@ -51,11 +51,13 @@ func (r Rows) moment(k object.Kind) (object.Rows, func()) {
 		r.Fail(fmt.Errorf("read cells: %w", err))
 		return &overlay.Rows{}, func() {}
 	}
-	return &orderRows{Frozen: disk.Frozen{Of: iter, Generation: r.Generation, Fail: r.Fail}, first: bounds.First}, func() {
-		if err := iter.Close(); err != nil {
-			r.Fail(fmt.Errorf("read cells: %w", err))
+	return &orderRows{
+			Frozen: disk.Frozen{Of: iter, Generation: r.Generation, Fail: r.Fail}, first: bounds.First,
+		}, func() {
+			if err := iter.Close(); err != nil {
+				r.Fail(fmt.Errorf("read cells: %w", err))
+			}
 		}
-	}
 }
 
 // orderRows are Frozen for one walk over the rows that the iterator has the bounds of, which it does itself.

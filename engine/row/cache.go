@@ -7,9 +7,9 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Caches and filters know cells in rows under keys of their own, which no client's key is: a database that does not exist, and
-// for a name the generation and the cell's. A generation is never used again, so what is cached of a cleared generation is
-// not found any more, and goes when the cache has need of the room.
+// Caches and filters know cells in rows under keys of their own, which no client's key is: a database that does not
+// exist, and for a name the generation and the cell's. A generation is never used again, so what is cached of a cleared
+// generation is not found any more, and goes when the cache has need of the room.
 
 // CellDB is the database of those keys.
 const CellDB = 0xff

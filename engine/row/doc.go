@@ -1,7 +1,7 @@
 // Package row has the names and the bytes of the rows that a store keeps.
 //
-// The slot leads a name, so a slot is one range of rows. Within it the objects are in the order of their position, so a bucket of the slot's
-// tree is one range too.
+// The slot leads a name, so a slot is one range of rows. Within it the objects are in the order of their position, so a
+// bucket of the slot's tree is one range too.
 //
 //	slot (2) 'o' position (6) database (1) name     an object
 //	0x4000 + slot (2) generation (8) cell name      a cell of an object that is large

@@ -12,8 +12,8 @@ import (
 // Owner is the id of a node that a hint is owed to. To the store it is a name.
 type Owner string
 
-// Hint is a copy of an object that this store keeps for nodes that were away. It is no part of what the store holds of the
-// key itself: it has no leaf in the tree and no count, scans pass it by, and it has a birth of its own.
+// Hint is a copy of an object that this store keeps for nodes that were away. It is no part of what the store holds of
+// the key itself: it has no leaf in the tree and no count, scans pass it by, and it has a birth of its own.
 type Hint struct {
 	// Debts are the owners that have not yet confirmed what the hint holds, by id. A hint without any is gone.
 	Debts  []Debt

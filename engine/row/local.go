@@ -12,7 +12,8 @@ func AppendHintKey(b []byte, key object.Key) []byte {
 	return AppendKey(append(append(b, LocalPrefix...), TagHint), key)
 }
 
-// AppendDueKey appends the key of the row of a deadline: that of an object, or the first of its fields. What is due is one range of rows.
+// AppendDueKey appends the key of the row of a deadline: that of an object, or the first of its fields. What is due is
+// one range of rows.
 func AppendDueKey(b []byte, deadline int64, rowKey []byte) []byte {
 	b = append(append(b, LocalPrefix...), TagDue)
 	b = binary.BigEndian.AppendUint64(b, uint64(deadline))

@@ -14,14 +14,15 @@ import (
 // A long row is written in pieces. Storage copies a row several times on its way to the lowest level, each time
 // in one go. The garbage collector cannot stop the process during a copy, and a batch has to be in memory as a whole.
 //
-// The pieces are rows of a generation, as cells are. They are written in batches of their own, before the batch that has the object's row.
-// Only that batch makes something of them. A note says of those that a crash leaves that they are to be dropped.
+// The pieces are rows of a generation, as cells are. They are written in batches of their own, before the batch that
+// has the object's row. Only that batch makes something of them. A note says of those that a crash leaves that they are
+// to be dropped.
 //
-// In memory the whole row follows the head, so that the applier knows which pieces go when it replaces the row. In the store the row of the
-// object without its long payloads follows: a scan of keys reads no pieces.
+// In memory the whole row follows the head, so that the applier knows which pieces go when it replaces the row. In the
+// store the row of the object without its long payloads follows: a scan of keys reads no pieces.
 //
-// A text that is changed in parts has its blocks in the place of pieces. They stay when the row is replaced, but for those that are different. What
-// lacks of a block is zeros.
+// A text that is changed in parts has its blocks in the place of pieces. They stay when the row is replaced, but for
+// those that are different. What lacks of a block is zeros.
 type Pieces struct {
 	Generation causal.Time
 	Size       int // of the row, without the head, or of the text

@@ -91,8 +91,9 @@ const (
 // dueHead is how many bytes AppendDue appends.
 const dueHead = 1 + 8
 
-// AppendDue begins the row of an object that has become due later: it tells under which deadline the store has the key among those that expire. Append
-// follows. Where that is the object's own, at is object.NoDeadline and nothing is appended.
+// AppendDue begins the row of an object that has become due later: it tells under which deadline the store has the key
+// among those that expire. Append follows. Where that is the object's own, at is object.NoDeadline and nothing is
+// appended.
 func AppendDue(b []byte, at int64) []byte {
 	if at == object.NoDeadline {
 		return b
@@ -108,8 +109,8 @@ func DueIn(row []byte) int64 {
 	return int64(binary.BigEndian.Uint64(row[1:]))
 }
 
-// Append appends the row of an object: format, epoch, birth, object. The epoch says in which run of the store the row was written.
-// The birth of a row from an earlier run is void, for the row may have lost its newest writes.
+// Append appends the row of an object: format, epoch, birth, object. The epoch says in which run of the store the row
+// was written. The birth of a row from an earlier run is void, for the row may have lost its newest writes.
 func Append(b []byte, epoch uint64, o *object.Object) []byte {
 	format := byte(formatInline)
 	if o.Outline != nil {
@@ -157,8 +158,8 @@ func Split(b []byte) (p Parts, err error) {
 	return p, nil
 }
 
-// Decode reads the row of an object into room, or into memory of its own when there is none. The object shares memory with b.
-// Where it has cells in rows, the caller says how they are read.
+// Decode reads the row of an object into room, or into memory of its own when there is none. The object shares memory
+// with b. Where it has cells in rows, the caller says how they are read.
 func Decode(b []byte, epoch uint64, room *object.Room) (*object.Object, error) {
 	p, err := Split(b)
 	if err != nil {

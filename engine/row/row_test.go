@@ -15,7 +15,9 @@ import (
 const cell object.CellName = "\x01"
 
 func someKey(t *rapid.T, label string) object.Key {
-	return object.Key{DB: rapid.Byte().Draw(t, label+" db"), Name: string(rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, label+" name"))}
+	return object.Key{
+		DB: rapid.Byte().Draw(t, label+" db"), Name: string(rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, label+" name")),
+	}
 }
 
 // someObject is an object of one cell, as one write leaves it.
@@ -54,10 +56,14 @@ func TestKeysAreInTheOrderOfPlaces(t *testing.T) {
 // TestCellsOfAGenerationAreOneRange has the rows of one generation between those of its neighbors.
 func TestCellsOfAGenerationAreOneRange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g := Generation{Slot: object.Slot(rapid.IntRange(0, object.Slots-1).Draw(t, "slot")), At: causal.Time(rapid.Uint64Range(1, 1<<62).Draw(t, "at"))}
+		g := Generation{
+			Slot: object.Slot(rapid.IntRange(0, object.Slots-1).Draw(t, "slot")),
+			At:   causal.Time(rapid.Uint64Range(1, 1<<62).Draw(t, "at")),
+		}
 		name := object.CellName(rapid.SliceOfN(rapid.Byte(), 1, 20).Draw(t, "name"))
 		for _, key := range [][]byte{g.AppendCell(nil, name), g.AppendPiece(nil, 3)} {
-			if bytes.Compare(key, g.AppendPrefix(nil)) < 0 || bytes.Compare(key, g.End()) >= 0 || string(key) >= LocalPrefix {
+			if bytes.Compare(key, g.AppendPrefix(nil)) < 0 || bytes.Compare(key, g.End()) >= 0 ||
+				string(key) >= LocalPrefix {
 				t.Fatalf("%x is not within %v", key, g)
 			}
 		}
@@ -97,7 +103,8 @@ func TestCorruptHintsAreRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := &Hint{Debts: Owe(nil, []Owner{"a", "bb"}, 5), Object: someObject(t)}
 		b := AppendHint(nil, 1, h)
-		if back, err := DecodeHint(b, 1); err != nil || !slices.Equal(back.Debts, h.Debts) || !same(back.Object, h.Object) {
+		if back, err := DecodeHint(b, 1); err != nil || !slices.Equal(back.Debts, h.Debts) ||
+			!same(back.Object, h.Object) {
 			t.Fatalf("%v came back as %v, %v", h, back, err)
 		}
 		cut := rapid.IntRange(0, len(b)-1).Draw(t, "cut")

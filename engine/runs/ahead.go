@@ -9,8 +9,9 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// The first run of a walk is short. A run that was used up element by element is followed by one of twice its length, as a kernel reads ahead in a file.
-// Each read costs a seek in all levels of the store, and has the queue of commits catch up.
+// The first run of a walk is short. A run that was used up element by element is followed by one of twice its length,
+// as a kernel reads ahead in a file. Each read costs a seek in all levels of the store, and has the queue of commits
+// catch up.
 const (
 	// firstRows and firstBytes bound the first run.
 	firstRows, firstBytes = 64, 64 << 10
@@ -21,7 +22,8 @@ const (
 // reach is how much a read takes at most.
 type reach struct{ rows, bytes int }
 
-// next is the reach of the run behind one that was used up. It stays as it is while the shard's runs take half of their bound.
+// next is the reach of the run behind one that was used up. It stays as it is while the shard's runs take half of their
+// bound.
 func (s *Applier) next(last reach) reach {
 	if s.bytes > runsBytes/2 {
 		return last

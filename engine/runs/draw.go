@@ -12,22 +12,26 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Random elements are drawn from runs. That of a small collection has all its elements. Of a large one a run begins at a random place and
-// goes round at the end, as if the first element came behind the last; after some draws there is another. Elements are in the order of a
-// hash, so neighbors have nothing to do with each other.
+// Random elements are drawn from runs. That of a small collection has all its elements. Of a large one a run begins at
+// a random place and goes round at the end, as if the first element came behind the last; after some draws there is
+// another. Elements are in the order of a hash, so neighbors have nothing to do with each other.
 const (
 	drawRows = 512
-	// drawRowsLeast and drawBytes bound runs of large elements. All runs of one collection have about the same number of rows.
+	// drawRowsLeast and drawBytes bound runs of large elements. All runs of one collection have about the same number
+	// of rows.
 	drawRowsLeast = 32
 	drawBytes     = 256 << 10
 	// drawsOf is how many rows there are in a run for each draw from it: the last have half of them to choose from.
 	drawsOf = 2
-	// drawTries is how often an element is drawn that the batch has changed, before the others are looked at one by one.
+	// drawTries is how often an element is drawn that the batch has changed, before the others are looked at one by
+	// one.
 	drawTries = 16
 )
 
 // Draw is a random element among those that are not in changes, nil when none was found so.
-func (s *Applier) Draw(g row.Generation, k object.Kind, of *object.Outline, changes *btree.Map[object.CellName, []causal.Version]) *object.Cell {
+func (s *Applier) Draw(
+	g row.Generation, k object.Kind, of *object.Outline, changes *btree.Map[object.CellName, []causal.Version],
+) *object.Cell {
 	n := s.noted(g)
 	from := n.drawn(k)
 	if from == nil {
@@ -93,7 +97,8 @@ func (s *Applier) drawFrom(n *nearRows, g row.Generation, k object.Kind, of *obj
 
 // read reads a run, and has as many elements drawn from it as are due to its length.
 func (s *Applier) read(n *nearRows, g row.Generation, k object.Kind, from kind.Place, rows int) *Run {
-	out := s.fill(n, g, &Run{low: kind.PlaceName(k, from), high: endOfKind(k), most: 2 * rows, mostBytes: math.MaxInt}, rows)
+	out := s.fill(n, g, &Run{low: kind.PlaceName(k, from), high: endOfKind(k), most: 2 * rows, mostBytes: math.MaxInt},
+		rows)
 	if out != nil {
 		out.draws = (out.rows.Len() + rand.IntN(drawsOf)) / drawsOf
 	}

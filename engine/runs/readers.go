@@ -10,16 +10,18 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Readers has runs for commands that read beside the applier. What they walk over again and again they find in memory, and not behind an
-// iterator over all levels of the store. A run that they see never changes: the applier puts another in its place.
+// Readers has runs for commands that read beside the applier. What they walk over again and again they find in memory,
+// and not behind an iterator over all levels of the store. A run that they see never changes: the applier puts another
+// in its place.
 //
 //  1. A walk at a place where the last ones were keeps what it comes to, and offers it to the applier.
 //  2. The applier takes the offer, unless the object has been written since.
-//  3. Before a commit that changes rows of the object, its runs are hidden. After it, when the hot cache has the new header, they are
-//     shown again, with the changes.
+//  3. Before a commit that changes rows of the object, its runs are hidden. After it, when the hot cache has the new
+//     header, they are shown again, with the changes.
 //
-// So runs that can be seen are as of the last commit of their object, and never older than a header that was read before. A walk
-// that leaves them goes on in the store only if they are what is shown still, and so of the same moment; else its body begins again.
+// So runs that can be seen are as of the last commit of their object, and never older than a header that was read
+// before. A walk that leaves them goes on in the store only if they are what is shown still, and so of the same moment;
+// else its body begins again.
 type Readers struct {
 	mu    sync.RWMutex // guards of, which the applier alone changes
 	of    map[causal.Time]*Shown
@@ -310,8 +312,8 @@ func (c *Caught) endBefore(name object.CellName) {
 	}
 }
 
-// End is the run that the walk has come to, nil when that is empty. last is the row that it came to last, and stopped says that the walk
-// may have gone on.
+// End is the run that the walk has come to, nil when that is empty. last is the row that it came to last, and stopped
+// says that the walk may have gone on.
 func (c *Caught) End(stopped bool, last object.CellName) *Run {
 	if c == nil || c.rows.Len() == 0 {
 		return nil
@@ -332,7 +334,9 @@ func (c *Caught) endAt(name object.CellName) {
 }
 
 // Walk walks over runs as far as they go, and returns where that is and whether visit wants more.
-func (n *Shown) Walk(shown *[]*Run, at object.CellName, back bool, visit func(*object.Cell) bool) (next object.CellName, more bool) {
+func (n *Shown) Walk(
+	shown *[]*Run, at object.CellName, back bool, visit func(*object.Cell) bool,
+) (next object.CellName, more bool) {
 	for {
 		r := runOf(shown, at, back)
 		if r == nil {

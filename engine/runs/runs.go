@@ -11,9 +11,9 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Run is a part of an object's rows in memory: all that are in the store from one name to another, without a gap. A client that uses a list as
-// a queue takes its elements from an end one by one. It finds the next ones here, and not behind a seek for each. Walks that go on where the
-// last one was make runs, and runs follow each commit.
+// Run is a part of an object's rows in memory: all that are in the store from one name to another, without a gap. A
+// client that uses a list as a queue takes its elements from an end one by one. It finds the next ones here, and not
+// behind a seek for each. Walks that go on where the last one was make runs, and runs follow each commit.
 type Run struct {
 	low, high object.CellName // names from low on, below high
 	rows      btree.Map[object.CellName, []causal.Version]
@@ -101,8 +101,8 @@ func (s *Applier) Each(visit func(at causal.Time, r *Run)) (bytes int) {
 	return s.bytes
 }
 
-// follows notes a walk that began at a name, and reports whether so many have come one after the other that the next is likely to
-// as well.
+// follows notes a walk that began at a name, and reports whether so many have come one after the other that the next is
+// likely to as well.
 func (n *nearRows) follows(at object.CellName) bool {
 	if n.walks > 0 && min(n.first, n.last) <= at && at <= max(n.first, n.last)+"\x00" {
 		n.walks++
@@ -240,7 +240,8 @@ func (s *Applier) walkNear(g row.Generation, at object.CellName, back bool, visi
 	s.Walk(g.WalkAt(at), walk, n.trail(visit))
 }
 
-// Each visits the rows of the run from a name on, or those below it in falling order, and reports whether visit wants more.
+// Each visits the rows of the run from a name on, or those below it in falling order, and reports whether visit wants
+// more.
 func (r *Run) Each(at object.CellName, back bool, visit func(*object.Cell) bool) (more bool) {
 	more = true
 	var cell object.Cell
@@ -275,8 +276,8 @@ func endOf(name object.CellName) object.CellName {
 	return object.CellsEnd
 }
 
-// runAt is the run that a walk can begin in, nil when there is none and it is not worth while to make one. spent is the reach of a run
-// that short walks have used up and that ends there, else zero.
+// runAt is the run that a walk can begin in, nil when there is none and it is not worth while to make one. spent is the
+// reach of a run that short walks have used up and that ends there, else zero.
 func (s *Applier) runAt(n *nearRows, g row.Generation, at object.CellName, back bool, spent reach) *Run {
 	for _, r := range n.runs {
 		if r.covers(at) && !back || back && r.coversBelow(at) {
@@ -423,7 +424,8 @@ func (r *Run) widen(before *object.Outline) {
 	if r.low <= prefix+object.CellName(c.Low) {
 		r.low = min(r.low, prefix+"\x00")
 	}
-	if above := prefix[:len(prefix)-1] + object.CellName([]byte{prefix[len(prefix)-1] + 1}); r.high >= prefix+object.CellName(c.High) {
+	above := prefix[:len(prefix)-1] + object.CellName([]byte{prefix[len(prefix)-1] + 1})
+	if r.high >= prefix+object.CellName(c.High) {
 		r.high = max(r.high, above)
 	}
 }

@@ -1,4 +1,5 @@
-// Package scan visits the objects of many slots, in the order of their rows: those that are there now, or all as of one moment.
+// Package scan visits the objects of many slots, in the order of their rows: those that are there now, or all as of one
+// moment.
 //
 // Tombstones and expired objects are visited, too.
 package scan
@@ -13,11 +14,12 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Visit is called with each object, until it returns false. The object is valid only during the visit, and has no long payloads where its row would be too
-// long with them: see object.Object.Cut.
+// Visit is called with each object, until it returns false. The object is valid only during the visit, and has no long
+// payloads where its row would be too long with them: see object.Object.Cut.
 type Visit = func(merkle.Cursor, object.Key, *object.Object) bool
 
-// Objects visits the objects of some slots, in the order of slot and position from a place on. It sees each as it was at some time during the scan.
+// Objects visits the objects of some slots, in the order of slot and position from a place on. It sees each as it was
+// at some time during the scan.
 func Objects(d *disk.Disk, slots *object.SlotSet, from merkle.Cursor, visit Visit) error {
 	rows := d.Objects()
 	if err := errors.Join(walk(rows.At, d.Epoch(), slots, from, visit), rows.Close()); err != nil {
@@ -26,8 +28,11 @@ func Objects(d *disk.Disk, slots *object.SlotSet, from merkle.Cursor, visit Visi
 	return nil
 }
 
-// Sample visits the next few objects from each of several places on. At the end of the slots it goes on at their beginning.
-func Sample(d *disk.Disk, slots *object.SlotSet, places []merkle.Cursor, few int, visit func(object.Key, *object.Object)) (err error) {
+// Sample visits the next few objects from each of several places on. At the end of the slots it goes on at their
+// beginning.
+func Sample(
+	d *disk.Disk, slots *object.SlotSet, places []merkle.Cursor, few int, visit func(object.Key, *object.Object),
+) (err error) {
 	rows := d.Objects()
 	for _, from := range places {
 		left := few
@@ -50,7 +55,10 @@ func Sample(d *disk.Disk, slots *object.SlotSet, places []merkle.Cursor, few int
 }
 
 // walk visits what the iterators of some slots have.
-func walk(rows func(object.Slot) (*disk.Iterator, error), epoch uint64, slots *object.SlotSet, from merkle.Cursor, visit Visit) error {
+func walk(
+	rows func(object.Slot) (*disk.Iterator, error), epoch uint64, slots *object.SlotSet,
+	from merkle.Cursor, visit Visit,
+) error {
 	var failed error       // of reading cells
 	room := &object.Room{} // of one object after the other
 	for slot := range slots.From(from.Slot) {
@@ -79,7 +87,10 @@ func walk(rows func(object.Slot) (*disk.Iterator, error), epoch uint64, slots *o
 				return err
 			}
 			if o.Outline != nil {
-				o.Outline.Rows = disk.Frozen{Of: iter, Generation: row.Generation{Slot: slot, At: o.Outline.Generation}, Fail: func(e error) { failed = e }}
+				o.Outline.Rows = disk.Frozen{
+					Of: iter, Generation: row.Generation{Slot: slot, At: o.Outline.Generation},
+					Fail: func(e error) { failed = e },
+				}
 			}
 			if !visit(merkle.Cursor{Slot: slot, At: position}, key, o) || failed != nil {
 				return failed

@@ -37,7 +37,9 @@ func write(t *testing.T, d *disk.Disk, key object.Key) {
 	e := object.NewEdit(nil, causal.Dot{Actor: causal.Actor{Node: 1, Birth: 1}, Time: 1})
 	e.Put(object.ValueCell, []byte(key.Name))
 	b := d.NewBatch()
-	if err := errors.Join(b.Set(row.AppendKey(nil, key), row.Append(nil, d.Epoch(), e.Result())), d.ApplyLazily(b), b.Close()); err != nil {
+	err := errors.Join(b.Set(row.AppendKey(nil, key), row.Append(nil, d.Epoch(), e.Result())),
+		d.ApplyLazily(b), b.Close())
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -51,7 +53,8 @@ func TestObjectsFromPlaceToPlace(t *testing.T) {
 		more = false
 		last := from
 		err := Objects(d, slots, from, func(at merkle.Cursor, key object.Key, o *object.Object) bool {
-			if at.Slot < last.Slot || at.Slot == last.Slot && at.At < last.At || seen[key.Name] || string(o.Cell(object.ValueCell).Newest().Value()) != key.Name {
+			if at.Slot < last.Slot || at.Slot == last.Slot && at.At < last.At || seen[key.Name] ||
+				string(o.Cell(object.ValueCell).Newest().Value()) != key.Name {
 				t.Fatalf("%s comes at %v, after %v", key.Name, at, last)
 			}
 			seen[key.Name], last = true, at
@@ -71,7 +74,8 @@ func TestSampleGoesOnAtTheBeginning(t *testing.T) {
 	d, slots := open(t, 10)
 	n := 0
 	end := merkle.Cursor{Slot: object.Slots - 1, At: 1<<merkle.PositionBits - 1}
-	if err := Sample(d, slots, []merkle.Cursor{{}, end}, 3, func(object.Key, *object.Object) { n++ }); err != nil || n != 6 {
+	err := Sample(d, slots, []merkle.Cursor{{}, end}, 3, func(object.Key, *object.Object) { n++ })
+	if err != nil || n != 6 {
 		t.Errorf("%d keys, want 3 from each of two places; %v", n, err)
 	}
 }

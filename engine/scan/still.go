@@ -11,8 +11,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// FullSnapshot is all that a store held at one moment. Disk that would be free otherwise stays taken while it is open, memory does not. Several
-// goroutines may read it. It must be closed, before the store is.
+// FullSnapshot is all that a store held at one moment. Disk that would be free otherwise stays taken while it is open,
+// memory does not. Several goroutines may read it. It must be closed, before the store is.
 type FullSnapshot struct {
 	// Slots hold something, Hinted have hints.
 	Slots, Hinted object.SlotSet
@@ -38,16 +38,20 @@ func (st *FullSnapshot) Close() error { return st.rows.Close() }
 // errEnough ends a visit in good order.
 var errEnough = errors.New("enough")
 
-// All visits all objects of some slots, each complete and valid only during its visit. An error of visit ends it, and is returned.
+// All visits all objects of some slots, each complete and valid only during its visit. An error of visit ends it, and
+// is returned.
 func (st *FullSnapshot) All(slots *object.SlotSet, visit func(object.Key, *object.Object) error) error {
 	return st.reading(func(iter, long *disk.Iterator) error {
-		return st.whole(iter, long, slots, merkle.Cursor{}, func(_ merkle.Cursor, key object.Key, o *object.Object) error { return visit(key, o) })
+		return st.whole(iter, long, slots, merkle.Cursor{},
+			func(_ merkle.Cursor, key object.Key, o *object.Object) error { return visit(key, o) })
 	})
 }
 
-// Scan visits the objects of a slot from a position on, in the order of their positions, until visit returns false. Each is complete, and
-// valid during its visit.
-func (st *FullSnapshot) Scan(from merkle.Cursor, visit func(merkle.Position, object.Key, *object.Object) (bool, error)) error {
+// Scan visits the objects of a slot from a position on, in the order of their positions, until visit returns false.
+// Each is complete, and valid during its visit.
+func (st *FullSnapshot) Scan(
+	from merkle.Cursor, visit func(merkle.Position, object.Key, *object.Object) (bool, error),
+) error {
 	return st.reading(func(iter, long *disk.Iterator) error {
 		var slot object.SlotSet
 		slot.Add(from.Slot)
@@ -81,7 +85,11 @@ func (st *FullSnapshot) reading(use func(iter, long *disk.Iterator) error) (err 
 }
 
 // whole is walk for complete objects. An error of visit ends it, and is returned.
-func (st *FullSnapshot) whole(iter, long *disk.Iterator, slots *object.SlotSet, from merkle.Cursor, visit func(merkle.Cursor, object.Key, *object.Object) error) error {
+func (st *FullSnapshot) whole(
+	iter, long *disk.Iterator, slots *object.SlotSet, from merkle.Cursor, visit func(
+		merkle.Cursor, object.Key, *object.Object,
+	) error,
+) error {
 	var failed error
 	rows := func(object.Slot) (*disk.Iterator, error) { return iter, nil }
 	err := walk(rows, st.epoch, slots, from, func(at merkle.Cursor, key object.Key, o *object.Object) bool {
@@ -91,7 +99,8 @@ func (st *FullSnapshot) whole(iter, long *disk.Iterator, slots *object.SlotSet, 
 			}
 			if o.Outline != nil {
 				o.Outline.Rows = disk.Frozen{
-					Of: long, Generation: row.Generation{Slot: key.Slot(), At: o.Outline.Generation}, Fail: func(e error) { failed = errors.Join(failed, e) },
+					Of: long, Generation: row.Generation{Slot: key.Slot(), At: o.Outline.Generation},
+					Fail: func(e error) { failed = errors.Join(failed, e) },
 				}
 			}
 		}
@@ -102,7 +111,9 @@ func (st *FullSnapshot) whole(iter, long *disk.Iterator, slots *object.SlotSet, 
 }
 
 // ScanHints is Scan for what the store kept for others.
-func (st *FullSnapshot) ScanHints(from merkle.Cursor, visit func(merkle.Position, object.Key, *object.Object) (bool, error)) error {
+func (st *FullSnapshot) ScanHints(
+	from merkle.Cursor, visit func(merkle.Position, object.Key, *object.Object) (bool, error),
+) error {
 	if !st.Hinted.Has(from.Slot) {
 		return nil
 	}
@@ -120,32 +131,38 @@ func (st *FullSnapshot) ScanHints(from merkle.Cursor, visit func(merkle.Position
 // HintTrees are trees of the hints, by their slots. Objects that are kept for several count once.
 func (st *FullSnapshot) HintTrees() (map[object.Slot]merkle.Tree, error) {
 	out := map[object.Slot]merkle.Tree{}
-	err := st.hints(&st.Hinted, merkle.Cursor{}, func(at merkle.Cursor, key object.Key, hints, _ *disk.Iterator) (bool, error) {
-		stored, err := hints.Row()
-		if err != nil {
-			return false, err
-		}
-		h, err := row.DecodeHint(stored, st.epoch)
-		if err != nil {
-			return false, err
-		}
-		tree := out[at.Slot]
-		tree.Replace(at.At.Bucket(), 0, merkle.Leaf(key, h.Object.Context.Digest()))
-		out[at.Slot] = tree
-		return true, nil
-	})
+	err := st.hints(&st.Hinted, merkle.Cursor{},
+		func(at merkle.Cursor, key object.Key, hints, _ *disk.Iterator) (bool, error) {
+			stored, err := hints.Row()
+			if err != nil {
+				return false, err
+			}
+			h, err := row.DecodeHint(stored, st.epoch)
+			if err != nil {
+				return false, err
+			}
+			tree := out[at.Slot]
+			tree.Replace(at.At.Bucket(), 0, merkle.Leaf(key, h.Object.Context.Digest()))
+			out[at.Slot] = tree
+			return true, nil
+		})
 	return out, err
 }
 
 // hints visits the rows of hints of some slots, with an iterator that has come to each and another over all rows.
-func (st *FullSnapshot) hints(slots *object.SlotSet, from merkle.Cursor, visit func(at merkle.Cursor, key object.Key, hints, long *disk.Iterator) (bool, error)) error {
+func (st *FullSnapshot) hints(
+	slots *object.SlotSet, from merkle.Cursor, visit func(
+		at merkle.Cursor, key object.Key, hints, long *disk.Iterator,
+	) (bool, error),
+) error {
 	return st.reading(func(_, long *disk.Iterator) (err error) {
 		hints, err := long.Iter(row.LocalRange(row.TagHint))
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, hints.Close()) }()
-		return hint.Each(hints, slots, from, func(at merkle.Cursor, key object.Key) (bool, error) { return visit(at, key, hints, long) })
+		return hint.Each(hints, slots, from,
+			func(at merkle.Cursor, key object.Key) (bool, error) { return visit(at, key, hints, long) })
 	})
 }
 

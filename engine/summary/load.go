@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/engine/row"
 )
 
-// Load reads the slots' summaries as their last batches have left them, and starts an empty journal. The number of shards may
-// differ from the run that wrote them. It returns the number of the last batch, too.
+// Load reads the slots' summaries as their last batches have left them, and starts an empty journal. The number of
+// shards may differ from the run that wrote them. It returns the number of the last batch, too.
 func Load(d *disk.Disk) (all *[object.Slots]*Slot, last uint64, err error) {
 	all = new([object.Slots]*Slot)
 	if last, err = loadRows(d, all); err != nil {
@@ -43,7 +43,8 @@ func loadRows(d *disk.Disk, all *[object.Slots]*Slot) (last uint64, err error) {
 	return last, err
 }
 
-// replayJournal applies what rows of summaries lag behind. It returns the number of the last batch in the journal, 0 when that is empty.
+// replayJournal applies what rows of summaries lag behind. It returns the number of the last batch in the journal, 0
+// when that is empty.
 func replayJournal(d *disk.Disk, all *[object.Slots]*Slot) (last uint64, err error) {
 	err = d.Each(row.TagJournal, func(key, value []byte) error {
 		if len(key) != 2+8 {

@@ -67,8 +67,8 @@ func (s *Shard) Begin(shard int, first, end int) {
 const (
 	// writeBackShare is how many changed keys pay for writing back one slot's summary.
 	writeBackShare = 8
-	// turnWorth is TurnWorth but in tests. Where all keys are in a few slots a turn would else end with every batch. Each end is a
-	// range deletion, which every read of the same memtable has to look at.
+	// turnWorth is TurnWorth but in tests. Where all keys are in a few slots a turn would else end with every batch.
+	// Each end is a range deletion, which every read of the same memtable has to look at.
 	turnWorth = 1 << 16
 )
 

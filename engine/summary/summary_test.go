@@ -16,7 +16,8 @@ import (
 // that it is in, so the journal is not cut before it is worth it, but then it is.
 func TestTurnsOfSummaries(t *testing.T) {
 	d, err := disk.Open(disk.Options{
-		FS: disk.Files, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler), Fatal: func(err error) { t.Error(err) },
+		FS: disk.Files, Now: time.Now, Random: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler),
+		Fatal: func(err error) { t.Error(err) },
 	}, func(*disk.Disk) error { return nil })
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +59,8 @@ func TestSummaryOfEarlierFormat(t *testing.T) {
 	}
 	for _, row := range [][]byte{old, sum.encode(nil)} {
 		got, err := decodeSummary(row)
-		if err != nil || got.seq != 300 || got.Tree != sum.Tree || fmt.Sprint(got.Live) != fmt.Sprint(sum.Live) || got.Tombstones != 0 {
+		if err != nil || got.seq != 300 || got.Tree != sum.Tree ||
+			fmt.Sprint(got.Live) != fmt.Sprint(sum.Live) || got.Tombstones != 0 {
 			t.Fatalf("%+v, %v", got, err)
 		}
 	}

@@ -18,7 +18,8 @@ type Built struct {
 
 // Build makes the summary of a slot from its rows.
 func Build(from *disk.Moment, slot object.Slot, epoch uint64) (*Built, error) {
-	iter, err := from.Iter(binary.BigEndian.AppendUint16(nil, uint16(slot)), binary.BigEndian.AppendUint16(nil, uint16(slot)+1))
+	iter, err := from.Iter(binary.BigEndian.AppendUint16(nil, uint16(slot)),
+		binary.BigEndian.AppendUint16(nil, uint16(slot)+1))
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +102,8 @@ func (s *Shard) CopyOf(slot object.Slot) (out Slot, resets int) {
 	return out, s.Resets
 }
 
-// Mend adds a difference to the slot's summary and returns its row. The row includes every change up to now, so a replay of
-// the journal passes them over.
+// Mend adds a difference to the slot's summary and returns its row. The row includes every change up to now, so a
+// replay of the journal passes them over.
 func (s *Shard) Mend(slot object.Slot, fault *Slot, seq uint64) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()

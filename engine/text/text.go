@@ -1,6 +1,8 @@
-// Package text is long strings in blocks, for a change to cost what it touches: the store writes the blocks that are different, and no others.
+// Package text is long strings in blocks, for a change to cost what it touches: the store writes the blocks that are
+// different, and no others.
 //
-// Blocks that are not there are zeros, and so is what a block lacks at its end. A bitmap that is mostly empty takes little, however long it is.
+// Blocks that are not there are zeros, and so is what a block lacks at its end. A bitmap that is mostly empty takes
+// little, however long it is.
 package text
 
 import (
@@ -55,7 +57,10 @@ func blocks(bytes int) int { return (bytes + BlockBytes - 1) / BlockBytes }
 
 // With is the text with part at a place. Between its end and the place there are zeros.
 func (t *Text) With(at int, part []byte) *Text {
-	out := &Text{generation: t.generation, size: max(t.size, at+len(part)), source: t.source, changed: *t.changed.Copy(), may: t.may}
+	out := &Text{
+		generation: t.generation, size: max(t.size, at+len(part)), source: t.source,
+		changed: *t.changed.Copy(), may: t.may,
+	}
 	for len(part) > 0 {
 		number, from := at/BlockBytes, at%BlockBytes
 		n := min(len(part), BlockBytes-from)

@@ -20,7 +20,8 @@ func (s stored) Blocks(from, to int, visit func(number int, block []byte)) {
 	}
 }
 
-// TestTextsAreLikeStrings changes texts in parts, writes their blocks now and then, and goes on with what was written or with an older text.
+// TestTextsAreLikeStrings changes texts in parts, writes their blocks now and then, and goes on with what was written
+// or with an older text.
 func TestTextsAreLikeStrings(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testkit.Seed, 1))
 	for range 200 {
@@ -48,8 +49,10 @@ func TestTextsAreLikeStrings(t *testing.T) {
 			}
 			from := rng.IntN(len(value) + 1)
 			to := from + rng.IntN(len(value)-from+1)
-			if !bytes.Equal(x.Part(from, to), value[from:to]) || !bytes.Equal(x.Append([]byte("x"))[1:], value) || x.Len() != len(value) {
-				t.Fatalf("a text of %d bytes differs from the string, or its part from %d to %d does", len(value), from, to)
+			if !bytes.Equal(x.Part(from, to), value[from:to]) || !bytes.Equal(x.Append([]byte("x"))[1:], value) ||
+				x.Len() != len(value) {
+				t.Fatalf("a text of %d bytes differs from the string, or its part from %d to %d does",
+					len(value), from, to)
 			}
 			if rng.IntN(5) == 0 {
 				all := rng.IntN(4) == 0

@@ -50,7 +50,8 @@ func (access *Access) PassHint(key object.Key, from row.Owner, to []row.Owner) {
 	}
 	i := slices.IndexFunc(h.Debts, func(d row.Debt) bool { return d.Owner == from })
 	if i >= 0 {
-		access.setHint(key, &row.Hint{Debts: row.Owe(row.Without(h.Debts, from), to, h.Debts[i].Since), Object: h.Object})
+		access.setHint(key,
+			&row.Hint{Debts: row.Owe(row.Without(h.Debts, from), to, h.Debts[i].Since), Object: h.Object})
 	}
 }
 

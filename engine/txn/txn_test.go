@@ -88,7 +88,10 @@ func TestAllOrNothing(t *testing.T) {
 			end(access)
 		}
 	}
-	if err := w.do(fn(func(access *Access) { access.Refuse(why); access.Refuse(errors.New("another")) })); !errors.Is(err, why) {
+	if err := w.do(fn(func(access *Access) {
+		access.Refuse(why)
+		access.Refuse(errors.New("another"))
+	})); !errors.Is(err, why) {
 		t.Errorf("refused: %v", err)
 	}
 	if err := w.do(fn(func(*Access) { panic("oops") })); !errors.Is(err, ErrPanic) {
@@ -119,7 +122,8 @@ func TestSeveralCommands(t *testing.T) {
 		put(access, key, "2")
 		dots = append(dots, access.Edit(key).Dot())
 	})
-	if err != nil || value(w.keys[key]) != "2" || dots[1].Time <= dots[0].Time || w.keys[key].Deadline() != object.NoDeadline {
+	if err != nil || value(w.keys[key]) != "2" || dots[1].Time <= dots[0].Time ||
+		w.keys[key].Deadline() != object.NoDeadline {
 		t.Errorf("the key is %v, the dots %v, %v", w.keys[key], dots, err)
 	}
 }
@@ -133,7 +137,8 @@ func TestMerge(t *testing.T) {
 		e.Put(object.ValueCell, []byte("theirs"))
 		return e.Result()
 	}
-	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now)) }); err != nil || value(w.keys[key]) != "theirs" {
+	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now)) }); err != nil ||
+		value(w.keys[key]) != "theirs" {
 		t.Errorf("merged: %v, %v", w.keys[key], err)
 	}
 	if err := w.do(func(access *Access) { access.Merge(key, sent(w.now+60_000)) }); !errors.Is(err, causal.ErrDrift) {

@@ -3,7 +3,8 @@
 // A commit shows its keys to readers one after the other. Two rules keep half of it from being seen:
 //
 //   - A reader of several keys takes a Mark first. What it has read is of one moment if the store is Calm since then.
-//   - A reader of one key waits at the Gate of a commit that changes this key together with others. So the next read finds those changed, too.
+//   - A reader of one key waits at the Gate of a commit that changes this key together with others. So the next read
+//     finds those changed, too.
 package underway
 
 import (

@@ -10,7 +10,9 @@ import (
 
 func TestCalm(t *testing.T) {
 	// b and e begin and end a commit, and m takes the mark.
-	for history, want := range map[string]bool{"m": true, "bem": true, "bbeem": true, "bm": false, "bme": false, "mb": false, "mbe": false, "bbem": false} {
+	for history, want := range map[string]bool{
+		"m": true, "bem": true, "bbeem": true, "bm": false, "bme": false, "mb": false, "mbe": false, "bbem": false,
+	} {
 		var c Commits
 		var mark Mark
 		for _, event := range history {

@@ -11,9 +11,10 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Hot finds the keys that are used most. It looks at one command of many, and counts the keys of those in a table of fixed size by the algorithm
-// Space-Saving of Metwally, Agrawal and El Abbadi: a key without a place takes that of the least used, and inherits its count as a possible error.
-// So a key that makes up more than 1/places of all uses is always found. Its methods may be called from any goroutine.
+// Hot finds the keys that are used most. It looks at one command of many, and counts the keys of those in a table of
+// fixed size by the algorithm Space-Saving of Metwally, Agrawal and El Abbadi: a key without a place takes that of the
+// least used, and inherits its count as a possible error. So a key that makes up more than 1/places of all uses is
+// always found. Its methods may be called from any goroutine.
 type Hot struct {
 	mu        sync.Mutex // guards all
 	now, last window
@@ -22,7 +23,8 @@ type Hot struct {
 const (
 	// Sample is of how many commands one is looked at.
 	Sample = 64
-	// places is how many keys a window has, and longestHot how long their names may be; keys with longer ones are not counted.
+	// places is how many keys a window has, and longestHot how long their names may be; keys with longer ones are not
+	// counted.
 	places     = 256
 	longestHot = 1 << 10
 	// hotWindow is for how long uses are counted together. What is told is of the latest two windows.
@@ -102,7 +104,8 @@ func (h *Hot) turn(now int64) {
 	h.now = window{began: now, at: map[object.Key]int{}}
 }
 
-// Top returns the most used keys of the latest while, the first most of all, and how many uses of all keys were looked at in that time.
+// Top returns the most used keys of the latest while, the first most of all, and how many uses of all keys were looked
+// at in that time.
 func (h *Hot) Top(most int, now int64) (top []Uses, uses int64, over time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -119,7 +122,8 @@ func (h *Hot) Top(most int, now int64) (top []Uses, uses int64, over time.Durati
 		top = append(top, u)
 	}
 	slices.SortFunc(top, func(a, b Uses) int {
-		return cmp.Or(cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes), strings.Compare(a.Key.Name, b.Key.Name), cmp.Compare(a.Key.DB, b.Key.DB))
+		return cmp.Or(cmp.Compare(b.Reads+b.Writes, a.Reads+a.Writes), strings.Compare(a.Key.Name, b.Key.Name),
+			cmp.Compare(a.Key.DB, b.Key.DB))
 	})
 	return top[:min(most, len(top))], uses, time.Duration(now-h.last.began) * time.Millisecond
 }

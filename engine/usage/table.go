@@ -37,9 +37,10 @@ const (
 	mostUses    = 255
 )
 
-// tick is what Recency counts. A small store that is written fast turns over within a fraction of a second, and a coarser
-// tick would make what is in use look older than what was just written. 32 bits of it are 497 days, after which it
-// begins anew; so idle times are differences modulo that, of which the uppermost month stands for a clock that was set back.
+// tick is what Recency counts. A small store that is written fast turns over within a fraction of a second, and a
+// coarser tick would make what is in use look older than what was just written. 32 bits of it are 497 days, after which
+// it begins anew; so idle times are differences modulo that, of which the uppermost month stands for a clock that was
+// set back.
 const (
 	tick     = 10 * time.Millisecond
 	setBack  = uint32(1<<32 - 30*24*time.Hour/tick)
@@ -49,7 +50,9 @@ const (
 // New returns a table for about so many keys.
 func New(mode Mode, keys int, now int64) *Table {
 	size := bits.Len64(uint64(max(keys, 1<<10)) - 1)
-	return &Table{mode: mode, epoch: now - decayTime.Milliseconds(), shift: 64 - size, words: make([]atomic.Uint32, 1<<size)}
+	return &Table{
+		mode: mode, epoch: now - decayTime.Milliseconds(), shift: 64 - size, words: make([]atomic.Uint32, 1<<size),
+	}
 }
 
 // Mode is what the table keeps.
@@ -118,7 +121,8 @@ func (t *Table) Idle(key object.Key, now int64) (idle time.Duration, known bool)
 	return time.Duration(ticks) * tick, true
 }
 
-// Uses is the logarithmic count of the key's uses, 0 to 255. A key that was never seen has what a new one has, as in Redis.
+// Uses is the logarithmic count of the key's uses, 0 to 255. A key that was never seen has what a new one has, as in
+// Redis.
 func (t *Table) Uses(key object.Key, now int64) uint8 {
 	word := t.word(key).Load()
 	if word == 0 || t.mode != Frequency {

@@ -33,7 +33,9 @@ func TestRecency(t *testing.T) {
 
 // The figures of redis.conf: with a factor of 10, a hundred uses make about 10, a thousand 18, a hundred thousand 142.
 func TestFrequency(t *testing.T) {
-	for uses, want := range map[int][2]uint8{1: {5, 6}, 100: {7, 14}, 1000: {13, 26}, 100_000: {120, 165}, 3_000_000: {250, 255}} {
+	for uses, want := range map[int][2]uint8{
+		1: {5, 6}, 100: {7, 14}, 1000: {13, 26}, 100_000: {120, 165}, 3_000_000: {250, 255},
+	} {
 		table := New(Frequency, 1<<16, start)
 		for range uses {
 			table.Touch(key(1), start)

@@ -89,7 +89,8 @@ func (all *Views) RunAtOnce(fns iter.Seq[txn.Func]) bool {
 func (all *Views) Open() *View {
 	v := all.pool.Get().(*View)
 	v.opened = all.base.Underway.Gated.Mark()
-	v.runner.Begin(all.base, (*viewSource)(v), txn.Options{Now: all.base.Now().UnixMilli(), ReadOnly: true, ScanLimit: txn.ScanLimit})
+	v.runner.Begin(all.base, (*viewSource)(v),
+		txn.Options{Now: all.base.Now().UnixMilli(), ReadOnly: true, ScanLimit: txn.ScanLimit})
 	return v
 }
 

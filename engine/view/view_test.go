@@ -31,8 +31,9 @@ func open(t *testing.T) (*view.Views, *apply.Shards) {
 	d := disktest.Open(t, disktest.New(), time.Now)
 	var err error
 	base := &txn.Base{Logger: slog.New(slog.DiscardHandler), MaxTaken: 1 << 20, Base: &batch.Base{
-		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{}, Observer: &watch.Observer{},
-		Now: time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
+		Disk: d, Present: &presence.Keys{}, Expiring: &expiry.Counts{}, Memory: quota.New(), Watched: &watch.Keys{},
+		Observer: &watch.Observer{},
+		Now:      time.Now, InlineBytes: 200, RowBytes: 1000, MaxShardScan: 100,
 	}}
 	base.Generations = generation.New(d, base.Present, base.RowBytes)
 	if base.Hints, err = hint.Open(d, 1000); err != nil {
@@ -90,7 +91,8 @@ func TestHeldReads(t *testing.T) {
 	shards.Hold()
 	for i := range 3 {
 		key := object.Key{Name: fmt.Sprint(i)}
-		if views.Read([]*apply.Task{{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) { access.Object(key) })}}, func() { ended++ }) {
+		if views.Read([]*apply.Task{{Slot: key.Slot(), Body: funcOf(func(access *txn.Access) { access.Object(key) })}},
+			func() { ended++ }) {
 			t.Error("a read did not wait for others")
 		}
 	}

@@ -1,4 +1,5 @@
-// Package watch tells of keys that have changed in a store: of those that somebody watches, or of all while somebody observes.
+// Package watch tells of keys that have changed in a store: of those that somebody watches, or of all while somebody
+// observes.
 //
 // Appliers ask once a batch whether anybody wants to know. So it costs nothing while nobody does.
 package watch
@@ -13,7 +14,8 @@ import (
 	"github.com/kindredkv/kindred/engine/object"
 )
 
-// Keys are the keys whose changes somebody wants to be told of. The zero value has none. All methods may be called from any goroutine.
+// Keys are the keys whose changes somebody wants to be told of. The zero value has none. All methods may be called from
+// any goroutine.
 type Keys struct {
 	count atomic.Int64 // of keys
 

@@ -13,7 +13,8 @@ type Change struct {
 	Key object.Key
 	// Digest is that of what the store knows of the key: the same at all stores that know the same. It is 0 for a hint.
 	Digest causal.Digest
-	// By is whose doing it is, by the numbers of those who submit tasks; 0 when several have changed the key in one batch.
+	// By is whose doing it is, by the numbers of those who submit tasks; 0 when several have changed the key in one
+	// batch.
 	By uint64
 }
 

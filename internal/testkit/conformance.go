@@ -31,7 +31,8 @@ func LoadConformance() ([]ConformanceCase, error) {
 	path := os.Getenv(ConformanceVariable)
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("the conformance cases are not here (set %s to their file): %w", ConformanceVariable, err)
+		return nil, fmt.Errorf("the conformance cases are not here (set %s to their file): %w",
+			ConformanceVariable, err)
 	}
 	var cases []ConformanceCase
 	numbers := json.NewDecoder(bytes.NewReader(data))
@@ -51,7 +52,8 @@ func (c *ConformanceCase) For(cluster bool) bool {
 var needs = map[string][]string{
 	"transactions": {"multi", "exec", "discard", "watch", "unwatch"},
 	"publish and subscribe": {
-		"publish", "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "pubsub", "spublish", "ssubscribe", "sunsubscribe",
+		"publish", "subscribe", "unsubscribe", "psubscribe", "punsubscribe", "pubsub", "spublish",
+		"ssubscribe", "sunsubscribe",
 	},
 }
 

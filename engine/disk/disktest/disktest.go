@@ -1,4 +1,5 @@
-// Package disktest has disks for tests. They are in memory, and can lose what was not synced, refuse what is asked of them, and be full.
+// Package disktest has disks for tests. They are in memory, and can lose what was not synced, refuse what is asked of
+// them, and be full.
 package disktest
 
 import (
@@ -35,7 +36,8 @@ func Open(t testing.TB, fs disk.FS, now func() time.Time) *disk.Disk {
 // NewCrashable returns an empty disk for Crash.
 func NewCrashable() *Mem { return vfs.NewCrashableMem() }
 
-// Crash is a copy of the disk as the loss of power leaves it: with all that was synced, and so many percent of the rest. rng may be nil for 0.
+// Crash is a copy of the disk as the loss of power leaves it: with all that was synced, and so many percent of the
+// rest. rng may be nil for 0.
 func Crash(m *Mem, percent int, rng *rand.Rand) *Mem {
 	return m.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng})
 }
