@@ -134,7 +134,7 @@ func (w *twin) rename(to object.Key) func(*Access) {
 	w.oracle[to.Name] = held
 	return func(access *Access) {
 		if !access.Rename(from, to) {
-			w.t.Fatal("a sole store has not renamed a key")
+			w.t.Fatal("a standalone store has not renamed a key")
 		}
 		if access.Raw(from) != nil || access.Object(to) == nil {
 			w.t.Fatal("the task does not see what it has renamed")
@@ -377,7 +377,7 @@ func TestViewSurvivesDroppedRows(t *testing.T) {
 		n := 0
 		for el := range kind.Elements(o, object.Hash, 0) {
 			if n++; string(el.Value(o)) != "new" {
-				t.Errorf("the walk shows %q", el.Value(o))
+				t.Errorf("the scan shows %q", el.Value(o))
 			}
 		}
 		if n != 1 {

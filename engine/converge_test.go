@@ -29,7 +29,7 @@ func TestChangesBringTheObject(t *testing.T) {
 				stores[i] = open(t, o)
 			}
 			key := object.Key{Name: "k"}
-			for tx := range 30 {
+			for round := range 30 {
 				tasks := make([]*Task, 1+rng.IntN(4))
 				for i := range tasks {
 					tasks[i] = &Task{Slot: key.Slot(), Body: funcOf(drawnEdit(rng, key))}
@@ -41,7 +41,7 @@ func TestChangesBringTheObject(t *testing.T) {
 					continue
 				}
 				if !bytes.Equal(object.Append(nil, theirs), object.Append(nil, ours)) {
-					t.Fatalf("inline bytes %d, seed %d, step %d:\n%+v\nbecame\n%+v", inline, seed, tx, theirs, ours)
+					t.Fatalf("inline bytes %d, seed %d, step %d:\n%+v\nbecame\n%+v", inline, seed, round, theirs, ours)
 				}
 			}
 			closeStore(t, stores[0])

@@ -91,7 +91,7 @@ func TestWhatIsUnderWayWhenTheStoreFails(t *testing.T) {
 			s.Release()
 			return errors.Join(first.Err, second.Err)
 		},
-		"a step": func(s *Store, fn Body) error {
+		"a transaction": func(s *Store, fn Body) error {
 			return transact(t, s, []object.Key{{Name: "k"}}, fn.Run).Tasks[0].Err
 		},
 	} {

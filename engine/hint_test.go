@@ -369,13 +369,13 @@ func (w *hintEnv) check(t *rapid.T) {
 	err := w.s.WalkHints(&all, Place{}, func(_ Place, key object.Key, o *object.Object) bool {
 		want := w.want[key]
 		if want == nil || !o.Context.Equal(want.object.Context) || !about(o.Size(), want.object.Size()) {
-			t.Fatalf("a walk shows %s as %v", key.Name, o)
+			t.Fatalf("a scan shows %s as %v", key.Name, o)
 		}
 		walked++
 		return true
 	})
 	if err != nil || walked != len(w.want) {
-		t.Fatalf("a walk shows %d hints, want %d: %v", walked, len(w.want), err)
+		t.Fatalf("a scan shows %d hints, want %d: %v", walked, len(w.want), err)
 	}
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		if slot := object.SlotOf([]byte(name)); w.s.HintsOf(slot) != bySlot[slot] {

@@ -230,7 +230,7 @@ func TestRanksDuringRangeDeletes(t *testing.T) {
 	defer closeStore(t, s)
 	key := object.Key{Name: "list"}
 	middle := func() (value string) {
-		beside(t, s, key, func(access *Access) {
+		inView(t, s, key, func(access *Access) {
 			if it, ok := kind.ItemAt(access.Object(key), stay/2); ok {
 				value = string(it.Value())
 			}

@@ -120,7 +120,7 @@ func TestLongReadSeesASnapshot(t *testing.T) {
 	})}
 	done := make(chan struct{})
 	if s.Read([]*Task{task}, func() { close(done) }) {
-		t.Fatal("the walk ran on the goroutine of its caller")
+		t.Fatal("the scan ran on the goroutine of its caller")
 	}
 	<-done
 	set(0, 10, "new")

@@ -49,7 +49,7 @@ func TestMemoryAccount(t *testing.T) {
 			}
 		})
 		if s.Held() != bound-s.Room() {
-			t.Fatalf("step %d: %d held and %d left of %d", tx, s.Held(), s.Room(), bound)
+			t.Fatalf("transaction %d: %d held and %d left of %d", tx, s.Held(), s.Room(), bound)
 		}
 		select {
 		case <-s.Pressed():

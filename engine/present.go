@@ -50,7 +50,7 @@ func (s *Store) eachHash(add func(hash uint64)) error {
 	if err != nil {
 		return err
 	}
-	n, rest := 0, s.throttle()
+	n, pause := 0, s.throttle()
 	for ok := iter.First(); ok; ok = iter.Next() {
 		switch stored := iter.Key(); {
 		case bytes.Compare(stored, []byte(row.CellsPrefix)) >= 0:
@@ -60,7 +60,8 @@ func (s *Store) eachHash(add func(hash uint64)) error {
 		case len(stored) >= row.ObjectPrefix && stored[2] == row.TagObject:
 			add(merkle.Hash(stored[row.ObjectPrefix-1], xxh3.Hash(stored[row.ObjectPrefix:])))
 		}
-		if n++; n%throttleRows == 0 && !rest() {
+		n++
+		if n%throttleRows == 0 && !pause() {
 			break
 		}
 	}
@@ -77,7 +78,7 @@ const (
 )
 
 // throttle returns a function that pauses a background scan, and returns false once the store is closing.
-func (s *Store) throttle() (rest func() bool) {
+func (s *Store) throttle() (pause func() bool) {
 	began := time.Now()
 	return func() bool {
 		if s.closing() {

@@ -125,7 +125,7 @@ func TestDamagedFiles(t *testing.T) {
 		broken++
 		s, quarantine, err := OpenOrSetAside(o)
 		if err != nil || quarantine == "" {
-			t.Fatalf("%s: not set aside: %v", what, err)
+			t.Fatalf("%s: not quarantined: %v", what, err)
 		}
 		if len(filesOf(t, damaged, quarantine)) == 0 {
 			t.Errorf("%s: nothing is kept", what)
@@ -200,13 +200,13 @@ func TestOtherErrorsQuarantineNothing(t *testing.T) {
 	}
 	closeStore(t, s)
 	if s, quarantine, err := OpenOrSetAside(o); err != nil || quarantine != "" {
-		t.Errorf("whole: set aside as %q, %v", quarantine, err)
+		t.Errorf("whole: quarantined as %q, %v", quarantine, err)
 	} else {
 		closeStore(t, s)
 	}
 	names, err := fs.List(o.Dir)
 	if err != nil || strings.Contains(strings.Join(names, " "), "set-aside-") {
-		t.Error("something was set aside")
+		t.Error("something was quarantined")
 	}
 }
 

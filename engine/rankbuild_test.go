@@ -62,7 +62,7 @@ func TestRanksAreBuiltDuringWrites(t *testing.T) {
 	for range rounds {
 		for k, key := range keys {
 			ranks.Clear()
-			beside(t, s, key, func(access *Access) { kind.RankOf(access.Object(key), k, kind.EndSpot) })
+			inView(t, s, key, func(access *Access) { kind.RankOf(access.Object(key), k, kind.EndSpot) })
 			mu.Lock()
 			if !ranks.Have(generationOf(t, s, key), k) {
 				t.Error("the counts are not in force")
@@ -74,7 +74,7 @@ func TestRanksAreBuiltDuringWrites(t *testing.T) {
 				}
 			}
 			slices.Sort(spots)
-			beside(t, s, key, func(access *Access) {
+			inView(t, s, key, func(access *Access) {
 				o := access.Object(key)
 				for i := 0; i < len(spots); i += 1 + len(spots)/40 {
 					if got := kind.RankOf(o, k, kind.Spot(spots[i])); got != int64(i) {

@@ -11,7 +11,7 @@ import (
 // TestRemove checks removals as the txn function sees them and as they are stored, with and without other replicas.
 func TestRemove(t *testing.T) {
 	for _, standalone := range []bool{false, true} {
-		t.Run(fmt.Sprint("sole ", standalone), func(t *testing.T) {
+		t.Run(fmt.Sprint("standalone ", standalone), func(t *testing.T) {
 			s := open(t, testOptions(t, disktest.New()))
 			defer closeStore(t, s)
 			s.SetSole(standalone)
@@ -28,11 +28,11 @@ func TestRemove(t *testing.T) {
 					t.Errorf("%d keys were there", n)
 				}
 				if access.Object(key(1)) != nil || access.Remove(all) != 0 {
-					t.Error("the body still sees what it has removed")
+					t.Error("the txn function still sees what it has removed")
 				}
 				access.Edit(key(2)).Put(cell, []byte("again"))
 				if access.Remove([]object.Key{key(2)}) != 1 {
-					t.Error("what the body has written since is not there")
+					t.Error("what the txn function has written since is not there")
 				}
 				access.Edit(key(3)).Put(cell, []byte("kept"))
 			})
@@ -71,7 +71,7 @@ func TestRefusedRemoval(t *testing.T) {
 	behind := &Task{Slot: key.Slot(), Body: funcOf(func(access *Access) { seen = payloadOf(access, key) })}
 	<-submit(s, refused, behind)
 	if seen != "v" || value(t, s, "k") != "v" {
-		t.Errorf("the next body has seen %q, and the store has %q", seen, value(t, s, "k"))
+		t.Errorf("the next txn function has seen %q, and the store has %q", seen, value(t, s, "k"))
 	}
 }
 
@@ -98,7 +98,7 @@ func TestTxnRemoves(t *testing.T) {
 			}
 		})
 		if (tx.Tasks[0].Err != nil) != refused {
-			t.Errorf("the step ended with %v", tx.Tasks[0].Err)
+			t.Errorf("the transaction ended with %v", tx.Tasks[0].Err)
 		}
 		for i, key := range all {
 			want := map[bool]string{true: "v", false: ""}[refused]
@@ -145,7 +145,7 @@ func TestRemovedKeysStayRemoved(t *testing.T) {
 	}
 	do(t, first, again, func(access *Access) { access.Remove([]object.Key{again}) })
 	if o := raw(t, first, again); o == nil || !o.Tombstone() {
-		t.Errorf("a store that is not sole has %v of a removed key", o)
+		t.Errorf("a store that is not standalone has %v of a removed key", o)
 	}
 	exchange()
 	if got := value(t, second, "again"); got != "" {

@@ -46,7 +46,7 @@ func TestRunsFollowTheStore(t *testing.T) {
 				}
 			})
 			if used == 0 || shown == 0 {
-				t.Errorf("%d runs were made for the applier and %d for readers", used, shown)
+				t.Errorf("%d runs were made for the shard and %d for readers", used, shown)
 			}
 		})
 	}
@@ -180,7 +180,7 @@ func (c *ends) look() {
 	}
 	for range rapid.IntRange(1, 4).Draw(c.t, "reads") {
 		var got []int
-		beside(c.tb, c.store, c.key, func(access *Access) {
+		inView(c.tb, c.store, c.key, func(access *Access) {
 			got = nil
 			walk, from := kind.Ascend, kind.Spot("")
 			if back {
@@ -216,7 +216,7 @@ func (c *ends) number(spot kind.Spot) int {
 }
 
 // inView reads in a view.
-func beside(t testing.TB, s *Store, key object.Key, fn func(*Access)) {
+func inView(t testing.TB, s *Store, key object.Key, fn func(*Access)) {
 	t.Helper()
 	task, done := &Task{Slot: key.Slot(), Body: funcOf(fn)}, make(chan struct{})
 	if !s.Read([]*Task{task}, func() { close(done) }) {
@@ -293,7 +293,7 @@ func TestScansAreConsistent(t *testing.T) {
 		}
 	})
 	for range runs.ReadersAfter + 1 {
-		beside(t, s, key, func(access *Access) {
+		inView(t, s, key, func(access *Access) {
 			for range kind.Items(access.Object(key), kind.Left, "") {
 			}
 		})
@@ -310,7 +310,7 @@ func TestScansAreConsistent(t *testing.T) {
 				default:
 				}
 				var found []int
-				beside(t, s, key, func(access *Access) {
+				inView(t, s, key, func(access *Access) {
 					found = nil
 					for it := range kind.Items(access.Object(key), kind.Left, "") {
 						n, _ := strconv.Atoi(string(it.Value()))

@@ -71,7 +71,7 @@ func TestOnlyAStandaloneStoreRenames(t *testing.T) {
 		return renamed
 	}
 	if rename(func(*Access) {}) {
-		t.Error("a store that may not be sole has renamed a key")
+		t.Error("a store that may not be standalone has renamed a key")
 	}
 	s.SetSole(true)
 	if rename(func(access *Access) { access.Edit(from).Put(cell, []byte("w")) }) {
@@ -160,7 +160,7 @@ func TestForgetExpired(t *testing.T) {
 		}
 	}
 	if n, left := forget(long + 1); n != 0 || !slices.Equal(left, []string{"k0", "k1"}) {
-		t.Errorf("a store that may not be sole has forgotten %d, and left %s", n, left)
+		t.Errorf("a store that may not be standalone has forgotten %d, and left %s", n, left)
 	}
 	s.SetSole(true)
 	if n, left := forget(long + 4); n != 5 || !slices.Equal(left, []string{"h"}) {

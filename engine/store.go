@@ -106,8 +106,8 @@ func (s *Store) load(d *disk.Disk) (err error) {
 // initShards creates the shards, and the views and key lookup that share state with them.
 func (s *Store) initShards() {
 	b := s.base.Base
-	b.Disk, b.Cache, b.Present, b.Expiring, b.Generations, b.Hints = s.disk, s.cache, &s.present, &s.expiring,
-		s.generations, s.hints
+	b.Disk, b.Cache, b.Present = s.disk, s.cache, &s.present
+	b.Expiring, b.Generations, b.Hints = &s.expiring, s.generations, s.hints
 	b.Memory, b.Watched, b.Observer, b.Now = s.memory, &s.watched, &s.observer, s.options.Now
 	b.InlineBytes, b.RowBytes, b.MaxShardScan = s.options.InlineBytes, s.options.RowBytes, s.options.RowsWithin
 	s.base.WholeCells, s.base.MaxDrift = s.options.WholeCells, s.options.MaxDrift

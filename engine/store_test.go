@@ -328,7 +328,7 @@ func TestPanickingFuncChangesNothing(t *testing.T) {
 	}
 	put(t, s, "k", "fine")
 	if got := value(t, s, "k"); got != "fine" {
-		t.Fatalf("the applier did not go on: %q", got)
+		t.Fatalf("the shard did not go on: %q", got)
 	}
 }
 

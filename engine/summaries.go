@@ -84,7 +84,8 @@ func (s *Store) Count(slots *object.SlotSet, db uint8) (n int64) {
 // SlotAt returns the slot of the n-th key that Count counts, in slot order, or false if there are too few.
 func (s *Store) SlotAt(slots *object.SlotSet, db uint8, n int64) (object.Slot, bool) {
 	for slot := range s.usedSlotsIn(slots).All() {
-		if n -= s.shards.Batch(slot).Summaries.Count(slot, db); n < 0 {
+		n -= s.shards.Batch(slot).Summaries.Count(slot, db)
+		if n < 0 {
 			return slot, true
 		}
 	}

@@ -108,7 +108,7 @@ func TestRefusedTxnChangesNothing(t *testing.T) {
 		access.Edit(a).Put(cell, []byte("2"))
 		access.Edit(b).Put(cell, fmt.Append(nil, amount(access, other)))
 		if got := amount(access, b); got != 7 {
-			t.Errorf("the body reads %d", got)
+			t.Errorf("the txn function reads %d", got)
 		}
 		access.Refuse(no)
 	})
@@ -153,7 +153,7 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 			}),
 		}
 		if s.Together(tx, told.Done) {
-			t.Error("a step did not wait")
+			t.Error("a transaction did not wait")
 		}
 		return tx
 	}
@@ -167,7 +167,7 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 	told.Wait()
 	for i, tx := range all {
 		if refused := errors.Is(tx.Tasks[0].Err, no) && errors.Is(tx.Tasks[1].Err, no); refused != (i%2 == 1) {
-			t.Errorf("step %d ended with %v", i, tx.Tasks[0].Err)
+			t.Errorf("transaction %d ended with %v", i, tx.Tasks[0].Err)
 		}
 	}
 	shards := uint64(1)
@@ -175,7 +175,7 @@ func TestHeldTxnsShareACommit(t *testing.T) {
 		shards = 2
 	}
 	if wrote := s.base.Sequence.Load() - before; wrote != shards {
-		t.Errorf("the steps took %d writes of %d shards", wrote, shards)
+		t.Errorf("the transactions took %d writes of %d shards", wrote, shards)
 	}
 	if value(t, s, "a") != "5" || value(t, s, "b") != "5" {
 		t.Errorf("a is %q, b is %q", value(t, s, "a"), value(t, s, "b"))
@@ -218,15 +218,15 @@ func TestLongTxnRestartsAlone(t *testing.T) {
 	told.Add(2)
 	s.Hold()
 	if s.Together(long, told.Done) || s.Together(short, told.Done) {
-		t.Error("a step did not wait")
+		t.Error("a transaction did not wait")
 	}
 	s.Release()
 	told.Wait()
 	if got := value(t, s, own.Name); got != "1" {
-		t.Errorf("the other step left %q", got)
+		t.Errorf("the other transaction left %q", got)
 	}
 	if err := long.Tasks[0].Err; !errors.Is(err, enough) || seen != fields {
-		t.Errorf("the long step ended with %v and %d fields", err, seen)
+		t.Errorf("the long transaction ended with %v and %d fields", err, seen)
 	}
 }
 
@@ -275,7 +275,7 @@ func TestWaitingTxnsShareACommit(t *testing.T) {
 		tx := &Step{Tasks: []*Task{{Slot: key.Slot()}}, Part: func(object.Key) int { return 0 }}
 		tx.Body = funcOf(func(access *Access) { access.Edit(key).Put(cell, fmt.Append(nil, amount(access, key)+1)) })
 		if s.Together(tx, done.Done) {
-			t.Fatal("a step has run while its applier was paused")
+			t.Fatal("a transaction has run while its shard was paused")
 		}
 	}
 	resume()
@@ -285,7 +285,7 @@ func TestWaitingTxnsShareACommit(t *testing.T) {
 	}
 	do(t, s, key, func(access *Access) {
 		if got := amount(access, key); got != txns {
-			t.Errorf("%d steps of %d have counted", got, txns)
+			t.Errorf("%d transactions of %d have counted", got, txns)
 		}
 	})
 }

@@ -114,7 +114,7 @@ func TestVerifyDuringClear(t *testing.T) {
 			t.Error(err)
 		}
 	}) {
-		t.Fatal("the applier is gone")
+		t.Fatal("the shard is gone")
 	}
 	verifySummaries(t, s)
 }

@@ -54,7 +54,8 @@ func (a *adoption) Run(access *txn.Access) {
 	}
 	var missed []*object.Delta
 	if own != nil && !r.context.CoversAll(own.Context) {
-		if missed = sh.missedBy(r, own.Context, a.limit); missed == nil {
+		missed = sh.missedBy(r, own.Context, a.limit)
+		if missed == nil {
 			return
 		}
 	}

@@ -125,7 +125,7 @@ func TestHeldTasksAreOneBatch(t *testing.T) {
 	all.Hold()
 	for i := range 10 {
 		if all.Do([]*apply.Task{appends(object.Key{Name: fmt.Sprint(i)}, "x")}, func() { ended++ }) {
-			t.Error("a task has run while the appliers are held")
+			t.Error("a task has run while the shards are held")
 		}
 	}
 	all.Release()

@@ -55,7 +55,7 @@ func (r *copyRows) advance() { r.cell, _ = r.next() }
 
 // add merges an incoming cell, after merging the local cells that sort before it with no incoming versions.
 func (r *copyRows) add(c *object.Cell) error {
-	if r.started && c.Name <= r.last || c.Name >= object.CellsEnd || !covers(r.context, c.Versions) {
+	if (r.started && c.Name <= r.last) || c.Name >= object.CellsEnd || !covers(r.context, c.Versions) {
 		return fmt.Errorf("copy: %w", row.ErrCorrupt)
 	}
 	r.last, r.started = c.Name, true
@@ -73,7 +73,7 @@ func (r *copyRows) add(c *object.Cell) error {
 // covers reports whether the versions are sorted and all covered by the context.
 func covers(context causal.Context, versions []causal.Version) bool {
 	for i := range versions {
-		if !context.Covers(versions[i].Dot) || i > 0 && versions[i-1].Dot.Compare(versions[i].Dot) >= 0 {
+		if !context.Covers(versions[i].Dot) || (i > 0 && versions[i-1].Dot.Compare(versions[i].Dot) >= 0) {
 			return false
 		}
 	}

@@ -23,6 +23,9 @@ import (
 // errOptimistic stops a txn function that is to restart optimistically.
 var errOptimistic = errors.New("the transaction restarts optimistically")
 
+// Package txn finds these methods by a type assertion.
+var _, _ txn.Optimistic = (*txnSource)(nil), (*optimistic)(nil)
+
 // RunOptimistically stops the function, unless the transaction has already run optimistically, has no keys, or has a
 // fallback task.
 func (st *txnSource) RunOptimistically() error {
@@ -39,7 +42,7 @@ func (st *txnSource) RequireShards() error { return nil }
 // optimistic is an optimistic run of a transaction, and its txn.Source.
 type optimistic struct {
 	all    *Shards
-	step   *Txn
+	tx     *Txn
 	runner txn.Runner
 	record *changelog.Record
 	read   []readKey
@@ -48,7 +51,7 @@ type optimistic struct {
 
 // runOptimistically runs a transaction that was stopped with errOptimistic, and notifies its submitter.
 func (all *Shards) runOptimistically(tx *Txn) {
-	o := &optimistic{all: all, step: tx, index: map[object.Key]int{}}
+	o := &optimistic{all: all, tx: tx, index: map[object.Key]int{}}
 	tx.ranOptimistic = true
 	switch err := o.runFunc(); err {
 	case nil:
@@ -66,7 +69,7 @@ func (all *Shards) runOptimistically(tx *Txn) {
 func (o *optimistic) runFunc() (err error) {
 	base := o.all.base
 	o.runner.Begin(base, o, txn.Options{Now: base.Now().UnixMilli(), MultiCommand: true, ScanLimit: txn.NoScanLimit})
-	o.record, err = o.runner.DoLogged(o.step.Body, &o.all.changeLog)
+	o.record, err = o.runner.DoLogged(o.tx.Body, &o.all.changeLog)
 	out := o.runner.Outcome()
 	switch {
 	case o.runner.Refused() != nil:
@@ -87,7 +90,7 @@ func (o *optimistic) runFunc() (err error) {
 func (o *optimistic) validate() bool {
 	for i := range o.read {
 		r := &o.read[i]
-		if o.step.Part(r.key) < 0 {
+		if o.tx.Part(r.key) < 0 {
 			continue
 		}
 		b := o.all.shard(r.key.Slot()).batch

@@ -18,7 +18,8 @@ func (g *partitioner[T]) divide(parts int, all []T, partOf func(*T) int) [][]T {
 	}
 	of, sizes := g.numbers.Take(len(all)), g.numbers.Take(parts)
 	for i := range all {
-		if of[i] = partOf(&all[i]); of[i] >= 0 {
+		of[i] = partOf(&all[i])
+		if of[i] >= 0 {
 			sizes[of[i]]++
 		}
 	}

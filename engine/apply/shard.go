@@ -133,7 +133,7 @@ func (sh *shard) drain(rounds int) {
 			returned = true
 			return
 		}
-		if rounds == 0 || rounds > 0 && sh.heavy {
+		if rounds == 0 || (rounds > 0 && sh.heavy) {
 			sh.mu.Unlock()
 			returned = true
 			go sh.drain(-1)
@@ -177,9 +177,12 @@ func (sh *shard) runBatch(tasks []*Task) {
 		sh.prefetch(tasks)
 	}
 	for _, t := range tasks {
-		if len(sh.slowRuns) == 0 || !sh.waitForSlowRun(t) {
-			sh.runTask(t, now)
+		if len(sh.slowRuns) > 0 {
+			if queued := sh.waitForSlowRun(t); queued {
+				continue
+			}
 		}
+		sh.runTask(t, now)
 	}
 	if len(sh.absorbed) > 0 {
 		tasks = slices.Concat(tasks, sh.absorbed)
@@ -250,8 +253,10 @@ func (sh *shard) die() {
 }
 
 func (sh *shard) runTask(t *Task, now int64) {
-	if t.slow != nil && sh.finishSlow(t) {
-		return
+	if t.slow != nil {
+		if finished := sh.finishSlow(t); finished {
+			return
+		}
 	}
 	canRunSlow := mayRunSlow(t)
 	if canRunSlow && t.Large && t.slow == nil {
@@ -269,14 +274,14 @@ func (sh *shard) runTask(t *Task, now int64) {
 	t.Err = err
 	sh.batch.Begin(false)
 	refused, out := sh.runner.Refused(), sh.runner.Outcome()
-	if canRunSlow && (refused == batch.ErrSlowPath || t.Err == nil && refused == nil && sh.makesLong(out)) {
+	if canRunSlow && (refused == batch.ErrSlowPath || (t.Err == nil && refused == nil && sh.makesLong(out))) {
 		sh.deferSlow(t)
 		return
 	}
 	sh.endSlowRun(t)
 	if t.Err == nil {
-		t.Err = cmp.Or(refused,
-			base.CheckSpace(out, func(key object.Key) *object.Object { return sh.batch.Of(key).Object }))
+		before := func(key object.Key) *object.Object { return sh.batch.Of(key).Object }
+		t.Err = cmp.Or(refused, base.CheckSpace(out, before))
 	} else {
 		sh.all.base.Logger.Error("a task failed", "error", t.Err)
 	}
@@ -296,7 +301,8 @@ func (sh *shard) addOutcome(t *Task, out *txn.Outcome) {
 		t.Changes = slices.Grow(t.Room[:0], n)
 	}
 	if len(out.Hints) > 0 || t.StandsFor != nil {
-		if sh.addHints(t, out); t.StandsFor != nil {
+		sh.addHints(t, out)
+		if t.StandsFor != nil {
 			return
 		}
 	}

@@ -35,7 +35,7 @@ var errNeedsShard = errors.New("cells in rows and hints need the shard")
 
 // mayRunSlow reports whether a task may take the slow path.
 func mayRunSlow(t *Task) bool {
-	if t.StandsFor != nil || t.slow != nil && t.slow.attempts >= maxSlowAttempts {
+	if t.StandsFor != nil || (t.slow != nil && t.slow.attempts >= maxSlowAttempts) {
 		return false
 	}
 	_, ok := t.Body.(txn.Keyed)

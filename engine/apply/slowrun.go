@@ -87,8 +87,11 @@ func (b *slowRun) runTask(t *Task, now int64) error {
 		return nil
 	}
 	out := b.runner.Outcome()
-	if err := s.base.CheckSpace(out,
-		func(key object.Key) *object.Object { o, _ := (*slowSource)(b).Load(key); return o }); err != nil {
+	before := func(key object.Key) *object.Object {
+		o, _ := (*slowSource)(b).Load(key)
+		return o
+	}
+	if err := s.base.CheckSpace(out, before); err != nil {
 		return err
 	}
 	done := slowResult{applied: slices.Clone(out.Applied), record: record}

@@ -39,8 +39,10 @@ func (all *Shards) Transact(tx *Txn, done func()) bool {
 		tx.setErr(disk.ErrClosed)
 		return true
 	}
-	if len(tx.Tasks) > 0 && all.held.Load() > 0 && all.txns.Add(tx, all) {
-		return false
+	if len(tx.Tasks) > 0 && all.held.Load() > 0 {
+		if queued := all.txns.Add(tx, all); queued {
+			return false
+		}
 	}
 	if !all.newGroup(tx).start() {
 		return false
@@ -90,7 +92,8 @@ func (all *Shards) runLongTxn(tx *Txn) {
 func (st *Txn) setErr(err error) {
 	st.err = err
 	for _, t := range st.Tasks {
-		if t.Err = err; err != nil {
+		t.Err = err
+		if err != nil {
 			t.Changes = nil
 		}
 	}

@@ -156,7 +156,8 @@ func (b *Batch) countRow() bool {
 	if !b.fn.mayRunSlow || !b.fn.longScan {
 		return true
 	}
-	if b.fn.scanned++; b.fn.scanned > b.base.MaxShardScan && !b.fn.restart {
+	b.fn.scanned++
+	if b.fn.scanned > b.base.MaxShardScan && !b.fn.restart {
 		b.Fail(b.CheckSlowPath(true))
 	}
 	return !b.fn.restart
@@ -195,7 +196,7 @@ func (b *Batch) CloseRows() {
 // Reset ends the batch, and frees its keys and the objects decoded or built for it.
 func (b *Batch) Reset() {
 	// maps never shrink, and clear takes time proportional to their capacity
-	if n := len(b.order); n > keptKeys || b.peakKeys > fewKeys && 16*n < b.peakKeys {
+	if n := len(b.order); n > keptKeys || (b.peakKeys > fewKeys && 16*n < b.peakKeys) {
 		b.keys, b.peakKeys = map[object.Key]*Key{}, 0
 	} else {
 		clear(b.keys)
@@ -210,7 +211,8 @@ func (b *Batch) Reset() {
 			b.free = append(b.free, k)
 		}
 	}
-	if clear(b.order); len(b.order) > keptKeys {
+	clear(b.order)
+	if len(b.order) > keptKeys {
 		b.order = nil
 	}
 	b.order, b.last = b.order[:0], nil

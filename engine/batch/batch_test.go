@@ -226,7 +226,7 @@ func TestLongRows(t *testing.T) {
 	w.base.Cache.Clear()
 	w.Begin(true)
 	if k, err := w.Find(key); err == nil && k.Object.Text() == nil || err != nil && !errors.Is(err, ErrSlowPath) {
-		t.Errorf("a long row is read in the applier: %v", err)
+		t.Errorf("a long row is read in the shard: %v", err)
 	}
 	w.Begin(false)
 	w.Reset()

@@ -18,7 +18,8 @@ func (b *Batch) cell(g row.Generation, name object.CellName) (c seenCell, err er
 	if row.Cacheable(name) {
 		var buf row.CacheKeyRoom
 		key := g.CacheKey(buf[:0], name)
-		if c.versions, c.cached, err = lookup.CellIn(b.base.Cache.Get(key)); c.cached || err != nil {
+		c.versions, c.cached, err = lookup.CellIn(b.base.Cache.Get(key))
+		if c.cached || err != nil {
 			return c, err
 		}
 		if !b.base.Keys.MayHave(key) {

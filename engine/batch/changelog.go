@@ -10,7 +10,7 @@ import (
 // digest that it left the key with.
 func (b *Batch) AppendVersions(records [][]byte, written map[object.Key]causal.Digest) [][]byte {
 	for _, k := range b.order {
-		if !k.changed || nothing(k.Before) && nothing(k.Object) {
+		if !k.changed || (nothing(k.Before) && nothing(k.Object)) {
 			continue
 		}
 		switch digest, ok := written[k.Key]; {

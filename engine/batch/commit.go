@@ -203,8 +203,9 @@ func (b *Batch) fillCache() {
 
 // TakeOffers caches the records and runs that readers have offered. It is called between two batches.
 func (b *Batch) TakeOffers() {
-	b.Offers.Take(b.cache,
-		func(offered, cached cache.Record) bool { return lookup.IsShort(cached) && !lookup.IsShort(offered) })
+	b.Offers.Take(b.cache, func(offered, cached cache.Record) bool {
+		return lookup.IsShort(cached) && !lookup.IsShort(offered)
+	})
 	b.Reading.Take(b.Offers.Current, b.base.RunBytes.Load())
 }
 

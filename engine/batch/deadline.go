@@ -46,8 +46,7 @@ func (b *Batch) stageExpiry(out *disk.Batch, k *Key) error {
 // cannot record where its index row is.
 func (b *Batch) keepsExpiryRow(k *Key, at, after int64) bool {
 	return at != object.NoDeadline && at < after && !b.base.Disk.InMemory() && len(b.long) == 0 &&
-		k.Object.Text() == nil &&
-		k.Object.Size() <= b.base.RowBytes/2 && at > b.base.Now().UnixMilli()
+		k.Object.Text() == nil && k.Object.Size() <= b.base.RowBytes/2 && at > b.base.Now().UnixMilli()
 }
 
 // stageFieldExpiry ensures an index row under the earliest deadline of a key's fields. A row that has become too early
@@ -57,7 +56,7 @@ func (b *Batch) stageFieldExpiry(out *disk.Batch, k *Key, unchanged bool) error 
 	next := kind.NextDue(k.Object.OrNone())
 	b.base.Expiring.NoteFields(k.Key.DB, k.position.Slot(), k.hadFieldDeadlines, next != object.NoDeadline)
 	if next == object.NoDeadline ||
-		unchanged && k.Before != nil && k.Before.Outline == nil && kind.NextDue(k.Before) == next {
+		(unchanged && k.Before != nil && k.Before.Outline == nil && kind.NextDue(k.Before) == next) {
 		return nil
 	}
 	return out.Set(row.AppendDueKey(nil, next, b.name), nil)

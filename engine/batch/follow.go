@@ -39,7 +39,7 @@ func (b *Batch) hideRuns() {
 // withRanks calls commit and updates the rank indexes with it.
 func (b *Batch) withRanks(commit func() error) error {
 	for _, k := range b.order {
-		if len(k.dropped) > 0 || k.Rows != nil && !k.Rows.ranks.None() {
+		if len(k.dropped) > 0 || (k.Rows != nil && !k.Rows.ranks.None()) {
 			return b.Ranks.Commit(commit, b.rankChanges)
 		}
 	}

@@ -82,7 +82,8 @@ func (b *Batch) hintRow(h *row.Hint) []byte {
 	head := row.AppendDebts(nil, h.Debts)
 	if size == 0 {
 		stored := row.AppendHint(nil, b.base.Disk.Epoch(), h)
-		if size = len(stored); size <= len(head)+limit {
+		size = len(stored)
+		if size <= len(head)+limit {
 			return stored
 		}
 	}

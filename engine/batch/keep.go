@@ -18,7 +18,7 @@ func (b *Batch) Keep(k *Key, o *object.Object, buf *object.OutlineRoom) *object.
 	case k.Rows != nil:
 		k.dropRows()
 	}
-	if len(o.Cells) <= fewCells && b.base.InlineBytes >= 0 || !b.base.large(o) {
+	if (len(o.Cells) <= fewCells && b.base.InlineBytes >= 0) || !b.base.large(o) {
 		return o
 	}
 	at, err := b.base.Disk.Clock().Now()

@@ -56,7 +56,7 @@ func (b *Batch) noteObserved() {
 // changedForClients reports whether the batch has changed the key's readable content, and whether it has changed the
 // revision that WATCH and client caches use.
 func (k *Key) changedForClients() (content, watched bool) {
-	if !k.changed || nothing(k.Before) && nothing(k.Object) {
+	if !k.changed || (nothing(k.Before) && nothing(k.Object)) {
 		return false, false
 	}
 	return object.CompareRevisions(k.Before, k.Object)

@@ -51,7 +51,8 @@ func (b *Batch) encode(k *Key) (err error) {
 	size := longRow(k.Object, b.base.RowBytes)
 	if size == 0 {
 		b.row = row.Append(row.AppendDue(b.row[:0], k.indexedAt), b.base.Disk.Epoch(), k.Object)
-		if size = len(b.row); size <= b.base.RowBytes {
+		size = len(b.row)
+		if size <= b.base.RowBytes {
 			k.Record = cache.NewRecord(k.Key, k.digest, b.row)
 			return nil
 		}
@@ -90,7 +91,8 @@ func (b *Batch) stageRow(
 	g := row.Generation{Slot: slot, At: p.Generation}
 	if !slices.ContainsFunc(b.generations, func(f *generation.Filling) bool { return f.Generation == g }) {
 		f, err := b.base.Generations.WritePieces(g, b.base.Generations.Pieces(stored[at+row.PiecesHead:]), nil)
-		if b.TrackGeneration(f); err != nil {
+		b.TrackGeneration(f)
+		if err != nil {
 			return err
 		}
 	}

@@ -45,7 +45,8 @@ func (b *Batch) LookUp() {
 		}
 	}
 	b.warmFilter(a.keys)
-	if clear(a.keys); len(a.keys) > keptKeys {
+	clear(a.keys)
+	if len(a.keys) > keptKeys {
 		a.keys = nil
 	}
 	for _, e := range a.elements {

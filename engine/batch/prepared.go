@@ -37,7 +37,7 @@ func (b *Base) Prepare(p *Prepared) (err error) {
 		return nil
 	}
 	size := longRow(p.Object, b.RowBytes)
-	if size == 0 || len(p.Object.Cells) > fewCells && b.large(p.Object) {
+	if size == 0 || (len(p.Object.Cells) > fewCells && b.large(p.Object)) {
 		return nil
 	}
 	o, digest := p.Object.WithText(), p.Object.Context.Digest()

@@ -112,7 +112,8 @@ func (c *rangeFinder) end() {
 func (r *Rows) deleteRanges(ranges []rangeDelete) {
 	r.ranges = append(r.ranges, ranges...)
 	w := r.Known(object.List)
-	if r.ranks.Change(object.List); w == nil {
+	r.ranks.Change(object.List)
+	if w == nil {
 		return
 	}
 	w = w.Copy()

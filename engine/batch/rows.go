@@ -102,11 +102,11 @@ func (r *Rows) Each(from object.CellName, visit func(*object.Cell) bool) {
 		}
 	}
 	start := r.skipDeletedForward(from)
-	r.Over(from, func(visit func(*object.Cell) bool) { r.batch.Runs.Upwards(r.Generation, start, visit) }, visit,
-		func(c *object.Cell) bool {
-			r.lastSeen = c.Name
-			return r.inDeletedRange(c.Name) || r.batch.countRow() && visit(c)
-		})
+	stored := func(visit func(*object.Cell) bool) { r.batch.Runs.Upwards(r.Generation, start, visit) }
+	r.Over(from, stored, visit, func(c *object.Cell) bool {
+		r.lastSeen = c.Name
+		return r.inDeletedRange(c.Name) || (r.batch.countRow() && visit(c))
+	})
 }
 
 // Back visits the rows below a name in descending order.
@@ -124,11 +124,11 @@ func (r *Rows) Back(before object.CellName, visit func(*object.Cell) bool) {
 		}
 	}
 	start := r.skipDeletedBackward(before)
-	r.OverBack(before, func(visit func(*object.Cell) bool) { r.batch.Runs.Downwards(r.Generation, start, visit) },
-		visit, func(c *object.Cell) bool {
-			r.lastSeen = c.Name
-			return r.inDeletedRange(c.Name) || r.batch.countRow() && visit(c)
-		})
+	stored := func(visit func(*object.Cell) bool) { r.batch.Runs.Downwards(r.Generation, start, visit) }
+	r.OverBack(before, stored, visit, func(c *object.Cell) bool {
+		r.lastSeen = c.Name
+		return r.inDeletedRange(c.Name) || (r.batch.countRow() && visit(c))
+	})
 }
 
 // inMemory returns a row if it is available without a scan. A command that pops from an end finds the next element with
@@ -189,7 +189,8 @@ func (r *Rows) Alter(k object.Kind, spot string) {
 func (r *Rows) Ranks(k object.Kind) (*rank.Widths, object.Rows, func()) {
 	w := r.ranks.Of(k)
 	if w == nil {
-		if w = r.Known(k); w != nil {
+		w = r.Known(k)
+		if w != nil {
 			w = w.Copy()
 		} else {
 			w = kind.Ranks(r, k)

@@ -11,7 +11,8 @@ import (
 // The position of a list's element is what its cell's name has behind the type. Positions compare as byte strings:
 //
 //	anchor, middle                  an element that was pushed
-//	anchor, digits, time, node      an element that was inserted beside it: before it when the digits are below middle, else behind
+//	anchor, digits, time, node      an element inserted next to it: before it if the digits are below middle,
+//	                                otherwise after it
 //
 // An anchor is the time of a push, counted from the origin upwards for pushes at the right and downwards for those at
 // the left (8 bytes), the node (8), and an index among what it pushed (1 to 9). So a push needs to read nothing of the

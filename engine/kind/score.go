@@ -13,7 +13,8 @@ import (
 // it shows alone follows, then what it takes to join it with others:
 //
 //	'=' score (8), settled totals
-//	'+' score (8), base: 0, or 1, dot (24) and score (8); number of settled totals (uvarint), settled totals, running totals
+//	'+' score (8), base: 0, or 1, dot (24) and score (8); number of settled totals (uvarint),
+//	    settled totals, running totals
 const (
 	scoreSet     = '='
 	scoreCounted = '+'

@@ -73,7 +73,8 @@ func (access *Access) Shown(o *object.Object) *object.Object {
 	if o == nil || o.Tombstone() || o.Expired(access.ExpiryTime()) {
 		return nil
 	}
-	if o = kind.Shown(o, access.ExpiryTime()); o.Tombstone() {
+	o = kind.Shown(o, access.ExpiryTime())
+	if o.Tombstone() {
 		return nil
 	}
 	return o

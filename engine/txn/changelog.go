@@ -34,7 +34,8 @@ func (r *recorder) Run(access *Access) {
 		e := &out.Edits[i]
 		before, after := e.Edit.Base(), e.Result(access.base, access.source.Batch(e.Key))
 		c := changelog.Change{Key: e.Key, After: changelog.VersionOf(after), Large: changelog.IsLarge(after)}
-		if c.Source = access.sourceOf(e.Key); c.Source == nil {
+		c.Source = access.sourceOf(e.Key)
+		if c.Source == nil {
 			c.Effect, c.Partial = describe(e.Key.Name, before, after, e.Edit.Delta(after))
 		}
 		if access.isRemoved(e.Key) {

@@ -10,7 +10,7 @@ import (
 // Merge joins another replica's object into the key. It creates no dot.
 func (access *Access) Merge(key object.Key, o *object.Object) {
 	own := access.Raw(key)
-	if access.failed != nil || own != nil && own.Context.CoversAll(o.Context) {
+	if access.failed != nil || (own != nil && own.Context.CoversAll(o.Context)) {
 		return
 	}
 	if err := access.base.Observe(o.Context.Newest()); err != nil {
@@ -31,8 +31,13 @@ func (access *Access) Apply(key object.Key, d *object.Delta, encoded []byte) boo
 		access.Far()
 	}
 	own := access.Raw(key)
-	if access.failed != nil || inRows(own) && !access.mayTouch(len(d.Touched)) {
+	if access.failed != nil {
 		return true
+	}
+	if inRows(own) {
+		if ok := access.mayTouch(len(d.Touched)); !ok {
+			return true
+		}
 	}
 	o, ok := object.Apply(own, d)
 	if !ok && mutant.AppliesOverGaps {

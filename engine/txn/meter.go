@@ -19,7 +19,7 @@ type opened struct {
 const fewCells = 8
 
 func (m *meter) note(e *object.Edit) {
-	if !m.on || len(m.open) > 0 && m.open[len(m.open)-1].edit == e {
+	if !m.on || (len(m.open) > 0 && m.open[len(m.open)-1].edit == e) {
 		return
 	}
 	first := 0

@@ -59,7 +59,7 @@ func (access *Access) remove(key object.Key, forgets bool) bool {
 	o := access.Raw(key)
 	seen := access.Shown(o) != nil
 	// A hash whose fields have all expired is deleted too, or a replayed command would build on it.
-	if !seen && (o == nil || o.Tombstone() && !o.Expired(access.out.Now)) {
+	if !seen && (o == nil || (o.Tombstone() && !o.Expired(access.out.Now))) {
 		return false
 	}
 	if b := access.source.Batch(key); b != nil && forgets {
@@ -84,7 +84,8 @@ func (access *Access) prefetch(keys []object.Key) {
 	batches := buf[:0]
 	for _, key := range keys {
 		if b := access.source.Batch(key); b != nil {
-			if b.Prefetch(key); !slices.Contains(batches, b) {
+			b.Prefetch(key)
+			if !slices.Contains(batches, b) {
 				batches = append(batches, b)
 			}
 		}

@@ -42,7 +42,8 @@ func (access *Access) movable(from, to object.Key) *object.Object {
 		return nil
 	}
 	o := access.Raw(from)
-	if access.Raw(to); access.failed != nil || o.Text() != nil { // the blocks of a long string belong to one key
+	access.Raw(to)
+	if access.failed != nil || o.Text() != nil { // the blocks of a long string belong to one key
 		return nil
 	}
 	return o
@@ -100,7 +101,8 @@ func (access *Access) Fill(key object.Key, cells iter.Seq2[object.CellName, []by
 		return false
 	}
 	dot, err := access.base.NewDot(nil, access.out.Now)
-	if access.Raw(key); err != nil || access.failed != nil {
+	access.Raw(key)
+	if err != nil || access.failed != nil {
 		access.fail(err)
 		return false
 	}

@@ -165,13 +165,13 @@ func TestScanLimit(t *testing.T) {
 	})
 	w.run.Begin(w.base, w.keys, Options{Now: w.now, ReadOnly: true, ScanLimit: 3})
 	if err := w.run.Read(walk); !errors.Is(err, lookup.ErrAgain) {
-		t.Errorf("a long walk ended with %v", err)
+		t.Errorf("a long scan ended with %v", err)
 	}
 	w.run.SetScanLimit(NoScanLimit)
 	if err := w.run.Read(walk); err != nil {
-		t.Errorf("a walk with patience ended with %v", err)
+		t.Errorf("a scan without a limit ended with %v", err)
 	}
 	if err := w.run.Read(funcOf(func(access *Access) { put(access, object.Key{}, "") })); !errors.Is(err, ErrPanic) {
-		t.Errorf("a body that only reads has made a change: %v", err)
+		t.Errorf("a txn function that only reads has made a change: %v", err)
 	}
 }

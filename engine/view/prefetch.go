@@ -72,7 +72,8 @@ func (v *View) prefetchElement(fn txn.ElementKeyed, in *collection) {
 	if key != in.key {
 		*in = collection{key: key}
 	}
-	if in.times++; in.times == 2 {
+	in.times++
+	if in.times == 2 {
 		in.rows, in.kind = v.rowsOf(key)
 	}
 	if in.rows.At != 0 {

@@ -89,8 +89,8 @@ func (all *Views) RunAtOnce(fns iter.Seq[txn.Func]) bool {
 func (all *Views) Open() *View {
 	v := all.pool.Get().(*View)
 	v.opened = all.base.Underway.Gated.Mark()
-	v.runner.Begin(all.base, (*viewSource)(v),
-		txn.Options{Now: all.base.Now().UnixMilli(), ReadOnly: true, ScanLimit: txn.ScanLimit})
+	opts := txn.Options{Now: all.base.Now().UnixMilli(), ReadOnly: true, ScanLimit: txn.ScanLimit}
+	v.runner.Begin(all.base, (*viewSource)(v), opts)
 	return v
 }
 
@@ -147,7 +147,8 @@ func (v *viewSource) load(key object.Key) (*object.Object, error) {
 // record looks up a key. Only a function without a scan limit may assemble a long row from its pieces.
 func (v *viewSource) record(key object.Key) (r cache.Record, err error) {
 	// After a multi-key commit, a prefetched record may be older than what the previous function saw.
-	if r = v.prefetched.take(key); r == nil || !v.all.base.Underway.Gated.Calm(v.opened) {
+	r = v.prefetched.take(key)
+	if r == nil || !v.all.base.Underway.Gated.Calm(v.opened) {
 		if r, err = v.all.base.Keys.LoadShort(key); err != nil {
 			return nil, err
 		}
@@ -233,8 +234,10 @@ func (v *View) Read(tasks []*apply.Task, done func()) bool {
 // is queued to be prefetched with others. A large set runs at once, while its input is still in the CPU cache.
 func (all *Views) Read(tasks []*apply.Task, done func()) bool {
 	r := read{tasks, done}
-	if len(tasks) < txn.MinPrefetch && all.shards.Held() && all.waiting.Add(r, all.shards) {
-		return false
+	if len(tasks) < txn.MinPrefetch && all.shards.Held() {
+		if queued := all.waiting.Add(r, all.shards); queued {
+			return false
+		}
 	}
 	v := all.Open()
 	defer v.Close()
@@ -249,7 +252,8 @@ func (all *Views) Read(tasks []*apply.Task, done func()) bool {
 func (v *View) runAll(tasks []*apply.Task, done func()) bool {
 	var long []*apply.Task
 	for _, t := range tasks {
-		if t.Err = v.Run(t.Body); t.Err == lookup.ErrAgain {
+		t.Err = v.Run(t.Body)
+		if t.Err == lookup.ErrAgain {
 			long = append(long, t)
 		}
 	}

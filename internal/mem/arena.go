@@ -26,8 +26,13 @@ const (
 // Take returns n zero values that are valid until Clear. The slice has no spare capacity.
 func (a *Arena[T]) Take(n int) []T {
 	size := int(unsafe.Sizeof(*new(T)))
-	if n*size >= largeBytes || n > len(a.chunk)-a.used && !a.grow(n, size) {
+	if n*size >= largeBytes {
 		return make([]T, n)
+	}
+	if n > len(a.chunk)-a.used {
+		if grown := a.grow(n, size); !grown {
+			return make([]T, n)
+		}
 	}
 	a.used += n
 	return a.chunk[a.used-n : a.used : a.used]

@@ -71,7 +71,8 @@ const yieldBytes = 1 << 20
 
 // Add records the bytes just processed, and yields after every yieldBytes.
 func (t *Turn) Pass(bytes int) {
-	if t.bytes += bytes; t.bytes >= yieldBytes {
+	t.bytes += bytes
+	if t.bytes >= yieldBytes {
 		t.bytes = 0
 		runtime.Gosched()
 	}

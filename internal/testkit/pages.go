@@ -43,7 +43,8 @@ func PagePart(t testing.TB, page, part, made string) {
 	begin, end := "<!-- made from the code: "+part+" -->\n", "<!-- end -->"
 	before, rest, found := strings.Cut(text, begin)
 	current, after, ended := strings.Cut(rest, end)
-	switch made = "\n" + strings.TrimSpace(made) + "\n\n"; {
+	made = "\n" + strings.TrimSpace(made) + "\n\n"
+	switch {
 	case !found || !ended:
 		t.Errorf("%s has no part %q", page, part)
 	case current == made:
