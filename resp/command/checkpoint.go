@@ -43,8 +43,8 @@ func IsMark(database int, name string) bool {
 // CheckpointSpec completes s as the command that sets a checkpoint, in the transaction of the writes that it covers.
 func MarkSpec(s Spec) Spec {
 	s.Name, s.Arity, s.Flags, s.KeyFlags = "mark", 3, WriteFlag, []KeyFlags{KeyOW | KeyUpdate}
-	s.Complexity, s.Summary, s.Run = "O(1)", "A step of following a Redis: notes how far its stream has taken effect.",
-		setCheckpoint
+	s.Complexity, s.Summary = "O(1)", "Internal: checkpoints the position in the stream of a followed Redis."
+	s.Run = setCheckpoint
 	return s
 }
 

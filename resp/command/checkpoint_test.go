@@ -20,7 +20,7 @@ func TestCheckpointKeys(t *testing.T) {
 	}
 	for _, name := range []string{"", "a", "{a}0", "{}", "0}"} {
 		if IsMark(MarksDatabase, name) {
-			t.Errorf("%q is taken for a mark", name)
+			t.Errorf("%q is mistaken for a checkpoint", name)
 		}
 	}
 }

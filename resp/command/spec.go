@@ -40,8 +40,8 @@ type Spec struct {
 	// FirstKey and LastKey are the positions of the first and last key, and KeyStep is the distance between keys.
 	// FirstKey 0 means none. A negative LastKey counts from the end: -1 is the last argument.
 	FirstKey, LastKey, Step int
-	// Element is the position of the member or field that a single-key command looks up, as in HGET, or 0. A negative
-	// position counts from the end.
+	// Element is the position of the member or field that a single-key command looks up, as in SISMEMBER, or 0. A
+	// negative position counts from the end.
 	Element int
 	// NumKeys is the position of a numkeys argument that precedes the keys, or 0. FirstKey is then 0, or the position
 	// of an extra key before numkeys, which a command with Run must not have. KeyStep applies if it is above 1.

@@ -54,7 +54,7 @@ func (i *Inner) Scan(ctx context.Context, db int, visit func(names [][]byte) err
 		for range count {
 			name, tail, ok := command.BulkOf(rest)
 			if !ok {
-				return errors.New("SCAN is answered with something else")
+				return errors.New("SCAN: malformed reply")
 			}
 			names, rest = append(names, bytes.Clone(name)), tail
 		}

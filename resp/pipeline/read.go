@@ -183,7 +183,7 @@ func (g *optimisticReads) asTransactions() {
 // readChunk is how many keys are looked up together: few enough to stay in the CPU cache until they are read.
 const readChunk = 128
 
-// readFunc adapts a read-only command to engine.Body.
+// readFunc is a read-only command as the store runs it.
 type readFunc struct {
 	*cluster.Command
 	h *command.Handler

@@ -13,7 +13,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// txnFunc adapts a transaction function to engine.Body. It resets the Txn before each run.
+// txnFunc is a transaction function as the store runs it. It resets the Txn before each run.
 type txnFunc struct {
 	Txn
 	fn    func(*Txn)
@@ -25,7 +25,7 @@ type txnFunc struct {
 }
 
 // errMoreKeys discards a run so that it is repeated, usually because it used keys that were not locked.
-var errMoreKeys = errors.New("a step has met more keys")
+var errMoreKeys = errors.New("the transaction used keys that it has not locked")
 
 // errUnstableKeys fails a transaction that keeps finding new keys.
 var errUnstableKeys = errors.New("the commands come to other keys each time they are run")

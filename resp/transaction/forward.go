@@ -151,7 +151,7 @@ func behalfSpec() command.Spec {
 	return command.Spec{
 		Name: behalf, Arity: -2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast |
 			command.NoAuth, Since: command.Kindred, Complexity: "O(1) for every watched key.",
-		Summary: "A step of commands that another node runs: has it know about the client.", Local: actOnBehalf,
+		Summary: "Internal: sets the client state of a forwarded request.", Local: actOnBehalf,
 	}
 }
 

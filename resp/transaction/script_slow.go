@@ -24,7 +24,7 @@ import (
 //   3. Otherwise a concurrent write has intervened, and the script starts over. After optimisticTries conflicts it runs
 //      under locks, however long that takes.
 //
-// The replay does not hold the store's shards either (see engine.Access.Leave); only its commit does. The same applies
+// The replay does not hold the store's shards either (see recording.leave); only its commit does. The same applies
 // to the second run of a script with too many commands to record.
 
 var (
@@ -33,7 +33,7 @@ var (
 	// errConflict means that a replayed command returned a different reply than in the trial run.
 	errConflict = errors.New("the keys of the script are changed faster than it runs")
 	// errUnrecorded means that a script ran more than maxRecorded commands.
-	errUnrecorded = errors.New("the script runs too many commands to run apart")
+	errUnrecorded = errors.New("the script runs too many commands to record")
 )
 
 // optimisticTries is how often a script runs optimistically before it runs under locks.
@@ -151,7 +151,7 @@ type trialFunc struct {
 	failed error // why the run was refused, if it was
 }
 
-// Run implements engine.Body.
+// Run runs the function and discards its effects.
 func (b *trialFunc) Run(access *engine.Access) {
 	b.run(access)
 	b.failed = access.Refused()

@@ -45,10 +45,10 @@ func TestQueryCacheIsBounded(t *testing.T) {
 	s := Txn{Access: &engine.Access{}, session: &frontend.Session{}, scripting: &scripting{}}
 	for i := range 17 {
 		if _, ok := s.cachedQuery("ask", func(*Txn) queryResult { return queryResult{reply: reply} }); ok != (i < 16) {
-			t.Fatalf("question %d is answered: %t", i, ok)
+			t.Fatalf("query %d succeeded: %t", i, ok)
 		}
 	}
 	if err := s.Access.Refused(); !errors.Is(err, errQueriesTooLarge) || !s.ended {
-		t.Errorf("the step is refused for %v, and has ended: %t", err, s.ended)
+		t.Errorf("the transaction is refused for %v, and has ended: %t", err, s.ended)
 	}
 }
