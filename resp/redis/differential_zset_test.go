@@ -57,18 +57,20 @@ func (g *generator) zsetTarget() string {
 // weight avoids weights that would produce a score of -0, which is stored as 0.
 func (g *generator) weight() string { return g.pick("1", "2", "0.5", "3", "inf", "x", "nan") }
 
+// limit sometimes generates a LIMIT option.
+func (g *generator) limit() []string {
+	if g.rng.IntN(3) > 0 {
+		return nil
+	}
+	return []string{
+		g.caseOf("limit"), g.pick("0", "1", "2", "5", "-1", "x"), g.pick("0", "1", "2", "5", "-1", "-3", "x"),
+	}
+}
+
 func (g *generator) zsetWords() []string {
 	k := g.zsetKey()
 	limits := func(words ...string) []string {
 		return g.options(append(words, "withscores", "limit 0", "limit")...)
-	}
-	limit := func() []string {
-		if g.rng.IntN(3) > 0 {
-			return nil
-		}
-		return []string{
-			g.caseOf("limit"), g.pick("0", "1", "2", "5", "-1", "x"), g.pick("0", "1", "2", "5", "-1", "-3", "x"),
-		}
 	}
 	switch g.rng.IntN(26) {
 	case 0, 1, 2, 3, 4:
@@ -99,21 +101,21 @@ func (g *generator) zsetWords() []string {
 			limits("rev", "byscore", "limit 1", "nope")...)
 	case 14, 15:
 		words := []string{g.pick("zrangebyscore", "zrevrangebyscore"), k, g.scoreReach(), g.scoreReach()}
-		return append(append(words, limit()...), limits("withscores")...)
+		return append(append(words, g.limit()...), limits("withscores")...)
 	case 16:
 		words := []string{g.pick("zrangebylex", "zrevrangebylex"), alphabet, g.memberReach(), g.memberReach()}
-		return append(append(words, limit()...), g.options("withscores", "rev")...)
+		return append(append(words, g.limit()...), g.options("withscores", "rev")...)
 	case 17:
-		return append(append([]string{"zrange", k, g.scoreReach(), g.scoreReach(), "byscore"}, limit()...),
+		return append(append([]string{"zrange", k, g.scoreReach(), g.scoreReach(), "byscore"}, g.limit()...),
 			limits("rev", "rev", "bylex")...)
 	case 18:
 		words := []string{"zrange", alphabet, g.memberReach(), g.memberReach(), "bylex"}
-		return append(append(words, limit()...), g.options("rev", "rev", "withscores")...)
+		return append(append(words, g.limit()...), g.options("rev", "rev", "withscores")...)
 	case 19:
 		from := g.zsetKey()
 		if g.rng.IntN(2) == 0 {
 			words := []string{"zrangestore", g.zsetTarget(), from, g.scoreReach(), g.scoreReach(), "byscore"}
-			return append(append(words, limit()...), g.options("rev", "withscores")...)
+			return append(append(words, g.limit()...), g.options("rev", "withscores")...)
 		}
 		return append([]string{"zrangestore", g.zsetTarget(), from, g.rank(), g.rank()}, g.options("rev")...)
 	case 20:

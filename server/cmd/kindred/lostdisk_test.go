@@ -33,7 +33,9 @@ func TestLostDirectory(t *testing.T) {
 	old := lost.id()
 	lost = again("--node-id", old)
 	awaitMembers(t, a, nodes[1], lost)
-	await(t, "it has bootstrapped", func() bool { return lost.client().do("QUORUM", "R", "1", "--", "GET", "k") == "v" })
+	await(t, "it has bootstrapped", func() bool {
+		return lost.client().do("QUORUM", "R", "1", "--", "GET", "k") == "v"
+	})
 
 	lost = again("--standby", "yes")
 	await(t, "it knows of what it was", func() bool { return lost.logged("RING REPLACE " + old + " " + lost.id()) })
