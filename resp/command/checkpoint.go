@@ -48,7 +48,7 @@ func MarkSpec(s Spec) Spec {
 	return s
 }
 
-// kindred.setCheckpoint name text
+// kindred.mark name text
 func setCheckpoint(c *Call) {
 	e := c.Access.Edit(object.Key{DB: MarksDatabase, Name: string(c.Args[1])})
 	kind.Set(e, append([]byte{}, c.Args[2]...), false)
