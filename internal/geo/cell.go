@@ -1,12 +1,12 @@
 package geo
 
-// cell is a rectangle of a grid: its coordinates in so many bits each, counted from the south-west.
+// cell is a cell of a geohash grid. Its coordinates have step bits each and count from the south-west.
 type cell struct {
 	x, y uint32
 	step int
 }
 
-// cellAt is the cell of a position, where latitudes end at a limit.
+// cellAt returns the cell that contains p, on a grid whose latitudes span ±limit.
 func cellAt(p Position, step int, limit float64) cell {
 	size := float64(uint64(1) << step)
 	x := (p.Longitude + MaxLongitude) / (MaxLongitude + MaxLongitude)
@@ -14,13 +14,13 @@ func cellAt(p Position, step int, limit float64) cell {
 	return cell{uint32(x * size), uint32(y * size), step}
 }
 
-// cellOf is the cell of a hash.
+// cellOf returns the cell of a hash.
 func cellOf(hash uint64, step int) cell { return cell{gathered(hash >> 1), gathered(hash), step} }
 
-// hash has the bits of y in the even places and those of x in the odd ones.
+// hash interleaves the coordinates: y in the even bits and x in the odd bits.
 func (c cell) hash() uint64 { return spread(c.y) | spread(c.x)<<1 }
 
-// spread puts a bit 0 before each bit.
+// spread moves bit i of n to bit 2i.
 func spread(n uint32) (out uint64) {
 	out = uint64(n)
 	out = (out | out<<16) & 0x0000ffff0000ffff
@@ -31,7 +31,7 @@ func spread(n uint32) (out uint64) {
 	return out
 }
 
-// gathered are the bits in the even places.
+// evenBits extracts the even bits of n. It is the inverse of spread.
 func gathered(n uint64) uint32 {
 	n &= 0x5555555555555555
 	n = (n | n>>1) & 0x3333333333333333
@@ -42,7 +42,7 @@ func gathered(n uint64) uint32 {
 	return uint32(n)
 }
 
-// moved is the cell so many columns east and rows north, around the edges of the map.
+// moved returns the cell at the given column and row offsets, wrapping around the edges of the map.
 func (c cell) moved(east, north int) cell {
 	mask := uint32(1)<<c.step - 1
 	if east != 0 {
@@ -54,7 +54,7 @@ func (c cell) moved(east, north int) cell {
 	return c
 }
 
-// area is the rectangle, in degrees.
+// area is a rectangle in degrees.
 type area struct{ west, south, east, north float64 }
 
 func (c cell) area() area {
@@ -67,7 +67,7 @@ func (c cell) area() area {
 	}
 }
 
-// Range is a range of scores: from From on, below Below.
+// Range is the half-open range of scores [From, Below).
 type Range struct{ From, Below float64 }
 
 func (c cell) scores() Range {

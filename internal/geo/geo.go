@@ -1,9 +1,9 @@
-// Package geo is what Redis's geo commands compute: positions as scores of a sorted set, distances between them, and the parts of
-// the sorted set to search for what is near. It follows Redis to the last bit of a score, and in the order of results.
+// Package geo implements the computations of Redis's geo commands: positions as sorted-set scores, distances, and the
+// score ranges to search for nearby members. It matches Redis to the last bit of a score, and in the order of results.
 //
-// A position is a geohash of 52 bits (Morton, 1966; Niemeyer's geohash, 2008): longitude and latitude in 26 bits each, interleaved, the
-// longitude in the odd bits. So a prefix of the bits is a rectangle, and a rectangle is one range of scores. What is near a
-// position is searched for in the rectangle around it and the eight beside that.
+// A position is a 52-bit geohash (Morton, 1966; Niemeyer, 2008): longitude and latitude in 26 bits each, interleaved
+// with the longitude in the odd bits. A prefix of the bits is therefore a rectangular cell, which is one range of
+// scores. A search covers the cell of its center and the eight neighbors.
 package geo
 
 import "math"
@@ -14,7 +14,7 @@ const (
 	MaxLatitude  = 85.05112878
 )
 
-// Position is a place on earth, in degrees.
+// Position is a location on earth, in degrees.
 type Position struct{ Longitude, Latitude float64 }
 
 // Valid reports whether the position is within bounds.
@@ -29,10 +29,10 @@ const (
 	earthRadius = 6372797.560856
 )
 
-// Score is the position as the score of a member.
+// Score encodes the position as a sorted-set score.
 func (p Position) Score() float64 { return float64(cellAt(p, bits, MaxLatitude).hash()) }
 
-// At is the position that a score stands for: the middle of the smallest rectangle. Any score stands for some position.
+// At decodes a score to the center of its cell. Every score decodes to some position.
 func At(score float64) Position {
 	area := cellOf(hashOf(score), bits).area()
 	return Position{
@@ -41,7 +41,7 @@ func At(score float64) Position {
 	}
 }
 
-// hashOf is a score as a geohash. Scores that are none come out as something.
+// hashOf converts a score to a geohash. The result is arbitrary but deterministic for scores that are not geohashes.
 func hashOf(score float64) uint64 {
 	switch {
 	case score >= 1<<63:
@@ -55,13 +55,14 @@ func hashOf(score float64) uint64 {
 
 func clamp(x, limit float64) float64 { return max(-limit, min(limit, x)) }
 
-// alphabet are the digits of a geohash as text.
+// alphabet holds the base-32 digits of a geohash string.
 const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz"
 
-// textDigits is the length of a geohash as text. The 52 bits end within the last digit but one; the last is always 0.
+// textDigits is the length of a geohash string. As in Redis, ten digits encode the top 50 bits and the last is always
+// 0.
 const textDigits = 11
 
-// Text is the geohash of the position in the standard form, whose latitudes end at the poles.
+// Text returns the position's standard geohash string, whose latitudes extend to the poles.
 func (p Position) Text() string {
 	hash := cellAt(p, bits, 90).hash()
 	text := make([]byte, textDigits)
@@ -79,7 +80,7 @@ func radians(degrees float64) float64 { return degrees * (math.Pi / 180) }
 
 func degrees(radians float64) float64 { return radians / (math.Pi / 180) }
 
-// Distance is the length in meters of the great circle between positions, by the haversine formula.
+// Distance returns the great-circle distance in meters, by the haversine formula.
 func (p Position) Distance(o Position) float64 {
 	v := math.Sin((radians(o.Longitude) - radians(p.Longitude)) / 2)
 	if v == 0 {
@@ -87,10 +88,10 @@ func (p Position) Distance(o Position) float64 {
 	}
 	from, to := radians(p.Latitude), radians(o.Latitude)
 	u := math.Sin((to - from) / 2)
-	// The conversion keeps processors from fusing the operations, which would make nodes differ.
+	// The conversions prevent fused multiply-add, which would make results differ between nodes.
 	a := float64(u*u) + float64(math.Cos(from)*math.Cos(to)*v*v)
 	return 2 * earthRadius * math.Asin(math.Sqrt(a))
 }
 
-// northward is the distance between latitudes.
+// latitudeDistance returns the distance in meters between two latitudes.
 func northward(from, to float64) float64 { return earthRadius * math.Abs(radians(to)-radians(from)) }

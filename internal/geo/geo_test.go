@@ -47,7 +47,7 @@ func TestScoreIsAPosition(t *testing.T) {
 	})
 }
 
-// Scores that are none must do no harm.
+// Scores that are not geohashes must be handled safely.
 func TestAnyScore(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := At(rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{math.Inf(1), math.Inf(-1), -1})).Draw(t, "score"))
@@ -58,8 +58,8 @@ func TestAnyScore(t *testing.T) {
 	})
 }
 
-// A search must not miss what is near. Redis's own parts miss some of it where the shape reaches over a pole or around the
-// earth, or the map's edge.
+// A search must not miss nearby members. Redis's own ranges miss some where the shape crosses a pole, wraps around the
+// earth or passes the map's edge.
 func TestSearchFindsWhatIsNear(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := Shape{Unit: 1, Center: Position{
@@ -87,7 +87,7 @@ func TestSearchFindsWhatIsNear(t *testing.T) {
 	})
 }
 
-// No part is searched twice, however large the shape.
+// No range is searched twice, however large the shape.
 func TestPartsAreApart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := Shape{Unit: 1, Center: anywhere(t, "center"), Radius: math.Pow(10, rapid.Float64Range(0, 9).Draw(t, "radius"))}

@@ -33,7 +33,7 @@ func (g polygon) contains(p Position) bool {
 	return inside
 }
 
-// bounds is the rectangle around the vertices.
+// bounds returns the bounding box of the vertices.
 func (g polygon) bounds() area {
 	a := area{west: MaxLongitude, south: MaxLatitude, east: -MaxLongitude, north: -MaxLatitude}
 	for _, v := range g {
@@ -43,7 +43,7 @@ func (g polygon) bounds() area {
 	return a
 }
 
-// reach is the distance in meters from a position to the farthest corner of bounds.
+// reach returns the distance in meters from a position to the farthest corner of the bounding box.
 func (g polygon) reach(from Position) float64 {
 	a := g.bounds()
 	return max(

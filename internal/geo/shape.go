@@ -2,21 +2,21 @@ package geo
 
 import "math"
 
-// Shape is what is searched: a circle, a box whose sides run east and north, or a Polygon.
+// Shape is a search area: a circle, an axis-aligned box or a Polygon.
 type Shape struct {
 	Center Position
-	// Radius is that of a circle, in the unit.
+	// Radius is a circle's radius, in Units.
 	Radius float64
-	// Box says that the shape is one; Width and Height are its sides, in the unit.
+	// Box is true for a box with sides Width and Height, in Units.
 	Box           bool
 	Width, Height float64
-	// Unit is how many meters the unit has.
+	// Unit is the length of the unit in meters.
 	Unit float64
 
 	polygon polygon // nil for a circle or a box
 }
 
-// Distance is how far a position is from the center, in meters; false when it is outside the shape.
+// Distance returns a position's distance from the center in meters, and whether it is inside the shape.
 func (s *Shape) Distance(p Position) (float64, bool) {
 	if s.polygon != nil {
 		return s.Center.Distance(p), s.polygon.contains(p)
@@ -34,7 +34,7 @@ func (s *Shape) Distance(p Position) (float64, bool) {
 	return s.Center.Distance(p), true
 }
 
-// bounds is the rectangle around the shape.
+// bounds returns the shape's bounding box.
 func (s *Shape) bounds() area {
 	if s.polygon != nil {
 		return s.polygon.bounds()
@@ -69,7 +69,7 @@ func (s *Shape) reach() float64 {
 // mercatorMax is half the width of the map at the equator, in meters.
 const mercatorMax = 20037726.37
 
-// stepFor is the number of bits for which a cell and those beside it hold what is within a distance, mostly.
+// stepFor estimates the precision in bits at which a cell and its neighbors cover the given distance.
 func stepFor(meters, latitude float64) int {
 	if meters == 0 {
 		return bits
@@ -88,7 +88,7 @@ func stepFor(meters, latitude float64) int {
 	return max(1, min(bits, step))
 }
 
-// Ranges are the parts of a sorted set in which the members within the shape are, in the order in which Redis searches them.
+// Ranges returns the score ranges that contain the members inside the shape, in the order that Redis searches them.
 func (s *Shape) Ranges() []Range {
 	bounds := s.bounds()
 	step := stepFor(s.reach(), s.Center.Latitude)
@@ -103,7 +103,7 @@ func (s *Shape) Ranges() []Range {
 		if step >= 2 && center.covered(bounds, at[0], at[1]) {
 			continue
 		}
-		// Where cells are so large that there are two in a row, those on both sides are the same.
+		// If cells are so large that a row has only two, the neighbors on both sides are the same cell.
 		c := center.moved(at[0], at[1])
 		if i > 0 && c == last && last != center {
 			continue
@@ -114,13 +114,14 @@ func (s *Shape) Ranges() []Range {
 	return out
 }
 
-// covers reports whether the cell and those beside it hold a rectangle.
+// covers reports whether the cell and its neighbors contain bounds.
 func (c cell) covers(bounds area) bool {
 	return c.moved(0, 1).area().north >= bounds.north && c.moved(0, -1).area().south <= bounds.south &&
 		c.moved(1, 0).area().east >= bounds.east && c.moved(-1, 0).area().west <= bounds.west
 }
 
-// covered reports whether nothing of a rectangle around the cell can be in the one beside it, for it ends within the cell.
+// skipsNeighbor reports whether bounds ends inside the cell in the given direction, so that neighbor need not be
+// searched.
 func (c cell) covered(bounds area, east, north int) bool {
 	own := c.area()
 	return north < 0 && own.south < bounds.south || north > 0 && own.north > bounds.north ||

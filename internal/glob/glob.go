@@ -1,19 +1,19 @@
-// Package glob matches names against the patterns of KEYS, SCAN MATCH, PSUBSCRIBE and CONFIG GET, byte by byte as
-// Redis's stringmatch does:
+// Package glob matches names against the patterns of KEYS, SCAN MATCH, PSUBSCRIBE and CONFIG GET, byte by byte like
+// Redis's stringmatch:
 //
-//   - any run of bytes, also an empty one
-//     ?        one byte
-//     [abc]    one of the bytes; [a-z] a range, its ends in either order; [^…] any byte but these
-//     \x       the byte x, whatever it means otherwise; also inside brackets
+//	'*'    any sequence of bytes, including the empty one
+//	'?'    one byte
+//	[abc]  one of the bytes; [a-z] a range, with its ends in either order; [^…] any byte but these
+//	\x     the literal byte x, also inside brackets
 //
-// Oddities that clients may rely on are kept: a bracket without its end runs to the end of the pattern, in "[a-]" the
-// bracket is the end of a range, and a backslash that ends the pattern stands for itself. Two are not: a star matches
-// the empty name here (Redis special-cases "*" where it lists keys), and bytes are unsigned in ranges.
+// Quirks that clients may rely on are preserved: an unclosed bracket extends to the end of the pattern, the closing
+// bracket in "[a-]" is the end of a range, and a trailing backslash is literal. Two are not: a star matches the empty
+// name (Redis special-cases "*" when it lists keys), and ranges compare unsigned bytes.
 //
-// Time is linear in len(pattern) + len(name), and ordinary matches allocate nothing. A star is retried only while no
-// later star has been reached, as a match of what lies between two stars is never improved by starting it later.
-// The exception is a stretch between two stars that has ? or brackets: for each byte of the name it takes a step per 64
-// of its elements. The answer is exact in any case, and Check refuses the patterns for which it may take long.
+// Matching is linear in len(pattern) + len(name), and ordinary matches do not allocate. Only the latest star is
+// backtracked, because matching the segment between two stars later never helps. The exception is a segment between two
+// stars that contains ? or brackets, which costs one step per 64 elements for each byte of the name. The result is
+// always exact, and Check rejects the patterns that could be slow.
 package glob
 
 import "strings"
@@ -24,15 +24,15 @@ func Match(pattern, name string) bool { return match(pattern, name, false) }
 // MatchFold is Match with ASCII letters compared regardless of case, except those escaped inside brackets.
 func MatchFold(pattern, name string) bool { return match(pattern, name, true) }
 
-// HasMeta reports whether pattern has any of the bytes that begin a wildcard, so that a pattern without is one name.
-// As in Redis a backslash alone is none.
+// HasMeta reports whether pattern contains a wildcard character; if not, it matches a single name. As in Redis, a
+// backslash does not count.
 func HasMeta(pattern string) bool { return strings.ContainsAny(pattern, "*?[") }
 
 func match(pattern, name string, fold bool) bool {
 	p, n := 0, 0
-	// star is the pattern after the latest star, -1 before any; anchor is where in name its run of bytes ends so far.
+	// star is the pattern index after the latest star, or -1; anchor is where in name that star's match currently ends.
 	star, anchor := -1, 0
-	steps := 1024 + 4*(len(pattern)+len(name)) // that backtracking may repeat
+	steps := 1024 + 4*(len(pattern)+len(name)) // the budget for backtracking
 	for n < len(name) {
 		if p < len(pattern) {
 			if pattern[p] == '*' {
@@ -73,7 +73,7 @@ func matchOne(pattern string, p int, c byte, fold bool) (next int, ok bool) {
 	return p + 1, equal(pattern[p], c, fold)
 }
 
-// matchClass matches c with the bracket whose inside begins at pattern[p].
+// matchClass matches c against the bracket expression whose contents start at pattern[p].
 func matchClass(pattern string, p int, c byte, fold bool) (next int, ok bool) {
 	negated := p < len(pattern) && pattern[p] == '^'
 	if negated {

@@ -6,23 +6,25 @@ import (
 	"strings"
 )
 
-// Backtracking takes len(pattern) × len(name) steps at worst. A match that has used up its linear share goes on here.
+// Backtracking takes len(pattern) × len(name) steps at worst. A match that has used up its linear budget continues
+// here.
 //
-// The stars cut a pattern into segments, each of which matches a fixed number of bytes. The last must match the end of
-// the name, and each other is best taken at its first occurrence. A literal segment is found in linear time (Knuth,
-// Morris and Pratt). One with ? or brackets is found by Shift-And (Baeza-Yates and Gonnet), 64 elements a step.
+// Stars split a pattern into segments, each of which matches a fixed number of bytes. The last must match the end of
+// the name, and every other one can be matched greedily at its first occurrence. A literal segment is found in linear
+// time (Knuth, Morris and Pratt). One with ? or brackets is found by Shift-And (Baeza-Yates and Gonnet), 64 elements
+// per step.
 
 const (
 	// shortSegment is the length up to which a segment is tried at every position.
 	shortSegment = 16
-	// maxWild bounds the bytes of all segments of a pattern that Shift-And finds, and so its steps per byte of a name.
+	// maxWild limits the total size of a pattern's segments that need Shift-And, and so the steps per byte of a name.
 	maxWild = 4096
 )
 
 // ErrTooComplex is what Check returns.
 var ErrTooComplex = errors.New("pattern too complex: the parts between two * that have ? or [ exceed 4096 bytes")
 
-// Check returns ErrTooComplex for a pattern that cannot be matched in linear time. Patterns of clients pass it first.
+// Check returns ErrTooComplex for a pattern that cannot be matched in linear time. Call it on patterns from clients.
 func Check(pattern string) error {
 	if len(pattern) <= maxWild || !strings.ContainsAny(pattern, "?[") {
 		return nil
@@ -49,7 +51,7 @@ type segment struct {
 	fold    bool
 }
 
-// cutSegment returns the first segment of a pattern, and the rest from its next star on.
+// cutSegment returns a pattern's first segment, and the remainder starting at the next star.
 func cutSegment(pattern string, fold bool) (s segment, rest string) {
 	s.literal, s.fold = true, fold
 	p := 0
@@ -88,7 +90,7 @@ func matchSegments(pattern, name string, fold bool) bool {
 	}
 }
 
-// begins reports whether a name, which is long enough, begins with the segment.
+// isPrefixOf reports whether the segment matches the start of name, which must be long enough.
 func (s segment) begins(name string) bool {
 	for p, n := 0, 0; p < len(s.text); n++ {
 		next, ok := matchOne(s.text, p, name[n], s.fold)
@@ -100,7 +102,7 @@ func (s segment) begins(name string) bool {
 	return true
 }
 
-// findShort returns where the first occurrence of the segment ends, -1 for none. So do findLiteral and findWild.
+// findShort returns the end of the segment's first occurrence, or -1. So do findLiteral and findWild.
 func (s segment) findShort(name string) int {
 	for n := 0; n+s.size <= len(name); n++ {
 		if s.begins(name[n:]) {
@@ -144,7 +146,7 @@ func (s segment) findWild(name string) int {
 	masks := s.masks(words)
 	state := make([]uint64, words) // bit i: the first i+1 elements match up to here
 	for n := range len(name) {
-		// Only prefixes that fit into name[:n+1], and leave room for the other elements, can matter.
+		// Only prefixes that fit into name[:n+1], and leave enough bytes for the remaining elements, can matter.
 		low, high := max(0, s.size-(len(name)-n)-1)/64, min(n/64, words-1)+1
 		carry := uint64(1)
 		if low > 0 {
@@ -162,7 +164,7 @@ func (s segment) findWild(name string) int {
 	return -1
 }
 
-// masks has, for each byte, so many words with a bit for each element that matches it.
+// masks returns, for each byte value, a mask of the given number of words with one bit per element that matches it.
 func (s segment) masks(words int) []uint64 {
 	masks := make([]uint64, 256*words)
 	sets := map[string]*byteSet{}
@@ -185,7 +187,7 @@ func (s segment) masks(words int) []uint64 {
 // byteSet has a bit for each byte.
 type byteSet [4]uint64
 
-// setOf is the bytes that an element matches.
+// setOf returns the set of bytes that an element matches.
 func setOf(element string, fold bool) *byteSet {
 	var set byteSet
 	for c := range 256 {

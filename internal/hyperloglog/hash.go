@@ -9,7 +9,7 @@ const (
 	indexBits = 14
 	// Registers is the number of registers of a sketch.
 	Registers = 1 << indexBits
-	// maxRank is the greatest rank: one more than the bits of a hash that are left of the register's.
+	// maxRank is the maximum rank: one more than the hash bits that remain after the register index.
 	maxRank = 64 - indexBits + 1
 
 	seed = 0xadc83b19
@@ -35,7 +35,7 @@ func hash(b []byte) uint64 {
 	return h ^ h>>r
 }
 
-// place is the register of an element and its rank there.
+// locate returns an element's register and rank.
 func place(element []byte) (register int, rank uint8) {
 	h := hash(element)
 	rest := h>>indexBits | 1<<(64-indexBits)

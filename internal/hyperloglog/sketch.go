@@ -8,11 +8,11 @@ import (
 	"strconv"
 )
 
-// New is the text of a sketch of nothing.
+// New returns a serialized empty sketch.
 func New() []byte { return new(sketch).text() }
 
-// Add adds elements to the sketch of a text, which stays as it is. changed is false when every register stays; the text given
-// back is then that of the same sketch.
+// Add returns a copy of the serialized sketch with elements added. If no register changes, changed is false and out is
+// an equivalent sketch.
 func Add(text []byte, elements [][]byte) (out []byte, changed bool, err error) {
 	if err := check(text); err != nil {
 		return nil, false, err
@@ -48,7 +48,7 @@ func addDense(text []byte, elements [][]byte) (out []byte, changed bool) {
 	return out, changed
 }
 
-// Join is the sketch of all that those of some texts have counted, dense when one of them is.
+// Join returns the union of serialized sketches. It is dense if any of them is.
 func Join(texts ...[]byte) ([]byte, error) {
 	var s sketch
 	for _, text := range texts {
@@ -59,7 +59,7 @@ func Join(texts ...[]byte) ([]byte, error) {
 	return s.text(), nil
 }
 
-// Dense is a text in the dense encoding.
+// Dense converts a serialized sketch to the dense encoding.
 func Dense(text []byte) ([]byte, error) {
 	s := sketch{}
 	err := s.merge(text)
@@ -67,14 +67,14 @@ func Dense(text []byte) ([]byte, error) {
 	return s.text(), err
 }
 
-// Ranks are the registers of a text.
+// Ranks returns the registers of a serialized sketch.
 func Ranks(text []byte) ([]uint8, error) {
 	var s sketch
 	err := s.merge(text)
 	return s.registers[:], err
 }
 
-// Count is about how many distinct elements the sketches of some texts have counted together.
+// Count estimates the cardinality of the union of serialized sketches.
 func Count(texts ...[]byte) (int64, error) {
 	var s sketch
 	for _, text := range texts {
@@ -85,7 +85,8 @@ func Count(texts ...[]byte) (int64, error) {
 	return s.count(), nil
 }
 
-// Runs prints a sparse text as PFDEBUG DECODE does: runs of zeros as z: or Z: and their length, others as v: with rank and length.
+// Runs formats a sparse sketch as PFDEBUG DECODE does: zero runs as z: or Z: with their length, others as v: with rank
+// and length.
 func Runs(text []byte) string {
 	var b []byte
 	for r := range runs(text[headerSize:]) {
@@ -119,7 +120,7 @@ func (s *sketch) count() int64 {
 	return int64(math.Round(alpha * m * m / z))
 }
 
-// sigma and tau are the sums of Ertl's equations 13 and 22, each until it changes no more.
+// sigma and tau compute the series of Ertl's equations 13 and 22, iterating until they converge.
 func sigma(x float64) float64 {
 	if x == 1 {
 		return math.Inf(1)
@@ -148,8 +149,8 @@ func tau(x float64) float64 {
 	return z / 3
 }
 
-// Check counts numbers of known count and tells when a result is off by more than it may: by five standard errors, of
-// 1.04/√16384 each.
+// Check is a self-test: it counts sets of known size, and returns an error if an estimate is off by more than five
+// standard errors of 1.04/√16384.
 func Check() error {
 	const most, step = 1 << 18, 1 << 12
 	text := New()

@@ -37,7 +37,7 @@ func ranks(t *rapid.T, text []byte) []uint8 {
 	return out
 }
 
-// Joining is a join, and what was added on either side is in it.
+// Join is a semilattice join, and contains what was added to either side.
 func TestJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, inA := someText(t, "a")
@@ -78,7 +78,7 @@ func TestCountIsNear(t *testing.T) {
 	}
 }
 
-// The encodings have the same registers, and sparse is left where it does not do.
+// Both encodings hold the same registers, and a sketch that does not fit the sparse one becomes dense.
 func TestEncodings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var s sketch

@@ -4,11 +4,11 @@ import (
 	"errors"
 )
 
-// Errors of a text.
+// Errors for invalid serialized sketches.
 var (
-	// ErrNone says that a text is no sketch.
+	// ErrNotSketch means that the value is not a sketch.
 	ErrNone = errors.New("not a HyperLogLog")
-	// ErrCorrupt says that a text begins as one and does not go on so.
+	// ErrCorrupt means that the value has a valid header but invalid contents.
 	ErrCorrupt = errors.New("corrupted HyperLogLog")
 )
 
@@ -17,26 +17,27 @@ const (
 	headerSize = 16
 	encodingAt = 4
 	outdatedAt = 15   // the last byte of the count
-	outdated   = 0x80 // it is not what the registers come to
+	outdated   = 0x80 // flag: the cached count is stale
 
 	dense  = 0
 	sparse = 1
 
 	denseSize = headerSize + Registers*6/8
-	// sparseMax is the longest sparse text, Redis's default of hll-sparse-max-bytes, and sparseRank the greatest rank it can hold.
+	// sparseMax is the maximum size of the sparse encoding, Redis's default for hll-sparse-max-bytes. sparseRank is the
+	// maximum rank that it can hold.
 	sparseMax  = 3000
 	sparseRank = 32
 
-	shortRun, rankRun = 1 << 6, 1 << 2 // the longest of their kinds
+	shortRun, rankRun = 1 << 6, 1 << 2 // maximum lengths of one-byte runs of zeros and of other ranks
 )
 
-// sketch is a text taken apart.
+// sketch is a decoded sketch.
 type sketch struct {
 	registers [Registers]uint8
 	dense     bool
 }
 
-// check tells whether a text has the header of a sketch and, when dense, its length.
+// check validates a serialized sketch's header and, if it is dense, its length.
 func check(text []byte) error {
 	switch {
 	case len(text) < headerSize, string(text[:len(magic)]) != magic, text[encodingAt] > sparse:
@@ -48,10 +49,10 @@ func check(text []byte) error {
 	}
 }
 
-// Is reports whether a text is a sketch, whole and sound.
+// Is reports whether text is a valid sketch.
 func Is(text []byte) bool { return Fault(text) == nil }
 
-// Fault is why a text is no sketch: ErrNone or ErrCorrupt; nil when it is one.
+// Validate returns ErrNotSketch or ErrCorrupt if text is not a valid sketch.
 func Fault(text []byte) error {
 	if err := check(text); err != nil || text[encodingAt] == dense {
 		return err
@@ -59,10 +60,10 @@ func Fault(text []byte) error {
 	return new(sketch).merge(text)
 }
 
-// IsDense reports whether a text that is a sketch is dense.
+// IsDense reports whether a valid serialized sketch is dense.
 func IsDense(text []byte) bool { return text[encodingAt] == dense }
 
-// merge takes the registers of a text in. After an error those of its beginning may be.
+// merge merges a serialized sketch into s. After an error, s may be partially updated.
 func (s *sketch) merge(text []byte) error {
 	if err := check(text); err != nil {
 		return err
@@ -101,10 +102,10 @@ func (s *sketch) raise(i int, rank uint8) bool {
 	return true
 }
 
-// run is a run of equal registers in a sparse text.
+// run is a run of equal registers in the sparse encoding.
 type run struct {
 	rank   uint8
-	length int // 0 where the text is cut off
+	length int // 0 if the input is truncated
 }
 
 func runs(b []byte) func(func(run) bool) {
@@ -127,7 +128,7 @@ func runs(b []byte) func(func(run) bool) {
 	}
 }
 
-// text is the sketch in the sparse encoding, or in the dense one when it was dense or sparse does not do.
+// text serializes the sketch: sparse if possible, unless it was already dense.
 func (s *sketch) text() []byte {
 	if !s.dense {
 		if text, ok := s.sparse(); ok {
@@ -165,7 +166,7 @@ func (s *sketch) sparse() (text []byte, ok bool) {
 		case length <= shortRun:
 			b = append(b, byte(n))
 		default:
-			b = append(b, 0x40|byte(n>>8), byte(n)) // all registers are not too many
+			b = append(b, 0x40|byte(n>>8), byte(n)) // 14 bits suffice for all registers
 		}
 		if len(b) > sparseMax {
 			return nil, false
@@ -174,7 +175,7 @@ func (s *sketch) sparse() (text []byte, ok bool) {
 	return b, true
 }
 
-// getPacked is register i of a dense text behind its header: 6 bits that may reach into a second byte.
+// getPacked returns register i of the dense encoding, given without its header: 6 bits that may span two bytes.
 func getPacked(b []byte, i int) uint8 {
 	bit := 6 * i
 	at, shift := bit/8, bit%8

@@ -8,13 +8,13 @@ func (t *Thread) Return(v Value) []Value {
 	return t.results[:1]
 }
 
-// Return2 returns two.
+// Return2 returns two results of a native function.
 func (t *Thread) Return2(v, w Value) []Value {
 	t.results[0], t.results[1] = v, w
 	return t.results[:2]
 }
 
-// arg is argument i, from 0 on; nil when there is none.
+// arg returns argument i, counting from 0, or nil if it is missing.
 func arg(args []Value, i int) Value {
 	if i < len(args) {
 		return args[i]
@@ -22,7 +22,7 @@ func arg(args []Value, i int) Value {
 	return Nil
 }
 
-// ArgError says that argument i, from 0 on, is wrong.
+// ArgError raises an error for argument i, counting from 0.
 func (t *Thread) ArgError(i int, format string, args ...any) {
 	name := "?"
 	why := fmt.Sprintf(format, args...)
@@ -41,7 +41,7 @@ func (t *Thread) ArgError(i int, format string, args ...any) {
 	t.Errorf("bad argument #%d to '%s' (%s)", i+1, name, why)
 }
 
-// TypeError says that argument i should be something else.
+// TypeError raises an error for argument i having the wrong type.
 func (t *Thread) TypeError(args []Value, i int, want string) {
 	got := "no value"
 	if i < len(args) {
@@ -50,7 +50,7 @@ func (t *Thread) TypeError(args []Value, i int, want string) {
 	t.ArgError(i, "%s expected, got %s", want, got)
 }
 
-// CheckAny wants argument i to be there.
+// CheckAny returns argument i, which must be present.
 func (t *Thread) CheckAny(args []Value, i int) Value {
 	if i >= len(args) {
 		t.ArgError(i, "value expected")
@@ -104,14 +104,14 @@ func (t *Thread) checkFunction(args []Value, i int) Value {
 	return v
 }
 
-// Tick is called now and then by native functions that may take long: it ends them when the script is to end.
+// Tick aborts the script if Stop was called. Long-running native functions call it periodically.
 func (t *Thread) Tick() {
 	if t.State.stop.Load() != nil {
 		t.ended()
 	}
 }
 
-// Functions are those of a library, by name.
+// Functions maps names to the native functions of a library.
 type Functions map[string]Native
 
 // Register puts functions into a table.

@@ -2,7 +2,7 @@ package lua
 
 import "slices"
 
-// expr is an expression. Its depth is how many are nested in it, which bounds what compiling takes.
+// expr is an expression. Its nesting depth is tracked to bound the compiler's recursion.
 type expr interface{ level() int }
 
 type depth int
@@ -15,7 +15,7 @@ type (
 		depth
 		val Value
 	}
-	// nameExpr is a variable: a local one of this function or of one around it, or a global when local is nil.
+	// nameExpr is a variable: a local of this or an enclosing function, or a global if local is nil.
 	nameExpr struct {
 		depth
 		name  string
@@ -27,7 +27,7 @@ type (
 		object, key expr
 		line        int
 	}
-	// callExpr is a call; with a method's name its object is the first argument.
+	// callExpr is a call. If method is set, the object is passed as the first argument.
 	callExpr struct {
 		depth
 		function expr
@@ -59,7 +59,7 @@ type (
 	}
 	tableExpr struct {
 		depth
-		list   []expr // of all items in their order those without a key
+		list   []expr // the items without a key, in order
 		fields []field
 		line   int
 	}
@@ -71,7 +71,7 @@ type (
 	}
 )
 
-// field is an item of a table with a key. before tells how many items without one stand before it.
+// field is a keyed item of a table constructor. before is the number of unkeyed items that precede it.
 type field struct {
 	key, val expr
 	before   int
@@ -81,7 +81,7 @@ type field struct {
 type local struct {
 	name     string
 	owner    *function
-	captured bool // by a function inside its scope, so that it lives in a cell
+	captured bool // by a closure, so it lives in a cell
 	used     bool
 	reg      int
 }
@@ -124,7 +124,7 @@ type (
 	ifStat struct {
 		line
 		conds  []expr
-		blocks [][]stat // one more than conds with an else
+		blocks [][]stat // one more than conds if there is an else
 	}
 	numericFor struct {
 		line
@@ -138,7 +138,7 @@ type (
 		vals []expr
 		body []stat
 	}
-	// localFunction is local function f, which knows itself.
+	// localFunction is "local function f", where f is in scope in its own body.
 	localFunction struct {
 		line
 		v  *local
@@ -151,20 +151,20 @@ type (
 	breakStat struct{ line }
 )
 
-// function is the text of a function.
+// function is the syntax tree of a function.
 type function struct {
 	parent          *function
 	params          []*local
 	vararg          bool   // takes ...
 	dots            bool   // has ... in its body
-	arg             *local // the table that a function with ... has when it does not use that
+	arg             *local // the implicit arg table of a vararg function that does not use ...
 	body            []stat
 	firstLine, last int
-	upvalues        []*local // of functions around it that it uses
+	upvalues        []*local // the variables of enclosing functions that it uses
 	active          int      // local variables in scope while parsing
 }
 
-// upvalue is the index of a variable of a function around f.
+// upvalue returns the index of an enclosing function's variable among f's upvalues, adding it if needed.
 func (f *function) upvalue(v *local) int {
 	if i := slices.Index(f.upvalues, v); i >= 0 {
 		return i

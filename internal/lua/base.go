@@ -8,7 +8,8 @@ import (
 
 func sortedNames(functions Functions) []string { return slices.Sorted(maps.Keys(functions)) }
 
-// OpenLibraries puts Lua's own functions into the globals: those that Redis gives to scripts. None of them reaches outside.
+// OpenLibraries adds the parts of Lua's standard library that Redis provides to scripts. None of them can access the
+// host system.
 func (s *State) OpenLibraries() {
 	s.Globals.SetString(s, "_G", s.Globals.value())
 	s.Globals.SetString(s, "_VERSION", String("Lua 5.1"))
@@ -48,7 +49,7 @@ func (s *State) Library(name string, functions Functions) *Table {
 	return table
 }
 
-// Lock makes a table and all tables in it read-only for scripts, and their metatables.
+// Lock makes a table read-only for scripts, recursively including the tables it contains and their metatables.
 func (s *State) Lock(table *Table) {
 	if table == nil || table.locked {
 		return
@@ -198,7 +199,7 @@ var baseFunctions = Functions{
 // MaxResults bounds how many values a native function may return.
 const MaxResults = 8000
 
-// more returns a value and others behind it.
+// prepend returns first followed by rest.
 func (t *Thread) more(first Value, rest []Value) []Value {
 	if len(rest) < len(t.results) {
 		n := copy(t.results[1:], rest)
@@ -228,7 +229,7 @@ func indexStep(t *Thread, args []Value) []Value {
 	return t.Return2(Int(i), v)
 }
 
-// collectGarbage answers as Lua does, and leaves the work to Go.
+// collectGarbage returns the results that Lua would, but leaves collection to Go.
 func collectGarbage(t *Thread, args []Value) []Value {
 	option := "collect"
 	if !arg(args, 0).IsNil() {

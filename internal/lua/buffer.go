@@ -6,14 +6,15 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// A native function makes a string of unknown length in a buffer that it extends by Grow or Append, and ends by Finish.
-// So the string counts against the limit before its memory is allocated. Long strings are copied by package mem: the
-// runtime cannot interrupt a plain copy, and all goroutines stand still while the collector waits for one.
+// A native function builds a string of unknown length in a buffer that it extends with Grow or Append and completes
+// with Finish, so the string counts against the limit before its memory is allocated. Long strings are copied by
+// package mem: the runtime cannot preempt a plain copy, and all goroutines are paused while the garbage collector waits
+// for one.
 
 // maxString bounds the length of a string.
 const maxString = 512 << 20
 
-// CheckLength is called before a string of n bytes is made.
+// CheckLength must be called before allocating a string of n bytes.
 func (t *Thread) CheckLength(n int) {
 	if n > maxString || n < 0 {
 		t.fault("string length overflow")
@@ -21,7 +22,7 @@ func (t *Thread) CheckLength(n int) {
 	t.State.Reserve(n)
 }
 
-// Grow returns the native function's buffer with room for n more bytes.
+// Grow returns the native function's buffer with capacity for n more bytes.
 func (t *Thread) Grow(b []byte, n int) []byte {
 	if n <= cap(b)-len(b) {
 		return b
@@ -53,20 +54,22 @@ func (t *Thread) Finish(b []byte) Value {
 	return stringOf(b)
 }
 
-// stringOf makes a string of bytes that nobody changes any more.
+// stringOf wraps b as a string without copying. b must not be modified afterwards.
 func stringOf(b []byte) Value { return String(unsafe.String(unsafe.SliceData(b), len(b))) }
 
-// Build counts all that is allocated until the native function returns as held. It is for functions that make tables
-// which no script can reach yet.
+// Build counts everything allocated until the native function returns as live. It is for functions that build tables
+// which are not yet reachable from the script.
 func (t *Thread) Build() { t.frame.builtFrom = t.State.total }
 
-// NewString counts a string that was just made, and is not much longer than one that the script holds.
+// NewString accounts for a string that was just allocated. It must not be much longer than one the script already
+// holds.
 func (t *Thread) NewString(s string) Value {
 	t.State.Reserve(len(s))
 	return String(s)
 }
 
-// Substring returns a part of a string. That of a long string is copied, so that it does not keep the whole.
+// Substring returns s[start:end]. A substring of a long string is copied so that it does not keep the whole string
+// alive.
 func (t *Thread) Substring(s string, start, end int) Value {
 	if len(s) < longString || end-start == len(s) {
 		return String(s[start:end])
@@ -75,7 +78,7 @@ func (t *Thread) Substring(s string, start, end int) Value {
 	return String(mem.Clone(s[start:end]))
 }
 
-// StringBytes is the length of a string, and 0 for any other value.
+// StringBytes returns the length of a string, or 0 for any other value.
 func (v Value) StringBytes() int {
 	if !v.isString() {
 		return 0

@@ -1,6 +1,6 @@
 package lua
 
-// ensure lets the stack reach beyond n by a window.
+// ensure grows the stack so that it extends at least a register window past n.
 func (t *Thread) ensure(n int) {
 	t.high = max(t.high, n)
 	if n+window <= len(t.stack) {
@@ -16,7 +16,7 @@ func (t *Thread) ensure(n int) {
 	t.stack = grown
 }
 
-// push begins a frame.
+// push pushes a call frame.
 func (t *Thread) push() *frame {
 	if t.depth >= maxDepth {
 		t.fault("stack overflow")
@@ -38,7 +38,8 @@ func (t *Thread) pop() {
 	t.depth--
 }
 
-// callable returns the function at a place of the stack. What has the metamethod __call is moved to the first argument.
+// callable returns the function at stack index at. A value with a __call metamethod becomes that metamethod's first
+// argument.
 func (t *Thread) callable(at int, args *int) *Function {
 	if t.State.stop.Load() != nil {
 		t.ended()
@@ -59,7 +60,7 @@ func (t *Thread) callable(at int, args *int) *Function {
 	return f.function()
 }
 
-// enter begins a function of Lua whose arguments stand behind it at a place of the stack.
+// enter starts a call of the Lua function at stack index at, whose arguments follow it.
 func (t *Thread) enter(fn *Function, at, args, want int) *frame {
 	p := fn.proto
 	base, extra := at+1, 0
@@ -80,7 +81,7 @@ func (t *Thread) enter(fn *Function, at, args, want int) *frame {
 	return f
 }
 
-// replace is enter for a call whose results are those of the function that makes it.
+// replace is enter for a tail call.
 func (t *Thread) replace(f *frame, fn *Function, at, args int) {
 	copy(t.stack[f.result:], t.stack[at:at+args+1])
 	entry, tails, result, want := f.entry, f.tails, f.result, f.want
@@ -89,13 +90,13 @@ func (t *Thread) replace(f *frame, fn *Function, at, args int) {
 	f.entry, f.tails = entry, tails+1
 }
 
-// leave ends a frame whose n results stand at a place of the stack.
+// leave pops a frame whose n results start at stack index at.
 func (t *Thread) leave(f *frame, at, n int) {
 	t.pop()
 	t.deliver(f.result, f.want, t.stack[at:at+n])
 }
 
-// deliver puts results where a call wants them.
+// deliver copies results to stack index to, adjusted to want values; a negative want means all.
 func (t *Thread) deliver(to, want int, results []Value) {
 	if want < 0 {
 		t.ensure(to + len(results))
@@ -118,7 +119,7 @@ func (t *Thread) callNative(fn *Function, at, args, want int) {
 	t.deliver(at, want, results)
 }
 
-// invoke calls what stands at a place of the stack, from Go.
+// invoke calls the value at stack index at, from Go.
 func (t *Thread) invoke(at, args, want int) {
 	fn := t.callable(at, &args)
 	if fn.native != nil {
@@ -129,7 +130,7 @@ func (t *Thread) invoke(at, args, want int) {
 	t.execute()
 }
 
-// execute runs the machine, within others or not.
+// execute runs the VM loop, possibly nested in other invocations of it.
 func (t *Thread) execute() {
 	s := t.State
 	if s.nested >= maxNested {
@@ -142,14 +143,14 @@ func (t *Thread) execute() {
 	s.nested--
 }
 
-// Call calls a function from a native one. The results hold until the next call of anything.
+// Call calls a function from a native function. The results are valid until the next call.
 func (t *Thread) Call(fn Value, args ...Value) []Value {
 	at := t.place(fn, args)
 	t.invoke(at, len(args), -1)
 	return t.stack[at:t.top]
 }
 
-// place puts a function and its arguments behind what the present one uses.
+// pushCall copies a function and its arguments above the current frame, and returns the function's stack index.
 func (t *Thread) place(fn Value, args []Value) int {
 	at := t.frame.top
 	t.ensure(at + 1 + len(args))
@@ -158,7 +159,7 @@ func (t *Thread) place(fn Value, args []Value) int {
 	return at
 }
 
-// Try is Call for a function whose errors are wanted. What ends the whole script goes through it.
+// Try is like Call, but catches errors. It does not catch a *Stopped, which aborts the whole script.
 func (t *Thread) Try(fn Value, args ...Value) (results []Value, err error) {
 	at := t.place(fn, args)
 	defer t.restore(&err)()
@@ -166,7 +167,7 @@ func (t *Thread) Try(fn Value, args ...Value) (results []Value, err error) {
 	return t.stack[at:t.top], nil
 }
 
-// restore returns what is to be deferred by a function that catches errors.
+// restore returns the function to defer in order to catch errors and unwind the thread.
 func (t *Thread) restore(err *error) func() {
 	f, depth, runs, nested := t.frame, t.depth, t.runs, t.State.nested
 	return func() {
@@ -183,21 +184,21 @@ func (t *Thread) restore(err *error) func() {
 	}
 }
 
-// Guard runs code of the embedder that counts against the limits, outside any call. The error is a *Stopped.
+// Guard runs embedder code that counts against the limits, outside any call. The error is a *Stopped.
 func (s *State) Guard(f func()) (err error) {
 	defer func() {
 		r := recover()
 		if stopped, ok := r.(*Stopped); ok {
 			err = stopped
 		} else if r != nil {
-			panic(r) // a fault of ours
+			panic(r) // an internal bug
 		}
 	}()
 	f()
 	return nil
 }
 
-// Run calls a function from outside, and returns its first result. The error is an Error or a *Stopped.
+// Run calls a function from the embedder and returns its first result. The error is an Error or a *Stopped.
 func (s *State) Run(fn Value, args ...Value) (result Value, err error) {
 	var results []Value
 	if stopped := s.Guard(func() { results, err = s.main.Try(fn, args...) }); stopped != nil {

@@ -1,17 +1,17 @@
 package lua
 
-// coroutine is what a thread has that is not the main one.
+// coroutine is the additional state of threads other than the main one.
 type coroutine struct {
-	start   *Function // what it runs, until it has begun
+	start   *Function // its function, until it has started
 	resumer *Thread
 	dead    bool
 	yielded bool
-	// The call of yield that it waits in wants so many results at this place.
+	// The stack index and number of results that the suspended call to yield expects.
 	waitingAt, waitingFor int
-	transfer              []Value // what goes in or out
+	transfer              []Value // the values passed to yield
 }
 
-// firstStack is the size of a coroutine's stack.
+// firstStack is the initial stack size of a coroutine.
 const firstStack = 2 * window
 
 // resume lets a coroutine run until it yields or ends.
@@ -57,7 +57,7 @@ func (t *Thread) continueWith(args []Value) (err error) {
 	return nil
 }
 
-// yield ends a step of a coroutine. The machine stops when the function that calls this has returned.
+// yield suspends a coroutine. The VM loop exits once the calling native function has returned.
 func (t *Thread) yield(args []Value) []Value {
 	caller := t.frame.prev
 	if t == t.State.main || t.runs != 1 || caller.fn == nil || caller.fn.proto == nil ||

@@ -1,7 +1,8 @@
-// Package lua is Lua 5.1 as Redis has it: a compiler to instructions for registers, a machine that runs them, and the standard library
-// without what reaches outside. Programs are compiled once and shared; a State is a world that they run in.
+// Package lua implements Lua 5.1 as embedded in Redis: a compiler to register-based bytecode, a virtual machine, and
+// the standard library without access to the host system. Programs are compiled once and shared; a State is an
+// interpreter that runs them. Start with state.go and machine.go.
 //
-// What scripts can see is as in Redis: texts of errors, the order of pairs, # of tables with holes, how numbers are written, what
-// table.sort compares. A State bounds its memory, its depth and its strings, and can be stopped from outside at any moment.
-// DESIGN.md tells how, and why this is no library of others.
+// Behavior visible to scripts matches Redis: error messages, the order of pairs, # on tables with holes, number
+// formatting and the comparisons of table.sort. A State limits memory, call depth and string length, and can be stopped
+// from another goroutine at any time. DESIGN.md explains how, and why no existing library is used.
 package lua

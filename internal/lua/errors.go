@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Error is an error of a script: any value, which is a text with its place when Lua itself raises it. Source and Line tell where it was raised.
+// Error is a script error. Value can be any value; for errors raised by Lua itself it is a message prefixed with the
+// position. Source and Line are where it was raised.
 type Error struct {
 	Value  Value
 	Source string
@@ -19,7 +20,7 @@ func (e Error) Error() string {
 	return "(error object is a " + e.Value.Kind().String() + " value)"
 }
 
-// chunkName is how messages call a text: "@name" by that name, "=name" too, and others by their first line.
+// chunkName returns a chunk's name for messages: name for "@name" and "=name", otherwise its first line.
 func chunkName(chunk string) string {
 	const most = 59
 	if chunk == "" {
@@ -41,7 +42,7 @@ func chunkName(chunk string) string {
 	return `[string "` + line + `"]`
 }
 
-// caller returns the frame a number of levels above the present one, nil beyond the first.
+// caller returns the frame level calls above the current one, or nil if there is none.
 func (t *Thread) caller(level int) *frame {
 	f := t.frame
 	for ; level > 0 && f.fn != nil; level-- {
@@ -60,7 +61,7 @@ func (f *frame) line() int {
 	return int(f.fn.proto.lines[f.pc-1])
 }
 
-// where is the place of the call a number of levels above, as messages begin with it.
+// where returns the "chunk:line: " prefix for the call level frames above the current one.
 func (t *Thread) where(level int) string {
 	f := t.caller(level)
 	if f == nil || f.fn.proto == nil {
@@ -75,7 +76,7 @@ func (t *Thread) Throw(v Value) {
 	panic(Error{v, source, line})
 }
 
-// position is where the present function of Lua is, or that which has called the present one of Go.
+// position returns the source position of the current Lua function, or of the caller if the current function is native.
 func (t *Thread) position() (source string, line int) {
 	f := t.frame
 	if f.fn != nil && f.fn.native != nil {
@@ -90,17 +91,17 @@ func (t *Thread) position() (source string, line int) {
 	return f.fn.proto.chunk, f.line()
 }
 
-// Errorf raises a message from a native function, with the place that has called it.
+// Errorf raises an error from a native function, prefixed with the caller's position.
 func (t *Thread) Errorf(format string, args ...any) {
 	t.Throw(t.NewString(t.where(1) + fmt.Sprintf(format, args...)))
 }
 
-// fault raises a message of the machine, with its place in the function that runs. Native ones have none.
+// runtimeError raises a VM error, prefixed with the position in the running function unless that is native.
 func (t *Thread) fault(format string, args ...any) {
 	t.Throw(t.NewString(t.where(0) + fmt.Sprintf(format, args...)))
 }
 
-// typeError says that something can't be done to a value, by the name that the register has which it is from.
+// typeError raises "attempt to ..." for a value, naming the variable that register reg came from if it is known.
 func (t *Thread) typeError(what string, v Value, reg int) {
 	if n := t.named(t.frame, reg); n != nil {
 		t.fault("attempt to %s %s '%s' (a %s value)", what, n.kind, n.name, v.Kind())
@@ -108,7 +109,7 @@ func (t *Thread) typeError(what string, v Value, reg int) {
 	t.fault("attempt to %s a %s value", what, v.Kind())
 }
 
-// named returns what is known of a register at the present instruction of a frame.
+// named returns the name recorded for a register at a frame's current instruction, or nil.
 func (t *Thread) named(f *frame, reg int) *note {
 	if f.fn == nil || f.fn.proto == nil || reg < 0 {
 		return nil
@@ -122,13 +123,14 @@ func (t *Thread) named(f *frame, reg int) *note {
 	return nil
 }
 
-// ended ends what runs, because Stop has told it to.
+// abortStopped aborts the script with the text given to Stop.
 func (t *Thread) ended() { t.End(t.State.stop.Load().Text) }
 
-// End ends the script. It can't catch that.
+// End aborts the script. The script cannot catch this.
 func (t *Thread) End(text string) {
 	source, line := t.position()
-	for from := t.resumer; source == "" && from != nil; from = from.resumer { // a coroutine that has yet to begin is nowhere
+	// a coroutine that has not started has no position
+	for from := t.resumer; source == "" && from != nil; from = from.resumer {
 		source, line = from.position()
 	}
 	panic(&Stopped{text, source, line})

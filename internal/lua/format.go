@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// verb is one item of a format, such as %-5.2f.
+// verb is a format specifier, such as %-5.2f.
 type verb struct {
 	flags            string
-	width, precision int // a precision of -1 is none
+	width, precision int // precision is -1 if absent
 	letter           byte
 }
 
@@ -35,13 +35,13 @@ func format(t *Thread, args []Value) []Value {
 		b = t.item(b, v, args, next)
 		next++
 	}
-	t.State.charge(len(b)) // short items extend the buffer themselves
+	t.State.charge(len(b)) // short items grow the buffer without accounting
 	return t.Return(t.Finish(b))
 }
 
 const formatFlags = "-+ #0"
 
-// scanVerb reads an item from i on, and returns where its letter stands.
+// scanVerb parses a specifier starting at i, and returns the index of its conversion letter.
 func (t *Thread) scanVerb(f string, i int) (verb, int) {
 	v := verb{precision: -1}
 	start := i
@@ -74,7 +74,7 @@ func twoDigits(f string, i int) (n, end int) {
 
 func (v verb) has(flag byte) bool { return strings.IndexByte(v.flags, flag) >= 0 }
 
-// item appends argument i as a verb says.
+// item appends argument i formatted according to v.
 func (t *Thread) item(b []byte, v verb, args []Value, i int) []byte {
 	switch v.letter {
 	case 'c':
@@ -94,7 +94,7 @@ func (t *Thread) item(b []byte, v verb, args []Value, i int) []byte {
 		if v.precision < 0 && len(s) >= 100 {
 			return t.Append(b, s)
 		}
-		if zero := strings.IndexByte(s, 0); zero >= 0 { // a string of C ends there
+		if zero := strings.IndexByte(s, 0); zero >= 0 { // a C string ends at a NUL
 			s = s[:zero]
 		}
 		if v.precision >= 0 {
@@ -113,7 +113,7 @@ func magnitude(n int64) uint64 {
 	return uint64(n)
 }
 
-// toUnsigned converts as C does: beyond the signed numbers there is more room.
+// toUnsigned converts as C does, including values above the signed range.
 func toUnsigned(f float64) uint64 {
 	if f >= 1<<63 && f < 1<<64 {
 		return uint64(f)
@@ -190,7 +190,7 @@ func (v verb) float(b []byte, f float64) []byte {
 	return v.pad(b, v.sign(negative), string(text), finite)
 }
 
-// pad appends a text in the width of the verb. Zeros go between the prefix and the rest.
+// pad appends text padded to the verb's width. Zero padding goes between prefix and text.
 func (v verb) pad(b []byte, prefix, text string, zeros bool) []byte {
 	missing := max(0, v.width-len(prefix)-len(text))
 	switch {

@@ -4,19 +4,19 @@ import (
 	"fmt"
 )
 
-// generator writes the code of one function.
+// generator emits the bytecode of one function.
 type generator struct {
 	*proto
 	tracing
 	fn        *function
 	free      int // the first register that is not in use
 	line      int
-	breaks    [][]int          // of the loops around, the jumps out of them
-	constants map[Value]int32  // their places, but those of strings
-	strings   map[string]int32 // and these
+	breaks    [][]int          // for each enclosing loop, the jumps out of it
+	constants map[Value]int32  // indexes of non-string constants
+	strings   map[string]int32 // indexes of string constants
 }
 
-// generate compiles a function and those in it.
+// generate compiles a function and its nested functions.
 func generate(fn *function, chunk string, traced bool) (p *proto, err error) {
 	defer catchSyntaxError(&err)
 	return compileFunction(fn, chunk, traced), nil
@@ -61,7 +61,7 @@ func compileFunction(fn *function, chunk string, traced bool) *proto {
 	return g.proto
 }
 
-// capture tells how the function around this one reaches a variable.
+// capture describes how the enclosing function reaches a variable.
 func (g *generator) capture(v *local) capture {
 	if v.owner == g.fn.parent {
 		return capture{true, uint8(v.reg), v.name}
@@ -79,10 +79,10 @@ func (g *generator) emit(in instr) int {
 	return len(g.code) - 1
 }
 
-// here is where the next instruction will be.
+// here returns the index of the next instruction.
 func (g *generator) here() int32 { return int32(len(g.code)) }
 
-// patch lets jumps go to the next instruction.
+// patch points jumps at the next instruction.
 func (g *generator) patch(jumps []int) {
 	for _, at := range jumps {
 		g.code[at].x = g.here()
@@ -98,7 +98,7 @@ func (g *generator) alloc() int {
 	return g.free - 1
 }
 
-// constant returns the place of a value among the constants.
+// constant returns a value's index in the constant table, adding it if needed.
 func (g *generator) constant(v Value) int32 {
 	n := int32(len(g.k))
 	if v.isString() {
@@ -116,7 +116,7 @@ func (g *generator) constant(v Value) int32 {
 	return n
 }
 
-// note remembers what a register holds at the next instruction.
+// note records the name of the value in a register at the next instruction, for error messages.
 func (g *generator) note(reg int, e expr) {
 	for {
 		p, ok := e.(*parenExpr)
@@ -148,7 +148,7 @@ func (g *generator) note(reg int, e expr) {
 	g.notes = append(g.notes, note{g.here(), uint8(reg), kind, name})
 }
 
-// into evaluates an expression into a register, which the expression may read only if safe says so.
+// into evaluates an expression into register dst. The expression may read dst only if safe reports true for it.
 func (g *generator) into(e expr, dst int) {
 	d := uint8(dst)
 	base := g.free
@@ -214,7 +214,7 @@ func (g *generator) push(e expr) int {
 	return r
 }
 
-// reg returns a register that has the value of an expression: a local variable's own, or the next.
+// reg returns a register that holds an expression's value: a local variable's own register, or the next free one.
 func (g *generator) reg(e expr) int {
 	for {
 		p, ok := e.(*parenExpr)
@@ -275,7 +275,7 @@ func smallInt(v Value) (int32, bool) {
 	return int32(f), f >= 1 && f < 1<<30 && f == float64(int32(f))
 }
 
-// call writes a call, and returns the first register of its results: want of them, or all when it is negative.
+// call emits a call with want results, or all if want is negative, and returns the first result register.
 func (g *generator) call(e *callExpr, want int) int {
 	base := g.free
 	if e.method == "" {
@@ -311,8 +311,9 @@ func (g *generator) call(e *callExpr, want int) int {
 	return base
 }
 
-// list evaluates expressions into the next registers: want of them, or when it is negative as many as there are. Then open says that the
-// last of them gives any number of values. It returns how many registers are filled.
+// list evaluates expressions into the next registers, adjusted to want values unless want is negative. It returns the
+// number of registers filled. open reports that want is negative and the last expression yields a variable number of
+// values.
 func (g *generator) list(exprs []expr, want int) (count int, open bool) {
 	for i, e := range exprs {
 		if i < len(exprs)-1 || !several(e) {
@@ -348,7 +349,7 @@ func (g *generator) list(exprs []expr, want int) (count int, open bool) {
 	return max(want, len(exprs)), false
 }
 
-// several says that an expression can have more than one value, or none.
+// isMultiValue reports whether an expression can yield any number of values.
 func several(e expr) bool {
 	switch e.(type) {
 	case *callExpr, *varargExpr:
@@ -361,13 +362,13 @@ const listFlush = 50
 
 func (g *generator) table(e *tableExpr, dst int) {
 	t := dst
-	if len(e.list) > 0 && dst != g.free-1 { // the values stand behind the table
+	if len(e.list) > 0 && dst != g.free-1 { // the values must follow the table's register
 		t = g.alloc()
 	}
 	g.line = e.line
 	fixed := len(e.list)
 	open := fixed > 0 && several(e.list[fixed-1]) && (len(e.fields) == 0 || e.fields[len(e.fields)-1].before < fixed)
-	if open { // the last item of all gives any number of values
+	if open { // the final item yields a variable number of values
 		fixed--
 	}
 	g.emit(instr{op: opTable, a: uint8(t), b: uint8(min(len(e.fields), 255)), x: int32(fixed)})

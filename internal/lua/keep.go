@@ -2,35 +2,38 @@ package lua
 
 import "slices"
 
-// Kept values outlive a run, as the local variables of a library do. The first change of one in a run saves its old
-// contents in an undo log and takes its mark off, so further changes cost nothing. Commit and Rollback empty the log.
+// Kept values outlive a run, like the local variables of a function library. The first change to one in a run saves its
+// old contents in an undo log and clears its kept flag, so further changes cost nothing. Commit and Rollback empty the
+// log.
 
-// keeping is what a state knows of its kept values.
+// keeping tracks a state's kept values.
 type keeping struct {
 	roots []Value // see Retain
 	undo  []saved
 }
 
-// saved is a kept value that has changed.
+// saved is an undo log entry for a kept value.
 type saved struct {
 	value   Value
 	restore func()
 }
 
-// Keep marks all that scripts can reach from a function as kept. The functions among it get other globals.
+// Keep marks everything reachable from a function as kept, and sets the environment of the reachable functions to
+// globals.
 func (s *State) Keep(f Value, globals *Table) {
 	w := s.newWalker()
 	w.add(f)
 	w.keep(globals)
 }
 
-// Retain counts what a kept function reaches against the limit, also in runs that do not call it.
+// Retain counts the values reachable from a kept function against the limit, even in runs that do not call it.
 func (s *State) Retain(f Value) {
 	s.roots = append(s.roots, f)
-	s.dueAtRenewal = -1 // the next renewal measures
+	s.dueAtRenewal = -1 // forces a scan at the next Renew
 }
 
-// keep marks what the walk reaches, up to values that are marked. With globals, functions get those.
+// keep marks all reachable values as kept, stopping at those already marked. If globals is not nil, it becomes the
+// environment of the functions.
 func (w *walker) keep(globals *Table) {
 	for v, ok := w.next(); ok; v, ok = w.next() {
 		var kept *bool
@@ -57,7 +60,7 @@ func (w *walker) keep(globals *Table) {
 // Changed reports whether a kept value has changed since the last Commit or Rollback.
 func (s *State) Changed() bool { return len(s.undo) > 0 }
 
-// Commit keeps the changes of kept values, and what these reach by them.
+// Commit accepts the changes to kept values, and marks newly reachable values as kept.
 func (s *State) Commit() {
 	if !s.Changed() {
 		return

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// token is a kind of token. Single characters stand for themselves.
+// token is a token type. A single-character token is its own character code.
 type token int
 
 const (
@@ -65,10 +65,10 @@ func (t token) String() string {
 	return string([]byte{byte(t)})
 }
 
-// lexer cuts a text into tokens. Its methods panic with a syntaxError.
+// lexer splits source into tokens. Its methods panic with a syntaxError.
 type lexer struct {
 	src    string
-	chunk  string // how errors call the text
+	chunk  string // the chunk's name in errors
 	pos    int
 	line   int // of the token read last
 	tokens int // read so far
@@ -79,10 +79,10 @@ type lexer struct {
 	num      float64
 	lastLine int // of the token before tok
 
-	ahead *lexer // the state behind the token after tok, when that was looked at
+	ahead *lexer // the state after the lookahead token, if peek was called
 }
 
-// syntaxError is what makes a text no program: the message with its place.
+// syntaxError is a compile error message with its position.
 type syntaxError string
 
 func (l *lexer) fail(message string, near token) {
@@ -92,7 +92,7 @@ func (l *lexer) fail(message string, near token) {
 	panic(syntaxError(fmt.Sprintf("%s:%d: %s", l.chunk, l.line, message)))
 }
 
-// tokenText is how an error shows a token: names, strings and numbers as they stand in the text.
+// tokenText formats a token for an error: names, strings and numbers appear as in the source.
 func (l *lexer) tokenText(t token) string {
 	if t == tokName || t == tokString || t == tokNumber {
 		return l.src[l.start:l.pos]
@@ -114,7 +114,7 @@ func (l *lexer) next() {
 	}
 }
 
-// peek returns the token after the present one.
+// peek returns the token after the current one.
 func (l *lexer) peek() token {
 	if l.ahead == nil {
 		ahead := *l
@@ -166,7 +166,7 @@ func (l *lexer) scan() token {
 	}
 }
 
-// newline steps over a line's end, of one or two characters.
+// newline skips a line ending of one or two characters.
 func (l *lexer) newline() {
 	c, d := l.src[l.pos], l.char(l.pos+1)
 	l.pos++
@@ -221,7 +221,7 @@ func (l *lexer) number() token {
 	return tokNumber
 }
 
-// symbols of two characters and more; the longest stand first.
+// symbols are the multi-character symbols, longest first.
 var symbols = []struct {
 	text string
 	tok  token
@@ -238,7 +238,8 @@ func (l *lexer) symbol(c byte) token {
 	return token(c)
 }
 
-// bracket is the level of a long bracket that begins here; when there is none it is negative: as many characters as look like one.
+// bracket returns the level of the long bracket that starts here. If there is none, it returns the negated length of
+// the partial match.
 func (l *lexer) bracket() int {
 	i := l.pos + 1
 	for l.char(i) == '=' {
@@ -287,12 +288,12 @@ func (l *lexer) skipLines(end int) {
 	l.pos = end
 }
 
-// lineEnds makes every line's end in a text a line feed.
+// lineEnds normalizes all line endings to line feeds.
 func lineEnds(s string) string {
 	return strings.NewReplacer("\r\n", "\n", "\n\r", "\n", "\r", "\n").Replace(s)
 }
 
-// escapes are the characters that stand for others behind a backslash.
+// escapes maps the letter after a backslash to the character it denotes.
 var escapes = map[byte]byte{'a': '\a', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
 
 func (l *lexer) quoted(quote byte) token {
@@ -329,7 +330,7 @@ func (l *lexer) quoted(quote byte) token {
 	}
 }
 
-// escape reads what begins with a backslash.
+// escape reads an escape sequence.
 func (l *lexer) escape(text []byte) []byte {
 	l.pos++
 	if l.pos >= len(l.src) {

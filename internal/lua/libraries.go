@@ -19,7 +19,7 @@ func of2(f func(x, y float64) float64) Native {
 	}
 }
 
-// extreme returns the argument that is before all others.
+// extreme returns a function that picks the argument that sorts first under before.
 func extreme(before func(x, y float64) bool) Native {
 	return func(t *Thread, args []Value) []Value {
 		best := t.CheckNumber(args, 0)
@@ -80,10 +80,10 @@ var mathFunctions = Functions{
 	},
 }
 
-// seed begins the sequence that POSIX's srand48 begins, and Redis's math.randomseed.
+// seed seeds the generator like POSIX srand48, as Redis's math.randomseed does.
 func (s *State) seed(n uint64) { s.randomState = n<<16 | 0x330e }
 
-// random is a number from 0 to 1, the next of POSIX's lrand48. Without a seed from the script it begins anywhere.
+// random returns a number in [0, 1) from the sequence of POSIX lrand48. The seed is random unless the script set one.
 func (s *State) random() float64 {
 	if s.randomState == 0 {
 		s.seed(uint64(rand.Uint32()))
@@ -92,7 +92,7 @@ func (s *State) random() float64 {
 	return float64(s.randomState>>17%math.MaxInt32) / math.MaxInt32
 }
 
-// parseBase reads digits of a base as C's strtoul does, with a sign before them.
+// parseBase parses an optionally signed integer in the given base, as C's strtoul does.
 func parseBase(s string, base uint64) (float64, bool) {
 	negative := false
 	if s != "" && (s[0] == '-' || s[0] == '+') {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// eval runs a text in a new state, and returns what its first result is written as, or the error.
+// eval runs source in a new state, and returns its first result as a string, or the error.
 func eval(t testing.TB, src string) string {
 	t.Helper()
 	s := NewState(64 << 20)
@@ -22,7 +22,7 @@ func eval(t testing.TB, src string) string {
 	return v.text()
 }
 
-// What ends in a coroutine that is in no line yet was where that was entered.
+// An abort in a coroutine that has not reached a line yet reports the position of its resumer.
 func TestEndBeforeALine(t *testing.T) {
 	s := NewState(64 << 20)
 	s.OpenLibraries()

@@ -6,12 +6,13 @@ const tableBits = uint64(KindTable) << kindShift
 
 func (v *Value) isTable() bool { return v.n == tableBits && v.p != unsafe.Pointer(&numberTag) }
 
-// registers are those of a frame. The array reaches beyond what the function uses, so that no access needs a check of bounds.
+// registers returns a frame's registers. The array is larger than any register index, so accesses need no bounds
+// checks.
 func (t *Thread) registers(f *frame) *[window]Value { return (*[window]Value)(t.stack[f.base:]) }
 
-// run is the machine: it runs the function of the present frame until that returns, or its coroutine yields. Each case is one
-// instruction's quick way; what needs metamethods, conversions or errors is elsewhere. What calls out may move the stack, so r is taken anew
-// behind it.
+// run is the VM loop: it runs the current frame's function until that returns or its coroutine yields. Each case is an
+// instruction's fast path; metamethods, conversions and errors are handled elsewhere. Any call out of the loop may
+// reallocate the stack, so r is reloaded afterwards.
 func (t *Thread) run() {
 	s := t.State
 	for {
@@ -277,7 +278,7 @@ func (t *Thread) run() {
 	}
 }
 
-// compute is the arithmetic of two numbers.
+// compute applies an arithmetic operator to two numbers.
 func compute(op opcode, x, y float64) float64 {
 	switch op {
 	case opAdd:
@@ -294,10 +295,10 @@ func compute(op opcode, x, y float64) float64 {
 	return power(x, y)
 }
 
-// plain tables are changed without a look at metamethods or protection.
+// plain reports whether a table can be modified without checking for metamethods, locking or undo logging.
 func (t *Table) plain() bool { return t.meta == nil && !t.locked && !t.kept }
 
-// setExisting changes the value of a key that the array has, and reports whether it does.
+// setExisting sets a key that is in the array part, and reports whether it was.
 func (t *Table) setExisting(key, val Value) bool {
 	if !key.isNumber() {
 		return false
@@ -347,7 +348,7 @@ func (t *Thread) closure(f *frame, r *[window]Value, p *proto) Value {
 	return fn.value()
 }
 
-// varargs puts the arguments beyond the parameters into registers.
+// varargs copies the variable arguments into registers.
 func (t *Thread) varargs(f *frame, in instr) {
 	at, want := f.base+int(in.a), int(in.b)-1
 	if want < 0 {
@@ -360,7 +361,7 @@ func (t *Thread) varargs(f *frame, in instr) {
 	clear(t.stack[at+n : at+want])
 }
 
-// argTable is the old form of the same.
+// argTable builds the legacy arg table from the variable arguments.
 func (t *Thread) argTable(f *frame) Value {
 	table := t.State.NewTable(f.extra, 1)
 	copy(table.arr, t.stack[f.base-f.extra:f.base])

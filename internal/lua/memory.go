@@ -6,22 +6,23 @@ import (
 	"unsafe"
 )
 
-// memory bounds what a state holds. Go frees memory by itself, so nobody knows at a moment how much of what was
-// allocated is in use. What is allocated is counted, and from time to time a walk over all that scripts can reach finds
-// how much that is. The next walk is due when as much again was allocated, so walks cost a fixed part of the time.
+// memory enforces a state's memory limit. Go's garbage collector does not say how much of a state's allocations is
+// still live, so allocations are counted, and a periodic scan of everything reachable from scripts measures the live
+// size. The next scan is due after about that many bytes have been allocated again, so scans take a bounded share of
+// the time.
 //
-// Two things are held that no walk reaches: what a native function is building (see Grow and Build), and what the
-// embedder holds for the script (see HoldOutside).
+// Two kinds of live memory are not reachable by a scan: what a native function is building (see Grow and Build), and
+// what the embedder holds for the script (see HoldOutside).
 type memory struct {
 	limit        int
 	total        int // bytes allocated since the state was made
-	due          int // the total at which the next walk is due
-	check        int // the lower of due and quota
+	due          int // the total that triggers the next scan
+	check        int // the lower of nextScan and quota
 	outside      int
-	quota        int  // the total at which this run ends; 0 for none
-	outgrown     bool // the run has been ended at that
+	quota        int  // the total at which this run is aborted; 0 for none
+	outgrown     bool // the run was aborted by the quota
 	share        *share
-	keptBytes    int // held between runs, as of the last walk
+	keptBytes    int // live between runs, as of the last scan
 	dueAtRenewal int
 	walk         uint32
 }
@@ -31,36 +32,36 @@ const (
 	longString = 256
 )
 
-// NoMemory is the text of the error that ends a script when it holds too much.
+// NoMemory is the error text for a script that exceeds its memory limit.
 const NoMemory = "not enough memory"
 
-// Budget bounds what several states hold together. A state that holds little is never ended for it.
+// Budget limits the combined memory of several states. It never aborts a state that holds little.
 type Budget struct {
 	Limit int
 	used  atomic.Int64
 }
 
-// share is what one state has taken of a budget.
+// share is one state's part of a budget.
 type share struct {
 	of    *Budget
 	bytes int
 }
 
-// set changes the share, and reports whether the budget has room for it.
+// set updates the share and reports whether it is within the budget.
 func (s *share) set(bytes int) bool {
 	used := s.of.used.Add(int64(bytes - s.bytes))
 	s.bytes = bytes
 	return used <= int64(s.of.Limit) || bytes <= firstWalk
 }
 
-// Share has the state count against a budget for as long as it exists.
+// Share counts the state against a budget for its lifetime.
 func (s *State) Share(b *Budget) {
 	s.share = &share{of: b}
 	runtime.AddCleanup(s, func(own *share) { own.set(0) }, s.share)
 }
 
-// Quota ends the next run before it has allocated more than so many bytes, whether it still holds them or not. What the
-// embedder holds for it counts too. 0 is no quota.
+// Quota aborts the next run before its total allocations, live or not, exceed bytes. Memory that the embedder holds for
+// it counts too. 0 means no quota.
 func (s *State) Quota(bytes int) {
 	if bytes > 0 {
 		s.quota = s.total + bytes
@@ -68,7 +69,7 @@ func (s *State) Quota(bytes int) {
 	}
 }
 
-// schedule sets when the next walk is due.
+// schedule sets the allocation total that triggers the next scan.
 func (s *State) schedule(due int) {
 	s.due, s.check = due, due
 	if s.quota > 0 {
@@ -76,13 +77,13 @@ func (s *State) schedule(due int) {
 	}
 }
 
-// Outgrown reports whether the quota has ended the run.
+// QuotaExceeded reports whether the quota aborted the run.
 func (s *State) Outgrown() bool { return s.outgrown }
 
-// Allocated is how many bytes scripts have allocated in the state so far.
+// Allocated returns the total bytes that scripts have allocated in the state.
 func (s *State) Allocated() int { return s.total }
 
-// charge counts n bytes that were allocated, or are about to be and are few.
+// charge accounts for n bytes that were just allocated, or for a small allocation that is about to happen.
 func (s *State) charge(n int) {
 	s.total += n
 	if s.total > s.check {
@@ -90,7 +91,7 @@ func (s *State) charge(n int) {
 	}
 }
 
-// Reserve is called before n bytes are allocated at once. When there is no room for them it ends the script.
+// Reserve must be called before allocating n bytes at once. It aborts the script if they would exceed the limit.
 func (s *State) Reserve(n int) {
 	if s.total+n > s.check {
 		s.measure(n)
@@ -98,14 +99,14 @@ func (s *State) Reserve(n int) {
 	s.total += n
 }
 
-// HoldOutside says how many bytes the embedder holds for the script. When that is too much it ends the script.
+// HoldOutside sets how many bytes the embedder holds for the script. It aborts the script if that exceeds the limit.
 func (s *State) HoldOutside(bytes int) {
 	grown := bytes - s.outside
 	s.outside = bytes
 	s.charge(max(0, grown))
 }
 
-// measure finds how much memory is in use, and ends the script when that and wanted are more than it may have.
+// measure computes the live memory, and aborts the script if that plus wanted exceeds a limit.
 func (s *State) measure(wanted int) {
 	held := wanted + s.outside
 	if held > s.limit {
@@ -122,13 +123,14 @@ func (s *State) measure(wanted int) {
 	s.schedule(s.total + wanted + max(firstWalk, min(held, (s.limit-held)/2)))
 }
 
-// renewMemory begins the count of a run. What runs leave in kept values adds up, so there the count goes on.
+// renewMemory resets the accounting for a new run. Kept values accumulate across runs, so a state that has any keeps
+// counting.
 func (s *State) renewMemory() {
 	s.outside, s.quota, s.outgrown = 0, 0, false
 	switch {
 	case s.roots == nil:
 		s.due = s.total + firstWalk
-	case s.due != s.dueAtRenewal: // a walk has seen what only the last run held
+	case s.due != s.dueAtRenewal: // the last scan included values that only the last run held
 		s.keptBytes = s.held()
 		s.due = s.total + max(firstWalk, min(s.keptBytes, (s.limit-s.keptBytes)/2))
 	}
@@ -138,7 +140,7 @@ func (s *State) renewMemory() {
 	}
 }
 
-// held is how many bytes the values take that scripts can reach.
+// held returns the size in bytes of all values reachable from scripts.
 func (s *State) held() int {
 	w := s.newWalker()
 	w.add(s.Globals.value())
@@ -167,7 +169,7 @@ func (s *State) newWalker() *walker {
 	return &walker{s: s, seen: map[unsafe.Pointer]struct{}{}}
 }
 
-// next takes a value that was reached and is yet to be visited.
+// next pops a value that has been reached but not yet visited.
 func (w *walker) next() (v Value, ok bool) {
 	if len(w.pending) == 0 {
 		return Nil, false
@@ -176,7 +178,7 @@ func (w *walker) next() (v Value, ok bool) {
 	return v, true
 }
 
-// once counts the bytes at an address, unless the walk has been there.
+// once counts the bytes at an address, unless this scan already has.
 func (w *walker) once(p unsafe.Pointer, bytes int) {
 	if _, ok := w.seen[p]; !ok {
 		w.seen[p] = struct{}{}
@@ -184,7 +186,7 @@ func (w *walker) once(p unsafe.Pointer, bytes int) {
 	}
 }
 
-// add notes a value that is reached. Each is visited once.
+// add records a reachable value. Each is visited once.
 func (w *walker) add(v Value) {
 	var mark *uint32
 	switch v.Kind() {
@@ -228,7 +230,7 @@ func (w *walker) visit(v Value) {
 		}
 		w.addAll(t.arr)
 		for i := range t.nodes {
-			w.add(t.nodes[i].key) // also of a removed entry: the node keeps it
+			w.add(t.nodes[i].key) // even for a removed entry, whose node still references the key
 			w.add(t.nodes[i].val)
 		}
 	case KindFunction:
@@ -249,7 +251,7 @@ func (w *walker) visit(v Value) {
 	}
 }
 
-// visitThread counts all of the stack that was ever used: what returned calls have left there is not freed.
+// visitThread counts the stack up to its high-water mark, because values left by returned calls stay alive.
 func (w *walker) visitThread(t *Thread) {
 	w.bytes += int(unsafe.Sizeof(Thread{})) + len(t.stack)*valueBytes
 	w.addAll(t.stack[:min(len(t.stack), max(t.frame.top, t.top, t.high))])

@@ -29,7 +29,7 @@ var (
 	}
 )
 
-// maxMetaLoop bounds how often an index may lead to another table.
+// maxMetaLoop limits the length of an __index or __newindex chain.
 const maxMetaLoop = 100
 
 func (s *State) metatable(v Value) *Table {
@@ -106,7 +106,7 @@ func (t *Thread) setIndex(o, key, val Value, reg int) {
 	t.fault("loop in settable")
 }
 
-// rawSet changes a table for a script.
+// rawSet sets a key on behalf of a script, without metamethods.
 func (t *Thread) rawSet(table *Table, key, val Value) {
 	t.change(table)
 	if key.IsNil() {
@@ -118,7 +118,7 @@ func (t *Thread) rawSet(table *Table, key, val Value) {
 	table.Set(t.State, key, val)
 }
 
-// change is called before a script changes a table.
+// beforeWrite must be called before a script modifies a table.
 func (t *Thread) change(table *Table) {
 	if table.locked {
 		t.fault("Attempt to modify a readonly table")
@@ -176,7 +176,7 @@ func (t *Thread) length(x Value, reg int) Value {
 	return Nil
 }
 
-// concat joins n values that stand at a place of the stack, from the last to the first.
+// concat concatenates the n values at stack index at, from right to left.
 func (t *Thread) concat(at, n int) Value {
 	for n > 1 {
 		parts := t.stack[at : at+n]
@@ -206,7 +206,7 @@ func (t *Thread) concat(at, n int) Value {
 	return t.stack[at]
 }
 
-// join makes one string of strings and numbers.
+// join concatenates strings and numbers.
 func (t *Thread) join(parts []Value) Value {
 	total := 0
 	for i, v := range parts {
@@ -223,7 +223,7 @@ func (t *Thread) join(parts []Value) Value {
 	return stringOf(b)
 }
 
-// equal compares two tables that are not the same one.
+// equal compares two distinct tables with their __eq metamethod.
 func (t *Thread) equal(x, y Value) bool {
 	f := t.metamethod(x, &eventEq)
 	if f.IsNil() || !f.equal(t.metamethod(y, &eventEq)) {
@@ -287,7 +287,7 @@ func (t *Thread) compareConstant(op opcode, x, k Value) bool {
 	return a >= b
 }
 
-// iterate is a step of a loop with in. Of pairs and ipairs it does what their functions would.
+// iterate runs one iteration of a generic for loop. The iterators of pairs and ipairs are inlined.
 func (t *Thread) iterate(f *frame, r *[window]Value, in instr) bool {
 	state := r[in.a : in.a+4 : in.a+4]
 	vars := r[in.a+4 : int(in.a)+4+max(3, int(in.c))]

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// formatNumber writes a number as tostring and .. do, which is C's "%.14g".
+// formatNumber formats a number as tostring and .. do, with C's "%.14g".
 func formatNumber(f float64) string {
 	if n := int64(f); float64(n) == f && n > -1e14 && n < 1e14 && (n != 0 || !math.Signbit(f)) {
 		return strconv.FormatInt(n, 10)
@@ -14,7 +14,8 @@ func formatNumber(f float64) string {
 	return string(AppendGeneral(nil, f, 14, false))
 }
 
-// AppendGeneral appends f in C's "%.<precision>g", or "%#.<precision>g" when alternate, which keeps the zeros at the end.
+// AppendGeneral appends f in C's "%.<precision>g", or "%#.<precision>g" when alternate, which keeps the zeros at the
+// end.
 func AppendGeneral(b []byte, f float64, precision int, alternate bool) []byte {
 	switch {
 	case math.IsNaN(f):
@@ -41,8 +42,8 @@ func AppendGeneral(b []byte, f float64, precision int, alternate bool) []byte {
 	return append(b, scientific[at:]...)
 }
 
-// trimZeros takes away the zeros at the end of a fraction, and its point when nothing is behind it. With keep it sees to it
-// that there is a point.
+// trimZeros removes a fraction's trailing zeros, and the decimal point if no digits remain after it. With keep it only
+// ensures that there is a decimal point.
 func trimZeros(b []byte, start int, keep bool) []byte {
 	point := strings.IndexByte(string(b[start:]), '.')
 	if keep {
@@ -63,7 +64,7 @@ func trimZeros(b []byte, start int, keep bool) []byte {
 	return b
 }
 
-// ParseNumber reads a number as Lua does: what C's strtod takes, with space around it.
+// ParseNumber parses a number as Lua does: C's strtod syntax with optional surrounding whitespace.
 func ParseNumber(s string) (float64, bool) {
 	s = trimSpace(s)
 	f, n := Strtod(s)
@@ -80,7 +81,8 @@ func trimSpace(s string) string {
 	return s
 }
 
-// Strtod is C's strtod without space before the number: it returns the number at the beginning of s, and how many bytes it has.
+// Strtod is C's strtod without skipping leading whitespace. It returns the number at the start of s and its length in
+// bytes.
 func Strtod(s string) (float64, int) {
 	i := 0
 	if i < len(s) && (s[i] == '-' || s[i] == '+') {
@@ -125,7 +127,7 @@ func infinite(s string) (float64, int) {
 	return 0, 0
 }
 
-// mantissa returns where the digits end that begin at i, with a point among them, or -1 when there is none.
+// mantissa returns the end of the digits and optional decimal point that start at i, or -1 if there are no digits.
 func mantissa(s string, i int, digit func(byte) bool) int {
 	seen, point := false, false
 	for ; i < len(s); i++ {
@@ -147,7 +149,7 @@ func mantissa(s string, i int, digit func(byte) bool) int {
 	return i
 }
 
-// exponentEnd returns where an exponent ends that begins at i, or i when there is none.
+// exponentEnd returns the end of the exponent that starts at i, or i if there is none.
 func exponentEnd(s string, i int, letter byte) int {
 	if i >= len(s) || s[i]|0x20 != letter {
 		return i
@@ -173,7 +175,7 @@ func isHex(c byte) bool { return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f' }
 
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
-// toInt converts a number as a cast in C does on the processors of today: what does not fit becomes the smallest integer.
+// toInt converts like a C cast on x86-64: out-of-range values become the minimum integer.
 func toInt(f float64) int {
 	if f != f || f >= 1<<63 || f < -1<<63 {
 		return math.MinInt64
@@ -184,7 +186,7 @@ func toInt(f float64) int {
 // modulo is a % b.
 func modulo(a, b float64) float64 { return a - math.Floor(a/b)*b }
 
-// power is a ^ b, quick for squares.
+// power is a ^ b, with a fast path for squares.
 func power(a, b float64) float64 {
 	if b == 2 {
 		return a * a

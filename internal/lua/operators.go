@@ -1,6 +1,6 @@
 package lua
 
-// arithmetic are the instructions of the operators, for registers and for a constant on the right.
+// arithmetic maps each operator to its opcodes for a register and for a constant right operand.
 var arithmetic = map[token][2]opcode{
 	'+': {opAdd, opAddK}, '-': {opSub, opSubK}, '*': {opMul, opMulK}, '/': {opDiv, opDivK}, '%': {opMod, opModK}, '^': {opPow, opPowK},
 }
@@ -25,8 +25,8 @@ func (g *generator) binary(e *binaryExpr, dst uint8) {
 	g.emit(instr{op: ops[0], a: dst, b: uint8(left), c: uint8(right)})
 }
 
-// operands returns registers with two values. A local variable on the left is read last, for Lua reads it when the operator runs, and what is on
-// the right may have changed it.
+// operands evaluates two operands into registers. A local variable on the left is read last, because Lua reads it when
+// the operator runs, after the right operand may have changed it.
 func (g *generator) operands(left, right expr) (l, r int) {
 	if n, ok := left.(*nameExpr); ok && n.local != nil && n.local.owner == g.fn {
 		r = g.reg(right)
@@ -57,7 +57,8 @@ func (g *generator) truth(e *binaryExpr, dst uint8) {
 	g.patch([]int{end})
 }
 
-// safe says that an expression reads all it needs before its register changes, so that a variable in it may be that register.
+// safe reports whether an expression reads all its inputs before writing its destination, so that the destination may
+// be one of them.
 func safe(e expr) bool {
 	switch e := e.(type) {
 	case *tableExpr:
@@ -70,7 +71,7 @@ func safe(e expr) bool {
 	return true
 }
 
-// jump writes jumps that are taken when the truth of an expression is sense. They are to be patched.
+// jump emits jumps that are taken if the expression's truth value equals sense. The caller must patch them.
 func (g *generator) jump(e expr, sense bool) []int {
 	base := g.free
 	defer func() { g.free = base }()
@@ -111,7 +112,8 @@ func bit(b bool) uint8 {
 	return 0
 }
 
-// comparisons are the instructions of the operators: for registers, in their order or exchanged, and for a constant on the right.
+// comparisons maps each operator to its opcode for registers, whether the operands are swapped, and its opcode for a
+// constant right operand.
 var comparisons = map[token]struct {
 	op        opcode
 	exchanged bool

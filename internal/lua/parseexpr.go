@@ -1,6 +1,6 @@
 package lua
 
-// priorities of the binary operators, to the left and to the right of them.
+// priorities holds the left and right precedence of the binary operators.
 var priorities = map[token][2]int{
 	'+': {6, 6}, '-': {6, 6}, '*': {7, 7}, '/': {7, 7}, '%': {7, 7}, '^': {10, 9}, tokConcat: {5, 4},
 	tokNe: {3, 3}, tokEq: {3, 3}, '<': {3, 3}, tokLe: {3, 3}, '>': {3, 3}, tokGe: {3, 3}, tokAnd: {2, 2}, tokOr: {1, 1},
@@ -18,7 +18,7 @@ func (p *parser) exprs() []expr {
 
 func (p *parser) expr() expr { return p.binary(0) }
 
-// binary reads an expression whose operators bind stronger than above.
+// binary parses an expression whose operators have a precedence greater than above.
 func (p *parser) binary(above int) expr {
 	p.enter()
 	defer func() { p.levels-- }()
@@ -43,7 +43,7 @@ func (p *parser) binary(above int) expr {
 	}
 }
 
-// join makes one expression of two operands.
+// join builds the binary expression of two operands.
 func (p *parser) join(op token, left, right expr, line int) expr {
 	if op == tokConcat {
 		if chain, ok := right.(*concatExpr); ok {
@@ -84,7 +84,7 @@ func numbers(left, right expr) (l, r float64, ok bool) {
 	return a.val.float(), b.val.float(), true
 }
 
-// fold computes what can be before the program runs. A division by zero is left to it.
+// fold folds constant arithmetic. Division by zero and NaN results are left to run time.
 func fold(op token, l, r float64) (f float64, ok bool) {
 	switch op {
 	case '+':
@@ -174,7 +174,7 @@ func (p *parser) primary() expr {
 	return nil
 }
 
-// suffixed is a primary expression with indexes, fields and calls behind it.
+// suffixed parses a primary expression followed by indexes, fields and calls.
 func (p *parser) suffixed() expr {
 	e := p.primary()
 	for {

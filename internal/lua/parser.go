@@ -4,24 +4,24 @@ import (
 	"fmt"
 )
 
-// The limits of Lua 5.1 for a text.
+// Compile-time limits. The first three are those of Lua 5.1.
 const (
-	maxLevels   = 200 // of blocks and expressions in each other
+	maxLevels   = 200 // nesting of blocks and expressions
 	maxLocals   = 200 // in scope at once, of one function
 	maxUpvalues = 60
-	// maxChain bounds what is nested without a level of its own, as a.b.c… and a+b+c… are.
+	// maxChain limits chains that nest without parser recursion, such as a.b.c… and a+b+c….
 	maxChain = 10000
-	// maxTokens bounds the memory of compiling a text, which is about treeBytes for each token.
+	// maxTokens limits the compiler's memory, which is about treeBytes per token.
 	maxTokens = 2_000_000
 	treeBytes = 96
 )
 
-// parser makes a tree of a text. Its methods panic with a syntaxError.
+// parser builds a syntax tree. Its methods panic with a syntaxError.
 type parser struct {
 	lexer
 	fn     *function
-	scope  []*local // variables in scope, of all functions around
-	loops  int      // around the present place, within the function
+	scope  []*local // variables in scope, including those of enclosing functions
+	loops  int      // enclosing loops within the current function
 	levels int
 }
 
@@ -36,7 +36,7 @@ func catchSyntaxError(err *error) {
 	}
 }
 
-// parse returns the tree of a text as a function that takes any arguments.
+// parse returns the syntax tree of a chunk as a vararg function.
 func parse(src, chunk string) (fn *function, err error) {
 	defer catchSyntaxError(&err)
 	p := &parser{lexer: lexer{src: src, chunk: chunkName(chunk), line: 1}}
@@ -71,7 +71,7 @@ func (p *parser) expect(t token) {
 	}
 }
 
-// closing expects what ends a construct that began at a line.
+// closing expects the token that closes a construct opened at line.
 func (p *parser) closing(t, opened token, line int) {
 	if p.accept(t) {
 		return
@@ -117,13 +117,13 @@ func (p *parser) declare(vars ...*local) {
 
 func (p *parser) newLocal(name string) *local { return &local{name: name, owner: p.fn} }
 
-// leave ends the scope of variables declared since there were n.
+// leave closes the scope of all variables after the first n.
 func (p *parser) leave(n int) {
 	p.fn.active -= len(p.scope) - n
 	p.scope = p.scope[:n]
 }
 
-// resolve finds what a name stands for. A variable of a function around is noted in each function between.
+// resolve resolves a name. A variable of an enclosing function becomes an upvalue of each function in between.
 func (p *parser) resolve(name string) *nameExpr {
 	for i := len(p.scope) - 1; i >= 0; i-- {
 		v := p.scope[i]
@@ -141,7 +141,7 @@ func (p *parser) resolve(name string) *nameExpr {
 	return &nameExpr{name: name, line: p.lastLine}
 }
 
-// block reads statements up to what ends a block, in a scope of their own.
+// block parses the statements of a block in a new scope.
 func (p *parser) block() []stat {
 	n := len(p.scope)
 	body := p.statements()
@@ -169,7 +169,7 @@ func (p *parser) statements() []stat {
 	}
 }
 
-// statement reads one, and reports whether nothing may follow it in its block.
+// statement parses a statement and reports whether it must be the last in its block.
 func (p *parser) statement() (s stat, last bool) {
 	at := line(p.line)
 	switch p.tok {
@@ -349,7 +349,7 @@ func (p *parser) expressionStatement(at line) stat {
 	return &assignStat{at, targets, p.exprs()}
 }
 
-// functionBody reads a function from its parameters on.
+// functionBody parses a function's parameters and body.
 func (p *parser) functionBody(method bool, line int) *functionExpr {
 	f := &function{parent: p.fn, firstLine: line}
 	outer, loops, n := p.fn, p.loops, len(p.scope)

@@ -2,20 +2,19 @@ package lua
 
 import "bytes"
 
-// maxCaptures bounds the captures of a pattern, and maxBacktrack how deep matching may call itself.
+// maxCaptures limits the captures in a pattern, and maxBacktrack the matcher's recursion depth.
 const (
 	maxCaptures  = 32
 	maxBacktrack = 100000
 )
 
-// The lengths of captures that are no text.
+// Special capture lengths.
 const (
 	captureOpen     = -1
 	capturePosition = -2
 )
 
-// matcher matches a pattern of Lua. Patterns can take time that grows as a power of the text's length, so it looks now and then
-// whether the script is to end.
+// matcher matches a Lua pattern. Matching can take polynomial time in the input length, so it polls for Stop.
 type matcher struct {
 	t        *Thread
 	src, pat string
@@ -24,7 +23,7 @@ type matcher struct {
 	depth    int
 }
 
-// match matches the pattern from p on with the text from s on, and returns where the match ends, or -1.
+// match matches pat[p:] at src[s:], and returns the end of the match or -1.
 func (m *matcher) match(s, p int) int {
 	if m.depth++; m.depth > maxBacktrack {
 		m.t.Errorf("pattern too complex")
@@ -177,7 +176,7 @@ func (m *matcher) balance(s, p int) int {
 	return -1
 }
 
-// frontier is %f[set]: it returns where the set ends, when the text enters it here.
+// frontier implements %f[set]. It returns the end of the set in the pattern if the input enters the set at s, or -1.
 func (m *matcher) frontier(s, p int) int {
 	if p >= len(m.pat) || m.pat[p] != '[' {
 		m.t.Errorf("missing '[' after '%%f' in pattern")
@@ -209,7 +208,7 @@ func (m *matcher) back(s int, digit byte) int {
 	return s + c.length
 }
 
-// classEnd is where the class ends that begins at p.
+// classEnd returns the end of the character class that starts at p.
 func (m *matcher) classEnd(p int) int {
 	switch m.pat[p] {
 	case '%':
@@ -279,7 +278,7 @@ func (m *matcher) set(c byte, p, end int) bool {
 
 var punctuation = []byte("!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~")
 
-// inClass is %a, %d and so on; a capital letter is all that its small one is not.
+// inClass implements %a, %d and so on. An upper-case letter is the complement of its class.
 func inClass(c, class byte) bool {
 	var in bool
 	switch class | 0x20 {
@@ -340,7 +339,7 @@ func (m *matcher) all(start, end int, whole bool) []Value {
 	if n == 1 {
 		return m.t.Return(m.capture(0, start, end))
 	}
-	total := 0 // no script can reach the captures before all are made
+	total := 0 // the captures are unreachable by a scan until all are built
 	for _, c := range m.captures[:n] {
 		total += max(0, c.length)
 	}

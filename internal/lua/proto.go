@@ -2,7 +2,7 @@ package lua
 
 import "unsafe"
 
-// opcode is what an instruction does. R is a register, K a constant, U a variable of a function around; x is the instruction's.
+// opcode is an instruction's operation. R is a register, K a constant and U an upvalue; a, b, c and x are operands.
 type opcode uint8
 
 const (
@@ -57,7 +57,7 @@ const (
 	opForPrep
 	opForLoop // R[a] += R[a+2]; if R[a] <= R[a+1] then R[a+3] = R[a], go to x
 	opForIn   // R[a+4...] = R[a](R[a+1], R[a+2]), c values; if R[a+4] is nil go to x
-	opClosure // R[a] = function x of this one
+	opClosure // R[a] = a closure of nested function x
 	opVararg  // R[a...] = ..., b-1 values or, when 0, all
 	opArg     // R[a] = the table arg
 	opTrace   // a line begins, with the variables of scope x
@@ -70,16 +70,16 @@ type instr struct {
 	x       int32
 }
 
-// maxRegisters is how many registers a function may use. The machine looks at them through an array of window values.
+// maxRegisters limits the registers of a function. The VM accesses them through an array of window values.
 const (
 	maxRegisters = 240
 	window       = 256
 )
 
-// proto is a compiled function. It is never changed, and shared by all states.
+// proto is a compiled function. It is immutable and shared by all states.
 type proto struct {
-	chunk     string // the name of the text, as loadstring was given it
-	where     string // the same for messages
+	chunk     string // the chunk name as given to loadstring
+	where     string // the chunk name formatted for messages
 	code      []instr
 	k         []Value
 	hashes    []uint32 // of the strings in k
@@ -91,15 +91,15 @@ type proto struct {
 	lines     []int32 // of each instruction
 	notes     []note
 	scopes    [][]*local // of a traced function: see trace.go
-	firstLine int        // 0: a whole text
+	firstLine int        // 0 for a main chunk
 	lastLine  int
 	loaded    *loadedText // nil unless a script has compiled it
 }
 
-// loadedText is a text that a script has compiled. It counts against the limit while any of its functions is in use.
+// loadedChunk is a chunk that a script compiled. It counts against the limit while any of its functions is reachable.
 type loadedText struct{ bytes int }
 
-// add makes a function, with those in it, part of the text.
+// add adds a function and its nested functions to the chunk.
 func (l *loadedText) add(p *proto) {
 	p.loaded = l
 	l.bytes += int(unsafe.Sizeof(*p)) + cap(p.code)*int(unsafe.Sizeof(instr{})+4) + cap(p.k)*(valueBytes+4) +
@@ -109,7 +109,8 @@ func (l *loadedText) add(p *proto) {
 	}
 }
 
-// capture tells where a closure finds a variable of a function around: in a register of its maker, or among its maker's own.
+// capture locates an upvalue when a closure is created: in a register of the enclosing function, or among that
+// function's upvalues.
 type capture struct {
 	register bool
 	index    uint8
@@ -124,10 +125,10 @@ type note struct {
 	name string
 }
 
-// Program is a compiled text. It can be run by many states at once.
+// Program is a compiled chunk. Many states can run it concurrently.
 type Program struct{ main *proto }
 
-// Compile compiles a text. chunk is its name, as luaL_loadbuffer takes it: "@user_script".
+// Compile compiles source. chunk is its name in the form that luaL_loadbuffer takes, such as "@user_script".
 func Compile(src, chunk string) (*Program, error) { return compile(src, chunk, false) }
 
 func compile(src, chunk string, traced bool) (*Program, error) {

@@ -5,39 +5,39 @@ import (
 	"unsafe"
 )
 
-// State is one world of Lua: its globals, and what bounds what runs in it. One goroutine uses it at a time; Stop may be called by any.
+// State is a Lua interpreter with its globals and limits. It must be used by one goroutine at a time, except for Stop.
 type State struct {
 	Globals *Table
-	// Data belongs to the functions of the embedder.
+	// Data is for the embedder's use.
 	Data any
-	// Trace is called ahead of each line of a program of CompileTraced.
+	// Trace is called before each line of a program compiled with CompileTraced.
 	Trace func(t *Thread, line int)
 
 	strings *Table // the metatable of strings
 	main    *Thread
 	running *Thread
-	// stop is why what runs has to end, nil while it may go on.
+	// stop is the reason to abort the running script, or nil.
 	stop   atomic.Pointer[Stopped]
-	nested int // runs of the machine within each other
-	// randomState is that of math.random, 0 before the first.
+	nested int // nesting depth of the VM loop
+	// randomState is the state of math.random, or 0 if it is unseeded.
 	randomState uint64
 	memory
 	keeping
 }
 
-// Function is a function of Lua or of Go.
+// Function is a Lua function or a native one.
 type Function struct {
 	proto  *proto
-	cells  []*cell // of a native one: the values that it keeps alive
+	cells  []*cell // upvalues; for a native function, the values that it keeps alive
 	native Native
 	env    *Table
-	name   string // of a native one, for those that look at the stack
+	name   string // of a native function, for stack traces
 	id     uint32
 	mark   uint32
 	loop   loop
 }
 
-// loop tells that a function is what pairs or ipairs returns, so that a loop can do its work itself.
+// loop identifies the iterators of pairs and ipairs, so that a for loop can inline them.
 type loop uint8
 
 const (
@@ -45,8 +45,8 @@ const (
 	loopIndex
 )
 
-// Native is a function in Go. Its arguments hold until it returns; its results are copied before anything else runs. Thread has
-// methods to check the ones and to return the others.
+// Native is a function implemented in Go. Its arguments are valid until it returns, and its results are copied before
+// anything else runs. Thread has methods for checking arguments and returning results.
 type Native func(t *Thread, args []Value) []Value
 
 // cell is a variable that closures share.
@@ -56,19 +56,19 @@ type cell struct {
 	kept bool
 }
 
-// frame is a call that is under way.
+// frame is an active call.
 type frame struct {
 	fn     *Function
-	base   int // the place of register 0 in the stack, or of a native function's arguments
+	base   int // stack index of register 0, or of a native function's arguments
 	result int // where the results go
 	want   int // how many of them; -1 is all
-	extra  int // arguments beyond the parameters; they stand before base
+	extra  int // number of variable arguments, which lie below base
 	pc     int
-	top    int  // the end of what the call uses of the stack
-	entry  bool // the machine was started for it
-	tails  int  // calls that it took the place of
+	top    int  // end of the call's part of the stack
+	entry  bool // the VM loop was entered for this call
+	tails  int  // number of frames it replaced by tail calls
 
-	// Of a native function: the capacity of its buffer, and the state's total when it called Build, or 0.
+	// For a native function: its buffer's capacity, and the state's allocation total when it called Build, or 0.
 	buffer, builtFrom int
 
 	prev, next *frame
@@ -79,11 +79,11 @@ type Thread struct {
 	State *State
 
 	stack   []Value
-	top     int // the end of values whose number is open
+	top     int // end of a variable-length list of values
 	frame   *frame
 	depth   int
-	runs    int // of the machine on this thread within each other
-	high    int // the stack is clear from here on
+	runs    int // nesting depth of the VM loop on this thread
+	high    int // high-water mark: the stack is nil from here on
 	env     *Table
 	results [4]Value
 	mark    uint32
@@ -93,14 +93,14 @@ type Thread struct {
 	coroutine
 }
 
-// maxDepth bounds calls in each other, and maxNested those through Go, as metamethods and pcall make them.
+// maxDepth limits nested calls, and maxNested those that pass through Go, such as metamethods and pcall.
 const (
 	maxDepth  = 20000
 	maxNested = 200
 	maxStack  = 1 << 20
 )
 
-// NewState returns a state with empty globals. What scripts hold in it may take that many bytes.
+// NewState returns a state with empty globals and a memory limit in bytes.
 func NewState(limit int) *State {
 	s := &State{}
 	s.limit = limit
@@ -123,7 +123,7 @@ func (s *State) makeThread(stack int) *Thread {
 // Main returns the thread that programs begin in.
 func (s *State) Main() *Thread { return s.main }
 
-// NewTable returns a table with room for the values of 1 to array, and for so many other keys.
+// NewTable returns a table with capacity for the indexes 1 to array, and for keys other keys.
 func (s *State) NewTable(array, keys int) *Table {
 	s.Reserve(tableBytes + array*valueBytes)
 	t := &Table{}
@@ -139,7 +139,7 @@ func (s *State) NewTable(array, keys int) *Table {
 // TableValue returns a table as a value.
 func TableValue(t *Table) Value { return t.value() }
 
-// NewNative returns a function of Go as a value. Traces show the name. holds are the values that f keeps alive.
+// NewNative wraps a Go function as a value. name appears in traces, and holds are the values that f keeps alive.
 func (s *State) NewNative(name string, f Native, holds ...Value) Value {
 	s.charge(2 * functionBytes)
 	fn := &Function{native: f, name: name, env: s.Globals}
@@ -149,7 +149,8 @@ func (s *State) NewNative(name string, f Native, holds ...Value) Value {
 	return fn.value()
 }
 
-// Stopped is why a script was ended from outside or by a limit, and where it was. Scripts can't catch it.
+// Stopped is the reason and position at which a script was aborted, from outside or by a limit. Scripts cannot catch
+// it.
 type Stopped struct {
 	Text   string
 	Source string
@@ -158,10 +159,10 @@ type Stopped struct {
 
 func (e *Stopped) Error() string { return e.Text }
 
-// Stop ends what runs in the state, within microseconds, or what is started next. Text is the error that the run returns.
+// Stop aborts the running script within microseconds, or the next one to start, with text as the error.
 func (s *State) Stop(text string) { s.stop.CompareAndSwap(nil, &Stopped{Text: text}) }
 
-// Resume takes Stop back.
+// Resume cancels Stop.
 func (s *State) Resume() { s.stop.Store(nil) }
 
 // Renew makes the state ready for the next run. It keeps the globals, and whether it is stopped.
@@ -187,7 +188,7 @@ func (t *Thread) first() *frame {
 	return f
 }
 
-// Load makes a program a function of this state.
+// Load instantiates a program as a function of this state.
 func (s *State) Load(p *Program) Value {
 	return (&Function{proto: p.main, env: s.main.env}).value()
 }
@@ -197,8 +198,8 @@ func (s *State) LoadWith(p *Program, globals *Table) Value {
 	return (&Function{proto: p.main, env: globals}).value()
 }
 
-// Stopped is the error of Stop, nil while what runs may go on.
+// Stopped returns the error set by Stop, or nil.
 func (s *State) Stopped() *Stopped { return s.stop.Load() }
 
-// Stopping reports whether what runs is to end.
+// Stopping reports whether Stop has been called.
 func (s *State) Stopping() bool { return s.stop.Load() != nil }

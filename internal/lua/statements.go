@@ -1,6 +1,6 @@
 package lua
 
-// stats writes statements, whose variables last to the end of them.
+// stats emits a block of statements, and then frees the registers of its variables.
 func (g *generator) stats(body []stat) {
 	base := g.free
 	for _, s := range body {
@@ -61,7 +61,7 @@ func (g *generator) stat(s stat) {
 	g.free = base
 }
 
-// bind gives variables the registers from base on, which hold their values.
+// bind assigns variables to the registers from base on, which already hold their values.
 func (g *generator) bind(vars []*local, base int) {
 	for i, v := range vars {
 		v.reg = base + i
@@ -77,7 +77,7 @@ func (g *generator) loop(body []stat) {
 	g.stats(body)
 }
 
-// leaveLoop returns the jumps out of the loop that ends.
+// leaveLoop closes the innermost loop and returns its break jumps.
 func (g *generator) leaveLoop() []int {
 	last := len(g.breaks) - 1
 	jumps := g.breaks[last]
@@ -134,7 +134,7 @@ func (g *generator) numericFor(s *numericFor) {
 func (g *generator) genericFor(s *genericFor) {
 	base := g.free
 	g.list(s.vals, 3)
-	g.emit(instr{op: opNil, a: uint8(g.free), b: uint8(g.free)}) // the place in a table, when the loop is over pairs
+	g.emit(instr{op: opNil, a: uint8(g.free), b: uint8(g.free)}) // the position in the table, for a loop over pairs
 	g.alloc()
 	g.line = s.at()
 	top := g.here()
@@ -142,7 +142,7 @@ func (g *generator) genericFor(s *genericFor) {
 	for range s.vars {
 		g.alloc()
 	}
-	for range 3 { // what a call of the iterator needs
+	for range 3 { // space for calling the iterator
 		g.alloc()
 	}
 	g.free = vars + len(s.vars)
@@ -177,7 +177,7 @@ func (g *generator) returnStat(s *returnStat) {
 	g.emit(in)
 }
 
-// assign gives a variable or an element the value of a register.
+// assign stores a register in a variable.
 func (g *generator) assign(target expr, val int) {
 	n := target.(*nameExpr)
 	switch v := n.local; {
@@ -192,7 +192,7 @@ func (g *generator) assign(target expr, val int) {
 	}
 }
 
-// place is an element that is to be assigned: the registers of its table and key.
+// lvalue is a table element being assigned to: the registers of its table and key.
 type place struct {
 	e           *indexExpr
 	object, key int
@@ -234,7 +234,7 @@ func (g *generator) assignment(s *assignStat) {
 	places := make([]place, len(s.targets))
 	for i, t := range s.targets {
 		if e, ok := t.(*indexExpr); ok {
-			places[i] = g.place(e, g.push) // a copy, for the variables in it may be assigned by the same statement
+			places[i] = g.place(e, g.push) // copied, because the same statement may assign to its variables
 		}
 	}
 	base := g.free

@@ -95,7 +95,7 @@ var stringFunctions = Functions{
 	},
 }
 
-// upperBit is what makes a capital letter small.
+// upperBit returns the bit that lower-cases c, or 0 if c is not an upper-case letter.
 func upperBit(c byte) byte {
 	if c >= 'A' && c <= 'Z' {
 		return 0x20
@@ -112,13 +112,13 @@ func (t *Thread) mapped(args []Value, f func(byte) byte) []Value {
 	return t.Return(stringOf(b))
 }
 
-// bytesOf returns a counted copy of a string.
+// bytesOf returns a copy of s that counts against the limit.
 func (t *Thread) bytesOf(s string) []byte {
 	t.State.Reserve(len(s))
 	return mem.AppendString(mem.Grow(nil, len(s)), s)
 }
 
-// place1 is a place in a string, from 1 on: a negative one counts from the end.
+// stringPos resolves a 1-based string position; a negative one counts from the end.
 func place1(i, length int) int {
 	if i < 0 {
 		return max(i+length+1, 0)
@@ -160,7 +160,7 @@ func find(t *Thread, args []Value, places bool) []Value {
 	return t.Return(Nil)
 }
 
-// indexOf is strings.Index, which can take quadratic time for a long text, in steps between which the script can end.
+// indexOf is like strings.Index, but polls for Stop, because the search can take quadratic time for a long text.
 func (t *Thread) indexOf(s, text string) int {
 	head := text[:min(len(text), 64)]
 	for from := 0; from+len(text) <= len(s); from++ {
@@ -238,7 +238,7 @@ func gsub(t *Thread, args []Value) []Value {
 	return t.Return2(t.Finish(t.Append(b, s[kept:])), Int(count))
 }
 
-// replace appends what a match is replaced by.
+// replace appends the replacement for a match.
 func (m *matcher) replace(b []byte, with Value, start, end int) []byte {
 	t := m.t
 	var v Value
@@ -264,10 +264,10 @@ func (m *matcher) replace(b []byte, with Value, start, end int) []byte {
 	return t.Append(b, s)
 }
 
-// longExpansion is the possible length of a replacement from which on it is measured before it is made.
+// longExpansion is the worst-case replacement length above which a replacement is measured before it is built.
 const longExpansion = 64 << 10
 
-// expansion is how many bytes the match, of that length, and its captures add to what expand appends.
+// expansion returns the bytes that references to the match, of the given length, and to its captures add in expand.
 func (m *matcher) expansion(text string, length int) (size int) {
 	for i := 0; i+1 < len(text); i++ {
 		if text[i] != '%' {
@@ -284,7 +284,7 @@ func (m *matcher) expansion(text string, length int) (size int) {
 	return size
 }
 
-// expand appends a text in which %0 to %9 stand for the match and its captures.
+// expand appends text with %0 to %9 replaced by the match and its captures.
 func (m *matcher) expand(b []byte, text string, start, end int) []byte {
 	for {
 		plain, rest, found := strings.Cut(text, "%")

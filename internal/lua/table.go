@@ -7,19 +7,21 @@ import (
 	"unsafe"
 )
 
-// Table is a table of Lua. The values of 1 to n are in an array; the rest is in a hash with chains in the nodes themselves. Sizes, places
-// and hashes are those of Lua 5.1, because scripts see them: in the order of pairs, in # of a table with holes, in the JSON of an object.
+// Table is a Lua table. Keys 1 to n are in the array part, and all others in a hash part that chains through its own
+// nodes. Sizes, positions and hashes match Lua 5.1, because scripts can observe them: in the order of pairs, in # of a
+// table with holes, and in the JSON of an object.
 type Table struct {
 	arr   []Value
 	nodes []node // a power of two, or none
 	free  int    // no node from here on is free
 	meta  *Table
-	// locked tables take no changes from scripts; kept ones outlive a run, and a change of them is noted in the state.
+	// A locked table is read-only for scripts. A kept table outlives a run, and changes to it go to the undo log.
 	locked, kept bool
-	// noIndex and noNewIndex of a metatable say that it has no such method. They are set when it was looked for, and cleared by changes.
+	// noIndex and noNewIndex cache that a metatable has no such metamethod. A failed lookup sets them and a write
+	// clears them.
 	noIndex, noNewIndex bool
-	mark                uint32 // the count of the walk that has seen the table
-	id                  uint32 // stands for the address in hashes
+	mark                uint32 // id of the last scan that visited the table
+	id                  uint32 // hashed instead of the address
 }
 
 type node struct {
@@ -37,7 +39,7 @@ const (
 
 var identities atomic.Uint32
 
-// identity hashes what is compared by its address.
+// identity returns the hash of a value that is compared by address.
 func identity(id *uint32) uint32 {
 	if *id == 0 {
 		*id = identities.Add(1)
@@ -45,7 +47,7 @@ func identity(id *uint32) uint32 {
 	return *id
 }
 
-// stringHash is that of Redis's Lua.
+// stringHash is the string hash of Redis's Lua.
 func stringHash(s string) uint32 {
 	h := uint32(len(s))
 	for i := len(s) - 1; i >= 0; i-- {
@@ -78,7 +80,7 @@ func hashOf(key Value) uint32 {
 	return uint32(uintptr(key.p) >> 4)
 }
 
-// place is the node where a key with a hash belongs.
+// mainPosition returns the index of the node that a key hashes to.
 func (t *Table) place(key Value, hash uint32) int {
 	n := uint32(len(t.nodes))
 	if key.isString() || key.Kind() == KindBool {
@@ -167,7 +169,7 @@ func (t *Table) find(key Value, hash uint32) *node {
 	}
 }
 
-// slot returns where the value of a key stands, or nil.
+// slot returns a pointer to a key's value, or nil.
 func (t *Table) slot(key Value, hash uint32) *Value {
 	if key.isNumber() {
 		f := key.float()
@@ -181,7 +183,8 @@ func (t *Table) slot(key Value, hash uint32) *Value {
 	return nil
 }
 
-// Set sets the value of a key, which is neither nil nor NaN, without metamethods and whether the table is locked or not.
+// Set sets the value of a key, which is neither nil nor NaN, without metamethods and whether the table is locked or
+// not.
 func (t *Table) Set(s *State, key, val Value) { t.set(s, key, hashOf(key), val) }
 
 // SetString sets the value of a string, as Set does.
@@ -193,7 +196,7 @@ func (t *Table) set(s *State, key Value, hash uint32, val Value) {
 		*at = val
 		return
 	}
-	t.insert(s, key, hash, val) // nil, too: that makes the table grow as in Lua, which # shows
+	t.insert(s, key, hash, val) // even nil: the table then grows as in Lua, which # can observe
 }
 
 // SetInt sets the value of an integer, as Set does.
@@ -205,7 +208,8 @@ func (t *Table) SetInt(s *State, i int, val Value) {
 	t.Set(s, Int(i), val)
 }
 
-// insert adds a key that is not there. When its place is taken, the node there moves to a free one if it is not at home itself.
+// insert adds a new key. If its main position is occupied by a node that hashes elsewhere, that node moves to a free
+// one.
 func (t *Table) insert(s *State, key Value, hash uint32, val Value) {
 	if len(t.nodes) == 0 {
 		t.rehash(s, key)
@@ -254,8 +258,8 @@ func (t *Table) freeNode() int {
 	return -1
 }
 
-// rehash makes room for a key: it counts the integers among the keys, and gives the array the greatest power of two that more than half
-// of them fill.
+// rehash resizes the table for a new key. The array part gets the largest power-of-two size that would be more than
+// half full.
 func (t *Table) rehash(s *State, key Value) {
 	var counts [maxArrayBits + 1]int // of keys in (2^(i-1), 2^i]
 	total := 0
@@ -297,7 +301,7 @@ func countInteger(key Value, counts *[maxArrayBits + 1]int) int {
 	return 1
 }
 
-// resize gives the table an array of that many values, and room for that many keys in the hash.
+// resize resizes the array part to array values, and the hash part to hold keys keys.
 func (t *Table) resize(s *State, array, keys int) {
 	old, rest := t.nodes, []Value(nil)
 	slots := 0
@@ -329,7 +333,7 @@ func (t *Table) resize(s *State, array, keys int) {
 	}
 }
 
-// Len is #t without metamethods: an n for which t[n] is there and t[n+1] is not.
+// Len is #t without metamethods: an n such that t[n] is not nil and t[n+1] is.
 func (t *Table) Len() int {
 	n := len(t.arr)
 	if n > 0 && t.arr[n-1].IsNil() {
@@ -360,7 +364,8 @@ func (t *Table) Len() int {
 	return low
 }
 
-// Next returns the key after another and its value, in the order of pairs; nil begins, and ends. It reports whether the key is known.
+// Next returns the key and value that follow key in the order of pairs; a nil key marks the start and the end. It
+// reports whether key was found.
 func (t *Table) Next(key Value) (Value, Value, bool) {
 	i, ok := t.position(key)
 	if !ok {
@@ -370,7 +375,7 @@ func (t *Table) Next(key Value) (Value, Value, bool) {
 	return k, v, true
 }
 
-// position is the place behind a key in the order of pairs.
+// position returns the iteration position after key, in the order of pairs.
 func (t *Table) position(key Value) (int, bool) {
 	if key.IsNil() {
 		return 0, true
@@ -388,7 +393,7 @@ func (t *Table) position(key Value) (int, bool) {
 	return len(t.arr) + int((uintptr(unsafe.Pointer(n))-uintptr(unsafe.Pointer(&t.nodes[0])))/unsafe.Sizeof(node{})) + 1, true
 }
 
-// from returns the first key at place i or behind it, its value, and the place behind it.
+// from returns the first key and value at or after iteration position i, and the position after them.
 func (t *Table) from(i int) (Value, Value, int) {
 	for ; i < len(t.arr); i++ {
 		if v := t.arr[i]; !v.IsNil() {
@@ -403,7 +408,7 @@ func (t *Table) from(i int) (Value, Value, int) {
 	return Nil, Nil, 0
 }
 
-// All yields the keys and values in the order of pairs. The table is not to be changed meanwhile.
+// All yields the keys and values in the order of pairs. The table must not be modified meanwhile.
 func (t *Table) All(yield func(key, val Value) bool) {
 	for k, v, i := t.from(0); !k.IsNil(); k, v, i = t.from(i) {
 		if !yield(k, v) {

@@ -109,7 +109,7 @@ var tableFunctions = Functions{
 	},
 }
 
-// sorter sorts as Lua 5.1 does, step by step: scripts see in which order it leaves what is equal, and what it compares.
+// sorter reproduces Lua 5.1's sort exactly, because scripts can observe the order of equal elements and of comparisons.
 type sorter struct {
 	t     *Thread
 	table *Table
@@ -160,7 +160,7 @@ func (s *sorter) sort(low, high int) {
 	}
 }
 
-// partition brings what is before the middle value to its left, and returns where that ends up.
+// partition partitions the range around the middle element, and returns the pivot's final index.
 func (s *sorter) partition(low, high, middle int) int {
 	pivot := s.at(middle)
 	s.swap(middle, high-1)
@@ -184,7 +184,7 @@ func (s *sorter) partition(low, high, middle int) int {
 	}
 }
 
-// joinedLength is the least length of what table.concat makes. It counts up to the first value that is invalid there.
+// joinedLength returns a lower bound on the length of table.concat's result. It stops at the first invalid value.
 func joinedLength(table *Table, from, to int, separator string) (size int) {
 	for i := from; i <= to; i++ {
 		v := table.GetInt(i)

@@ -2,26 +2,27 @@ package lua
 
 import "slices"
 
-// A program for a debugger has one more instruction ahead of each line, which calls State.Trace. Other programs pay nothing for that.
+// A program compiled for debugging has an extra instruction before each line, which calls State.Trace. Other programs
+// have no overhead.
 
 // CompileTraced is Compile for a debugger.
 func CompileTraced(src, chunk string) (*Program, error) { return compile(src, chunk, true) }
 
-// tracing is what a generator keeps for a debugger.
+// tracing is the generator's state for debug information.
 type tracing struct {
 	traced bool
-	scope  []*local // those that may be in scope, by their registers
+	scope  []*local // variables that may be in scope, in register order
 	last   int      // the line of the latest opTrace
 }
 
-// declare brings a variable into scope that has got its register.
+// declare brings a variable into scope once it has a register.
 func (g *generator) declare(v *local) {
 	if g.traced {
 		g.scope = append(g.scope, v)
 	}
 }
 
-// trace begins a statement. Variables end when their registers are free.
+// trace is called at the start of a statement. Variables whose registers are free go out of scope.
 func (g *generator) trace() {
 	g.scope = slices.DeleteFunc(g.scope, func(v *local) bool { return v.reg >= g.free })
 	if g.traced && g.line != g.last {
@@ -31,9 +32,9 @@ func (g *generator) trace() {
 	}
 }
 
-// Level is a call of a traced function that is under way.
+// Level is an active call of a traced function.
 type Level struct {
-	// Name is what its caller calls the function; empty when that is not known.
+	// Name is the name by which the function was called, or "" if that is unknown.
 	Name      string
 	Line      int
 	Variables []Variable
@@ -45,7 +46,7 @@ type Variable struct {
 	Value Value
 }
 
-// Levels are the calls that are under way, the innermost first.
+// Levels returns the active calls, innermost first.
 func (t *Thread) Levels() (levels []Level) {
 	for f := t.frame; f.fn != nil; f = f.prev {
 		if f.fn.proto == nil || f.fn.proto.scopes == nil {
@@ -60,7 +61,7 @@ func (t *Thread) Levels() (levels []Level) {
 	return levels
 }
 
-// variables are those that were in scope when a frame began its present line.
+// variables returns the variables in scope at the start of a frame's current line.
 func (t *Thread) variables(f *frame) (all []Variable) {
 	p := f.fn.proto
 	for _, in := range slices.Backward(p.code[:f.pc]) {

@@ -6,11 +6,12 @@ import (
 	"unsafe"
 )
 
-// Value is any value of Lua. The zero Value is nil. Numbers and strings are held in it without an allocation.
+// Value is a Lua value. The zero Value is nil. Storing a number or string in it needs no allocation.
 type Value struct {
 	// p is &numberTag for a number, nil for nil, booleans and Null, and else what the value refers to.
 	p unsafe.Pointer
-	// n is a number's bits; for what has no pointer one of the constants below; else the kind, and a string's length beneath it.
+	// n holds a number's bits, one of the constants below if p is nil, or else the kind with a string's length in the
+	// low bits.
 	n uint64
 }
 
@@ -45,7 +46,7 @@ const (
 
 var numberTag, emptyString byte
 
-// The values that are unique.
+// The singleton values.
 var (
 	Nil   = Value{}
 	False = Value{n: bitsFalse}
@@ -103,23 +104,23 @@ func (v Value) Kind() Kind {
 // IsNil reports whether v is nil.
 func (v Value) IsNil() bool { return v.p == nil && v.n == 0 }
 
-// Truth reports whether v counts as true: all does but nil and false.
+// Truth reports whether v is neither nil nor false.
 func (v Value) Truth() bool { return v.p != nil || v.n > bitsFalse }
 
 func (v Value) isNumber() bool { return v.p == unsafe.Pointer(&numberTag) }
 
 func (v Value) isString() bool { return v.Kind() == KindString }
 
-// float is the number that v is.
+// float returns v's number without checking its kind.
 func (v Value) float() float64 { return math.Float64frombits(v.n) }
 
-// str is the string that v is.
+// str returns v's string without checking its kind.
 func (v Value) str() string { return unsafe.String((*byte)(v.p), int(v.n&lengthMask)) }
 
-// Float returns the number that v is; its Kind is KindNumber.
+// Float returns v's number. v must be of KindNumber.
 func (v Value) Float() float64 { return v.float() }
 
-// Str returns the string that v is; its Kind is KindString.
+// Str returns v's string. v must be of KindString.
 func (v Value) Str() string { return v.str() }
 
 func (v Value) table() *Table { return (*Table)(v.p) }
@@ -130,7 +131,7 @@ func (v Value) thread() *Thread { return (*Thread)(v.p) }
 
 func (v Value) cell() *cell { return (*cell)(v.p) }
 
-// AsTable returns the table that v is, or nil.
+// AsTable returns v as a table, or nil if it is not one.
 func (v Value) AsTable() *Table {
 	if v.Kind() != KindTable {
 		return nil
@@ -138,7 +139,7 @@ func (v Value) AsTable() *Table {
 	return v.table()
 }
 
-// AsFunction returns the function that v is, or nil.
+// AsFunction returns v as a function, or nil if it is not one.
 func (v Value) AsFunction() *Function {
 	if v.Kind() != KindFunction {
 		return nil
@@ -146,7 +147,7 @@ func (v Value) AsFunction() *Function {
 	return v.function()
 }
 
-// AsString returns the string that v is, or that a number is written as.
+// AsString returns v as a string, converting a number.
 func (v Value) AsString() (string, bool) {
 	switch v.Kind() {
 	case KindString:
@@ -157,7 +158,7 @@ func (v Value) AsString() (string, bool) {
 	return "", false
 }
 
-// AsNumber returns the number that v is, or that a string reads as.
+// AsNumber returns v as a number, converting a numeric string.
 func (v Value) AsNumber() (float64, bool) {
 	if v.isNumber() {
 		return v.float(), true
@@ -171,7 +172,7 @@ func (v Value) AsNumber() (float64, bool) {
 // equal is raw equality.
 func (v Value) equal(w Value) bool {
 	if v.p == w.p && v.n == w.n {
-		return !v.isNumber() || v.float() == v.float() // NaN is not itself
+		return !v.isNumber() || v.float() == v.float() // NaN is not equal to itself
 	}
 	if v.isNumber() {
 		return w.isNumber() && v.float() == w.float()
@@ -180,7 +181,7 @@ func (v Value) equal(w Value) bool {
 	return v.n == w.n && Kind(v.n>>kindShift) == KindString && !w.isNumber() && v.str() == w.str()
 }
 
-// text is what tostring gives for a value without a metamethod.
+// text returns the result of tostring for a value without a metamethod.
 func (v Value) text() string {
 	switch k := v.Kind(); k {
 	case KindNil:

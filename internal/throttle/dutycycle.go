@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// DutyCycle limits the share of time that background work takes: the work rests in proportion to how long it ran.
-// Work takes longer on busy processors, and so does the rest, which leaves more time to clients when they need it.
+// DutyCycle limits the share of time that background work takes: the work pauses in proportion to how long it ran. On
+// busy processors the work takes longer, and so does the pause, which leaves more time to clients when they need it.
 type DutyCycle struct {
-	// RestRatio is the time of rest per time of work: with 1, the work runs half of the time.
+	// RestRatio is the ratio of pause to work: with 1, the work runs half of the time.
 	RestRatio int
-	// MaxRest caps one rest; 0 is no cap.
+	// MaxRest caps one pause; 0 means no cap.
 	MaxRest time.Duration
-	// Uncontended is the longest that a piece of work takes on idle processors. A piece that is done within it earns
-	// only half the rest.
+	// Uncontended is the longest that a piece of work takes on idle processors. A piece that finishes within it is
+	// followed by only half the pause.
 	Uncontended time.Duration
 }
 
-// RestAfter is how long to rest after a piece of work.
+// RestAfter returns how long to pause after a piece of work.
 func (c DutyCycle) RestAfter(worked time.Duration) time.Duration {
 	rest := worked * time.Duration(c.RestRatio)
 	if worked <= c.Uncontended {
@@ -36,17 +36,17 @@ func (c DutyCycle) capped(rest time.Duration) time.Duration {
 // minRest is about the shortest sleep of an idle Go process.
 const minRest = time.Millisecond
 
-// Worker keeps the loop of one goroutine to a duty cycle. A nil Worker never rests.
+// Worker keeps the loop of one goroutine to a duty cycle. A nil Worker never pauses.
 type Worker struct {
 	cycle DutyCycle
 	began time.Time     // of the current piece of work
-	owed  time.Duration // rest that is earned and not yet taken
+	owed  time.Duration // pause accumulated but not yet taken
 }
 
 // Start returns a Worker whose first piece of work begins with the call.
 func (c DutyCycle) Start() *Worker { return &Worker{cycle: c, began: time.Now()} }
 
-// Yield is called between two pieces of work. Short rests add up until they are worth a sleep, which ends early when
+// Yield is called between two pieces of work. Short pauses add up until they are worth a sleep, which ends early when
 // ctx does.
 func (w *Worker) Yield(ctx context.Context) {
 	if w == nil {

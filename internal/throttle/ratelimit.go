@@ -11,7 +11,7 @@ import (
 // RateLimiter keeps work below a rate. The cost of a step is known only afterwards and has no upper bound, so callers
 // Spend after a step and Wait before the next. It is safe for concurrent use.
 type RateLimiter struct {
-	// Rate is in bytes a second; 0 stops everybody.
+	// Rate returns the rate in bytes per second; 0 pauses all callers.
 	Rate func() int64
 
 	mu   sync.Mutex // guards free
@@ -19,14 +19,14 @@ type RateLimiter struct {
 }
 
 const (
-	// pausedLook is how often a paused sender looks whether it may go on.
+	// pausedPoll is how often a paused caller checks the rate.
 	pausedLook = 500 * time.Millisecond
-	// lateness is how much later than allowed a step may come for the next to make up for it. Timers wake late, and steps of a few
+	// maxCatchUp is the longest delay that later steps may make up for. Timers fire late, so steps of a few
 	// milliseconds would otherwise stay far below the rate.
 	lateness = 50 * time.Millisecond
 )
 
-// Spend notes bytes that were used. They are paid for at the rate of now.
+// Spend records n bytes used, charged at the current rate.
 func (p *RateLimiter) Spend(n int) {
 	rate := p.Rate()
 	if rate <= 0 {
@@ -40,7 +40,7 @@ func (p *RateLimiter) Spend(n int) {
 	p.free = p.free.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
 }
 
-// Wait returns when what was spent is paid for and the rate is not 0, or when ctx ends, with its error.
+// Wait blocks until the bytes spent are paid for and the rate is not 0. It returns ctx's error if ctx ends first.
 func (p *RateLimiter) Wait(ctx context.Context) error {
 	for {
 		p.mu.Lock()
@@ -58,7 +58,7 @@ func (p *RateLimiter) Wait(ctx context.Context) error {
 	}
 }
 
-// Sleep returns after d, or when ctx ends, with its error.
+// Sleep sleeps for d. It returns ctx's error if ctx ends first.
 func Sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// ACLSpec is ACL. What changes users is in acl_users.go.
+// ACLSpec returns the spec of ACL. The subcommands that modify users are in acl_users.go.
 func ACLSpec() command.Spec {
 	const flags = command.NoScript | command.Loading | command.Stale
 	everywhere := []string{"request_policy:all_nodes", "response_policy:all_succeeded"}
@@ -92,7 +92,7 @@ func aclCat(r *command.Request) {
 
 func aclWhoAmI(r *command.Request) { r.Reply.BulkString(r.Session.User) }
 
-// maxPassBits bounds the passwords of ACL GENPASS.
+// maxPassBits is the maximum password size for ACL GENPASS.
 const maxPassBits = 4096
 
 // ACL GENPASS [bits]

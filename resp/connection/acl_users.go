@@ -54,7 +54,7 @@ func writeRules(r *command.Request, rules acl.Rules) {
 	}
 }
 
-// ACL SETUSER user [rule ...]. When the reply is OK all nodes that are connected go by it.
+// ACL SETUSER user [rule ...]. An OK reply means that all connected nodes enforce the change.
 func aclSetUser(r *command.Request) {
 	invalid, err := r.Handler.SetUser(r.Session, string(r.Args[2]), command.Texts(r.Args[3:]))
 	switch {
@@ -67,7 +67,7 @@ func aclSetUser(r *command.Request) {
 	}
 }
 
-// ACL DELUSER user [user ...]: how many there were
+// ACL DELUSER user [user ...] → the number of users removed
 func aclDelUser(r *command.Request) {
 	names := command.Texts(r.Args[2:])
 	for _, name := range names {

@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// clientSpec is CLIENT.
+// clientSpec returns the spec of CLIENT.
 func clientSpec() command.Spec {
 	const flags = command.NoScript | command.Loading | command.Stale
 	sub := func(s command.Spec) command.Spec {
@@ -179,7 +179,7 @@ func clientUnblock(r *command.Request) {
 	r.Reply.Int(int64(sumOthers(r, r.Args)))
 }
 
-// onOff reads ON or OFF. When it is neither the error is the reply.
+// onOff parses argument i as ON or OFF, and replies with an error if it is neither.
 func onOff(r *command.Request, i int) (on, ok bool) {
 	switch {
 	case r.Is(i, "on"):

@@ -16,7 +16,7 @@ const clientFilterUsage = "ID <id> ...|TYPE (NORMAL|MASTER|PRIMARY|REPLICA|SLAVE
 	"NOT-NAME <name>|NOT-FLAGS <flags>|NOT-LIB-NAME <name>|NOT-LIB-VER <version>|NOT-DB <db>|NOT-CAPA <capa>|" +
 	"NOT-IP <ip>"
 
-// clientFlags and clientCapas are the letters that filters may ask for: those of Valkey 9.1.
+// clientFlags and clientCapas are the letters that filters accept, as in Valkey 9.1.
 const (
 	clientFlags = "OSMPxbtRBdcuAUreTIiEN"
 	clientCapas = "r"
@@ -29,7 +29,7 @@ type filterOption struct {
 	value   []byte
 }
 
-// clientFilters reads the arguments behind the subcommand into a filter. When they are wrong the error is the reply.
+// clientFilters parses the arguments after the subcommand into filter. It replies with an error if they are invalid.
 func clientFilters(r *command.Request, filter *frontend.Filter) bool {
 	for args := r.Args[2:]; len(args) > 0; {
 		if len(args) == 1 {
@@ -57,8 +57,8 @@ func clientFilters(r *command.Request, filter *frontend.Filter) bool {
 	return true
 }
 
-// filterIDs reads client ids up to the first argument that is no number. Where Redis and Valkey differ in what they
-// refuse, it follows Redis.
+// filterIDs parses client ids up to the first non-numeric argument. Where Redis and Valkey reject different input, it
+// follows Redis.
 func filterIDs(r *command.Request, f *frontend.Filter, o filterOption, args [][]byte) (rest [][]byte, failure string) {
 	const errRange = "ERR client-id should be greater than 0"
 	lists := r.Spec().Name == "list" && !o.negated
@@ -79,7 +79,7 @@ func filterIDs(r *command.Request, f *frontend.Filter, o filterOption, args [][]
 	return nil, ""
 }
 
-// filterBy reads a filter with one value. It returns the error reply, empty for none.
+// filterBy parses a single-valued filter. It returns the error reply, or "" on success.
 func filterBy(r *command.Request, f *frontend.Filter, o filterOption) (failure string) {
 	text := func(field *string) {
 		*field, f.None = string(o.value), f.None || len(o.value) == 0
@@ -175,7 +175,7 @@ func (o filterOption) seconds() (seconds int64, failure string) {
 	return n, ""
 }
 
-// shown is the option as errors name it.
+// displayName returns the option's name as it appears in error replies.
 func (o filterOption) shown() string {
 	if o.negated {
 		return "NOT-" + strings.ToUpper(o.name)

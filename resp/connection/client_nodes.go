@@ -11,13 +11,13 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// On port, CLIENT LIST, KILL, PAUSE, UNPAUSE and UNBLOCK cover the clients of all nodes. The node that gets the command
-// checks the user's rights, runs it, and forwards it. The others run it as if it had come to their cluster-port, where
-// it covers one node. They use no connection for it, so it is not subject to maxclients or to a pause.
+// On port, CLIENT LIST, KILL, PAUSE, UNPAUSE and UNBLOCK cover the clients of all nodes. The receiving node checks the
+// user's permissions, runs the command and forwards it. Its peers run it as if it had arrived on their cluster-port,
+// where it covers one node. They use no client connection for it, so it is not subject to maxclients or to a pause.
 
 var errNodeRequest = errors.New("malformed request about clients")
 
-// askOthers has the other nodes run a command, unless the request is about this node alone.
+// runOnPeers runs a command on all other nodes, unless the request arrived on cluster-port.
 func askOthers(r *command.Request, args [][]byte) []cluster.Answer {
 	if r.OnClusterPort() {
 		return nil
@@ -30,7 +30,7 @@ func askOthers(r *command.Request, args [][]byte) []cluster.Answer {
 	return r.Handler.Cluster.AskNodes(w.Buf)
 }
 
-// sumOthers has the other nodes run a command, and adds up their integer replies.
+// sumOverPeers runs a command on all other nodes and returns the sum of their integer replies.
 func sumOthers(r *command.Request, args [][]byte) (sum int) {
 	for _, answer := range askOthers(r, args) {
 		n, _, _ := command.Header(answer.Reply) // 0 for an error
@@ -39,7 +39,7 @@ func sumOthers(r *command.Request, args [][]byte) (sum int) {
 	return sum
 }
 
-// ServeNode runs the commands that another node has sent by cluster.Node.AskNode, and returns their replies.
+// ServeNode runs the commands that a peer sent with cluster.Node.AskNode, and returns their replies.
 func (h *Sessions) ServeNode(request []byte) ([]byte, error) {
 	s := &frontend.Session{Persona: frontend.Cluster, RemoteAddr: command.PeerAddress, Out: resp.Writer{Proto: 2}}
 	for len(request) > 0 {
@@ -67,7 +67,7 @@ func administersClients(s *command.Spec) bool {
 	return s.Parent != nil && s.Parent.Name == "client" && s.Flags&command.Admin != 0
 }
 
-// cutCommand decodes the first of some arrays of bulk strings.
+// cutCommand decodes the first RESP array of bulk strings in b.
 func cutCommand(b []byte) (args [][]byte, rest []byte, ok bool) {
 	count, rest, ok := command.Header(b)
 	if !ok || b[0] != '*' || count < 1 {

@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// commandSpecs are COMMAND and its subcommands: what the table tells of itself.
+// commandSpecs returns the specs of COMMAND and its subcommands, which describe the command table.
 func commandSpecs() []command.Spec {
 	const flags = command.Loading | command.Stale
 	sub := func(s command.Spec) command.Spec {
@@ -84,7 +84,7 @@ func commandInfo(r *command.Request) {
 	}
 }
 
-// writeSpec describes a row as COMMAND INFO does.
+// writeSpec writes a spec in the format of COMMAND INFO.
 func writeSpec(w *resp.Writer, s *command.Spec) {
 	w.Array(10)
 	w.BulkString(s.FullName())
@@ -114,8 +114,8 @@ func writeFlags(w *resp.Writer, set uint32, names []string, prefix string) {
 	}
 }
 
-// writeKeySpecs describes the key positions: one range when all keys are used alike, else each on its own, the last up
-// to the last key.
+// writeKeySpecs writes the key specifications: a single range if all keys have the same flags, otherwise one per key,
+// with the final one extending to the last key.
 func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 	w.Set(len(s.KeyFlags))
 	for i, flags := range s.KeyFlags {
@@ -164,10 +164,10 @@ func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 	}
 }
 
-// storeWords are the words before a key in which a command stores its result, in the order of KeyFlags.
+// storeWords are the keywords that precede a destination key, in the order of KeyFlags.
 var storeWords = []string{"STORE", "STOREDIST"}
 
-// writeKeySpec describes where keys begin, or how they are found behind that: a type, and names with numbers or words.
+// writeKeySpec writes a begin_search or find_keys entry: its type, then pairs of a name and an int or string.
 func writeKeySpec(w *resp.Writer, kind string, pairs ...any) {
 	w.BulkString(kind)
 	w.BulkString("spec")
@@ -202,7 +202,7 @@ func commandDocs(r *command.Request) {
 	}
 }
 
-// writeDocs writes the name and the documentation of a row.
+// writeDocs writes the name and documentation of a spec.
 func writeDocs(w *resp.Writer, s *command.Spec) {
 	fields := [][2]string{
 		{"summary", s.Summary}, {"since", s.Since}, {"group", s.Group}, {"complexity", s.Complexity},
@@ -250,8 +250,8 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 	}
 }
 
-// keyedBy finds the row and the keys' positions of the command that COMMAND GETKEYS is asked about. Where there are
-// none the reply is an error, or no keys if the command may do without.
+// keyPositions returns the spec and key positions of the command given to COMMAND GETKEYS. If there are no keys it
+// writes the reply itself: an empty array if keys are optional, otherwise an error.
 func keyedBy(r *command.Request) (s *command.Spec, places []int) {
 	args := r.Args[2:]
 	s = r.Handler.PublicTable().Find(args)
@@ -336,7 +336,7 @@ func commandList(r *command.Request) {
 	}
 }
 
-// categoryOf is the category of that name, 0 for none.
+// categoryOf returns the named ACL category, or 0 if there is none.
 func categoryOf(name string) command.Category {
 	for i, n := range command.CategoryNames {
 		if strings.EqualFold(n, name) {

@@ -14,7 +14,7 @@ const (
 	errClientKey = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
-// Specs are the commands about the connection, COMMAND among them.
+// Specs returns the specs of the connection commands, including COMMAND.
 func Specs() []command.Spec {
 	row := func(s command.Spec) command.Spec {
 		s.Category, s.Group, s.Complexity = command.CatConnection, "connection", "O(1)"
@@ -188,7 +188,7 @@ func helloOptions(args [][]byte) (o hellos, fault string) {
 	return o, ""
 }
 
-// greet answers a HELLO.
+// replyHello writes the reply to HELLO.
 func greet(r *command.Request) {
 	mode := "standalone"
 	if r.Session.Persona == frontend.Cluster {
@@ -229,7 +229,7 @@ func reset(r *command.Request) {
 	r.Reply.SimpleString("RESET")
 }
 
-// printable reports whether all bytes are visible ASCII, as names have to be that CLIENT LIST shows.
+// printable reports whether all bytes are visible ASCII, as required of names that CLIENT LIST shows.
 func printable(b []byte) bool {
 	for _, c := range b {
 		if c < '!' || c > '~' {

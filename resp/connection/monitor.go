@@ -10,10 +10,10 @@ import (
 
 const errMonitorInMulti = "ERR MONITOR isn't allowed for DENY BLOCKING client"
 
-// monitors are the clients of this node that have sent MONITOR. The commands that they are told of come from package
-// monitor, which knows those of all nodes.
+// monitors is the set of this node's clients that have sent MONITOR. Their lines come from the monitor feed of package
+// feed, which covers all nodes.
 type monitors struct {
-	mu  sync.RWMutex // guards all. It is held while lines are pushed.
+	mu  sync.RWMutex // guards the field all; held while lines are pushed
 	all []*frontend.Session
 }
 
@@ -25,7 +25,7 @@ func MonitorSpec() command.Spec {
 	}
 }
 
-// monitorNow begins MONITOR, and replies unless other nodes have yet to tell of their commands.
+// monitorNow starts MONITOR. It returns false without replying if peers have yet to start streaming their commands.
 func monitorNow(r *command.Request) bool {
 	s := r.Session
 	switch {
@@ -33,7 +33,7 @@ func monitorNow(r *command.Request) bool {
 		r.Fail(errMonitorInMulti)
 		return true
 	case s.Monitor:
-		return true // which has no reply in Redis either
+		return true // Redis does not reply to a second MONITOR either
 	}
 	Of(r.Handler).monitors.change(Of(r.Handler),
 		func(all []*frontend.Session) []*frontend.Session { return append(all, s) })
@@ -45,7 +45,7 @@ func monitorNow(r *command.Request) bool {
 	return true
 }
 
-// monitorSoon waits for that.
+// monitorWait waits until peers stream their commands, then replies.
 func monitorSoon(r *command.Request) {
 	settled := make(chan struct{})
 	if !r.Handler.Cluster.Monitor().Settled(func() { close(settled) }) {
@@ -54,7 +54,7 @@ func monitorSoon(r *command.Request) {
 	r.OK()
 }
 
-// endMonitor ends what MONITOR has begun.
+// endMonitor takes a client out of MONITOR mode.
 func (h *Sessions) endMonitor(s *frontend.Session) {
 	if !s.Monitor {
 		return
@@ -65,8 +65,8 @@ func (h *Sessions) endMonitor(s *frontend.Session) {
 	s.Monitors(false)
 }
 
-// change changes which clients monitor. Clients of the port that is one big Redis see the commands of all nodes, those
-// of the other port the commands of this one.
+// change updates the set of monitoring clients. Clients on port see the commands of all nodes; clients on cluster-port
+// see only this node's.
 func (m *monitors) change(h *Sessions, how func([]*frontend.Session) []*frontend.Session) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -76,7 +76,7 @@ func (m *monitors) change(h *Sessions, how func([]*frontend.Session) []*frontend
 
 func seesAll(s *frontend.Session) bool { return s.Persona == frontend.Single }
 
-// Monitored gives lines to the clients that monitor. here says that they are of commands of this node.
+// Monitored pushes lines to the monitoring clients. here is true if the commands ran on this node.
 func (h *Sessions) Monitored(lines []byte, here bool) {
 	h.Clients.BeginPushes()
 	defer h.Clients.EndPushes()

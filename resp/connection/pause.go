@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxPause is the longest pause in milliseconds: what a time.Duration can hold.
+	// maxPause is the longest pause, in milliseconds, that fits a time.Duration.
 	maxPause = int64(1<<63-1) / int64(time.Millisecond)
 )
 

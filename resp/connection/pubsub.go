@@ -7,14 +7,14 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// PubsubSpecs are the commands that publish messages and subscribe to them.
+// PubsubSpecs returns the specs of the pub/sub commands.
 func PubsubSpecs() []command.Spec {
 	const flags = command.PubSub | command.NoScript | command.Loading | command.Stale
 	row := func(s command.Spec) command.Spec {
 		s.Group = "pubsub"
 		return s
 	}
-	// subscribing is a command that is answered by a push for each topic.
+	// subscribing builds the spec of a command that replies with one push per topic.
 	subscribing := func(name, since, of, summary string, arity int, run func(*command.Request), quick func(
 		*command.Request,
 	) bool) command.Spec {
@@ -29,7 +29,7 @@ func PubsubSpecs() []command.Spec {
 		}
 		return s
 	}
-	// sharded gives a channel's place as that of a key, for clients to find the node by.
+	// sharded declares channels as key positions, so that cluster clients can route by them.
 	sharded := func(s command.Spec, last int) command.Spec {
 		s.FirstKey, s.LastKey, s.Step, s.KeyFlags = 1, last, 1, []command.KeyFlags{command.KeyNotKey}
 		return s
@@ -62,10 +62,10 @@ func PubsubSpecs() []command.Spec {
 	}
 }
 
-// topicKinds are what commands are about, by the first letter of their names.
+// topicKinds maps the first letter of a command's name to the kind of topic it acts on.
 var topicKinds = map[byte]subscription.Kind{'p': subscription.Pattern, 's': subscription.Shard}
 
-// topicKind is the kind of topic that SUBSCRIBE, UNSUBSCRIBE, PUBLISH and their variants are about.
+// topicKind returns the kind of topic that SUBSCRIBE, UNSUBSCRIBE, PUBLISH or a variant acts on.
 func topicKind(r *command.Request) subscription.Kind {
 	switch r.Spec().Name {
 	case "subscribe", "unsubscribe", "publish":
@@ -75,7 +75,7 @@ func topicKind(r *command.Request) subscription.Kind {
 	}
 }
 
-// subscriber is what is kept of a client's subscriptions.
+// subscriber returns a client's subscription state, creating it if needed.
 func subscriber(s *frontend.Session) *subscription.Subscriber {
 	c, ok := s.Subscriber.(*subscription.Subscriber)
 	if !ok {
@@ -85,8 +85,8 @@ func subscriber(s *frontend.Session) *subscription.Subscriber {
 	return c
 }
 
-// countSubscriptions notes how many a client has. It returns the number that is told for a kind of topic: of channels
-// and patterns, or of sharded channels.
+// countSubscriptions records a client's subscription counts in its session. It returns the count that replies report
+// for kind k: channels plus patterns, or sharded channels.
 func countSubscriptions(s *frontend.Session, k subscription.Kind) int64 {
 	c := subscriber(s)
 	channels, patterns, shards := c.Count(subscription.Channel), c.Count(subscription.Pattern),
@@ -98,7 +98,7 @@ func countSubscriptions(s *frontend.Session, k subscription.Kind) int64 {
 	return int64(channels + patterns)
 }
 
-// confirmTopic tells the client of a subscription that has begun or ended. A nil topic stands for none.
+// confirmTopic writes the confirmation of a subscribe or unsubscribe. A nil topic is written as null.
 func confirmTopic(r *command.Request, topic []byte, count int64) {
 	r.Reply.Push(3)
 	r.Reply.BulkString(r.Spec().Name)
@@ -110,16 +110,15 @@ func confirmTopic(r *command.Request, topic []byte, count int64) {
 	r.Reply.Int(count)
 }
 
-// subscribeNow is SUBSCRIBE channel [channel ...], PSUBSCRIBE pattern [pattern ...] and SSUBSCRIBE channel [channel
-// ...]. It has to wait when nodes publish that do not know of the subscriptions yet: they might not send what is
-// published next.
+// subscribeNow implements SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE. It returns false without replying if the subscriptions
+// have not reached all publishing nodes yet, since those might not forward the next message.
 func subscribeNow(r *command.Request) bool {
 	if err := checkPatterns(r); err != nil {
 		r.FailErr(err)
 		return true
 	}
 	service, k, c := r.Handler.Cluster.Channels(), topicKind(r), subscriber(r.Session)
-	r.Session.TakePushes() // what comes from here on goes behind the replies
+	r.Session.TakePushes() // messages that arrive from here on follow the replies
 	counts := make([]int64, 0, len(r.Args)-1)
 	for _, topic := range r.Args[1:] {
 		service.Subscribe(c, k, string(topic))
@@ -145,7 +144,7 @@ func checkPatterns(r *command.Request) error {
 	return nil
 }
 
-// subscribe waits for what subscribeNow has found to wait for.
+// subscribe is the slow path of subscribeNow: it waits until the subscriptions have propagated.
 func subscribe(r *command.Request) {
 	if r.Pending == nil && subscribeNow(r) {
 		return
@@ -163,8 +162,8 @@ func confirmSubscriptions(r *command.Request) {
 	}
 }
 
-// unsubscribe is UNSUBSCRIBE [channel ...], PUNSUBSCRIBE [pattern ...] and SUNSUBSCRIBE [channel ...]. Without
-// arguments all subscriptions of the kind end. No message comes behind the reply.
+// unsubscribe implements UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. Without arguments it ends all subscriptions of the
+// kind. No message for a topic is delivered after its confirmation.
 func unsubscribe(r *command.Request) {
 	k, c := topicKind(r), subscriber(r.Session)
 	topics := r.Args[1:]
@@ -183,7 +182,7 @@ func unsubscribe(r *command.Request) {
 	}
 }
 
-// unsubscribeAll ends all subscriptions of a client without a word.
+// unsubscribeAll ends all of a client's subscriptions without sending confirmations.
 func (h *Sessions) unsubscribeAll(s *frontend.Session) {
 	c, ok := s.Subscriber.(*subscription.Subscriber)
 	if !ok {
@@ -197,8 +196,8 @@ func (h *Sessions) unsubscribeAll(s *frontend.Session) {
 	s.Subscribed(0, 0, 0)
 }
 
-// publishNow is PUBLISH channel message and SPUBLISH channel message → the number of clients that get it. It has to
-// wait when other nodes have some.
+// publishNow implements PUBLISH and SPUBLISH, which reply with the number of receivers. It returns false if other nodes
+// have subscribers.
 func publishNow(r *command.Request) bool {
 	n, here := r.Handler.Cluster.Channels().PublishHere(r.Spec().Message(r.Args))
 	if here {
@@ -207,7 +206,7 @@ func publishNow(r *command.Request) bool {
 	return here
 }
 
-// publish waits for other nodes to say how many of their clients have got the message.
+// publish is the slow path of publishNow: it waits for the receiver counts of other nodes.
 func publish(r *command.Request) {
 	counted := make(chan int64, 1)
 	n, all := r.Handler.Cluster.Channels().Publish(r.Spec().Message(r.Args), func(n int64) { counted <- n })
@@ -217,12 +216,12 @@ func publish(r *command.Request) {
 	r.Reply.Int(n)
 }
 
-// onlySubscribes reports whether the client speaks RESP2 and is subscribed.
+// inSubscribeMode reports whether the client uses RESP2 and has subscriptions.
 func onlySubscribes(r *command.Request) bool {
 	return r.Session.Out.Proto == 2 && r.Session.Subscriptions() > 0
 }
 
-// pongSubscriber answers PING to such a client.
+// pongSubscriber replies to PING from a client in subscribe mode.
 func pongSubscriber(r *command.Request, message []byte) {
 	r.Reply.Array(2)
 	r.Reply.BulkString("pong")

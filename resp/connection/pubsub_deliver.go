@@ -7,12 +7,12 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// messageNames are how messages begin, by the kind of the subscription.
+// messageNames holds the first element of a message for each kind of subscription.
 var messageNames = [...]string{
 	subscription.Channel: "message", subscription.Pattern: "pmessage", subscription.Shard: "smessage",
 }
 
-// Deliver pushes a message to the subscribers of a topic. It is encoded once for each version of the protocol.
+// Deliver pushes a message to the subscribers of a topic. It is encoded once per protocol version.
 func (h *Sessions) Deliver(to *subscription.Topic, m pubsub.Message) {
 	var encoded [2][]byte // RESP2 and RESP3
 	for _, c := range to.Subscribers {
@@ -30,8 +30,8 @@ func (h *Sessions) Deliver(to *subscription.Topic, m pubsub.Message) {
 	}
 }
 
-// PushHere sends the subscribers of a channel at this node a message each, unless its payload is empty. patterns says
-// whether subscribers of matching patterns get one, too.
+// PushHere sends each local subscriber of a channel its own payload, unless that is empty. If patterns is true,
+// subscribers of matching patterns are included.
 func (h *Sessions) PushHere(channel string, patterns bool, payload func(*frontend.Session) string) {
 	h.Cluster.Channels().EachWanted([]byte(channel), func(to *subscription.Topic) {
 		if to.Kind == subscription.Pattern && !patterns {
@@ -46,7 +46,7 @@ func (h *Sessions) PushHere(channel string, patterns bool, payload func(*fronten
 	})
 }
 
-// messageHeads is more than the bytes of a message besides its channel, pattern and payload.
+// messageOverhead is an upper bound on a message's encoded size excluding its channel, pattern and payload.
 const messageHeads = 80
 
 func encodeMessage(to *subscription.Topic, m pubsub.Message, version uint8) []byte {

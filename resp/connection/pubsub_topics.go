@@ -8,8 +8,8 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// pubsubSpec is PUBSUB. On port it tells of the clients of all nodes, on cluster-port of those of this node: clients of
-// a Redis Cluster put together what the nodes answer.
+// pubsubSpec returns the spec of PUBSUB. On port it covers the clients of all nodes. On cluster-port it covers only
+// this node's, because Redis Cluster clients aggregate the replies themselves.
 func pubsubSpec() command.Spec {
 	sub := func(name, since, usage, complexity, summary string, run func(*command.Request)) command.Spec {
 		return command.Spec{
@@ -41,7 +41,7 @@ func pubsubSpec() command.Spec {
 	}
 }
 
-// subscribedTopics are the topics that clients of the nodes concerned are subscribed to.
+// subscribedTopics returns the topics with subscribers on the nodes in the request's scope.
 func subscribedTopics(r *command.Request, q pubsub.Question) []pubsub.Topic {
 	service := r.Handler.Cluster.Channels()
 	if r.Scope() == keyspace.Own {
@@ -50,7 +50,7 @@ func subscribedTopics(r *command.Request, q pubsub.Question) []pubsub.Topic {
 	return service.AllTopics(r.Ctx, q)
 }
 
-// askedKind is what a subcommand of PUBSUB is about.
+// queriedKind returns the kind of topic that a PUBSUB subcommand queries.
 func askedKind(r *command.Request) subscription.Kind {
 	if r.Spec().Name == "shardchannels" || r.Spec().Name == "shardnumsub" {
 		return subscription.Shard

@@ -21,9 +21,9 @@ func QuorumSpec() command.Spec {
 
 // QUORUM [R n] [W n] [SLOPPY | STRICT] [RESET] [-- command [arg ...]]
 //
-// Without arguments it shows what is in force: {r, w, n, mode, source}. With some it sets them for the connection; what
-// is not given stays, and RESET, given first, returns to the node's configuration. With -- it sets them for the command
-// that follows. A quorum that cannot be met by the N replicas of a key is an error and changes nothing.
+// Without arguments it returns the effective settings: {r, w, n, mode, source}. With options it sets them for the
+// connection; omitted ones are unchanged, and a leading RESET restores the node's configuration. With -- they apply
+// only to the command that follows. A quorum that N replicas cannot meet is an error and changes nothing.
 func quorumInner(r *command.Request) [][]byte {
 	choice, i, ok := r.Quorum, 1, true
 	for i < len(r.Args) && string(r.Args[i]) != "--" && ok {
@@ -37,7 +37,7 @@ func quorumInner(r *command.Request) [][]byte {
 		return nil
 	}
 	switch {
-	case i == len(r.Args)-1: // a -- with nothing behind it
+	case i == len(r.Args)-1: // a -- with no command after it
 		r.Fail(command.ErrSyntax)
 	case i < len(r.Args):
 		if inner := r.Handler.PublicTable().Find(r.Args[i+1:]); inner != nil && inner.Inner != nil {
@@ -55,8 +55,8 @@ func quorumInner(r *command.Request) [][]byte {
 	return nil
 }
 
-// quorumOption reads the option at argument i and returns where the next one is. When it is none, the error is the
-// reply.
+// quorumOption parses the option at argument i and returns the index of the next one. It replies with an error if the
+// option is invalid.
 func quorumOption(r *command.Request, choice *quorum.Choice, i int) (next int, ok bool) {
 	switch {
 	case r.Is(i, "reset") && i == 1:

@@ -5,24 +5,24 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// Sessions is what a node keeps of its clients between their commands. Its methods may be called from any goroutine.
+// Sessions holds the client state that a node keeps between commands. It is safe for concurrent use.
 type Sessions struct {
 	*command.Handler
 	Caches   caches
 	monitors monitors
 }
 
-// New gives a handler its sessions.
+// New creates a Sessions and attaches it to h.
 func New(h *command.Handler) *Sessions {
 	s := &Sessions{Handler: h, Caches: caches{own: newAuthors()}}
 	h.Tracker = s
 	return s
 }
 
-// Of returns what New has given to a handler.
+// Of returns the Sessions that New attached to h.
 func Of(h *command.Handler) *Sessions { return h.Tracker.(*Sessions) }
 
-// EndSession ends all that a client has begun and that outlasts a command.
+// EndSession ends a client's subscriptions, tracking, monitoring and script debugging.
 func (h *Sessions) EndSession(s *frontend.Session) {
 	h.unsubscribeAll(s)
 	h.endTracking(s)

@@ -8,7 +8,7 @@ import (
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
-// trackingSpecs are the subcommands of CLIENT about being told of changes.
+// trackingSpecs returns the specs of the CLIENT subcommands for client-side caching.
 func trackingSpecs() []command.Spec {
 	return []command.Spec{
 		{Name: "caching", Arity: 3, Since: "6.0.0", Usage: "(YES|NO)",
@@ -25,7 +25,7 @@ func trackingSpecs() []command.Spec {
 	}
 }
 
-// tracked is what is kept of a client that is told of changes, or was; nil for others.
+// tracked returns a client's tracking state, or nil if it has never enabled tracking.
 func tracked(s *frontend.Session) *tracking.Client {
 	c, _ := s.Tracker.(*tracking.Client)
 	return c
@@ -38,14 +38,14 @@ func clientTrackingNow(r *command.Request) bool {
 		return true
 	}
 	if mode.Redirect != 0 && r.Handler.Clients.Client(mode.Redirect) == nil {
-		return false // other nodes have to be asked
+		return false // the redirect target must be looked up on other nodes
 	}
 	return setTracking(r, mode, prefixes)
 }
 
 const errNoRedirect = "ERR The client ID you want redirect to does not exist"
 
-// setTracking turns tracking on or off. It reports false, without a reply, until other nodes report their changes.
+// setTracking turns tracking on or off. It returns false without replying if peers do not stream their changes yet.
 func setTracking(r *command.Request, mode tracking.Mode, prefixes []string) bool {
 	on, ok := onOff(r, 2)
 	switch {
@@ -67,14 +67,14 @@ func setTracking(r *command.Request, mode tracking.Mode, prefixes []string) bool
 	}
 	Of(r.Handler).beginTracking(r.Session, c, mode, prefixes)
 	if !r.Handler.Cluster.Changes().Settled(nil) {
-		r.Pending = true // it has begun
+		r.Pending = true // tracking is on; only the wait remains
 		return false
 	}
 	r.OK()
 	return true
 }
 
-// clientTracking waits until changes at other nodes are heard of.
+// clientTracking is the slow path of CLIENT TRACKING: it waits until this node receives its peers' changes.
 func clientTracking(r *command.Request) {
 	if r.Pending == nil && setRedirectedTracking(r) {
 		return
@@ -86,7 +86,7 @@ func clientTracking(r *command.Request) {
 	r.OK()
 }
 
-// setRedirectedTracking is clientTrackingNow for a request that may wait.
+// setRedirectedTracking is like clientTrackingNow, but may block to find the redirect target on another node.
 func setRedirectedTracking(r *command.Request) bool {
 	mode, prefixes, ok := trackingOptions(r)
 	if !ok {
@@ -102,7 +102,7 @@ func setRedirectedTracking(r *command.Request) bool {
 	return setTracking(r, mode, prefixes)
 }
 
-// trackingOptions reads the options. When they are wrong the error is the reply.
+// trackingOptions parses the options of CLIENT TRACKING. It replies with an error if they are invalid.
 func trackingOptions(r *command.Request) (m tracking.Mode, prefixes []string, ok bool) {
 	for i := 3; i < len(r.Args); i++ {
 		more := i+1 < len(r.Args)
@@ -141,7 +141,7 @@ func trackingOptions(r *command.Request) (m tracking.Mode, prefixes []string, ok
 	return m, prefixes, true
 }
 
-// refuse is why a client cannot be told in a mode; empty when it can.
+// checkMode returns the reason why a client cannot switch to a tracking mode, or "" if it can.
 func (t *caches) refuse(c *tracking.Client, m tracking.Mode, prefixes []string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -191,7 +191,7 @@ func clientCaching(r *command.Request) {
 	}
 }
 
-// CLIENT GETREDIR: 0 when the client itself is told, -1 when nobody is.
+// CLIENT GETREDIR → the redirect target's id, 0 without redirection, or -1 if tracking is off
 func clientGetRedir(r *command.Request) { r.Reply.Int(r.Session.Tracking.Redirected()) }
 
 // CLIENT TRACKINGINFO

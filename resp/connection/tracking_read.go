@@ -10,17 +10,17 @@ import (
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
-// caches is which clients keep what they have read. A read is noted before it runs: what changes the key afterwards is
-// told behind the reply, for messages wait while a batch runs.
+// caches records which clients cache which keys. A read is recorded before it runs. The invalidation for a later change
+// follows the read's reply, because pushes are held back while a batch runs.
 type caches struct {
-	mu    sync.Mutex // guards the rest. It is not held while anything is pushed.
+	mu    sync.Mutex // guards table and own; not held while pushing
 	table tracking.Table
 	own   authors
 
-	relays relays // has a lock of its own
+	relays relays // has its own lock
 }
 
-// beginTracking has a client told of changes.
+// beginTracking enables invalidations for a client.
 func (h *Sessions) beginTracking(s *frontend.Session, c *tracking.Client, m tracking.Mode, prefixes []string) {
 	t := &h.Caches
 	t.mu.Lock()
@@ -30,7 +30,7 @@ func (h *Sessions) beginTracking(s *frontend.Session, c *tracking.Client, m trac
 	h.Cluster.Changes().Follow(true)
 }
 
-// endTracking ends that.
+// endTracking disables invalidations for a client.
 func (h *Sessions) endTracking(s *frontend.Session) {
 	c := tracked(s)
 	if c == nil {
@@ -47,7 +47,7 @@ func (h *Sessions) endTracking(s *frontend.Session) {
 	h.Cluster.Changes().Follow(t.table.Clients() > 0)
 }
 
-// AuthorOf is what changes are marked with that a client makes; 0 when nobody needs to know.
+// AuthorOf returns the tag to attach to a client's changes, or 0 unless the client uses NOLOOP.
 func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 	if c := tracked(s); c != nil && c.NoLoop {
 		return h.Caches.own.mark(c.ID)
@@ -55,12 +55,12 @@ func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 	return 0
 }
 
-// TrackReads notes what a command is about to read for a client that is told of changes.
+// TrackReads records the keys that a tracking client's command is about to read.
 func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c := tracked(s)
 	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.RunsInMulti() ||
 		spec.Parent != nil && spec.Parent.Name == "client" {
-		return // another command speaks for it, or CLIENT CACHING for the next
+		return // broadcast mode, tracked through an enclosing or inner command, or must not consume CLIENT CACHING
 	}
 	t := &h.Caches
 	t.mu.Lock()
@@ -80,7 +80,7 @@ func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]
 	h.push(out)
 }
 
-// ReadsWithin is reads for a command that runs as part of another, or again after it has waited.
+// ReadsWithin is TrackReads for a command that runs inside another, or runs again after blocking.
 func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	t.mu.Lock()
@@ -93,8 +93,8 @@ func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][
 	h.push(out)
 }
 
-// ReadAfterWait follows a read that ended a wait. Until then messages go ahead of the reply: what has changed meanwhile
-// is told again, behind it.
+// ReadAfterWait is called after the read that unblocks a client. Invalidations sent while it was blocked precede the
+// reply, so keys that changed meanwhile are invalidated again after it.
 func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c, t := tracked(s), &h.Caches
 	var out pushes
@@ -110,8 +110,8 @@ func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [
 	h.push(out)
 }
 
-// surplus is what clients are told after a read: to forget keys when too many are remembered, and the reader those that
-// are unheard. mu is held.
+// invalidationsAfterRead returns the invalidations that a read causes: for keys evicted because the table is over its
+// limit, and to the reader for its untrackable keys. mu must be held.
 func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 	for most := h.Settings().TrackingTableMaxKeys; most > 0; {
 		key, some := h.Caches.table.Surplus(most)
@@ -126,8 +126,8 @@ func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 	return out
 }
 
-// note notes the keys of a command; those of a script are noted when its commands run. Those whose changes may not be
-// heard of are added to unheard: the client cannot keep them. mu is held.
+// recordKeys records the keys that a command reads; a script's keys are recorded as its commands run. Keys whose
+// changes this node might miss are appended to untrackable: the client must not cache them. mu must be held.
 func (h *Sessions) note(c *tracking.Client, spec *command.Spec, args [][]byte, unheard []string) []string {
 	if spec.Flags&command.ReadOnly == 0 || spec.Category&command.CatScripting != 0 || !spec.OnKeys() {
 		return unheard
@@ -141,28 +141,29 @@ func (h *Sessions) note(c *tracking.Client, spec *command.Spec, args [][]byte, u
 	return unheard
 }
 
-// authors tell which client of this process has changed a key, for those that do not want to hear of what they do
-// themselves. Only the coordinator's store knows whose doing a change is; the others tell of it by the same digest.
+// authors identifies the local client that changed a key, for NOLOOP. Only the coordinator's store knows a change's
+// author; other replicas report the same change with the same digest.
 type authors struct {
-	base   uint64 // tells this process's clients from others
+	base   uint64 // distinguishes this process's clients from those of other nodes
 	recent [2]map[keyState]uint64
 }
 
-// keyState is a key as some change has left it.
+// keyState identifies the state of a key after a change.
 type keyState struct {
 	key    string
 	digest uint64
 }
 
-// keptAuthors is how many changes are remembered, at least.
+// keptAuthors is the minimum number of recent changes whose author is remembered.
 const keptAuthors = 4 << 10
 
 func newAuthors() authors { return authors{base: rand.Uint64() | 1<<63} }
 
 func (a *authors) mark(id uint64) uint64 { return a.base + id }
 
-// of is the client that has made a change; 0 for none of this process. A key that the store has forgotten has no
-// digest: others may have had it forgotten earlier, and no other node tells of it.
+// of returns the local client that made a change, or 0 if there is none. A key that the store has removed has no
+// digest, so it is never matched by digest: an earlier removal may have had another author, and no other node reports
+// it.
 func (a *authors) of(key string, digest, by uint64, known func(id uint64) bool) uint64 {
 	state := keyState{key, digest}
 	if by == 0 {
@@ -187,7 +188,7 @@ func (a *authors) of(key string, digest, by uint64, known func(id uint64) bool) 
 	return id
 }
 
-// Counts are the numbers that INFO shows.
+// Counts returns the tracking statistics for INFO.
 func (t *caches) Counts() (n trackedCounts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -195,5 +196,5 @@ func (t *caches) Counts() (n trackedCounts) {
 	return n
 }
 
-// trackedCounts are how many clients are told of changes, and of what.
+// trackedCounts holds the sizes of the tracking table.
 type trackedCounts struct{ Clients, Keys, Items, Prefixes int }

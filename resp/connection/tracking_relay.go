@@ -9,29 +9,29 @@ import (
 	"github.com/kindredkv/kindred/resp/frontend"
 )
 
-// A client may redirect its invalidations to a client of another node. Its own node tracks the keys, and relays the
-// invalidations. When they cannot be delivered the redirection is broken, and the tracking client learns of that.
+// A client may redirect its invalidations to a client of another node. Its own node tracks the keys and relays the
+// invalidations. If they cannot be delivered, the redirection is broken and the tracking client is notified.
 
-// relayed is the name of the request that carries an invalidation: relayed id [key ...] → 1, or 0 for no such client.
-// Without keys the client is to forget everything.
+// relayed names the request that carries an invalidation: invalidate id [key ...] → 1, or 0 if there is no such client.
+// Without keys it invalidates the client's whole cache.
 const relayed = "invalidate"
 
-// maxRelayed bounds the bytes that wait for one node.
+// maxRelayed limits the bytes queued for one node.
 const maxRelayed = 32 << 20
 
-// relays are the invalidations on their way to other nodes. A node has an entry while a goroutine sends to it.
+// relays holds the invalidations queued for other nodes. A node has an entry while a goroutine is sending to it.
 type relays struct {
-	mu     sync.Mutex // guards queues and what is in them
+	mu     sync.Mutex // guards queues and their contents
 	queues map[string]*relayQueue
 }
 
-// relayQueue is what the next request to a node carries.
+// relayQueue accumulates the next request to a node.
 type relayQueue struct {
 	request resp.Writer
-	pushes  pushes // one for each command of request
+	pushes  pushes // one per command in request
 }
 
-// findClient returns the id of the other node that has a client, empty when none does.
+// findClient returns the id of the peer that a client is connected to, or "" if there is none.
 func findClient(r *command.Request, id uint64) (node string) {
 	question := [][]byte{[]byte("client"), []byte("list"), []byte("id"), strconv.AppendUint(nil, id, 10)}
 	for _, answer := range askOthers(r, question) {
@@ -42,7 +42,7 @@ func findClient(r *command.Request, id uint64) (node string) {
 	return ""
 }
 
-// relay queues an invalidation for the node of its receiver. It reports false when too many wait.
+// relay queues an invalidation for its receiver's node. It returns false if the queue is full.
 func (h *Sessions) relay(p push) bool {
 	rs := &h.Caches.relays
 	rs.mu.Lock()
@@ -69,7 +69,7 @@ func (h *Sessions) relay(p push) bool {
 	return true
 }
 
-// take empties the queue of a node. When it is empty already, the caller's goroutine has to end.
+// take returns and resets a node's queue. If the queue is empty it is removed, and the calling goroutine must exit.
 func (rs *relays) take(node string) (q relayQueue, ok bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -80,7 +80,7 @@ func (rs *relays) take(node string) (q relayQueue, ok bool) {
 	return q, len(q.pushes) > 0
 }
 
-// drainRelay sends to a node, one request at a time, until nothing waits for it.
+// drainRelay sends a node's queue, one request at a time, until it is empty.
 func (h *Sessions) drainRelay(node string) {
 	for {
 		q, ok := h.Caches.relays.take(node)
@@ -100,15 +100,15 @@ func (h *Sessions) drainRelay(node string) {
 	}
 }
 
-// relayFailed follows an invalidation that a receiver may have missed although it is still connected. RESP2 has no
-// message for that, so the tracking client is disconnected, which makes it drop its cache.
+// relayFailed handles an invalidation that a still connected receiver may have missed. RESP2 has no message for that,
+// so a RESP2 tracking client is disconnected, which makes it drop its cache.
 func (h *Sessions) relayFailed(p push) {
 	if h.brokenRedirect(p.to, p.redirect) && p.to.To.(*frontend.Session).Version() == 2 {
 		h.Clients.Kill(frontend.Filter{IDs: []uint64{p.to.ID}}, nil)
 	}
 }
 
-// deliverRelayed gives a client of this node an invalidation from another node.
+// deliverRelayed delivers an invalidation from a peer to a local client.
 func deliverRelayed(r *command.Request) {
 	id, _ := command.ParseInt(r.Args[1])
 	s := r.Handler.Clients.Client(uint64(id))

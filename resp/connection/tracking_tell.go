@@ -7,21 +7,22 @@ import (
 	"github.com/kindredkv/kindred/resp/tracking"
 )
 
-// pushes are messages to clients, to be sent when no lock is held.
+// pushes collects invalidations to be sent once no lock is held.
 type pushes []push
 
 type push struct {
 	to *tracking.Client
-	// redirect is the client that is told in its place, 0 for none.
+	// redirect is the id of the client that receives the invalidation instead, or 0.
 	redirect uint64
-	node     string // of that client; empty for this one
+	node     string // the redirect target's node; "" for this node
 	message  *forgetting
 }
 
-// forgetting tells a client to forget some keys, or all when there are none. It is encoded once for each form.
+// invalidation is a message that invalidates keys, or all keys if there are none. It is encoded once per protocol
+// version.
 type forgetting struct {
 	keys    []string
-	encoded [2][]byte // for a subscriber that speaks RESP2, and for clients that speak RESP3
+	encoded [2][]byte // RESP2 (as a pub/sub message) and RESP3
 }
 
 func (p *pushes) add(to []*tracking.Client, keys ...string) {
@@ -34,7 +35,7 @@ func (p *pushes) add(to []*tracking.Client, keys ...string) {
 	}
 }
 
-// invalidations is the channel on which subscribers that speak RESP2 are told.
+// invalidationChannel is the channel on which RESP2 subscribers receive invalidations.
 const invalidations = "__redis__:invalidate"
 
 func (f *forgetting) bytes(version uint8) []byte {
@@ -62,14 +63,14 @@ func (f *forgetting) bytes(version uint8) []byte {
 	return w.Buf
 }
 
-// redirectTo sends the message to a client in place of another. One that speaks RESP2 has to be a subscriber.
+// redirectTo sends the message to a redirect target. A RESP2 target must be subscribed.
 func (f *forgetting) redirectTo(s *frontend.Session) {
 	if version := s.Version(); version == 3 || s.Listens() {
 		s.Push(f.bytes(version))
 	}
 }
 
-// push sends messages. A client that speaks RESP2 cannot be sent its own.
+// push sends invalidations. A RESP2 client can receive them only through redirection.
 func (h *Sessions) push(out pushes) {
 	if len(out) == 0 {
 		return
@@ -86,7 +87,7 @@ func (h *Sessions) push(out pushes) {
 	}
 }
 
-// redirect sends a message to the client that is told in place of another.
+// redirect sends an invalidation to its redirect target.
 func (h *Sessions) redirect(p push) {
 	if p.node != "" {
 		queued := h.relay(p)
@@ -102,7 +103,7 @@ func (h *Sessions) redirect(p push) {
 	h.brokenRedirect(p.to, p.redirect)
 }
 
-// brokenRedirect tells a client that nobody is told in its place any more. It reports false when the client has ended
+// brokenRedirect notifies a client that its redirect target is gone. It returns false if the client has already ended
 // that redirection.
 func (h *Sessions) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 	t := &h.Caches
@@ -127,7 +128,7 @@ func (h *Sessions) brokenRedirect(c *tracking.Client, redirect uint64) bool {
 	return true
 }
 
-// Changed tells clients of keys that have changed.
+// Changed sends invalidations for changed keys.
 func (h *Sessions) Changed(changes []feed.Change) {
 	var out pushes
 	t := &h.Caches
@@ -142,7 +143,7 @@ func (h *Sessions) Changed(changes []feed.Change) {
 	h.push(out)
 }
 
-// broadcast adds what the clients with a prefix are told.
+// broadcast adds the invalidations for the BCAST clients of one prefix.
 func (p *pushes) broadcast(_ string, changes []tracking.Change, to []*tracking.Client) {
 	var all []string
 	for _, c := range changes {
@@ -167,7 +168,7 @@ func (p *pushes) broadcast(_ string, changes []tracking.Change, to []*tracking.C
 	p.add(most, all...)
 }
 
-// Lost tells all clients to forget everything.
+// Lost invalidates the whole cache of every tracking client.
 func (h *Sessions) Lost() {
 	var all []*tracking.Client
 	var out pushes

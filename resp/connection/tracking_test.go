@@ -2,7 +2,7 @@ package connection
 
 import "testing"
 
-// A key that was forgotten twice has no digest either time: what one client did says nothing of the next time.
+// A removed key has no digest, so the author of one removal must not be attributed to the next.
 func TestAuthorOfAForgottenKey(t *testing.T) {
 	a := newAuthors()
 	known := func(uint64) bool { return true }

@@ -8,28 +8,29 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// The syntax of arguments, for people in HELP, and for clients in COMMAND DOCS, which redis-cli makes its hints of:
+// The usage syntax describes a command's arguments for HELP and for COMMAND DOCS, from which redis-cli builds its
+// hints:
 //
-//	<name>       a value
-//	WORD         itself; with a value or parentheses behind it, what introduces them
-//	( )          together
-//	[ ]          may be left out
-//	 |           or
-//	 ...         once or more; of (WORD <name>) ... the word, too
+//	<name>  a value
+//	WORD    a literal token; if a value or parentheses follow, it introduces them
+//	( )     a group
+//	[ ]     optional
+//	 |      alternatives
+//	 ...    one or more; in (WORD <name>) ... the token repeats too
 
-// argument is an argument as COMMAND DOCS describes it: a value, a word, or several of which all or one are given.
+// argument is an argument as COMMAND DOCS describes it: a value, a token, a block or a set of alternatives.
 type argument struct {
 	name, kind, token          string
 	optional, multiple, tokens bool // tokens: the token is repeated, too
 	parts                      []argument
 }
 
-// usageParser is what is left of a usage.
+// usageParser holds the unparsed tokens of a usage string.
 type usageParser []string
 
 var usageWords = regexp.MustCompile(`<[^>]*>|\.\.\.|[][()|]|[^][()|<\s]+`)
 
-// LeastArguments is the smallest number of words that the arguments of a syntax take, and what of it could not be read.
+// LeastArguments returns the minimum number of arguments that a usage string allows, and any tokens left unparsed.
 func LeastArguments(usage string) (n int, left []string) {
 	p := usageParser(usageWords.FindAllString(usage, -1))
 	p.choice()
@@ -39,7 +40,7 @@ func LeastArguments(usage string) (n int, left []string) {
 	return n, p
 }
 
-// least is the smallest number of words that an argument takes.
+// minWords returns the minimum number of words that the argument takes.
 func (a argument) least() (n int) {
 	switch {
 	case a.optional:
@@ -62,7 +63,7 @@ func (a argument) least() (n int) {
 	return n
 }
 
-// parseUsage reads the syntax of arguments.
+// parseUsage parses a usage string.
 func parseUsage(usage string) []argument {
 	p := usageParser(usageWords.FindAllString(usage, -1))
 	a := p.choice()
@@ -113,7 +114,7 @@ func (p *usageParser) argument() (a argument) {
 	return a
 }
 
-// choice reads what stands in brackets.
+// choice parses alternatives up to a closing bracket or the end.
 func (p *usageParser) choice() argument {
 	var parts []argument
 	for {
@@ -136,7 +137,7 @@ func together(kind string, parts []argument) argument {
 	return a
 }
 
-// valueKinds are the types of values by their names. Others are strings.
+// valueKinds lists the value names of each type. All other values are strings.
 var valueKinds = map[string][]string{
 	"key":       {"key", "key1", "key2", "newkey", "source", "sourcekey", "src", "destination", "destkey", "dst"},
 	"pattern":   {"pattern"},
@@ -160,7 +161,7 @@ func valueKind(name string) string {
 	return "string"
 }
 
-// writeArguments describes arguments as COMMAND DOCS does.
+// writeArguments writes arguments in the format of COMMAND DOCS.
 func writeArguments(w *resp.Writer, arguments []argument) {
 	w.Array(len(arguments))
 	for _, a := range arguments {

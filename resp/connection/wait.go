@@ -10,8 +10,9 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Wait numreplicas timeout answers how many other nodes have all that this node sent them before, plus the Redis
-// replicas that have all acknowledged writes. A write that was acknowledged is known to W nodes without it.
+// Wait implements WAIT numreplicas timeout. It replies with the number of peers that have everything this node sent
+// them before the call, plus the Redis replicas that have all acknowledged writes. Even without WAIT, an acknowledged
+// write is on W nodes.
 func Wait(r *command.Request) {
 	want, ok := r.Int(1)
 	if !ok {
@@ -32,7 +33,7 @@ func Wait(r *command.Request) {
 	}
 }
 
-// barrier returns a function that tells how many Redis replicas have the writes that were acknowledged before the call.
+// barrier returns a function that reports how many Redis replicas have the writes acknowledged before this call.
 func barrier(h *command.Handler) func() feed.Progress {
 	if h.Replicas == nil {
 		return func() feed.Progress { return feed.Progress{} }
@@ -40,7 +41,7 @@ func barrier(h *command.Handler) func() feed.Progress {
 	return h.Replicas.Barrier()
 }
 
-// replicas waits until so many nodes and Redis replicas have confirmed, or the time is up, and counts them.
+// replicas waits until want nodes and Redis replicas have confirmed or the timeout expires, and returns their count.
 func (c *confirming) replicas(want int) (int, error) {
 	progress := barrier(c.r.Handler)
 	if want <= 0 || c.inTransaction() {
@@ -51,7 +52,7 @@ func (c *confirming) replicas(want int) (int, error) {
 		if nodes+p.Acked >= want || c.ctx.Err() != nil {
 			return nodes + p.Acked, nil
 		}
-		// An attempt ends early when a Redis replica confirms, for fewer nodes are needed then.
+		// An attempt ends early when a Redis replica confirms, because fewer nodes are then needed.
 		ctx, cancel := c.attempt(p.Changed)
 		got, err := c.r.Handler.Cluster.WaitReplicas(ctx, want-p.Acked)
 		nodes = max(nodes, got)
@@ -66,10 +67,10 @@ func (c *confirming) replicas(want int) (int, error) {
 	}
 }
 
-// inTransaction reports whether the command is part of a transaction or script, where it waits for no replica.
+// inTransaction reports whether the command runs in a transaction or script, where it does not wait for replicas.
 func (c *confirming) inTransaction() bool { return c.r.Queued || c.r.InStep() }
 
-// attempt returns a context that also ends when changed is closed, and when it is time to count the client as waiting.
+// attempt returns a context that also ends when changed is closed, or when the client should be counted as blocked.
 func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	soon := c.soon()
@@ -84,7 +85,7 @@ func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.
 	return ctx, cancel
 }
 
-// census answers a client that does not wait: it counts those who confirm within WaitRetry.
+// countNow serves a call that must not block: it counts the confirmations that arrive within WaitRetry.
 func (c *confirming) census(progress func() feed.Progress) (int, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, command.WaitRetry)
 	defer cancel()
@@ -99,8 +100,9 @@ func (c *confirming) census(progress func() feed.Progress) (int, error) {
 	return nodes + p.Acked, err
 }
 
-// WaitAOF numlocal numreplicas timeout answers whether this node's disk has all that it acknowledged, and how many
-// Redis replicas have all acknowledged writes in their append-only files. Other nodes' disks cannot be waited for.
+// WaitAOF implements WAITAOF numlocal numreplicas timeout. It replies whether this node's disk has everything the node
+// acknowledged, and how many Redis replicas have all acknowledged writes in their append-only files. It cannot wait for
+// the disks of other nodes.
 func WaitAOF(r *command.Request) {
 	want, ok := replicasOfWaitAOF(r)
 	if !ok {
@@ -123,7 +125,7 @@ func WaitAOF(r *command.Request) {
 	}
 }
 
-// disks waits until this node's disk, if it has one, and so many Redis replicas have synced, or the time is up.
+// disks waits until this node's disk, if any, and want Redis replicas have synced, or the timeout expires.
 func (c *confirming) disks(want int64) (local, replicas int, err error) {
 	h := c.r.Handler
 	progress := barrier(h)
@@ -152,7 +154,7 @@ func (c *confirming) disks(want int64) (local, replicas int, err error) {
 	}
 }
 
-// replicasOfWaitAOF checks the first arguments of WAITAOF. When they are wrong the error is the reply.
+// replicasOfWaitAOF parses numlocal and numreplicas of WAITAOF. It replies with an error if they are invalid.
 func replicasOfWaitAOF(r *command.Request) (replicas int64, ok bool) {
 	local, ok := r.Int(1)
 	switch {
@@ -177,19 +179,20 @@ func replicasOfWaitAOF(r *command.Request) (replicas int64, ok bool) {
 	return 0, false
 }
 
-// confirming is a client that waits until something is confirmed, on its goroutine: by WAIT or WAITAOF.
+// ackWaiter is a client that waits for confirmations in WAIT or WAITAOF, on its own goroutine.
 type confirming struct {
 	r      *command.Request
-	ctx    context.Context // ends when the client is to wait no longer
+	ctx    context.Context // done when the wait must end
 	cancel context.CancelFunc
-	bound  bool // there is a timeout
-	holds  bool // it counts as waiting
+	bound  bool
+	holds  bool // registered as a blocked client
 
 	mu     sync.Mutex // guards ending
 	ending command.WaitEnd
 }
 
-// confirm reads argument i as milliseconds, 0 meaning no end. When it is none the error is the reply.
+// newAckWaiter parses argument i as a timeout in milliseconds, where 0 means none. It replies with an error if the
+// argument is invalid.
 func confirm(r *command.Request, i int) (c *confirming, ok bool) {
 	c = &confirming{r: r}
 	ms, ok := command.ParseInt(r.Args[i])
@@ -209,7 +212,7 @@ func confirm(r *command.Request, i int) (c *confirming, ok bool) {
 	return c, true
 }
 
-// hold has the client count as waiting, and CLIENT UNBLOCK end it.
+// block registers the client as blocked, so that CLIENT UNBLOCK can end the wait.
 func (c *confirming) hold() {
 	if c.holds {
 		return
@@ -218,7 +221,7 @@ func (c *confirming) hold() {
 	c.r.BeginWait(c, c.r.Copied())
 }
 
-// soon is when the client is to count as waiting; nil when it does.
+// blockTimer fires when the client should be registered as blocked. It is nil if the client already is.
 func (c *confirming) soon() <-chan time.Time {
 	if c.holds {
 		return nil
@@ -235,7 +238,7 @@ func (c *confirming) End(why command.WaitEnd) {
 
 func (c *confirming) Timed() bool { return c.bound }
 
-// leave ends hold.
+// finish ends the wait and undoes block.
 func (c *confirming) leave() {
 	c.cancel()
 	if c.holds {
@@ -243,8 +246,8 @@ func (c *confirming) leave() {
 	}
 }
 
-// ended reports whether the client gets no answer to what it waited for: it is gone, or CLIENT UNBLOCK has made the
-// reply an error.
+// handleAbort reports whether the wait was aborted. It closes the session of a client that has disconnected, and writes
+// the error reply for CLIENT UNBLOCK ERROR.
 func (c *confirming) ended() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

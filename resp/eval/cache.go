@@ -17,43 +17,43 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// Scripts belong to the cluster: a script that SCRIPT LOAD brought, or that EVAL has run twice, is a setting that all
-// nodes share. Each node keeps compiled what it runs.
+// Scripts are cluster-wide: a script loaded by SCRIPT LOAD, or run twice by EVAL, is stored in the metadata register
+// that all nodes share. Each node caches the compiled form of the scripts it runs.
 const (
 	scriptPrefix   = "script/"
 	functionPrefix = "function/"
 )
 
-// maxScripts and maxScriptBytes bound the compiled scripts of a node. What is let go of is compiled again when it is
-// needed, if all nodes know it.
+// maxScripts and maxScriptBytes limit a node's cache of compiled scripts. An evicted script is recompiled on demand if
+// it is in the shared register.
 const (
 	maxScripts     = 10_000
 	maxScriptBytes = 64 << 20
 )
 
-// scripts are the scripts and functions that a node knows, and those that run.
+// scripts holds a node's cached scripts, its function libraries and the running scripts.
 type scripts struct {
 	engine *script.Engine
 	shared *metadata.Register
 	logger *slog.Logger
 
 	mu     sync.RWMutex              // guards the fields below
-	byText map[string]*knownScript   // what EVAL brought
-	bySHA  map[string]*script.Script // all
-	bytes  int                       // of their texts
+	byText map[string]*knownScript   // scripts received by EVAL
+	bySHA  map[string]*script.Script // all cached scripts
+	bytes  int                       // total size of their source
 
-	telling sync.Mutex    // held while this node tells others of a script, or to forget all
-	sharing atomic.Bool   // a script that EVAL brought is on its way to them
-	flushes atomic.Uint64 // counts how often all were forgotten
+	telling sync.Mutex    // held while this node publishes a script or a flush
+	sharing atomic.Bool   // a script received by EVAL is being published
+	flushes atomic.Uint64 // number of times the cache was cleared
 
 	libraries
 	running runningScripts
 }
 
-// knownScript is a script that EVAL has run.
+// evalScript is a script that EVAL has run.
 type knownScript struct {
 	*script.Script
-	again atomic.Bool // more than once
+	again atomic.Bool // run more than once, so publishing has started
 }
 
 func (s *scripts) init(h *command.Handler) {
@@ -63,7 +63,7 @@ func (s *scripts) init(h *command.Handler) {
 	s.loaded.Store(&loadedLibraries{})
 }
 
-// share has the scripts and functions be those of a register from now on.
+// share makes r the register that stores scripts and functions.
 func (s *scripts) share(r *metadata.Register) {
 	s.shared = r
 	r.Subscribe(scriptPrefix, func(changes []metadata.Change) {
@@ -82,7 +82,7 @@ func (s *scripts) share(r *metadata.Register) {
 	})
 }
 
-// forget lets go of all compiled scripts.
+// clearCache drops all compiled scripts.
 func (s *scripts) forget() {
 	s.flushes.Add(1)
 	s.mu.Lock()
@@ -90,7 +90,7 @@ func (s *scripts) forget() {
 	s.byText, s.bySHA, s.bytes = map[string]*knownScript{}, map[string]*script.Script{}, 0
 }
 
-// keep keeps a compiled script. The lock is held.
+// insert caches a compiled script, evicting others if needed. mu must be held.
 func (s *scripts) keep(c *script.Script) {
 	if s.bySHA[c.SHA] != nil {
 		return
@@ -107,7 +107,7 @@ func (s *scripts) keep(c *script.Script) {
 	s.bytes += len(c.Text)
 }
 
-// keepUnlessFlushed keeps a script unless all were forgotten since flushes had that value.
+// insertUnlessFlushed caches a script unless the cache was cleared since s.flushes had the given value.
 func (s *scripts) keepUnlessFlushed(c *script.Script, flushes uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,7 +116,7 @@ func (s *scripts) keepUnlessFlushed(c *script.Script, flushes uint64) {
 	}
 }
 
-// compile returns the script of a text.
+// compile returns the compiled script for a source text, from the cache if possible.
 func (s *scripts) compile(text []byte) (*script.Script, error) {
 	s.mu.RLock()
 	known := s.byText[string(text)]
@@ -138,7 +138,8 @@ func (s *scripts) compile(text []byte) (*script.Script, error) {
 	return c, nil
 }
 
-// spread tells all nodes of a script, beside the caller. One at a time is: the next time will do.
+// publish shares a script with all nodes in the background. Only one script is published at a time; one that is skipped
+// is published on a later run.
 func (s *scripts) spread(known *knownScript) {
 	if !s.sharing.CompareAndSwap(false, true) {
 		return
@@ -158,7 +159,7 @@ func (s *scripts) spread(known *knownScript) {
 	}()
 }
 
-// find returns the script of a hash, nil when it is neither cached nor shared.
+// find returns the script with the given SHA1, or nil if it is neither cached nor shared.
 func (s *scripts) find(sha []byte) *script.Script {
 	if len(sha) != shaLength {
 		return nil
@@ -193,7 +194,7 @@ func (s *scripts) find(sha []byte) *script.Script {
 
 var errNotShared = errors.New("ERR the script could not be given to all nodes")
 
-// load compiles a script and gives it to all nodes.
+// load compiles a script and shares it with all nodes.
 func (s *scripts) load(text string) (*script.Script, error) {
 	c, err := script.Compile(text)
 	if err != nil {
@@ -211,35 +212,36 @@ func (s *scripts) load(text string) (*script.Script, error) {
 	return c, nil
 }
 
-// flush has all nodes forget all scripts. The setting that is left tells nodes that have only run some.
+// flush removes all scripts on all nodes. It leaves a marker entry, whose change notifies nodes that have only unshared
+// scripts.
 func (s *scripts) flush() error {
 	s.telling.Lock()
 	defer s.telling.Unlock()
 	before, _ := s.shared.Get(scriptPrefix)
-	mark := strings.Repeat("x", len(before)%8+1) // another value than before
+	mark := strings.Repeat("x", len(before)%8+1) // differs from the previous value
 	err := s.shared.Replace(scriptPrefix, metadata.Change{Name: scriptPrefix, Value: []byte(mark)})
 	s.forget()
 	return err
 }
 
-// libraries are those of the cluster, for a caller without a request.
+// libraries returns the cluster's libraries, for callers that have no request.
 func (h *Scripts) libraries() *loadedLibraries {
 	return h.scripts.known(&scriptHost{
 		r: &command.Request{Ctx: context.Background(), Handler: h.Handler, Session: &frontend.Session{}},
 	})
 }
 
-// ScriptStats is what a node has of scripts and functions.
+// ScriptStats describes a node's scripts and functions.
 type ScriptStats struct {
 	Scripts, Libraries, Functions int
-	// ScriptBytes and FunctionBytes are about what their texts take in memory.
+	// ScriptBytes and FunctionBytes estimate their memory use.
 	ScriptBytes, FunctionBytes int64
 }
 
-// scriptOverhead is about what is kept of a script or function besides its text.
+// scriptOverhead estimates the memory of a script or function excluding its source.
 const scriptOverhead = 200
 
-// ScriptStats tells of the scripts that EVALSHA finds at this node, and of the functions of the cluster.
+// ScriptStats returns statistics on the scripts that EVALSHA finds on this node, and on the cluster's functions.
 func (h *Scripts) ScriptStats() (out ScriptStats) {
 	s := &h.scripts
 	shared := s.shared.List(scriptPrefix)
@@ -282,7 +284,8 @@ func (h *Scripts) DeclaresNoWrites(spec *command.Spec, name []byte) bool {
 	return flags&script.NoWrites != 0
 }
 
-// Flags are the flags of what EVAL, EVALSHA or FCALL would run. An unknown script has script.Undeclared.
+// Flags returns the flags of the script or function that EVAL, EVALSHA or FCALL would run, or script.Undeclared if it
+// is unknown.
 func (h *Scripts) Flags(spec *command.Spec, name []byte) script.Flags {
 	switch {
 	case strings.HasPrefix(spec.Name, "fcall"):
@@ -299,7 +302,7 @@ func (h *Scripts) Flags(spec *command.Spec, name []byte) script.Flags {
 	return script.Undeclared
 }
 
-// Libraries is the code of each library of functions, by its name. The code must not be changed.
+// Libraries returns the source of each function library by name. The caller must not modify it.
 func (h *Scripts) Libraries() (codes map[string][]byte) {
 	for _, setting := range h.scripts.shared.List(functionPrefix) {
 		if codes == nil {

@@ -14,28 +14,28 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// After SCRIPT DEBUG the client's next EVAL runs under a debugger, and all that the client sends from then on is for
-// the debugger. The script holds no key while it stands still. Each of its commands is a step of its own, which repeats
-// the script's writes so far and is dropped. With SYNC the commands run once more at the end, as those of a script that
-// ran apart do.
+// After SCRIPT DEBUG the client's next EVAL runs under a debugger, which receives everything the client sends from then
+// on. The script holds no locks while it is paused. Each of its commands runs in a separate transaction, which replays
+// the script's earlier writes and is then discarded. With SYNC the commands are replayed and committed at the end, like
+// those of a slow script that ran optimistically.
 
 const (
 	errDebugBySHA   = "ERR Please use EVAL instead of EVALSHA for debugging"
 	errDebugInMulti = "ERR scripts are not debugged in a transaction"
 )
 
-// debugging is a client's session with the debugger.
+// debugSession is a client's session with the script debugger.
 type debugging struct {
 	scriptHost
-	keeps bool // what the script changes
+	keeps bool // SYNC: commit the script's writes
 
-	client  command.Request // without a command
+	client  command.Request // the client's request, for use outside a transaction
 	dry     *transaction.DryRun
 	run     *runningScript          // nil before EVAL
-	command [][]byte                // of the client, for the debugger
+	command [][]byte                // the client's latest debugger command
 	next    func() ([]string, bool) // runs the script until the debugger has lines to show
 	stop    func()
-	last    []string // and result, when the script has ended
+	last    []string // final output; set with result when the script ends
 	result  []byte
 }
 
@@ -63,8 +63,8 @@ func (d *debugging) Close() {
 	}
 }
 
-// ForDebugger decides about a command of a client that has sent SCRIPT DEBUG. It returns the row that the command
-// counts as, nil when it is served as usual. Unless there is a refusal, Debug is to run it.
+// ForDebugger routes a command from a client that has sent SCRIPT DEBUG. It returns the spec to account the command to,
+// or nil if the command is served normally. Otherwise the caller must run it with Debug, unless refusal is set.
 func ForDebugger(
 	h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte,
 ) (as *command.Spec, refusal string) {
@@ -81,8 +81,8 @@ func ForDebugger(
 	return spec, ""
 }
 
-// Debug gives a command to the debugger, and waits until the script stops. The connection ends with the script, as that
-// of Redis does.
+// Debug passes a command to the debugger and waits until the script pauses or ends. As in Redis, the connection is
+// closed when the script ends.
 func Debug(r *command.Request) {
 	d := r.Session.Debugger.(*debugging)
 	d.command = r.Args
@@ -106,7 +106,7 @@ func writeLines(w *resp.Writer, lines []string) {
 	}
 }
 
-// begin makes the script of an EVAL ready. When there is none its error is the result.
+// begin prepares the script of an EVAL. If that fails, the error becomes the result.
 func (d *debugging) begin(r *command.Request) {
 	d.client = *r
 	refused := resp.Writer{Proto: r.Reply.Proto}
@@ -140,7 +140,7 @@ func (d *debugging) begin(r *command.Request) {
 	d.result = refused.Buf
 }
 
-// survive keeps a fault of ours from ending the node, as the store does for the body of a step.
+// recoverPanic keeps an internal panic from crashing the node, as the store does for a transaction function.
 func (d *debugging) survive() {
 	if fault := recover(); fault != nil {
 		d.client.Handler.Logger.Error("the debugger of scripts failed", "error", fault, "stack", string(debug.Stack()))
@@ -148,7 +148,7 @@ func (d *debugging) survive() {
 	}
 }
 
-// resume runs the script until it stops, or ends. SCRIPT KILL ends it meanwhile, and so does the end of its connection.
+// resume runs the script until it pauses or ends. SCRIPT KILL or a disconnect ends it.
 func (d *debugging) resume() (lines []string, stopped bool) {
 	if d.run == nil {
 		return nil, false
@@ -160,7 +160,7 @@ func (d *debugging) resume() (lines []string, stopped bool) {
 	return lines, stopped
 }
 
-// end replies when the script has ended.
+// end writes the final reply, after committing the writes in SYNC mode.
 func (d *debugging) end(r *command.Request) {
 	writeLines(r.Reply, append(d.last, "<endsession>"))
 	if d.keeps && d.run != nil && !d.run.run.Ended() {
@@ -172,7 +172,7 @@ func (d *debugging) end(r *command.Request) {
 	r.Reply.Raw(d.result)
 }
 
-// Call runs a command of the script, without effect.
+// Call runs one of the script's commands without committing it.
 func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	err := d.dry.Call(&d.client, args, func(r *command.Request) {
 		d.r, d.dropped = r, false
@@ -188,7 +188,7 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 	return d.out.Buf
 }
 
-// Held is about how many bytes the commands take that are kept to be repeated.
+// Held returns the approximate size in bytes of the commands kept for replay.
 func (d *debugging) Held() int { return d.dry.Held() }
 
 func (d *debugging) refusal(text string) []byte {

@@ -1,6 +1,6 @@
-// Package eval has the commands EVAL, FCALL, SCRIPT and FUNCTION: the scripts and libraries that a node knows and
-// shares with the cluster, those that are running, and the debugger.
+// Package eval implements EVAL, FCALL, SCRIPT and FUNCTION: a node's script cache and function libraries, their sharing
+// across the cluster, the running scripts and the debugger. Start with runScript in run.go.
 //
-// Package script is the Lua side of a script. Its commands run in a transaction of package transaction, whose
-// script.go has what a script can do to that.
+// Package script is the Lua side of a script. A script's commands run in a transaction of package transaction, which
+// provides the operations that scripts need on it.
 package eval

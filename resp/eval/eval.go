@@ -5,13 +5,13 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// Scripts are the scripts and functions of a node.
+// Scripts holds a node's scripts and functions.
 type Scripts struct {
 	*command.Handler
 	scripts scripts
 }
 
-// New gives a handler its scripts.
+// New creates a Scripts and attaches it to h.
 func New(h *command.Handler) *Scripts {
 	s := &Scripts{Handler: h}
 	s.scripts.init(h)
@@ -20,10 +20,10 @@ func New(h *command.Handler) *Scripts {
 	return s
 }
 
-// Of returns what New has given to a handler.
+// Of returns the Scripts that New attached to h.
 func Of(h *command.Handler) *Scripts { return h.ScriptCache.(*Scripts) }
 
-// ShareScripts has scripts and functions be those of a register from now on.
+// ShareScripts makes r the register that stores scripts and functions.
 func (h *Scripts) ShareScripts(r *metadata.Register) {
 	h.scripts.share(r)
 	h.scripts.repeats.follow(r, h.Now)

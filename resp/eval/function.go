@@ -14,25 +14,25 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// Libraries of functions belong to the cluster: each is a setting that all nodes share, whose value is its code. A node
-// compiles them when it needs one after a change.
+// Function libraries are cluster-wide: each is an entry in the shared metadata register whose value is its source.
+// After a change, a node recompiles them on first use.
 
-// libraries are the functions that a node knows.
+// libraries holds a node's function libraries.
 type libraries struct {
-	stale  atomic.Bool // the settings have changed
+	stale  atomic.Bool // the register changed since loaded was built
 	loaded atomic.Pointer[loadedLibraries]
-	// replaced has the names of changed settings. Their libraries begin anew, also with the same code.
+	// replaced holds the names of changed entries. Their libraries are reloaded even if the source is the same.
 	replaced sync.Map
 
-	loading sync.Mutex // held while loaded is replaced, and while this node changes the settings
+	loading sync.Mutex // held while replacing loaded, and while this node changes the entries
 	repeats repeats
 }
 
-// loadedLibraries is never changed.
+// loadedLibraries is an immutable snapshot of the compiled libraries.
 type loadedLibraries struct {
 	byName    map[string]*script.Library
 	functions map[string]function
-	folded    map[string]function // the same by names in lower case
+	folded    map[string]function // functions by lower-case name
 }
 
 type function struct {
@@ -40,7 +40,7 @@ type function struct {
 	library *script.Library
 }
 
-// longestLoad is how long the code of a library may take to register its functions.
+// loadTimeout limits how long a library's code may take to register its functions.
 const longestLoad = 500 * time.Millisecond
 
 // loadLibrary compiles a library.
@@ -52,8 +52,8 @@ func (s *scripts) loadLibrary(code string, host script.Host) (*script.Library, e
 	return run.Load(code, host)
 }
 
-// known are the libraries of the cluster. Of two functions of one name, which two nodes can only have been given at the
-// same time, that of the library counts whose name is first.
+// current returns the cluster's libraries. Concurrent loads on two nodes can yield two functions with the same name;
+// the one whose library's name sorts first wins.
 func (s *scripts) known(host script.Host) *loadedLibraries {
 	if !s.stale.Load() {
 		return s.loaded.Load()
@@ -63,7 +63,7 @@ func (s *scripts) known(host script.Host) *loadedLibraries {
 	return s.refresh(host)
 }
 
-// refresh is for callers that hold loading.
+// refresh rebuilds loaded if it is stale. loading must be held.
 func (s *scripts) refresh(host script.Host) *loadedLibraries {
 	if !s.stale.Swap(false) {
 		return s.loaded.Load()
@@ -101,7 +101,7 @@ func (l *loadedLibraries) add(library *script.Library) {
 	}
 }
 
-// function finds a function whatever the case of its name. Of names that differ only in case the exact one counts.
+// function looks up a function case-insensitively, preferring an exact match.
 func (l *loadedLibraries) function(name []byte) (f function, ok bool) {
 	if f, ok = l.functions[string(name)]; !ok {
 		f, ok = l.folded[strings.ToLower(string(name))]
@@ -109,7 +109,8 @@ func (l *loadedLibraries) function(name []byte) (f function, ok bool) {
 	return f, ok
 }
 
-// take says why others can't be added, each instead of that of its name: no two may have functions of one name.
+// checkConflicts returns an error if adding others, each replacing the library of the same name, would leave two
+// libraries with a function of the same name.
 func (l *loadedLibraries) take(others []*script.Library) error {
 	byName := map[string]*script.Library{}
 	maps.Copy(byName, l.byName)
@@ -137,10 +138,11 @@ func (l *loadedLibraries) take(others []*script.Library) error {
 	return nil
 }
 
-// names are the names of the libraries, in order.
+// names returns the library names, sorted.
 func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.byName)) }
 
-// addLibraries gives libraries to all nodes, when judge has no objection. With flush the others go in the same step.
+// addLibraries adds libraries on all nodes if validate accepts them. With flush, all other libraries are removed in the
+// same update.
 func (s *scripts) addLibraries(
 	r *command.Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error,
 ) ([]*script.Library, error) {

@@ -71,7 +71,7 @@ func functionSpec() command.Spec {
 	}
 }
 
-// failShared makes the reply of an error that has kept a change from the other nodes.
+// failShared replies with the error of a failed change to the shared libraries.
 func failShared(r *command.Request, err error) {
 	if errors.Is(err, metadata.ErrNotKept) || errors.Is(err, metadata.ErrTooLarge) {
 		r.Fail("ERR " + err.Error())
@@ -219,7 +219,7 @@ func functionDump(r *command.Request) {
 	r.Reply.Bulk(rdb.EncodeLibraries(LibraryCodes(r)))
 }
 
-// LibraryCodes are the codes of all libraries, by name.
+// LibraryCodes returns the source of all libraries, sorted by name.
 func LibraryCodes(r *command.Request) (codes []string) {
 	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
 	for _, name := range known.names() {
@@ -228,7 +228,7 @@ func LibraryCodes(r *command.Request) (codes []string) {
 	return codes
 }
 
-// maxLibraryBytes bounds what the codes in a payload may take.
+// maxLibraryBytes limits the total source size in a FUNCTION RESTORE payload.
 const maxLibraryBytes = 64 << 20
 
 // FUNCTION RESTORE serialized-value [FLUSH|APPEND|REPLACE]

@@ -10,22 +10,22 @@ import (
 	"github.com/kindredkv/kindred/resp/script"
 )
 
-// Each node of a Redis Cluster has libraries of its own, so clients send FUNCTION LOAD, DELETE and RESTORE to all of
-// them. Here the first node does it for all. To the others it is a repetition, which has its effect already and is no
-// error.
+// Each node of a Redis Cluster has its own libraries, so cluster clients send FUNCTION LOAD, DELETE and RESTORE to all
+// nodes. In Kindred the first node applies the change cluster-wide. The other nodes recognize the command as a repeat
+// that has already taken effect, and reply with success.
 
-// repeats are the changes of libraries that other nodes have made, and that clients of this node's cluster-port may
-// repeat. Its key is the name of the setting.
+// repeats records the library changes made by other nodes, which clients on this node's cluster-port may repeat. Its
+// maps are keyed by register entry name.
 type repeats struct {
 	mu    sync.Mutex
-	codes map[string][]byte // of all libraries
+	codes map[string][]byte // source of every library
 	made  map[string]time.Time
 }
 
-// longestRepeat is how long a client may take from the first node to the last.
+// repeatWindow is how long a client may take from the first node to the last.
 const longestRepeat = time.Minute
 
-// follow notes from now on what other nodes change.
+// follow starts recording changes to the shared libraries.
 func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 	p.codes, p.made = map[string][]byte{}, nil
 	shared.Subscribe(functionPrefix, func(changes []metadata.Change) {
@@ -57,8 +57,8 @@ func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 	p.mu.Unlock()
 }
 
-// took reports whether another node has made a change that a client of cluster-port asks for, and it is the first to
-// ask here. The library has the code then, or is gone when that is empty.
+// consume reports whether a request on cluster-port is the first repeat on this node of a change that another node
+// made: one that set the library's source to code, or deleted the library if code is empty.
 func (p *repeats) took(r *command.Request, library, code string) bool {
 	if !r.OnClusterPort() {
 		return false
@@ -74,7 +74,7 @@ func (p *repeats) took(r *command.Request, library, code string) bool {
 	return true
 }
 
-// tookAll reports whether another node has loaded all of these libraries.
+// consumeAll calls consume for each library, and reports whether another node loaded all of them.
 func (p *repeats) tookAll(r *command.Request, libraries []*script.Library) bool {
 	all := len(libraries) > 0
 	for _, l := range libraries {
@@ -83,7 +83,7 @@ func (p *repeats) tookAll(r *command.Request, libraries []*script.Library) bool 
 	return all
 }
 
-// own forgets the changes that this node has made itself; those of all libraries when none is named.
+// discardOwn drops the records of changes that this node made itself, or all records if no library is named.
 func (p *repeats) own(libraries ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

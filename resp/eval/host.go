@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// Errors that the commands of scripts get.
+// Errors returned to a script for the commands it calls.
 const (
 	errUnknownInScript = "ERR Unknown Redis command called from script"
 	errArityInScript   = "ERR Wrong number of args calling Redis command from script"
@@ -18,12 +18,12 @@ const (
 	errNotDebugged     = "ERR a script can't call this command under the debugger"
 )
 
-// scriptHost runs the commands of a script as part of its step.
+// scriptHost runs a script's commands in its transaction.
 type scriptHost struct {
 	r        *command.Request
 	out      *resp.Writer
 	readOnly bool
-	dropped  bool // the script has been ended, to begin again
+	dropped  bool // the script was aborted and will be retried
 	slots    command.SlotRule
 	debugged bool
 }
@@ -48,7 +48,7 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	return h.out.Buf
 }
 
-// refuse is the error of a command that the script may not call; empty for none.
+// checkCall returns the error for a command that the script may not call, or "" if it may.
 func (h *scriptHost) refuse(spec *command.Spec, args [][]byte) string {
 	switch {
 	case spec == nil:
@@ -71,7 +71,7 @@ func (h *scriptHost) refuse(spec *command.Spec, args [][]byte) string {
 	return ""
 }
 
-// inScripts reports whether scripts may call a command. Those that wait elsewhere take what there is.
+// allowedInScripts reports whether scripts may call a command. Blocking commands are allowed, but return immediately.
 func inScripts(s *command.Spec) bool {
 	switch {
 	case len(s.Subcommands) > 0, s.Waits, s.Flags&command.NoScript != 0 && s.Block == nil:
@@ -86,10 +86,10 @@ func (h *scriptHost) MayCall(args [][]byte) (may, known bool) {
 	return spec != nil && h.r.Handler.Allows(h.r.Session, spec, args), spec != nil
 }
 
-// Held is about how many bytes the transaction holds for the commands that scripts have called.
+// Held returns the approximate bytes that the transaction holds for commands called by scripts.
 func (h *scriptHost) Held() int { return transaction.Of(h.r).Held() }
 
-// scriptLevels are those of redis.log.
+// scriptLevels maps the levels of redis.log to log levels.
 var scriptLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
 
 // Log writes a line of redis.log.

@@ -8,11 +8,11 @@ import (
 	"github.com/kindredkv/kindred/resp/command"
 )
 
-// killPatience is how long another node may take to end a script.
+// killTimeout is how long a peer may take to kill a script.
 const killPatience = 2 * time.Second
 
-// killScript ends the script, or function, that has run for longest at this node. When none runs here it is that of the
-// first other node with one.
+// killScript kills this node's longest-running script or function. If none is running here, it kills one on the first
+// peer that has one.
 func killScript(r *command.Request, eval bool) {
 	if killHere(r, eval) {
 		r.OK()
@@ -33,7 +33,7 @@ func killScript(r *command.Request, eval bool) {
 	r.Fail(ErrNotBusy)
 }
 
-// killHere ends a script of this node, and reports whether there was one.
+// killLocal kills a script on this node and reports whether there was one.
 func killHere(r *command.Request, eval bool) bool {
 	s := &Of(r.Handler).scripts.running
 	s.mu.Lock()
@@ -48,8 +48,8 @@ func killHere(r *command.Request, eval bool) bool {
 	return true
 }
 
-// killElsewhere has other nodes run the request, one after the other, until one has ended a script. unasked is how many
-// did not answer.
+// killOnPeers forwards the request to one peer after another until one kills a script. unreachable is the number of
+// peers that did not respond.
 func killElsewhere(r *command.Request) (killed bool, unasked int) {
 	var command resp.Writer
 	command.Array(len(r.Args))

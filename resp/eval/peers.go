@@ -10,13 +10,13 @@ import (
 	"github.com/kindredkv/kindred/resp/transaction"
 )
 
-// A script that EVAL has run once is only in the cache of that node: some programs never send the same text twice, and
-// shared settings are kept for good. A node that does not know a hash asks the other nodes for its text.
+// A script that EVAL has run only once is cached on that node alone, because some applications never send the same text
+// twice and shared entries are kept indefinitely. A node that does not know a SHA1 requests the source from its peers.
 
 const (
-	// peerScript is the command by which it asks.
+	// peerScript is the command that requests a script from a peer.
 	peerScript = "kindred.script"
-	// peerScriptTimeout is how long it waits for a node.
+	// peerScriptTimeout is the timeout of that request.
 	peerScriptTimeout = time.Second
 	shaLength         = 40
 )
@@ -43,7 +43,8 @@ func showToPeer(r *command.Request) {
 	r.Reply.Null()
 }
 
-// findScript returns the script of a hash, nil when no node has it. Only MayWait may call it.
+// findScript returns the script with the given SHA1, or nil if no node has it. It may block, so only MayWait handlers
+// may call it.
 func findScript(r *command.Request, sha []byte) *script.Script {
 	h := Of(r.Handler)
 	if s := h.scripts.find(sha); s != nil || len(sha) != shaLength || h.Cluster.Sole() {
@@ -54,7 +55,7 @@ func findScript(r *command.Request, sha []byte) *script.Script {
 	return h.scripts.find(sha)
 }
 
-// pullScript asks all live nodes for a script at once, and caches the first that has the hash.
+// pullScript requests a script from all live peers in parallel, and caches the first response that matches the SHA1.
 func (h *Scripts) pullScript(sha, user string) {
 	var ask resp.Writer
 	command.WriteStrings(&command.Request{Reply: &ask}, []string{peerScript, sha})

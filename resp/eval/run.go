@@ -16,7 +16,7 @@ const (
 	ErrKeptWaiting  = "the script kept others waiting for longer than busy-reply-threshold"
 )
 
-// runScript runs a script, or a function of a library, in the request's step. Its result is the reply.
+// runScript runs a script or library function in the request's transaction, and replies with its result.
 func runScript(
 	r *command.Request, name string, library *script.Library, flags script.Flags, keys, args [][]byte,
 	run func(*script.Run, *script.Call, []byte) []byte,
@@ -50,49 +50,49 @@ func runScript(
 		transaction.Of(r).Abort(transaction.ErrSlowScript)
 	case started.Ended():
 		text := r.Reply.Buf[mark+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
-		transaction.Of(r).Abort(errors.New(string(text))) // the reply of the command, nothing of which takes effect
+		transaction.Of(r).Abort(errors.New(string(text))) // becomes the command's reply; none of its writes take effect
 	case started.MustRepeat():
 		transaction.Of(r).RepeatWithLease()
 	}
 }
 
-// runningScript is a script or function that runs.
+// runningScript is a script or function in progress.
 type runningScript struct {
 	run   *script.Run
 	call  script.Call
 	host  scriptHost
 	name  string
-	eval  bool // no function
+	eval  bool // a script rather than a function
 	args  [][]byte
 	began time.Time
-	// impatient says that others may wait for its keys, and that it is to begin again apart from them when it takes
-	// long. slow says that it was ended for that.
+	// interruptible means that other commands may be waiting for the script's keys, so it is restarted on the slow path
+	// if it runs too long. slow means that it was stopped for that reason.
 	impatient, slow bool
-	holds           bool // it has its keys for itself
-	looks           int  // of watch that have found it
+	holds           bool // holds locks on its keys
+	looks           int  // number of times watch has seen it
 }
 
-// idleScripts are for reuse.
+// runningPool recycles runningScript values.
 var idleScripts = sync.Pool{New: func() any { return new(runningScript) }}
 
-// close ends the run of a script from idleScripts.
+// close ends the run and returns r to runningPool.
 func (r *runningScript) close() {
 	r.run.Close()
 	*r = runningScript{}
 	idleScripts.Put(r)
 }
 
-// runningScripts are those that run at this node.
+// runningScripts is the set of scripts running on this node.
 type runningScripts struct {
 	now   func() time.Time
-	bound func() time.Duration // how long a script may keep others waiting; 0 is for any time
+	bound func() time.Duration // how long a script may hold locks; 0 means no limit
 
-	mu      sync.Mutex // guards list, what is in it, and watched
+	mu      sync.Mutex // guards list, its elements and watched
 	list    []*runningScript
-	watched bool // by watch
+	watched bool // the watch goroutine is running
 }
 
-// during has a script be among them until run ends, also by a panic.
+// during keeps r in the set until run returns or panics.
 func (s *runningScripts) during(r *runningScript, run func()) {
 	s.add(r)
 	defer s.remove(r)
@@ -123,14 +123,14 @@ func (s *runningScripts) remove(r *runningScript) {
 }
 
 const (
-	// lookInterval is the time between two looks of watch.
+	// tickInterval is the polling interval of watch.
 	lookInterval = 5 * time.Millisecond
-	// idleLooks is how often watch finds no script before it ends.
+	// idleTicks is the number of consecutive ticks without a script after which watch exits.
 	idleLooks = 200
 )
 
-// watch has scripts that keep others waiting run apart, and ends those that cannot. It lasts while there are some now
-// and then.
+// watch moves long-running scripts that block other commands to the slow path, and stops those that hold locks for too
+// long. It exits when it has been idle for idleTicks.
 func (s *runningScripts) watch() {
 	for idle, watched := 0, true; watched; {
 		time.Sleep(lookInterval)
@@ -149,19 +149,19 @@ func (s *runningScripts) watch() {
 			r.looks++
 		}
 		watched = idle < idleLooks
-		s.watched = watched // with the same look, or a script that begins in between is not watched
+		s.watched = watched // in the same critical section, or a script that starts in between would go unwatched
 		s.mu.Unlock()
 	}
 }
 
-// RunningScripts is how many scripts and functions run at this node.
+// RunningScripts returns the number of scripts and functions running on this node.
 func (h *Scripts) RunningScripts() int {
 	h.scripts.running.mu.Lock()
 	defer h.scripts.running.mu.Unlock()
 	return len(h.scripts.running.list)
 }
 
-// oldest is the script or function that has run for longest, nil when none runs. The lock is held.
+// oldest returns the longest-running script or function that matches, or nil. mu must be held.
 func (s *runningScripts) oldest(of func(*runningScript) bool) (oldest *runningScript) {
 	for _, r := range s.list {
 		if of(r) && (oldest == nil || r.began.Before(oldest.began)) {

@@ -118,7 +118,7 @@ func evalSHA(r *command.Request) {
 	})
 }
 
-// evaluate runs the script that find returns. Without one the fault is the reply.
+// evaluate runs the script that find returns, or replies with errText if that is nil.
 func evaluate(r *command.Request, find func() (s *script.Script, fault string)) {
 	keys, args, ok := scriptArgs(r, command.ErrNotInteger)
 	if !ok {
@@ -134,8 +134,8 @@ func evaluate(r *command.Request, find func() (s *script.Script, fault string)) 
 	})
 }
 
-// scriptArgs are the keys and the other arguments of a script or function. When there are not as many keys as it says
-// an error is the reply.
+// scriptArgs splits the arguments of a script or function into keys and other arguments. It replies with an error if
+// numkeys is invalid.
 func scriptArgs(r *command.Request, noNumber string) (keys, args [][]byte, ok bool) {
 	n, isNumber := command.ParseInt(r.Args[2])
 	rest := r.Args[3:]

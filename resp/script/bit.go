@@ -7,14 +7,15 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// bitArg is argument i as 32 bits. The addition rounds it to an integer, of which the lowest bits are those of the sum.
+// bitArg returns argument i as 32 bits. Adding 2^52+2^51 rounds it to an integer and leaves that in the low bits of the
+// sum.
 func bitArg(t *lua.Thread, args []lua.Value, i int) uint32 {
 	return uint32(math.Float64bits(t.CheckNumber(args, i) + (1<<52 + 1<<51)))
 }
 
 func bitResult(t *lua.Thread, b uint32) []lua.Value { return t.Return(lua.Int(int(int32(b)))) }
 
-// fold combines all arguments, from the last on.
+// fold returns a function that combines all its arguments with f, checking them from the last to the second.
 func fold(f func(a, b uint32) uint32) lua.Native {
 	return func(t *lua.Thread, args []lua.Value) []lua.Value {
 		b := bitArg(t, args, 0)

@@ -7,32 +7,34 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// Talk shows lines to the client of a debugger, and returns its next command. nil says that the client is gone.
+// Exchange sends lines to the debugger's client and returns its next command, or nil if it has disconnected.
 type Talk func(lines []string) (command [][]byte)
 
-// debugger runs a script line by line, for redis-cli --ldb. It speaks the protocol of Redis's debugger, whose lines begin with tags such as <value>.
+// debugger runs a script line by line, for redis-cli --ldb. It speaks the protocol of Redis's debugger, whose lines
+// begin with tags such as <value>.
 type debugger struct {
 	w      *world
 	talk   Talk
 	source []string
-	line   int // at which the script has stopped
+	line   int // where the script is paused
 
 	breaks   map[int]bool
-	stepping bool // it stops at the next line, and shows the commands that the script runs
-	called   bool // redis.breakpoint was
-	longest  int  // how many bytes of a value are shown; 0: all
+	stepping bool // pause at the next line, and show the commands that the script runs
+	called   bool // the script called redis.breakpoint
+	longest  int  // maximum bytes shown of a value; 0 means no limit
 
-	lines []string // for the client
-	bytes int      // of lines
+	lines []string // output not yet sent to the client
+	bytes int      // total size of lines
 }
 
 const (
 	usuallyShown = 256
-	// mostUnsent bounds what a script may have to show between two stops.
+	// maxUnsent limits the output that a script may produce between two pauses.
 	mostUnsent = 16 << 20
 )
 
-// Debug is Eval under a debugger. The script stops at its first line. last are the lines that go ahead of its result.
+// Debug is like Eval, but runs under a debugger that pauses at the first line. last holds the output that precedes the
+// result.
 func (r *Run) Debug(s *Script, c *Call, talk Talk) (last []string, result []byte) {
 	w := r.world
 	d := &debugger{w: w, talk: talk, source: strings.Split(s.Text, "\n"), breaks: map[int]bool{}, stepping: true, longest: usuallyShown}
@@ -40,14 +42,14 @@ func (r *Run) Debug(s *Script, c *Call, talk Talk) (last []string, result []byte
 	defer func() { w.debugger, w.state.Trace = nil, nil }()
 	traced := *s
 	_, body, _ := shebang(s.Text)
-	if program, err := lua.CompileTraced(body, scriptChunk); err == nil { // as it was the first time
+	if program, err := lua.CompileTraced(body, scriptChunk); err == nil { // it has compiled once already
 		traced.program = program
 	}
 	result = r.Eval(&traced, c, nil)
 	return d.lines, result
 }
 
-// say adds a line for the client.
+// printf adds a line of output for the client.
 func (d *debugger) say(format string, args ...any) {
 	line := strings.NewReplacer("\r", " ", "\n", " ").Replace(fmt.Sprintf(format, args...))
 	d.lines = append(d.lines, line)
@@ -56,7 +58,7 @@ func (d *debugger) say(format string, args ...any) {
 	}
 }
 
-// reach is called ahead of each line of the script.
+// onLine is called before each line of the script.
 func (d *debugger) reach(t *lua.Thread, line int) {
 	d.line = line
 	reason := "step over"
@@ -81,7 +83,7 @@ func (d *debugger) reach(t *lua.Thread, line int) {
 	}
 }
 
-// show shows a line of the source, with marks for the present one and for a breakpoint.
+// show prints a source line, with markers for the current line and for a breakpoint.
 func (d *debugger) show(line int) {
 	if line < 1 || line > len(d.source) {
 		return
@@ -96,7 +98,7 @@ func (d *debugger) show(line int) {
 	d.say("%s%s%-3d %s", here, stops, line, strings.TrimSuffix(d.source[line-1], "\r"))
 }
 
-// ran shows a command of the script with its reply, while the client steps.
+// logCommand prints a command that the script ran and its reply, if the client is stepping.
 func (d *debugger) ran(command [][]byte, reply []byte) {
 	if d == nil || !d.stepping {
 		return
@@ -114,7 +116,7 @@ func (d *debugger) ran(command [][]byte, reply []byte) {
 	d.say("<reply> %s", d.cut(string(shown)))
 }
 
-// cut bounds a text that is shown.
+// truncate shortens text to the maxlen setting.
 func (d *debugger) cut(text string) string {
 	if d.longest > 0 && len(text) > d.longest {
 		return text[:d.longest] + " ..."
@@ -122,7 +124,7 @@ func (d *debugger) cut(text string) string {
 	return text
 }
 
-// value is a value as it is shown.
+// value formats a value for display.
 func (d *debugger) value(v lua.Value) string { return d.cut(string(appendValue(nil, v, 0))) }
 
 // redis.breakpoint()

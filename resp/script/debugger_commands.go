@@ -10,10 +10,10 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// order is a command of the debugger. Its first letter names it, too.
+// debugCommand is a debugger command. It can be abbreviated to its first letter.
 type order struct {
 	name, usage, help string
-	fewest            int // arguments
+	fewest            int
 	goesOn            bool
 	run               func(d *debugger, t *lua.Thread, args []string)
 }
@@ -37,7 +37,7 @@ func orders() []order {
 	}
 }
 
-// obey runs a command of the client, and reports whether the script is to go on.
+// execute runs a debugger command and reports whether the script should resume.
 func (d *debugger) obey(t *lua.Thread, command [][]byte) bool {
 	words := make([]string, len(command))
 	for i, word := range command {
@@ -73,7 +73,7 @@ func (d *debugger) list(_ *lua.Thread, args []string) {
 	d.around(line, count)
 }
 
-// around shows the source from some lines before a line to as many behind it.
+// around prints the source lines within count lines of line.
 func (d *debugger) around(line, count int) {
 	for i := range d.source {
 		if max(i+1-line, line-i-1) <= count {

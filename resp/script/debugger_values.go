@@ -7,15 +7,16 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// Values and replies as a debugger shows them.
+// Formatting of values and replies for the debugger.
 
 const (
-	// deepestShown and longestShown bound a table that is shown: it may contain itself, or another many times.
+	// maxShownDepth and maxShownBytes limit the display of a table, which may contain itself or many references to
+	// another.
 	deepestShown = 10
 	longestShown = 1 << 20
 )
 
-// appendValue appends a value of Lua.
+// appendValue appends the display form of a Lua value.
 func appendValue(b []byte, v lua.Value, depth int) []byte {
 	switch v.Kind() {
 	case lua.KindString:
@@ -31,7 +32,7 @@ func appendValue(b []byte, v lua.Value, depth int) []byte {
 	}
 }
 
-// appendTable appends a table. Keys are left out while they count from 1.
+// appendTable appends the display form of a table. Keys are omitted while they form a sequence from 1.
 func appendTable(b []byte, t *lua.Table, depth int) []byte {
 	b = append(b, '{')
 	n := 0
@@ -51,7 +52,7 @@ func appendTable(b []byte, t *lua.Table, depth int) []byte {
 	return append(b, '}')
 }
 
-// appendReply appends the first of some replies of the host, and returns the others.
+// appendReply appends the display form of the first RESP value in reply, and returns the remainder.
 func appendReply(b, reply []byte) (shown, rest []byte) {
 	line, rest, _ := bytes.Cut(reply, []byte("\r\n"))
 	n, _ := strconv.Atoi(string(line[1:]))

@@ -15,7 +15,7 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// redis is a connection to a redis-server that runs until the end of the test. Where there is none to run the test is skipped.
+// redis is a connection to a redis-server that runs until the test ends. The test is skipped if none is installed.
 type redis struct {
 	t      testing.TB
 	conn   net.Conn
@@ -72,7 +72,7 @@ func (r *redis) reply(b []byte) []byte {
 	return b
 }
 
-// redisHost has a redis-server run the commands of scripts.
+// redisHost runs the commands of scripts on a redis-server.
 type redisHost struct {
 	*redis
 	proto uint8
@@ -92,7 +92,8 @@ func (h *redisHost) MayCall([][]byte) (may, known bool) { return true, true }
 
 func (h *redisHost) Log(int, string) {}
 
-// TestScriptsBehaveLikeRedis runs the scripts of testdata here and in redis-server, and compares the replies byte by byte.
+// TestScriptsBehaveLikeRedis runs the scripts of testdata here and in redis-server, and compares the replies byte by
+// byte.
 func TestScriptsBehaveLikeRedis(t *testing.T) {
 	text, err := os.ReadFile("testdata/scripts.lua")
 	if err != nil {

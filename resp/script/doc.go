@@ -1,7 +1,7 @@
-// Package script runs the scripts and functions of Redis. It knows nothing of commands: it gives them to a Host, and turns what that
-// replies into values of Lua.
+// Package script runs Redis scripts and functions. It knows nothing about commands: it passes them to a Host and
+// converts the replies to Lua values. Start with engine.go.
 //
-// A text is compiled once, to a Script or a Library, which any number of runs share. An Engine keeps worlds of Lua that are ready, and a Run
-// has one of them to itself. A run may be ended at any moment from outside, and begun again from its start; what it leaves in its world is
-// not seen by the next.
+// Source is compiled once, to a Script or a Library, which any number of runs share. An Engine pools Lua interpreters,
+// and a Run has exclusive use of one. A run may be stopped from outside at any time and restarted from the beginning;
+// nothing it leaves in its interpreter is visible to the next run.
 package script

@@ -7,16 +7,17 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// Host is what scripts reach of the store. Its methods are called by the goroutine that runs the script.
+// Host is a script's interface to the store. Its methods are called on the goroutine that runs the script.
 type Host interface {
-	// Call runs a command and returns its reply, one value in that version of the protocol. A refusal is an error in it, as in "-ERR
-	// …". The arguments are in Call.Room. The reply is valid until the next call; a nil one ends the script at once.
+	// Call runs a command and returns its reply: one value in RESP version proto, which is an error reply if the
+	// command is rejected. The arguments are allocated in Call.Room. The reply is valid until the next call; nil aborts
+	// the script immediately.
 	Call(args [][]byte, proto uint8) []byte
-	// Held is how many bytes the host holds for the commands so far. They count against the memory of the script.
+	// Held returns the bytes that the host holds for the commands so far. They count against the script's memory limit.
 	Held() int
-	// MayCall reports whether the script's user may run a command, and known whether there is such a command.
+	// MayCall reports whether the script's user may run a command, and whether the command exists.
 	MayCall(args [][]byte) (may, known bool)
-	// Log writes a line of a script to the log; level is one of Redis's.
+	// Log logs a line for a script at one of Redis's log levels.
 	Log(level int, text string)
 }
 
@@ -28,31 +29,31 @@ const (
 	LogWarning
 )
 
-// Call is what a run is given.
+// Call is the input of a run.
 type Call struct {
 	Keys, Args [][]byte
-	// Proto is the protocol of the client, which the result is written in.
+	// Proto is the client's RESP version, in which the result is encoded.
 	Proto uint8
 	Host  Host
-	// Room is where the arguments of the script's commands are put; nil for memory of their own.
+	// Room is the arena for the arguments of the script's commands; if nil, the run uses a new one.
 	Room *Room
-	// Quick, unless it is 0, ends the run early before it allocates more than so many bytes in all: see Run.Outgrown.
+	// Quota, if not 0, stops the run before its total allocations exceed this many bytes. See Run.QuotaExceeded.
 	Quick int
 }
 
-// Room is memory for the arguments of commands. They stay as they are until Clear.
+// ArgArena holds the arguments of commands. They remain valid until Clear.
 type Room struct {
 	args  mem.Arena[[]byte]
 	bytes mem.Arena[byte]
 }
 
-// Clear has the memory be used again.
+// Clear makes the memory available for reuse.
 func (r *Room) Clear() {
 	r.args.Clear()
 	r.bytes.Clear()
 }
 
-// Engine keeps worlds for runs. Its methods may be called at any time.
+// Engine is a pool of interpreters. It is safe for concurrent use.
 type Engine struct {
 	memory int
 	budget *lua.Budget
@@ -61,25 +62,26 @@ type Engine struct {
 	idle []*world
 }
 
-// maxIdle bounds the worlds that wait for a run.
+// maxIdle limits the number of idle interpreters in the pool.
 const maxIdle = 16
 
-// NewEngine returns an engine whose scripts may each hold so many bytes, and all together twice that.
+// NewEngine returns an engine in which each script may hold memory bytes, and all scripts together twice that.
 func NewEngine(memory int) *Engine {
 	return &Engine{memory: memory, budget: &lua.Budget{Limit: 2 * memory}}
 }
 
-// Run is the use of a world. Stop may be called by any goroutine at any time, the other methods by one.
+// Run is the exclusive use of an interpreter. Stop may be called from any goroutine at any time; the other methods must
+// be called from a single goroutine.
 type Run struct {
 	engine *Engine
 
-	mu    sync.Mutex // guards world against Stop
+	mu    sync.Mutex // guards interp against Stop
 	world *world
 
 	ended, outgrown, repeat bool
 }
 
-// Start returns a run. It is to be closed.
+// Start returns a new Run, which the caller must close.
 func (e *Engine) Start() *Run {
 	e.mu.Lock()
 	var w *world
@@ -93,7 +95,7 @@ func (e *Engine) Start() *Run {
 	return &Run{engine: e, world: w}
 }
 
-// Stop ends the script of the run, now or when it begins. The text is the error that it returns.
+// Stop aborts the run's script, now or as soon as it starts, with text as the error.
 func (r *Run) Stop(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,18 +104,18 @@ func (r *Run) Stop(text string) {
 	}
 }
 
-// Ended reports whether the latest script was ended before it was over, by Stop or because it held too much memory. What it has done is to be
-// dropped.
+// Ended reports whether the last script was aborted, by Stop or for exceeding the memory limit. Its effects must be
+// discarded.
 func (r *Run) Ended() bool { return r.ended }
 
-// Outgrown reports whether the latest script was ended for Call.Quick.
+// QuotaExceeded reports whether the last script was aborted for exceeding Call.Quota.
 func (r *Run) Outgrown() bool { return r.outgrown }
 
-// MustRepeat reports whether the latest function has changed variables of its library outside a Lease. What it has done
-// is to be dropped, and it is to be called again in one.
+// MustRepeat reports whether the last function modified its library's variables without a Lease. Its effects must be
+// discarded, and it must be called again under a Lease.
 func (r *Run) MustRepeat() bool { return r.repeat }
 
-// Close gives the world back.
+// Close returns the interpreter to the pool.
 func (r *Run) Close() {
 	r.mu.Lock()
 	w := r.world
@@ -130,8 +132,7 @@ func (r *Run) Close() {
 	}
 }
 
-// Eval runs a script from its start, and appends its result to b: one value of the protocol. When the host has ended the script it
-// appends nothing.
+// Eval runs a script and appends its result to b as one RESP value. It appends nothing if the host aborted the script.
 func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 	w := r.world
 	w.begin(c)

@@ -18,7 +18,7 @@ func allocated() int {
 	return int(sample[0].Value.Uint64())
 }
 
-// evalOnce runs a script with a Call.Quick, for a time at most, and returns its reply.
+// evalOnce runs a script with a quota and a timeout, and returns its reply.
 func evalOnce(t *testing.T, e *Engine, text string, quick int, timeout time.Duration) string {
 	t.Helper()
 	s, err := Compile(text)
@@ -50,7 +50,7 @@ func libraryFunctions() (names []string) {
 	return names
 }
 
-// smallPrelude is prelude on a scale at which an input takes microseconds: many stands for 4 MB.
+// smallPrelude is prelude scaled down so that an input takes microseconds: many expands to 4 MB.
 const smallPrelude = `local big, cycle, wide, last = string.rep("x", 2^14), {}, {}
 local many = {big, big, big, big, big, big, big, big}
 for i = 9, 256 do many[i] = big end

@@ -6,15 +6,15 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// jsonConfig is what scripts may change of the table cjson. A run begins with the defaults.
+// jsonConfig holds the cjson settings that scripts can change. Each run starts with the defaults.
 type jsonConfig struct {
-	sparseConvert           bool // arrays with too many holes become objects, and are no error
+	sparseConvert           bool // encode excessively sparse arrays as objects instead of failing
 	sparseRatio, sparseSafe int
 	encodeDepth, precision  int
-	invalidNumbers          string // what becomes of NaN and infinity: "off" is an error
+	invalidNumbers          string // how to encode NaN and infinity; "off" is an error
 	keepBuffer              bool
 	decodeDepth             int
-	decodeInvalid           bool // takes numbers that JSON does not have, as 0x10 and inf
+	decodeInvalid           bool // accept numbers outside JSON, such as 0x10 and inf
 }
 
 var defaultJSON = jsonConfig{
@@ -23,13 +23,13 @@ var defaultJSON = jsonConfig{
 }
 
 const (
-	// maxJSONDepth bounds tables in each other whatever a script has configured, as the stack of Lua does in Redis.
+	// maxJSONDepth limits nesting regardless of a script's settings, as the Lua stack does in Redis.
 	maxJSONDepth = 8000
-	// shortItem is room for any value but a string, with the punctuation around it.
+	// shortItem is enough space for any value other than a string, including its punctuation.
 	shortItem = 32
 )
 
-// openJSON fills the table cjson.
+// openJSON populates the cjson table.
 func (w *world) openJSON(t *lua.Table) {
 	s, c := w.state, &w.json
 	s.Register(t, lua.Functions{
@@ -71,7 +71,7 @@ func (w *world) openJSON(t *lua.Table) {
 	t.SetString(s, "_VERSION", lua.String("2.1.0"))
 }
 
-// options checks the number of arguments, and makes it the most that there may be.
+// options checks that there are at most maxVal arguments, and pads them with nil to that number.
 func options(t *lua.Thread, args []lua.Value, most int) []lua.Value {
 	if len(args) > most {
 		t.ArgError(most, "found too many arguments")
@@ -79,7 +79,7 @@ func options(t *lua.Thread, args []lua.Value, most int) []lua.Value {
 	return append(make([]lua.Value, 0, most), args...)[:most]
 }
 
-// number sets an option that is a number, when the argument is given, and returns what it is.
+// numberOption sets a numeric option if the argument is given, and returns its value.
 func number(t *lua.Thread, args []lua.Value, i int, option *int, least, most int) lua.Value {
 	if !args[i].IsNil() {
 		n := t.CheckInt(args, i)
@@ -91,7 +91,7 @@ func number(t *lua.Thread, args []lua.Value, i int, option *int, least, most int
 	return lua.Int(*option)
 }
 
-// switched does the same for an option that is on or off.
+// boolOption is like numberOption for an on/off option.
 func switched(t *lua.Thread, args []lua.Value, i int, option *bool) lua.Value {
 	if !args[i].IsNil() {
 		*option = word(t, args, i, "off", "on") == "on"
@@ -99,7 +99,7 @@ func switched(t *lua.Thread, args []lua.Value, i int, option *bool) lua.Value {
 	return lua.Bool(*option)
 }
 
-// word is an argument that is one of some words, or a boolean for the first two of them.
+// enumArg returns an argument that must be one of words. false and true select the first two.
 func word(t *lua.Thread, args []lua.Value, i int, words ...string) string {
 	if args[i].Kind() == lua.KindBool {
 		if args[i].Truth() {
@@ -195,8 +195,8 @@ func (e *encoder) number(v lua.Value) {
 	e.b = lua.AppendGeneral(e.b, f, e.c.precision, false)
 }
 
-// arrayLength is the greatest index of a table that has only positive integers as keys, and not too few of them for that; else it is 0.
-// It makes room for the strings of an array.
+// arrayLength returns the largest index of a table whose keys are all positive integers and that is not too sparse;
+// otherwise it returns 0. For an array it also grows the buffer to fit its strings.
 func (e *encoder) arrayLength(v lua.Value) int {
 	most, items, size := 0.0, 0, 0
 	for k, item := range v.AsTable().All {
@@ -253,10 +253,10 @@ func (e *encoder) object(t *lua.Table) {
 	e.b = e.t.Append(e.b, "}")
 }
 
-// jsonEscapes are the characters that strings have escaped; 0 stands for \u00XX.
+// jsonEscapes maps characters to their short escapes. Other control characters are written as \u00XX.
 var jsonEscapes = map[byte]byte{'\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r', '"': '"', '/': '/', '\\': '\\'}
 
-// text appends a string, part by part.
+// text appends a quoted string, in chunks.
 func (e *encoder) text(s string) {
 	const part = 1 << 10
 	e.b = append(e.b, '"')

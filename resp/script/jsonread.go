@@ -7,7 +7,7 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// jsonToken is a kind of token, by the name that errors call it.
+// jsonToken is a token type, named as in error messages.
 type jsonToken string
 
 const (
@@ -24,12 +24,12 @@ const (
 	jsonEnd       jsonToken = "T_END"
 )
 
-// jsonSigns are the tokens of one character.
+// jsonPunctuation maps the single-character tokens.
 var jsonSigns = map[byte]jsonToken{
 	'{': jsonObject, '}': jsonObjectEnd, '[': jsonArray, ']': jsonArrayEnd, ':': jsonColon, ',': jsonComma, 0: jsonEnd,
 }
 
-// decoder reads JSON as the library cjson does, which takes a NUL for the end of the text.
+// decoder parses JSON as cjson does, which treats a NUL as the end of the input.
 type decoder struct {
 	t     *lua.Thread
 	c     *jsonConfig
@@ -71,7 +71,7 @@ func (d *decoder) char(i int) byte {
 	return 0
 }
 
-// next reads a token. What is none becomes an error's text, which is told when the token is looked at.
+// next reads a token. Invalid input sets tok to an error text, which is reported when the token is used.
 func (d *decoder) next() {
 	for c := d.char(d.pos); c == ' ' || c == '\t' || c == '\n' || c == '\r'; c = d.char(d.pos) {
 		d.pos++
@@ -107,7 +107,7 @@ func (d *decoder) next() {
 	}
 }
 
-// strangeNumber reports whether a text begins with a number that C reads and JSON does not have.
+// nonJSONNumber reports whether s starts with a number that C accepts but JSON does not.
 func strangeNumber(s string) bool {
 	if s[0] == '+' {
 		return true
@@ -182,7 +182,7 @@ func (d *decoder) escape(b []byte) ([]byte, bool) {
 	return b, false
 }
 
-// appendRune appends a code in UTF-8, also half of a pair.
+// appendRune appends a code point in UTF-8, even if it is a surrogate.
 func appendRune(b []byte, r rune) []byte {
 	if r >= 0xd800 && r < 0xe000 {
 		return append(b, 0xe0|byte(r>>12), 0x80|byte(r>>6)&0xbf, 0x80|byte(r)&0xbf)
@@ -190,7 +190,7 @@ func appendRune(b []byte, r rune) []byte {
 	return utf8.AppendRune(b, r)
 }
 
-// unicode reads \u with its four digits, or two of these that make a pair. It returns how many bytes they have: 0 when they are wrong.
+// unicode parses a \uXXXX escape or a surrogate pair of them. It also returns their length, or 0 if they are invalid.
 func (d *decoder) unicode() (rune, int) {
 	high, ok := d.hex4(d.pos + 2)
 	if !ok {
@@ -225,7 +225,7 @@ func (d *decoder) hex4(at int) (rune, bool) {
 	return r, true
 }
 
-// value makes a value of the present token and what belongs to it.
+// value parses the value that starts at the current token.
 func (d *decoder) value() lua.Value {
 	if d.steps++; d.steps&0xfff == 0 {
 		d.t.Tick()

@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// A library whose functions only read its local variables is loaded into any number of worlds, and runs in parallel.
-// Once a function has changed one, the library is stateful: it lives in one world of its own, which one caller at a
-// time leases. The caller says afterwards whether the changes count, since a run may be dropped and repeated.
+// A library whose functions only read its local variables is loaded into any number of interpreters and runs in
+// parallel. Once a function modifies one, the library is stateful: it lives in a single dedicated interpreter, which
+// one caller at a time leases. The caller then commits or rolls back the changes, since a run may be discarded and
+// retried.
 
-// home is the world of a stateful library.
+// home holds the dedicated interpreter of a stateful library.
 type home struct {
 	stateful atomic.Bool
-	busy     chan struct{} // has an element while the library is leased; guards world
+	busy     chan struct{} // full while the library is leased; guards interp
 	world    *world        // nil before the first lease
 }
 
-// largeLibrary is how many bytes a library may allocate while it loads and still be loaded into many worlds.
+// largeLibrary is the most bytes that a library may allocate while loading without being treated as stateful.
 const largeLibrary = 256 << 10
 
 // Stateful reports whether the functions of the library have to run in a Lease.
@@ -28,7 +29,7 @@ type Lease struct {
 	engine  *Engine
 }
 
-// Lease waits until a library is free, for a time at most. It returns nil when that has passed.
+// Lease waits until the library is free and leases it. It returns nil on timeout.
 func (e *Engine) Lease(l *Library, timeout time.Duration) *Lease {
 	select {
 	case l.home.busy <- struct{}{}:
@@ -48,10 +49,10 @@ func (e *Engine) Lease(l *Library, timeout time.Duration) *Lease {
 	return &Lease{Library: l, engine: e}
 }
 
-// Start returns a run for a function of the library. It is to be closed before the next, and before End.
+// Start returns a Run for one of the library's functions. It must be closed before the next Start and before End.
 func (l *Lease) Start() *Run { return &Run{engine: l.engine, world: l.Library.home.world} }
 
-// End gives the library back. Without commit its variables are as before the lease.
+// End releases the library. Unless commit is true, its variables are rolled back to their state before the lease.
 func (l *Lease) End(commit bool) {
 	state := l.Library.home.world.state
 	if commit {

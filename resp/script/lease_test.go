@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Concurrent callers of a stateful library lose no change, and leave none of a lease that is not committed.
+// Concurrent callers of a stateful library lose no committed change, and uncommitted leases leave no trace.
 func TestLeases(t *testing.T) {
 	e, call := NewEngine(limited), func() *Call { return &Call{Proto: 2, Host: fixedHost{}} }
 	first := e.Start()

@@ -7,10 +7,10 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// Library is a set of functions that FUNCTION LOAD brought.
+// Library is a set of functions loaded by FUNCTION LOAD.
 type Library struct {
 	Name string
-	// Code is all of its text, the first line included.
+	// Code is the full source, including the shebang line.
 	Code string
 	// Functions are in the order in which they were registered.
 	Functions []Function
@@ -23,11 +23,11 @@ type Library struct {
 type Function struct {
 	Name        string
 	Description string
-	Described   bool // Description is given, be it empty
+	Described   bool // a description was given, possibly an empty one
 	Flags       Flags
 }
 
-// Function returns the one with a name.
+// Function returns the function with the given name.
 func (l *Library) Function(name string) (Function, bool) {
 	for _, f := range l.Functions {
 		if f.Name == name {
@@ -49,7 +49,7 @@ func validName(name string) bool {
 	return name != ""
 }
 
-// metadata reads the first line of a library: #!lua name=…
+// metadata parses the first line of a library: #!lua name=…
 func metadata(code string) (name, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", "", errors.New("ERR Missing library metadata")
@@ -83,8 +83,8 @@ func metadata(code string) (name, body string, err error) {
 	return name, code[end:], nil
 }
 
-// Load compiles a library and runs it, so that it registers its functions. The error's text is what the client is told. Stop of the run
-// ends it.
+// Load compiles a library and runs it to register its functions. The error's text is the reply to the client. Stop
+// aborts it.
 func (r *Run) Load(code string, host Host) (*Library, error) {
 	name, body, err := metadata(code)
 	if err != nil {
@@ -109,10 +109,10 @@ func (r *Run) Load(code string, host Host) (*Library, error) {
 	return l, nil
 }
 
-// maxLibraries bounds the libraries that a world keeps loaded.
+// maxLibraries limits the libraries that an interpreter keeps loaded.
 const maxLibraries = 64
 
-// callback returns a function of a library, which is loaded into the world when it was not.
+// callback returns a library's function, loading the library into the interpreter if needed.
 func (w *world) callback(l *Library, name string) (lua.Value, error) {
 	functions, ok := w.libraries[l]
 	if !ok {
@@ -135,7 +135,7 @@ func (w *world) callback(l *Library, name string) (lua.Value, error) {
 	return functions[name], nil
 }
 
-// load runs the text of a library in the world, and returns the functions that it has registered.
+// load runs a library's code in the interpreter and returns the functions it registered.
 func (w *world) load(l *Library) (map[string]lua.Value, error) {
 	s := w.state
 	functions := map[string]lua.Value{}
@@ -152,7 +152,7 @@ func (w *world) load(l *Library) (map[string]lua.Value, error) {
 	return functions, nil
 }
 
-// loadError is what the client of FUNCTION LOAD is told of an error of the library's code.
+// loadError converts an error in a library's code to the reply of FUNCTION LOAD.
 func loadError(err error) error {
 	if stopped, ok := errors.AsType[*lua.Stopped](err); ok {
 		return errors.New("ERR Error registering functions: ERR " + stopped.Text)
@@ -161,7 +161,7 @@ func loadError(err error) error {
 	return errors.New("ERR Error registering functions: " + errorText(fault.Value))
 }
 
-// libraryGlobals are what there is while a library is loaded: the table redis, with little in it.
+// libraryGlobals returns the globals visible while a library loads: only a reduced redis table.
 func (w *world) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.Table {
 	s := w.state
 	redis, globals, meta := s.NewTable(0, 0), s.NewTable(0, 1), s.NewTable(0, 1)
@@ -193,7 +193,7 @@ func (w *world) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.
 	return globals
 }
 
-// readFunction reads the arguments of redis.register_function: a name and a function, or a table that has them by names.
+// readFunction parses the arguments of redis.register_function: a name and a function, or a table of named arguments.
 func readFunction(t *lua.Thread, args []lua.Value) (f Function, callback lua.Value) {
 	switch len(args) {
 	case 1:

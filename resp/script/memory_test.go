@@ -13,15 +13,15 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// capped is the memory of the scripts here, and heapCap what the heap may grow by for one: the limit is checked every
-// 8 MB, and a buffer that grows exists twice for a moment.
+// capped is the memory limit of the scripts here, and heapCap the heap growth allowed for one: the limit is checked
+// every 8 MB, and a growing buffer briefly exists twice.
 const (
 	capped  = 16 << 20
 	heapCap = 8 * capped
 )
 
-// runCapped runs a script, for a time at most, and returns its reply and by how much the live heap has grown. It ends
-// a script that gets beyond heapCap.
+// runCapped runs a script with a timeout, and returns its reply and the growth of the live heap. It stops a script that
+// exceeds heapCap.
 func runCapped(text string, timeout time.Duration) (reply string, grown int) {
 	s, err := Compile(text)
 	if err != nil {
@@ -54,7 +54,7 @@ func runCapped(text string, timeout time.Duration) (reply string, grown int) {
 	return string(b[:min(len(b), 300)]), <-most
 }
 
-// prelude has values that take little memory and stand for much.
+// prelude defines values that take little memory but expand to a lot.
 const prelude = `local big, many, cycle, wide = string.rep("x", 2^20), {}, {}, {}
 for i = 1, 7000 do many[i] = big end
 cycle[1], cycle.again = cycle, cycle
@@ -166,7 +166,7 @@ func TestSizesAreCheckedBeforeAllocating(t *testing.T) {
 	}
 }
 
-// Garbage counts against Call.Quick too: it is work that others wait for.
+// Garbage counts against Call.Quota too, because other commands wait for that work.
 func TestQuickCountsAllThatIsAllocated(t *testing.T) {
 	s, err := Compile(`for i = 1, tonumber(ARGV[1]) do local s = string.rep("x", 1e5) end`)
 	if err != nil {

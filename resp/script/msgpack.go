@@ -7,13 +7,13 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// maxPackDepth bounds tables in each other: deeper ones become nil.
+// maxPackDepth limits table nesting; deeper tables are packed as nil.
 const maxPackDepth = 16
 
-// longestHeader is the most bytes that stand before a string.
+// maxHeader is the maximum size of a string's header.
 const longestHeader = 5
 
-// openMessagePack makes the table cmsgpack.
+// openMessagePack creates the cmsgpack table.
 func openMessagePack(s *lua.State) {
 	t := s.Library("cmsgpack", lua.Functions{
 		"pack":   pack,
@@ -47,8 +47,8 @@ func pack(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return(t.Finish(p.b))
 }
 
-// header appends a length: in the first byte when it is below small, else behind one of the codes for 8, 16 and 32 bits. A code of 0 is
-// none.
+// header appends a length: in the first byte if it is below small, otherwise after the code for 8, 16 or 32 bits. A
+// code8 of 0 means that the type has no 8-bit form.
 func (p *packer) header(n, small int, first, code8, code16, code32 byte) {
 	switch {
 	case n < small:
@@ -124,7 +124,7 @@ func (p *packer) integer(n int64) {
 	}
 }
 
-// table packs a table as an array when its keys are the integers from 1 to their number.
+// table packs a table as an array if its keys are exactly 1 to n, and as a map otherwise.
 func (p *packer) table(t *lua.Table, depth int) {
 	n, size, most, array := 0, 0, 0.0, true
 	for k, v := range t.All {

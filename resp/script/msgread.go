@@ -7,16 +7,16 @@ import (
 	"github.com/kindredkv/kindred/internal/lua"
 )
 
-// unpacker reads what pack has written, and all else of MessagePack but its extensions.
+// unpacker decodes MessagePack, except for the bin and ext types.
 type unpacker struct {
 	t     *lua.Thread
 	s     string
 	pos   int
-	held  int // values that wait for others, as Lua would hold them
+	held  int // number of values that the C implementation would have on the Lua stack
 	steps int
 }
 
-// unpack returns the values in a string: all of them, or with a limit or an offset the next offset before them.
+// unpack returns the values in a string. With a limit or an offset, they are preceded by the next offset.
 func unpack(t *lua.Thread, args []lua.Value, limit, offset int) []lua.Value {
 	u := unpacker{t: t, s: t.CheckString(args, 0)}
 	all := limit == 0 && offset == 0

@@ -10,7 +10,7 @@ import (
 	"github.com/kindredkv/kindred/internal/testkit"
 )
 
-// programs draws random programs. They end: their loops count, and their functions call only those before them.
+// programs generates random programs. They terminate: loops are bounded, and functions call only earlier ones.
 type programs struct {
 	values
 	b         strings.Builder
@@ -18,7 +18,7 @@ type programs struct {
 	functions int
 	made      int
 	loops     int
-	inside    int // functions around
+	inside    int // number of enclosing functions
 }
 
 func (p *programs) line(format string, args ...any) { fmt.Fprintf(&p.b, format+"\n", args...) }
@@ -188,7 +188,7 @@ func TestProgramsBehaveLikeRedis(t *testing.T) {
 	}
 }
 
-// Random programs do the same under a debugger, whatever it is asked at each line.
+// Random programs behave the same under the debugger, whatever commands it gets at each line.
 func TestProgramsUnderTheDebugger(t *testing.T) {
 	engine := NewEngine(256 << 20)
 	p := &programs{values: values{rand.New(rand.NewPCG(testkit.Seed, 1))}}

@@ -9,13 +9,13 @@ import (
 	"github.com/kindredkv/kindred/internal/mem"
 )
 
-// reader makes values of Lua of a reply. The store made it, so it is well formed.
+// reader converts a RESP reply to Lua values. The reply comes from the store, so it is well formed.
 type reader struct {
 	t *lua.Thread
 	b []byte
 }
 
-// line takes the rest of the line.
+// line consumes the remainder of the line.
 func (r *reader) line() []byte {
 	end := bytes.IndexByte(r.b, '\r')
 	line := r.b[:end]
@@ -80,7 +80,7 @@ func (r *reader) value() lua.Value {
 	panic("script: a reply of an unknown type: " + string(kind))
 }
 
-// single is a table of one field.
+// single returns a table with one field.
 func (r *reader) single(name string, v lua.Value) lua.Value {
 	t := r.t.State.NewTable(0, 1)
 	t.SetString(r.t.State, name, v)
@@ -102,7 +102,7 @@ func (r *reader) array() lua.Value {
 	if n < 0 {
 		return lua.False
 	}
-	size := 0 // of the array that n values would make one by one
+	size := 0 // the array size that n separate appends would produce
 	if n > 0 {
 		for size = 1; size < n; size *= 2 {
 		}

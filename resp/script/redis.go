@@ -9,7 +9,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// The version that redis.REDIS_VERSION tells.
+// The version that redis.REDIS_VERSION reports.
 const (
 	Version       = "7.4.0"
 	versionNumber = 7<<16 | 4<<8
@@ -17,18 +17,18 @@ const (
 
 var started = time.Now()
 
-// osClock measures how long something takes, as os.clock does.
+// osClock implements os.clock, for measuring elapsed time.
 func osClock(t *lua.Thread, _ []lua.Value) []lua.Value {
 	return t.Return(lua.Number(time.Since(started).Seconds()))
 }
 
-// What redis.set_repl takes. Kindred replicates what a script changes, whatever it says.
+// The flags of redis.set_repl. Kindred replicates a script's writes regardless of them.
 const (
 	replAOF     = 1
 	replReplica = 2
 )
 
-// openRedis makes the table redis.
+// openRedis creates the redis table.
 func (w *world) openRedis() {
 	s := w.state
 	t := s.Library("redis", lua.Functions{
@@ -53,7 +53,7 @@ func (w *world) openRedis() {
 	}
 }
 
-// setConstants sets those that scripts have, and libraries while they are loaded.
+// setConstants sets the constants available both to scripts and to loading libraries.
 func setConstants(s *lua.State, t *lua.Table) {
 	for name, value := range map[string]int{
 		"LOG_DEBUG": LogDebug, "LOG_VERBOSE": LogVerbose, "LOG_NOTICE": LogNotice, "LOG_WARNING": LogWarning,
@@ -64,14 +64,14 @@ func setConstants(s *lua.State, t *lua.Table) {
 	t.SetString(s, "REDIS_VERSION", lua.String(Version))
 }
 
-// errorTable is what redis.pcall returns for an error, and redis.call raises. A text without a code gets the code ERR.
+// errorTable builds the error value that redis.pcall returns and redis.call raises.
 func errorTable(t *lua.Thread, text string) lua.Value {
 	e := t.State.NewTable(0, 1)
 	e.SetString(t.State, "err", t.NewString(text))
 	return lua.TableValue(e)
 }
 
-// raise ends a function of the table redis by an error.
+// raise raises an ERR error from a function of the redis table.
 func raise(t *lua.Thread, text string) { t.Throw(errorTable(t, "ERR "+text)) }
 
 func (w *world) redisCall(t *lua.Thread, args []lua.Value) []lua.Value {
@@ -87,7 +87,7 @@ func (w *world) redisPcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return(v)
 }
 
-// run has the host run a command. It reports whether the value is an error.
+// run runs a command on the host, and reports whether the result is an error.
 func (w *world) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) {
 	command, fault := w.command(args)
 	if fault != "" {
@@ -105,7 +105,7 @@ func (w *world) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) 
 	return r.value(), len(reply) > 0 && reply[0] == '-'
 }
 
-// command makes a command of values.
+// command converts Lua values to command arguments.
 func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 	if len(args) == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
@@ -135,17 +135,17 @@ func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 	return command, ""
 }
 
-// maxNumber bounds the length of a number as an argument.
+// maxNumber is the maximum length of a number formatted as an argument.
 const maxNumber = 32
 
 func appendNumber(b []byte, f float64) []byte {
 	if f == 0 {
-		return append(b, '0') // also of -0
+		return append(b, '0') // also for -0
 	}
 	return resp.AppendDouble(b, f)
 }
 
-// longestLog is where a line of the log is cut off.
+// maxLogLine is the length at which a log line is truncated.
 const longestLog = 64 << 10
 
 func (w *world) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {

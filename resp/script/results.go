@@ -9,18 +9,18 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// results writes what a script returns as a reply.
+// results encodes a script's return value as a reply.
 type results struct {
 	w     *world
 	out   *resp.Writer
-	start int // of the reply in the buffer
+	start int // offset of the reply in the buffer
 	depth int
 }
 
-// maxReplyDepth bounds tables in each other: Lua has that much room for them.
+// maxReplyDepth limits table nesting to what fits the Lua stack in Redis.
 const maxReplyDepth = 7990
 
-// write appends a value. It returns why the script has to be ended when the reply can't be made.
+// write appends a value. If the reply cannot be built, it returns the reason for aborting the script.
 func (r *results) write(v lua.Value) (fault string) {
 	if r.depth >= maxReplyDepth {
 		r.out.Error("ERR reached lua stack limit")
@@ -53,7 +53,7 @@ func (r *results) write(v lua.Value) (fault string) {
 	return fault
 }
 
-// reserve makes room for n more bytes and a short item, or returns why the script has to be ended.
+// reserve grows the buffer for n more bytes and a short item, or returns the reason for aborting the script.
 func (r *results) reserve(n int) (fault string) {
 	written := len(r.out.Buf) - r.start
 	switch size := written + n; {
@@ -70,7 +70,7 @@ func (r *results) reserve(n int) (fault string) {
 	return ""
 }
 
-// toInteger drops the fraction, as C does: what does not fit is the smallest integer.
+// toInteger truncates as a C cast does: out-of-range values become the minimum integer.
 func toInteger(f float64) int64 {
 	if f >= 1<<63 || f < -1<<63 || f != f {
 		return math.MinInt64
@@ -80,14 +80,14 @@ func toInteger(f float64) int64 {
 
 var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 
-// table writes a table: by one of the fields that mark a type, or as an array up to its first nil.
+// table writes a table as the type that a special field selects, or else as an array up to its first nil.
 func (r *results) table(t *lua.Table) (fault string) {
 	if s := t.GetString("err"); s.Kind() == lua.KindString {
 		r.out.Error(errorText(lua.TableValue(t)))
 		return ""
 	}
 	if s := t.GetString("ok"); s.Kind() == lua.KindString {
-		text, _, _ := strings.Cut(s.Str(), "\x00") // a string of C
+		text, _, _ := strings.Cut(s.Str(), "\x00") // as a C string
 		r.out.SimpleString(lineBreaks.Replace(text))
 		return ""
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// Flags are what a script says of itself.
+// Flags are the flags that a script or function declares.
 type Flags uint8
 
 // The flags of scripts and functions.
@@ -21,14 +21,14 @@ const (
 	AllowStale
 	NoCluster
 	AllowCrossSlot
-	// Undeclared is set for a script without a line #!lua. It may do all that scripts could before they had flags.
+	// Undeclared is set for a script without a #!lua line, which has the permissions of scripts before Redis 7.
 	Undeclared
 )
 
 // flagNames are the names of the flags, by bit.
 var flagNames = [...]string{"no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"}
 
-// Names are the names of the flags that are set.
+// Names returns the names of the flags that are set.
 func (f Flags) Names() []string {
 	var names []string
 	for i, name := range flagNames {
@@ -50,7 +50,7 @@ func flagOf(name string) (Flags, bool) {
 
 // Script is a compiled script.
 type Script struct {
-	// SHA is what EVALSHA calls the script by: 40 hexadecimal digits.
+	// SHA identifies the script for EVALSHA: 40 hexadecimal digits.
 	SHA   string
 	Text  string
 	Flags Flags
@@ -58,16 +58,16 @@ type Script struct {
 	program *lua.Program
 }
 
-// SHA returns the name of a text for EVALSHA.
+// SHA returns the SHA1 of a script's source, as used by EVALSHA.
 func SHA(text string) string {
 	sum := sha1.Sum([]byte(text))
 	return hex.EncodeToString(sum[:])
 }
 
-// scriptChunk is what errors call the text of a script.
+// scriptChunk is a script's chunk name in error messages.
 const scriptChunk = "@user_script"
 
-// Compile compiles a script. The error's text is what the client is told.
+// Compile compiles a script. The error's text is the reply to the client.
 func Compile(text string) (*Script, error) {
 	flags, body, err := shebang(text)
 	if err != nil {
@@ -89,7 +89,7 @@ func FlagsOf(text []byte) Flags {
 	return flags
 }
 
-// shebang reads the line #!lua flags=… of a script. What is behind it keeps its line numbers.
+// shebang parses a script's "#!lua flags=…" line. The returned body keeps its line numbers.
 func shebang(text string) (Flags, string, error) {
 	if !strings.HasPrefix(text, "#!") {
 		return Undeclared, text, nil
@@ -122,7 +122,7 @@ func shebang(text string) (Flags, string, error) {
 	return flags, text[end:], nil
 }
 
-// splitWords cuts a line into words by the rules of inline commands. It returns none when the quotes in it are wrong.
+// splitWords splits a line by the rules of inline commands. It returns nil if the quoting is invalid.
 func splitWords(line string) []string {
 	parts, ok := resp.SplitWords([]byte(line))
 	if !ok {

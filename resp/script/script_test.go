@@ -14,7 +14,7 @@ func run(t *testing.T, e *Engine, text string) string {
 	return strings.TrimSuffix(string(evaluate(e, text, fixedHost{[]byte("$5\r\nvalue\r\n")}, 2)), "\r\n")
 }
 
-// TestNumbersAsArguments has what redis-server 7.0 writes otherwise than 7.2.
+// TestNumbersAsArguments covers numbers that redis-server 7.0 formats differently from 7.2.
 func TestNumbersAsArguments(t *testing.T) {
 	host := &argsHost{}
 	evaluate(NewEngine(limited), `redis.call("x", 0.1, 3, -0, 1e20, 1e300, 2^53, 1/0, 12.5)`, host, 2)
@@ -37,7 +37,7 @@ func (h *argsHost) Call(args [][]byte, _ uint8) []byte {
 	return []byte("+OK\r\n")
 }
 
-// TestHostileScriptsEnd runs what takes all time or memory where nothing bounds it. Each has to end by an error of its own.
+// TestHostileScriptsEnd runs scripts that would use unbounded time or memory. Each must fail with its own error.
 func TestHostileScriptsEnd(t *testing.T) {
 	deep := func(open, inner, closing string, n int) string {
 		return "return " + strings.Repeat(open, n) + inner + strings.Repeat(closing, n)
@@ -80,7 +80,7 @@ func TestHostileScriptsEnd(t *testing.T) {
 	}
 }
 
-// startedHost tells when the script has called a command.
+// startedHost signals when the script has called a command.
 type startedHost struct {
 	fixedHost
 	started chan struct{}
@@ -164,7 +164,7 @@ func TestHostEndsScript(t *testing.T) {
 	}
 }
 
-// TestRunsAreApart has scripts that leave something in the world, and others that would see it.
+// TestRunsAreIsolated runs scripts that leave state in the interpreter, followed by scripts that would see it.
 func TestRunsAreApart(t *testing.T) {
 	e := NewEngine(limited)
 	for _, c := range []struct{ first, second, want string }{

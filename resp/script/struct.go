@@ -13,7 +13,7 @@ const (
 	maxStructAlign = 8
 )
 
-// layout reads a format of the library struct, option by option.
+// layout parses a format string of the struct library, one option at a time.
 type layout struct {
 	t      *lua.Thread
 	format string
@@ -26,7 +26,7 @@ func newLayout(t *lua.Thread, args []lua.Value) *layout {
 	return &layout{t, format, binary.LittleEndian, 1}
 }
 
-// next returns the next option, its size, and how many bytes stand before it for its alignment at a place.
+// next returns the next option, its size, and the padding needed to align it at offset at.
 func (l *layout) next(at int) (option byte, size, before int) {
 	option, l.format = l.format[0], l.format[1:]
 	switch option {
@@ -65,7 +65,7 @@ func (l *layout) number(missing int) int {
 	return n
 }
 
-// control does what an option says that is no item.
+// control applies an option that produces no item.
 func (l *layout) control(option byte) {
 	switch option {
 	case ' ':
@@ -124,9 +124,9 @@ var structFunctions = lua.Functions{"pack": structPack, "unpack": structUnpack, 
 
 func structPack(t *lua.Thread, args []lua.Value) []lua.Value {
 	l := newLayout(t, args)
-	args = append(args[:len(args):len(args)], lua.Nil) // what is missing is nil
+	args = append(args[:len(args):len(args)], lua.Nil) // a missing argument is nil
 	var b []byte
-	at, arg := 0, 1 // at counts a byte more for each s than the text has: its size is the string's
+	at, arg := 0, 1 // at is the offset for alignment
 	for l.format != "" {
 		option, size, before := l.next(at)
 		t.Tick()

@@ -11,22 +11,22 @@ import (
 	"github.com/kindredkv/kindred/resp"
 )
 
-// world is a state of Lua with all that Redis gives to scripts.
+// interp is a Lua interpreter with the libraries that Redis provides to scripts.
 type world struct {
 	state     *lua.State
-	memory    int                               // that a script may hold, and its result have
-	libraries map[*Library]map[string]lua.Value // the functions of those that were loaded here
+	memory    int                               // limit on a script's memory and on the size of its result
+	libraries map[*Library]map[string]lua.Value // functions of the libraries loaded here
 	json      jsonConfig
 
-	own bool // it is that of one stateful library
+	own bool // dedicated to one stateful library
 
 	debugger *debugger // nil in most runs
 
 	call     *Call
-	proto    uint8 // what redis.call replies in
-	gone     bool  // the host has ended the script
-	outgrown bool  // the result is beyond Call.Quick
-	room     *Room // for the commands of this run
+	proto    uint8 // RESP version of the replies to redis.call
+	gone     bool  // the host aborted the script
+	outgrown bool  // the result exceeds Call.Quota
+	room     *Room // holds the arguments of this run's commands
 }
 
 func (e *Engine) newWorld() *world {
@@ -48,7 +48,7 @@ func (e *Engine) newWorld() *world {
 	return w
 }
 
-// missingGlobal is run when a script reads a global that there is not.
+// missingGlobal is called when a script reads an undefined global.
 func missingGlobal(t *lua.Thread, args []lua.Value) []lua.Value {
 	name, ok := args[1].AsString()
 	if !ok {
@@ -58,10 +58,10 @@ func missingGlobal(t *lua.Thread, args []lua.Value) []lua.Value {
 	return nil
 }
 
-// pcall is Lua's, but that it gives the text of an error that a command has returned.
+// pcall is like Lua's pcall, but returns a command's error as its text instead of a table.
 func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) == 0 {
-		args = []lua.Value{lua.True} // Redis has that in its place, and can't call it
+		args = []lua.Value{lua.True} // Redis has true in that stack slot, and fails to call it
 	}
 	results, err := t.Try(args[0], args[1:]...)
 	var fault lua.Error
@@ -78,7 +78,7 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 }
 
 func (w *world) begin(c *Call) {
-	if w.call != nil { // else it is as forget has left it
+	if w.call != nil { // otherwise reset has already renewed it
 		w.state.Renew()
 	}
 	w.call, w.proto, w.gone, w.outgrown = c, 2, false, false
@@ -88,7 +88,7 @@ func (w *world) begin(c *Call) {
 	}
 }
 
-// forget lets go of what the last run had.
+// reset releases the state of the last run.
 func (w *world) forget() {
 	w.state.Resume()
 	w.state.Renew()
@@ -99,7 +99,8 @@ func (w *world) forget() {
 	w.call, w.room = nil, nil
 }
 
-// sharedList is how many bytes the strings of a list may have to share their memory: each keeps all of it.
+// sharedList is the maximum total size of a list whose strings share one allocation; each of them keeps all of it
+// alive.
 const sharedList = 1 << 10
 
 // list makes a table of strings.
@@ -129,7 +130,7 @@ func (w *world) list(items [][]byte) lua.Value {
 	return lua.TableValue(t)
 }
 
-// reply appends what a run has come to, and reports whether the script was ended.
+// reply appends the outcome of a run, and reports whether the script was aborted.
 func (w *world) reply(b []byte, result lua.Value, err error, name string) (reply []byte, ended bool) {
 	if w.gone {
 		return b, true
@@ -148,7 +149,7 @@ func (w *world) reply(b []byte, result lua.Value, err error, name string) (reply
 	return out.Buf, ended
 }
 
-// failure is the text of an error that ends a script: it names the script, and the place where it happened.
+// failure formats an error that ends a script, with the script's name and the source position.
 func failure(err error, name string) string {
 	var text, source string
 	var line int
@@ -162,7 +163,7 @@ func failure(err error, name string) string {
 	}
 	switch {
 	case source != "":
-	case stopped != nil: // before it had begun
+	case stopped != nil: // stopped before it started
 		return fmt.Sprintf("%s script: %s.", text, name)
 	default:
 		return text
@@ -170,7 +171,7 @@ func failure(err error, name string) string {
 	return fmt.Sprintf("%s script: %s, on %s:%d.", text, name, source, line)
 }
 
-// errorText is what an error says: the field err of a table, or any other value behind the code ERR.
+// errorText returns the text of an error value: a table's err field, or any other value prefixed with ERR.
 func errorText(v lua.Value) string {
 	t := v.AsTable()
 	if t == nil {
