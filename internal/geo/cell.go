@@ -15,7 +15,7 @@ func cellAt(p Position, step int, limit float64) cell {
 }
 
 // cellOf returns the cell of a hash.
-func cellOf(hash uint64, step int) cell { return cell{gathered(hash >> 1), gathered(hash), step} }
+func cellOf(hash uint64, step int) cell { return cell{evenBits(hash >> 1), evenBits(hash), step} }
 
 // hash interleaves the coordinates: y in the even bits and x in the odd bits.
 func (c cell) hash() uint64 { return spread(c.y) | spread(c.x)<<1 }
@@ -32,7 +32,7 @@ func spread(n uint32) (out uint64) {
 }
 
 // evenBits extracts the even bits of n. It is the inverse of spread.
-func gathered(n uint64) uint32 {
+func evenBits(n uint64) uint32 {
 	n &= 0x5555555555555555
 	n = (n | n>>1) & 0x3333333333333333
 	n = (n | n>>2) & 0x0f0f0f0f0f0f0f0f

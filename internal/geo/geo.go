@@ -19,7 +19,8 @@ type Position struct{ Longitude, Latitude float64 }
 
 // Valid reports whether the position is within bounds.
 func (p Position) Valid() bool {
-	return p.Longitude >= -MaxLongitude && p.Longitude <= MaxLongitude && p.Latitude >= -MaxLatitude && p.Latitude <= MaxLatitude
+	return p.Longitude >= -MaxLongitude && p.Longitude <= MaxLongitude && p.Latitude >= -MaxLatitude &&
+		p.Latitude <= MaxLatitude
 }
 
 const (
@@ -84,7 +85,7 @@ func degrees(radians float64) float64 { return radians / (math.Pi / 180) }
 func (p Position) Distance(o Position) float64 {
 	v := math.Sin((radians(o.Longitude) - radians(p.Longitude)) / 2)
 	if v == 0 {
-		return northward(p.Latitude, o.Latitude)
+		return latitudeDistance(p.Latitude, o.Latitude)
 	}
 	from, to := radians(p.Latitude), radians(o.Latitude)
 	u := math.Sin((to - from) / 2)
@@ -94,4 +95,6 @@ func (p Position) Distance(o Position) float64 {
 }
 
 // latitudeDistance returns the distance in meters between two latitudes.
-func northward(from, to float64) float64 { return earthRadius * math.Abs(radians(to)-radians(from)) }
+func latitudeDistance(from, to float64) float64 {
+	return earthRadius * math.Abs(radians(to)-radians(from))
+}

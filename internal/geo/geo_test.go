@@ -50,7 +50,8 @@ func TestScoreIsAPosition(t *testing.T) {
 // Scores that are not geohashes must be handled safely.
 func TestAnyScore(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p := At(rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{math.Inf(1), math.Inf(-1), -1})).Draw(t, "score"))
+		p := At(rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{math.Inf(1), math.Inf(-1), -1})).Draw(t,
+			"score"))
 		if !p.Valid() {
 			t.Fatalf("%v", p)
 		}
@@ -72,7 +73,8 @@ func TestSearchFindsWhatIsNear(t *testing.T) {
 			s.Radius = size.Draw(t, "radius")
 		}
 		p := At(Position{
-			s.Center.Longitude + rapid.Float64Range(-5, 5).Draw(t, "east"), s.Center.Latitude + rapid.Float64Range(-5, 5).Draw(t, "north"),
+			s.Center.Longitude + rapid.Float64Range(-5, 5).Draw(t,
+				"east"), s.Center.Latitude + rapid.Float64Range(-5, 5).Draw(t, "north"),
 		}.Score())
 		_, within := s.Distance(p)
 		found := 0
@@ -88,9 +90,11 @@ func TestSearchFindsWhatIsNear(t *testing.T) {
 }
 
 // No range is searched twice, however large the shape.
-func TestPartsAreApart(t *testing.T) {
+func TestRangesAreDisjoint(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := Shape{Unit: 1, Center: anywhere(t, "center"), Radius: math.Pow(10, rapid.Float64Range(0, 9).Draw(t, "radius"))}
+		s := Shape{
+			Unit: 1, Center: anywhere(t, "center"), Radius: math.Pow(10, rapid.Float64Range(0, 9).Draw(t, "radius")),
+		}
 		ranges := s.Ranges()
 		for i, a := range ranges {
 			for _, b := range ranges[:i] {

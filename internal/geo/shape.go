@@ -25,7 +25,7 @@ func (s *Shape) Distance(p Position) (float64, bool) {
 		d := s.Center.Distance(p)
 		return d, d <= s.Radius*s.Unit
 	}
-	if northward(p.Latitude, s.Center.Latitude) > s.Height*s.Unit/2 {
+	if latitudeDistance(p.Latitude, s.Center.Latitude) > s.Height*s.Unit/2 {
 		return 0, false
 	}
 	if p.Distance(Position{s.Center.Longitude, p.Latitude}) > s.Width*s.Unit/2 {
@@ -100,7 +100,7 @@ func (s *Shape) Ranges() []Range {
 	var out []Range
 	last := center
 	for i, at := range [9][2]int{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}} {
-		if step >= 2 && center.covered(bounds, at[0], at[1]) {
+		if step >= 2 && center.skipsNeighbor(bounds, at[0], at[1]) {
 			continue
 		}
 		// If cells are so large that a row has only two, the neighbors on both sides are the same cell.
@@ -122,8 +122,8 @@ func (c cell) covers(bounds area) bool {
 
 // skipsNeighbor reports whether bounds ends inside the cell in the given direction, so that neighbor need not be
 // searched.
-func (c cell) covered(bounds area, east, north int) bool {
+func (c cell) skipsNeighbor(bounds area, east, north int) bool {
 	own := c.area()
-	return north < 0 && own.south < bounds.south || north > 0 && own.north > bounds.north ||
-		east < 0 && own.west < bounds.west || east > 0 && own.east > bounds.east
+	return (north < 0 && own.south < bounds.south) || (north > 0 && own.north > bounds.north) ||
+		(east < 0 && own.west < bounds.west) || (east > 0 && own.east > bounds.east)
 }

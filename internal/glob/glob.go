@@ -107,7 +107,7 @@ func within(from, to, c byte, fold bool) bool {
 }
 
 func equal(a, b byte, fold bool) bool {
-	return a == b || fold && lower(a) == lower(b)
+	return a == b || (fold && lower(a) == lower(b))
 }
 
 func lower(b byte) byte {

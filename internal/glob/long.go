@@ -72,7 +72,7 @@ func matchSegments(pattern, name string, fold bool) bool {
 			return false
 		}
 		if rest == "" {
-			return s.begins(name[len(name)-s.size:])
+			return s.isPrefixOf(name[len(name)-s.size:])
 		}
 		var end int
 		switch {
@@ -91,7 +91,7 @@ func matchSegments(pattern, name string, fold bool) bool {
 }
 
 // isPrefixOf reports whether the segment matches the start of name, which must be long enough.
-func (s segment) begins(name string) bool {
+func (s segment) isPrefixOf(name string) bool {
 	for p, n := 0, 0; p < len(s.text); n++ {
 		next, ok := matchOne(s.text, p, name[n], s.fold)
 		if !ok {
@@ -105,7 +105,7 @@ func (s segment) begins(name string) bool {
 // findShort returns the end of the segment's first occurrence, or -1. So do findLiteral and findWild.
 func (s segment) findShort(name string) int {
 	for n := 0; n+s.size <= len(name); n++ {
-		if s.begins(name[n:]) {
+		if s.isPrefixOf(name[n:]) {
 			return n + s.size
 		}
 	}

@@ -36,7 +36,7 @@ func hash(b []byte) uint64 {
 }
 
 // locate returns an element's register and rank.
-func place(element []byte) (register int, rank uint8) {
+func locate(element []byte) (register int, rank uint8) {
 	h := hash(element)
 	rest := h>>indexBits | 1<<(64-indexBits)
 	return int(h % Registers), uint8(bits.TrailingZeros64(rest)) + 1

@@ -26,7 +26,7 @@ func Add(text []byte, elements [][]byte) (out []byte, changed bool, err error) {
 		return nil, false, err
 	}
 	for _, e := range elements {
-		if s.raise(place(e)) {
+		if s.raise(locate(e)) {
 			changed = true
 		}
 	}
@@ -37,7 +37,7 @@ func addDense(text []byte, elements [][]byte) (out []byte, changed bool) {
 	out = slices.Clone(text)
 	packed := out[headerSize:]
 	for _, e := range elements {
-		if i, rank := place(e); getPacked(packed, i) < rank {
+		if i, rank := locate(e); getPacked(packed, i) < rank {
 			setPacked(packed, i, rank)
 			changed = true
 		}
@@ -152,16 +152,17 @@ func tau(x float64) float64 {
 // Check is a self-test: it counts sets of known size, and returns an error if an estimate is off by more than five
 // standard errors of 1.04/√16384.
 func Check() error {
-	const most, step = 1 << 18, 1 << 12
+	const total, step = 1 << 18, 1 << 12
 	text := New()
-	for n := 0; n < most; {
+	for n := 0; n < total; {
 		var more [][]byte
 		for range step {
 			more = append(more, binary.LittleEndian.AppendUint64(nil, uint64(n)))
 			n++
 		}
 		var err error
-		if text, _, err = Add(text, more); err != nil {
+		text, _, err = Add(text, more)
+		if err != nil {
 			return err
 		}
 		got, err := Count(text)

@@ -15,7 +15,8 @@ func someText(t *rapid.T, label string) ([]byte, map[string]bool) {
 	if rapid.Bool().Draw(t, label+" dense") {
 		text, _ = Dense(text)
 	}
-	base, n := rapid.IntRange(0, 3000).Draw(t, label+" from"), rapid.SampledFrom([]int{0, 1, 5, 300, 2500}).Draw(t, label+" size")
+	base, n := rapid.IntRange(0, 3000).Draw(t, label+" from"),
+		rapid.SampledFrom([]int{0, 1, 5, 300, 2500}).Draw(t, label+" size")
 	var elements [][]byte
 	for i := range n {
 		e := fmt.Sprint("element:", base+i)

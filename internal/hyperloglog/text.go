@@ -7,7 +7,7 @@ import (
 // Errors for invalid serialized sketches.
 var (
 	// ErrNotSketch means that the value is not a sketch.
-	ErrNone = errors.New("not a HyperLogLog")
+	ErrNotSketch = errors.New("not a HyperLogLog")
 	// ErrCorrupt means that the value has a valid header but invalid contents.
 	ErrCorrupt = errors.New("corrupted HyperLogLog")
 )
@@ -41,9 +41,9 @@ type sketch struct {
 func check(text []byte) error {
 	switch {
 	case len(text) < headerSize, string(text[:len(magic)]) != magic, text[encodingAt] > sparse:
-		return ErrNone
+		return ErrNotSketch
 	case text[encodingAt] == dense && len(text) != denseSize:
-		return ErrNone
+		return ErrNotSketch
 	default:
 		return nil
 	}

@@ -31,7 +31,8 @@ func (t *Thread) ArgError(i int, format string, args ...any) {
 			if n := t.named(f, int(in.a)); n != nil {
 				name = n.name
 				if n.kind == "method" {
-					if i--; i < 0 {
+					i--
+					if i < 0 {
 						t.Errorf("calling '%s' on bad self (%s)", name, why)
 					}
 				}
@@ -107,7 +108,7 @@ func (t *Thread) checkFunction(args []Value, i int) Value {
 // Tick aborts the script if Stop was called. Long-running native functions call it periodically.
 func (t *Thread) Tick() {
 	if t.State.stop.Load() != nil {
-		t.ended()
+		t.abortStopped()
 	}
 }
 

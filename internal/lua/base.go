@@ -114,7 +114,7 @@ var baseFunctions = Functions{
 		if table.meta != nil && !table.meta.getString(eventMetatable.name, eventMetatable.hash).IsNil() {
 			t.Errorf("cannot change a protected metatable")
 		}
-		t.change(table)
+		t.beforeWrite(table)
 		table.meta = args[1].AsTable()
 		return args[:1]
 	},
@@ -125,15 +125,15 @@ var baseFunctions = Functions{
 		if err != nil {
 			return t.Return2(False, err.(Error).Value)
 		}
-		return t.more(True, results)
+		return t.prepend(True, results)
 	},
 	"xpcall": func(t *Thread, args []Value) []Value {
 		handler := t.CheckAny(args, 1)
 		results, err := t.Try(args[0])
 		if err != nil {
-			return t.more(False, t.Call(handler, err.(Error).Value))
+			return t.prepend(False, t.Call(handler, err.(Error).Value))
 		}
-		return t.more(True, results)
+		return t.prepend(True, results)
 	},
 	"rawequal": func(t *Thread, args []Value) []Value {
 		t.CheckAny(args, 0)
@@ -166,7 +166,7 @@ var baseFunctions = Functions{
 	"tostring": func(t *Thread, args []Value) []Value {
 		v := t.CheckAny(args, 0)
 		if f := t.metamethod(v, &eventToString); !f.IsNil() {
-			return t.Return(t.first1(t.Call(f, v)))
+			return t.Return(t.firstResult(t.Call(f, v)))
 		}
 		return t.Return(String(v.text()))
 	},
@@ -200,7 +200,7 @@ var baseFunctions = Functions{
 const MaxResults = 8000
 
 // prepend returns first followed by rest.
-func (t *Thread) more(first Value, rest []Value) []Value {
+func (t *Thread) prepend(first Value, rest []Value) []Value {
 	if len(rest) < len(t.results) {
 		n := copy(t.results[1:], rest)
 		t.results[0] = first
@@ -212,7 +212,7 @@ func (t *Thread) more(first Value, rest []Value) []Value {
 func baseNext(t *Thread, args []Value) []Value {
 	k, v, ok := t.CheckTable(args, 0).Next(arg(args, 1))
 	if !ok {
-		t.fault("invalid key to 'next'")
+		t.runtimeError("invalid key to 'next'")
 	}
 	if k.IsNil() {
 		return t.Return(Nil)
@@ -285,7 +285,7 @@ func (t *Thread) load(src, chunk string) []Value {
 	if err != nil {
 		return t.Return2(Nil, err.(Error).Value)
 	}
-	loaded := &loadedText{bytes: 2*len(src) + len(chunk)}
+	loaded := &loadedChunk{bytes: 2*len(src) + len(chunk)}
 	loaded.add(p.main)
 	t.State.Reserve(loaded.bytes)
 	return t.Return((&Function{proto: p.main, env: t.env}).value())
@@ -299,7 +299,7 @@ func baseLoad(t *Thread, args []Value) []Value {
 	}
 	var b []byte
 	for {
-		v := t.first1(t.Call(reader))
+		v := t.firstResult(t.Call(reader))
 		if v.IsNil() {
 			break
 		}

@@ -17,7 +17,7 @@ const maxString = 512 << 20
 // CheckLength must be called before allocating a string of n bytes.
 func (t *Thread) CheckLength(n int) {
 	if n > maxString || n < 0 {
-		t.fault("string length overflow")
+		t.runtimeError("string length overflow")
 	}
 	t.State.Reserve(n)
 }
@@ -36,7 +36,7 @@ func (t *Thread) Grow(b []byte, n int) []byte {
 	t.frame.buffer = 0
 	t.State.Reserve(size)
 	if size > maxString {
-		t.fault("string length overflow")
+		t.runtimeError("string length overflow")
 	}
 	t.frame.buffer = size
 	return mem.Grow(b, size)

@@ -7,7 +7,7 @@ func (t *Thread) ensure(n int) {
 		return
 	}
 	if n > maxStack {
-		t.fault("stack overflow")
+		t.runtimeError("stack overflow")
 	}
 	size := max(2*len(t.stack), n+window)
 	t.State.Reserve(size * valueBytes)
@@ -19,7 +19,7 @@ func (t *Thread) ensure(n int) {
 // push pushes a call frame.
 func (t *Thread) push() *frame {
 	if t.depth >= maxDepth {
-		t.fault("stack overflow")
+		t.runtimeError("stack overflow")
 	}
 	t.depth++
 	f := t.frame.next
@@ -42,7 +42,7 @@ func (t *Thread) pop() {
 // argument.
 func (t *Thread) callable(at int, args *int) *Function {
 	if t.State.stop.Load() != nil {
-		t.ended()
+		t.abortStopped()
 	}
 	v := t.stack[at]
 	if v.Kind() == KindFunction {
@@ -134,7 +134,7 @@ func (t *Thread) invoke(at, args, want int) {
 func (t *Thread) execute() {
 	s := t.State
 	if s.nested >= maxNested {
-		t.fault("C stack overflow")
+		t.runtimeError("C stack overflow")
 	}
 	s.nested++
 	t.runs++
@@ -145,13 +145,13 @@ func (t *Thread) execute() {
 
 // Call calls a function from a native function. The results are valid until the next call.
 func (t *Thread) Call(fn Value, args ...Value) []Value {
-	at := t.place(fn, args)
+	at := t.pushCall(fn, args)
 	t.invoke(at, len(args), -1)
 	return t.stack[at:t.top]
 }
 
 // pushCall copies a function and its arguments above the current frame, and returns the function's stack index.
-func (t *Thread) place(fn Value, args []Value) int {
+func (t *Thread) pushCall(fn Value, args []Value) int {
 	at := t.frame.top
 	t.ensure(at + 1 + len(args))
 	t.stack[at] = fn
@@ -161,7 +161,7 @@ func (t *Thread) place(fn Value, args []Value) int {
 
 // Try is like Call, but catches errors. It does not catch a *Stopped, which aborts the whole script.
 func (t *Thread) Try(fn Value, args ...Value) (results []Value, err error) {
-	at := t.place(fn, args)
+	at := t.pushCall(fn, args)
 	defer t.restore(&err)()
 	t.invoke(at, len(args), -1)
 	return t.stack[at:t.top], nil
@@ -175,12 +175,12 @@ func (t *Thread) restore(err *error) func() {
 		if r == nil {
 			return
 		}
-		fault, ok := r.(Error)
+		raised, ok := r.(Error)
 		if !ok {
 			panic(r)
 		}
 		t.frame, t.depth, t.runs, t.State.nested = f, depth, runs, nested
-		*err = fault
+		*err = raised
 	}
 }
 

@@ -23,7 +23,7 @@ func (t *Thread) resume(co *Thread, args []Value) (results []Value, err error) {
 	case co == s.running || co == s.main || co.resumer != nil:
 		return nil, Error{Value: String("cannot resume non-suspended coroutine")}
 	case s.nested >= maxNested:
-		t.fault("C stack overflow")
+		t.runtimeError("C stack overflow")
 	}
 	if co.kept {
 		s.saveThread(co)
@@ -48,7 +48,7 @@ func (t *Thread) continueWith(args []Value) (err error) {
 	defer t.restore(&err)()
 	if fn := t.start; fn != nil {
 		t.start = nil
-		t.place(fn.value(), args)
+		t.pushCall(fn.value(), args)
 		t.invoke(0, len(args), -1)
 		return nil
 	}
@@ -61,8 +61,8 @@ func (t *Thread) continueWith(args []Value) (err error) {
 func (t *Thread) yield(args []Value) []Value {
 	caller := t.frame.prev
 	if t == t.State.main || t.runs != 1 || caller.fn == nil || caller.fn.proto == nil ||
-		caller.fn.proto.code[caller.pc-1].op != opCall && caller.fn.proto.code[caller.pc-1].op != opTail {
-		t.fault("attempt to yield across metamethod/C-call boundary")
+		(caller.fn.proto.code[caller.pc-1].op != opCall && caller.fn.proto.code[caller.pc-1].op != opTail) {
+		t.runtimeError("attempt to yield across metamethod/C-call boundary")
 	}
 	t.yielded, t.transfer = true, append([]Value(nil), args...)
 	return nil

@@ -22,21 +22,21 @@ func (e Error) Error() string {
 
 // chunkName returns a chunk's name for messages: name for "@name" and "=name", otherwise its first line.
 func chunkName(chunk string) string {
-	const most = 59
+	const maxVal = 59
 	if chunk == "" {
 		return `[string ""]`
 	}
 	switch chunk[0] {
 	case '=':
-		return chunk[1:min(len(chunk), most+1)]
+		return chunk[1:min(len(chunk), maxVal+1)]
 	case '@':
-		if len(chunk) > most+1-len("...") {
-			return "..." + chunk[len(chunk)-(most-len("...")):]
+		if len(chunk) > maxVal+1-len("...") {
+			return "..." + chunk[len(chunk)-(maxVal-len("...")):]
 		}
 		return chunk[1:]
 	}
 	line, _, more := strings.Cut(chunk, "\n")
-	if room := most - len(`[string "..."]`) - 1; more || len(line) > room {
+	if room := maxVal - len(`[string "..."]`) - 1; more || len(line) > room {
 		line = line[:min(len(line), room)] + "..."
 	}
 	return `[string "` + line + `"]`
@@ -97,16 +97,16 @@ func (t *Thread) Errorf(format string, args ...any) {
 }
 
 // runtimeError raises a VM error, prefixed with the position in the running function unless that is native.
-func (t *Thread) fault(format string, args ...any) {
+func (t *Thread) runtimeError(format string, args ...any) {
 	t.Throw(t.NewString(t.where(0) + fmt.Sprintf(format, args...)))
 }
 
 // typeError raises "attempt to ..." for a value, naming the variable that register reg came from if it is known.
 func (t *Thread) typeError(what string, v Value, reg int) {
 	if n := t.named(t.frame, reg); n != nil {
-		t.fault("attempt to %s %s '%s' (a %s value)", what, n.kind, n.name, v.Kind())
+		t.runtimeError("attempt to %s %s '%s' (a %s value)", what, n.kind, n.name, v.Kind())
 	}
-	t.fault("attempt to %s a %s value", what, v.Kind())
+	t.runtimeError("attempt to %s a %s value", what, v.Kind())
 }
 
 // named returns the name recorded for a register at a frame's current instruction, or nil.
@@ -124,7 +124,7 @@ func (t *Thread) named(f *frame, reg int) *note {
 }
 
 // abortStopped aborts the script with the text given to Stop.
-func (t *Thread) ended() { t.End(t.State.stop.Load().Text) }
+func (t *Thread) abortStopped() { t.End(t.State.stop.Load().Text) }
 
 // End aborts the script. The script cannot catch this.
 func (t *Thread) End(text string) {

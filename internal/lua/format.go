@@ -23,7 +23,8 @@ func format(t *Thread, args []Value) []Value {
 			b = append(b, f[i])
 			continue
 		}
-		if i++; i < len(f) && f[i] == '%' {
+		i++
+		if i < len(f) && f[i] == '%' {
 			b = append(b, '%')
 			continue
 		}
@@ -139,7 +140,8 @@ func (v verb) unsigned(b []byte, n uint64) []byte {
 	case 'u':
 		digits = strconv.FormatUint(n, 10)
 	case 'o':
-		if digits = strconv.FormatUint(n, 8); v.has('#') && n != 0 {
+		digits = strconv.FormatUint(n, 8)
+		if v.has('#') && n != 0 {
 			digits = "0" + digits
 		}
 	default:

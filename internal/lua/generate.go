@@ -23,9 +23,11 @@ func generate(fn *function, chunk string, traced bool) (p *proto, err error) {
 }
 
 func compileFunction(fn *function, chunk string, traced bool) *proto {
-	g := &generator{fn: fn, constants: map[Value]int32{}, strings: map[string]int32{}, line: fn.firstLine, proto: &proto{
-		chunk: chunk, where: chunkName(chunk), params: len(fn.params), vararg: fn.vararg, firstLine: fn.firstLine, lastLine: fn.last,
-	}}
+	g := &generator{fn: fn, constants: map[Value]int32{}, strings: map[string]int32{},
+		line: fn.firstLine, proto: &proto{
+			chunk: chunk, where: chunkName(chunk), params: len(fn.params), vararg: fn.vararg,
+			firstLine: fn.firstLine, lastLine: fn.last,
+		}}
 	g.traced = traced
 	params := fn.params
 	if fn.arg != nil {
@@ -316,7 +318,7 @@ func (g *generator) call(e *callExpr, want int) int {
 // values.
 func (g *generator) list(exprs []expr, want int) (count int, open bool) {
 	for i, e := range exprs {
-		if i < len(exprs)-1 || !several(e) {
+		if i < len(exprs)-1 || !isMultiValue(e) {
 			g.push(e)
 			if want >= 0 && i >= want { // evaluated for its effects
 				g.free--
@@ -350,7 +352,7 @@ func (g *generator) list(exprs []expr, want int) (count int, open bool) {
 }
 
 // isMultiValue reports whether an expression can yield any number of values.
-func several(e expr) bool {
+func isMultiValue(e expr) bool {
 	switch e.(type) {
 	case *callExpr, *varargExpr:
 		return true
@@ -367,7 +369,8 @@ func (g *generator) table(e *tableExpr, dst int) {
 	}
 	g.line = e.line
 	fixed := len(e.list)
-	open := fixed > 0 && several(e.list[fixed-1]) && (len(e.fields) == 0 || e.fields[len(e.fields)-1].before < fixed)
+	open := fixed > 0 && isMultiValue(e.list[fixed-1]) &&
+		(len(e.fields) == 0 || e.fields[len(e.fields)-1].before < fixed)
 	if open { // the final item yields a variable number of values
 		fixed--
 	}
@@ -395,7 +398,8 @@ func (g *generator) table(e *tableExpr, dst int) {
 			continue
 		}
 		g.push(e.list[i])
-		if pending++; pending == listFlush {
+		pending++
+		if pending == listFlush {
 			flush(false)
 		}
 	}

@@ -21,7 +21,7 @@ type saved struct {
 // Keep marks everything reachable from a function as kept, and sets the environment of the reachable functions to
 // globals.
 func (s *State) Keep(f Value, globals *Table) {
-	w := s.newWalker()
+	w := s.newScanner()
 	w.add(f)
 	w.keep(globals)
 }
@@ -29,12 +29,12 @@ func (s *State) Keep(f Value, globals *Table) {
 // Retain counts the values reachable from a kept function against the limit, even in runs that do not call it.
 func (s *State) Retain(f Value) {
 	s.roots = append(s.roots, f)
-	s.dueAtRenewal = -1 // forces a scan at the next Renew
+	s.nextScanAtRenewal = -1 // forces a scan at the next Renew
 }
 
 // keep marks all reachable values as kept, stopping at those already marked. If globals is not nil, it becomes the
 // environment of the functions.
-func (w *walker) keep(globals *Table) {
+func (w *scanner) keep(globals *Table) {
 	for v, ok := w.next(); ok; v, ok = w.next() {
 		var kept *bool
 		switch v.Kind() {
@@ -65,7 +65,7 @@ func (s *State) Commit() {
 	if !s.Changed() {
 		return
 	}
-	w := s.newWalker()
+	w := s.newScanner()
 	for _, u := range s.undo {
 		w.add(u.value)
 	}

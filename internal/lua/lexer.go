@@ -43,8 +43,10 @@ const (
 )
 
 var tokenNames = [...]string{
-	"<eof>", "<name>", "<string>", "<number>", "..", "...", "==", ">=", "<=", "~=", "and", "break", "do", "else", "elseif", "end",
-	"false", "for", "function", "if", "in", "local", "nil", "not", "or", "repeat", "return", "then", "true", "until", "while",
+	"<eof>", "<name>", "<string>", "<number>", "..", "...", "==", ">=", "<=", "~=", "and", "break", "do",
+	"else", "elseif", "end",
+	"false", "for", "function", "if", "in", "local", "nil", "not", "or", "repeat", "return", "then",
+	"true", "until", "while",
 }
 
 var keywords = func() map[string]token {
@@ -150,7 +152,7 @@ func (l *lexer) scan() token {
 			continue
 		case isLetter(c) || c == '_':
 			return l.name()
-		case isDigit(c) || c == '.' && isDigit(l.char(l.pos+1)):
+		case isDigit(c) || (c == '.' && isDigit(l.char(l.pos+1))):
 			return l.number()
 		case c == '"' || c == '\'':
 			return l.quoted(c)

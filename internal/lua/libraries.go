@@ -33,9 +33,11 @@ func extreme(before func(x, y float64) bool) Native {
 }
 
 var mathFunctions = Functions{
-	"abs": of1(math.Abs), "acos": of1(math.Acos), "asin": of1(math.Asin), "atan": of1(math.Atan), "atan2": of2(math.Atan2),
-	"ceil": of1(math.Ceil), "cos": of1(math.Cos), "cosh": of1(math.Cosh), "exp": of1(math.Exp), "floor": of1(math.Floor),
-	"fmod": of2(math.Mod), "mod": of2(math.Mod), "log": of1(math.Log), "log10": of1(math.Log10), "pow": of2(math.Pow),
+	"abs": of1(math.Abs), "acos": of1(math.Acos), "asin": of1(math.Asin), "atan": of1(math.Atan),
+	"atan2": of2(math.Atan2),
+	"ceil":  of1(math.Ceil), "cos": of1(math.Cos), "cosh": of1(math.Cosh), "exp": of1(math.Exp),
+	"floor": of1(math.Floor),
+	"fmod":  of2(math.Mod), "mod": of2(math.Mod), "log": of1(math.Log), "log10": of1(math.Log10), "pow": of2(math.Pow),
 	"sin": of1(math.Sin), "sinh": of1(math.Sinh), "sqrt": of1(math.Sqrt), "tan": of1(math.Tan), "tanh": of1(math.Tanh),
 	"deg": of1(func(x float64) float64 { return x / (pi / 180) }),
 	"rad": of1(func(x float64) float64 { return x * (pi / 180) }),
@@ -145,7 +147,7 @@ var coroutineFunctions = Functions{
 		if err != nil {
 			return t.Return2(False, err.(Error).Value)
 		}
-		return t.more(True, results)
+		return t.prepend(True, results)
 	},
 	"running": func(t *Thread, _ []Value) []Value {
 		if t == t.State.main {

@@ -152,7 +152,7 @@ func (t *Thread) run() {
 			case opLoop:
 				if s.stop.Load() != nil {
 					f.pc = pc
-					t.ended()
+					t.abortStopped()
 				}
 				pc = int(in.x)
 			case opTest:
@@ -178,7 +178,7 @@ func (t *Thread) run() {
 				x, y := r[in.a], r[in.b]
 				var is bool
 				if x.isNumber() && y.isNumber() {
-					is = x.float() < y.float() || in.op == opLe && x.float() == y.float()
+					is = x.float() < y.float() || (in.op == opLe && x.float() == y.float())
 				} else {
 					f.pc = pc
 					is = t.ordered(in.op, x, y)
@@ -245,11 +245,11 @@ func (t *Thread) run() {
 			case opForLoop:
 				if s.stop.Load() != nil {
 					f.pc = pc
-					t.ended()
+					t.abortStopped()
 				}
 				i, limit, step := r[in.a].float(), r[in.a+1].float(), r[in.a+2].float()
 				i += step
-				if step > 0 && i <= limit || step <= 0 && limit <= i {
+				if (step > 0 && i <= limit) || (step <= 0 && limit <= i) {
 					r[in.a] = Number(i)
 					r[in.a+3] = r[in.a]
 					pc = int(in.x)
@@ -373,7 +373,7 @@ func (t *Thread) prepareFor(r *[window]Value, a int) {
 	for i, what := range [...]string{"initial value", "limit", "step"} {
 		f, ok := r[a+i].AsNumber()
 		if !ok {
-			t.fault("'for' %s must be a number", what)
+			t.runtimeError("'for' %s must be a number", what)
 		}
 		r[a+i] = Number(f)
 	}

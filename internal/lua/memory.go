@@ -14,21 +14,21 @@ import (
 // Two kinds of live memory are not reachable by a scan: what a native function is building (see Grow and Build), and
 // what the embedder holds for the script (see HoldOutside).
 type memory struct {
-	limit        int
-	total        int // bytes allocated since the state was made
-	due          int // the total that triggers the next scan
-	check        int // the lower of nextScan and quota
-	outside      int
-	quota        int  // the total at which this run is aborted; 0 for none
-	outgrown     bool // the run was aborted by the quota
-	share        *share
-	keptBytes    int // live between runs, as of the last scan
-	dueAtRenewal int
-	walk         uint32
+	limit             int
+	total             int // bytes allocated since the state was made
+	nextScan          int // the total that triggers the next scan
+	check             int // the lower of nextScan and quota
+	outside           int
+	quota             int  // the total at which this run is aborted; 0 for none
+	quotaExceeded     bool // the run was aborted by the quota
+	share             *share
+	keptBytes         int // live between runs, as of the last scan
+	nextScanAtRenewal int
+	scanID            uint32
 }
 
 const (
-	firstWalk  = 8 << 20
+	firstScan  = 8 << 20
 	longString = 256
 )
 
@@ -51,7 +51,7 @@ type share struct {
 func (s *share) set(bytes int) bool {
 	used := s.of.used.Add(int64(bytes - s.bytes))
 	s.bytes = bytes
-	return used <= int64(s.of.Limit) || bytes <= firstWalk
+	return used <= int64(s.of.Limit) || bytes <= firstScan
 }
 
 // Share counts the state against a budget for its lifetime.
@@ -65,20 +65,20 @@ func (s *State) Share(b *Budget) {
 func (s *State) Quota(bytes int) {
 	if bytes > 0 {
 		s.quota = s.total + bytes
-		s.schedule(s.due)
+		s.schedule(s.nextScan)
 	}
 }
 
 // schedule sets the allocation total that triggers the next scan.
 func (s *State) schedule(due int) {
-	s.due, s.check = due, due
+	s.nextScan, s.check = due, due
 	if s.quota > 0 {
 		s.check = min(due, s.quota)
 	}
 }
 
 // QuotaExceeded reports whether the quota aborted the run.
-func (s *State) Outgrown() bool { return s.outgrown }
+func (s *State) QuotaExceeded() bool { return s.quotaExceeded }
 
 // Allocated returns the total bytes that scripts have allocated in the state.
 func (s *State) Allocated() int { return s.total }
@@ -113,28 +113,28 @@ func (s *State) measure(wanted int) {
 		s.running.End(NoMemory)
 	}
 	if s.quota > 0 && s.total+wanted > s.quota {
-		s.outgrown = true
+		s.quotaExceeded = true
 		s.running.End(NoMemory)
 	}
 	held += s.held()
-	if held > s.limit || s.share != nil && !s.share.set(held) {
+	if held > s.limit || (s.share != nil && !s.share.set(held)) {
 		s.running.End(NoMemory)
 	}
-	s.schedule(s.total + wanted + max(firstWalk, min(held, (s.limit-held)/2)))
+	s.schedule(s.total + wanted + max(firstScan, min(held, (s.limit-held)/2)))
 }
 
 // renewMemory resets the accounting for a new run. Kept values accumulate across runs, so a state that has any keeps
 // counting.
 func (s *State) renewMemory() {
-	s.outside, s.quota, s.outgrown = 0, 0, false
+	s.outside, s.quota, s.quotaExceeded = 0, 0, false
 	switch {
 	case s.roots == nil:
-		s.due = s.total + firstWalk
-	case s.due != s.dueAtRenewal: // the last scan included values that only the last run held
+		s.nextScan = s.total + firstScan
+	case s.nextScan != s.nextScanAtRenewal: // the last scan included values that only the last run held
 		s.keptBytes = s.held()
-		s.due = s.total + max(firstWalk, min(s.keptBytes, (s.limit-s.keptBytes)/2))
+		s.nextScan = s.total + max(firstScan, min(s.keptBytes, (s.limit-s.keptBytes)/2))
 	}
-	s.dueAtRenewal, s.check = s.due, s.due
+	s.nextScanAtRenewal, s.check = s.nextScan, s.nextScan
 	if s.share != nil && s.share.bytes != s.keptBytes {
 		s.share.set(s.keptBytes)
 	}
@@ -142,7 +142,7 @@ func (s *State) renewMemory() {
 
 // held returns the size in bytes of all values reachable from scripts.
 func (s *State) held() int {
-	w := s.newWalker()
+	w := s.newScanner()
 	w.add(s.Globals.value())
 	for t := s.running; t != nil; t = t.resumer {
 		w.add(t.value())
@@ -157,20 +157,20 @@ func (s *State) held() int {
 	return w.bytes
 }
 
-type walker struct {
+type scanner struct {
 	s       *State
 	seen    map[unsafe.Pointer]struct{} // long strings and programs
 	pending []Value
 	bytes   int
 }
 
-func (s *State) newWalker() *walker {
-	s.walk++
-	return &walker{s: s, seen: map[unsafe.Pointer]struct{}{}}
+func (s *State) newScanner() *scanner {
+	s.scanID++
+	return &scanner{s: s, seen: map[unsafe.Pointer]struct{}{}}
 }
 
 // next pops a value that has been reached but not yet visited.
-func (w *walker) next() (v Value, ok bool) {
+func (w *scanner) next() (v Value, ok bool) {
 	if len(w.pending) == 0 {
 		return Nil, false
 	}
@@ -179,7 +179,7 @@ func (w *walker) next() (v Value, ok bool) {
 }
 
 // once counts the bytes at an address, unless this scan already has.
-func (w *walker) once(p unsafe.Pointer, bytes int) {
+func (w *scanner) once(p unsafe.Pointer, bytes int) {
 	if _, ok := w.seen[p]; !ok {
 		w.seen[p] = struct{}{}
 		w.bytes += bytes
@@ -187,7 +187,7 @@ func (w *walker) once(p unsafe.Pointer, bytes int) {
 }
 
 // add records a reachable value. Each is visited once.
-func (w *walker) add(v Value) {
+func (w *scanner) add(v Value) {
 	var mark *uint32
 	switch v.Kind() {
 	case KindString:
@@ -208,19 +208,19 @@ func (w *walker) add(v Value) {
 	default:
 		return
 	}
-	if *mark != w.s.walk {
-		*mark = w.s.walk
+	if *mark != w.s.scanID {
+		*mark = w.s.scanID
 		w.pending = append(w.pending, v)
 	}
 }
 
-func (w *walker) addAll(values []Value) {
+func (w *scanner) addAll(values []Value) {
 	for _, v := range values {
 		w.add(v)
 	}
 }
 
-func (w *walker) visit(v Value) {
+func (w *scanner) visit(v Value) {
 	switch v.Kind() {
 	case KindTable:
 		t := v.table()
@@ -252,7 +252,7 @@ func (w *walker) visit(v Value) {
 }
 
 // visitThread counts the stack up to its high-water mark, because values left by returned calls stay alive.
-func (w *walker) visitThread(t *Thread) {
+func (w *scanner) visitThread(t *Thread) {
 	w.bytes += int(unsafe.Sizeof(Thread{})) + len(t.stack)*valueBytes
 	w.addAll(t.stack[:min(len(t.stack), max(t.frame.top, t.top, t.high))])
 	w.addAll(t.results[:])

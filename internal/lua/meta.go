@@ -25,7 +25,8 @@ var (
 
 	// arithmeticEvents are those of opAdd to opPow.
 	arithmeticEvents = [...]event{
-		newEvent("__add"), newEvent("__sub"), newEvent("__mul"), newEvent("__div"), newEvent("__mod"), newEvent("__pow"),
+		newEvent("__add"), newEvent("__sub"), newEvent("__mul"), newEvent("__div"),
+		newEvent("__mod"), newEvent("__pow"),
 	}
 )
 
@@ -57,23 +58,27 @@ func (t *Thread) index(o, key Value, reg int) Value {
 			if v := table.Get(key); !v.IsNil() || table.meta == nil || table.meta.noIndex {
 				return v
 			}
-			if handler = table.meta.getString(eventIndex.name, eventIndex.hash); handler.IsNil() {
+			handler = table.meta.getString(eventIndex.name, eventIndex.hash)
+			if handler.IsNil() {
 				table.meta.noIndex = true
 				return Nil
 			}
-		} else if handler = t.metamethod(o, &eventIndex); handler.IsNil() {
-			t.typeError("index", o, reg)
+		} else {
+			handler = t.metamethod(o, &eventIndex)
+			if handler.IsNil() {
+				t.typeError("index", o, reg)
+			}
 		}
 		if handler.Kind() == KindFunction {
-			return t.first1(t.Call(handler, o, key))
+			return t.firstResult(t.Call(handler, o, key))
 		}
 		o, reg = handler, -1
 	}
-	t.fault("loop in gettable")
+	t.runtimeError("loop in gettable")
 	return Nil
 }
 
-func (t *Thread) first1(results []Value) Value {
+func (t *Thread) firstResult(results []Value) Value {
 	if len(results) == 0 {
 		return Nil
 	}
@@ -86,7 +91,8 @@ func (t *Thread) setIndex(o, key, val Value, reg int) {
 		var handler Value
 		if table := o.AsTable(); table != nil {
 			if table.meta != nil && !table.meta.noNewIndex && table.Get(key).IsNil() {
-				if handler = table.meta.getString(eventNewIndex.name, eventNewIndex.hash); handler.IsNil() {
+				handler = table.meta.getString(eventNewIndex.name, eventNewIndex.hash)
+				if handler.IsNil() {
 					table.meta.noNewIndex = true
 				}
 			}
@@ -94,8 +100,11 @@ func (t *Thread) setIndex(o, key, val Value, reg int) {
 				t.rawSet(table, key, val)
 				return
 			}
-		} else if handler = t.metamethod(o, &eventNewIndex); handler.IsNil() {
-			t.typeError("index", o, reg)
+		} else {
+			handler = t.metamethod(o, &eventNewIndex)
+			if handler.IsNil() {
+				t.typeError("index", o, reg)
+			}
 		}
 		if handler.Kind() == KindFunction {
 			t.Call(handler, o, key, val)
@@ -103,25 +112,25 @@ func (t *Thread) setIndex(o, key, val Value, reg int) {
 		}
 		o, reg = handler, -1
 	}
-	t.fault("loop in settable")
+	t.runtimeError("loop in settable")
 }
 
 // rawSet sets a key on behalf of a script, without metamethods.
 func (t *Thread) rawSet(table *Table, key, val Value) {
-	t.change(table)
+	t.beforeWrite(table)
 	if key.IsNil() {
-		t.fault("table index is nil")
+		t.runtimeError("table index is nil")
 	}
 	if key.isNumber() && key.float() != key.float() {
-		t.fault("table index is NaN")
+		t.runtimeError("table index is NaN")
 	}
 	table.Set(t.State, key, val)
 }
 
 // beforeWrite must be called before a script modifies a table.
-func (t *Thread) change(table *Table) {
+func (t *Thread) beforeWrite(table *Table) {
 	if table.locked {
-		t.fault("Attempt to modify a readonly table")
+		t.runtimeError("Attempt to modify a readonly table")
 	}
 	if table.kept {
 		t.State.saveTable(table)
@@ -135,7 +144,7 @@ func (t *Thread) arithmetic(op opcode, x, y Value, xReg, yReg int) Value {
 		return Number(compute(op, a, b))
 	}
 	if f := t.eitherMetamethod(x, y, &arithmeticEvents[op-opAdd]); !f.IsNil() {
-		return t.first1(t.Call(f, x, y))
+		return t.firstResult(t.Call(f, x, y))
 	}
 	if ok1 {
 		x, xReg = y, yReg
@@ -156,7 +165,7 @@ func (t *Thread) negative(x Value, reg int) Value {
 		return Number(-f)
 	}
 	if f := t.metamethod(x, &eventNeg); !f.IsNil() {
-		return t.first1(t.Call(f, x, x))
+		return t.firstResult(t.Call(f, x, x))
 	}
 	t.typeError("perform arithmetic on", x, reg)
 	return Nil
@@ -170,7 +179,7 @@ func (t *Thread) length(x Value, reg int) Value {
 		return Int(len(x.str()))
 	}
 	if f := t.metamethod(x, &eventLen); !f.IsNil() {
-		return t.first1(t.Call(f, x))
+		return t.firstResult(t.Call(f, x))
 	}
 	t.typeError("get length of", x, reg)
 	return Nil
@@ -199,7 +208,7 @@ func (t *Thread) concat(at, n int) Value {
 			}
 			t.typeError("concatenate", x, reg)
 		}
-		v := t.first1(t.Call(f, x, y))
+		v := t.firstResult(t.Call(f, x, y))
 		t.stack[at+n-2] = v
 		n--
 	}
@@ -229,7 +238,7 @@ func (t *Thread) equal(x, y Value) bool {
 	if f.IsNil() || !f.equal(t.metamethod(y, &eventEq)) {
 		return false
 	}
-	return t.first1(t.Call(f, x, y)).Truth()
+	return t.firstResult(t.Call(f, x, y)).Truth()
 }
 
 // ordered is x < y or x <= y.
@@ -238,7 +247,7 @@ func (t *Thread) ordered(op opcode, x, y Value) bool {
 	if kx == ky {
 		switch kx {
 		case KindNumber:
-			return x.float() < y.float() || op == opLe && x.float() == y.float()
+			return x.float() < y.float() || (op == opLe && x.float() == y.float())
 		case KindString:
 			if op == opLt {
 				return x.str() < y.str()
@@ -247,19 +256,19 @@ func (t *Thread) ordered(op opcode, x, y Value) bool {
 		}
 		if op == opLe {
 			if f := t.metamethod(x, &eventLe); !f.IsNil() && f.equal(t.metamethod(y, &eventLe)) {
-				return t.first1(t.Call(f, x, y)).Truth()
+				return t.firstResult(t.Call(f, x, y)).Truth()
 			}
 			if f := t.metamethod(y, &eventLt); !f.IsNil() && f.equal(t.metamethod(x, &eventLt)) {
-				return !t.first1(t.Call(f, y, x)).Truth()
+				return !t.firstResult(t.Call(f, y, x)).Truth()
 			}
 		} else if f := t.metamethod(x, &eventLt); !f.IsNil() && f.equal(t.metamethod(y, &eventLt)) {
-			return t.first1(t.Call(f, x, y)).Truth()
+			return t.firstResult(t.Call(f, x, y)).Truth()
 		}
 	}
 	if kx.String() == ky.String() {
-		t.fault("attempt to compare two %s values", kx)
+		t.runtimeError("attempt to compare two %s values", kx)
 	}
-	t.fault("attempt to compare %s with %s", kx, ky)
+	t.runtimeError("attempt to compare %s with %s", kx, ky)
 	return false
 }
 
@@ -303,7 +312,7 @@ func (t *Thread) iterate(f *frame, r *[window]Value, in instr) bool {
 		if state[3].IsNil() {
 			at, ok := table.position(state[2])
 			if !ok {
-				t.fault("invalid key to 'next'")
+				t.runtimeError("invalid key to 'next'")
 			}
 			state[3] = Int(at)
 		}

@@ -95,7 +95,8 @@ func Strtod(s string) (float64, int) {
 		return f, i + n
 	}
 	digits, letter, hex := isDigit, byte('e'), false
-	if len(s) > i+2 && s[i] == '0' && s[i+1]|0x20 == 'x' && (isHex(s[i+2]) || s[i+2] == '.' && len(s) > i+3 && isHex(s[i+3])) {
+	if len(s) > i+2 && s[i] == '0' && s[i+1]|0x20 == 'x' &&
+		(isHex(s[i+2]) || (s[i+2] == '.' && len(s) > i+3 && isHex(s[i+3]))) {
 		digits, letter, hex, i = isHex, 'p', true, i+2
 	}
 	end := mantissa(s, i, digits)
@@ -167,11 +168,11 @@ func exponentEnd(s string, i int, letter byte) int {
 	return j
 }
 
-func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-func isHex(c byte) bool { return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f' }
+func isHex(c byte) bool { return isDigit(c) || (c|0x20 >= 'a' && c|0x20 <= 'f') }
 
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 

@@ -2,7 +2,8 @@ package lua
 
 // arithmetic maps each operator to its opcodes for a register and for a constant right operand.
 var arithmetic = map[token][2]opcode{
-	'+': {opAdd, opAddK}, '-': {opSub, opSubK}, '*': {opMul, opMulK}, '/': {opDiv, opDivK}, '%': {opMod, opModK}, '^': {opPow, opPowK},
+	'+': {opAdd, opAddK}, '-': {opSub, opSubK}, '*': {opMul, opMulK}, '/': {opDiv, opDivK},
+	'%': {opMod, opModK}, '^': {opPow, opPowK},
 }
 
 func (g *generator) binary(e *binaryExpr, dst uint8) {
@@ -115,9 +116,9 @@ func bit(b bool) uint8 {
 // comparisons maps each operator to its opcode for registers, whether the operands are swapped, and its opcode for a
 // constant right operand.
 var comparisons = map[token]struct {
-	op        opcode
-	exchanged bool
-	constant  opcode
+	op       opcode
+	swapped  bool
+	constant opcode
 }{
 	'<': {opLt, false, opLtK}, '>': {opLt, true, opGtK}, tokLe: {opLe, false, opLeK}, tokGe: {opLe, true, opGeK},
 	tokEq: {opEq, false, opEqK}, tokNe: {opEq, false, opEqK},
@@ -136,7 +137,7 @@ func (g *generator) compare(e *binaryExpr, sense bool) int {
 		}
 	}
 	left, right := g.operands(e.left, e.right)
-	if how.exchanged {
+	if how.swapped {
 		left, right = right, left
 	}
 	g.line = e.line

@@ -53,7 +53,7 @@ func (p *parser) join(op token, left, right expr, line int) expr {
 		}
 		return &concatExpr{p.deeper(left, right), []expr{left, right}, line}
 	}
-	if c, ok := left.(*constant); ok && (op == tokAnd && c.val.Truth() || op == tokOr && !c.val.Truth()) {
+	if c, ok := left.(*constant); ok && ((op == tokAnd && c.val.Truth()) || (op == tokOr && !c.val.Truth())) {
 		return &parenExpr{p.deeper(right), right}
 	}
 	if l, r, ok := numbers(left, right); ok {
@@ -65,14 +65,14 @@ func (p *parser) join(op token, left, right expr, line int) expr {
 }
 
 func (p *parser) deeper(exprs ...expr) depth {
-	most := 0
+	maxVal := 0
 	for _, e := range exprs {
-		most = max(most, e.level())
+		maxVal = max(maxVal, e.level())
 	}
-	if most >= maxChain {
+	if maxVal >= maxChain {
 		p.fail("chunk has too many syntax levels", 0)
 	}
-	return depth(most + 1)
+	return depth(maxVal + 1)
 }
 
 func numbers(left, right expr) (l, r float64, ok bool) {
@@ -97,7 +97,8 @@ func fold(op token, l, r float64) (f float64, ok bool) {
 		if r == 0 {
 			return 0, false
 		}
-		if f = l / r; op == '%' {
+		f = l / r
+		if op == '%' {
 			f = modulo(l, r)
 		}
 	case '^':

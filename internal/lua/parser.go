@@ -28,11 +28,11 @@ type parser struct {
 // catchSyntaxError is deferred, and turns a panic with a syntaxError into *err.
 func catchSyntaxError(err *error) {
 	if r := recover(); r != nil {
-		fault, ok := r.(syntaxError)
+		raised, ok := r.(syntaxError)
 		if !ok {
 			panic(r)
 		}
-		*err = Error{Value: String(string(fault))}
+		*err = Error{Value: String(string(raised))}
 	}
 }
 
@@ -92,20 +92,21 @@ func (p *parser) name() string {
 }
 
 func (p *parser) enter() {
-	if p.levels++; p.levels > maxLevels {
+	p.levels++
+	if p.levels > maxLevels {
 		p.fail("chunk has too many syntax levels", 0)
 	}
 }
 
-func (p *parser) limit(count, most int, what string) {
-	if count <= most {
+func (p *parser) limit(count, maxVal int, what string) {
+	if count <= maxVal {
 		return
 	}
 	where := "main function"
 	if p.fn.parent != nil {
 		where = fmt.Sprintf("function at line %d", p.fn.firstLine)
 	}
-	p.fail(fmt.Sprintf("%s has more than %d %s", where, most, what), 0)
+	p.fail(fmt.Sprintf("%s has more than %d %s", where, maxVal, what), 0)
 }
 
 // declare brings a variable into scope.

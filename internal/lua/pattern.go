@@ -25,7 +25,8 @@ type matcher struct {
 
 // match matches pat[p:] at src[s:], and returns the end of the match or -1.
 func (m *matcher) match(s, p int) int {
-	if m.depth++; m.depth > maxBacktrack {
+	m.depth++
+	if m.depth > maxBacktrack {
 		m.t.Errorf("pattern too complex")
 	}
 	defer func() { m.depth-- }()
@@ -50,7 +51,8 @@ func (m *matcher) match(s, p int) int {
 			if p+1 < len(m.pat) {
 				switch next := m.pat[p+1]; {
 				case next == 'b':
-					if s = m.balance(s, p+2); s < 0 {
+					s = m.balance(s, p+2)
+					if s < 0 {
 						return -1
 					}
 					p += 4
@@ -63,7 +65,8 @@ func (m *matcher) match(s, p int) int {
 					p = end
 					continue
 				case isDigit(next):
-					if s = m.back(s, next); s < 0 {
+					s = m.back(s, next)
+					if s < 0 {
 						return -1
 					}
 					p += 2
@@ -85,11 +88,11 @@ func (m *matcher) match(s, p int) int {
 			}
 			p = end + 1
 		case '*':
-			return m.most(s, p, end, 0)
+			return m.maxExpand(s, p, end, 0)
 		case '+':
-			return m.most(s, p, end, 1)
+			return m.maxExpand(s, p, end, 1)
 		case '-':
-			return m.fewest(s, p, end)
+			return m.minExpand(s, p, end)
 		default:
 			if !m.single(s, p, end) {
 				return -1
@@ -100,13 +103,13 @@ func (m *matcher) match(s, p int) int {
 	return s
 }
 
-func (m *matcher) most(s, p, end, least int) int {
+func (m *matcher) maxExpand(s, p, end, minCount int) int {
 	n := 0
 	for m.single(s+n, p, end) {
 		m.t.Tick()
 		n++
 	}
-	for ; n >= least; n-- {
+	for ; n >= minCount; n-- {
 		if r := m.match(s+n, end+1); r >= 0 {
 			return r
 		}
@@ -114,7 +117,7 @@ func (m *matcher) most(s, p, end, least int) int {
 	return -1
 }
 
-func (m *matcher) fewest(s, p, end int) int {
+func (m *matcher) minExpand(s, p, end int) int {
 	for {
 		if r := m.match(s, end+1); r >= 0 {
 			return r
@@ -166,7 +169,8 @@ func (m *matcher) balance(s, p int) int {
 	for i := s + 1; i < len(m.src); i++ {
 		switch m.src[i] {
 		case closing:
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		case open:
@@ -254,14 +258,16 @@ func (m *matcher) single(s, p, end int) bool {
 // set reports whether c is in the set from p to its bracket at end.
 func (m *matcher) set(c byte, p, end int) bool {
 	in := true
-	if p++; m.pat[p] == '^' {
+	p++
+	if m.pat[p] == '^' {
 		in = false
 		p++
 	}
 	for ; p < end; p++ {
 		switch {
 		case m.pat[p] == '%':
-			if p++; inClass(c, m.pat[p]) {
+			p++
+			if inClass(c, m.pat[p]) {
 				return in
 			}
 		case p+2 < end && m.pat[p+1] == '-':

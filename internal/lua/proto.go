@@ -93,14 +93,14 @@ type proto struct {
 	scopes    [][]*local // of a traced function: see trace.go
 	firstLine int        // 0 for a main chunk
 	lastLine  int
-	loaded    *loadedText // nil unless a script has compiled it
+	loaded    *loadedChunk // nil unless a script has compiled it
 }
 
 // loadedChunk is a chunk that a script compiled. It counts against the limit while any of its functions is reachable.
-type loadedText struct{ bytes int }
+type loadedChunk struct{ bytes int }
 
 // add adds a function and its nested functions to the chunk.
-func (l *loadedText) add(p *proto) {
+func (l *loadedChunk) add(p *proto) {
 	p.loaded = l
 	l.bytes += int(unsafe.Sizeof(*p)) + cap(p.code)*int(unsafe.Sizeof(instr{})+4) + cap(p.k)*(valueBytes+4) +
 		cap(p.notes)*int(unsafe.Sizeof(note{})) + cap(p.ups)*int(unsafe.Sizeof(capture{}))

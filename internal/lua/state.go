@@ -104,7 +104,7 @@ const (
 func NewState(limit int) *State {
 	s := &State{}
 	s.limit = limit
-	s.schedule(firstWalk)
+	s.schedule(firstScan)
 	s.Globals = s.NewTable(0, 0)
 	s.main = s.newThread(4 * window)
 	s.running = s.main

@@ -163,7 +163,7 @@ func (g *generator) returnStat(s *returnStat) {
 			g.emit(instr{op: opReturn, a: uint8(at)})
 			return
 		}
-		if !several(s.vals[0]) {
+		if !isMultiValue(s.vals[0]) {
 			g.emit(instr{op: opReturn, a: uint8(g.reg(s.vals[0])), b: 2})
 			return
 		}
@@ -193,20 +193,20 @@ func (g *generator) assign(target expr, val int) {
 }
 
 // lvalue is a table element being assigned to: the registers of its table and key.
-type place struct {
+type lvalue struct {
 	e           *indexExpr
 	object, key int
 }
 
-func (g *generator) place(e *indexExpr, eval func(expr) int) place {
-	p := place{e: e, object: eval(e.object)}
+func (g *generator) lvalue(e *indexExpr, eval func(expr) int) lvalue {
+	p := lvalue{e: e, object: eval(e.object)}
 	if k, ok := e.key.(*constant); !ok || !k.val.isString() {
 		p.key = eval(e.key)
 	}
 	return p
 }
 
-func (g *generator) store(p place, val int) {
+func (g *generator) store(p lvalue, val int) {
 	g.line = p.e.line
 	g.note(p.object, p.e.object)
 	if k, ok := p.e.key.(*constant); ok && k.val.isString() {
@@ -220,7 +220,7 @@ func (g *generator) assignment(s *assignStat) {
 	if len(s.targets) == 1 && len(s.vals) == 1 {
 		switch t := s.targets[0].(type) {
 		case *indexExpr:
-			p := g.place(t, g.reg)
+			p := g.lvalue(t, g.reg)
 			g.store(p, g.reg(s.vals[0]))
 		case *nameExpr:
 			if v := t.local; v != nil && v.owner == g.fn && !v.captured && safe(s.vals[0]) {
@@ -231,17 +231,17 @@ func (g *generator) assignment(s *assignStat) {
 		}
 		return
 	}
-	places := make([]place, len(s.targets))
+	lvalues := make([]lvalue, len(s.targets))
 	for i, t := range s.targets {
 		if e, ok := t.(*indexExpr); ok {
-			places[i] = g.place(e, g.push) // copied, because the same statement may assign to its variables
+			lvalues[i] = g.lvalue(e, g.push) // copied, because the same statement may assign to its variables
 		}
 	}
 	base := g.free
 	g.list(s.vals, len(s.targets))
 	for i := len(s.targets) - 1; i >= 0; i-- {
-		if places[i].e != nil {
-			g.store(places[i], base+i)
+		if lvalues[i].e != nil {
+			g.store(lvalues[i], base+i)
 		} else {
 			g.assign(s.targets[i], base+i)
 		}

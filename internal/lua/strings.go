@@ -10,8 +10,8 @@ import (
 var stringFunctions = Functions{
 	"byte": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
-		from := place1(t.OptInt(args, 1, 1), len(s))
-		to := min(place1(t.OptInt(args, 2, from), len(s)), len(s))
+		from := stringPos(t.OptInt(args, 1, 1), len(s))
+		to := min(stringPos(t.OptInt(args, 2, from), len(s)), len(s))
 		from = max(from, 1)
 		if from > to {
 			return nil
@@ -86,8 +86,8 @@ var stringFunctions = Functions{
 	},
 	"sub": func(t *Thread, args []Value) []Value {
 		s := t.CheckString(args, 0)
-		from := max(place1(t.CheckInt(args, 1), len(s)), 1)
-		to := min(place1(t.OptInt(args, 2, -1), len(s)), len(s))
+		from := max(stringPos(t.CheckInt(args, 1), len(s)), 1)
+		to := min(stringPos(t.OptInt(args, 2, -1), len(s)), len(s))
 		if from > to {
 			return t.Return(String(""))
 		}
@@ -119,7 +119,7 @@ func (t *Thread) bytesOf(s string) []byte {
 }
 
 // stringPos resolves a 1-based string position; a negative one counts from the end.
-func place1(i, length int) int {
+func stringPos(i, length int) int {
 	if i < 0 {
 		return max(i+length+1, 0)
 	}
@@ -127,10 +127,10 @@ func place1(i, length int) int {
 }
 
 // find is string.find and string.match.
-func find(t *Thread, args []Value, places bool) []Value {
+func find(t *Thread, args []Value, lvalues bool) []Value {
 	s, pattern := t.CheckString(args, 0), t.CheckString(args, 1)
-	from := min(max(place1(t.OptInt(args, 2, 1), len(s))-1, 0), len(s))
-	if places && (arg(args, 3).Truth() || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
+	from := min(max(stringPos(t.OptInt(args, 2, 1), len(s))-1, 0), len(s))
+	if lvalues && (arg(args, 3).Truth() || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
 		at := t.indexOf(s[from:], pattern)
 		if at < 0 {
 			return t.Return(Nil)
@@ -145,7 +145,7 @@ func find(t *Thread, args []Value, places bool) []Value {
 	for ; from <= len(s); from++ {
 		m.level = 0
 		if end := m.match(from, 0); end >= 0 {
-			if !places {
+			if !lvalues {
 				return m.all(from, end, true)
 			}
 			if m.level == 0 {
@@ -186,7 +186,8 @@ func gmatch(t *Thread, args []Value) []Value {
 			m.level = 0
 			if end := m.match(from, 0); end >= 0 {
 				start := from
-				if from = end; start == end {
+				from = end
+				if start == end {
 					from++
 				}
 				return m.all(start, end, true)
@@ -204,7 +205,7 @@ func gsub(t *Thread, args []Value) []Value {
 	default:
 		t.ArgError(2, "string/function/table expected")
 	}
-	most := t.OptInt(args, 3, len(s)+1)
+	maxVal := t.OptInt(args, 3, len(s)+1)
 	anchored := strings.HasPrefix(pattern, "^")
 	if anchored {
 		pattern = pattern[1:]
@@ -212,7 +213,7 @@ func gsub(t *Thread, args []Value) []Value {
 	m := &matcher{t: t, src: s, pat: pattern}
 	var b []byte
 	count, at, kept := 0, 0, 0 // all before kept is in b
-	for count < most {
+	for count < maxVal {
 		m.level = 0
 		end := m.match(at, 0)
 		if end >= 0 {
@@ -226,7 +227,7 @@ func gsub(t *Thread, args []Value) []Value {
 		case at < len(s):
 			at++
 		default:
-			most = count
+			maxVal = count
 		}
 		if anchored {
 			break
@@ -244,7 +245,7 @@ func (m *matcher) replace(b []byte, with Value, start, end int) []byte {
 	var v Value
 	switch with.Kind() {
 	case KindFunction:
-		v = t.first1(t.Call(with, slices.Clone(m.all(start, end, true))...))
+		v = t.firstResult(t.Call(with, slices.Clone(m.all(start, end, true))...))
 	case KindTable:
 		v = t.index(with, m.capture(0, start, end), -1)
 	default:

@@ -81,7 +81,7 @@ func hashOf(key Value) uint32 {
 }
 
 // mainPosition returns the index of the node that a key hashes to.
-func (t *Table) place(key Value, hash uint32) int {
+func (t *Table) mainPosition(key Value, hash uint32) int {
 	n := uint32(len(t.nodes))
 	if key.isString() || key.Kind() == KindBool {
 		return int(hash & (n - 1))
@@ -157,7 +157,7 @@ func (t *Table) find(key Value, hash uint32) *node {
 	if len(t.nodes) == 0 {
 		return nil
 	}
-	for i := t.place(key, hash); ; {
+	for i := t.mainPosition(key, hash); ; {
 		n := &t.nodes[i]
 		if n.hash == hash && n.key.equal(key) {
 			return n
@@ -216,7 +216,7 @@ func (t *Table) insert(s *State, key Value, hash uint32, val Value) {
 		t.set(s, key, hash, val)
 		return
 	}
-	at := t.place(key, hash)
+	at := t.mainPosition(key, hash)
 	if home := &t.nodes[at]; !home.val.IsNil() {
 		free := t.freeNode()
 		if free < 0 {
@@ -224,7 +224,7 @@ func (t *Table) insert(s *State, key Value, hash uint32, val Value) {
 			t.set(s, key, hash, val)
 			return
 		}
-		other := t.place(home.key, home.hash)
+		other := t.mainPosition(home.key, home.hash)
 		if other != at {
 			for other+int(t.nodes[other].next) != at {
 				other += int(t.nodes[other].next)
@@ -390,7 +390,8 @@ func (t *Table) position(key Value) (int, bool) {
 	if n == nil {
 		return 0, false
 	}
-	return len(t.arr) + int((uintptr(unsafe.Pointer(n))-uintptr(unsafe.Pointer(&t.nodes[0])))/unsafe.Sizeof(node{})) + 1, true
+	return len(t.arr) + int((uintptr(unsafe.Pointer(n))-uintptr(unsafe.Pointer(&t.nodes[0])))/unsafe.Sizeof(node{})) +
+		1, true
 }
 
 // from returns the first key and value at or after iteration position i, and the position after them.

@@ -30,7 +30,7 @@ var tableFunctions = Functions{
 	"foreach": func(t *Thread, args []Value) []Value {
 		table, f := t.CheckTable(args, 0), t.checkFunction(args, 1)
 		for k, v, at := table.from(0); !k.IsNil(); k, v, at = table.from(at) {
-			if r := t.first1(t.Call(f, k, v)); !r.IsNil() {
+			if r := t.firstResult(t.Call(f, k, v)); !r.IsNil() {
 				return t.Return(r)
 			}
 		}
@@ -40,7 +40,7 @@ var tableFunctions = Functions{
 		table, f := t.CheckTable(args, 0), t.checkFunction(args, 1)
 		n := table.Len()
 		for i := 1; i <= n; i++ {
-			if r := t.first1(t.Call(f, Int(i), table.GetInt(i))); !r.IsNil() {
+			if r := t.firstResult(t.Call(f, Int(i), table.GetInt(i))); !r.IsNil() {
 				return t.Return(r)
 			}
 		}
@@ -48,13 +48,13 @@ var tableFunctions = Functions{
 	},
 	"getn": func(t *Thread, args []Value) []Value { return t.Return(Int(t.CheckTable(args, 0).Len())) },
 	"maxn": func(t *Thread, args []Value) []Value {
-		most := 0.0
+		maxVal := 0.0
 		for k := range t.CheckTable(args, 0).All {
 			if k.isNumber() {
-				most = max(most, k.float())
+				maxVal = max(maxVal, k.float())
 			}
 		}
-		return t.Return(Number(most))
+		return t.Return(Number(maxVal))
 	},
 	"insert": func(t *Thread, args []Value) []Value {
 		table := t.CheckTable(args, 0)
@@ -67,7 +67,7 @@ var tableFunctions = Functions{
 		default:
 			t.Errorf("wrong number of arguments to 'insert'")
 		}
-		t.change(table)
+		t.beforeWrite(table)
 		for i := max(end, at); i > at; i-- {
 			if i&0xfff == 0 {
 				t.Tick()
@@ -84,7 +84,7 @@ var tableFunctions = Functions{
 		if at < 1 || at > end {
 			return nil
 		}
-		t.change(table)
+		t.beforeWrite(table)
 		v := table.GetInt(at)
 		for ; at < end; at++ {
 			table.SetInt(t.State, at, table.GetInt(at+1))
@@ -103,7 +103,7 @@ var tableFunctions = Functions{
 		if !arg(args, 1).IsNil() {
 			s.less = t.checkFunction(args, 1)
 		}
-		t.change(table)
+		t.beforeWrite(table)
 		s.sort(1, table.Len())
 		return nil
 	},
@@ -121,7 +121,7 @@ func (s *sorter) before(x, y Value) bool {
 	if s.less.IsNil() {
 		return s.t.ordered(opLt, x, y)
 	}
-	return s.t.first1(s.t.Call(s.less, x, y)).Truth()
+	return s.t.firstResult(s.t.Call(s.less, x, y)).Truth()
 }
 
 func (s *sorter) at(i int) Value { return s.table.GetInt(i) }

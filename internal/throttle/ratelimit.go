@@ -20,10 +20,10 @@ type RateLimiter struct {
 
 const (
 	// pausedPoll is how often a paused caller checks the rate.
-	pausedLook = 500 * time.Millisecond
+	pausedPoll = 500 * time.Millisecond
 	// maxCatchUp is the longest delay that later steps may make up for. Timers fire late, so steps of a few
 	// milliseconds would otherwise stay far below the rate.
-	lateness = 50 * time.Millisecond
+	maxCatchUp = 50 * time.Millisecond
 )
 
 // Spend records n bytes used, charged at the current rate.
@@ -34,7 +34,7 @@ func (p *RateLimiter) Spend(n int) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); now.Sub(p.free) > lateness {
+	if now := time.Now(); now.Sub(p.free) > maxCatchUp {
 		p.free = now
 	}
 	p.free = p.free.Add(time.Duration(float64(n) / float64(rate) * float64(time.Second)))
@@ -47,7 +47,7 @@ func (p *RateLimiter) Wait(ctx context.Context) error {
 		owed := time.Until(p.free)
 		p.mu.Unlock()
 		if p.Rate() <= 0 {
-			owed = pausedLook
+			owed = pausedPoll
 		}
 		if owed <= 0 {
 			return ctx.Err()

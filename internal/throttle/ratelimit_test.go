@@ -48,7 +48,7 @@ func TestRateLimiter(t *testing.T) {
 		rate.Store(0)
 		p.Spend(1 << 40) // by a caller that is paused: not paid for
 		time.AfterFunc(10*time.Second, func() { rate.Store(100) })
-		if d := took(); d < 10*time.Second || d > 10*time.Second+pausedLook {
+		if d := took(); d < 10*time.Second || d > 10*time.Second+pausedPoll {
 			t.Errorf("a pause of 10 s takes %s", d)
 		}
 		ctx, cancel := context.WithCancel(t.Context())

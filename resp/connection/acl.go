@@ -102,7 +102,8 @@ func aclGenPass(r *command.Request) {
 	case 2:
 	case 3:
 		var ok bool
-		if bits, ok = r.Int(2); !ok {
+		bits, ok = r.Int(2)
+		if !ok {
 			return
 		}
 	default:
@@ -132,7 +133,8 @@ func aclLog(r *command.Request) {
 		return
 	case len(r.Args) == 3:
 		var ok bool
-		if count, ok = r.Int(2); !ok {
+		count, ok = r.Int(2)
+		if !ok {
 			return
 		}
 	}

@@ -84,7 +84,7 @@ func clientGetName(r *command.Request) {
 // CLIENT SETNAME name
 func clientSetName(r *command.Request) {
 	if !printable(r.Args[2]) {
-		r.Fail(errClientKey)
+		r.Fail(errClientName)
 		return
 	}
 	name := string(r.Args[2])
@@ -176,7 +176,7 @@ func clientUnblock(r *command.Request) {
 		r.Reply.Int(1)
 		return
 	}
-	r.Reply.Int(int64(sumOthers(r, r.Args)))
+	r.Reply.Int(int64(sumOverPeers(r, r.Args)))
 }
 
 // onOff parses argument i as ON or OFF, and replies with an error if it is neither.

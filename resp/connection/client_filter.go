@@ -148,7 +148,7 @@ func (o filterOption) letters(known string) (letters, failure string) {
 	}
 	filter := "provided"
 	if o.negated {
-		filter = o.shown()
+		filter = o.displayName()
 	}
 	return "", fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", o.name, filter, command.Quoted(o.value))
 }
@@ -157,9 +157,9 @@ func (o filterOption) database(databases int) (db *uint8, failure string) {
 	n, ok := command.ParseInt(o.value)
 	switch {
 	case !ok:
-		return nil, "ERR " + o.shown() + " is not an integer or out of range"
+		return nil, "ERR " + o.displayName() + " is not an integer or out of range"
 	case n < 0 || n >= int64(databases):
-		return nil, fmt.Sprintf("ERR %s number should be between 0 and %d", o.shown(), databases-1)
+		return nil, fmt.Sprintf("ERR %s number should be between 0 and %d", o.displayName(), databases-1)
 	}
 	return new(uint8(n)), ""
 }
@@ -176,7 +176,7 @@ func (o filterOption) seconds() (seconds int64, failure string) {
 }
 
 // displayName returns the option's name as it appears in error replies.
-func (o filterOption) shown() string {
+func (o filterOption) displayName() string {
 	if o.negated {
 		return "NOT-" + strings.ToUpper(o.name)
 	}

@@ -20,8 +20,8 @@ func clientList(r *command.Request) {
 	for _, s := range r.Handler.Clients.Clients(filter) {
 		lines = append(lines, s.Info()+"\n")
 	}
-	for _, answer := range askOthers(r, r.Args) {
-		text, _, _ := command.BulkOf(answer.Reply)
+	for _, response := range runOnPeers(r, r.Args) {
+		text, _, _ := command.BulkOf(response.Reply)
 		lines = slices.AppendSeq(lines, strings.Lines(string(text)))
 	}
 	slices.SortFunc(lines, compareIDs)
@@ -41,7 +41,7 @@ func clientKill(r *command.Request) {
 	}
 	filter := frontend.Filter{Skip: r.Session}
 	if clientFilters(r, &filter) {
-		r.Reply.Int(int64(sumOthers(r, r.Args) + r.Handler.Clients.Kill(filter, r.Session)))
+		r.Reply.Int(int64(sumOverPeers(r, r.Args) + r.Handler.Clients.Kill(filter, r.Session)))
 	}
 }
 
@@ -49,7 +49,7 @@ func killAddress(r *command.Request) {
 	address := r.Args[2]
 	killed := r.Handler.Clients.Kill(frontend.Filter{Addr: string(address), None: len(address) == 0}, r.Session)
 	if killed == 0 {
-		killed = sumOthers(r, [][]byte{r.Args[0], r.Args[1], []byte("addr"), address})
+		killed = sumOverPeers(r, [][]byte{r.Args[0], r.Args[1], []byte("addr"), address})
 	}
 	if killed == 0 {
 		r.Fail("ERR No such client")

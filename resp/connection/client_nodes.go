@@ -18,7 +18,7 @@ import (
 var errNodeRequest = errors.New("malformed request about clients")
 
 // runOnPeers runs a command on all other nodes, unless the request arrived on cluster-port.
-func askOthers(r *command.Request, args [][]byte) []cluster.Answer {
+func runOnPeers(r *command.Request, args [][]byte) []cluster.Answer {
 	if r.OnClusterPort() {
 		return nil
 	}
@@ -31,9 +31,9 @@ func askOthers(r *command.Request, args [][]byte) []cluster.Answer {
 }
 
 // sumOverPeers runs a command on all other nodes and returns the sum of their integer replies.
-func sumOthers(r *command.Request, args [][]byte) (sum int) {
-	for _, answer := range askOthers(r, args) {
-		n, _, _ := command.Header(answer.Reply) // 0 for an error
+func sumOverPeers(r *command.Request, args [][]byte) (sum int) {
+	for _, response := range runOnPeers(r, args) {
+		n, _, _ := command.Header(response.Reply) // 0 for an error
 		sum += n
 	}
 	return sum

@@ -121,7 +121,8 @@ func writeKeySpecs(w *resp.Writer, s *command.Spec) {
 	for i, flags := range s.KeyFlags {
 		last := 0
 		if i == len(s.KeyFlags)-1 {
-			if last = s.LastKey; last >= 0 {
+			last = s.LastKey
+			if last >= 0 {
 				last = max(0, last-s.FirstKey-i*s.Step)
 			}
 		}
@@ -252,7 +253,7 @@ func writeDocs(w *resp.Writer, s *command.Spec) {
 
 // keyPositions returns the spec and key positions of the command given to COMMAND GETKEYS. If there are no keys it
 // writes the reply itself: an empty array if keys are optional, otherwise an error.
-func keyedBy(r *command.Request) (s *command.Spec, places []int) {
+func keyPositions(r *command.Request) (s *command.Spec, positions []int) {
 	args := r.Args[2:]
 	s = r.Handler.PublicTable().Find(args)
 	switch {
@@ -266,10 +267,10 @@ func keyedBy(r *command.Request) (s *command.Spec, places []int) {
 		r.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}
-	places = s.Places(args)
+	positions = s.Places(args)
 	switch {
-	case places != nil:
-		return s, places
+	case positions != nil:
+		return s, positions
 	case s.Flags&command.NoMandatoryKeys != 0:
 		r.Reply.Array(0)
 	default:
@@ -280,24 +281,24 @@ func keyedBy(r *command.Request) (s *command.Spec, places []int) {
 
 // COMMAND GETKEYS command [arg ...]
 func commandGetKeys(r *command.Request) {
-	_, places := keyedBy(r)
-	if places == nil {
+	_, positions := keyPositions(r)
+	if positions == nil {
 		return
 	}
-	r.Reply.Array(len(places))
-	for _, i := range places {
+	r.Reply.Array(len(positions))
+	for _, i := range positions {
 		r.Reply.Bulk(r.Args[2+i])
 	}
 }
 
 // COMMAND GETKEYSANDFLAGS command [arg ...]
 func commandGetKeysAndFlags(r *command.Request) {
-	s, places := keyedBy(r)
-	if places == nil {
+	s, positions := keyPositions(r)
+	if positions == nil {
 		return
 	}
-	r.Reply.Array(len(places))
-	for n, i := range places {
+	r.Reply.Array(len(positions))
+	for n, i := range positions {
 		r.Reply.Array(2)
 		r.Reply.Bulk(r.Args[2+i])
 		writeFlags(r.Reply, uint32(s.KeyFlagsAt(n, r.Args[2:])&^command.KeyIncomplete), command.KeyFlagNames[:], "")

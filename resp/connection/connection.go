@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	errNoProto   = "NOPROTO unsupported protocol version"
-	errClientKey = "ERR Client names cannot contain spaces, newlines or special characters."
+	errNoProto    = "NOPROTO unsupported protocol version"
+	errClientName = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
 // Specs returns the specs of the connection commands, including COMMAND.
@@ -65,13 +65,13 @@ func Specs() []command.Spec {
 func ping(r *command.Request) {
 	switch len(r.Args) {
 	case 1:
-		if onlySubscribes(r) {
+		if inSubscribeMode(r) {
 			pongSubscriber(r, nil)
 			return
 		}
 		r.Reply.SimpleString("PONG")
 	case 2:
-		if onlySubscribes(r) {
+		if inSubscribeMode(r) {
 			pongSubscriber(r, r.Args[1])
 			return
 		}
@@ -141,13 +141,13 @@ func hello(r *command.Request) {
 		}
 		proto = uint8(n)
 	}
-	o, fault := helloOptions(r.Args[min(2, len(r.Args)):])
-	if fault == "" && o.password != nil {
-		fault = r.Authenticate(o.user, o.password)
+	o, errText := helloOptions(r.Args[min(2, len(r.Args)):])
+	if errText == "" && o.password != nil {
+		errText = r.Authenticate(o.user, o.password)
 	}
 	switch {
-	case fault != "":
-		r.Fail(fault)
+	case errText != "":
+		r.Fail(errText)
 		return
 	case !s.Authenticated:
 		r.Fail("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH " +
@@ -159,17 +159,17 @@ func hello(r *command.Request) {
 		s.Update(func() { s.Name = o.name })
 	}
 	s.SetProto(proto)
-	greet(r)
+	replyHello(r)
 }
 
-type hellos struct {
+type helloArgs struct {
 	user     string
 	password []byte
 	name     string
 	named    bool
 }
 
-func helloOptions(args [][]byte) (o hellos, fault string) {
+func helloOptions(args [][]byte) (o helloArgs, errText string) {
 	for i := 0; i < len(args); i++ {
 		switch {
 		case command.EqualFold(args[i], "auth") && i+2 < len(args):
@@ -177,7 +177,7 @@ func helloOptions(args [][]byte) (o hellos, fault string) {
 			i += 2
 		case command.EqualFold(args[i], "setname") && i+1 < len(args):
 			if !printable(args[i+1]) {
-				return o, errClientKey
+				return o, errClientName
 			}
 			o.name, o.named = string(args[i+1]), true
 			i++
@@ -189,7 +189,7 @@ func helloOptions(args [][]byte) (o hellos, fault string) {
 }
 
 // replyHello writes the reply to HELLO.
-func greet(r *command.Request) {
+func replyHello(r *command.Request) {
 	mode := "standalone"
 	if r.Session.Persona == frontend.Cluster {
 		mode = "cluster"

@@ -21,7 +21,7 @@ func MonitorSpec() command.Spec {
 	return command.Spec{
 		Name: "monitor", Arity: 1, Flags: command.Admin | command.NoScript | command.Loading | command.Stale,
 		Group: "server", Since: "1.0.0",
-		Summary: "Shows the commands that the nodes run, as they run them.", Quick: monitorNow, MayWait: monitorSoon,
+		Summary: "Shows the commands that the nodes run, as they run them.", Quick: monitorNow, MayWait: monitorWait,
 	}
 }
 
@@ -46,10 +46,10 @@ func monitorNow(r *command.Request) bool {
 }
 
 // monitorWait waits until peers stream their commands, then replies.
-func monitorSoon(r *command.Request) {
-	settled := make(chan struct{})
-	if !r.Handler.Cluster.Monitor().Settled(func() { close(settled) }) {
-		<-settled
+func monitorWait(r *command.Request) {
+	ready := make(chan struct{})
+	if !r.Handler.Cluster.Monitor().Settled(func() { close(ready) }) {
+		<-ready
 	}
 	r.OK()
 }

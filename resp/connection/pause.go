@@ -35,7 +35,7 @@ func clientPause(r *command.Request) {
 		r.Fail("ERR timeout is out of range")
 	default:
 		r.Handler.Clients.Pause(mode, time.Duration(ms)*time.Millisecond)
-		askOthers(r, r.Args)
+		runOnPeers(r, r.Args)
 		r.Handler.DrainWrites()
 		r.OK()
 	}
@@ -44,6 +44,6 @@ func clientPause(r *command.Request) {
 // CLIENT UNPAUSE
 func clientUnpause(r *command.Request) {
 	r.Handler.Clients.Unpause()
-	askOthers(r, r.Args)
+	runOnPeers(r, r.Args)
 	r.OK()
 }

@@ -124,7 +124,8 @@ func subscribeNow(r *command.Request) bool {
 		service.Subscribe(c, k, string(topic))
 		counts = append(counts, countSubscriptions(r.Session, k))
 	}
-	if r.Pending = counts; !service.Known(nil) {
+	r.Pending = counts
+	if !service.Known(nil) {
 		return false
 	}
 	confirmSubscriptions(r)
@@ -146,8 +147,11 @@ func checkPatterns(r *command.Request) error {
 
 // subscribe is the slow path of subscribeNow: it waits until the subscriptions have propagated.
 func subscribe(r *command.Request) {
-	if r.Pending == nil && subscribeNow(r) {
-		return
+	if r.Pending == nil {
+		done := subscribeNow(r)
+		if done {
+			return
+		}
 	}
 	known := make(chan struct{})
 	if !r.Handler.Cluster.Channels().Known(func() { close(known) }) {
@@ -217,7 +221,7 @@ func publish(r *command.Request) {
 }
 
 // inSubscribeMode reports whether the client uses RESP2 and has subscriptions.
-func onlySubscribes(r *command.Request) bool {
+func inSubscribeMode(r *command.Request) bool {
 	return r.Session.Out.Proto == 2 && r.Session.Subscriptions() > 0
 }
 

@@ -47,10 +47,10 @@ func (h *Sessions) PushHere(channel string, patterns bool, payload func(*fronten
 }
 
 // messageOverhead is an upper bound on a message's encoded size excluding its channel, pattern and payload.
-const messageHeads = 80
+const messageOverhead = 80
 
 func encodeMessage(to *subscription.Topic, m pubsub.Message, version uint8) []byte {
-	w := resp.Writer{Buf: make([]byte, 0, messageHeads+len(to.Name)+len(m.Channel)+len(m.Payload)), Proto: version}
+	w := resp.Writer{Buf: make([]byte, 0, messageOverhead+len(to.Name)+len(m.Channel)+len(m.Payload)), Proto: version}
 	if to.Kind == subscription.Pattern {
 		w.Push(4)
 	} else {

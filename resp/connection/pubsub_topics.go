@@ -51,7 +51,7 @@ func subscribedTopics(r *command.Request, q pubsub.Question) []pubsub.Topic {
 }
 
 // queriedKind returns the kind of topic that a PUBSUB subcommand queries.
-func askedKind(r *command.Request) subscription.Kind {
+func queriedKind(r *command.Request) subscription.Kind {
 	if r.Spec().Name == "shardchannels" || r.Spec().Name == "shardnumsub" {
 		return subscription.Shard
 	}
@@ -73,7 +73,7 @@ func listChannels(r *command.Request) {
 		r.FailErr(err)
 		return
 	}
-	topics := subscribedTopics(r, pubsub.Question{Kind: askedKind(r), Pattern: pattern})
+	topics := subscribedTopics(r, pubsub.Question{Kind: queriedKind(r), Pattern: pattern})
 	r.Reply.Array(len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)
@@ -82,7 +82,7 @@ func listChannels(r *command.Request) {
 
 // PUBSUB NUMSUB [channel ...], PUBSUB SHARDNUMSUB [channel ...] → channel, number, channel, number …
 func countSubscribers(r *command.Request) {
-	topics := subscribedTopics(r, pubsub.Question{Kind: askedKind(r), Names: command.Texts(r.Args[2:])})
+	topics := subscribedTopics(r, pubsub.Question{Kind: queriedKind(r), Names: command.Texts(r.Args[2:])})
 	r.Reply.Array(2 * len(topics))
 	for _, t := range topics {
 		r.Reply.BulkString(t.Name)

@@ -61,8 +61,8 @@ func setTracking(r *command.Request, mode tracking.Mode, prefixes []string) bool
 		c = &tracking.Client{ID: r.Session.ID, To: r.Session}
 		r.Session.Tracker = c
 	}
-	if fault := Of(r.Handler).Caches.refuse(c, mode, prefixes); fault != "" {
-		r.Fail("ERR " + fault)
+	if errText := Of(r.Handler).Caches.checkMode(c, mode, prefixes); errText != "" {
+		r.Fail("ERR " + errText)
 		return true
 	}
 	Of(r.Handler).beginTracking(r.Session, c, mode, prefixes)
@@ -76,12 +76,15 @@ func setTracking(r *command.Request, mode tracking.Mode, prefixes []string) bool
 
 // clientTracking is the slow path of CLIENT TRACKING: it waits until this node receives its peers' changes.
 func clientTracking(r *command.Request) {
-	if r.Pending == nil && setRedirectedTracking(r) {
-		return
+	if r.Pending == nil {
+		done := setRedirectedTracking(r)
+		if done {
+			return
+		}
 	}
-	settled := make(chan struct{})
-	if !r.Handler.Cluster.Changes().Settled(func() { close(settled) }) {
-		<-settled
+	ready := make(chan struct{})
+	if !r.Handler.Cluster.Changes().Settled(func() { close(ready) }) {
+		<-ready
 	}
 	r.OK()
 }
@@ -142,7 +145,7 @@ func trackingOptions(r *command.Request) (m tracking.Mode, prefixes []string, ok
 }
 
 // checkMode returns the reason why a client cannot switch to a tracking mode, or "" if it can.
-func (t *caches) refuse(c *tracking.Client, m tracking.Mode, prefixes []string) string {
+func (t *caches) checkMode(c *tracking.Client, m tracking.Mode, prefixes []string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	const before = " before disabling tracking for this client, and then re-enabling it with a different mode."
@@ -155,7 +158,7 @@ func (t *caches) refuse(c *tracking.Client, m tracking.Mode, prefixes []string) 
 		return "OPTIN and OPTOUT are not compatible with BCAST"
 	case m.OptIn && m.OptOut:
 		return "You can't specify both OPTIN mode and OPTOUT mode"
-	case m.OptIn && c.OptOut || m.OptOut && c.OptIn:
+	case (m.OptIn && c.OptOut) || (m.OptOut && c.OptIn):
 		return "You can't switch OPTIN/OPTOUT mode" + before
 	}
 	if one, other, had, found := c.Collision(prefixes); found {

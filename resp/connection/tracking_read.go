@@ -50,7 +50,7 @@ func (h *Sessions) endTracking(s *frontend.Session) {
 // AuthorOf returns the tag to attach to a client's changes, or 0 unless the client uses NOLOOP.
 func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 	if c := tracked(s); c != nil && c.NoLoop {
-		return h.Caches.own.mark(c.ID)
+		return h.Caches.own.tag(c.ID)
 	}
 	return 0
 }
@@ -58,24 +58,25 @@ func (h *Sessions) AuthorOf(s *frontend.Session) uint64 {
 // TrackReads records the keys that a tracking client's command is about to read.
 func (h *Sessions) TrackReads(s *frontend.Session, spec *command.Spec, args [][]byte) {
 	c := tracked(s)
-	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || s.Multi && !spec.RunsInMulti() ||
-		spec.Parent != nil && spec.Parent.Name == "client" {
+	if c.Broadcast || spec.Inner != nil || spec.Name == "multi" || (s.Multi && !spec.RunsInMulti()) ||
+		(spec.Parent != nil && spec.Parent.Name == "client") {
 		return // broadcast mode, tracked through an enclosing or inner command, or must not consume CLIENT CACHING
 	}
 	t := &h.Caches
 	t.mu.Lock()
-	var unheard []string
-	if c.Reads = c.Counts() && t.table.Has(c); c.Reads {
+	var untrackable []string
+	c.Reads = c.Counts() && t.table.Has(c)
+	if c.Reads {
 		if spec.FullName() == "exec" {
 			for _, queued := range s.Transaction.Commands {
-				unheard = h.note(c, h.Table().Find(queued), queued, unheard)
+				untrackable = h.recordKeys(c, h.Table().Find(queued), queued, untrackable)
 			}
 		} else {
-			unheard = h.note(c, spec, args, unheard)
+			untrackable = h.recordKeys(c, spec, args, untrackable)
 		}
 	}
 	c.Announced = false
-	out := h.surplus(c, unheard)
+	out := h.invalidationsAfterRead(c, untrackable)
 	t.mu.Unlock()
 	h.push(out)
 }
@@ -88,7 +89,7 @@ func (h *Sessions) ReadsWithin(s *frontend.Session, spec *command.Spec, args [][
 		t.mu.Unlock()
 		return
 	}
-	out := h.surplus(c, h.note(c, spec, args, nil))
+	out := h.invalidationsAfterRead(c, h.recordKeys(c, spec, args, nil))
 	t.mu.Unlock()
 	h.push(out)
 }
@@ -112,7 +113,7 @@ func (h *Sessions) ReadAfterWait(s *frontend.Session, spec *command.Spec, args [
 
 // invalidationsAfterRead returns the invalidations that a read causes: for keys evicted because the table is over its
 // limit, and to the reader for its untrackable keys. mu must be held.
-func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
+func (h *Sessions) invalidationsAfterRead(c *tracking.Client, untrackable []string) (out pushes) {
 	for most := h.Settings().TrackingTableMaxKeys; most > 0; {
 		key, some := h.Caches.table.Surplus(most)
 		if !some {
@@ -120,7 +121,7 @@ func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 		}
 		out.add(h.Caches.table.Changed(key, 0), key)
 	}
-	for _, key := range unheard {
+	for _, key := range untrackable {
 		out.add([]*tracking.Client{c}, key)
 	}
 	return out
@@ -128,17 +129,17 @@ func (h *Sessions) surplus(c *tracking.Client, unheard []string) (out pushes) {
 
 // recordKeys records the keys that a command reads; a script's keys are recorded as its commands run. Keys whose
 // changes this node might miss are appended to untrackable: the client must not cache them. mu must be held.
-func (h *Sessions) note(c *tracking.Client, spec *command.Spec, args [][]byte, unheard []string) []string {
+func (h *Sessions) recordKeys(c *tracking.Client, spec *command.Spec, args [][]byte, untrackable []string) []string {
 	if spec.Flags&command.ReadOnly == 0 || spec.Category&command.CatScripting != 0 || !spec.OnKeys() {
-		return unheard
+		return untrackable
 	}
 	for _, i := range spec.Places(args) {
 		h.Caches.table.Read(c, args[i])
 		if !h.Cluster.HearsOf(object.SlotOf(args[i])) {
-			unheard = append(unheard, string(args[i]))
+			untrackable = append(untrackable, string(args[i]))
 		}
 	}
-	return unheard
+	return untrackable
 }
 
 // authors identifies the local client that changed a key, for NOLOOP. Only the coordinator's store knows a change's
@@ -159,7 +160,7 @@ const keptAuthors = 4 << 10
 
 func newAuthors() authors { return authors{base: rand.Uint64() | 1<<63} }
 
-func (a *authors) mark(id uint64) uint64 { return a.base + id }
+func (a *authors) tag(id uint64) uint64 { return a.base + id }
 
 // of returns the local client that made a change, or 0 if there is none. A key that the store has removed has no
 // digest, so it is never matched by digest: an earlier removal may have had another author, and no other node reports

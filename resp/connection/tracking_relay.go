@@ -33,10 +33,10 @@ type relayQueue struct {
 
 // findClient returns the id of the peer that a client is connected to, or "" if there is none.
 func findClient(r *command.Request, id uint64) (node string) {
-	question := [][]byte{[]byte("client"), []byte("list"), []byte("id"), strconv.AppendUint(nil, id, 10)}
-	for _, answer := range askOthers(r, question) {
-		if line, _, _ := command.BulkOf(answer.Reply); len(line) > 0 {
-			return answer.Node
+	request := [][]byte{[]byte("client"), []byte("list"), []byte("id"), strconv.AppendUint(nil, id, 10)}
+	for _, response := range runOnPeers(r, request) {
+		if line, _, _ := command.BulkOf(response.Reply); len(line) > 0 {
+			return response.Node
 		}
 	}
 	return ""
@@ -116,7 +116,7 @@ func deliverRelayed(r *command.Request) {
 		r.Reply.Int(0)
 		return
 	}
-	message := &forgetting{}
+	message := &invalidation{}
 	if len(r.Args) > 2 {
 		message.keys = command.Texts(r.Args[2:])
 	}

@@ -7,7 +7,7 @@ func TestAuthorOfAForgottenKey(t *testing.T) {
 	a := newAuthors()
 	known := func(uint64) bool { return true }
 	for _, digest := range []uint64{0, 5} {
-		if id := a.of("k", digest, a.mark(7), known); id != 7 {
+		if id := a.of("k", digest, a.tag(7), known); id != 7 {
 			t.Errorf("digest %d: client %d has changed the key", digest, id)
 		}
 	}

@@ -35,24 +35,24 @@ func LeastArguments(usage string) (n int, left []string) {
 	p := usageParser(usageWords.FindAllString(usage, -1))
 	p.choice()
 	for _, a := range parseUsage(usage) {
-		n += a.least()
+		n += a.minWords()
 	}
 	return n, p
 }
 
 // minWords returns the minimum number of words that the argument takes.
-func (a argument) least() (n int) {
+func (a argument) minWords() (n int) {
 	switch {
 	case a.optional:
 		return 0
 	case a.kind == "oneof":
-		n = a.parts[0].least()
+		n = a.parts[0].minWords()
 		for _, part := range a.parts {
-			n = min(n, part.least())
+			n = min(n, part.minWords())
 		}
 	case a.kind == "block":
 		for _, part := range a.parts {
-			n += part.least()
+			n += part.minWords()
 		}
 	default:
 		n = 1
@@ -96,11 +96,11 @@ func (p *usageParser) argument() (a argument) {
 		a = p.choice()
 		a.optional = a.optional || word == "["
 		p.next()
-		a.tokens = a.tokens || a.token != "" && p.at("...")
+		a.tokens = a.tokens || (a.token != "" && p.at("..."))
 	case word[0] == '<':
 		name := strings.Trim(word, "<>")
 		a = argument{name: name, kind: valueKind(name)}
-	case p.at("(") || len(*p) > 0 && (*p)[0][0] == '<':
+	case p.at("(") || (len(*p) > 0 && (*p)[0][0] == '<'):
 		a = p.argument()
 		a.token = word
 		return a
@@ -118,15 +118,16 @@ func (p *usageParser) argument() (a argument) {
 func (p *usageParser) choice() argument {
 	var parts []argument
 	for {
-		part := together("block", p.sequence())
-		if parts = append(parts, part); !p.at("|") {
-			return together("oneof", parts)
+		part := group("block", p.sequence())
+		parts = append(parts, part)
+		if !p.at("|") {
+			return group("oneof", parts)
 		}
 		p.next()
 	}
 }
 
-func together(kind string, parts []argument) argument {
+func group(kind string, parts []argument) argument {
 	if len(parts) == 1 {
 		return parts[0]
 	}

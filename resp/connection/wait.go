@@ -18,14 +18,14 @@ func Wait(r *command.Request) {
 	if !ok {
 		return
 	}
-	c, ok := confirm(r, 2)
+	c, ok := newAckWaiter(r, 2)
 	if !ok {
 		return
 	}
 	got, err := c.replicas(int(min(want, math.MaxInt32)))
-	c.leave()
+	c.finish()
 	switch {
-	case c.ended():
+	case c.handleAbort():
 	case err != nil:
 		r.FailErr(err)
 	default:
@@ -42,10 +42,10 @@ func barrier(h *command.Handler) func() feed.Progress {
 }
 
 // replicas waits until want nodes and Redis replicas have confirmed or the timeout expires, and returns their count.
-func (c *confirming) replicas(want int) (int, error) {
+func (c *ackWaiter) replicas(want int) (int, error) {
 	progress := barrier(c.r.Handler)
 	if want <= 0 || c.inTransaction() {
-		return c.census(progress)
+		return c.countNow(progress)
 	}
 	for nodes := 0; ; {
 		p := progress()
@@ -57,7 +57,7 @@ func (c *confirming) replicas(want int) (int, error) {
 		got, err := c.r.Handler.Cluster.WaitReplicas(ctx, want-p.Acked)
 		nodes = max(nodes, got)
 		if err == nil && nodes+p.Acked < want {
-			c.hold()
+			c.block()
 			command.Sleep(ctx, command.WaitRetry)
 		}
 		cancel()
@@ -68,16 +68,16 @@ func (c *confirming) replicas(want int) (int, error) {
 }
 
 // inTransaction reports whether the command runs in a transaction or script, where it does not wait for replicas.
-func (c *confirming) inTransaction() bool { return c.r.Queued || c.r.InStep() }
+func (c *ackWaiter) inTransaction() bool { return c.r.Queued || c.r.InStep() }
 
 // attempt returns a context that also ends when changed is closed, or when the client should be counted as blocked.
-func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {
+func (c *ackWaiter) attempt(changed <-chan struct{}) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(c.ctx)
-	soon := c.soon()
+	timer := c.blockTimer()
 	go func() {
 		select {
 		case <-changed:
-		case <-soon:
+		case <-timer:
 		case <-ctx.Done():
 		}
 		cancel()
@@ -86,7 +86,7 @@ func (c *confirming) attempt(changed <-chan struct{}) (context.Context, context.
 }
 
 // countNow serves a call that must not block: it counts the confirmations that arrive within WaitRetry.
-func (c *confirming) census(progress func() feed.Progress) (int, error) {
+func (c *ackWaiter) countNow(progress func() feed.Progress) (int, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, command.WaitRetry)
 	defer cancel()
 	nodes, err := c.r.Handler.Cluster.WaitReplicas(ctx, math.MaxInt32)
@@ -108,14 +108,14 @@ func WaitAOF(r *command.Request) {
 	if !ok {
 		return
 	}
-	c, ok := confirm(r, 3)
+	c, ok := newAckWaiter(r, 3)
 	if !ok {
 		return
 	}
 	local, replicas, err := c.disks(want)
-	c.leave()
+	c.finish()
 	switch {
-	case c.ended():
+	case c.handleAbort():
 	case err != nil:
 		r.FailErr(err)
 	default:
@@ -126,7 +126,7 @@ func WaitAOF(r *command.Request) {
 }
 
 // disks waits until this node's disk, if any, and want Redis replicas have synced, or the timeout expires.
-func (c *confirming) disks(want int64) (local, replicas int, err error) {
+func (c *ackWaiter) disks(want int64) (local, replicas int, err error) {
 	h := c.r.Handler
 	progress := barrier(h)
 	if c.inTransaction() {
@@ -140,7 +140,7 @@ func (c *confirming) disks(want int64) (local, replicas int, err error) {
 	}
 	for {
 		p := progress()
-		if err != nil || synced == nil && int64(p.Synced) >= want || c.ctx.Err() != nil {
+		if err != nil || (synced == nil && int64(p.Synced) >= want) || c.ctx.Err() != nil {
 			return local, p.Synced, err
 		}
 		select {
@@ -148,8 +148,8 @@ func (c *confirming) disks(want int64) (local, replicas int, err error) {
 			synced, local = nil, 1
 		case <-p.Changed:
 		case <-c.ctx.Done():
-		case <-c.soon():
-			c.hold()
+		case <-c.blockTimer():
+			c.block()
 		}
 	}
 }
@@ -180,12 +180,12 @@ func replicasOfWaitAOF(r *command.Request) (replicas int64, ok bool) {
 }
 
 // ackWaiter is a client that waits for confirmations in WAIT or WAITAOF, on its own goroutine.
-type confirming struct {
-	r      *command.Request
-	ctx    context.Context // done when the wait must end
-	cancel context.CancelFunc
-	bound  bool
-	holds  bool // registered as a blocked client
+type ackWaiter struct {
+	r          *command.Request
+	ctx        context.Context // done when the wait must end
+	cancel     context.CancelFunc
+	hasTimeout bool
+	blocked    bool // registered as a blocked client
 
 	mu     sync.Mutex // guards ending
 	ending command.WaitEnd
@@ -193,8 +193,8 @@ type confirming struct {
 
 // newAckWaiter parses argument i as a timeout in milliseconds, where 0 means none. It replies with an error if the
 // argument is invalid.
-func confirm(r *command.Request, i int) (c *confirming, ok bool) {
-	c = &confirming{r: r}
+func newAckWaiter(r *command.Request, i int) (c *ackWaiter, ok bool) {
+	c = &ackWaiter{r: r}
 	ms, ok := command.ParseInt(r.Args[i])
 	switch {
 	case !ok:
@@ -206,53 +206,53 @@ func confirm(r *command.Request, i int) (c *confirming, ok bool) {
 	case ms == 0 || ms > math.MaxInt64/int64(time.Millisecond):
 		c.ctx, c.cancel = context.WithCancel(r.Ctx)
 	default:
-		c.bound = true
+		c.hasTimeout = true
 		c.ctx, c.cancel = context.WithTimeout(r.Ctx, time.Duration(ms)*time.Millisecond)
 	}
 	return c, true
 }
 
 // block registers the client as blocked, so that CLIENT UNBLOCK can end the wait.
-func (c *confirming) hold() {
-	if c.holds {
+func (c *ackWaiter) block() {
+	if c.blocked {
 		return
 	}
-	c.holds = true
+	c.blocked = true
 	c.r.BeginWait(c, c.r.Copied())
 }
 
 // blockTimer fires when the client should be registered as blocked. It is nil if the client already is.
-func (c *confirming) soon() <-chan time.Time {
-	if c.holds {
+func (c *ackWaiter) blockTimer() <-chan time.Time {
+	if c.blocked {
 		return nil
 	}
 	return time.After(command.WaitRetry)
 }
 
-func (c *confirming) End(why command.WaitEnd) {
+func (c *ackWaiter) End(why command.WaitEnd) {
 	c.mu.Lock()
 	c.ending = why
 	c.mu.Unlock()
 	c.cancel()
 }
 
-func (c *confirming) Timed() bool { return c.bound }
+func (c *ackWaiter) Timed() bool { return c.hasTimeout }
 
 // finish ends the wait and undoes block.
-func (c *confirming) leave() {
+func (c *ackWaiter) finish() {
 	c.cancel()
-	if c.holds {
+	if c.blocked {
 		c.r.EndWait()
 	}
 }
 
 // handleAbort reports whether the wait was aborted. It closes the session of a client that has disconnected, and writes
 // the error reply for CLIENT UNBLOCK ERROR.
-func (c *confirming) ended() bool {
+func (c *ackWaiter) handleAbort() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.holds && c.r.Ctx.Err() != nil:
+	case c.blocked && c.r.Ctx.Err() != nil:
 		c.r.Session.Close = true
 	case c.ending == command.EndedByUnblock:
 		c.r.Fail(command.ErrUnblocked)

@@ -38,28 +38,28 @@ type scripts struct {
 	logger *slog.Logger
 
 	mu     sync.RWMutex              // guards the fields below
-	byText map[string]*knownScript   // scripts received by EVAL
+	byText map[string]*evalScript    // scripts received by EVAL
 	bySHA  map[string]*script.Script // all cached scripts
 	bytes  int                       // total size of their source
 
-	telling sync.Mutex    // held while this node publishes a script or a flush
-	sharing atomic.Bool   // a script received by EVAL is being published
-	flushes atomic.Uint64 // number of times the cache was cleared
+	publishMu  sync.Mutex    // held while this node publishes a script or a flush
+	publishing atomic.Bool   // a script received by EVAL is being published
+	flushes    atomic.Uint64 // number of times the cache was cleared
 
 	libraries
 	running runningScripts
 }
 
 // evalScript is a script that EVAL has run.
-type knownScript struct {
+type evalScript struct {
 	*script.Script
-	again atomic.Bool // run more than once, so publishing has started
+	repeated atomic.Bool // run more than once, so publishing has started
 }
 
 func (s *scripts) init(h *command.Handler) {
 	s.engine, s.logger = script.NewEngine(transaction.ScriptMemory), h.Logger
-	s.running.now, s.running.bound = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }
-	s.forget()
+	s.running.now, s.running.lockLimit = h.Now, func() time.Duration { return h.Settings().BusyReplyThreshold }
+	s.clearCache()
 	s.loaded.Store(&loadedLibraries{})
 }
 
@@ -69,7 +69,7 @@ func (s *scripts) share(r *metadata.Register) {
 	r.Subscribe(scriptPrefix, func(changes []metadata.Change) {
 		for _, c := range changes {
 			if c.Deleted || c.Name == scriptPrefix {
-				s.forget()
+				s.clearCache()
 				return
 			}
 		}
@@ -83,15 +83,15 @@ func (s *scripts) share(r *metadata.Register) {
 }
 
 // clearCache drops all compiled scripts.
-func (s *scripts) forget() {
+func (s *scripts) clearCache() {
 	s.flushes.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.byText, s.bySHA, s.bytes = map[string]*knownScript{}, map[string]*script.Script{}, 0
+	s.byText, s.bySHA, s.bytes = map[string]*evalScript{}, map[string]*script.Script{}, 0
 }
 
 // insert caches a compiled script, evicting others if needed. mu must be held.
-func (s *scripts) keep(c *script.Script) {
+func (s *scripts) insert(c *script.Script) {
 	if s.bySHA[c.SHA] != nil {
 		return
 	}
@@ -108,11 +108,11 @@ func (s *scripts) keep(c *script.Script) {
 }
 
 // insertUnlessFlushed caches a script unless the cache was cleared since s.flushes had the given value.
-func (s *scripts) keepUnlessFlushed(c *script.Script, flushes uint64) {
+func (s *scripts) insertUnlessFlushed(c *script.Script, flushes uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.flushes.Load() == flushes {
-		s.keep(c)
+		s.insert(c)
 	}
 }
 
@@ -122,8 +122,8 @@ func (s *scripts) compile(text []byte) (*script.Script, error) {
 	known := s.byText[string(text)]
 	s.mu.RUnlock()
 	if known != nil {
-		if !known.again.Load() {
-			s.spread(known)
+		if !known.repeated.Load() {
+			s.publish(known)
 		}
 		return known.Script, nil
 	}
@@ -133,28 +133,28 @@ func (s *scripts) compile(text []byte) (*script.Script, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.keep(c)
-	s.byText[c.Text] = &knownScript{Script: c}
+	s.insert(c)
+	s.byText[c.Text] = &evalScript{Script: c}
 	return c, nil
 }
 
 // publish shares a script with all nodes in the background. Only one script is published at a time; one that is skipped
 // is published on a later run.
-func (s *scripts) spread(known *knownScript) {
-	if !s.sharing.CompareAndSwap(false, true) {
+func (s *scripts) publish(known *evalScript) {
+	if !s.publishing.CompareAndSwap(false, true) {
 		return
 	}
-	known.again.Store(true)
+	known.repeated.Store(true)
 	flushes := s.flushes.Load()
 	go func() {
-		defer s.sharing.Store(false)
-		s.telling.Lock()
-		defer s.telling.Unlock()
+		defer s.publishing.Store(false)
+		s.publishMu.Lock()
+		defer s.publishMu.Unlock()
 		if _, ok := s.shared.Get(scriptPrefix + known.SHA); ok || s.flushes.Load() != flushes {
 			return
 		}
 		if err := s.shared.Set(scriptPrefix+known.SHA, []byte(known.Text)); err != nil {
-			s.logger.Warn("other nodes were not told of a script", "sha", known.SHA, "error", err)
+			s.logger.Warn("failed to share a script with other nodes", "sha", known.SHA, "error", err)
 		}
 	}()
 }
@@ -183,12 +183,12 @@ func (s *scripts) find(sha []byte) *script.Script {
 	}
 	c, err := script.Compile(string(text))
 	if err != nil {
-		s.logger.Error("a script of another node was not understood", "sha", name, "error", err)
+		s.logger.Error("failed to compile a shared script", "sha", name, "error", err)
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.keep(c)
+	s.insert(c)
 	return c
 }
 
@@ -202,31 +202,31 @@ func (s *scripts) load(text string) (*script.Script, error) {
 	}
 	if _, ok := s.shared.Get(scriptPrefix + c.SHA); !ok {
 		if err := s.shared.Set(scriptPrefix+c.SHA, []byte(text)); err != nil {
-			s.logger.Error("a script was not kept", "error", err)
+			s.logger.Error("failed to store a script", "error", err)
 			return nil, errNotShared
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.keep(c)
+	s.insert(c)
 	return c, nil
 }
 
 // flush removes all scripts on all nodes. It leaves a marker entry, whose change notifies nodes that have only unshared
 // scripts.
 func (s *scripts) flush() error {
-	s.telling.Lock()
-	defer s.telling.Unlock()
+	s.publishMu.Lock()
+	defer s.publishMu.Unlock()
 	before, _ := s.shared.Get(scriptPrefix)
-	mark := strings.Repeat("x", len(before)%8+1) // differs from the previous value
-	err := s.shared.Replace(scriptPrefix, metadata.Change{Name: scriptPrefix, Value: []byte(mark)})
-	s.forget()
+	marker := strings.Repeat("x", len(before)%8+1) // differs from the previous value
+	err := s.shared.Replace(scriptPrefix, metadata.Change{Name: scriptPrefix, Value: []byte(marker)})
+	s.clearCache()
 	return err
 }
 
 // libraries returns the cluster's libraries, for callers that have no request.
 func (h *Scripts) libraries() *loadedLibraries {
-	return h.scripts.known(&scriptHost{
+	return h.scripts.current(&scriptHost{
 		r: &command.Request{Ctx: context.Background(), Handler: h.Handler, Session: &frontend.Session{}},
 	})
 }

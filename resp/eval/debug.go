@@ -25,9 +25,9 @@ const (
 )
 
 // debugSession is a client's session with the script debugger.
-type debugging struct {
+type debugSession struct {
 	scriptHost
-	keeps bool // SYNC: commit the script's writes
+	commit bool // SYNC: commit the script's writes
 
 	client  command.Request // the client's request, for use outside a transaction
 	dry     *transaction.DryRun
@@ -48,7 +48,7 @@ func scriptDebug(r *command.Request) {
 		r.Session.EndDebugging()
 		r.OK()
 	case r.Is(2, "yes"), r.Is(2, "sync"):
-		r.Session.Debugger = &debugging{keeps: r.Is(2, "sync")}
+		r.Session.Debugger = &debugSession{commit: r.Is(2, "sync")}
 		r.OK()
 	default:
 		r.Fail("ERR Use SCRIPT DEBUG YES/SYNC/NO")
@@ -56,7 +56,7 @@ func scriptDebug(r *command.Request) {
 }
 
 // Close ends the script, for Session.EndDebugging.
-func (d *debugging) Close() {
+func (d *debugSession) Close() {
 	if d.run != nil {
 		d.stop()
 		d.run.run.Close()
@@ -69,7 +69,7 @@ func ForDebugger(
 	h *command.Handler, s *frontend.Session, spec *command.Spec, args [][]byte,
 ) (as *command.Spec, refusal string) {
 	switch {
-	case s.Debugger.(*debugging).run != nil:
+	case s.Debugger.(*debugSession).run != nil:
 		return h.Table().ByName["eval"], ""
 	case spec == nil || !spec.Steps || spec.Name[0] != 'e' || h.Refusal(s, spec, args) != "":
 		return nil, ""
@@ -84,7 +84,7 @@ func ForDebugger(
 // Debug passes a command to the debugger and waits until the script pauses or ends. As in Redis, the connection is
 // closed when the script ends.
 func Debug(r *command.Request) {
-	d := r.Session.Debugger.(*debugging)
+	d := r.Session.Debugger.(*debugSession)
 	d.command = r.Args
 	if d.run == nil {
 		d.begin(r)
@@ -107,7 +107,7 @@ func writeLines(w *resp.Writer, lines []string) {
 }
 
 // begin prepares the script of an EVAL. If that fails, the error becomes the result.
-func (d *debugging) begin(r *command.Request) {
+func (d *debugSession) begin(r *command.Request) {
 	d.client = *r
 	refused := resp.Writer{Proto: r.Reply.Proto}
 	d.client.Reply = &refused
@@ -124,11 +124,11 @@ func (d *debugging) begin(r *command.Request) {
 			r: &d.client, out: &resp.Writer{}, readOnly: r.Spec().Flags&command.ReadOnly != 0 ||
 				s.Flags&script.NoWrites != 0, slots: r.SlotRule(s.Flags),
 		}
-		d.debugged, d.dry = true, transaction.NewDryRun(r, s.Flags, d.keeps)
+		d.debugged, d.dry = true, transaction.NewDryRun(r, s.Flags, d.commit)
 		d.run = &runningScript{run: Of(r.Handler).scripts.engine.Start(), name: s.SHA, eval: true, args: r.Args}
 		call := &script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: d}
 		d.next, d.stop = iter.Pull(func(show func([]string) bool) {
-			defer d.survive()
+			defer d.recoverPanic()
 			d.last, d.result = d.run.run.Debug(s, call, func(lines []string) [][]byte {
 				if !show(lines) {
 					return nil
@@ -141,15 +141,16 @@ func (d *debugging) begin(r *command.Request) {
 }
 
 // recoverPanic keeps an internal panic from crashing the node, as the store does for a transaction function.
-func (d *debugging) survive() {
-	if fault := recover(); fault != nil {
-		d.client.Handler.Logger.Error("the debugger of scripts failed", "error", fault, "stack", string(debug.Stack()))
-		d.keeps, d.result = false, d.refusal(command.ErrorText(engine.ErrPanic))
+func (d *debugSession) recoverPanic() {
+	if errText := recover(); errText != nil {
+		d.client.Handler.Logger.Error("the debugger of scripts failed",
+			"error", errText, "stack", string(debug.Stack()))
+		d.commit, d.result = false, d.refusal(command.ErrorText(engine.ErrPanic))
 	}
 }
 
 // resume runs the script until it pauses or ends. SCRIPT KILL or a disconnect ends it.
-func (d *debugging) resume() (lines []string, stopped bool) {
+func (d *debugSession) resume() (lines []string, stopped bool) {
 	if d.run == nil {
 		return nil, false
 	}
@@ -161,9 +162,9 @@ func (d *debugging) resume() (lines []string, stopped bool) {
 }
 
 // end writes the final reply, after committing the writes in SYNC mode.
-func (d *debugging) end(r *command.Request) {
+func (d *debugSession) end(r *command.Request) {
 	writeLines(r.Reply, append(d.last, "<endsession>"))
-	if d.keeps && d.run != nil && !d.run.run.Ended() {
+	if d.commit && d.run != nil && !d.run.run.Ended() {
 		if err := d.dry.Commit(r); err != nil {
 			r.FailErr(err)
 			return
@@ -173,7 +174,7 @@ func (d *debugging) end(r *command.Request) {
 }
 
 // Call runs one of the script's commands without committing it.
-func (d *debugging) Call(args [][]byte, proto uint8) []byte {
+func (d *debugSession) Call(args [][]byte, proto uint8) []byte {
 	err := d.dry.Call(&d.client, args, func(r *command.Request) {
 		d.r, d.dropped = r, false
 		d.scriptHost.Call(args, proto)
@@ -189,9 +190,9 @@ func (d *debugging) Call(args [][]byte, proto uint8) []byte {
 }
 
 // Held returns the approximate size in bytes of the commands kept for replay.
-func (d *debugging) Held() int { return d.dry.Held() }
+func (d *debugSession) Held() int { return d.dry.Held() }
 
-func (d *debugging) refusal(text string) []byte {
+func (d *debugSession) refusal(text string) []byte {
 	d.out.Buf = d.out.Buf[:0]
 	d.out.Error(text)
 	return d.out.Buf

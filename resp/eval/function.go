@@ -41,20 +41,20 @@ type function struct {
 }
 
 // loadTimeout limits how long a library's code may take to register its functions.
-const longestLoad = 500 * time.Millisecond
+const loadTimeout = 500 * time.Millisecond
 
 // loadLibrary compiles a library.
 func (s *scripts) loadLibrary(code string, host script.Host) (*script.Library, error) {
 	run := s.engine.Start()
 	defer run.Close()
-	timer := time.AfterFunc(longestLoad, func() { run.Stop("FUNCTION LOAD timeout") })
+	timer := time.AfterFunc(loadTimeout, func() { run.Stop("FUNCTION LOAD timeout") })
 	defer timer.Stop()
 	return run.Load(code, host)
 }
 
 // current returns the cluster's libraries. Concurrent loads on two nodes can yield two functions with the same name;
 // the one whose library's name sorts first wins.
-func (s *scripts) known(host script.Host) *loadedLibraries {
+func (s *scripts) current(host script.Host) *loadedLibraries {
 	if !s.stale.Load() {
 		return s.loaded.Load()
 	}
@@ -77,8 +77,9 @@ func (s *scripts) refresh(host script.Host) *loadedLibraries {
 		_, replaced := s.replaced.LoadAndDelete(setting.Name)
 		if l == nil || replaced || l.Code != string(setting.Value) {
 			var err error
-			if l, err = s.loadLibrary(string(setting.Value), host); err != nil {
-				s.logger.Error("a library of functions was not understood, and has none here",
+			l, err = s.loadLibrary(string(setting.Value), host)
+			if err != nil {
+				s.logger.Error("failed to load a function library; its functions are unavailable on this node",
 					"setting", setting.Name, "error", err)
 				continue
 			}
@@ -103,7 +104,8 @@ func (l *loadedLibraries) add(library *script.Library) {
 
 // function looks up a function case-insensitively, preferring an exact match.
 func (l *loadedLibraries) function(name []byte) (f function, ok bool) {
-	if f, ok = l.functions[string(name)]; !ok {
+	f, ok = l.functions[string(name)]
+	if !ok {
 		f, ok = l.folded[strings.ToLower(string(name))]
 	}
 	return f, ok
@@ -111,7 +113,7 @@ func (l *loadedLibraries) function(name []byte) (f function, ok bool) {
 
 // checkConflicts returns an error if adding others, each replacing the library of the same name, would leave two
 // libraries with a function of the same name.
-func (l *loadedLibraries) take(others []*script.Library) error {
+func (l *loadedLibraries) checkConflicts(others []*script.Library) error {
 	byName := map[string]*script.Library{}
 	maps.Copy(byName, l.byName)
 	for _, o := range others {
@@ -144,7 +146,9 @@ func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.by
 // addLibraries adds libraries on all nodes if validate accepts them. With flush, all other libraries are removed in the
 // same update.
 func (s *scripts) addLibraries(
-	r *command.Request, codes []string, flush bool, judge func(known *loadedLibraries, fresh []*script.Library) error,
+	r *command.Request, codes []string, flush bool, validate func(
+		known *loadedLibraries, fresh []*script.Library,
+	) error,
 ) ([]*script.Library, error) {
 	if !r.Queued && r.Handler.Full() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)
@@ -167,23 +171,23 @@ func (s *scripts) addLibraries(
 		libraries, names = append(libraries, l), append(names, l.Name)
 		changes = append(changes, metadata.Change{Name: functionPrefix + l.Name, Value: []byte(code)})
 	}
-	if !flush && s.repeats.tookAll(r, libraries) {
+	if !flush && s.repeats.consumeAll(r, libraries) {
 		return libraries, nil
 	}
-	if err := judge(known, libraries); err != nil {
+	if err := validate(known, libraries); err != nil {
 		return nil, err
 	}
 	if flush {
-		defer s.repeats.own()
+		defer s.repeats.discardOwn()
 		return libraries, s.shared.Replace(functionPrefix, changes...)
 	}
-	defer s.repeats.own(names...)
+	defer s.repeats.discardOwn(names...)
 	return libraries, s.shared.Apply(changes...)
 }
 
 // FCALL function numkeys [key ...] [arg ...]
 func callFunction(r *command.Request) {
-	f, ok := Of(r.Handler).scripts.known(&scriptHost{r: r}).function(r.Args[1])
+	f, ok := Of(r.Handler).scripts.current(&scriptHost{r: r}).function(r.Args[1])
 	if !ok {
 		r.Fail("ERR Function not found")
 		return

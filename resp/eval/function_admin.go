@@ -97,7 +97,7 @@ func functionLoad(r *command.Request) {
 			if known.byName[fresh[0].Name] != nil && !replace {
 				return errors.New("ERR Library '" + fresh[0].Name + "' already exists")
 			}
-			return known.take(fresh)
+			return known.checkConflicts(fresh)
 		})
 	if err != nil {
 		failShared(r, err)
@@ -113,7 +113,7 @@ func functionDelete(r *command.Request) {
 	defer s.loading.Unlock()
 	name := string(r.Args[2])
 	if s.refresh(&scriptHost{r: r}).byName[name] == nil {
-		if s.repeats.took(r, name, "") {
+		if s.repeats.consume(r, name, "") {
 			r.OK()
 		} else {
 			r.Fail("ERR Library not found")
@@ -124,7 +124,7 @@ func functionDelete(r *command.Request) {
 		failShared(r, err)
 		return
 	}
-	s.repeats.own(name)
+	s.repeats.discardOwn(name)
 	r.OK()
 }
 
@@ -143,7 +143,7 @@ func functionFlush(r *command.Request) {
 		failShared(r, err)
 		return
 	}
-	s.repeats.own()
+	s.repeats.discardOwn()
 	r.OK()
 }
 
@@ -155,7 +155,8 @@ func functionList(r *command.Request) {
 		case !withCode && r.Is(i, "withcode"):
 			withCode = true
 		case !named && r.Is(i, "libraryname"):
-			if i++; i == len(r.Args) {
+			i++
+			if i == len(r.Args) {
 				r.Fail("ERR library name argument was not given")
 				return
 			}
@@ -165,7 +166,7 @@ func functionList(r *command.Request) {
 			return
 		}
 	}
-	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
+	known := Of(r.Handler).scripts.current(&scriptHost{r: r})
 	var shown []*script.Library
 	for _, name := range known.names() {
 		if glob.MatchFold(pattern, name) {
@@ -221,7 +222,7 @@ func functionDump(r *command.Request) {
 
 // LibraryCodes returns the source of all libraries, sorted by name.
 func LibraryCodes(r *command.Request) (codes []string) {
-	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
+	known := Of(r.Handler).scripts.current(&scriptHost{r: r})
 	for _, name := range known.names() {
 		codes = append(codes, known.byName[name].Code)
 	}
@@ -263,7 +264,7 @@ func functionRestore(r *command.Request) {
 				return errors.New("ERR Library " + l.Name + " already exists")
 			}
 		}
-		return known.take(fresh)
+		return known.checkConflicts(fresh)
 	})
 	if err != nil {
 		failShared(r, err)
@@ -277,7 +278,7 @@ func functionKill(r *command.Request) { killScript(r, false) }
 
 // FUNCTION STATS
 func functionStats(r *command.Request) {
-	known := Of(r.Handler).scripts.known(&scriptHost{r: r})
+	known := Of(r.Handler).scripts.current(&scriptHost{r: r})
 	w := r.Reply
 	w.Map(2)
 	w.BulkString("running_script")

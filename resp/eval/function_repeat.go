@@ -23,7 +23,7 @@ type repeats struct {
 }
 
 // repeatWindow is how long a client may take from the first node to the last.
-const longestRepeat = time.Minute
+const repeatWindow = time.Minute
 
 // follow starts recording changes to the shared libraries.
 func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
@@ -33,7 +33,7 @@ func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 		defer p.mu.Unlock()
 		at := now()
 		for name, made := range p.made {
-			if at.Sub(made) > longestRepeat {
+			if at.Sub(made) > repeatWindow {
 				delete(p.made, name)
 			}
 		}
@@ -59,7 +59,7 @@ func (p *repeats) follow(shared *metadata.Register, now func() time.Time) {
 
 // consume reports whether a request on cluster-port is the first repeat on this node of a change that another node
 // made: one that set the library's source to code, or deleted the library if code is empty.
-func (p *repeats) took(r *command.Request, library, code string) bool {
+func (p *repeats) consume(r *command.Request, library, code string) bool {
 	if !r.OnClusterPort() {
 		return false
 	}
@@ -67,7 +67,7 @@ func (p *repeats) took(r *command.Request, library, code string) bool {
 	defer p.mu.Unlock()
 	name := functionPrefix + library
 	made, ok := p.made[name]
-	if !ok || r.Handler.Now().Sub(made) > longestRepeat || string(p.codes[name]) != code {
+	if !ok || r.Handler.Now().Sub(made) > repeatWindow || string(p.codes[name]) != code {
 		return false
 	}
 	delete(p.made, name)
@@ -75,16 +75,17 @@ func (p *repeats) took(r *command.Request, library, code string) bool {
 }
 
 // consumeAll calls consume for each library, and reports whether another node loaded all of them.
-func (p *repeats) tookAll(r *command.Request, libraries []*script.Library) bool {
+func (p *repeats) consumeAll(r *command.Request, libraries []*script.Library) bool {
 	all := len(libraries) > 0
 	for _, l := range libraries {
-		all = p.took(r, l.Name, l.Code) && all
+		repeated := p.consume(r, l.Name, l.Code)
+		all = all && repeated
 	}
 	return all
 }
 
 // discardOwn drops the records of changes that this node made itself, or all records if no library is named.
-func (p *repeats) own(libraries ...string) {
+func (p *repeats) discardOwn(libraries ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(libraries) == 0 {

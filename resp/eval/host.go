@@ -33,15 +33,15 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 	h.out.Buf, h.out.Proto = h.out.Buf[:0], proto
 	s := transaction.Of(h.r)
 	spec := h.r.Handler.PublicTable().Find(args)
-	if refusal := h.refuse(spec, args); refusal != "" {
+	if refusal := h.checkCall(spec, args); refusal != "" {
 		if spec != nil {
 			s.RejectInScript(spec)
 		}
 		h.out.Error(refusal)
 		return h.out.Buf
 	}
-	goesOn := s.CallInScript(h.out, spec, args)
-	if !goesOn {
+	proceed := s.CallInScript(h.out, spec, args)
+	if !proceed {
 		h.dropped = true
 		return nil
 	}
@@ -49,13 +49,13 @@ func (h *scriptHost) Call(args [][]byte, proto uint8) []byte {
 }
 
 // checkCall returns the error for a command that the script may not call, or "" if it may.
-func (h *scriptHost) refuse(spec *command.Spec, args [][]byte) string {
+func (h *scriptHost) checkCall(spec *command.Spec, args [][]byte) string {
 	switch {
 	case spec == nil:
 		return errUnknownInScript
 	case !spec.Fits(len(args)):
 		return errArityInScript
-	case !inScripts(spec):
+	case !allowedInScripts(spec):
 		return errNotInScript
 	case h.debugged && spec.ChangesDatabases():
 		return errNotDebugged
@@ -72,7 +72,7 @@ func (h *scriptHost) refuse(spec *command.Spec, args [][]byte) string {
 }
 
 // allowedInScripts reports whether scripts may call a command. Blocking commands are allowed, but return immediately.
-func inScripts(s *command.Spec) bool {
+func allowedInScripts(s *command.Spec) bool {
 	switch {
 	case len(s.Subcommands) > 0, s.Waits, s.Flags&command.NoScript != 0 && s.Block == nil:
 		return false

@@ -9,32 +9,33 @@ import (
 )
 
 // killTimeout is how long a peer may take to kill a script.
-const killPatience = 2 * time.Second
+const killTimeout = 2 * time.Second
 
 // killScript kills this node's longest-running script or function. If none is running here, it kills one on the first
 // peer that has one.
 func killScript(r *command.Request, eval bool) {
-	if killHere(r, eval) {
+	if killLocal(r, eval) {
 		r.OK()
 		return
 	}
-	unasked := 0
+	unreachable := 0
 	if r.Session.RemoteAddr != command.PeerAddress {
 		var killed bool
-		if killed, unasked = killElsewhere(r); killed {
+		killed, unreachable = killOnPeers(r)
+		if killed {
 			r.OK()
 			return
 		}
 	}
-	if unasked > 0 {
-		r.Fail(fmt.Sprintf("%s %d other nodes could not be asked.", ErrNotBusy, unasked))
+	if unreachable > 0 {
+		r.Fail(fmt.Sprintf("%s %d other nodes could not be asked.", ErrNotBusy, unreachable))
 		return
 	}
 	r.Fail(ErrNotBusy)
 }
 
 // killLocal kills a script on this node and reports whether there was one.
-func killHere(r *command.Request, eval bool) bool {
+func killLocal(r *command.Request, eval bool) bool {
 	s := &Of(r.Handler).scripts.running
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,7 +51,7 @@ func killHere(r *command.Request, eval bool) bool {
 
 // killOnPeers forwards the request to one peer after another until one kills a script. unreachable is the number of
 // peers that did not respond.
-func killElsewhere(r *command.Request) (killed bool, unasked int) {
+func killOnPeers(r *command.Request) (killed bool, unreachable int) {
 	var command resp.Writer
 	command.Array(len(r.Args))
 	for _, arg := range r.Args {
@@ -61,13 +62,13 @@ func killElsewhere(r *command.Request) (killed bool, unasked int) {
 		if i == status.Self {
 			continue
 		}
-		reply, err := r.Handler.Cluster.Errand(node.ID, r.Session.User, command.Buf, killPatience)
+		reply, err := r.Handler.Cluster.Errand(node.ID, r.Session.User, command.Buf, killTimeout)
 		switch {
 		case err != nil:
-			unasked++
+			unreachable++
 		case len(reply) > 0 && reply[0] == '+':
-			return true, unasked
+			return true, unreachable
 		}
 	}
-	return false, unasked
+	return false, unreachable
 }

@@ -25,13 +25,13 @@ func peerScriptSpec() command.Spec {
 	return command.Spec{
 		Name: peerScript, Arity: 2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast |
 			command.NoAuth | command.SkipMonitor, Since: command.Kindred,
-		Category: command.CatScripting, Group: "scripting", Complexity: "O(1)", Local: showToPeer,
+		Category: command.CatScripting, Group: "scripting", Complexity: "O(1)", Local: serveScriptToPeer,
 		Summary: "A step of EVALSHA at another node: returns a script that this node has cached.",
 	}
 }
 
 // kindred.script sha1
-func showToPeer(r *command.Request) {
+func serveScriptToPeer(r *command.Request) {
 	if r.Session.RemoteAddr != command.PeerAddress {
 		r.Fail("ERR only other nodes may send this command")
 		return
@@ -57,27 +57,27 @@ func findScript(r *command.Request, sha []byte) *script.Script {
 
 // pullScript requests a script from all live peers in parallel, and caches the first response that matches the SHA1.
 func (h *Scripts) pullScript(sha, user string) {
-	var ask resp.Writer
-	command.WriteStrings(&command.Request{Reply: &ask}, []string{peerScript, sha})
+	var request resp.Writer
+	command.WriteStrings(&command.Request{Reply: &request}, []string{peerScript, sha})
 	status, flushes := h.Cluster.Status(), h.scripts.flushes.Load()
-	replies, asked := make(chan []byte, len(status.Nodes)), 0
+	replies, pending := make(chan []byte, len(status.Nodes)), 0
 	for i, node := range status.Nodes {
 		if i == status.Self || !node.Alive {
 			continue
 		}
-		asked++
+		pending++
 		go func() {
-			reply, _ := h.Cluster.Errand(node.ID, user, ask.Buf, peerScriptTimeout) // an error counts as a miss
+			reply, _ := h.Cluster.Errand(node.ID, user, request.Buf, peerScriptTimeout) // an error counts as a miss
 			replies <- reply
 		}()
 	}
-	for range asked {
+	for range pending {
 		text, _, _ := command.BulkOf(<-replies)
 		if text == nil || script.SHA(string(text)) != sha {
 			continue
 		}
 		if s, err := script.Compile(string(text)); err == nil {
-			h.scripts.keepUnlessFlushed(s, flushes)
+			h.scripts.insertUnlessFlushed(s, flushes)
 		}
 		return
 	}

@@ -31,25 +31,25 @@ func runScript(
 	if started == nil {
 		return
 	}
-	running := idleScripts.Get().(*runningScript)
+	running := runningPool.Get().(*runningScript)
 	defer running.close()
 	*running = runningScript{
 		run: started, name: name, eval: library == nil, args: r.Args, began: h.Now(),
-		impatient: transaction.Of(r).Interruptible(), holds: transaction.Of(r).HoldsLocks(),
+		interruptible: transaction.Of(r).Interruptible(), holdsLocks: transaction.Of(r).HoldsLocks(),
 	}
 	readOnly := r.Spec().Flags&command.ReadOnly != 0 || flags&script.NoWrites != 0
 	running.host = scriptHost{r: r, readOnly: readOnly, out: transaction.Of(r).ScriptReply(), slots: r.SlotRule(flags)}
 	running.call = script.Call{Keys: keys, Args: args, Proto: r.Reply.Proto, Host: &running.host}
-	mark := len(r.Reply.Buf)
+	marker := len(r.Reply.Buf)
 	transaction.Of(r).RunScript(&running.call, func() {
 		h.scripts.running.during(running, func() { r.Reply.Buf = run(running.run, &running.call, r.Reply.Buf) })
 	})
 	switch {
 	case running.host.dropped:
-	case started.Ended() && (running.slow || started.Outgrown()):
+	case started.Ended() && (running.slow || started.QuotaExceeded()):
 		transaction.Of(r).Abort(transaction.ErrSlowScript)
 	case started.Ended():
-		text := r.Reply.Buf[mark+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
+		text := r.Reply.Buf[marker+len("-ERR ") : len(r.Reply.Buf)-len("\r\n")]
 		transaction.Of(r).Abort(errors.New(string(text))) // becomes the command's reply; none of its writes take effect
 	case started.MustRepeat():
 		transaction.Of(r).RepeatWithLease()
@@ -67,25 +67,25 @@ type runningScript struct {
 	began time.Time
 	// interruptible means that other commands may be waiting for the script's keys, so it is restarted on the slow path
 	// if it runs too long. slow means that it was stopped for that reason.
-	impatient, slow bool
-	holds           bool // holds locks on its keys
-	looks           int  // number of times watch has seen it
+	interruptible, slow bool
+	holdsLocks          bool // holds locks on its keys
+	ticks               int  // number of times watch has seen it
 }
 
 // runningPool recycles runningScript values.
-var idleScripts = sync.Pool{New: func() any { return new(runningScript) }}
+var runningPool = sync.Pool{New: func() any { return new(runningScript) }}
 
 // close ends the run and returns r to runningPool.
 func (r *runningScript) close() {
 	r.run.Close()
 	*r = runningScript{}
-	idleScripts.Put(r)
+	runningPool.Put(r)
 }
 
 // runningScripts is the set of scripts running on this node.
 type runningScripts struct {
-	now   func() time.Time
-	bound func() time.Duration // how long a script may hold locks; 0 means no limit
+	now       func() time.Time
+	lockLimit func() time.Duration // how long a script may hold locks; 0 means no limit
 
 	mu      sync.Mutex // guards list, its elements and watched
 	list    []*runningScript
@@ -124,31 +124,31 @@ func (s *runningScripts) remove(r *runningScript) {
 
 const (
 	// tickInterval is the polling interval of watch.
-	lookInterval = 5 * time.Millisecond
+	tickInterval = 5 * time.Millisecond
 	// idleTicks is the number of consecutive ticks without a script after which watch exits.
-	idleLooks = 200
+	idleTicks = 200
 )
 
 // watch moves long-running scripts that block other commands to the slow path, and stops those that hold locks for too
 // long. It exits when it has been idle for idleTicks.
 func (s *runningScripts) watch() {
 	for idle, watched := 0, true; watched; {
-		time.Sleep(lookInterval)
+		time.Sleep(tickInterval)
 		s.mu.Lock()
 		idle++
-		bound := s.bound()
+		lockLimit := s.lockLimit()
 		for _, r := range s.list {
 			switch {
-			case r.impatient && r.looks*int(lookInterval) >= int(transaction.LongestHeld):
+			case r.interruptible && r.ticks*int(tickInterval) >= int(transaction.LongestHeld):
 				r.slow = true
 				r.run.Stop(transaction.ErrSlowScript.Error())
-			case r.holds && bound > 0 && s.now().Sub(r.began) > bound:
+			case r.holdsLocks && lockLimit > 0 && s.now().Sub(r.began) > lockLimit:
 				r.run.Stop(ErrKeptWaiting)
 			}
 			idle = 0
-			r.looks++
+			r.ticks++
 		}
-		watched = idle < idleLooks
+		watched = idle < idleTicks
 		s.watched = watched // in the same critical section, or a script that starts in between would go unwatched
 		s.mu.Unlock()
 	}

@@ -102,7 +102,7 @@ func scriptSpec() command.Spec {
 
 // EVAL script numkeys [key ...] [arg ...]
 func evalText(r *command.Request) {
-	evaluate(r, func() (s *script.Script, fault string) {
+	evaluate(r, func() (s *script.Script, errText string) {
 		s, err := Of(r.Handler).scripts.compile(r.Args[1])
 		if err != nil {
 			return nil, err.Error()
@@ -113,20 +113,20 @@ func evalText(r *command.Request) {
 
 // EVALSHA sha1 numkeys [key ...] [arg ...]
 func evalSHA(r *command.Request) {
-	evaluate(r, func() (s *script.Script, fault string) {
+	evaluate(r, func() (s *script.Script, errText string) {
 		return findScript(r, r.Args[1]), ErrNoScript
 	})
 }
 
 // evaluate runs the script that find returns, or replies with errText if that is nil.
-func evaluate(r *command.Request, find func() (s *script.Script, fault string)) {
+func evaluate(r *command.Request, find func() (s *script.Script, errText string)) {
 	keys, args, ok := scriptArgs(r, command.ErrNotInteger)
 	if !ok {
 		return
 	}
-	s, fault := find()
+	s, errText := find()
 	if s == nil {
-		r.Fail(fault)
+		r.Fail(errText)
 		return
 	}
 	runScript(r, s.SHA, nil, s.Flags, keys, args, func(run *script.Run, c *script.Call, b []byte) []byte {
@@ -176,7 +176,7 @@ func scriptShow(r *command.Request) {
 
 // SCRIPT FLUSH [ASYNC|SYNC]
 func scriptFlush(r *command.Request) {
-	if len(r.Args) > 3 || len(r.Args) == 3 && !r.Is(2, "sync") && !r.Is(2, "async") {
+	if len(r.Args) > 3 || (len(r.Args) == 3 && !r.Is(2, "sync") && !r.Is(2, "async")) {
 		r.Fail(ErrScriptFlush)
 		return
 	}

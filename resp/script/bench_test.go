@@ -20,7 +20,8 @@ func (h fixedHost) Log(int, string) {}
 func BenchmarkEval(b *testing.B) {
 	for _, c := range []struct{ name, text string }{
 		{"nothing", `return 1`},
-		{"compare", `if redis.call("get",KEYS[1])==ARGV[1] then redis.call("set",KEYS[1],ARGV[2]) return redis.call("expire",KEYS[1],ARGV[3]) else return 0 end`},
+		{"compare", `if redis.call("get",KEYS[1])==ARGV[1] then redis.call("set",KEYS[1],ARGV[2]) return ` +
+			`redis.call("expire",KEYS[1],ARGV[3]) else return 0 end`},
 		{"queue", `local id = redis.call("incr", KEYS[1])
 			local job = KEYS[2] .. ":" .. id
 			redis.call("hset", job, "name", ARGV[1], "data", ARGV[2], "opts", cjson.encode({attempts = 3}), "timestamp", ARGV[3])
@@ -44,7 +45,8 @@ func BenchmarkEval(b *testing.B) {
 			}
 			call := &Call{
 				Keys: args("key jobs meta paused wait counts"), Proto: 2, Host: fixedHost{[]byte("$5\r\nvalue\r\n")},
-				Args: args(`value other 10 {"id":1,"name":"x","opts":{"attempts":3,"delay":1000},"list":[1,2,3,"four"]}`),
+				Args: args(
+					`value other 10 {"id":1,"name":"x","opts":{"attempts":3,"delay":1000},"list":[1,2,3,"four"]}`),
 			}
 			engine := NewEngine(64 << 20)
 			var out []byte

@@ -11,53 +11,80 @@ import (
 )
 
 // debugCommand is a debugger command. It can be abbreviated to its first letter.
-type order struct {
+type debugCommand struct {
 	name, usage, help string
-	fewest            int
-	goesOn            bool
+	minArgs           int
+	resumes           bool
 	run               func(d *debugger, t *lua.Thread, args []string)
 }
 
-func orders() []order {
+func debugCommands() []debugCommand {
 	step := func(d *debugger, _ *lua.Thread, _ []string) { d.stepping = true }
-	return []order{
+	return []debugCommand{
 		{name: "help", help: "Lists these commands.", run: (*debugger).help},
-		{name: "step", help: "Runs to the next line.", goesOn: true, run: step},
-		{name: "next", help: "The same as step.", goesOn: true, run: step},
-		{name: "continue", help: "Runs to the next breakpoint.", goesOn: true, run: func(*debugger, *lua.Thread, []string) {}},
-		{name: "list", usage: "[line [count]]", help: "Shows the source around a line. 0 is the present one.", run: (*debugger).list},
-		{name: "whole", help: "Shows all of the source.", run: func(d *debugger, _ *lua.Thread, _ []string) { d.around(1, len(d.source)) }},
-		{name: "print", usage: "[name]", help: "Shows the local variables, or one of them, or KEYS or ARGV.", run: (*debugger).print},
-		{name: "break", usage: "[line ...]", help: "Shows or sets breakpoints. -line removes one, and 0 all.", run: (*debugger).setBreaks},
+		{name: "step", help: "Runs to the next line.", resumes: true, run: step},
+		{name: "next", help: "The same as step.", resumes: true, run: step},
+		{
+			name: "continue", help: "Runs to the next breakpoint.", resumes: true,
+			run: func(*debugger, *lua.Thread, []string) {},
+		},
+		{
+			name: "list", usage: "[line [count]]", help: "Shows the source around a line. 0 is the present one.",
+			run: (*debugger).list,
+		},
+		{
+			name: "whole", help: "Shows all of the source.",
+			run: func(d *debugger, _ *lua.Thread, _ []string) { d.around(1, len(d.source)) },
+		},
+		{
+			name: "print", usage: "[name]", help: "Shows the local variables, or one of them, or KEYS or ARGV.",
+			run: (*debugger).print,
+		},
+		{
+			name: "break", usage: "[line ...]", help: "Shows or sets breakpoints. -line removes one, and 0 all.",
+			run: (*debugger).setBreaks,
+		},
 		{name: "trace", help: "Shows the calls that are under way.", run: (*debugger).trace},
-		{name: "eval", usage: "code", help: "Runs Lua, which does not see local variables.", fewest: 1, run: (*debugger).eval},
-		{name: "redis", usage: "command", help: "Runs a command as the script would.", fewest: 1, run: (*debugger).redis},
-		{name: "maxlen", usage: "[bytes]", help: "Shows or sets how much of a value is shown. 0 is all.", run: (*debugger).maxLen},
-		{name: "abort", help: "Ends the script. It leaves nothing changed.", run: func(_ *debugger, t *lua.Thread, _ []string) { t.End("script aborted for user request") }},
+		{
+			name: "eval", usage: "code", help: "Runs Lua, which does not see local variables.", minArgs: 1,
+			run: (*debugger).eval,
+		},
+		{
+			name: "redis", usage: "command", help: "Runs a command as the script would.", minArgs: 1,
+			run: (*debugger).redis,
+		},
+		{
+			name: "maxlen", usage: "[bytes]", help: "Shows or sets how much of a value is shown. 0 is all.",
+			run: (*debugger).maxLen,
+		},
+		{
+			name: "abort", help: "Ends the script. It leaves nothing changed.",
+			run: func(_ *debugger, t *lua.Thread, _ []string) { t.End("script aborted for user request") },
+		},
 	}
 }
 
 // execute runs a debugger command and reports whether the script should resume.
-func (d *debugger) obey(t *lua.Thread, command [][]byte) bool {
+func (d *debugger) execute(t *lua.Thread, command [][]byte) bool {
 	words := make([]string, len(command))
 	for i, word := range command {
 		words[i] = string(word)
 	}
-	for _, o := range orders() {
-		if (strings.EqualFold(words[0], o.name) || strings.EqualFold(words[0], o.name[:1])) && len(words) > o.fewest {
+	for _, o := range debugCommands() {
+		if (strings.EqualFold(words[0], o.name) || strings.EqualFold(words[0], o.name[:1])) && len(words) > o.minArgs {
 			o.run(d, t, words[1:])
-			return o.goesOn
+			return o.resumes
 		}
 	}
-	d.say("<error> Unknown Redis Lua debugger command or wrong number of arguments.")
+	d.printf("<error> Unknown Redis Lua debugger command or wrong number of arguments.")
 	return false
 }
 
 func (d *debugger) help(*lua.Thread, []string) {
-	for _, o := range orders() {
-		d.say("%-24s %s", "["+o.name[:1]+"]"+o.name[1:]+" "+o.usage, o.help)
+	for _, o := range debugCommands() {
+		d.printf("%-24s %s", "["+o.name[:1]+"]"+o.name[1:]+" "+o.usage, o.help)
 	}
-	d.say("In the script, redis.debug(value, ...) shows values, and redis.breakpoint() stops at the next line.")
+	d.printf("In the script, redis.debug(value, ...) shows values, and redis.breakpoint() stops at the next line.")
 }
 
 func (d *debugger) list(_ *lua.Thread, args []string) {
@@ -86,35 +113,35 @@ func (d *debugger) print(t *lua.Thread, args []string) {
 	levels := t.Levels()
 	if len(args) == 0 {
 		for _, v := range levels[0].Variables {
-			d.say("<value> %s = %s", v.Name, d.value(v.Value))
+			d.printf("<value> %s = %s", v.Name, d.value(v.Value))
 		}
 		if len(levels[0].Variables) == 0 {
-			d.say("No local variables in the current context.")
+			d.printf("No local variables in the current context.")
 		}
 		return
 	}
 	for _, level := range levels {
 		for _, v := range slices.Backward(level.Variables) {
 			if v.Name == args[0] {
-				d.say("<value> %s", d.value(v.Value))
+				d.printf("<value> %s", d.value(v.Value))
 				return
 			}
 		}
 	}
 	if args[0] == "KEYS" || args[0] == "ARGV" {
-		d.say("<value> %s", d.value(t.State.Globals.GetString(args[0])))
+		d.printf("<value> %s", d.value(t.State.Globals.GetString(args[0])))
 		return
 	}
-	d.say("No such variable.")
+	d.printf("No such variable.")
 }
 
 func (d *debugger) setBreaks(_ *lua.Thread, args []string) {
 	switch {
 	case len(args) > 0:
 	case len(d.breaks) == 0:
-		d.say("No breakpoints set. Use 'b <line>' to add one.")
+		d.printf("No breakpoints set. Use 'b <line>' to add one.")
 	default:
-		d.say("%d breakpoints set:", len(d.breaks))
+		d.printf("%d breakpoints set:", len(d.breaks))
 		for _, line := range slices.Sorted(maps.Keys(d.breaks)) {
 			d.show(line)
 		}
@@ -122,20 +149,20 @@ func (d *debugger) setBreaks(_ *lua.Thread, args []string) {
 	for _, arg := range args {
 		switch line, err := strconv.Atoi(arg); {
 		case err != nil:
-			d.say("Invalid argument:'%s'", arg)
+			d.printf("Invalid argument:'%s'", arg)
 		case line == 0:
 			clear(d.breaks)
-			d.say("All breakpoints removed.")
+			d.printf("All breakpoints removed.")
 		case line > len(d.source):
-			d.say("Wrong line number.")
+			d.printf("Wrong line number.")
 		case line > 0:
 			d.breaks[line] = true
 			d.around(line, 1)
 		case d.breaks[-line]:
 			delete(d.breaks, -line)
-			d.say("Breakpoint removed.")
+			d.printf("Breakpoint removed.")
 		default:
-			d.say("No breakpoint in the specified line.")
+			d.printf("No breakpoint in the specified line.")
 		}
 	}
 }
@@ -154,7 +181,7 @@ func (d *debugger) trace(t *lua.Thread, _ []string) {
 		default:
 			name = "a function"
 		}
-		d.say("%s %s:", where, name)
+		d.printf("%s %s:", where, name)
 		d.show(level.Line)
 	}
 }
@@ -170,16 +197,16 @@ func (d *debugger) eval(t *lua.Thread, args []string) {
 	if err == nil {
 		results, err = t.Try(t.State.Load(program))
 	}
-	if fault, ok := errors.AsType[lua.Error](err); ok && fault.Value.Kind() == lua.KindTable {
-		err = errors.New(errorText(fault.Value))
+	if luaErr, ok := errors.AsType[lua.Error](err); ok && luaErr.Value.Kind() == lua.KindTable {
+		err = errors.New(errorText(luaErr.Value))
 	}
 	switch {
 	case err != nil:
-		d.say("<error> %s", err)
+		d.printf("<error> %s", err)
 	case len(results) == 0:
-		d.say("<retval> nil")
+		d.printf("<retval> nil")
 	default:
-		d.say("<retval> %s", d.value(results[0]))
+		d.printf("<retval> %s", d.value(results[0]))
 	}
 }
 
@@ -194,15 +221,16 @@ func (d *debugger) redis(t *lua.Thread, args []string) {
 }
 
 func (d *debugger) maxLen(_ *lua.Thread, args []string) {
-	const least = 60
+	const minVal = 60
 	if len(args) > 0 {
-		if d.longest, _ = strconv.Atoi(args[0]); d.longest != 0 {
-			d.longest = max(d.longest, least)
+		d.maxShown, _ = strconv.Atoi(args[0])
+		if d.maxShown != 0 {
+			d.maxShown = max(d.maxShown, minVal)
 		}
 	}
-	if d.longest == 0 {
-		d.say("<value> replies are unlimited.")
+	if d.maxShown == 0 {
+		d.printf("<value> replies are unlimited.")
 		return
 	}
-	d.say("<value> replies are truncated at %d bytes.", d.longest)
+	d.printf("<value> replies are truncated at %d bytes.", d.maxShown)
 }

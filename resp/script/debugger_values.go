@@ -12,15 +12,15 @@ import (
 const (
 	// maxShownDepth and maxShownBytes limit the display of a table, which may contain itself or many references to
 	// another.
-	deepestShown = 10
-	longestShown = 1 << 20
+	maxShownDepth = 10
+	maxShownBytes = 1 << 20
 )
 
 // appendValue appends the display form of a Lua value.
 func appendValue(b []byte, v lua.Value, depth int) []byte {
 	switch v.Kind() {
 	case lua.KindString:
-		return strconv.AppendQuote(b, v.Str()[:min(len(v.Str()), longestShown)])
+		return strconv.AppendQuote(b, v.Str()[:min(len(v.Str()), maxShownBytes)])
 	case lua.KindNumber:
 		return strconv.AppendFloat(b, v.Float(), 'g', 14, 64)
 	case lua.KindBool:
@@ -37,10 +37,11 @@ func appendTable(b []byte, t *lua.Table, depth int) []byte {
 	b = append(b, '{')
 	n := 0
 	for key, value := range t.All {
-		if n++; n > 1 {
+		n++
+		if n > 1 {
 			b = append(b, "; "...)
 		}
-		if depth == deepestShown || len(b) > longestShown {
+		if depth == maxShownDepth || len(b) > maxShownBytes {
 			b = append(b, "..."...)
 			break
 		}
@@ -64,7 +65,7 @@ func appendReply(b, reply []byte) (shown, rest []byte) {
 	case kind == '_' || n < 0:
 		return append(b, "NULL"...), rest
 	case kind == '$' || kind == '=':
-		return strconv.AppendQuote(b, string(rest[:min(n, longestShown)])), rest[n+len("\r\n"):]
+		return strconv.AppendQuote(b, string(rest[:min(n, maxShownBytes)])), rest[n+len("\r\n"):]
 	case kind == '%':
 		n *= 2
 	}

@@ -106,7 +106,8 @@ func TestScriptsBehaveLikeRedis(t *testing.T) {
 			ours := &redisHost{redis: startRedis(t)}
 			engine := NewEngine(256 << 20)
 			for line := range strings.SplitSeq(strings.TrimSuffix(string(text), "\n"), "\n") {
-				want := theirs.do([]byte("eval"), []byte(line), []byte("2"), []byte("{k}1"), []byte("{k}2"), []byte("a1"), []byte("a2"))
+				want := theirs.do([]byte("eval"), []byte(line), []byte("2"), []byte("{k}1"), []byte("{k}2"),
+					[]byte("a1"), []byte("a2"))
 				got := evaluate(engine, line, ours, proto)
 				if string(got) != string(want) {
 					t.Errorf("%s\nours   %.300q\ntheirs %.300q", line, got, want)
@@ -124,6 +125,8 @@ func evaluate(e *Engine, text string, host Host, proto uint8) []byte {
 	run := e.Start()
 	defer run.Close()
 	return run.Eval(s, &Call{
-		Keys: [][]byte{[]byte("{k}1"), []byte("{k}2")}, Args: [][]byte{[]byte("a1"), []byte("a2")}, Proto: proto, Host: host,
+		Keys: [][]byte{[]byte("{k}1"), []byte("{k}2")}, Args: [][]byte{
+			[]byte("a1"), []byte("a2"),
+		}, Proto: proto, Host: host,
 	}, nil)
 }

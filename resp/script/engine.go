@@ -10,8 +10,8 @@ import (
 // Host is a script's interface to the store. Its methods are called on the goroutine that runs the script.
 type Host interface {
 	// Call runs a command and returns its reply: one value in RESP version proto, which is an error reply if the
-	// command is rejected. The arguments are allocated in Call.Room. The reply is valid until the next call; nil aborts
-	// the script immediately.
+	// command is rejected. The arguments are allocated in Call.Arena. The reply is valid until the next call; nil
+	// aborts the script immediately.
 	Call(args [][]byte, proto uint8) []byte
 	// Held returns the bytes that the host holds for the commands so far. They count against the script's memory limit.
 	Held() int
@@ -35,7 +35,7 @@ type Call struct {
 	// Proto is the client's RESP version, in which the result is encoded.
 	Proto uint8
 	Host  Host
-	// Room is the arena for the arguments of the script's commands; if nil, the run uses a new one.
+	// Arena holds the arguments of the script's commands; if nil, the run uses a new one.
 	Room *Room
 	// Quota, if not 0, stops the run before its total allocations exceed this many bytes. See Run.QuotaExceeded.
 	Quick int
@@ -59,7 +59,7 @@ type Engine struct {
 	budget *lua.Budget
 
 	mu   sync.Mutex
-	idle []*world
+	idle []*interp
 }
 
 // maxIdle limits the number of idle interpreters in the pool.
@@ -75,32 +75,32 @@ func NewEngine(memory int) *Engine {
 type Run struct {
 	engine *Engine
 
-	mu    sync.Mutex // guards interp against Stop
-	world *world
+	mu     sync.Mutex // guards interp against Stop
+	interp *interp
 
-	ended, outgrown, repeat bool
+	ended, quotaExceeded, repeat bool
 }
 
 // Start returns a new Run, which the caller must close.
 func (e *Engine) Start() *Run {
 	e.mu.Lock()
-	var w *world
+	var w *interp
 	if n := len(e.idle); n > 0 {
 		w, e.idle = e.idle[n-1], e.idle[:n-1]
 	}
 	e.mu.Unlock()
 	if w == nil {
-		w = e.newWorld()
+		w = e.newInterp()
 	}
-	return &Run{engine: e, world: w}
+	return &Run{engine: e, interp: w}
 }
 
 // Stop aborts the run's script, now or as soon as it starts, with text as the error.
 func (r *Run) Stop(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.world != nil {
-		r.world.state.Stop(text)
+	if r.interp != nil {
+		r.interp.state.Stop(text)
 	}
 }
 
@@ -109,7 +109,7 @@ func (r *Run) Stop(text string) {
 func (r *Run) Ended() bool { return r.ended }
 
 // QuotaExceeded reports whether the last script was aborted for exceeding Call.Quota.
-func (r *Run) Outgrown() bool { return r.outgrown }
+func (r *Run) QuotaExceeded() bool { return r.quotaExceeded }
 
 // MustRepeat reports whether the last function modified its library's variables without a Lease. Its effects must be
 // discarded, and it must be called again under a Lease.
@@ -118,11 +118,11 @@ func (r *Run) MustRepeat() bool { return r.repeat }
 // Close returns the interpreter to the pool.
 func (r *Run) Close() {
 	r.mu.Lock()
-	w := r.world
-	r.world = nil
+	w := r.interp
+	r.interp = nil
 	r.mu.Unlock()
-	w.forget()
-	if w.own {
+	w.reset()
+	if w.dedicated {
 		return
 	}
 	r.engine.mu.Lock()
@@ -134,7 +134,7 @@ func (r *Run) Close() {
 
 // Eval runs a script and appends its result to b as one RESP value. It appends nothing if the host aborted the script.
 func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
-	w := r.world
+	w := r.interp
 	w.begin(c)
 	w.state.Quota(c.Quick)
 	if err := w.state.Guard(func() {
@@ -149,7 +149,7 @@ func (r *Run) Eval(s *Script, c *Call, b []byte) []byte {
 
 // Function runs a function of a library, and appends its result as Eval does.
 func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
-	w := r.world
+	w := r.interp
 	w.begin(c)
 	var keys, args lua.Value
 	f, err := w.callback(l, name)
@@ -162,7 +162,7 @@ func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 	}
 	result, err := w.state.Run(f, keys, args)
 	b = r.reply(b, result, err, name)
-	r.repeat = !w.own && w.state.Changed()
+	r.repeat = !w.dedicated && w.state.Changed()
 	if r.repeat {
 		w.state.Rollback()
 		l.home.stateful.Store(true)
@@ -171,7 +171,7 @@ func (r *Run) Function(l *Library, name string, c *Call, b []byte) []byte {
 }
 
 func (r *Run) reply(b []byte, result lua.Value, err error, name string) []byte {
-	b, r.ended = r.world.reply(b, result, err, name)
-	r.outgrown = r.world.outgrown || r.world.state.Outgrown()
+	b, r.ended = r.interp.reply(b, result, err, name)
+	r.quotaExceeded = r.interp.quotaExceeded || r.interp.state.QuotaExceeded()
 	return b
 }

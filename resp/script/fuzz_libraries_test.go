@@ -33,7 +33,7 @@ func evalOnce(t *testing.T, e *Engine, text string, quick int, timeout time.Dura
 
 // libraryFunctions are the names of all functions that scripts have.
 func libraryFunctions() (names []string) {
-	for name, v := range NewEngine(capped).newWorld().state.Globals.All {
+	for name, v := range NewEngine(capped).newInterp().state.Globals.All {
 		if v.Kind() == lua.KindFunction {
 			names = append(names, name.Str())
 		}
@@ -61,7 +61,7 @@ for i = 1, 16 do wide = {wide, wide, big} end
 // FuzzLibraries calls library functions with drawn arguments, under a small quota. None may panic, overflow the stack,
 // outlast a Stop, or allocate much more than is counted.
 func FuzzLibraries(f *testing.F) {
-	const quota, most = 64 << 10, 2 << 20
+	const quota, maxVal = 64 << 10, 2 << 20
 	names := libraryFunctions()
 	values := []string{
 		"big", "many", "cycle", "wide", "unpack(many)", "text", "text:rep(256)", "text:rep(2^11)", "last",
@@ -90,7 +90,7 @@ func FuzzLibraries(f *testing.F) {
 		b.WriteString("return last")
 		before := allocated()
 		reply := evalOnce(t, e, b.String(), quota, 2*time.Millisecond)
-		if n := allocated() - before; n > most {
+		if n := allocated() - before; n > maxVal {
 			t.Errorf("%s\n%.200q after %d KB", b.String(), reply, n>>10)
 		}
 	})

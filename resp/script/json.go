@@ -30,37 +30,37 @@ const (
 )
 
 // openJSON populates the cjson table.
-func (w *world) openJSON(t *lua.Table) {
+func (w *interp) openJSON(t *lua.Table) {
 	s, c := w.state, &w.json
 	s.Register(t, lua.Functions{
 		"encode": func(t *lua.Thread, args []lua.Value) []lua.Value { return encodeJSON(t, args, c) },
 		"decode": func(t *lua.Thread, args []lua.Value) []lua.Value { return decodeJSON(t, args, c) },
 		"encode_sparse_array": func(t *lua.Thread, args []lua.Value) []lua.Value {
 			args = options(t, args, 3)
-			convert := switched(t, args, 0, &c.sparseConvert)
-			ratio := number(t, args, 1, &c.sparseRatio, 0, math.MaxInt32)
-			return []lua.Value{convert, ratio, number(t, args, 2, &c.sparseSafe, 0, math.MaxInt32)}
+			convert := boolOption(t, args, 0, &c.sparseConvert)
+			ratio := numberOption(t, args, 1, &c.sparseRatio, 0, math.MaxInt32)
+			return []lua.Value{convert, ratio, numberOption(t, args, 2, &c.sparseSafe, 0, math.MaxInt32)}
 		},
 		"encode_max_depth": func(t *lua.Thread, args []lua.Value) []lua.Value {
-			return t.Return(number(t, options(t, args, 1), 0, &c.encodeDepth, 1, math.MaxInt32))
+			return t.Return(numberOption(t, options(t, args, 1), 0, &c.encodeDepth, 1, math.MaxInt32))
 		},
 		"decode_max_depth": func(t *lua.Thread, args []lua.Value) []lua.Value {
-			return t.Return(number(t, options(t, args, 1), 0, &c.decodeDepth, 1, math.MaxInt32))
+			return t.Return(numberOption(t, options(t, args, 1), 0, &c.decodeDepth, 1, math.MaxInt32))
 		},
 		"encode_number_precision": func(t *lua.Thread, args []lua.Value) []lua.Value {
-			return t.Return(number(t, options(t, args, 1), 0, &c.precision, 1, 14))
+			return t.Return(numberOption(t, options(t, args, 1), 0, &c.precision, 1, 14))
 		},
 		"encode_keep_buffer": func(t *lua.Thread, args []lua.Value) []lua.Value {
-			return t.Return(switched(t, options(t, args, 1), 0, &c.keepBuffer))
+			return t.Return(boolOption(t, options(t, args, 1), 0, &c.keepBuffer))
 		},
 		"encode_invalid_numbers": func(t *lua.Thread, args []lua.Value) []lua.Value {
 			return t.Return(invalidNumbers(t, options(t, args, 1), c))
 		},
 		"decode_invalid_numbers": func(t *lua.Thread, args []lua.Value) []lua.Value {
-			return t.Return(switched(t, options(t, args, 1), 0, &c.decodeInvalid))
+			return t.Return(boolOption(t, options(t, args, 1), 0, &c.decodeInvalid))
 		},
 		"new": func(t *lua.Thread, _ []lua.Value) []lua.Value {
-			other := &world{state: t.State, json: defaultJSON}
+			other := &interp{state: t.State, json: defaultJSON}
 			table := t.State.NewTable(0, 0)
 			other.openJSON(table)
 			return t.Return(lua.TableValue(table))
@@ -71,20 +71,20 @@ func (w *world) openJSON(t *lua.Table) {
 	t.SetString(s, "_VERSION", lua.String("2.1.0"))
 }
 
-// options checks that there are at most maxVal arguments, and pads them with nil to that number.
-func options(t *lua.Thread, args []lua.Value, most int) []lua.Value {
-	if len(args) > most {
-		t.ArgError(most, "found too many arguments")
+// options checks that there are at most maxArgs arguments, and pads them with nil to that number.
+func options(t *lua.Thread, args []lua.Value, maxArgs int) []lua.Value {
+	if len(args) > maxArgs {
+		t.ArgError(maxArgs, "found too many arguments")
 	}
-	return append(make([]lua.Value, 0, most), args...)[:most]
+	return append(make([]lua.Value, 0, maxArgs), args...)[:maxArgs]
 }
 
 // numberOption sets a numeric option if the argument is given, and returns its value.
-func number(t *lua.Thread, args []lua.Value, i int, option *int, least, most int) lua.Value {
+func numberOption(t *lua.Thread, args []lua.Value, i int, option *int, minVal, maxVal int) lua.Value {
 	if !args[i].IsNil() {
 		n := t.CheckInt(args, i)
-		if n < least || n > most {
-			t.ArgError(0, "expected integer between %d and %d", least, most)
+		if n < minVal || n > maxVal {
+			t.ArgError(0, "expected integer between %d and %d", minVal, maxVal)
 		}
 		*option = n
 	}
@@ -92,15 +92,15 @@ func number(t *lua.Thread, args []lua.Value, i int, option *int, least, most int
 }
 
 // boolOption is like numberOption for an on/off option.
-func switched(t *lua.Thread, args []lua.Value, i int, option *bool) lua.Value {
+func boolOption(t *lua.Thread, args []lua.Value, i int, option *bool) lua.Value {
 	if !args[i].IsNil() {
-		*option = word(t, args, i, "off", "on") == "on"
+		*option = enumArg(t, args, i, "off", "on") == "on"
 	}
 	return lua.Bool(*option)
 }
 
 // enumArg returns an argument that must be one of words. false and true select the first two.
-func word(t *lua.Thread, args []lua.Value, i int, words ...string) string {
+func enumArg(t *lua.Thread, args []lua.Value, i int, words ...string) string {
 	if args[i].Kind() == lua.KindBool {
 		if args[i].Truth() {
 			return words[1]
@@ -119,7 +119,7 @@ func word(t *lua.Thread, args []lua.Value, i int, words ...string) string {
 
 func invalidNumbers(t *lua.Thread, args []lua.Value, c *jsonConfig) lua.Value {
 	if !args[0].IsNil() {
-		c.invalidNumbers = word(t, args, 0, "off", "on", "null")
+		c.invalidNumbers = enumArg(t, args, 0, "off", "on", "null")
 	}
 	if c.invalidNumbers == "null" {
 		return lua.String("null")
@@ -198,23 +198,23 @@ func (e *encoder) number(v lua.Value) {
 // arrayLength returns the largest index of a table whose keys are all positive integers and that is not too sparse;
 // otherwise it returns 0. For an array it also grows the buffer to fit its strings.
 func (e *encoder) arrayLength(v lua.Value) int {
-	most, items, size := 0.0, 0, 0
+	maxVal, items, size := 0.0, 0, 0
 	for k, item := range v.AsTable().All {
 		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != math.Floor(k.Float()) {
 			return 0
 		}
-		most = max(most, k.Float())
+		maxVal = max(maxVal, k.Float())
 		items++
 		size += item.StringBytes()
 	}
-	if e.c.sparseRatio > 0 && most > float64(items*e.c.sparseRatio) && most > float64(e.c.sparseSafe) {
+	if e.c.sparseRatio > 0 && maxVal > float64(items*e.c.sparseRatio) && maxVal > float64(e.c.sparseSafe) {
 		if !e.c.sparseConvert {
 			e.fail(v, "excessively sparse array")
 		}
 		return 0
 	}
 	e.b = e.t.Grow(e.b, size+shortItem)
-	return int(min(most, math.MaxInt32))
+	return int(min(maxVal, math.MaxInt32))
 }
 
 func (e *encoder) array(t *lua.Table, n int) {

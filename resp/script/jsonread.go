@@ -25,7 +25,7 @@ const (
 )
 
 // jsonPunctuation maps the single-character tokens.
-var jsonSigns = map[byte]jsonToken{
+var jsonPunctuation = map[byte]jsonToken{
 	'{': jsonObject, '}': jsonObjectEnd, '[': jsonArray, ']': jsonArrayEnd, ':': jsonColon, ',': jsonComma, 0: jsonEnd,
 }
 
@@ -54,7 +54,8 @@ func decodeJSON(t *lua.Thread, args []lua.Value, c *jsonConfig) []lua.Value {
 	t.Build()
 	d.next()
 	v := d.value()
-	if d.next(); d.tok != jsonEnd {
+	d.next()
+	if d.tok != jsonEnd {
 		d.fail("the end")
 	}
 	return t.Return(v)
@@ -78,8 +79,9 @@ func (d *decoder) next() {
 	}
 	d.start = d.pos
 	c := d.char(d.pos)
-	if tok, ok := jsonSigns[c]; ok {
-		if d.tok = tok; tok != jsonEnd {
+	if tok, ok := jsonPunctuation[c]; ok {
+		d.tok = tok
+		if tok != jsonEnd {
 			d.pos++
 		}
 		return
@@ -88,8 +90,8 @@ func (d *decoder) next() {
 	switch {
 	case c == '"':
 		d.text()
-	case c == '-' || c >= '0' && c <= '9':
-		if !d.c.decodeInvalid && strangeNumber(rest) {
+	case c == '-' || (c >= '0' && c <= '9'):
+		if !d.c.decodeInvalid && nonJSONNumber(rest) {
 			d.tok = "invalid number"
 			return
 		}
@@ -100,7 +102,7 @@ func (d *decoder) next() {
 		d.tok, d.val, d.pos = jsonBool, lua.False, d.pos+5
 	case strings.HasPrefix(rest, "null"):
 		d.tok, d.val, d.pos = jsonNull, lua.Null, d.pos+4
-	case d.c.decodeInvalid && strings.IndexByte("+iInN", c) >= 0 && strangeNumber(rest):
+	case d.c.decodeInvalid && strings.IndexByte("+iInN", c) >= 0 && nonJSONNumber(rest):
 		d.number(rest)
 	default:
 		d.tok = "invalid token"
@@ -108,7 +110,7 @@ func (d *decoder) next() {
 }
 
 // nonJSONNumber reports whether s starts with a number that C accepts but JSON does not.
-func strangeNumber(s string) bool {
+func nonJSONNumber(s string) bool {
 	if s[0] == '+' {
 		return true
 	}
@@ -117,7 +119,7 @@ func strangeNumber(s string) bool {
 		return false
 	}
 	if s[0] == '0' {
-		return len(s) > 1 && (s[1]|0x20 == 'x' || s[1] >= '0' && s[1] <= '9')
+		return len(s) > 1 && (s[1]|0x20 == 'x' || (s[1] >= '0' && s[1] <= '9'))
 	}
 	return len(s) >= 3 && (strings.EqualFold(s[:3], "inf") || strings.EqualFold(s[:3], "nan"))
 }
@@ -150,7 +152,8 @@ func (d *decoder) text() {
 			return
 		case '\\':
 			var ok bool
-			if b, ok = d.escape(b); !ok {
+			b, ok = d.escape(b)
+			if !ok {
 				d.start = d.pos
 				return
 			}
@@ -227,7 +230,8 @@ func (d *decoder) hex4(at int) (rune, bool) {
 
 // value parses the value that starts at the current token.
 func (d *decoder) value() lua.Value {
-	if d.steps++; d.steps&0xfff == 0 {
+	d.steps++
+	if d.steps&0xfff == 0 {
 		d.t.Tick()
 	}
 	switch d.tok {
@@ -251,7 +255,8 @@ func (d *decoder) value() lua.Value {
 func (d *decoder) object() lua.Value {
 	s := d.t.State
 	t := s.NewTable(0, 0)
-	if d.next(); d.tok == jsonObjectEnd {
+	d.next()
+	if d.tok == jsonObjectEnd {
 		return lua.TableValue(t)
 	}
 	for {
@@ -259,12 +264,14 @@ func (d *decoder) object() lua.Value {
 			d.fail("object key string")
 		}
 		key := d.val
-		if d.next(); d.tok != jsonColon {
+		d.next()
+		if d.tok != jsonColon {
 			d.fail("colon")
 		}
 		d.next()
 		t.Set(s, key, d.value())
-		switch d.next(); d.tok {
+		d.next()
+		switch d.tok {
 		case jsonObjectEnd:
 			return lua.TableValue(t)
 		case jsonComma:
@@ -278,12 +285,14 @@ func (d *decoder) object() lua.Value {
 func (d *decoder) array() lua.Value {
 	s := d.t.State
 	t := s.NewTable(0, 0)
-	if d.next(); d.tok == jsonArrayEnd {
+	d.next()
+	if d.tok == jsonArrayEnd {
 		return lua.TableValue(t)
 	}
 	for i := 1; ; i++ {
 		t.SetInt(s, i, d.value())
-		switch d.next(); d.tok {
+		d.next()
+		switch d.tok {
 		case jsonArrayEnd:
 			return lua.TableValue(t)
 		case jsonComma:

@@ -14,7 +14,7 @@ import (
 type home struct {
 	stateful atomic.Bool
 	busy     chan struct{} // full while the library is leased; guards interp
-	world    *world        // nil before the first lease
+	interp   *interp       // nil before the first lease
 }
 
 // largeLibrary is the most bytes that a library may allocate while loading without being treated as stateful.
@@ -42,19 +42,19 @@ func (e *Engine) Lease(l *Library, timeout time.Duration) *Lease {
 			return nil
 		}
 	}
-	if l.home.world == nil {
-		l.home.world = e.newWorld()
-		l.home.world.own = true
+	if l.home.interp == nil {
+		l.home.interp = e.newInterp()
+		l.home.interp.dedicated = true
 	}
 	return &Lease{Library: l, engine: e}
 }
 
 // Start returns a Run for one of the library's functions. It must be closed before the next Start and before End.
-func (l *Lease) Start() *Run { return &Run{engine: l.engine, world: l.Library.home.world} }
+func (l *Lease) Start() *Run { return &Run{engine: l.engine, interp: l.Library.home.interp} }
 
 // End releases the library. Unless commit is true, its variables are rolled back to their state before the lease.
 func (l *Lease) End(commit bool) {
-	state := l.Library.home.world.state
+	state := l.Library.home.interp.state
 	if commit {
 		state.Commit()
 	} else {

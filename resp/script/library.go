@@ -37,7 +37,8 @@ func (l *Library) Function(name string) (Function, bool) {
 	return Function{}, false
 }
 
-var errBadName = errors.New("ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
+var errBadName = errors.New(
+	"ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
 
 func validName(name string) bool {
 	for i := range len(name) {
@@ -95,7 +96,7 @@ func (r *Run) Load(code string, host Host) (*Library, error) {
 		return nil, errors.New("ERR Error compiling function: " + err.Error())
 	}
 	l := &Library{Name: name, Code: code, program: p}
-	w := r.world
+	w := r.interp
 	w.begin(&Call{Host: host, Proto: 2})
 	before := w.state.Allocated()
 	if _, err := w.load(l); err != nil {
@@ -113,7 +114,7 @@ func (r *Run) Load(code string, host Host) (*Library, error) {
 const maxLibraries = 64
 
 // callback returns a library's function, loading the library into the interpreter if needed.
-func (w *world) callback(l *Library, name string) (lua.Value, error) {
+func (w *interp) callback(l *Library, name string) (lua.Value, error) {
 	functions, ok := w.libraries[l]
 	if !ok {
 		if len(w.libraries) >= maxLibraries {
@@ -121,11 +122,12 @@ func (w *world) callback(l *Library, name string) (lua.Value, error) {
 		}
 		again := &Library{Name: l.Name, Code: l.Code, program: l.program}
 		var err error
-		if functions, err = w.load(again); err != nil {
+		functions, err = w.load(again)
+		if err != nil {
 			return lua.Nil, err
 		}
 		w.libraries[l] = functions
-		if w.own {
+		if w.dedicated {
 			for _, f := range functions {
 				w.state.Retain(f)
 			}
@@ -136,7 +138,7 @@ func (w *world) callback(l *Library, name string) (lua.Value, error) {
 }
 
 // load runs a library's code in the interpreter and returns the functions it registered.
-func (w *world) load(l *Library) (map[string]lua.Value, error) {
+func (w *interp) load(l *Library) (map[string]lua.Value, error) {
 	s := w.state
 	functions := map[string]lua.Value{}
 	var main lua.Value
@@ -157,12 +159,12 @@ func loadError(err error) error {
 	if stopped, ok := errors.AsType[*lua.Stopped](err); ok {
 		return errors.New("ERR Error registering functions: ERR " + stopped.Text)
 	}
-	fault, _ := errors.AsType[lua.Error](err)
-	return errors.New("ERR Error registering functions: " + errorText(fault.Value))
+	luaErr, _ := errors.AsType[lua.Error](err)
+	return errors.New("ERR Error registering functions: " + errorText(luaErr.Value))
 }
 
 // libraryGlobals returns the globals visible while a library loads: only a reduced redis table.
-func (w *world) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.Table {
+func (w *interp) libraryGlobals(l *Library, functions map[string]lua.Value) *lua.Table {
 	s := w.state
 	redis, globals, meta := s.NewTable(0, 0), s.NewTable(0, 1), s.NewTable(0, 1)
 	registered := s.NewTable(0, 0) // so that it counts against the limit
@@ -198,7 +200,8 @@ func readFunction(t *lua.Thread, args []lua.Value) (f Function, callback lua.Val
 	switch len(args) {
 	case 1:
 		if args[0].AsTable() == nil {
-			raise(t, "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).")
+			raise(t, "calling redis.register_function with a single argument is only applicable to Lua table "+
+				"(representing named arguments).")
 		}
 		return namedFunction(t, args[0].AsTable())
 	case 2:
@@ -224,15 +227,18 @@ func namedFunction(t *lua.Thread, args *lua.Table) (f Function, callback lua.Val
 		}
 		switch strings.ToLower(key) {
 		case "function_name":
-			if f.Name, named = v.AsString(); !named {
+			f.Name, named = v.AsString()
+			if !named {
 				raise(t, "function_name argument given to redis.register_function must be a string")
 			}
 		case "description":
-			if f.Description, f.Described = v.AsString(); !f.Described {
+			f.Description, f.Described = v.AsString()
+			if !f.Described {
 				raise(t, "description argument given to redis.register_function must be a string")
 			}
 		case "callback":
-			if callback = v; v.Kind() != lua.KindFunction {
+			callback = v
+			if v.Kind() != lua.KindFunction {
 				raise(t, "callback argument given to redis.register_function must be a function")
 			}
 		case "flags":

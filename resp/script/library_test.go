@@ -14,24 +14,44 @@ func TestLibraryErrors(t *testing.T) {
 		{"#!lua\n", "ERR Library name was not given"},
 		{"#!lua name=a name=b\n", "ERR Invalid metadata value, name argument was given multiple times"},
 		{"#!lua name=a flags=b\n", "ERR Invalid metadata value given: flags=b"},
-		{"#!lua name=a-b\n", "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"},
+		{"#!lua name=a-b\n", "ERR Library names can only contain letters, numbers, or underscores(_) and must be at " +
+			"least one character long"},
 		{"#!js name=a\n", "ERR Engine 'js' not found"},
 		{head, "ERR No functions registered"},
 		{head + "x=", "ERR Error compiling function: user_function:2: unexpected symbol near '<eof>'"},
-		{head + "string.len('x')", "ERR Error registering functions: ERR user_function:2: Script attempted to access nonexistent global variable 'string'"},
-		{head + "redis.call('get','x')", "ERR Error registering functions: ERR user_function:2: Script attempted to access nonexistent global variable 'call'"},
-		{head + "function f() end", "ERR Error registering functions: ERR user_function:2: Attempt to modify a readonly table"},
-		{head + "redis.register_function('f')", "ERR Error registering functions: ERR calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."},
-		{head + "redis.register_function('f',1)", "ERR Error registering functions: ERR second argument to redis.register_function must be a function"},
-		{head + "redis.register_function({},function() end)", "ERR Error registering functions: ERR first argument to redis.register_function must be a string"},
-		{head + "redis.register_function()", "ERR Error registering functions: ERR wrong number of arguments to redis.register_function"},
-		{head + "redis.register_function{callback=function() end}", "ERR Error registering functions: ERR redis.register_function must get a function name argument"},
-		{head + "redis.register_function{function_name='f'}", "ERR Error registering functions: ERR redis.register_function must get a callback argument"},
-		{head + "redis.register_function{function_name='f',callback=1}", "ERR Error registering functions: ERR callback argument given to redis.register_function must be a function"},
-		{head + "redis.register_function{what=1}", "ERR Error registering functions: ERR unknown argument given to redis.register_function"},
-		{head + "redis.register_function{function_name='f',callback=function() end,flags={'x'}}", "ERR Error registering functions: ERR unknown flag given"},
-		{head + "redis.register_function('a-b',function() end)", "ERR Error registering functions: ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"},
-		{head + "redis.register_function('f',function() end) redis.register_function('f',function() end)", "ERR Error registering functions: ERR Function already exists in the library"},
+		{head + "string.len('x')",
+			"ERR Error registering functions: ERR user_function:2: Script attempted to access nonexistent global " +
+				"variable 'string'"},
+		{head + "redis.call('get','x')",
+			"ERR Error registering functions: ERR user_function:2: Script attempted to access nonexistent global " +
+				"variable 'call'"},
+		{head + "function f() end",
+			"ERR Error registering functions: ERR user_function:2: Attempt to modify a readonly table"},
+		{head + "redis.register_function('f')",
+			"ERR Error registering functions: ERR calling redis.register_function with a single argument is only " +
+				"applicable to Lua table (representing named arguments)."},
+		{head + "redis.register_function('f',1)",
+			"ERR Error registering functions: ERR second argument to redis.register_function must be a function"},
+		{head + "redis.register_function({},function() end)",
+			"ERR Error registering functions: ERR first argument to redis.register_function must be a string"},
+		{head + "redis.register_function()",
+			"ERR Error registering functions: ERR wrong number of arguments to redis.register_function"},
+		{head + "redis.register_function{callback=function() end}",
+			"ERR Error registering functions: ERR redis.register_function must get a function name argument"},
+		{head + "redis.register_function{function_name='f'}",
+			"ERR Error registering functions: ERR redis.register_function must get a callback argument"},
+		{head + "redis.register_function{function_name='f',callback=1}",
+			"ERR Error registering functions: ERR callback argument given to redis.register_function must be a " +
+				"function"},
+		{head + "redis.register_function{what=1}",
+			"ERR Error registering functions: ERR unknown argument given to redis.register_function"},
+		{head + "redis.register_function{function_name='f',callback=function() end,flags={'x'}}",
+			"ERR Error registering functions: ERR unknown flag given"},
+		{head + "redis.register_function('a-b',function() end)",
+			"ERR Error registering functions: ERR Library names can only contain letters, numbers, or underscores(_) " +
+				"and must be at least one character long"},
+		{head + "redis.register_function('f',function() end) redis.register_function('f',function() end)",
+			"ERR Error registering functions: ERR Function already exists in the library"},
 	} {
 		run := NewEngine(limited).Start()
 		_, err := run.Load(c.code, fixedHost{})
@@ -63,17 +83,23 @@ redis.register_function('json', function(keys, args) return cjson.encode(args) e
 	for _, f := range l.Functions {
 		names = append(names, fmt.Sprintf("%s%v%q", f.Name, f.Flags.Names(), f.Description))
 	}
-	if got, want := strings.Join(names, " "), `count[]"" echo[no-writes allow-stale]"returns what it gets" fail[]"" globals[]"" json[]""`; got != want {
+	if got, want := strings.Join(names, " "),
+		`count[]"" echo[no-writes allow-stale]"returns what it gets" fail[]"" globals[]"" json[]""`; got != want {
 		t.Errorf("functions are %s, want %s", got, want)
 	}
-	call := &Call{Proto: 2, Host: fixedHost{[]byte("$5\r\nvalue\r\n")}, Keys: [][]byte{[]byte("k")}, Args: [][]byte{[]byte("a"), []byte("b")}}
+	call := &Call{
+		Proto: 2, Host: fixedHost{[]byte("$5\r\nvalue\r\n")}, Keys: [][]byte{[]byte("k")},
+		Args: [][]byte{[]byte("a"), []byte("b")},
+	}
 	for range 3 {
 		for name, want := range map[string]string{
-			"count":   ":2\r\n",
-			"echo":    "*3\r\n$1\r\nk\r\n$1\r\nb\r\n$5\r\nvalue\r\n",
-			"fail":    "-ERR user_function:7: attempt to index field 'x' (a nil value) script: fail, on @user_function:7.\r\n",
-			"globals": "-ERR user_function:8: Script attempted to access nonexistent global variable 'KEYS' script: globals, on @user_function:8.\r\n",
-			"json":    "$9\r\n[\"a\",\"b\"]\r\n",
+			"count": ":2\r\n",
+			"echo":  "*3\r\n$1\r\nk\r\n$1\r\nb\r\n$5\r\nvalue\r\n",
+			"fail": "-ERR user_function:7: attempt to index field 'x' (a nil value) script: fail, on " +
+				"@user_function:7.\r\n",
+			"globals": "-ERR user_function:8: Script attempted to access nonexistent global variable 'KEYS' script: " +
+				"globals, on @user_function:8.\r\n",
+			"json": "$9\r\n[\"a\",\"b\"]\r\n",
 		} {
 			run := e.Start()
 			if got := string(run.Function(l, name, call, nil)); got != want {

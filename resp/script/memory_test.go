@@ -38,7 +38,7 @@ func runCapped(text string, timeout time.Duration) (reply string, grown int) {
 	defer run.Close()
 	defer time.AfterFunc(timeout, func() { run.Stop("timeout") }).Stop()
 	var over atomic.Bool
-	most := make(chan int)
+	maxVal := make(chan int)
 	go func() {
 		peak := 0
 		for ; !over.Load(); time.Sleep(time.Millisecond) {
@@ -47,11 +47,11 @@ func runCapped(text string, timeout time.Duration) (reply string, grown int) {
 				run.Stop("beyond the cap")
 			}
 		}
-		most <- max(peak, live()-before)
+		maxVal <- max(peak, live()-before)
 	}()
 	b := run.Eval(s, &Call{Proto: 2, Host: fixedHost{[]byte("$300\r\n" + strings.Repeat("r", 300) + "\r\n")}}, nil)
 	over.Store(true)
-	return string(b[:min(len(b), 300)]), <-most
+	return string(b[:min(len(b), 300)]), <-maxVal
 }
 
 // prelude defines values that take little memory but expand to a lot.
@@ -176,8 +176,8 @@ func TestQuickCountsAllThatIsAllocated(t *testing.T) {
 	for _, rounds := range []string{"9", "11", "9"} {
 		run := e.Start()
 		run.Eval(s, &Call{Proto: 2, Args: [][]byte{[]byte(rounds)}, Quick: 1e6}, nil)
-		if want := rounds == "11"; run.Outgrown() != want || run.Ended() != want {
-			t.Errorf("%s rounds: outgrown %t, ended %t", rounds, run.Outgrown(), run.Ended())
+		if want := rounds == "11"; run.QuotaExceeded() != want || run.Ended() != want {
+			t.Errorf("%s rounds: outgrown %t, ended %t", rounds, run.QuotaExceeded(), run.Ended())
 		}
 		run.Close()
 	}

@@ -11,7 +11,7 @@ import (
 const maxPackDepth = 16
 
 // maxHeader is the maximum size of a string's header.
-const longestHeader = 5
+const maxHeader = 5
 
 // openMessagePack creates the cmsgpack table.
 func openMessagePack(s *lua.State) {
@@ -126,18 +126,19 @@ func (p *packer) integer(n int64) {
 
 // table packs a table as an array if its keys are exactly 1 to n, and as a map otherwise.
 func (p *packer) table(t *lua.Table, depth int) {
-	n, size, most, array := 0, 0, 0.0, true
+	n, size, maxVal, array := 0, 0, 0.0, true
 	for k, v := range t.All {
 		n++
 		size += k.StringBytes() + v.StringBytes()
-		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != math.Floor(k.Float()) || k.Float() > math.MaxInt32 {
+		if k.Kind() != lua.KindNumber || k.Float() < 1 || k.Float() != math.Floor(k.Float()) ||
+			k.Float() > math.MaxInt32 {
 			array = false
 			continue
 		}
-		most = max(most, k.Float())
+		maxVal = max(maxVal, k.Float())
 	}
-	p.b = p.t.Grow(p.b, size+longestHeader*n+shortItem)
-	if array && most == float64(n) {
+	p.b = p.t.Grow(p.b, size+maxHeader*n+shortItem)
+	if array && maxVal == float64(n) {
 		p.header(n, 16, 0x90, 0, 0xdc, 0xdd)
 		for i := 1; i <= n; i++ {
 			p.value(t.GetInt(i), depth)

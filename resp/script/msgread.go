@@ -74,7 +74,8 @@ func (u *unpacker) string(n int) lua.Value {
 }
 
 func (u *unpacker) value() lua.Value {
-	if u.steps++; u.steps&0xfff == 0 {
+	u.steps++
+	if u.steps&0xfff == 0 {
 		u.t.Tick()
 	}
 	if u.held >= lua.MaxResults {

@@ -28,7 +28,8 @@ func (p *programs) local() string { return p.locals[p.IntN(len(p.locals))] }
 // expr is an expression. Most are numbers, but not all: errors are compared, too.
 func (p *programs) expr(depth int) string {
 	if depth <= 0 {
-		return p.pick(p.local(), p.local(), p.local(), fmt.Sprint(p.IntN(10)), "2.5", `"7"`, "nil", "true", "T.x", "T[2]", "#T")
+		return p.pick(p.local(), p.local(), p.local(), fmt.Sprint(p.IntN(10)),
+			"2.5", `"7"`, "nil", "true", "T.x", "T[2]", "#T")
 	}
 	l, r := p.expr(depth-1), p.expr(depth-p.IntN(3)-1)
 	kind := p.IntN(15)
@@ -106,7 +107,8 @@ func (p *programs) statement(depth int) {
 	case 10:
 		p.made++
 		k, v := fmt.Sprintf("k%d", p.made), fmt.Sprintf("w%d", p.made)
-		p.line("for %s, %s in %s({%s, %s, x = %s}) do", k, v, p.pick("pairs", "ipairs"), p.expr(1), p.expr(1), p.expr(0))
+		p.line("for %s, %s in %s({%s, %s, x = %s}) do",
+			k, v, p.pick("pairs", "ipairs"), p.expr(1), p.expr(1), p.expr(0))
 		p.loop(depth, k, v)
 		p.line("end")
 	case 11:

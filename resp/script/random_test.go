@@ -93,7 +93,8 @@ func (r values) script() string {
 	case 4:
 		text := r.json(4)
 		cut := r.IntN(len(text) + 1) // most are wrong from there on
-		return "return {cjson.decode('" + strings.ReplaceAll(text[:cut]+r.pick("", "x", ",", "}", "1")+text[cut:], `\`, `\\`) + "')}"
+		return "return {cjson.decode('" + strings.ReplaceAll(text[:cut]+r.pick("", "x", ",", "}", "1")+text[cut:],
+			`\`, `\\`) + "')}"
 	case 5:
 		return fmt.Sprintf("return tostring(%s)..(%s)..string.format('%%.3f %%d %%g',%s,%s,%s)",
 			r.number(), r.number(), r.number(), r.number(), r.number())

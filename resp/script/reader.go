@@ -52,7 +52,7 @@ func (r *reader) value() lua.Value {
 	case '+':
 		return r.single("ok", r.t.NewString(string(r.line())))
 	case '-':
-		return r.fault()
+		return r.errorReply()
 	case '*':
 		return r.array()
 	case '_':
@@ -87,7 +87,7 @@ func (r *reader) single(name string, v lua.Value) lua.Value {
 	return lua.TableValue(t)
 }
 
-func (r *reader) fault() lua.Value {
+func (r *reader) errorReply() lua.Value {
 	text := string(r.line())
 	if !strings.Contains(text, " ") {
 		text = "ERR " + text

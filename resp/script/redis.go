@@ -29,7 +29,7 @@ const (
 )
 
 // openRedis creates the redis table.
-func (w *world) openRedis() {
+func (w *interp) openRedis() {
 	s := w.state
 	t := s.Library("redis", lua.Functions{
 		"call":               w.redisCall,
@@ -47,7 +47,8 @@ func (w *world) openRedis() {
 	})
 	setConstants(s, t)
 	for name, value := range map[string]int{
-		"REPL_NONE": 0, "REPL_AOF": replAOF, "REPL_SLAVE": replReplica, "REPL_REPLICA": replReplica, "REPL_ALL": replAOF | replReplica,
+		"REPL_NONE": 0, "REPL_AOF": replAOF, "REPL_SLAVE": replReplica, "REPL_REPLICA": replReplica,
+		"REPL_ALL": replAOF | replReplica,
 	} {
 		t.SetString(s, name, lua.Int(value))
 	}
@@ -74,7 +75,7 @@ func errorTable(t *lua.Thread, text string) lua.Value {
 // raise raises an ERR error from a function of the redis table.
 func raise(t *lua.Thread, text string) { t.Throw(errorTable(t, "ERR "+text)) }
 
-func (w *world) redisCall(t *lua.Thread, args []lua.Value) []lua.Value {
+func (w *interp) redisCall(t *lua.Thread, args []lua.Value) []lua.Value {
 	v, failed := w.run(t, args)
 	if failed {
 		t.Throw(v)
@@ -82,31 +83,31 @@ func (w *world) redisCall(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return(v)
 }
 
-func (w *world) redisPcall(t *lua.Thread, args []lua.Value) []lua.Value {
+func (w *interp) redisPcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	v, _ := w.run(t, args)
 	return t.Return(v)
 }
 
 // run runs a command on the host, and reports whether the result is an error.
-func (w *world) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) {
-	command, fault := w.command(args)
-	if fault != "" {
-		return errorTable(t, "ERR "+fault), true
+func (w *interp) run(t *lua.Thread, args []lua.Value) (v lua.Value, failed bool) {
+	command, errText := w.command(args)
+	if errText != "" {
+		return errorTable(t, "ERR "+errText), true
 	}
 	reply := w.call.Host.Call(command, w.proto)
 	if reply == nil {
-		w.gone = true
+		w.aborted = true
 		t.End("the store has ended the script")
 	}
 	t.State.HoldOutside(w.call.Host.Held())
 	t.Build()
-	w.debugger.ran(command, reply)
+	w.debugger.logCommand(command, reply)
 	r := reader{t: t, b: reply}
 	return r.value(), len(reply) > 0 && reply[0] == '-'
 }
 
 // command converts Lua values to command arguments.
-func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
+func (w *interp) command(args []lua.Value) (command [][]byte, errText string) {
 	if len(args) == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
@@ -122,15 +123,15 @@ func (w *world) command(args []lua.Value) (command [][]byte, fault string) {
 		}
 	}
 	w.state.Reserve(total)
-	command, room := w.room.args.Take(len(args)), w.room.bytes.Take(total)[:0]
+	command, space := w.arena.args.Take(len(args)), w.arena.bytes.Take(total)[:0]
 	for i, v := range args {
-		start := len(room)
+		start := len(space)
 		if v.Kind() == lua.KindNumber {
-			room = appendNumber(room, v.Float())
+			space = appendNumber(space, v.Float())
 		} else {
-			room = mem.AppendString(room, v.Str())
+			space = mem.AppendString(space, v.Str())
 		}
-		command[i] = room[start:len(room):len(room)]
+		command[i] = space[start:len(space):len(space)]
 	}
 	return command, ""
 }
@@ -146,9 +147,9 @@ func appendNumber(b []byte, f float64) []byte {
 }
 
 // maxLogLine is the length at which a log line is truncated.
-const longestLog = 64 << 10
+const maxLogLine = 64 << 10
 
-func (w *world) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {
+func (w *interp) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) < 2 {
 		raise(t, "redis.log() requires two arguments or more.")
 	}
@@ -160,11 +161,11 @@ func (w *world) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {
 		raise(t, "Invalid debug level.")
 	}
 	var words []string
-	room := longestLog
+	space := maxLogLine
 	for _, v := range args[1:] {
-		if s, ok := v.AsString(); ok && room > 0 {
-			words = append(words, s[:min(len(s), room)])
-			room -= len(s) + len(" ")
+		if s, ok := v.AsString(); ok && space > 0 {
+			words = append(words, s[:min(len(s), space)])
+			space -= len(s) + len(" ")
 		}
 	}
 	if w.call != nil && w.call.Host != nil {
@@ -173,7 +174,7 @@ func (w *world) redisLog(t *lua.Thread, args []lua.Value) []lua.Value {
 	return nil
 }
 
-func (w *world) redisSetResp(t *lua.Thread, args []lua.Value) []lua.Value {
+func (w *interp) redisSetResp(t *lua.Thread, args []lua.Value) []lua.Value {
 	if len(args) != 1 {
 		raise(t, "redis.setresp() requires one argument.")
 	}
@@ -223,10 +224,10 @@ func redisSetRepl(t *lua.Thread, args []lua.Value) []lua.Value {
 	return nil
 }
 
-func (w *world) redisMayCall(t *lua.Thread, args []lua.Value) []lua.Value {
-	command, fault := w.command(args)
-	if fault != "" {
-		raise(t, fault)
+func (w *interp) redisMayCall(t *lua.Thread, args []lua.Value) []lua.Value {
+	command, errText := w.command(args)
+	if errText != "" {
+		raise(t, errText)
 	}
 	may, known := w.call.Host.MayCall(command)
 	if !known {

@@ -11,7 +11,7 @@ import (
 
 // results encodes a script's return value as a reply.
 type results struct {
-	w     *world
+	w     *interp
 	out   *resp.Writer
 	start int // offset of the reply in the buffer
 	depth int
@@ -21,13 +21,13 @@ type results struct {
 const maxReplyDepth = 7990
 
 // write appends a value. If the reply cannot be built, it returns the reason for aborting the script.
-func (r *results) write(v lua.Value) (fault string) {
+func (r *results) write(v lua.Value) (abort string) {
 	if r.depth >= maxReplyDepth {
 		r.out.Error("ERR reached lua stack limit")
 		return ""
 	}
-	if fault := r.reserve(v.StringBytes()); fault != "" {
-		return fault
+	if abort := r.reserve(v.StringBytes()); abort != "" {
+		return abort
 	}
 	switch v.Kind() {
 	case lua.KindString:
@@ -45,16 +45,16 @@ func (r *results) write(v lua.Value) (fault string) {
 		}
 	case lua.KindTable:
 		r.depth++
-		fault = r.table(v.AsTable())
+		abort = r.table(v.AsTable())
 		r.depth--
 	default:
 		r.out.Null()
 	}
-	return fault
+	return abort
 }
 
 // reserve grows the buffer for n more bytes and a short item, or returns the reason for aborting the script.
-func (r *results) reserve(n int) (fault string) {
+func (r *results) reserve(n int) (abort string) {
 	written := len(r.out.Buf) - r.start
 	switch size := written + n; {
 	case r.w.state.Stopping():
@@ -62,7 +62,7 @@ func (r *results) reserve(n int) (fault string) {
 	case size > r.w.memory:
 		return "the result of the script is too large"
 	case r.w.call.Quick > 0 && size > r.w.call.Quick:
-		r.w.outgrown = true
+		r.w.quotaExceeded = true
 		return lua.NoMemory
 	case size+shortItem > cap(r.out.Buf)-r.start: // append would copy a long reply much more often
 		r.out.Buf = mem.Grow(r.out.Buf, 2*r.start+min(2*size, r.w.memory)+2*shortItem)
@@ -81,7 +81,7 @@ func toInteger(f float64) int64 {
 var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
 
 // table writes a table as the type that a special field selects, or else as an array up to its first nil.
-func (r *results) table(t *lua.Table) (fault string) {
+func (r *results) table(t *lua.Table) (abort string) {
 	if s := t.GetString("err"); s.Kind() == lua.KindString {
 		r.out.Error(errorText(lua.TableValue(t)))
 		return ""
@@ -119,13 +119,13 @@ func (r *results) table(t *lua.Table) (fault string) {
 		n++
 		size += v.StringBytes()
 	}
-	if fault := r.reserve(size); fault != "" {
-		return fault
+	if abort := r.reserve(size); abort != "" {
+		return abort
 	}
 	r.out.Array(n)
 	for i := 1; i <= n; i++ {
-		if fault := r.write(t.GetInt(i)); fault != "" {
-			return fault
+		if abort := r.write(t.GetInt(i)); abort != "" {
+			return abort
 		}
 	}
 	return ""
@@ -139,13 +139,14 @@ func count(t *lua.Table) int {
 	return n
 }
 
-func (r *results) members(t *lua.Table, values bool) (fault string) {
+func (r *results) members(t *lua.Table, values bool) (abort string) {
 	for k, v := range t.All {
-		if fault = r.write(k); fault == "" && values {
-			fault = r.write(v)
+		abort = r.write(k)
+		if abort == "" && values {
+			abort = r.write(v)
 		}
-		if fault != "" {
-			return fault
+		if abort != "" {
+			return abort
 		}
 	}
 	return ""

@@ -49,16 +49,24 @@ func TestHostileScriptsEnd(t *testing.T) {
 		{"long table", `local t = {} for i = 1, 1e9 do t[i] = i end`, "not enough memory"},
 		{"nested tables", `local t = {} while true do t = {t} end`, "not enough memory"},
 		{"many closures", `local t = {} for i = 1, 1e9 do t[i] = function() return i end end`, "not enough memory"},
-		{"coroutines", `local t = {} for i = 1, 1e9 do t[i] = coroutine.create(function() end) end`, "not enough memory"},
-		{"caught lack of memory", `while true do pcall(function() local s = "x" while true do s = s .. s end end) end`, "not enough memory"},
-		{"replacement that grows", `return (string.rep("x", 2^20):gsub("x", string.rep("y", 2^20)))`, "not enough memory"},
-		{"concatenated table", `local t = {} for i = 1, 1000 do t[i] = string.rep("x", 2^20) end return #table.concat(t)`, "not enough memory"},
-		{"long format", `return #string.format(string.rep("%99d", 2^20), unpack({}, 1, 10))`, "number expected, got nil"},
+		{"coroutines", `local t = {} for i = 1, 1e9 do t[i] = coroutine.create(function() end) end`,
+			"not enough memory"},
+		{"caught lack of memory", `while true do pcall(function() local s = "x" while true do s = s .. s end end) end`,
+			"not enough memory"},
+		{"replacement that grows", `return (string.rep("x", 2^20):gsub("x", string.rep("y", 2^20)))`,
+			"not enough memory"},
+		{"concatenated table", `local t = {} for i = 1, 1000 do t[i] = string.rep("x", 2^20) end return ` +
+			`#table.concat(t)`, "not enough memory"},
+		{"long format", `return #string.format(string.rep("%99d", 2^20), unpack({}, 1, 10))`,
+			"number expected, got nil"},
 		{"recursion", `local function f() return 1 + f() end return f()`, "stack overflow"},
 		{"recursion through pcall", `local function f() return pcall(f) end return tostring(f())`, "$4\r\ntrue"},
-		{"recursion through metamethods", `local t = setmetatable({}, {}) getmetatable(t).__index = function(t, k) return t[k .. 1] end return t.x`, "C stack overflow"},
+		{"recursion through metamethods",
+			`local t = setmetatable({}, {}) getmetatable(t).__index = function(t, k) return t[k .. 1] end return t.x`,
+			"C stack overflow"},
 		{"recursion through gsub", `local function f(s) return (s:gsub(".", f)) end return f("x")`, "C stack overflow"},
-		{"coroutines in each other", `local function f() return coroutine.wrap(f)() end return f()`, "C stack overflow"},
+		{"coroutines in each other", `local function f() return coroutine.wrap(f)() end return f()`,
+			"C stack overflow"},
 		{"deep JSON", `return cjson.decode(string.rep("[", 2^20))`, "too many nested data structures"},
 		{"deep MessagePack", `return cmsgpack.unpack(string.rep("\145", 2^20))`, "stack overflow"},
 		{"table in itself", `local t = {} t[1] = t return cjson.encode(t)`, "excessive nesting"},
@@ -68,8 +76,10 @@ func TestHostileScriptsEnd(t *testing.T) {
 		{"functions in text", deep("function() return ", "1", " end", 1e5), "chunk has too many syntax levels"},
 		{"fields in a row", "local a return a" + strings.Repeat(".b", 1e6), "chunk has too many syntax levels"},
 		{"sums in a row", "local a return a" + strings.Repeat("+a", 1e6), "chunk has too many syntax levels"},
-		{"pattern of many parts", `return (string.rep("a", 2^20)):find(string.rep("a?", 2^20) .. "b")`, "pattern too complex"},
-		{"stack of arguments", `local t = {} for i = 1, 7000 do t[i] = i end local function f(...) return 1 + f(1, ...) end return f(unpack(t))`, "stack overflow"},
+		{"pattern of many parts", `return (string.rep("a", 2^20)):find(string.rep("a?", 2^20) .. "b")`,
+			"pattern too complex"},
+		{"stack of arguments", `local t = {} for i = 1, 7000 do t[i] = i end local function f(...) return 1 + f(1, ` +
+			`...) end return f(unpack(t))`, "stack overflow"},
 		{"result that has no end", `local t = {} t[1] = t t[2] = t return t`, "too large"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -124,7 +134,8 @@ func TestStop(t *testing.T) {
 		again := string(run.Eval(s, &Call{Proto: 2, Host: host}, nil))
 		run.Close()
 		run.Stop("too late")
-		if !strings.HasSuffix(got, ", on @user_script:1.\r\n") || !strings.HasPrefix(again, "-ERR killed script: "+s.SHA) {
+		if !strings.HasSuffix(got, ", on @user_script:1.\r\n") ||
+			!strings.HasPrefix(again, "-ERR killed script: "+s.SHA) {
 			t.Errorf("%s: got %.200q, and again %.200q", text, got, again)
 		}
 		if got := string(evaluate(e, "return 1", host, 2)); got != ":1\r\n" {
@@ -165,16 +176,19 @@ func TestHostEndsScript(t *testing.T) {
 }
 
 // TestRunsAreIsolated runs scripts that leave state in the interpreter, followed by scripts that would see it.
-func TestRunsAreApart(t *testing.T) {
+func TestRunsAreIsolated(t *testing.T) {
 	e := NewEngine(limited)
 	for _, c := range []struct{ first, second, want string }{
 		{`cjson.encode_number_precision(3)`, `return cjson.encode(3.14159)`, "$7\r\n3.14159"},
-		{`cjson.encode_sparse_array(true)`, `return cjson.encode({[100] = 1})`, "Cannot serialise table: excessively sparse array"},
+		{`cjson.encode_sparse_array(true)`, `return cjson.encode({[100] = 1})`,
+			"Cannot serialise table: excessively sparse array"},
 		{`redis.setresp(3)`, `return type(redis.call("get", "x"))`, "$6\r\nstring"},
 		{`KEYS.x = 1 ARGV[9] = 2`, `return {tostring(KEYS.x), tostring(ARGV[9])}`, "*2\r\n$3\r\nnil\r\n$3\r\nnil"},
-		{`pcall(function() string.x = 1 end) pcall(rawset, _G, "x", 1)`, `return tostring(rawget(_G, "x")) .. tostring(string.x)`, "$6\r\nnilnil"},
+		{`pcall(function() string.x = 1 end) pcall(rawset, _G, "x", 1)`,
+			`return tostring(rawget(_G, "x")) .. tostring(string.x)`, "$6\r\nnilnil"},
 		{`error("x")`, `return 1`, ":1"},
-		{`local function f() return 1 + f() end f()`, `local function f(n) if n == 0 then return 0 end return f(n - 1) + 1 end return f(10000)`, ":10000"},
+		{`local function f() return 1 + f() end f()`,
+			`local function f(n) if n == 0 then return 0 end return f(n - 1) + 1 end return f(10000)`, ":10000"},
 	} {
 		run(t, e, c.first)
 		if got := run(t, e, c.second); !strings.Contains(got, c.want) {
@@ -188,7 +202,8 @@ func TestShebang(t *testing.T) {
 		{"#!lua\nreturn 1", ""},
 		{"#!lua flags=\nreturn 1", ""},
 		{"#!lua flags=no-writes,allow-stale\nreturn 1", "no-writes allow-stale"},
-		{"#!lua flags=allow-oom,no-cluster,allow-cross-slot-keys\nreturn 1", "allow-oom no-cluster allow-cross-slot-keys"},
+		{"#!lua flags=allow-oom,no-cluster,allow-cross-slot-keys\nreturn 1",
+			"allow-oom no-cluster allow-cross-slot-keys"},
 		{"#!lua", "ERR Invalid script shebang"},
 		{"#!not-lua\nreturn 1", "ERR Unexpected engine in script shebang: #!not-lua"},
 		{"#!lua badger=data\nreturn 1", "ERR Unknown lua shebang option: badger=data"},

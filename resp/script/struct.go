@@ -41,7 +41,8 @@ func (l *layout) next(at int) (option byte, size, before int) {
 	case 'c':
 		return option, l.number(1), 0
 	case 'i', 'I':
-		if size = l.number(4); size > maxStructInt {
+		size = l.number(4)
+		if size > maxStructInt {
 			l.t.Errorf("integral size %d is larger than limit of %d", size, maxStructInt)
 		}
 	}
@@ -57,7 +58,8 @@ func (l *layout) number(missing int) int {
 	}
 	n := 0
 	for l.format != "" && l.format[0] >= '0' && l.format[0] <= '9' {
-		if n = n*10 + int(l.format[0]-'0'); n > math.MaxInt32 {
+		n = n*10 + int(l.format[0]-'0')
+		if n > math.MaxInt32 {
 			l.t.Errorf("integral size overflow")
 		}
 		l.format = l.format[1:]
@@ -188,12 +190,12 @@ func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
 	for l.format != "" {
 		option, size, before := l.next(at)
 		at += before
-		room := func() {
+		space := func() {
 			if size > len(data) || at > len(data)-size {
 				t.ArgError(1, "data string too short")
 			}
 		}
-		room()
+		space()
 		if len(results)+2+len(args) > lua.MaxResults {
 			t.Errorf("stack overflow (too many results)")
 		}
@@ -213,7 +215,7 @@ func structUnpack(t *lua.Thread, args []lua.Value) []lua.Value {
 				}
 				size = int(uint32(toInteger(results[last].Float())))
 				results = results[:last]
-				room()
+				space()
 			}
 			results = append(results, t.Substring(data, at, at+size))
 		case 's':
@@ -236,7 +238,7 @@ func structSize(t *lua.Thread, args []lua.Value) []lua.Value {
 	at := 0
 	for l.format != "" {
 		option, size, before := l.next(at)
-		if option == 's' || option == 'c' && size == 0 {
+		if option == 's' || (option == 'c' && size == 0) {
 			name := map[byte]string{'s': "s", 'c': "c0"}[option]
 			t.ArgError(0, "option '%s' has no fixed size", name)
 		}

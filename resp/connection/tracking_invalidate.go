@@ -15,12 +15,12 @@ type push struct {
 	// redirect is the id of the client that receives the invalidation instead, or 0.
 	redirect uint64
 	node     string // the redirect target's node; "" for this node
-	message  *forgetting
+	message  *invalidation
 }
 
 // invalidation is a message that invalidates keys, or all keys if there are none. It is encoded once per protocol
 // version.
-type forgetting struct {
+type invalidation struct {
 	keys    []string
 	encoded [2][]byte // RESP2 (as a pub/sub message) and RESP3
 }
@@ -29,16 +29,16 @@ func (p *pushes) add(to []*tracking.Client, keys ...string) {
 	if len(to) == 0 {
 		return
 	}
-	message := &forgetting{keys: keys}
+	message := &invalidation{keys: keys}
 	for _, c := range to {
 		*p = append(*p, push{c, c.Redirect, c.RedirectNode, message})
 	}
 }
 
 // invalidationChannel is the channel on which RESP2 subscribers receive invalidations.
-const invalidations = "__redis__:invalidate"
+const invalidationChannel = "__redis__:invalidate"
 
-func (f *forgetting) bytes(version uint8) []byte {
+func (f *invalidation) bytes(version uint8) []byte {
 	if b := f.encoded[version-2]; b != nil {
 		return b
 	}
@@ -46,7 +46,7 @@ func (f *forgetting) bytes(version uint8) []byte {
 	if version == 2 {
 		w.Push(3)
 		w.BulkString("message")
-		w.BulkString(invalidations)
+		w.BulkString(invalidationChannel)
 	} else {
 		w.Push(2)
 		w.BulkString("invalidate")
@@ -64,7 +64,7 @@ func (f *forgetting) bytes(version uint8) []byte {
 }
 
 // redirectTo sends the message to a redirect target. A RESP2 target must be subscribed.
-func (f *forgetting) redirectTo(s *frontend.Session) {
+func (f *invalidation) redirectTo(s *frontend.Session) {
 	if version := s.Version(); version == 3 || s.Listens() {
 		s.Push(f.bytes(version))
 	}

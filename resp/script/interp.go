@@ -12,25 +12,25 @@ import (
 )
 
 // interp is a Lua interpreter with the libraries that Redis provides to scripts.
-type world struct {
+type interp struct {
 	state     *lua.State
 	memory    int                               // limit on a script's memory and on the size of its result
 	libraries map[*Library]map[string]lua.Value // functions of the libraries loaded here
 	json      jsonConfig
 
-	own bool // dedicated to one stateful library
+	dedicated bool // dedicated to one stateful library
 
 	debugger *debugger // nil in most runs
 
-	call     *Call
-	proto    uint8 // RESP version of the replies to redis.call
-	gone     bool  // the host aborted the script
-	outgrown bool  // the result exceeds Call.Quota
-	room     *Room // holds the arguments of this run's commands
+	call          *Call
+	proto         uint8 // RESP version of the replies to redis.call
+	aborted       bool  // the host aborted the script
+	quotaExceeded bool  // the result exceeds Call.Quota
+	arena         *Room // holds the arguments of this run's commands
 }
 
-func (e *Engine) newWorld() *world {
-	w := &world{state: lua.NewState(e.memory), memory: e.memory, libraries: map[*Library]map[string]lua.Value{}}
+func (e *Engine) newInterp() *interp {
+	w := &interp{state: lua.NewState(e.memory), memory: e.memory, libraries: map[*Library]map[string]lua.Value{}}
 	s := w.state
 	s.Share(e.budget)
 	s.OpenLibraries()
@@ -64,11 +64,11 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 		args = []lua.Value{lua.True} // Redis has true in that stack slot, and fails to call it
 	}
 	results, err := t.Try(args[0], args[1:]...)
-	var fault lua.Error
-	if !errors.As(err, &fault) {
+	var luaErr lua.Error
+	if !errors.As(err, &luaErr) {
 		return append([]lua.Value{lua.True}, results...)
 	}
-	v := fault.Value
+	v := luaErr.Value
 	if e := v.AsTable(); e != nil {
 		if text := e.GetString("err"); text.Kind() == lua.KindString || text.Kind() == lua.KindNumber {
 			v = text
@@ -77,26 +77,27 @@ func pcall(t *lua.Thread, args []lua.Value) []lua.Value {
 	return t.Return2(lua.False, v)
 }
 
-func (w *world) begin(c *Call) {
+func (w *interp) begin(c *Call) {
 	if w.call != nil { // otherwise reset has already renewed it
 		w.state.Renew()
 	}
-	w.call, w.proto, w.gone, w.outgrown = c, 2, false, false
+	w.call, w.proto, w.aborted, w.quotaExceeded = c, 2, false, false
 	w.json = defaultJSON
-	if w.room = c.Room; w.room == nil {
-		w.room = &Room{}
+	w.arena = c.Room
+	if w.arena == nil {
+		w.arena = &Room{}
 	}
 }
 
 // reset releases the state of the last run.
-func (w *world) forget() {
+func (w *interp) reset() {
 	w.state.Resume()
 	w.state.Renew()
 	if !w.state.Globals.GetString("KEYS").IsNil() {
 		w.state.Globals.SetString(w.state, "KEYS", lua.Nil)
 		w.state.Globals.SetString(w.state, "ARGV", lua.Nil)
 	}
-	w.call, w.room = nil, nil
+	w.call, w.arena = nil, nil
 }
 
 // sharedList is the maximum total size of a list whose strings share one allocation; each of them keeps all of it
@@ -104,7 +105,7 @@ func (w *world) forget() {
 const sharedList = 1 << 10
 
 // list makes a table of strings.
-func (w *world) list(items [][]byte) lua.Value {
+func (w *interp) list(items [][]byte) lua.Value {
 	t := w.state.NewTable(len(items), 0)
 	total := 0
 	for _, b := range items {
@@ -131,8 +132,8 @@ func (w *world) list(items [][]byte) lua.Value {
 }
 
 // reply appends the outcome of a run, and reports whether the script was aborted.
-func (w *world) reply(b []byte, result lua.Value, err error, name string) (reply []byte, ended bool) {
-	if w.gone {
+func (w *interp) reply(b []byte, result lua.Value, err error, name string) (reply []byte, ended bool) {
+	if w.aborted {
 		return b, true
 	}
 	out := resp.Writer{Buf: b, Proto: w.call.Proto}
@@ -154,12 +155,12 @@ func failure(err error, name string) string {
 	var text, source string
 	var line int
 	var stopped *lua.Stopped
-	var fault lua.Error
+	var luaErr lua.Error
 	switch {
 	case errors.As(err, &stopped):
 		text, source, line = "ERR "+stopped.Text, stopped.Source, stopped.Line
-	case errors.As(err, &fault):
-		text, source, line = errorText(fault.Value), fault.Source, fault.Line
+	case errors.As(err, &luaErr):
+		text, source, line = errorText(luaErr.Value), luaErr.Source, luaErr.Line
 	}
 	switch {
 	case source != "":
