@@ -22,22 +22,22 @@ func (e Error) Error() string {
 
 // chunkName returns a chunk's name for messages: name for "@name" and "=name", otherwise its first line.
 func chunkName(chunk string) string {
-	const maxVal = 59
+	const maxLen = 59
 	if chunk == "" {
 		return `[string ""]`
 	}
 	switch chunk[0] {
 	case '=':
-		return chunk[1:min(len(chunk), maxVal+1)]
+		return chunk[1:min(len(chunk), maxLen+1)]
 	case '@':
-		if len(chunk) > maxVal+1-len("...") {
-			return "..." + chunk[len(chunk)-(maxVal-len("...")):]
+		if len(chunk) > maxLen+1-len("...") {
+			return "..." + chunk[len(chunk)-(maxLen-len("...")):]
 		}
 		return chunk[1:]
 	}
 	line, _, more := strings.Cut(chunk, "\n")
-	if room := maxVal - len(`[string "..."]`) - 1; more || len(line) > room {
-		line = line[:min(len(line), room)] + "..."
+	if space := maxLen - len(`[string "..."]`) - 1; more || len(line) > space {
+		line = line[:min(len(line), space)] + "..."
 	}
 	return `[string "` + line + `"]`
 }

@@ -23,11 +23,11 @@ func generate(fn *function, chunk string, traced bool) (p *proto, err error) {
 }
 
 func compileFunction(fn *function, chunk string, traced bool) *proto {
-	g := &generator{fn: fn, constants: map[Value]int32{}, strings: map[string]int32{},
-		line: fn.firstLine, proto: &proto{
-			chunk: chunk, where: chunkName(chunk), params: len(fn.params), vararg: fn.vararg,
-			firstLine: fn.firstLine, lastLine: fn.last,
-		}}
+	g := &generator{fn: fn, constants: map[Value]int32{}, strings: map[string]int32{}, line: fn.firstLine}
+	g.proto = &proto{
+		chunk: chunk, where: chunkName(chunk), params: len(fn.params), vararg: fn.vararg,
+		firstLine: fn.firstLine, lastLine: fn.last,
+	}
 	g.traced = traced
 	params := fn.params
 	if fn.arg != nil {

@@ -70,10 +70,10 @@ func (s *State) Quota(bytes int) {
 }
 
 // schedule sets the allocation total that triggers the next scan.
-func (s *State) schedule(due int) {
-	s.nextScan, s.check = due, due
+func (s *State) schedule(at int) {
+	s.nextScan, s.check = at, at
 	if s.quota > 0 {
-		s.check = min(due, s.quota)
+		s.check = min(at, s.quota)
 	}
 }
 

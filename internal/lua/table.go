@@ -390,8 +390,8 @@ func (t *Table) position(key Value) (int, bool) {
 	if n == nil {
 		return 0, false
 	}
-	return len(t.arr) + int((uintptr(unsafe.Pointer(n))-uintptr(unsafe.Pointer(&t.nodes[0])))/unsafe.Sizeof(node{})) +
-		1, true
+	offset := uintptr(unsafe.Pointer(n)) - uintptr(unsafe.Pointer(&t.nodes[0]))
+	return len(t.arr) + int(offset/unsafe.Sizeof(node{})) + 1, true
 }
 
 // from returns the first key and value at or after iteration position i, and the position after them.

@@ -36,7 +36,7 @@ func Specs() []command.Spec {
 		row(command.Spec{
 			Name: "hello", Usage: "[<protover> [AUTH <username> <password>] [SETNAME <clientname>]]",
 			Arity: -1, Flags: early, Since: "6.0.0",
-			Summary: "Introduces client and server to each other, and sets the protocol version.", Local: hello,
+			Summary: "Performs the handshake and sets the protocol version.", Local: hello,
 		}),
 		row(command.Spec{
 			Name: "ping", Usage: "[<message>]",
@@ -49,7 +49,7 @@ func Specs() []command.Spec {
 		}),
 		row(command.Spec{
 			Name: "reset", Arity: 1, Flags: early, Since: "6.2.0",
-			Summary: "Brings the connection back to how it began.", Local: reset,
+			Summary: "Resets the connection to its initial state.", Local: reset,
 		}),
 		row(command.Spec{
 			Name: "select", Usage: "<index>",

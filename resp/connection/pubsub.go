@@ -15,9 +15,9 @@ func PubsubSpecs() []command.Spec {
 		return s
 	}
 	// subscribing builds the spec of a command that replies with one push per topic.
-	subscribing := func(name, since, of, summary string, arity int, run func(*command.Request), quick func(
-		*command.Request,
-	) bool) command.Spec {
+	subscribing := func(
+		name, since, of, summary string, arity int, run func(*command.Request), quick func(*command.Request) bool,
+	) command.Spec {
 		s := row(command.Spec{
 			Name: name, Arity: arity, Flags: flags, Since: since, Summary: summary, Pushes: true, Quick: quick,
 		})

@@ -12,16 +12,16 @@ import (
 func trackingSpecs() []command.Spec {
 	return []command.Spec{
 		{Name: "caching", Arity: 3, Since: "6.0.0", Usage: "(YES|NO)",
-			Summary: "Says whether the client keeps what the next command reads.", Local: clientCaching},
+			Summary: "Sets whether the keys that the next command reads are tracked.", Local: clientCaching},
 		{Name: "getredir", Arity: 2, Since: "6.0.0",
-			Summary: "Returns the number of the client that is told in place of this one.", Local: clientGetRedir},
+			Summary: "Returns the id of the client that invalidations are redirected to.", Local: clientGetRedir},
 		{Name: "tracking", Arity: -3, Since: "6.0.0",
 			Usage:      "(ON|OFF) [REDIRECT <client-id>] [(PREFIX <prefix>) ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
 			Complexity: "O(1). Some options may introduce additional complexity.",
-			Summary:    "Has the client told when keys change that it has read.", MayWait: clientTracking,
+			Summary:    "Turns invalidations for client-side caching on or off.", MayWait: clientTracking,
 			Quick: clientTrackingNow},
 		{Name: "trackinginfo", Arity: 2, Since: "6.2.0",
-			Summary: "Returns how the client is told of changes.", Local: clientTrackingInfo},
+			Summary: "Returns the connection's tracking settings.", Local: clientTrackingInfo},
 	}
 }
 

@@ -15,6 +15,6 @@ func TestAuthorOfAForgottenKey(t *testing.T) {
 		t.Errorf("client %d is taken for the one that has had the key forgotten", id)
 	}
 	if id := a.of("k", 5, 0, known); id != 7 {
-		t.Errorf("client %d is taken for that of a change that was told again", id)
+		t.Errorf("client %d is taken for that of a change that was reported again", id)
 	}
 }

@@ -146,9 +146,8 @@ func (l *loadedLibraries) names() []string { return slices.Sorted(maps.Keys(l.by
 // addLibraries adds libraries on all nodes if validate accepts them. With flush, all other libraries are removed in the
 // same update.
 func (s *scripts) addLibraries(
-	r *command.Request, codes []string, flush bool, validate func(
-		known *loadedLibraries, fresh []*script.Library,
-	) error,
+	r *command.Request, codes []string, flush bool,
+	validate func(known *loadedLibraries, fresh []*script.Library) error,
 ) ([]*script.Library, error) {
 	if !r.Queued && r.Handler.Full() {
 		return nil, command.ReplyError(command.ErrOutOfMemory)

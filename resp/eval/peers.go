@@ -26,7 +26,7 @@ func peerScriptSpec() command.Spec {
 		Name: peerScript, Arity: 2, Flags: command.NoScript | command.Loading | command.Stale | command.Fast |
 			command.NoAuth | command.SkipMonitor, Since: command.Kindred,
 		Category: command.CatScripting, Group: "scripting", Complexity: "O(1)", Local: serveScriptToPeer,
-		Summary: "A step of EVALSHA at another node: returns a script that this node has cached.",
+		Summary: "Internal to EVALSHA on another node: returns a script that this node has cached.",
 	}
 }
 

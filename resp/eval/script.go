@@ -64,7 +64,7 @@ func scriptSpec() command.Spec {
 		Subcommands: []command.Spec{
 			sub(command.Spec{
 				Name: "debug", Arity: 3, Usage: "YES|SYNC|NO", Since: "3.2.0", Complexity: "O(1)", Local: scriptDebug,
-				Summary: "Has the next EVAL run under a debugger. Its changes are kept with SYNC only.",
+				Summary: "Runs the next EVAL under a debugger. Its changes are kept with SYNC only.",
 			}),
 			sub(command.Spec{
 				Name: "exists", Arity: -3, Usage: "<sha1> ...", Since: "2.6.0", MayWait: scriptExists,

@@ -24,8 +24,10 @@ func BenchmarkEval(b *testing.B) {
 			`redis.call("expire",KEYS[1],ARGV[3]) else return 0 end`},
 		{"queue", `local id = redis.call("incr", KEYS[1])
 			local job = KEYS[2] .. ":" .. id
-			redis.call("hset", job, "name", ARGV[1], "data", ARGV[2], "opts", cjson.encode({attempts = 3}), "timestamp", ARGV[3])
-			if redis.call("hget", KEYS[3], "paused") then redis.call("lpush", KEYS[4], id) else redis.call("lpush", KEYS[5], id) end
+			redis.call("hset", job, "name", ARGV[1], "data", ARGV[2],
+				"opts", cjson.encode({attempts = 3}), "timestamp", ARGV[3])
+			if redis.call("hget", KEYS[3], "paused") then redis.call("lpush", KEYS[4], id)
+			else redis.call("lpush", KEYS[5], id) end
 			for _, field in ipairs({"a", "b", "c"}) do redis.call("hincrby", KEYS[6], field, 1) end
 			redis.call("zadd", KEYS[2], 1, id) redis.call("xadd", KEYS[1], "*", "event", "added", "job", id)
 			return id`},

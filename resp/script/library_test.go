@@ -70,8 +70,8 @@ func TestFunctions(t *testing.T) {
 local n, list = 0, {}
 local function count() n = n + 1 list[#list + 1] = n return n + #list end
 redis.register_function('count', count)
-redis.register_function{function_name='echo', callback=function(keys, args) return {keys[1], args[2], redis.call('get', 'x')} end,
-  flags={'no-writes', 'allow-stale'}, description='returns what it gets'}
+redis.register_function{function_name='echo', flags={'no-writes', 'allow-stale'}, description='returns what it gets',
+  callback=function(keys, args) return {keys[1], args[2], redis.call('get', 'x')} end}
 redis.register_function('fail', function() return redis.call('fail').x.y end)
 redis.register_function('globals', function() return KEYS end)
 redis.register_function('json', function(keys, args) return cjson.encode(args) end)`, fixedHost{})
